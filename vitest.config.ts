@@ -2,10 +2,11 @@ import { defineConfig } from 'vitest/config'
 import { BaseSequencer, type TestSpecification } from 'vitest/node'
 
 /**
- * These take ten seconds and more, some of them in few lines: the others go by their size. They
- * begin first, the longest before all, so that no worker is left over with one.
+ * Test files that take ten seconds or more, although some are short; vitest orders the other files
+ * by size. These start first, longest first, so that no worker is still running one after the
+ * others have finished.
  */
-const longest = [
+const slowestFiles = [
   'conformance/golden.test.ts',
   'web/page.test.ts',
   'diagnosis/diagnosis.test.ts',
@@ -32,24 +33,24 @@ const longest = [
   'conformance/cluster-partition.test.ts',
   'conformance/server-words.test.ts',
   'docs/programs.test.ts',
-  'backup/proving.test.ts',
+  'backup/chaos.test.ts',
   'backup/restored.test.ts',
   'conformance/cluster-leaderless.test.ts',
 ]
 
 class LongestFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
-    const place = ({ moduleId }: TestSpecification): number => {
-      const at = longest.findIndex((name) => moduleId.endsWith(name))
-      return at < 0 ? longest.length : at
+    const rank = ({ moduleId }: TestSpecification): number => {
+      const at = slowestFiles.findIndex((name) => moduleId.endsWith(name))
+      return at < 0 ? slowestFiles.length : at
     }
-    return (await super.sort(files)).sort((a, b) => place(a) - place(b))
+    return (await super.sort(files)).sort((a, b) => rank(a) - rank(b))
   }
 }
 
 /**
- * The limit ends a test that hangs; it does not measure speed. A CI machine may be busy enough to
- * stretch seconds into a minute. Slow files raise the limit themselves with allowSlowTests().
+ * The timeout only ends a test that hangs; it does not measure speed. A busy CI machine can stretch
+ * seconds into a minute. Slow test files raise the limit with allowSlowTests().
  */
 const timeoutMs = process.env.CI ? 300_000 : 30_000
 
@@ -58,9 +59,11 @@ export default defineConfig({
     include: ['test/**/*.test.ts'],
     setupFiles: ['test/support/seed.ts'],
     pool: 'forks',
-    // A worker keeps the sources that it has loaded. A test closes what it opens, as it should anyway.
+    // Without isolation, a worker reuses the modules that it has loaded. Each test must close what
+    // it opens.
     isolate: false,
-    // Five for two cores: half of the time a test waits for a deadline, a disk or another process.
+    // Five workers suit two cores, because tests spend half of their time waiting for a deadline,
+    // the disk or another process.
     maxWorkers: 5,
     testTimeout: timeoutMs,
     hookTimeout: timeoutMs,

@@ -5,10 +5,10 @@ import { execFile } from 'node:child_process'
 import path from 'node:path'
 import { promisify } from 'node:util'
 import {
-  leaderOf,
   type ProcessCluster,
   type Program,
   startProcessCluster,
+  waitForLeader,
 } from '../test/support/cluster.js'
 import { budgets } from './budgets.js'
 import { compareSamples } from './comparison.js'
@@ -55,7 +55,7 @@ const rateOf = ({ calls, seconds }: LoadResult): number => calls / seconds
 function startCluster(program: Program): Promise<ProcessCluster> {
   return startProcessCluster({
     programs: [program, program, program],
-    ownFlags: ['--log-level=warn'],
+    bundledFlags: ['--log-level=warn'],
   })
 }
 
@@ -63,7 +63,7 @@ async function runPutLoad(
   cluster: ProcessCluster,
   { inFlight, connections }: { inFlight: number; connections: number },
 ): Promise<LoadResult> {
-  const leader = await leaderOf(cluster.members)
+  const leader = await waitForLeader(cluster.members)
   const generator = path.join(import.meta.dirname, 'load.ts')
   const port = new URL(leader.clientUrl).port
   const args = [port, 'put', seconds, inFlight, connections].map(String)

@@ -188,7 +188,7 @@ async function measureCommands(
     await run(`import of ${count.toLocaleString('en')} lines`, ['import', file], constantGoal)
   }
   await writeLines(file, size, (index) => `name${index}`)
-  await run('import of a line for each key', ['import', file, '--to-prefix', '/lines'])
+  await run('import of JSON Lines with one key per line', ['import', file, '--to-prefix', '/lines'])
   rmSync(file)
   return results
 }

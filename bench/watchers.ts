@@ -13,7 +13,7 @@ import { parseArgs } from 'node:util'
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import { startEmbedded } from '../test/support/embedded.js'
-import { type Figures, type Load, measureLoad } from '../test/support/load-phases.js'
+import { type LoadSize, type Measurements, measureLoad } from '../test/support/load-phases.js'
 import { compareSamples, formatComparison } from './comparison.js'
 import { isInstalled, residentBytes } from './processes.js'
 import { bundledServer, etcd, startServer } from './servers.js'
@@ -30,13 +30,13 @@ const { values } = parseArgs({
   },
 })
 const print = (line: string): void => void process.stdout.write(`${line}\n`)
-const load: Load = {
+const load: LoadSize = {
   watchers: Number(values.watchers),
   leases: Number(values.leases),
   writes: Number(values.writes),
 }
 
-async function measureServer(kind: typeof etcd): Promise<Figures> {
+async function measureServer(kind: typeof etcd): Promise<Measurements> {
   await using server = await startServer(kind)
   const { name, port, pid } = server
   const memoryBytes = async () => {

@@ -28,7 +28,7 @@ const partSizeBytes = 8 * 1024 * 1024
 const counts = { PUT: 0, LIST: 0, DELETE: 0, sentBytes: 0 }
 let inFlightCount = 0
 const fake = new FakeBucket({ random })
-const inMemory = fake.user()
+const inMemory = fake.newClient()
 const trackInFlight = async <T>(work: Promise<T>): Promise<T> => {
   inFlightCount++
   return work.finally(() => inFlightCount--)

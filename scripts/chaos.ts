@@ -4,7 +4,7 @@
 //
 //     npx tsx scripts/chaos.ts --rounds 200 --seed 1
 import { parseArgs } from 'node:util'
-import { chaos } from '../test/support/chaos.js'
+import { runChaos } from '../test/support/chaos.js'
 import { startProcessCluster } from '../test/support/cluster.js'
 import { seededRandom } from '../test/support/cutting-proxy.js'
 
@@ -25,5 +25,5 @@ await using cluster = await startProcessCluster({
   flags,
 })
 const random = seededRandom(Number(values.seed))
-const result = await chaos(cluster, { rounds: Number(values.rounds), random, note: print })
+const result = await runChaos(cluster, { rounds: Number(values.rounds), random, log: print })
 print(`all checks passed: ${JSON.stringify(result)}`)

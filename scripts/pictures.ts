@@ -8,8 +8,8 @@ import { Etcd } from '../src/sdk/client/client.js'
 import { tsctl } from '../test/conformance/tools.js'
 import { startBrowser } from '../test/support/browser.js'
 import { startEmbedded } from '../test/support/embedded.js'
-import { madeBackup } from '../test/support/made-backup.js'
-import { startPageServer } from '../test/support/page-server.js'
+import { startSyntheticBackup } from '../test/support/synthetic-backup.js'
+import { startWebUiServer } from '../test/support/web-ui-server.js'
 
 const folder = path.join(import.meta.dirname, '../docs/pictures')
 
@@ -79,7 +79,7 @@ const run = async (...args: string[]): Promise<void> => {
 // Compact, so that the timeline does not start at the first key, as in a cluster that has run for
 // years.
 await run('compact', String(baseRevision))
-const backup = await madeBackup(home, server.endpoint)
+const backup = await startSyntheticBackup(home, server.endpoint)
 const sortedChanges = changes.toSorted(([a], [b]) => a - b)
 for (const [, key, value] of sortedChanges) {
   if (value === undefined) await etcd.delete(key)
@@ -94,7 +94,7 @@ const midnightRevision = String(
   baseRevision + sortedChanges.filter(([minute]) => minute <= 0).length,
 )
 
-await using webUi = await startPageServer(['--context', 'prod', 'ui', '--write'], env)
+await using webUi = await startWebUiServer(['--context', 'prod', 'ui', '--write'], env)
 await mkdir(folder, { recursive: true })
 const browser = await startBrowser()
 const directoryParam = 'in=/app/checkout/'

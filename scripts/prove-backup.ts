@@ -1,14 +1,14 @@
-// This script runs `proveBackup`, which verifies a backup against the responses that a cluster gave
-// while its members and the backup agent were being killed. With `--program etcd`, it uses the etcd
-// on the PATH.
+// This script runs `runBackupChaos`, which verifies a backup against the responses that a cluster
+// gave while its members and the backup agent were being killed. With `--program etcd`, it uses the
+// etcd on the PATH.
 //
 //     npx tsx scripts/prove-backup.ts --program etcd --writes 10000 --seed 1 --bucket
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { parseArgs } from 'node:util'
-import { inFolder, proveBackup } from '../test/data/backup/proving.js'
-import { startProvingBucket } from '../test/data/backup/proving-bucket.js'
+import { folderTarget, runBackupChaos } from '../test/data/backup/chaos.js'
+import { startChaosBucket } from '../test/data/backup/chaos-bucket.js'
 import { startProcessCluster } from '../test/support/cluster.js'
 import { seededRandom } from '../test/support/fake-files.js'
 
@@ -27,9 +27,9 @@ const seed = Number(values.seed)
 const random = seededRandom(seed)
 // The bucket has its own random generator, because its request count depends on timing and must not
 // affect the writes.
-const bucket = values.bucket ? await startProvingBucket(seededRandom(-seed)) : undefined
-const location = bucket?.place ?? inFolder(folder)
-const { problems, ...report } = await proveBackup(cluster, {
+const bucket = values.bucket ? await startChaosBucket(seededRandom(-seed)) : undefined
+const location = bucket?.target ?? folderTarget(folder)
+const { problems, ...report } = await runBackupChaos(cluster, {
   ...location,
   writes: Number(values.writes),
   random,

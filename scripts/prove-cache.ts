@@ -3,8 +3,8 @@
 //
 //     npx tsx scripts/prove-cache.ts --program etcd --changes 100000 --seed 1
 import { parseArgs } from 'node:util'
-import { proveCache } from '../test/sdk/client/cache-proof.js'
-import { startOwn, startReal } from '../test/sdk/client/on-both-servers.js'
+import { startBundled, startReal } from '../test/sdk/client/on-both-servers.js'
+import { verifyCache } from '../test/sdk/client/verify-cache.js'
 import { seededRandom } from '../test/support/cutting-proxy.js'
 
 const { values } = parseArgs({
@@ -14,8 +14,8 @@ const { values } = parseArgs({
     seed: { type: 'string', default: '1' },
   },
 })
-const report = await proveCache({
-  start: values.program === 'etcd' ? startReal : startOwn,
+const report = await verifyCache({
+  start: values.program === 'etcd' ? startReal : startBundled,
   changeCount: Number(values.changes),
   random: seededRandom(Number(values.seed)),
 })

@@ -18,7 +18,7 @@ import {
   packFolder,
   s3Env,
 } from '../test/released/backup-support.js'
-import { programWords } from '../test/support/program.js'
+import { programArgv } from '../test/support/program.js'
 import { startS3Server } from '../test/support/s3-server.js'
 import { runTsctl, startServerProcess } from '../test/support/server-process.js'
 
@@ -138,7 +138,7 @@ async function run({ env }: Recorder, ...lines: string[]): Promise<string> {
 
 /** Undo data is only saved on a terminal. */
 async function runOnTerminal({ env, target }: Recorder, line: string): Promise<void> {
-  const command = `${programWords().join(' ')} ${line}`
+  const command = `${programArgv().join(' ')} ${line}`
   await promisify(execFile)('script', ['-qec', command, '/dev/null'], {
     env: { ...env, PATH: process.env.PATH, XDG_STATE_HOME: path.join(target, 'state') },
     timeout: waitTimeoutMs,
@@ -151,7 +151,7 @@ async function whileFollowing(
   signal: NodeJS.Signals,
   action: () => Promise<void>,
 ): Promise<void> {
-  const [program = '', ...programArgs] = programWords()
+  const [program = '', ...programArgs] = programArgv()
   const writers = [recorder.folder, bucketUrl].map((location) => {
     const args = [...programArgs, 'backup', 'follow', location, '--upload-every=500ms']
     const child = spawn(program, args, { env: recorder.env })

@@ -52,7 +52,7 @@ async function main(): Promise<void> {
     const seed = first + doneCount
     const result = await simulate(seed, { keepTrace: values.seeds === undefined })
     if (values.seeds === undefined) print(result.trace.join('\n'))
-    for (const [name, value] of Object.entries(result.figures)) {
+    for (const [name, value] of Object.entries(result.statistics)) {
       totals[name] = (totals[name] ?? 0) + value
     }
     if (result.failure !== undefined) {

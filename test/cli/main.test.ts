@@ -1,5 +1,5 @@
-// What a script sees of any command: which command a word means, help, errors, exit codes, and
-// what happens to output. No server: a stand-in takes the place of the connection.
+// These tests cover the behavior that all commands share: command lookup, help, errors, exit codes
+// and output handling. No server runs; a stub replaces the connection.
 import { Writable } from 'node:stream'
 import { describe, expect, test } from 'vitest'
 import { table } from '../../src/cli/commands/table.js'
@@ -15,8 +15,8 @@ const emptyRange = {
   rangeRaw: async () => Buffer.from(RangeResponse.encode(RangeResponse.fromPartial({})).finish()),
 }
 
-describe('which command is meant', () => {
-  test('no word at all prints help', async () => {
+describe('command lookup', () => {
+  test('prints help when there are no arguments', async () => {
     const { code, stdout, stderr } = await run([])
     expect({ code, stderr }).toEqual({ code: 0, stderr: '' })
     expect(`${stdout}`).toMatch(/^tsctl .*\n\nUsage:\n {2}tsctl \[command\]\n/)
@@ -28,25 +28,25 @@ describe('which command is meant', () => {
     [['--endpoints', 'x', 'version']],
     [['-w', 'json', '--hex', 'version']],
     [['--endpoints=x', 'vers', 'ignored']],
-  ])('%j is version', async (words) => {
-    const { code, stdout } = await run(words)
+  ])('%j runs the version command', async (args) => {
+    const { code, stdout } = await run(args)
     expect(code).toBe(0)
     expect(`${stdout}`).toBe('etcdctl version: 3.7.4\nAPI version: 3.7\n')
   })
 
-  test('words of a group may be shortened too', async () => {
+  test('accepts abbreviated subcommand names', async () => {
     const { stderr, code } = await run(['mem', 'rem', 'zz'], { program: 'etcdctl' })
     expect(code).toBe(128)
     expect(stderr).toMatch(/^Error: bad member ID arg/)
   })
 
-  test('what only tsctl has must be written out, so that short forms stay etcdctl’s', async () => {
+  test('does not abbreviate tsctl-only commands, so abbreviations resolve as in etcdctl', async () => {
     const { code, stdout } = await run(['s'])
     expect(code).toBe(0)
     expect(`${stdout}`).toContain('Usage:\n  tsctl snapshot [command]\n')
   })
 
-  test('an unknown word is an error with names that may have been meant', async () => {
+  test('rejects an unknown command and suggests similar names', async () => {
     expect(await run(['gett', 'a'])).toMatchObject({
       code: 1,
       stdout: Buffer.of(),
@@ -60,7 +60,7 @@ describe('which command is meant', () => {
     })
   })
 
-  test('a beginning of several names is unknown, and each of them is offered', async () => {
+  test('rejects an ambiguous abbreviation and suggests every match', async () => {
     const { code, stderr } = await run(['de'])
     expect(code).toBe(1)
     expect(stderr).toContain('Did you mean this?\n\tget\n\tdel\n\tdefrag\n')
@@ -78,50 +78,45 @@ describe('which command is meant', () => {
     [['get', 'a', '-prefix'], '--prefix'],
     [['get', 'a', '--endpoint=h:1'], '--endpoints'],
     [['server', '--initial-clustr-state=new'], '--initial-cluster-state'],
-  ])('%j: what was meant is named, and no page of usage hides it', async (words, meant) => {
-    const { code, stdout, stderr } = await run(words)
+  ])('%j prints a suggestion without the full usage text', async (args, suggestion) => {
+    const { code, stdout, stderr } = await run(args)
     expect([code > 0, `${stdout}`]).toEqual([true, ''])
     expect(stderr).toMatch(/^Error: unknown (command|flag|shorthand flag)/)
-    expect(stderr).toContain(`\n\nDid you mean this?\n\t${meant}\n\nRun 'tsctl `)
+    expect(stderr).toContain(`\n\nDid you mean this?\n\t${suggestion}\n\nRun 'tsctl `)
     expect(stderr.split('\n').length).toBeLessThan(10)
   })
 
-  test(
-    'under the name of etcdctl an error is followed by the usage that etcdctl ' + 'prints',
-    async () => {
-      const { stderr } = await run(['get', '--prefx', 'a'], { program: 'etcdctl' })
-      expect(stderr).toMatch(
-        /^Error: unknown flag: --prefx\nUsage:\n {2}etcdctl get .*\n\nFlags:\n/,
-      )
-      const { stderr: other } = await run(['delete', 'a'], { program: 'etcdctl' })
-      expect(other).not.toContain('Did you mean')
-    },
-  )
+  test('prints the etcdctl usage text after an error when invoked as etcdctl', async () => {
+    const { stderr } = await run(['get', '--prefx', 'a'], { program: 'etcdctl' })
+    expect(stderr).toMatch(/^Error: unknown flag: --prefx\nUsage:\n {2}etcdctl get .*\n\nFlags:\n/)
+    const { stderr: other } = await run(['delete', 'a'], { program: 'etcdctl' })
+    expect(other).not.toContain('Did you mean')
+  })
 
   test.each([
     ['context', 'lst', '\nDid you mean this?\n\tset\n\tuse\n\tlist\n\n'],
     ['context', 'delete', '\nDid you mean this?\n\tremove\n\n'],
     ['lease', 'create', '\nDid you mean this?\n\tgrant\n\n'],
     ['member', 'swap', 'It has: add, list, promote, replace, remove, update\n'],
-  ])('%s %s: an unknown word below a group is an error, too', async (group, word, offer) => {
-    expect(await run([group, word])).toMatchObject({
+  ])('%s %s: rejects the unknown subcommand', async (group, subcommand, suggestion) => {
+    expect(await run([group, subcommand])).toMatchObject({
       code: 1,
       stdout: Buffer.of(),
       stderr:
-        `Error: unknown command "${word}" for "tsctl ${group}"\n${offer}` +
+        `Error: unknown command "${subcommand}" for "tsctl ${group}"\n${suggestion}` +
         `Run 'tsctl ${group} --help' for usage.\n`,
     })
-    expect(await run([group, word, '--help'])).toMatchObject({ code: 0, stderr: '' })
+    expect(await run([group, subcommand, '--help'])).toMatchObject({ code: 0, stderr: '' })
   })
 
-  test('an unknown word below a group prints its help under the name of etcdctl', async () => {
+  test('prints the group help for an unknown subcommand when invoked as etcdctl', async () => {
     const { code, stdout, stderr } = await run(['member', 'foo'], { program: 'etcdctl' })
     expect({ code, stderr }).toEqual({ code: 0, stderr: '' })
     expect(`${stdout}`).toContain('Usage:\n  etcdctl member [command]\n')
     expect((await run(['member', 'foo', '--nope'])).stderr).toMatch(/^Error: unknown flag: --nope/)
   })
 
-  test('the word behind an unknown flag is taken for its value', async () => {
+  test('treats the argument after an unknown flag as its value', async () => {
     const { code, stderr } = await run(['--nope', 'version', 'get'])
     expect(code).toBe(1)
     expect(stderr).toMatch(/^Error: unknown flag: --nope\nUsage:\n {2}tsctl get /)
@@ -134,8 +129,8 @@ describe('help', () => {
     [['get', '-h', 'a', 'b']],
     [['help', 'get']],
     [['--help', 'get']],
-  ])('%j', async (words) => {
-    const { code, stdout, stderr } = await run(words)
+  ])('%j prints the help of get', async (args) => {
+    const { code, stdout, stderr } = await run(args)
     expect({ code, stderr }).toEqual({ code: 0, stderr: '' })
     const text = `${stdout}`
     expect(text).toMatch(/^Prints keys and their values: /)
@@ -148,23 +143,23 @@ describe('help', () => {
     expect(text).toMatch(/\nUse "tsctl options" for a list of global command-line options/)
   })
 
-  test('groups of commands are listed, each by name', async () => {
+  test('lists the commands by group, sorted by name', async () => {
     const text = `${(await run(['help'])).stdout}`
     const titles = text.split('\n').filter((line) => / commands$/.test(line))
-    const known = table.map(({ group }) => group)
-    expect(titles).toEqual(helpSections.filter((group) => known.includes(group)))
+    const usedGroups = table.map(({ group }) => group)
+    expect(titles).toEqual(helpSections.filter((group) => usedGroups.includes(group)))
     const kv = /Key-value commands\n((?: .*\n)*)/.exec(text)?.[1]?.match(/^ {2}\S+/gm)
-    const named = table.filter(({ group }) => group === 'Key-value commands')
-    expect(kv).toEqual(named.map(({ name }) => `  ${name}`).sort())
+    const kvCommands = table.filter(({ group }) => group === 'Key-value commands')
+    expect(kv).toEqual(kvCommands.map(({ name }) => `  ${name}`).sort())
   })
 
-  test('flags of a group are shown below it', async () => {
+  test('shows the flags that a subcommand inherits from its group', async () => {
     const text = `${(await run(['help', 'endpoint', 'hashkv'])).stdout}`
     expect(text).toContain('Flags:\n  -h, --help      help for hashkv\n      --rev int')
     expect(text).toContain('Global Flags:\n      --cluster   ')
   })
 
-  test('a topic that does not exist is told on standard error', async () => {
+  test('reports an unknown help topic on standard error', async () => {
     const { code, stdout, stderr } = await run(['help', 'bogus'])
     expect({ code, stdout: `${stdout}` }).toEqual({ code: 0, stdout: '' })
     expect(stderr).toMatch(/^Unknown help topic \[`bogus`\]\nUsage:\n/)
@@ -180,8 +175,8 @@ describe('help', () => {
   })
 })
 
-describe('words that cannot be taken apart', () => {
-  test('the error, a line of usage and where the help is go to standard error', async () => {
+describe('argument parse errors', () => {
+  test('prints the error, a usage line and a pointer to --help on standard error', async () => {
     const { code, stdout, stderr } = await run(['get', 'a', '-w'])
     expect({ code, stdout: `${stdout}` }).toEqual({ code: 1, stdout: '' })
     expect(stderr).toBe(
@@ -191,7 +186,7 @@ describe('words that cannot be taken apart', () => {
     )
   })
 
-  test('help is not given for a line that is wrong elsewhere', async () => {
+  test('fails despite --help if another flag is invalid', async () => {
     expect((await run(['get', '--help', '--nope'])).code).toBe(1)
   })
 })
@@ -202,20 +197,20 @@ describe('exit codes', () => {
     [['get', 'a', '--consistency', 'x'], 4, 'unknown consistency flag "x"'],
     [['get', 'a', '-w', 'nope'], 4, 'unsupported output format'],
     [['compaction', 'abc'], 1, 'strconv.ParseInt: parsing "abc": invalid syntax'],
-  ])('%j', async (words, code, message) => {
-    const got = await run(words, { connection: () => emptyRange })
+  ])('%j fails without connecting', async (args, code, message) => {
+    const got = await run(args, { connection: () => emptyRange })
     expect({ code: got.code, last: lastLine(got) }).toEqual({ code, last: `Error: ${message}` })
     expect(got.dialled).toEqual([])
   })
 
-  test('an error of the server is a 1, in its own words', async () => {
+  test('exits with 1 and prints the message of a server error', async () => {
     const rangeRaw = failing(new EtcdError('emptyKey'))
     const got = await run(['get', ''], { connection: () => ({ rangeRaw }) })
     expect(got).toMatchObject({ code: 1, stderr: 'Error: etcdserver: key is not provided\n' })
     expect(got.closedCount).toBe(1)
   })
 
-  test('a connection that cannot be made is a 2', async () => {
+  test('exits with 2 if the connection cannot be established', async () => {
     const connection = (): never => {
       throw new ConnectionError('etcdserver: authentication failed, invalid user ID or password')
     }
@@ -224,7 +219,7 @@ describe('exit codes', () => {
     expect(lastLine(got)).toMatch(/^Error: etcdserver: authentication failed/)
   })
 
-  test('a time limit that is over says why above the error', async () => {
+  test('prints the cause of a timeout above the error line', async () => {
     const cause = toDialError(
       { host: '127.0.0.1', port: 1 },
       Object.assign(new Error('no'), { code: 'ECONNREFUSED' }),
@@ -240,7 +235,7 @@ describe('exit codes', () => {
     })
   })
 
-  test('--debug tells the way down to the first cause', async () => {
+  test('--debug prints the cause chain down to the root cause', async () => {
     const cause = new Error('the first cause')
     const rangeRaw = failing(new EtcdError('noLeader', { cause }))
     const got = await run(['get', 'a', '--debug'], { connection: () => ({ rangeRaw }) })
@@ -248,7 +243,7 @@ describe('exit codes', () => {
     expect(lastLine(got)).toBe('Error: etcdserver: no leader')
   })
 
-  test('a format that cannot print the answer is refused after the request', async () => {
+  test('rejects an unsupported output format after sending the request', async () => {
     const requests: unknown[] = []
     const kv = {
       put: async (request: unknown) => {
@@ -282,13 +277,13 @@ describe('output', () => {
     ]).flat(),
   )
 
-  test('a slow reader gets every byte', async () => {
+  test('delivers every byte to a slow reader', async () => {
     const got: Buffer[] = []
     const stdout = new Writable({
       highWaterMark: 1,
-      write(piece, _encoding, done) {
+      write(chunk, _encoding, done) {
         setImmediate(() => {
-          got.push(Buffer.from(piece))
+          got.push(Buffer.from(chunk))
           done()
         })
       },
@@ -297,19 +292,22 @@ describe('output', () => {
     expect(Buffer.concat(got).equals(expected)).toBe(true)
   })
 
-  test.each(['simple', 'json'])('a reader that leaves ends a %s answer quietly', async (format) => {
-    let byteCount = 0
-    const stdout = new Writable({
-      write(piece: Buffer, _encoding, done) {
-        byteCount += piece.length
-        done(byteCount > 1 ? Object.assign(new Error('write EPIPE'), { code: 'EPIPE' }) : null)
-      },
-    })
-    const got = await run(['get', '', '--prefix', '-w', format], { connection, stdout })
-    expect(got).toMatchObject({ code: 0, stderr: '', closedCount: 1 })
-  })
+  test.each(['simple', 'json'])(
+    'exits silently if the reader closes the pipe during %s output',
+    async (format) => {
+      let byteCount = 0
+      const stdout = new Writable({
+        write(chunk: Buffer, _encoding, done) {
+          byteCount += chunk.length
+          done(byteCount > 1 ? Object.assign(new Error('write EPIPE'), { code: 'EPIPE' }) : null)
+        },
+      })
+      const got = await run(['get', '', '--prefix', '-w', format], { connection, stdout })
+      expect(got).toMatchObject({ code: 0, stderr: '', closedCount: 1 })
+    },
+  )
 
-  test('what a command that waits makes of a reader that leaves is no error', async () => {
+  test('does not report the cancellation of a watch whose reader closed the pipe', async () => {
     const event = { kv: { key: Buffer.from('k'), value: Buffer.from('v') } }
     const connection = (_options: unknown, { signal }: { signal?: AbortSignal | undefined }) => ({
       async *watch() {
@@ -320,15 +318,15 @@ describe('output', () => {
       },
     })
     const stdout = new Writable({
-      write: (_piece, _encoding, done) =>
+      write: (_chunk, _encoding, done) =>
         done(Object.assign(new Error('write EPIPE'), { code: 'EPIPE' })),
     })
     expect(await run(['watch', 'k'], { connection, stdout })).toMatchObject({ code: 0, stderr: '' })
   })
 
-  test('a disk that is full is an error', async () => {
+  test('reports a full disk as an error', async () => {
     const stdout = new Writable({
-      write: (_piece, _encoding, done) =>
+      write: (_chunk, _encoding, done) =>
         done(Object.assign(new Error('no space left on device'), { code: 'ENOSPC' })),
     })
     const got = await run(['version'], { stdout })
@@ -336,17 +334,18 @@ describe('output', () => {
     expect(got.stderr).toBe('Error: write to standard output: no space left on device\n')
   })
 
-  test('bytes that are no text come out as they went in', async () => {
+  test('preserves non-UTF-8 argument bytes in error messages', async () => {
     const got = await run(['frob\udcff'])
     expect(got.stderr).toContain('unknown command')
-    const words = ['move-leader', bytesToArg(Buffer.of(0x7a, 0xff))]
-    const shown = await run(words, { program: 'etcdctl' })
-    expect(shown.stderr).toBe('Error: strconv.ParseUint: parsing "z\\xff": invalid syntax\n')
+    const args = ['move-leader', bytesToArg(Buffer.of(0x7a, 0xff))]
+    const result = await run(args, { program: 'etcdctl' })
+    expect(result.stderr).toBe('Error: strconv.ParseUint: parsing "z\\xff": invalid syntax\n')
   })
 })
 
-test('a signal that comes twice, as `timeout` sends it, is one', async () => {
-  // A copy: the other one would count as interrupted, and explain no more errors to later tests.
+test('handles a signal once if it is delivered twice, as `timeout` does', async () => {
+  // Import a separate copy of the module. The shared one would stay marked as interrupted and stop
+  // explaining errors in later tests.
   const copy = '../../src/cli/main.js?copy'
   const { processIo } = (await import(copy)) as typeof import('../../src/cli/main.js')
   const got: string[] = []
@@ -354,7 +353,7 @@ test('a signal that comes twice, as `timeout` sends it, is one', async () => {
     got.push(signal)
     stop()
   })
-  // Where nobody listens, the second one would end the process.
+  // Without a listener, the second signal would terminate the process.
   const isCaught = [1, 2].map(() => process.emit('SIGTERM', 'SIGTERM'))
   expect({ got, isCaught }).toEqual({ got: ['SIGTERM'], isCaught: [true, true] })
 })

@@ -1,5 +1,5 @@
-// What a whole process writes to standard output, whatever that is: on Node, and as the single
-// executable with TSCTL_BINARY.
+// These tests check that a real process writes its output correctly when standard output is a file
+// or a pipe. They run on Node, or on the single executable if TSCTL_BINARY is set.
 import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { closeSync, constants, openSync, readFileSync, writeSync } from 'node:fs'
@@ -7,12 +7,12 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { programWords } from '../support/program.js'
+import { programArgv } from '../support/program.js'
 
-const [program = '', ...first] = programWords()
-const words = [...first, 'version']
+const [program = '', ...programArgs] = programArgv()
+const args = [...programArgs, 'version']
 const env = { PATH: process.env.PATH }
-const versions = (): string => execFileSync(program, words, { env, encoding: 'utf8' })
+const versionOutput = (): string => execFileSync(program, args, { env, encoding: 'utf8' })
 
 let dir = ''
 beforeAll(async () => {
@@ -20,37 +20,37 @@ beforeAll(async () => {
 })
 afterAll(() => rm(dir, { recursive: true }))
 
-test('into a file, behind what is there', () => {
+test('appends to a file after its existing content', () => {
   const file = path.join(dir, 'file')
   const output = openSync(file, 'a')
   writeSync(output, 'before\n')
-  execFileSync(program, words, { env, stdio: ['ignore', output, 'inherit'] })
+  execFileSync(program, args, { env, stdio: ['ignore', output, 'inherit'] })
   closeSync(output)
-  expect(readFileSync(file, 'utf8')).toBe(`before\n${versions()}`)
+  expect(readFileSync(file, 'utf8')).toBe(`before\n${versionOutput()}`)
 })
 
-test('into a full pipe that refuses instead of waiting: once and whole', async () => {
+test('writes the complete output exactly once to a full non-blocking pipe', async () => {
   const pipe = path.join(dir, 'pipe')
   execFileSync('mkfifo', [pipe])
-  // While somebody has both ends, nobody waits for the other end to be opened.
-  const both = openSync(pipe, constants.O_RDWR)
-  const reading = openSync(pipe, constants.O_RDONLY)
-  const writing = openSync(pipe, constants.O_WRONLY | constants.O_NONBLOCK)
-  closeSync(both)
-  const filled = fill(writing)
-  const child = spawn(program, words, { env, stdio: ['ignore', writing, 'inherit'] })
-  const ended = once(child, 'exit')
-  closeSync(writing)
-  // Until another one has ended, it has come to the pipe, too.
-  const expected = versions()
-  const text = execFileSync('cat', { stdio: [reading, 'pipe', 'inherit'], encoding: 'latin1' })
-  closeSync(reading)
-  expect(text.slice(filled)).toBe(expected)
-  expect(await ended).toEqual([0, null])
+  // While one descriptor has both ends open, opening a single end of the FIFO does not block.
+  const readWriteFd = openSync(pipe, constants.O_RDWR)
+  const readFd = openSync(pipe, constants.O_RDONLY)
+  const writeFd = openSync(pipe, constants.O_WRONLY | constants.O_NONBLOCK)
+  closeSync(readWriteFd)
+  const filledBytes = fillPipe(writeFd)
+  const child = spawn(program, args, { env, stdio: ['ignore', writeFd, 'inherit'] })
+  const exited = once(child, 'exit')
+  closeSync(writeFd)
+  // Running a second process to completion gives the child time to reach the full pipe.
+  const expected = versionOutput()
+  const text = execFileSync('cat', { stdio: [readFd, 'pipe', 'inherit'], encoding: 'latin1' })
+  closeSync(readFd)
+  expect(text.slice(filledBytes)).toBe(expected)
+  expect(await exited).toEqual([0, null])
 })
 
-/** Returns how many bytes the pipe took. */
-function fill(pipe: number): number {
+/** Writes to `pipe` until it is full, and returns the number of bytes written. */
+function fillPipe(pipe: number): number {
   const page = Buffer.alloc(4096, '.')
   for (let count = 0; ; count += page.length) {
     try {

@@ -1,18 +1,18 @@
-// The tutorial's part on roles, step by step, on three pairs of tool and server. What a reader
-// types and sees is the same on each, as is what happens to who does not log in.
+// These tests follow the tutorial's section on roles on three combinations of CLI and server. The
+// commands and their output must be the same on each, including for a client that does not log in.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { startEmbedded } from '../support/embedded.js'
 import { describeWithEtcd, startRealEtcd } from '../support/real-etcd.js'
-import { etcdctl, type Finished, type Tool, tsctl } from './tools.js'
+import { type CommandResult, etcdctl, type Tool, tsctl } from './tools.js'
 
-interface Served extends AsyncDisposable {
+interface RunningServer extends AsyncDisposable {
   readonly endpoint: string
 }
 
-const bundled = (): Promise<Served> => startEmbedded({ config: { bcryptCost: 4 } })
-const realEtcd = (): Promise<Served> => startRealEtcd({ flags: ['--bcrypt-cost=4'] })
+const bundled = (): Promise<RunningServer> => startEmbedded({ config: { bcryptCost: 4 } })
+const realEtcd = (): Promise<RunningServer> => startRealEtcd({ flags: ['--bcrypt-cost=4'] })
 
-const pairs: readonly [string, Tool, () => Promise<Served>][] = [
+const combinations: readonly [string, Tool, () => Promise<RunningServer>][] = [
   ['tsctl with the bundled server', tsctl, bundled],
   ['tsctl with a real etcd', tsctl, realEtcd],
   ['etcdctl with the bundled server', etcdctl, bundled],
@@ -21,25 +21,25 @@ const pairs: readonly [string, Tool, () => Promise<Served>][] = [
 const ok = (stdout: string) => ({ code: 0, stdout })
 const fails = (text: string) => ({ code: 1, stdout: '', lastError: `Error: ${text}` })
 
-for (const [name, tool, serve] of pairs) {
+for (const [name, tool, serve] of combinations) {
   const suite = tool === tsctl && serve === bundled ? describe : describeWithEtcd
   suite(`roles by the tutorial: ${name}`, () => {
-    let server: Served
+    let server: RunningServer
     beforeAll(async () => {
       server = await serve()
     })
     afterAll(async () => {
       await server?.[Symbol.asyncDispose]()
     })
-    const run = (...words: string[]): Promise<Finished> =>
-      tool.run(words, { ETCDCTL_ENDPOINTS: server.endpoint })
-    const as = (user: string, ...words: string[]) => run(`--user=${user}`, ...words)
-    const type = (stdin: string, ...words: string[]): Promise<Finished> =>
-      tool.run(words, { ETCDCTL_ENDPOINTS: server.endpoint }, stdin)
+    const run = (...args: string[]): Promise<CommandResult> =>
+      tool.run(args, { ETCDCTL_ENDPOINTS: server.endpoint })
+    const runAs = (user: string, ...args: string[]) => run(`--user=${user}`, ...args)
+    const runWithStdin = (stdin: string, ...args: string[]): Promise<CommandResult> =>
+      tool.run(args, { ETCDCTL_ENDPOINTS: server.endpoint }, stdin)
 
-    test('users and roles are made, and authentication is enabled', async () => {
+    test('creates users and roles and enables authentication', async () => {
       expect(await run('role', 'add', 'root')).toMatchObject(ok('Role root created\n'))
-      const typed = await type('secret\n', 'user', 'add', 'root', '--interactive=false')
+      const typed = await runWithStdin('secret\n', 'user', 'add', 'root', '--interactive=false')
       expect(typed).toMatchObject(ok('User root created\n'))
       expect(await run('user', 'grant-role', 'root', 'root')).toMatchObject(
         ok('Role root is granted to user root\n'),
@@ -55,28 +55,28 @@ for (const [name, tool, serve] of pairs) {
       expect(await run('auth', 'enable')).toMatchObject(ok('Authentication Enabled\n'))
     })
 
-    test('a user gets at the keys of its role, and at no others', async () => {
-      expect(await as('user0:123', 'put', 'foo', 'bar')).toMatchObject(ok('OK\n'))
-      expect(await as('user0:123', 'get', 'foo')).toMatchObject(ok('foo\nbar\n'))
+    test('a user can access only the keys of its role', async () => {
+      expect(await runAs('user0:123', 'put', 'foo', 'bar')).toMatchObject(ok('OK\n'))
+      expect(await runAs('user0:123', 'get', 'foo')).toMatchObject(ok('foo\nbar\n'))
       const denied = fails('etcdserver: permission denied')
-      expect(await as('user0:123', 'get', 'foo1')).toMatchObject(denied)
-      expect(await as('user0:123', 'get', 'foo', '--prefix')).toMatchObject(denied)
-      expect(await as('user0:123', 'role', 'list')).toMatchObject(denied)
-      expect(await as('root:secret', 'get', 'foo1')).toMatchObject(ok(''))
+      expect(await runAs('user0:123', 'get', 'foo1')).toMatchObject(denied)
+      expect(await runAs('user0:123', 'get', 'foo', '--prefix')).toMatchObject(denied)
+      expect(await runAs('user0:123', 'role', 'list')).toMatchObject(denied)
+      expect(await runAs('root:secret', 'get', 'foo1')).toMatchObject(ok(''))
     })
 
-    test('who does not log in gets nothing', async () => {
+    test('rejects a client without valid credentials', async () => {
       expect(await run('get', 'foo')).toMatchObject(fails('etcdserver: user name is empty'))
-      expect(await as('user0:wrong', 'get', 'foo')).toMatchObject({ code: 2, stdout: '' })
+      expect(await runAs('user0:wrong', 'get', 'foo')).toMatchObject({ code: 2, stdout: '' })
     })
 
-    test('a role tells what it grants, to who has it', async () => {
-      const shown = 'Role role0\nKV Read:\n\tfoo\nKV Write:\n\tfoo\n'
-      expect(await as('user0:123', 'role', 'get', 'role0')).toMatchObject(ok(shown))
+    test('shows the permissions of a role to a user who has it', async () => {
+      const expectedOutput = 'Role role0\nKV Read:\n\tfoo\nKV Write:\n\tfoo\n'
+      expect(await runAs('user0:123', 'role', 'get', 'role0')).toMatchObject(ok(expectedOutput))
     })
 
-    test('when authentication is off again, everybody gets at everything', async () => {
-      const off = await as('root:secret', 'auth', 'disable')
+    test('allows anonymous access after authentication is disabled', async () => {
+      const off = await runAs('root:secret', 'auth', 'disable')
       expect(off).toMatchObject(ok('Authentication Disabled\n'))
       expect(await run('get', 'foo')).toMatchObject(ok('foo\nbar\n'))
     })

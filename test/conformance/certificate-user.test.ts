@@ -1,5 +1,5 @@
-// Users who are known by their client certificate, while somebody else edits users: a call that is
-// overtaken by such a change is judged anew, and the caller does not notice.
+// These tests authenticate by client certificate while the auth store is being modified. A call
+// that is overtaken by such a change is authorized again, and the caller sees no error.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { connected } from '../connection/connecting.js'
 import { startEmbedded } from '../support/embedded.js'
@@ -9,7 +9,7 @@ import { tlsFixture } from '../support/tls-fixture.js'
 const certFile = tlsFixture('server.crt')
 const keyFile = tlsFixture('server.key')
 const ca = tlsFixture('ca.crt')
-/** The certificate says root. */
+/** The client certificate identifies the user root. */
 const tls = {
   cert: tlsFixture('client.crt'),
   key: tlsFixture('client.key'),
@@ -18,8 +18,8 @@ const tls = {
   insecureTransport: true,
 }
 
-function isNotDisturbed(endpoint: () => string): void {
-  test('writes go on while users are edited', async () => {
+function testWritesDuringAuthChanges(endpoint: () => string): void {
+  test('writes succeed while the auth store is modified', async () => {
     await using connection = await connected(`https://${endpoint()}`, { tls })
     const { auth, kv } = connection
     await auth.userAdd({ name: 'root', password: 'pw' })
@@ -52,7 +52,7 @@ describe('the bundled server', () => {
     server = await startEmbedded({ storage: 'memory', config })
   })
   afterAll(() => server?.[Symbol.asyncDispose]())
-  isNotDisturbed(() => server.endpoint.replace('https://', ''))
+  testWritesDuringAuthChanges(() => server.endpoint.replace('https://', ''))
 })
 
 describeWithEtcd('a real etcd', () => {
@@ -63,5 +63,5 @@ describeWithEtcd('a real etcd', () => {
     etcd = await startRealEtcd({ scheme: 'https', flags })
   })
   afterAll(() => etcd?.[Symbol.asyncDispose]())
-  isNotDisturbed(() => etcd.endpoint)
+  testWritesDuringAuthChanges(() => etcd.endpoint)
 })

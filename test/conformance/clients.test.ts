@@ -1,13 +1,13 @@
-// Clients that other people wrote, as they come, on the bundled server: the whole etcd3 package
-// with its own pool, watcher, leases and locks; and @grpc/grpc-js with nothing but the messages.
+// These tests run unmodified third-party clients against the bundled server: the etcd3 package with
+// its own pool, watcher, leases and locks, and @grpc/grpc-js with only the protobuf messages.
 import { once } from 'node:events'
 import * as grpc from '@grpc/grpc-js'
 import { Etcd3 } from 'etcd3'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import * as rpc from '../../src/protocol/etcd/gen/rpc.js'
-import { type Embedded, startEmbedded } from '../support/embedded.js'
+import { type EmbeddedServer, startEmbedded } from '../support/embedded.js'
 
-let server: Embedded
+let server: EmbeddedServer
 beforeAll(async () => {
   server = await startEmbedded()
 })
@@ -33,7 +33,7 @@ describe('etcd3', () => {
     expect((await client.delete().prefix('etcd3/')).deleted).toBe('2')
   })
 
-  test('watches what comes and, from a revision, what was', async () => {
+  test('watches past events from a revision, then new events', async () => {
     const { header } = await client.put('watched').value('1')
     await client.put('watched').value('2')
     const watcher = await client
@@ -43,13 +43,11 @@ describe('etcd3', () => {
       .withPreviousKV()
       .create()
     const seen: (string | undefined)[][] = []
-    watcher.on('put', (pair, before) =>
-      seen.push([pair.value.toString(), before?.value.toString()]),
-    )
-    const gone = once(watcher, 'delete')
+    watcher.on('put', (kv, before) => seen.push([kv.value.toString(), before?.value.toString()]))
+    const deleted = once(watcher, 'delete')
     await client.put('watched').value('3')
     await client.delete().key('watched')
-    await gone
+    await deleted
     expect(seen).toEqual([
       ['1', undefined],
       ['2', '1'],
@@ -58,7 +56,7 @@ describe('etcd3', () => {
     await watcher.cancel()
   })
 
-  test('keeps a lease alive, and loses its keys when it ends', async () => {
+  test('keeps a lease alive, and loses its keys when it is revoked', async () => {
     const lease = client.lease(2)
     await lease.put('leased').value('v')
     const id = await lease.grant()
@@ -69,12 +67,12 @@ describe('etcd3', () => {
     expect(await client.get('leased').string()).toBeNull()
   })
 
-  test('sees a lease run out', async () => {
+  test('observes the expiry of a lease', async () => {
     const watcher = await client.watch().key('ending').create()
-    const gone = once(watcher, 'delete')
+    const deleted = once(watcher, 'delete')
     const { ID } = await client.leaseClient.leaseGrant({ TTL: 5 })
     await client.put('ending').value('v').lease(ID)
-    await gone
+    await deleted
     expect(await client.get('ending').string()).toBeNull()
     await watcher.cancel()
   })
@@ -92,7 +90,7 @@ describe('etcd3', () => {
     expect(again.responses[0]?.response_range?.kvs).toMatchObject([{ value: Buffer.from('new') }])
   })
 
-  test('locks: one at a time, the next when the one before lets go', async () => {
+  test('grants a lock to one holder at a time, and to the next after its release', async () => {
     const first = client.lock('resource').ttl(5)
     await first.acquire()
     await expect(client.lock('resource').ttl(5).acquire()).rejects.toThrow(/Failed to acquire/)
@@ -102,7 +100,7 @@ describe('etcd3', () => {
     await next.release()
   })
 
-  test('has the errors of etcd by their names', async () => {
+  test('reports the error messages of etcd', async () => {
     await expect(client.put('k').value('v').lease('12345')).rejects.toThrow(
       /requested lease not found/,
     )
@@ -149,9 +147,9 @@ describe('@grpc/grpc-js', () => {
   type Method<A, B> = ReturnType<typeof method<A, B>>
   const call = <A, B>(to: Method<A, B>, request: rpc.DeepPartial<A>): Promise<B> =>
     new Promise((resolve, reject) => {
-      client.makeUnaryRequest(to.path, to.write, to.read, request, (error, answer) => {
+      client.makeUnaryRequest(to.path, to.write, to.read, request, (error, reply) => {
         if (error !== null) reject(error)
-        else if (answer !== undefined) resolve(answer)
+        else if (reply !== undefined) resolve(reply)
       })
     })
   const open = <A, B>(to: Method<A, B>) =>
@@ -176,15 +174,15 @@ describe('@grpc/grpc-js', () => {
     expect(done.responses[0]?.response_put?.prev_kv).toMatchObject({ value: Buffer.from('1') })
   })
 
-  test('watches the history of a key and what comes after it', async () => {
+  test('watches past and new events of a key', async () => {
     const { header } = await call(methods.put, { key, value: Buffer.from('old') })
     const stream = open(methods.watch)
     const seen: string[] = []
     const start_revision = header?.revision ?? ''
     stream.write({ create_request: { key, start_revision } })
-    for await (const answer of stream as AsyncIterable<rpc.WatchResponse>) {
-      if (answer.created) await call(methods.put, { key, value: Buffer.from('new') })
-      seen.push(...answer.events.map(({ kv }) => kv?.value.toString() ?? ''))
+    for await (const reply of stream as AsyncIterable<rpc.WatchResponse>) {
+      if (reply.created) await call(methods.put, { key, value: Buffer.from('new') })
+      seen.push(...reply.events.map(({ kv }) => kv?.value.toString() ?? ''))
       if (seen.at(-1) === 'new') break
     }
     expect(seen).toEqual(['old', 'new'])
@@ -192,23 +190,23 @@ describe('@grpc/grpc-js', () => {
     stream.cancel()
   })
 
-  test('renews a lease, and is told that another is gone', async () => {
+  test('renews a lease, and gets TTL 0 for an unknown lease', async () => {
     const { ID } = await call(methods.grant, { TTL: '100' })
     const stream = open(methods.keepAlive)
     stream.write({ ID })
     stream.write({ ID: '99' })
     stream.end()
-    const answers: string[][] = []
+    const renewals: string[][] = []
     for await (const { ID: id, TTL } of stream as AsyncIterable<rpc.LeaseKeepAliveResponse>) {
-      answers.push([id, TTL])
+      renewals.push([id, TTL])
     }
-    expect(answers).toEqual([
+    expect(renewals).toEqual([
       [ID, '100'],
       ['99', '0'],
     ])
   })
 
-  test('gets code and text of an error', async () => {
+  test('receives the status code and message of an error', async () => {
     await expect(call(methods.put, {})).rejects.toMatchObject({
       code: grpc.status.INVALID_ARGUMENT,
       details: 'etcdserver: key is not provided',

@@ -1,6 +1,6 @@
-// Users of a cluster of three: what one member is told holds at all of them, tokens and permissions
-// alike, whoever leads; and a member that starts again knows no token of before. The same is asked
-// of members of a real etcd.
+// These tests check authentication in a three-member cluster. Tokens and permissions created
+// through one member are valid on all, whichever member leads, and a restarted member forgets
+// earlier tokens. The same tests run against a real etcd.
 import { generateKeyPairSync } from 'node:crypto'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -22,7 +22,7 @@ allowSlowTests()
 
 const flags = [
   ...['--heartbeat-interval=50', '--election-timeout=1000', '--bcrypt-cost=4'],
-  '--strict-reconfig-check=false', // else a learner has to wait for five seconds
+  '--strict-reconfig-check=false', // Otherwise adding a learner has to wait five seconds.
 ]
 const programs: Program[] = ['tsctl', 'etcd']
 
@@ -30,7 +30,7 @@ const invalidToken = 'Unauthenticated: etcdserver: invalid auth token'
 const denied = 'PermissionDenied: etcdserver: permission denied'
 const userEmpty = 'InvalidArgument: etcdserver: user name is empty'
 const oldRevision = 'InvalidArgument: etcdserver: revision of auth store is old'
-/** 3.4 and 3.7 give it another code. */
+/** etcd 3.4 and 3.7 use different status codes for this error. */
 const notForLearners = {
   tsctl: 'FailedPrecondition: etcdserver: rpc not supported for learner',
   etcd: 'Unavailable: etcdserver: rpc not supported for learner',
@@ -38,8 +38,8 @@ const notForLearners = {
 const key = Buffer.from('k')
 const other = Buffer.from('other')
 
-/** Calls one member after the other, with the token given. */
-class Users implements AsyncDisposable {
+/** Calls the members of a cluster one at a time with a given token. */
+class AuthClients implements AsyncDisposable {
   readonly cluster: ProcessCluster
   root = ''
   readonly #clients = new Map<ClusterMember, TokenClient>()
@@ -49,8 +49,8 @@ class Users implements AsyncDisposable {
   }
 
   client(member: ClusterMember): TokenClient {
-    const found = this.#clients.get(member)
-    if (found !== undefined) return found
+    const existing = this.#clients.get(member)
+    if (existing !== undefined) return existing
     const client = new TokenClient(Number(member.endpoint.split(':').at(-1)))
     this.#clients.set(member, client)
     return client
@@ -60,7 +60,7 @@ class Users implements AsyncDisposable {
     return this.client(member).outcome(method, fields as never, token)
   }
 
-  /** The outcome at each member. */
+  /** Returns the outcome of the call on each member. */
   async everywhere(method: Method, fields: Fields<Method>, token?: string): Promise<string[]> {
     const outcomes: string[] = []
     for (const member of this.cluster.members) {
@@ -70,23 +70,25 @@ class Users implements AsyncDisposable {
   }
 
   /**
-   * As everywhere(); but a member that has not heard of the last change yet may say that what it
-   * goes by is old, and is asked again. It must not go by it.
+   * Like `everywhere()`, but retries while a member that has not applied the last change reports an
+   * old auth revision. Such a member must not authorize by its stale state.
    */
   async settledEverywhere(method: Method, fields: Fields<Method>, token: string) {
     const outcomes: string[] = []
     for (const member of this.cluster.members) {
-      const outcome = await eventually('the member knows', async () => {
-        const told = await this.at(member, method, fields, token)
-        return told === oldRevision ? undefined : told
+      const outcome = await eventually('the member has applied the change', async () => {
+        const result = await this.at(member, method, fields, token)
+        return result === oldRevision ? undefined : result
       })
       outcomes.push(outcome)
     }
     return outcomes
   }
 
-  /** Root, and ann, who may read and write the key by the role some. */
-  async begin(): Promise<void> {
+  /**
+   * Creates root and ann, whose role `some` can read and write the key, and enables authentication.
+   */
+  async setUp(): Promise<void> {
     const [first] = this.cluster.members as [ClusterMember]
     const client = this.client(first)
     const perm = { permType: Type.READWRITE, key }
@@ -98,7 +100,7 @@ class Users implements AsyncDisposable {
     await client.call('UserGrantRole', { user: 'ann', role: 'some' })
     await client.call('AuthEnable', {})
     this.root = await client.logIn('root', 'r')
-    // A member that is behind does not know yet that authentication is on.
+    // A lagging member may not know yet that authentication is enabled.
     expect(await this.settledEverywhere('Range', { key }, this.root)).toEqual(all('ok'))
   }
 
@@ -106,10 +108,10 @@ class Users implements AsyncDisposable {
     return this.client(member).call('Status', {}, this.root)
   }
 
-  /** The auth revision too, where it can be asked for: etcd 3.4 dies at the question. */
+  /** Returns the KV hash and, where possible, the auth revision. etcd 3.4 crashes on AuthStatus. */
   async stateAt(member: ClusterMember): Promise<string> {
     const client = this.client(member)
-    // A read first: after it the member is as far as the others.
+    // A linearizable read first makes the member catch up.
     await client.call('Range', { key }, this.root)
     const { hash } = await client.call('HashKV', {}, this.root)
     if (member.program === 'etcd') return String(hash)
@@ -132,20 +134,23 @@ class Users implements AsyncDisposable {
   }
 }
 
-async function startThree(program: Program, more: readonly string[] = []) {
-  return startProcessCluster({ programs: [program, program, program], flags: [...flags, ...more] })
+async function startThree(program: Program, extraFlags: readonly string[] = []) {
+  return startProcessCluster({
+    programs: [program, program, program],
+    flags: [...flags, ...extraFlags],
+  })
 }
 
 type Three = readonly [ClusterMember, ClusterMember, ClusterMember]
 const all = <T>(outcome: T): T[] => [outcome, outcome, outcome]
 
-describe.concurrent.each(programs)('users of three members of %s', (program) => {
+describe.concurrent.each(programs)('authentication on three members of %s', (program) => {
   beforeEach(({ skip }) => skip(program === 'etcd' && skipsEtcd, etcdSkipReason))
 
-  test('have tokens that are good at all, until a member starts again', async () => {
+  test('a token is valid on every member until that member restarts', async () => {
     await using cluster = await startThree(program)
-    await using users = new Users(cluster)
-    await users.begin()
+    await using users = new AuthClients(cluster)
+    await users.setUp()
     const [first, second, third] = cluster.members as unknown as Three
     const ann = await users.client(second).logIn('ann', 'a')
     expect(await users.everywhere('Put', { key }, ann)).toEqual(all('ok'))
@@ -160,7 +165,7 @@ describe.concurrent.each(programs)('users of three members of %s', (program) => 
     expect(await users.at(leader, 'MoveLeader', { targetID }, users.root)).toBe('ok')
     expect(await users.everywhere('Put', { key }, ann)).toEqual(all('ok'))
 
-    // Etcd writes with a delay how far it is; after a crash it might do a login once more.
+    // etcd persists its applied index with a delay, so after a crash it might replay a login.
     await third.stop(program === 'tsctl' ? 'SIGKILL' : 'SIGTERM')
     await third.start()
     expect(await users.everywhere('Put', { key }, ann)).toEqual(['ok', 'ok', invalidToken])
@@ -170,7 +175,7 @@ describe.concurrent.each(programs)('users of three members of %s', (program) => 
 
     await next.stop('SIGKILL')
     const rest = cluster.members.filter((member) => member !== next)
-    await eventually('the others go on', async () => {
+    await eventually('the other members serve reads', async () => {
       const outcomes = await Promise.all(
         rest.map((each) => users.at(each, 'Range', { key }, again)),
       )
@@ -178,10 +183,10 @@ describe.concurrent.each(programs)('users of three members of %s', (program) => 
     })
   })
 
-  test('may everywhere what they may at one, at once', async () => {
+  test('a permission change takes effect on all members immediately', async () => {
     await using cluster = await startThree(program)
-    await using users = new Users(cluster)
-    await users.begin()
+    await using users = new AuthClients(cluster)
+    await users.setUp()
     const [first, second] = cluster.members as unknown as Three
     const ann = await users.client(second).logIn('ann', 'a')
     for (let round = 0; round < 6; round++) {
@@ -204,14 +209,14 @@ describe.concurrent.each(programs)('users of three members of %s', (program) => 
     expect(states.size).toBe(1)
   })
 
-  test('are known to a learner, which serves little', async () => {
+  test('a learner checks tokens and permissions, and serves only serializable reads', async () => {
     await using cluster = await startThree(program)
-    await using users = new Users(cluster)
-    await users.begin()
+    await using users = new AuthClients(cluster)
+    await users.setUp()
     const [first] = cluster.members as unknown as Three
     const learner = await cluster.newMember(program)
     const added = { peerURLs: [learner.peerUrl], isLearner: true }
-    await eventually('the cluster takes another member', async () => {
+    await eventually('the cluster accepts another member', async () => {
       const outcome = await users.at(first, 'MemberAdd', added, users.root)
       return outcome === 'ok' ? true : undefined
     })
@@ -221,27 +226,27 @@ describe.concurrent.each(programs)('users of three members of %s', (program) => 
     ])
     const ann = await users.client(first).logIn('ann', 'a')
     const stale = { key, serializable: true }
-    await eventually('it knows the token', async () => {
+    await eventually('the learner accepts the token', async () => {
       const outcome = await users.at(learner, 'Range', stale, ann)
       return outcome === 'ok' ? true : undefined
     })
-    const asked = async (method: Method, fields: Fields<Method>, token?: string) =>
+    const callLearner = async (method: Method, fields: Fields<Method>, token?: string) =>
       users.at(learner, method, fields, token)
-    expect(await asked('Range', { key: other, serializable: true }, ann)).toBe(denied)
-    expect(await asked('Range', stale)).toBe(userEmpty)
-    expect(await asked('Range', stale, 'AAAAAAAAAAAAAAAA.7')).toBe(invalidToken)
+    expect(await callLearner('Range', { key: other, serializable: true }, ann)).toBe(denied)
+    expect(await callLearner('Range', stale)).toBe(userEmpty)
+    expect(await callLearner('Range', stale, 'AAAAAAAAAAAAAAAA.7')).toBe(invalidToken)
     for (const [method, fields] of [
       ['Range', { key }],
       ['Put', { key }],
       ['Authenticate', { name: 'ann', password: 'a' }],
       ['UserList', {}],
     ] as const) {
-      expect(await asked(method, fields, ann)).toBe(notForLearners[program])
+      expect(await callLearner(method, fields, ann)).toBe(notForLearners[program])
     }
   })
 })
 
-test.concurrent('signed tokens need no member to know them, until something changes', async () => {
+test.concurrent('a JWT survives a member restart and is valid until the auth store changes', async () => {
   const dir = await mkdtemp(path.join(tmpdir(), 'cluster-jwt-'))
   try {
     const { privateKey, publicKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' })
@@ -250,8 +255,8 @@ test.concurrent('signed tokens need no member to know them, until something chan
     await writeFile(at.public, publicKey.export({ type: 'spki', format: 'pem' }))
     const flag = `--auth-token=jwt,sign-method=ES256,priv-key=${at.private},pub-key=${at.public}`
     await using cluster = await startThree('tsctl', [flag])
-    await using users = new Users(cluster)
-    await users.begin()
+    await using users = new AuthClients(cluster)
+    await users.setUp()
     const [first, , third] = cluster.members as unknown as Three
     const ann = await users.client(first).logIn('ann', 'a')
     await third.stop('SIGKILL')
@@ -259,7 +264,7 @@ test.concurrent('signed tokens need no member to know them, until something chan
     expect(await users.everywhere('Put', { key }, ann)).toEqual(all('ok'))
     expect(await users.everywhere('Range', { key: other }, ann)).toEqual(all(denied))
     expect(await users.at(first, 'RoleAdd', { name: 'more' }, users.root)).toBe('ok')
-    // Each read waits until its member knows of the change.
+    // Each read waits until its member has applied the change.
     expect(await users.everywhere('Range', { key }, ann)).toEqual(all(oldRevision))
     expect(await users.everywhere('Put', { key }, ann)).toEqual(all(oldRevision))
     const again = await users.client(third).logIn('ann', 'a')

@@ -1,20 +1,21 @@
-// Six rounds of chaos.ts over three real processes; `npx tsx scripts/chaos.ts` goes on longer.
+// This test runs six rounds of the chaos test on three real processes. `npx tsx scripts/chaos.ts`
+// runs it for longer.
 import { expect, test } from 'vitest'
-import { chaos } from '../support/chaos.js'
+import { runChaos } from '../support/chaos.js'
 import { startProcessCluster } from '../support/cluster.js'
 import { seededRandom } from '../support/cutting-proxy.js'
 import { allowSlowTests } from '../support/timeouts.js'
 
 allowSlowTests()
 
-test('answers stay true while members and clients are killed, suspended and lose disks', async () => {
+test('responses stay linearizable while members and clients are killed, suspended and lose disks', async () => {
   const flags = ['--heartbeat-interval=50', '--election-timeout=500', '--snapshot-count=100']
   const more = ['--snapshot-catchup-entries=200', '--log-level=warn']
   await using cluster = await startProcessCluster({
     programs: ['tsctl', 'tsctl', 'tsctl'],
     flags: [...flags, ...more],
   })
-  const result = await chaos(cluster, { rounds: 6, random: seededRandom(6) })
+  const result = await runChaos(cluster, { rounds: 6, random: seededRandom(6) })
   expect(result.answered).toBeGreaterThan(100)
   expect(result).toMatchObject({ kills: 5, pauses: 1, lostDisks: 1 })
   expect(result.holds).toBeGreaterThan(1)

@@ -1,7 +1,6 @@
-// Clients that know three endpoints while the leader is killed: Node's etcd3, Go's etcdctl and
-// tsctl's own connection. They hear nothing from members of the bundled server that members of a
-// real etcd do not say as well, they go on by themselves, and what was acknowledged is there
-// afterwards.
+// These tests kill the leader while three clients, each configured with all three endpoints, are
+// writing: Node's etcd3, Go's etcdctl and tsctl's own connection. The clients must see only errors
+// thon a real etcd also returns, recover by themselves, and lose no acknowledged write.
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import { Etcd3 } from 'etcd3'
@@ -9,10 +8,10 @@ import { expect, test } from 'vitest'
 import type { Connection } from '../../src/connection/connection.js'
 import { connected } from '../connection/connecting.js'
 import {
-  leaderOf,
   type ProcessCluster,
   type Program,
   startProcessCluster,
+  waitForLeader,
 } from '../support/cluster.js'
 import { describeWithEtcd } from '../support/real-etcd.js'
 import { allowSlowTests } from '../support/timeouts.js'
@@ -20,14 +19,17 @@ import { allowSlowTests } from '../support/timeouts.js'
 allowSlowTests()
 
 const flags = ['--heartbeat-interval=50', '--election-timeout=500']
-/** Acknowledged before the leader is killed, and again afterwards. */
+/**
+ * The number of writes that must be acknowledged before the leader is killed, and again afterwards.
+ */
 const acknowledgedMin = 10
-const patienceMs = 2_000
+const timeoutMs = 2_000
 
-/** What a write may end with that a follower has passed on to a leader that is dead. */
-const lost = /context deadline exceeded|etcdserver: (request timed out|no leader|leader changed)/
-/** Or what the dead one had taken in, or was about to. */
-const broken =
+/** The errors allowed for a write that a follower forwarded to the dead leader. */
+const forwardingErrors =
+  /context deadline exceeded|etcdserver: (request timed out|no leader|leader changed)/
+/** The errors allowed for a write that was sent, or about to be sent, to the dead leader itself. */
+const connectionErrors =
   /transport is closing|connection (to \S+ lost|error|refused|reset|closed|dropped)|ECONN|EOF/i
 
 interface Writer {
@@ -35,11 +37,11 @@ interface Writer {
   put(key: string, value: string): Promise<unknown>
 }
 
-/** Writes one key after the other, until enough is acknowledged of what began after the kill. */
-class Load {
+/** Writes keys one at a time until enough writes that started after the kill are acknowledged. */
+class WriteLoad {
   readonly acknowledged = new Map<string, string>()
   readonly errors: string[] = []
-  /** Resolves when enough is acknowledged for the leader to be killed. */
+  /** Resolves when enough writes are acknowledged for the leader to be killed. */
   readonly warm: Promise<void>
   readonly done: Promise<void>
   isKilled = false
@@ -71,7 +73,7 @@ class Load {
 function etcdctl({ endpoints }: ProcessCluster): Writer {
   const env = { PATH: process.env.PATH, ETCDCTL_API: '3', ETCDCTL_ENDPOINTS: endpoints.join(',') }
   const run = promisify(execFile)
-  const flag = `--command-timeout=${patienceMs}ms`
+  const flag = `--command-timeout=${timeoutMs}ms`
   return {
     name: 'etcdctl',
     put: (key, value) => run('etcdctl', [flag, 'put', key, value], { env, timeout: 60_000 }),
@@ -83,36 +85,45 @@ const etcd3 = (client: Etcd3): Writer => ({
   put: (key, value) => client.put(key).value(value).exec(),
 })
 
-const own = ({ kv }: Connection): Writer => ({
+const tsctlWriter = ({ kv }: Connection): Writer => ({
   name: 'own',
   put: (key, value) =>
-    kv.put({ key: Buffer.from(key), value: Buffer.from(value) }, { deadlineMs: patienceMs }),
+    kv.put({ key: Buffer.from(key), value: Buffer.from(value) }, { deadlineMs: timeoutMs }),
 })
 
 describeWithEtcd('clients of three members, whose leader is killed', () => {
   const programs: Program[] = ['tsctl', 'etcd']
-  test.concurrent.each(programs)('of %s', async (program) => {
-    await using cluster = await startProcessCluster({
-      programs: [program, program, program],
-      flags,
-    })
-    await using connection = await connected(cluster.endpoints)
-    const client = new Etcd3({ hosts: cluster.endpoints.map((endpoint) => `http://${endpoint}`) })
-    try {
-      const loads = [etcdctl(cluster), etcd3(client), own(connection)].map((each) => new Load(each))
-      const leader = await leaderOf(cluster.members)
-      await Promise.all(loads.map(({ warm }) => warm))
-      await leader.stop('SIGKILL')
-      for (const load of loads) load.isKilled = true
-      await Promise.all(loads.map(({ done }) => done))
-      for (const { acknowledged, errors } of loads) {
-        expect(errors.filter((error) => !lost.test(error) && !broken.test(error))).toEqual([])
-        for (const [key, value] of acknowledged) {
-          expect(await client.get(key).string()).toBe(value)
+  test.concurrent.each(programs)(
+    'recover and lose no acknowledged write with %s',
+    async (program) => {
+      await using cluster = await startProcessCluster({
+        programs: [program, program, program],
+        flags,
+      })
+      await using connection = await connected(cluster.endpoints)
+      const client = new Etcd3({ hosts: cluster.endpoints.map((endpoint) => `http://${endpoint}`) })
+      try {
+        const loads = [etcdctl(cluster), etcd3(client), tsctlWriter(connection)].map(
+          (each) => new WriteLoad(each),
+        )
+        const leader = await waitForLeader(cluster.members)
+        await Promise.all(loads.map(({ warm }) => warm))
+        await leader.stop('SIGKILL')
+        for (const load of loads) load.isKilled = true
+        await Promise.all(loads.map(({ done }) => done))
+        for (const { acknowledged, errors } of loads) {
+          expect(
+            errors.filter(
+              (error) => !forwardingErrors.test(error) && !connectionErrors.test(error),
+            ),
+          ).toEqual([])
+          for (const [key, value] of acknowledged) {
+            expect(await client.get(key).string()).toBe(value)
+          }
         }
+      } finally {
+        client.close()
       }
-    } finally {
-      client.close()
-    }
-  })
+    },
+  )
 })

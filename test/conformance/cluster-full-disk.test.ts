@@ -1,7 +1,7 @@
-// A full disk at one of three members: the others go on, it says what is wrong, nothing that was
-// acknowledged is lost, and once there is room it goes on where it stopped. Once with processes,
-// one of them on a small file system of its own (Linux, root), and once in this process, on files
-// whose writes fail.
+// These tests fill the disk of one of three members. The others must keep serving, the member must
+// report the problem, no acknowledged write may be lost, and the member must resume once space is
+// freed. They run with separate processes, one on a small file system (Linux, root), and in this
+// process with writes that fail.
 import { execFileSync } from 'node:child_process'
 import { mkdirSync } from 'node:fs'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
@@ -17,31 +17,31 @@ import { startServer } from '../../src/server/server.js'
 import { run } from '../cli/framework/run.js'
 import {
   eventually,
-  leaderOf,
-  type Reachable,
-  sameHash,
+  type ReachableMember,
   startProcessCluster,
+  waitForLeader,
+  waitForSameHash,
   withMember,
 } from '../support/cluster.js'
-import { moveLeader, put, valueAt } from '../support/cluster-calls.js'
+import { moveLeader, put, readValue } from '../support/cluster-calls.js'
 import { fillingFiles } from '../support/filling-files.js'
 import { freePorts } from '../support/free-ports.js'
 import { allowSlowTests } from '../support/timeouts.js'
 
 allowSlowTests()
 
-interface Member extends Reachable {
+interface Member extends ReachableMember {
   readonly log: readonly string[]
 }
 
-/** Three members; the disk of the first can be filled. */
-interface Ground extends AsyncDisposable {
+/** Three members, of which the first has a disk that can be filled. */
+interface FullDiskCluster extends AsyncDisposable {
   readonly members: readonly [Member, Member, Member]
   fill(): Promise<void>
   free(): Promise<void>
 }
 
-async function inThisProcess(): Promise<Ground> {
+async function inThisProcess(): Promise<FullDiskCluster> {
   const dir = await mkdtemp(path.join(tmpdir(), 'full-disk-'))
   const ports = await freePorts(6)
   const disk = fillingFiles(systemFiles)
@@ -83,7 +83,7 @@ async function inThisProcess(): Promise<Ground> {
   }
 }
 
-async function withProcesses(): Promise<Ground> {
+async function withProcesses(): Promise<FullDiskCluster> {
   const dir = await mkdtemp(path.join(tmpdir(), 'full-disk-'))
   const mount = path.join(dir, 'small')
   mkdirSync(mount)
@@ -102,7 +102,7 @@ async function withProcesses(): Promise<Ground> {
     return {
       members: cluster.members as unknown as [Member, Member, Member],
       async fill() {
-        // More than there is: the write takes what it gets, and fails.
+        // This is more than fits, so the write uses up the free space and fails.
         await writeFile(filler, Buffer.alloc(8 * 1024 * 1024)).catch(() => {})
       },
       free: () => rm(filler),
@@ -120,7 +120,7 @@ async function withProcesses(): Promise<Ground> {
 function canMount(): boolean {
   if (process.platform !== 'linux' || process.getuid?.() !== 0) return false
   try {
-    // In a name space of its own, so that nothing is left behind.
+    // Mount in a separate namespace, so that nothing is left behind.
     execFileSync('unshare', ['-m', 'mount', '-t', 'tmpfs', 'tmpfs', '/mnt'], { stdio: 'ignore' })
     return true
   } catch {
@@ -128,83 +128,91 @@ function canMount(): boolean {
   }
 }
 
-const grounds = [
+const setups = [
   { what: 'in this process', start: inThisProcess, isPossible: true },
   { what: 'in processes, on a file system that is full', start: withProcesses },
 ]
 
-/** A few of them are more than the room that the log has taken ahead of its end. */
+/** A few such values exceed the space that the WAL has preallocated. */
 const large = (text: string): string => text.padEnd(200_000, '.')
 
-const impatientPut = (member: Member, key: string, value: string) =>
+const putWithShortDeadline = (member: Member, key: string, value: string) =>
   withMember(member, ({ kv }) =>
     kv.put({ key: Buffer.from(key), value: Buffer.from(value) }, { deadlineMs: 1_000 }),
   )
 
-const saysFull = ({ log }: Member): boolean =>
+const hasLoggedFullDisk = ({ log }: Member): boolean =>
   log.some((line) => line.includes('no space left for the log; waiting for room'))
 
-describe.each(grounds)('a full disk, $what', ({ start, isPossible = canMount() }) => {
+describe.each(setups)('a full disk, $what', ({ start, isPossible = canMount() }) => {
   const title = isPossible ? '' : ' (skipped: only root may mount a small file system)'
 
-  test.skipIf(!isPossible)(`of a follower${title}`, async () => {
-    await using ground = await start()
-    const [full, second, third] = ground.members
-    await moveLeader(ground, second)
-    await put(full, 'k', large('before'))
-    await ground.fill()
-    for (let i = 0; i < 5; i++) await put(third, 'k', large(`meanwhile ${i}`))
-    expect(await valueAt(third, 'k')).toBe(large('meanwhile 4'))
-    const refusal = await eventually('the refusal', () =>
-      put(full, 'other', large('x')).then(
-        () => undefined,
-        (error: Error) => (/no space left on the disk/.test(error.message) ? error : undefined),
-      ),
-    )
-    expect(refusal.message).toBe('etcdserver: no space left on the disk of this member')
-    expect(saysFull(full)).toBe(true)
-    // Both the status of the member and the refusal tell of it: it is one disk.
-    const doctor = await run(['doctor', `--endpoints=${full.endpoint}`], { connection: 'real' })
-    expect(`${doctor.stdout}`.match(/.*disk of.*/g)).toEqual([
-      'FAILURE  alarms         the disk of m1 is full, and it refuses writes',
-    ])
-    expect(await leaderOf([second, third])).toBe(second)
+  test.skipIf(!isPossible)(
+    `a follower rejects writes and recovers when space is freed${title}`,
+    async () => {
+      await using fixture = await start()
+      const [full, second, third] = fixture.members
+      await moveLeader(fixture, second)
+      await put(full, 'k', large('before'))
+      await fixture.fill()
+      for (let i = 0; i < 5; i++) await put(third, 'k', large(`meanwhile ${i}`))
+      expect(await readValue(third, 'k')).toBe(large('meanwhile 4'))
+      const rejection = await eventually('the refusal', () =>
+        put(full, 'other', large('x')).then(
+          () => undefined,
+          (error: Error) => (/no space left on the disk/.test(error.message) ? error : undefined),
+        ),
+      )
+      expect(rejection.message).toBe('etcdserver: no space left on the disk of this member')
+      expect(hasLoggedFullDisk(full)).toBe(true)
+      // Both the member's status and the rejected write report the full disk, and doctor must list
+      // it once.
+      const doctor = await run(['doctor', `--endpoints=${full.endpoint}`], { connection: 'real' })
+      expect(`${doctor.stdout}`.match(/.*disk of.*/g)).toEqual([
+        'FAILURE  alarms         the disk of m1 is full, and it refuses writes',
+      ])
+      expect(await waitForLeader([second, third])).toBe(second)
 
-    await ground.free()
-    await eventually('it takes part again', () => put(full, 'k', 'after'))
-    expect(await valueAt(full, 'k')).toBe('after')
-    await sameHash(ground.members)
-  })
+      await fixture.free()
+      await eventually('the member accepts writes again', () => put(full, 'k', 'after'))
+      expect(await readValue(full, 'k')).toBe('after')
+      await waitForSameHash(fixture.members)
+    },
+  )
 
-  test.skipIf(!isPossible)(`of the leader${title}`, async () => {
-    await using ground = await start()
-    const [full, second, third] = ground.members
-    await moveLeader(ground, full)
-    await put(full, 'k', large('before'))
-    await ground.fill()
-    // Whether this one is done nobody can say: the others may have it.
-    const unsure = impatientPut(full, 'unsure', large('x')).catch(() => {})
-    const acknowledged: string[] = []
-    for (let i = 0; i < 5; i++) {
-      const value = large(`meanwhile ${i}`)
-      // A follower may pass it on to the leader that cannot take it; as with etcd, it is lost then.
-      const member = i % 2 === 0 ? second : third
-      await eventually('a write', () => impatientPut(member, `k${i}`, value))
-      acknowledged.push(value)
-    }
-    expect([second, third]).toContain(await leaderOf([second, third]))
-    await expect(put(full, 'k', 'refused')).rejects.toThrow('no space left on the disk')
-    expect(saysFull(full)).toBe(true)
-
-    await ground.free()
-    await unsure
-    await eventually('it takes part again', () => put(full, 'last', 'after'))
-    await sameHash(ground.members)
-    for (const member of ground.members) {
-      expect(await valueAt(member, 'k')).toBe(large('before'))
-      for (const [i, value] of acknowledged.entries()) {
-        expect(await valueAt(member, `k${i}`)).toBe(value)
+  test.skipIf(!isPossible)(
+    `the leader is replaced and no acknowledged write is lost${title}`,
+    async () => {
+      await using fixture = await start()
+      const [full, second, third] = fixture.members
+      await moveLeader(fixture, full)
+      await put(full, 'k', large('before'))
+      await fixture.fill()
+      // The outcome of this write is unknown, because the other members may have received it.
+      const uncertainWrite = putWithShortDeadline(full, 'unsure', large('x')).catch(() => {})
+      const acknowledged: string[] = []
+      for (let i = 0; i < 5; i++) {
+        const value = large(`meanwhile ${i}`)
+        // A follower may forward the write to the leader that cannot store it. As with etcd, it is
+        // then lost.
+        const member = i % 2 === 0 ? second : third
+        await eventually('a write', () => putWithShortDeadline(member, `k${i}`, value))
+        acknowledged.push(value)
       }
-    }
-  })
+      expect([second, third]).toContain(await waitForLeader([second, third]))
+      await expect(put(full, 'k', 'refused')).rejects.toThrow('no space left on the disk')
+      expect(hasLoggedFullDisk(full)).toBe(true)
+
+      await fixture.free()
+      await uncertainWrite
+      await eventually('the member accepts writes again', () => put(full, 'last', 'after'))
+      await waitForSameHash(fixture.members)
+      for (const member of fixture.members) {
+        expect(await readValue(member, 'k')).toBe(large('before'))
+        for (const [i, value] of acknowledged.entries()) {
+          expect(await readValue(member, `k${i}`)).toBe(value)
+        }
+      }
+    },
+  )
 })

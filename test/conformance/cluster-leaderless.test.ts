@@ -1,5 +1,6 @@
-// What a client does while a cluster has no leader, on members of the bundled server and of a real
-// etcd: leases, locks and writes wait for one, and a time limit has one text.
+// These tests check a client's behavior while the cluster has no leader, on the bundled server and
+// on a real etcd. Leases, locks and writes wait for a leader, and every timeout produces the same
+// message.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { createMutex } from '../../src/connection/concurrency/lease-queue.js'
 import { openSession } from '../../src/connection/concurrency/session.js'
@@ -16,14 +17,14 @@ const flags = ['--heartbeat-interval=50', '--election-timeout=500']
 const key = Buffer.from('k')
 const never = new AbortController().signal
 
-/** Resolves when the member has ended streams because there has been no leader for a while. */
-async function noLeader(connection: Connection): Promise<void> {
+/** Resolves when the member closes its streams because it has had no leader for a while. */
+async function waitForNoLeader(connection: Connection): Promise<void> {
   for await (const { canceled, cancel_reason } of connection.watch({ key })) {
     if (canceled) expect(cancel_reason).toBe('etcdserver: no leader')
   }
 }
 
-function holdsOn(program: Program): void {
+function defineTests(program: Program): void {
   let cluster: Awaited<ReturnType<typeof startProcessCluster>>
   let member: ClusterMember
   let other: ClusterMember
@@ -33,15 +34,15 @@ function holdsOn(program: Program): void {
   })
   afterAll(() => cluster?.[Symbol.asyncDispose]())
 
-  test('leases, locks and writes wait for a leader, and time that is over has one text', async () => {
+  test('leases, locks and writes wait for a leader, and all timeouts print the same error', async () => {
     await using connection = await connected(member.endpoint)
     const [holder, next] = [await openSession(connection, 600), await openSession(connection, 600)]
-    const [held, wanted] = [holder, next].map((session) => createMutex(connection, session, key))
+    const [held, waiting] = [holder, next].map((session) => createMutex(connection, session, key))
     await held?.lock(never)
-    const lockedNext = wanted?.lock(never)
+    const lockedNext = waiting?.lock(never)
     const { ID } = await connection.lease.leaseGrant({ TTL: '600' })
 
-    const lost = noLeader(connection)
+    const lost = waitForNoLeader(connection)
     await other.stop('SIGKILL')
     await lost
     const renewals = connection.keepAlive(ID, { ttlSeconds: 600 })[Symbol.asyncIterator]()
@@ -55,25 +56,25 @@ function holdsOn(program: Program): void {
         'Error: context deadline exceeded\n',
     )
     const written = connection.kv.put({ key })
-    const words = [
+    const commands = [
       ['get', 'k'],
       ['put', 'short', 'v'],
       ['user', 'list'],
-      // Etcd 3.4 tells what it knows by itself.
+      // etcd 3.4 serves the member list from its local state.
       ...(program === 'tsctl' ? [['member', 'list']] : []),
       ['lease', 'grant', '60'],
     ]
-    const limited = Array.from({ length: 5 }, () => words).flat()
-    const answers = await Promise.all(
-      limited.map(async (words, at) => {
+    const limited = Array.from({ length: 5 }, () => commands).flat()
+    const errorLines = await Promise.all(
+      limited.map(async (args, at) => {
         const limit = `--command-timeout=${200 + 7 * at}ms`
-        const argv = [...words, limit, `--endpoints=${member.endpoint}`]
+        const argv = [...args, limit, `--endpoints=${member.endpoint}`]
         return lastLine(await run(argv, { connection: 'real' }))
       }),
     )
-    expect([...new Set(answers.map((line) => line.replace(/^.*\((.*)\)$/, 'Error: $1')))]).toEqual([
-      'Error: context deadline exceeded',
-    ])
+    expect([
+      ...new Set(errorLines.map((line) => line.replace(/^.*\((.*)\)$/, 'Error: $1'))),
+    ]).toEqual(['Error: context deadline exceeded'])
 
     const once = ['lease', 'keep-alive', '--once', BigInt(ID).toString(16), '--command-timeout=3s']
     const refused = await run([...once, `--endpoints=${member.endpoint}`], { connection: 'real' })
@@ -91,5 +92,5 @@ function holdsOn(program: Program): void {
   })
 }
 
-describe('members of the bundled server', () => holdsOn('tsctl'))
-describeWithEtcd('members of a real etcd', () => holdsOn('etcd'))
+describe('members of the bundled server', () => defineTests('tsctl'))
+describeWithEtcd('members of a real etcd', () => defineTests('etcd'))

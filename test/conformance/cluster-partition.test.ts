@@ -1,6 +1,7 @@
-// A real partition of three members, each on a machine of its own (a network namespace): the cable
-// of the leader is pulled. It refuses, with the errors that etcd has for it; the others serve; and
-// after healing all have the same data. The same is asked of three members of a real etcd.
+// These tests partition three members that each run in their own network namespace, by
+// disconnecting the leader. It must reject requests with etcd's errors while the others keep
+// serving, and all must have the same data after the partition heals. The same test runs against a
+// real etcd.
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
@@ -9,28 +10,32 @@ import { TokenClient } from '../server/token-client.js'
 import {
   type ClusterMember,
   eventually,
-  leaderOf,
   type Program,
-  sameHash,
   startProcessCluster,
+  waitForLeader,
+  waitForSameHash,
   withMember,
 } from '../support/cluster.js'
-import { put, valueAt } from '../support/cluster-calls.js'
-import { type Machines, startMachines, whyNoMachines } from '../support/network-namespaces.js'
+import { put, readValue } from '../support/cluster-calls.js'
+import {
+  type NamespaceMachines,
+  namespacesSkipReason,
+  startMachines,
+} from '../support/network-namespaces.js'
 import { etcdSkipReason, skipsEtcd } from '../support/real-etcd.js'
 import { allowSlowTests } from '../support/timeouts.js'
 
 allowSlowTests()
 
 const flags = ['--heartbeat-interval=50', '--election-timeout=500']
-const reason = whyNoMachines()
+const reason = namespacesSkipReason()
 
-async function startOn(machines: Machines, program: Program, dir: string) {
+async function startOn(machines: NamespaceMachines, program: Program, dir: string) {
   return startProcessCluster({
     programs: [program, program, program],
     flags: [...flags, '--pre-vote'],
-    placeOf: (at) => {
-      // As etcd 3.4 wants it: a host and a port, which together are the name of the file.
+    locationOf: (at) => {
+      // etcd 3.4 requires a host and a port, which together form the socket's file name.
       const socket = `${dir}/localhost:${at + 1}`
       return {
         endpoint: `unix://${socket}`,
@@ -43,67 +48,76 @@ async function startOn(machines: Machines, program: Program, dir: string) {
 }
 
 /**
- * As a program does that writes again until it succeeds. How long that takes is not asked here: in
- * ticks, ../raft/election-time.test.ts does.
+ * Retries a write until it succeeds, as an application would. How long that takes is not checked
+ * here; the Raft election time tests measure it in ticks.
  */
 async function untilServed(member: ClusterMember): Promise<void> {
-  await eventually('the larger part serves', () =>
+  await eventually('the majority serves', () =>
     withMember(member, ({ kv }) =>
       kv.put({ key, value: Buffer.from('majority') }, { deadlineMs: 1000 }),
     ),
   )
 }
 
-/** What a client hears that neither repeats anything nor has a deadline of its own. */
-async function refusals(member: ClusterMember, methods: readonly Question[]): Promise<string[]> {
+/** Returns the outcomes seen by a client that has no retries and no deadline. */
+async function callOutcomes(
+  member: ClusterMember,
+  methods: readonly KvMethod[],
+): Promise<string[]> {
   await using client = new TokenClient(member.endpoint.replace('unix://', ''))
   return await Promise.all(methods.map((method) => client.outcome(method, { key })))
 }
 
-/** Without a leader etcd lets the deadline of its proposal show; ours says the same as ever. */
-const refused: Record<Program, RegExp> = {
+/**
+ * Without a leader, etcd may expose the deadline error of its proposal. The bundled server always
+ * returns the same error.
+ */
+const expectedErrors: Record<Program, RegExp> = {
   tsctl: /^Unavailable: etcdserver: request timed out/,
   etcd: /^(Unavailable: etcdserver: request timed out|Unknown: context deadline exceeded)/,
 }
 
-type Question = 'Put' | 'Range'
+type KvMethod = 'Put' | 'Range'
 const key = Buffer.from('k')
 
 const title = reason === undefined ? 'a partition' : `a partition (skipped: ${reason})`
 describe.skipIf(reason !== undefined).concurrent(title, () => {
-  test.for<Program>(['tsctl', 'etcd'])('of members of %s', async (program, { skip }) => {
-    skip(program === 'etcd' && skipsEtcd, etcdSkipReason)
-    const dir = await mkdtemp(path.join(tmpdir(), 'partition-'))
-    using machines = startMachines(3)
-    try {
-      await using cluster = await startOn(machines, program, dir)
-      const leader = await leaderOf(cluster.members)
-      await put(leader, 'k', 'before')
-      const rest = cluster.members.filter((member) => member !== leader)
-      machines.pull(cluster.members.indexOf(leader))
-      const early = refusals(leader, ['Put', 'Range'])
-      await untilServed(rest[0] as ClusterMember)
-      expect(rest).toContain(await leaderOf(rest))
-      for (const member of rest) expect(await valueAt(member, 'k')).toBe('majority')
+  test.for<Program>(['tsctl', 'etcd'])(
+    'isolates the leader of %s while the majority keeps serving',
+    async (program, { skip }) => {
+      skip(program === 'etcd' && skipsEtcd, etcdSkipReason)
+      const dir = await mkdtemp(path.join(tmpdir(), 'partition-'))
+      using machines = startMachines(3)
+      try {
+        await using cluster = await startOn(machines, program, dir)
+        const leader = await waitForLeader(cluster.members)
+        await put(leader, 'k', 'before')
+        const rest = cluster.members.filter((member) => member !== leader)
+        machines.disconnect(cluster.members.indexOf(leader))
+        const early = callOutcomes(leader, ['Put', 'Range'])
+        await untilServed(rest[0] as ClusterMember)
+        expect(rest).toContain(await waitForLeader(rest))
+        for (const member of rest) expect(await readValue(member, 'k')).toBe('majority')
 
-      await eventually('it knows that it does not lead any more', () =>
-        withMember(leader, async ({ maintenance }) =>
-          (await maintenance.status()).leader === '0' ? true : undefined,
-        ),
-      )
-      const late = refusals(leader, ['Put'])
-      for (const outcome of [...(await early), ...(await late)]) {
-        expect(outcome).toMatch(refused[program])
+        await eventually('the isolated leader steps down', () =>
+          withMember(leader, async ({ maintenance }) =>
+            (await maintenance.status()).leader === '0' ? true : undefined,
+          ),
+        )
+        const late = callOutcomes(leader, ['Put'])
+        for (const outcome of [...(await early), ...(await late)]) {
+          expect(outcome).toMatch(expectedErrors[program])
+        }
+        // The isolated member may still serve serializable reads from its old state.
+        expect(await readValue(leader, 'k', 'stale')).toBe('before')
+
+        machines.reconnect(cluster.members.indexOf(leader))
+        await eventually('the member accepts writes again', () => put(leader, 'other', 'healed'))
+        expect(await readValue(leader, 'k')).toBe('majority')
+        await waitForSameHash(cluster.members)
+      } finally {
+        await rm(dir, { recursive: true, force: true })
       }
-      // What it knew it may still tell, to who asks for no more than that.
-      expect(await valueAt(leader, 'k', 'stale')).toBe('before')
-
-      machines.plug(cluster.members.indexOf(leader))
-      await eventually('it takes part again', () => put(leader, 'other', 'healed'))
-      expect(await valueAt(leader, 'k')).toBe('majority')
-      await sameHash(cluster.members)
-    } finally {
-      await rm(dir, { recursive: true, force: true })
-    }
-  })
+    },
+  )
 })

@@ -1,18 +1,27 @@
-// Clusters of the bundled server, each member a process: members that come, go and die, leaders
-// that change, data that rots. What clients notice of it: cluster-failover.test.ts.
+// These tests run clusters of the bundled server with one process per member. They cover membership
+// changes, crashes, leader changes and data corruption. The failover tests cover what clients
+// observe.
 import { readFile, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { afterEach, describe, expect, test } from 'vitest'
 import {
   type ClusterMember,
   eventually,
-  leaderOf,
   type ProcessCluster,
-  sameHash,
   startProcessCluster,
+  waitForLeader,
+  waitForSameHash,
   withMember,
 } from '../support/cluster.js'
-import { idOf, join, moveLeader, promote, put, putMany, valueAt } from '../support/cluster-calls.js'
+import {
+  getMemberId,
+  joinCluster,
+  moveLeader,
+  promote,
+  put,
+  putMany,
+  readValue,
+} from '../support/cluster-calls.js'
 import { freePorts } from '../support/free-ports.js'
 import { allowSlowTests } from '../support/timeouts.js'
 
@@ -26,24 +35,24 @@ const deadlineMs = 30_000
 let cluster: ProcessCluster
 afterEach(() => cluster?.[Symbol.asyncDispose]())
 
-async function startThree(more: readonly string[] = []): Promise<Three> {
-  cluster = await startProcessCluster({ programs: three, flags: [...flags, ...more] })
+async function startThree(extraFlags: readonly string[] = []): Promise<Three> {
+  cluster = await startProcessCluster({ programs: three, flags: [...flags, ...extraFlags] })
   return cluster.members as Three
 }
 
 const others = (member: ClusterMember) => cluster.members.filter((each) => each !== member)
 
 describe('members', () => {
-  test('come as learners, are promoted, move and go', async () => {
+  test('can join as learners, be promoted, change their peer URL and be removed', async () => {
     const [first] = await startThree()
     await put(first, 'k', 'v')
-    const fourth = await join(cluster, 'tsctl', { isLearner: true })
-    await eventually('the learner knows the key', () => valueAt(fourth, 'k', 'stale'))
+    const fourth = await joinCluster(cluster, 'tsctl', { isLearner: true })
+    await eventually('the learner knows the key', () => readValue(fourth, 'k', 'stale'))
     await promote(cluster, fourth)
-    expect(await valueAt(fourth, 'k')).toBe('v')
-    await sameHash(cluster.members)
+    expect(await readValue(fourth, 'k')).toBe('v')
+    await waitForSameHash(cluster.members)
 
-    const ID = await idOf(fourth)
+    const ID = await getMemberId(fourth)
     const [port] = await freePorts(1)
     const peerURLs = [`http://127.0.0.1:${port}`]
     const updated = await withMember(first, ({ cluster: service }) =>
@@ -56,65 +65,65 @@ describe('members', () => {
       `--initial-advertise-peer-urls=${peerURLs}`,
     ])
     await put(first, 'k', 'to the new place')
-    expect(await valueAt(fourth, 'k')).toBe('to the new place')
+    expect(await readValue(fourth, 'k')).toBe('to the new place')
 
-    await eventually('the cluster lets it go', () =>
+    await eventually('the member is removed', () =>
       withMember(first, ({ cluster: service }) => service.memberRemove({ ID }, { deadlineMs })),
     )
     expect(await fourth.ended()).toBe(1)
     expect(fourth.log.at(-1)).toContain('permanently removed from the cluster')
-    // Nor does it come back.
+    // A removed member cannot restart either.
     await expect(fourth.start()).rejects.toThrow('permanently removed from the cluster')
     await put(first, 'k', 'without it')
   })
 
-  test('that all are killed come back with everything', async () => {
+  test('recover all data after all of them are killed', async () => {
     const [first, second] = await startThree(['--snapshot-count=100'])
     await putMany(first, 500, { bytes: 2_000 })
     const lease = await withMember(second, ({ lease }) => lease.leaseGrant({ TTL: '1000' }))
-    const hash = await sameHash(cluster.members)
+    const hash = await waitForSameHash(cluster.members)
     await Promise.all(cluster.members.map((member) => member.stop('SIGKILL')))
     await Promise.all(cluster.members.map((member) => member.start()))
-    expect(await sameHash(cluster.members)).toBe(hash)
+    expect(await waitForSameHash(cluster.members)).toBe(hash)
     await put(second, 'k', 'after')
-    expect(await valueAt(first, 'k')).toBe('after')
+    expect(await readValue(first, 'k')).toBe('after')
     const { leases } = await withMember(first, ({ lease }) => lease.leaseLeases())
     expect(leases).toEqual([{ ID: lease.ID }])
   })
 
-  test('that were away for long catch up by a snapshot', async () => {
+  test('catch up from a snapshot after a long downtime', async () => {
     const [first, , third] = await startThree(['--snapshot-catchup-entries=100'])
     await moveLeader(cluster, first)
     await third.stop('SIGKILL')
     await putMany(first, 1_000)
     await third.start()
-    await sameHash(cluster.members)
+    await waitForSameHash(cluster.members)
     expect(third.log.some((line) => line.includes('applied snapshot'))).toBe(true)
     await third.stop('SIGKILL')
     await third.start()
-    await sameHash(cluster.members)
+    await waitForSameHash(cluster.members)
   })
 
-  test('a lost majority is given up by --force-new-cluster', async () => {
+  test('recover from a lost majority with --force-new-cluster', async () => {
     const [first, second, third] = await startThree()
     await putMany(first, 100)
-    const hash = await sameHash(cluster.members)
+    const hash = await waitForSameHash(cluster.members)
     await Promise.all([second, third].map((member) => member.stop('SIGKILL')))
     await first.stop()
     await first.start(['--force-new-cluster'])
     const { members } = await withMember(first, ({ cluster: service }) => service.memberList({}))
     expect(members.map(({ name }) => name)).toEqual([first.name])
     await put(first, 'k', 'alone')
-    expect(await sameHash([first])).not.toBe(hash)
-    expect(await valueAt(first, 'k99')).toBe('v'.repeat(20))
+    expect(await waitForSameHash([first])).not.toBe(hash)
+    expect(await readValue(first, 'k99')).toBe('v'.repeat(20))
     await first.stop()
     await first.start([])
-    expect(await valueAt(first, 'k')).toBe('alone')
+    expect(await readValue(first, 'k')).toBe('alone')
   })
 })
 
 describe('leaders', () => {
-  test('that die or hand over leave leases as they are', async () => {
+  test('preserve leases when they are killed or transfer leadership', async () => {
     const [first] = await startThree()
     const { ID } = await withMember(first, ({ lease }) => lease.leaseGrant({ TTL: '600' }))
     const key = Buffer.from('leased')
@@ -122,13 +131,13 @@ describe('leaders', () => {
     await moveLeader(cluster, first)
     await first.stop('SIGKILL')
     const rest = others(first)
-    const leader = await leaderOf(rest)
+    const leader = await waitForLeader(rest)
     for (const member of rest) {
-      const answer = await withMember(member, ({ lease }) =>
+      const response = await withMember(member, ({ lease }) =>
         lease.leaseTimeToLive({ ID, keys: true }, { deadlineMs }),
       )
-      expect(answer.keys).toEqual([key])
-      expect(Number(answer.TTL)).toBeGreaterThan(300)
+      expect(response.keys).toEqual([key])
+      expect(Number(response.TTL)).toBeGreaterThan(300)
     }
     const [follower] = rest.filter((member) => member !== leader) as [ClusterMember]
     await withMember(follower, async (connection) => {
@@ -136,21 +145,21 @@ describe('leaders', () => {
     })
   })
 
-  test('that stop hand over first', async () => {
+  test('transfer leadership before a graceful stop', async () => {
     await startThree()
-    const leader = await leaderOf(cluster.members)
+    const leader = await waitForLeader(cluster.members)
     const rest = others(leader)
     const stopped = leader.stop('SIGTERM')
     expect(await stopped).toBe(0)
-    // Before its process ended another one had told it that it leads now.
+    // The old leader learned of its successor before its process exited.
     const [last] = leader.log.filter((line) => /raft\.node: .* leader /.test(line)).slice(-1)
-    const next = await leaderOf(rest)
-    expect(last).toContain(BigInt(await idOf(next)).toString(16))
+    const next = await waitForLeader(rest)
+    expect(last).toContain(BigInt(await getMemberId(next)).toString(16))
     await put(next, 'k', 'v')
   })
 })
 
-/** Replaces a value in the database of a member that is stopped. */
+/** Corrupts a value in the database of a stopped member. */
 async function corrupt(member: ClusterMember, value: string): Promise<void> {
   const file = path.join(member.dataDir, 'member/snap/db')
   const bytes = await readFile(file, 'latin1')
@@ -159,11 +168,11 @@ async function corrupt(member: ClusterMember, value: string): Promise<void> {
   await writeFile(file, bytes.replaceAll(value, `X${value.slice(1)}`), 'latin1')
 }
 
-describe('data that differ', () => {
-  test('keep a member from serving, or raise the alarm', async () => {
+describe('data corruption', () => {
+  test('prevents a member from starting, or raises the alarm', async () => {
     const [first, second, third] = await startThree(['--experimental-corrupt-check-time=500ms'])
     await put(first, 'k', 'a value that will rot')
-    await sameHash(cluster.members)
+    await waitForSameHash(cluster.members)
     await moveLeader(cluster, first)
     await third.stop()
     await corrupt(third, 'a value that will rot')
@@ -172,18 +181,20 @@ describe('data that differ', () => {
     )
     await third.start([])
     const { alarms } = await eventually('the alarm', async () => {
-      const answer = await withMember(second, ({ maintenance }) => maintenance.alarm({ action: 0 }))
-      return answer.alarms.length > 0 ? answer : undefined
+      const response = await withMember(second, ({ maintenance }) =>
+        maintenance.alarm({ action: 0 }),
+      )
+      return response.alarms.length > 0 ? response : undefined
     })
-    expect(alarms).toEqual([{ memberID: await idOf(third), alarm: 2 }])
+    expect(alarms).toEqual([{ memberID: await getMemberId(third), alarm: 2 }])
     await expect(put(first, 'k', 'more')).rejects.toThrow('etcdserver: corrupt cluster')
   })
 
-  test('are found by what compactions left behind, and the minority gets the alarm', async () => {
+  test('is detected by compaction hashes, and the alarm names the minority', async () => {
     const flags = ['--feature-gates=CompactHashCheck=true', '--compact-hash-check-time=300ms']
     const [first, second, third] = await startThree(flags)
     await put(first, 'k', 'a value that will rot')
-    await sameHash(cluster.members)
+    await waitForSameHash(cluster.members)
     await moveLeader(cluster, third)
     await third.stop()
     await corrupt(third, 'a value that will rot')
@@ -191,10 +202,12 @@ describe('data that differ', () => {
     await moveLeader(cluster, third)
     await withMember(first, ({ kv }) => kv.compact({ revision: '2' }))
     const { alarms } = await eventually('the alarm', async () => {
-      const answer = await withMember(second, ({ maintenance }) => maintenance.alarm({ action: 0 }))
-      return answer.alarms.length > 0 ? answer : undefined
+      const response = await withMember(second, ({ maintenance }) =>
+        maintenance.alarm({ action: 0 }),
+      )
+      return response.alarms.length > 0 ? response : undefined
     })
-    expect(alarms).toEqual([{ memberID: await idOf(third), alarm: 2 }])
+    expect(alarms).toEqual([{ memberID: await getMemberId(third), alarm: 2 }])
     await expect(put(first, 'k', 'more')).rejects.toThrow('etcdserver: corrupt cluster')
   })
 })

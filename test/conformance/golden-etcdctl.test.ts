@@ -1,10 +1,10 @@
-// golden-etcdctl.test.ts: the real etcdctl against the bundled server must print what it printed
-// against a real etcd.
+// These tests check that the real etcdctl prints the same output against the bundled server as was
+// recorded against a real etcd.
 
 import { allowSlowTests } from '../support/timeouts.js'
 import { etcdctl } from './golden/clients.js'
-import { playGolden } from './golden/play.js'
+import { describeGolden } from './golden/suite.js'
 
 allowSlowTests()
 
-playGolden(etcdctl, 'bundled')
+describeGolden(etcdctl, 'bundled')

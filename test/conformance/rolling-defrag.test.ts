@@ -1,12 +1,12 @@
-// defrag --cluster --rolling while clients read and write through every member: none of their
-// requests fails, and the leader moves once.
+// These tests run `defrag --cluster --rolling` while clients read and write through every member.
+// No request may fail, and leadership may move at most once.
 import { afterEach, describe, expect, test } from 'vitest'
 import { run } from '../cli/framework/run.js'
 import {
-  leaderOf,
   type ProcessCluster,
   type Program,
   startProcessCluster,
+  waitForLeader,
   withMember,
 } from '../support/cluster.js'
 import { putMany } from '../support/cluster-calls.js'
@@ -17,15 +17,18 @@ const flags = ['--unsafe-no-fsync']
 let cluster: ProcessCluster
 afterEach(() => cluster?.[Symbol.asyncDispose]())
 
-/** As a client that is not patient: half a minute is for a busy machine. */
+/** The clients do not retry. The deadline is half a minute only to allow for a busy machine. */
 const deadlineMs = 30_000
 
-/** Reads and writes through one member until `isOver`. @returns how many were answered */
-function clientOf(endpoint: string, at: number, isOver: () => boolean): Promise<number> {
+/**
+ * Reads and writes through one member until `isDone` returns true.
+ * @returns the number of completed rounds
+ */
+function runClient(endpoint: string, at: number, isDone: () => boolean): Promise<number> {
   return withMember({ endpoint }, async ({ kv }) => {
     let count = 0
     const key = Buffer.from(`client ${endpoint} ${at}`)
-    while (!isOver()) {
+    while (!isDone()) {
       await kv.put({ key, value: Buffer.from(String(++count)) }, { deadlineMs })
       const { kvs } = await kv.range({ key }, { deadlineMs })
       expect(kvs[0]?.value.toString()).toBe(String(count))
@@ -51,21 +54,21 @@ async function defragUnderLoad(program: Program): Promise<void> {
   await compact()
   const statusOf = () => withMember(first, ({ maintenance }) => maintenance.status())
   const { raftTerm } = await statusOf()
-  const before = await leaderOf(members)
-  let isOver = false
+  const before = await waitForLeader(members)
+  let isDone = false
   const clients = members.flatMap(({ endpoint }) =>
-    [1, 2, 3].map((at) => clientOf(endpoint, at, () => isOver)),
+    [1, 2, 3].map((at) => runClient(endpoint, at, () => isDone)),
   )
-  const words = ['defrag', '--cluster', '--rolling', `--endpoints=${first.endpoint}`]
-  const { code, stdout, stderr } = await run(words, { connection: 'real' })
-  isOver = true
+  const args = ['defrag', '--cluster', '--rolling', `--endpoints=${first.endpoint}`]
+  const { code, stdout, stderr } = await run(args, { connection: 'real' })
+  isDone = true
   expect(Math.min(...(await Promise.all(clients)))).toBeGreaterThan(0)
   expect([code, stderr]).toEqual([0, ''])
   const lines = `${stdout}`.trimEnd().split('\n')
   expect(lines.filter((line) => / is done: /.test(line))).toHaveLength(3)
   const moves = lines.filter((line) => / has handed over to /.test(line)).length
   expect(moves).toBeLessThanOrEqual(1)
-  // Each change of the leader begins a term. On a busy machine there may be others.
+  // Each leader change starts a term. On a busy machine there may be additional elections.
   const terms = Number((await statusOf()).raftTerm) - Number(raftTerm)
   expect(terms).toBeGreaterThanOrEqual(moves)
   const [, last] = /, then (\S+), which leads\. It hands over first if/.exec(lines[0] ?? '') ?? []
@@ -74,10 +77,10 @@ async function defragUnderLoad(program: Program): Promise<void> {
     expect([last, lines.at(-1)?.split(' ')[0]]).toEqual([before.name, before.name])
 }
 
-describe('of three members of the bundled server', () => {
+describe('rolling defrag of three members of the bundled server', () => {
   test('no request fails', () => defragUnderLoad('tsctl'))
 })
 
-describeWithEtcd('of three real etcd members', () => {
+describeWithEtcd('rolling defrag of three real etcd members', () => {
   test('no request fails', () => defragUnderLoad('etcd'))
 })

@@ -1,6 +1,6 @@
-// snapshot-matrix.test.ts: a backup can be made, read and restored with either tool, and goes from
-// any server to any other: {etcd, bundled} writes, {tsctl, etcdctl} saves, both say what is in the
-// file, {tsctl, etcdctl} restores, {etcd, bundled} starts. Sixteen ways, one outcome.
+// These tests check that snapshots are interchangeable between tools and servers. Either server
+// holds the data, either CLI saves it, both CLIs inspect the file, either CLI restores it, and
+// either server starts on the result. All sixteen combinations must give the same state.
 import { cp, mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
@@ -14,11 +14,11 @@ import { startEmbedded } from '../support/embedded.js'
 import { describeWithEtcd, startRealEtcd } from '../support/real-etcd.js'
 import { allowSlowTests } from '../support/timeouts.js'
 import { etcdctl, type Tool, tsctl } from './tools.js'
-import { credentials, fillEverything, type WholeState, wholeState } from './whole-state.js'
+import { credentials, fillEverything, readWholeState, type WholeState } from './whole-state.js'
 
 allowSlowTests()
 
-/** So many that the tree of a database has three levels. */
+/** Enough keys for the database's B+tree to have three levels. */
 const keyCount = 8_000
 const tools: Readonly<Record<string, Tool>> = { tsctl, etcdctl }
 const restorers = ['tsctl', 'etcdctl'] as const
@@ -32,19 +32,19 @@ interface Host extends AsyncDisposable {
 const start = (host: (typeof hosts)[number], dataDir: string): Promise<Host> =>
   host === 'etcd' ? startRealEtcd({ flags: [`--data-dir=${dataDir}`] }) : startEmbedded({ dataDir })
 
-async function as<T>(user: typeof credentials | undefined, endpoint: string, work: Work<T>) {
+async function connectAs<T>(user: typeof credentials | undefined, endpoint: string, work: Work<T>) {
   await using connection = await connected(endpoint, user === undefined ? {} : { user })
   return await work(connection)
 }
 
 type Work<T> = (connection: Connection) => Promise<T>
 
-/** Runs a tool to its end, which must be a good one. */
-async function done(name: string, words: readonly string[], endpoint = ''): Promise<string> {
+/** Runs a CLI command, asserts that it succeeds, and returns its output. */
+async function runOk(name: string, args: readonly string[], endpoint = ''): Promise<string> {
   const { name: user, password } = credentials
   const server = { ETCDCTL_ENDPOINTS: endpoint, ETCDCTL_USER: `${user}:${password}` }
-  const result = await tools[name]?.run(words, endpoint === '' ? {} : server)
-  expect(result, `${name} ${words.join(' ')}`).toMatchObject({ code: 0 })
+  const result = await tools[name]?.run(args, endpoint === '' ? {} : server)
+  expect(result, `${name} ${args.join(' ')}`).toMatchObject({ code: 0 })
   return result?.stdout ?? ''
 }
 
@@ -61,32 +61,34 @@ describeWithEtcd('snapshots', () => {
 
     beforeAll(async () => {
       await using server = await start(source, path.join(dir, source))
-      await as(undefined, server.endpoint, (connection) => fillEverything(connection, keyCount))
-      state = await as(credentials, server.endpoint, wholeState)
+      await connectAs(undefined, server.endpoint, (connection) =>
+        fillEverything(connection, keyCount),
+      )
+      state = await connectAs(credentials, server.endpoint, readWholeState)
       for (const saver of Object.keys(tools)) {
-        await done(saver, ['snapshot', 'save', snapshotBy(saver)], server.endpoint)
+        await runOk(saver, ['snapshot', 'save', snapshotBy(saver)], server.endpoint)
       }
       await server.stop()
     })
 
-    test('what was written is worth the trouble', () => {
+    test('contain enough keys and revisions to be a meaningful test', () => {
       expect(Number(state.count)).toBeGreaterThan(7_000)
       expect(Object.keys(state.hashes).length).toBeGreaterThan(10)
     })
 
     describe.each(Object.keys(tools))('saved by %s', (saver) => {
-      test('are the same for both tools', async () => {
+      test('have the same status in both tools', async () => {
         const file = snapshotBy(saver)
-        const words = ['snapshot', 'status', file, '-w', 'json']
-        const ours = JSON.parse(await done('tsctl', words))
-        const theirs = JSON.parse(await done('etcdctl', words))
-        // 3.4 counts the items of all buckets, later releases the keys that live.
+        const args = ['snapshot', 'status', file, '-w', 'json']
+        const ours = JSON.parse(await runOk('tsctl', args))
+        const theirs = JSON.parse(await runOk('etcdctl', args))
+        // 3.4 counts the items of all buckets, while later releases count live keys.
         expect(ours).toEqual({ ...theirs, totalKey: Number(state.count), version: '' })
         expect(theirs.totalKey).toBe(await itemCount(file))
         expect(ours.revision).toBe(state.revision)
         const report = await verifySnapshot(file, { files })
         expect(report).toEqual({ digest: 'valid', findings: [], findingCount: 0 })
-        const hash = JSON.parse(await done('tsctl', ['snapshot', 'hashkv', file, '-w', 'json']))
+        const hash = JSON.parse(await runOk('tsctl', ['snapshot', 'hashkv', file, '-w', 'json']))
         expect(hash).toEqual({
           hash: state.hashes[state.revision],
           hashRevision: state.revision,
@@ -98,23 +100,23 @@ describeWithEtcd('snapshots', () => {
         const restored = (): string => path.join(dir, `${source}-${saver}-${restorer}`)
 
         beforeAll(async () => {
-          const words = ['snapshot', 'restore', snapshotBy(saver), `--data-dir=${restored()}`]
-          await done(restorer, words)
+          const args = ['snapshot', 'restore', snapshotBy(saver), `--data-dir=${restored()}`]
+          await runOk(restorer, args)
         })
 
-        test.each(hosts)('are all there when %s starts', async (host) => {
+        test.each(hosts)('contain all data when %s starts on them', async (host) => {
           const dataDir = `${restored()}-${host}`
           await cp(restored(), dataDir, { recursive: true })
           await using server = await start(host, dataDir)
-          expect(await as(credentials, server.endpoint, wholeState)).toEqual({
+          expect(await connectAs(credentials, server.endpoint, readWholeState)).toEqual({
             ...state,
             members: [{ ID: '10276657743932975437', name: 'default', isLearner: false }],
           })
           const guest = { name: 'guest', password: 'guest' }
           const key = Buffer.from('key/000003')
-          const got = await as(guest, server.endpoint, ({ kv }) => kv.range({ key }))
-          expect(String(got.kvs[0]?.value)).toBe('back')
-          const written = await as(credentials, server.endpoint, ({ kv }) => kv.put({ key }))
+          const response = await connectAs(guest, server.endpoint, ({ kv }) => kv.range({ key }))
+          expect(String(response.kvs[0]?.value)).toBe('back')
+          const written = await connectAs(credentials, server.endpoint, ({ kv }) => kv.put({ key }))
           expect(written.header?.revision).toBe(String(state.revision + 1))
           await server.stop()
         })

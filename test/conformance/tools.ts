@@ -1,6 +1,6 @@
-// tools.ts: the two command line tools behind one face, so that a scenario is written once. tsctl
-// runs in this process through main(), with its streams in memory, unless the single executable is
-// under test; etcdctl is the real program.
+// This module gives tsctl and etcdctl one interface, so that a scenario is written once. tsctl runs
+// in this process through `main()` with in-memory streams, unless the single executable is under
+// test. etcdctl is the real program.
 import { execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { PassThrough, Writable } from 'node:stream'
@@ -8,45 +8,45 @@ import { main } from '../../src/cli/main.js'
 import { systemClock } from '../../src/platform/clock.js'
 import { systemFiles } from '../../src/platform/files.js'
 import { systemRandom } from '../../src/platform/random.js'
-import { patience, run } from '../cli/framework/run.js'
+import { longTimeoutEnv, run } from '../cli/framework/run.js'
 import { binary } from '../support/program.js'
 
-export interface Finished {
+export interface CommandResult {
   code: number
   stdout: string
   /** The last line of standard error. */
   lastError: string
 }
 
-/** A command that goes on until somebody ends it. */
-export interface Lasting {
-  /** Resolves when standard output and standard error together match. */
-  shows(pattern: RegExp): Promise<void>
+/** A command that runs until it is stopped. */
+export interface RunningCommand {
+  /** Resolves when the combined standard output and standard error match the pattern. */
+  waitForOutput(pattern: RegExp): Promise<void>
   stdout(): string
-  /** Resolves when the command has ended. */
+  /** Stops the command and resolves when it has exited. */
   end(): Promise<void>
 }
 
 export interface Tool {
-  run(args: readonly string[], env: Env, stdin?: string | Buffer): Promise<Finished>
-  start(args: readonly string[], env: Env): Lasting
+  run(args: readonly string[], env: Env, stdin?: string | Buffer): Promise<CommandResult>
+  start(args: readonly string[], env: Env): RunningCommand
 }
 
 type Env = Record<string, string>
 
-const here: Tool = {
+const inProcessTool: Tool = {
   async run(args, env, stdin = '') {
     const { code, stdout, stderr } = await run(args, { env, stdin, connection: 'real' })
     return { code, stdout: stdout.toString('latin1'), lastError: lastLine(stderr) }
   },
   start(args, env) {
-    const shown = newShown()
-    const stdout = shown.sink(true)
+    const output = newOutputCollector()
+    const stdout = output.sink(true)
     const ended = main(args, {
       stdin: new PassThrough(),
       stdout,
-      stderr: shown.sink(false),
-      env: { ...patience, ...env },
+      stderr: output.sink(false),
+      env: { ...longTimeoutEnv, ...env },
       clock: systemClock,
       random: systemRandom,
       files: systemFiles,
@@ -54,7 +54,7 @@ const here: Tool = {
       stayAwake: () => () => {},
     })
     return {
-      ...shown.lasting(ended.then(() => {})),
+      ...output.asCommand(ended.then(() => {})),
       async end() {
         stdout.destroy(Object.assign(new Error('the reader is gone'), { code: 'EPIPE' }))
         await ended
@@ -63,10 +63,10 @@ const here: Tool = {
   },
 }
 
-/** What ends a command that waits for a server which does not answer. */
+/** This limit stops a command that waits for an unresponsive server. */
 const timeoutMs = 60_000
 
-const program = (file: string): Tool => ({
+const externalTool = (file: string): Tool => ({
   run(args, env, stdin = '') {
     return new Promise((resolve, reject) => {
       const options = { env: programEnv(env), timeout: timeoutMs, encoding: 'latin1' } as const
@@ -75,19 +75,19 @@ const program = (file: string): Tool => ({
         if (typeof code !== 'number') reject(error)
         else resolve({ code, stdout, lastError: lastLine(stderr) })
       })
-      // It may end without reading: that is no failure of the test.
+      // The command may exit without reading its input, which is not a test failure.
       child.stdin?.on('error', () => {})
       child.stdin?.end(stdin)
     })
   },
   start(args, env) {
     const child = spawn(file, [...args], { env: programEnv(env), timeout: timeoutMs })
-    const shown = newShown()
-    child.stdout.pipe(shown.sink(true))
-    child.stderr.pipe(shown.sink(false))
+    const output = newOutputCollector()
+    child.stdout.pipe(output.sink(true))
+    child.stderr.pipe(output.sink(false))
     const ended = once(child, 'close')
     return {
-      ...shown.lasting(ended.then(() => {})),
+      ...output.asCommand(ended.then(() => {})),
       async end() {
         child.kill('SIGINT')
         await ended
@@ -96,22 +96,22 @@ const program = (file: string): Tool => ({
   },
 })
 
-export const tsctl = binary === undefined ? here : program(binary)
-export const etcdctl = program('etcdctl')
+export const tsctl = binary === undefined ? inProcessTool : externalTool(binary)
+export const etcdctl = externalTool('etcdctl')
 
 const programEnv = (env: Env) => {
-  return { PATH: process.env.PATH, ETCDCTL_API: '3', ...patience, ...env }
+  return { PATH: process.env.PATH, ETCDCTL_API: '3', ...longTimeoutEnv, ...env }
 }
 
 const lastLine = (stderr: string): string => stderr.trimEnd().split('\n').at(-1) ?? ''
 
-/** What was printed so far, and who waits for more. */
-function newShown() {
+/** Collects a command's output and lets callers wait for a pattern in it. */
+function newOutputCollector() {
   let stdout = ''
   let all = ''
   const waiters = new Set<() => void>()
-  const add = (piece: Buffer, isStdout: boolean): void => {
-    const text = piece.toString('latin1')
+  const add = (chunk: Buffer, isStdout: boolean): void => {
+    const text = chunk.toString('latin1')
     if (isStdout) stdout += text
     all += text
     for (const wake of waiters) wake()
@@ -129,16 +129,16 @@ function newShown() {
   return {
     sink: (isStdout: boolean) =>
       new Writable({
-        write(piece, _encoding, done) {
-          add(piece, isStdout)
+        write(chunk, _encoding, done) {
+          add(chunk, isStdout)
           done()
         },
       }),
-    lasting: (ended: Promise<void>) => ({
+    asCommand: (ended: Promise<void>) => ({
       stdout: () => stdout,
-      async shows(pattern: RegExp) {
+      async waitForOutput(pattern: RegExp) {
         const end = ended.then(() => {
-          if (!pattern.test(all)) throw new Error(`it ended, and printed only: ${all}`)
+          if (!pattern.test(all)) throw new Error(`the command exited after printing only: ${all}`)
         })
         await Promise.race([matches(pattern), end])
       },

@@ -1,7 +1,6 @@
-// The tutorial, step by step, written once and run on three pairs: tsctl with the bundled server,
-// tsctl with a real etcd, the real etcdctl with the bundled server. What is printed is compared
-// with the whole text that a reader of the tutorial expects; and each step is taken twice, with
-// flags and with ETCDCTL_* variables.
+// These tests follow the tutorial on three combinations: tsctl with the bundled server, tsctl with
+// a real etcd, and etcdctl with the bundled server. They compare the full output with what the
+// tutorial shows. Each step runs twice, with flags and with ETCDCTL_* variables.
 import { mkdtemp, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
@@ -10,22 +9,22 @@ import { startEmbedded } from '../support/embedded.js'
 import { describeWithEtcd, startRealEtcd } from '../support/real-etcd.js'
 import { runTsctl, startServerProcess } from '../support/server-process.js'
 import { allowSlowTests } from '../support/timeouts.js'
-import { etcdctl, type Finished, type Lasting, type Tool, tsctl } from './tools.js'
+import { type CommandResult, etcdctl, type RunningCommand, type Tool, tsctl } from './tools.js'
 
 allowSlowTests()
 
 const peerUrl = 'http://localhost:2380'
 const clientUrl = 'http://localhost:2379'
 
-interface Served extends AsyncDisposable {
+interface RunningServer extends AsyncDisposable {
   readonly endpoint: string
 }
 
-const bundled = (): Promise<Served> =>
+const bundled = (): Promise<RunningServer> =>
   startEmbedded({ config: { advertiseClientUrls: [clientUrl] } })
 
-/** With the peer URL of a default member, so that it has the id of the tutorial. */
-const realEtcd = (): Promise<Served> =>
+/** The default peer URL gives the member the ID that the tutorial shows. */
+const realEtcd = (): Promise<RunningServer> =>
   startRealEtcd({
     flags: [
       `--initial-advertise-peer-urls=${peerUrl}`,
@@ -34,7 +33,7 @@ const realEtcd = (): Promise<Served> =>
     ],
   })
 
-const pairs: readonly [string, Tool, () => Promise<Served>][] = [
+const combinations: readonly [string, Tool, () => Promise<RunningServer>][] = [
   ['tsctl with the bundled server', tsctl, bundled],
   ['tsctl with a real etcd', tsctl, realEtcd],
   ['etcdctl with the bundled server', etcdctl, bundled],
@@ -48,13 +47,13 @@ const columns = [
 ]
 const cells = ['8e9e05c52164694d', 'started', 'default', peerUrl, clientUrl, '     false']
 const memberTable = `${rule}${row(...columns)}${rule}${row(...cells)}${rule}`
-const ok = (stdout: string): Finished => ({ code: 0, stdout, lastError: '' })
+const ok = (stdout: string): CommandResult => ({ code: 0, stdout, lastError: '' })
 
-for (const [name, client, serve] of pairs) {
+for (const [name, client, serve] of combinations) {
   const isNew = client === tsctl && serve === bundled
   const suite = isNew ? describe : describeWithEtcd
   suite(`the tutorial: ${name}`, () => {
-    let server: Served
+    let server: RunningServer
     let dir: string
     beforeAll(async () => {
       server = await serve()
@@ -65,25 +64,25 @@ for (const [name, client, serve] of pairs) {
       await rm(dir, { recursive: true, force: true })
     })
 
-    describe.each(['flags', 'variables'] as const)('by %s', (how) => {
+    describe.each(['flags', 'variables'] as const)('configured by %s', (how) => {
       const isByFlags = how === 'flags'
       const flags = () => (isByFlags ? [`--endpoints=${server.endpoint}`] : [])
       const env = () => (isByFlags ? {} : { ETCDCTL_ENDPOINTS: server.endpoint })
-      const run = (...words: string[]) => client.run([...flags(), ...words], env())
-      const start = (...words: string[]) => client.start([...words, ...flags()], env())
-      const runTable = (...words: string[]) =>
+      const run = (...args: string[]) => client.run([...flags(), ...args], env())
+      const start = (...args: string[]) => client.start([...args, ...flags()], env())
+      const runTable = (...args: string[]) =>
         isByFlags
-          ? run(...words, '--write-out=table')
-          : client.run(words, { ...env(), ETCDCTL_WRITE_OUT: 'table' })
+          ? run(...args, '--write-out=table')
+          : client.run(args, { ...env(), ETCDCTL_WRITE_OUT: 'table' })
 
-      test('member list draws the table', async () => {
+      test('member list prints the table', async () => {
         expect(await runTable('member', 'list')).toMatchObject(ok(memberTable))
         expect((await run('member', 'list')).stdout).toBe(
           `8e9e05c52164694d, started, default, ${peerUrl}, ${clientUrl}, false\n`,
         )
       })
 
-      test('what is put can be got, and is gone after del', async () => {
+      test('get returns a key after put, and nothing after del', async () => {
         expect(await run('put', 'mykey', 'myvalue')).toMatchObject(ok('OK\n'))
         expect(await run('get', 'mykey')).toMatchObject(ok('mykey\nmyvalue\n'))
         expect(await run('get', 'mykey', '--print-value-only')).toMatchObject(ok('myvalue\n'))
@@ -91,7 +90,7 @@ for (const [name, client, serve] of pairs) {
         expect(await run('get', 'mykey')).toMatchObject(ok(''))
       })
 
-      test('bytes of any kind go in and come out', async () => {
+      test('binary values round-trip', async () => {
         const value = Buffer.from('a\0b\n\xff\xfe', 'latin1')
         const put = await client.run([...flags(), 'put', 'binary'], env(), value)
         expect(put).toMatchObject(ok('OK\n'))
@@ -104,10 +103,10 @@ for (const [name, client, serve] of pairs) {
         const watch = start('watch', 'watched')
         await untilWatching(watch, () => run('put', 'watched', 'not yet'))
         for (const value of ['1', '2', '3']) await run('put', 'watched', value)
-        await watch.shows(/PUT\nwatched\n3\n/)
+        await watch.waitForOutput(/PUT\nwatched\n3\n/)
         await watch.end()
-        const shown = watch.stdout().replace(/^(PUT\nwatched\nnot yet\n)+/, '')
-        expect(shown).toBe('PUT\nwatched\n1\nPUT\nwatched\n2\nPUT\nwatched\n3\n')
+        const output = watch.stdout().replace(/^(PUT\nwatched\nnot yet\n)+/, '')
+        expect(output).toBe('PUT\nwatched\n1\nPUT\nwatched\n2\nPUT\nwatched\n3\n')
       })
 
       test('a lease is granted, listed, used, kept alive and revoked', async () => {
@@ -118,9 +117,9 @@ for (const [name, client, serve] of pairs) {
         expect(granted.stdout).toBe(line)
         expect(await run('lease', 'list')).toMatchObject(ok(`found 1 leases\n${id}\n`))
         expect(await run('put', 'mykey', 'myvalue', `--lease=${id}`)).toMatchObject(ok('OK\n'))
-        const keeping = start('lease', 'keep-alive', id)
-        await keeping.shows(new RegExp(`^lease ${id} keepalived with TTL\\(60\\)\n`))
-        await keeping.end()
+        const keepAlive = start('lease', 'keep-alive', id)
+        await keepAlive.waitForOutput(new RegExp(`^lease ${id} keepalived with TTL\\(60\\)\n`))
+        await keepAlive.end()
         const left = await run('lease', 'timetolive', id, '--keys')
         const remaining = `remaining\\(\\d+s\\), attached keys\\(\\[mykey\\]\\)`
         expect(left.stdout).toMatch(
@@ -139,13 +138,14 @@ for (const [name, client, serve] of pairs) {
         const file = path.join(dir, `${how}.db`)
         const saved = await run('snapshot', 'save', file)
         expect(saved.code).toBe(0)
-        // etcdctl before 3.6 does not tell, and a server before 3.6 is not able to.
+        // etcdctl before 3.6 does not print the server version, and servers before 3.6 do not
+        // report it.
         const version = isNew ? 'Server version 3.7.0\n' : ''
         expect(saved.stdout).toBe(`Snapshot saved at ${file}\n${version}`)
         expect((await readFile(file)).length % 512).toBe(32)
       })
 
-      test('an empty key and a future revision are refused in the words of etcd', async () => {
+      test('an empty key and a future revision are rejected with the messages of etcd', async () => {
         const empty = await run('put', '', 'v')
         expect(empty.code).toBe(1)
         expect(empty.lastError).toMatch(/etcdserver: key is not provided/)
@@ -155,45 +155,45 @@ for (const [name, client, serve] of pairs) {
       })
     })
 
-    test('a lease that runs out takes its keys; one that is kept alive does not', async () => {
+    test('an expired lease deletes its keys, and a lease that is kept alive does not', async () => {
       const env = { ETCDCTL_ENDPOINTS: server.endpoint }
-      const run = (...words: string[]) => client.run(words, env)
+      const run = (...args: string[]) => client.run(args, env)
       const grant = async (ttl: string): Promise<string> => {
         const { stdout } = await run('lease', 'grant', ttl)
         expect(stdout).toContain(` granted with TTL(${ttl}s)\n`)
         return /^lease (\S+) /.exec(stdout)?.[1] ?? ''
       }
-      const kept = await grant('5')
-      const keeping = client.start(['lease', 'keep-alive', kept], env)
-      await run('put', 'kept', 'v', `--lease=${kept}`)
+      const keptLeaseId = await grant('5')
+      const keepAlive = client.start(['lease', 'keep-alive', keptLeaseId], env)
+      await run('put', 'kept', 'v', `--lease=${keptLeaseId}`)
       const watch = client.start(['watch', 'ending', '--rev=1'], env)
       await run('put', 'ending', 'v', `--lease=${await grant('3')}`)
-      await watch.shows(/DELETE\nending\n\n/)
+      await watch.waitForOutput(/DELETE\nending\n\n/)
       await watch.end()
       expect(watch.stdout()).toBe('PUT\nending\nv\nDELETE\nending\n\n')
-      await keeping.shows(/(keepalived with TTL\(5\)\n.*){3}/s)
+      await keepAlive.waitForOutput(/(keepalived with TTL\(5\)\n.*){3}/s)
       expect(await run('get', 'kept')).toMatchObject(ok('kept\nv\n'))
       expect(await run('get', 'ending')).toMatchObject(ok(''))
-      await run('lease', 'revoke', kept)
-      await keeping.shows(/expired or revoked/)
-      await keeping.end()
+      await run('lease', 'revoke', keptLeaseId)
+      await keepAlive.waitForOutput(/expired or revoked/)
+      await keepAlive.end()
     })
   })
 }
 
-/** A watch does not say that it has begun; its first event does. */
-async function untilWatching(watch: Lasting, change: () => Promise<unknown>): Promise<void> {
+/** Makes changes until the watch prints an event, because a watch prints nothing when it starts. */
+async function untilWatching(watch: RunningCommand, change: () => Promise<unknown>): Promise<void> {
   let isWatching = false
-  const first = watch.shows(/PUT/).then(() => {
+  const first = watch.waitForOutput(/PUT/).then(() => {
     isWatching = true
   })
-  // Each to its end: none may come after what the test does next.
+  // Await each change, so that none arrives after the test's next step.
   while (!isWatching) await change()
   await first
 }
 
 describeWithEtcd('the tutorial with users of a real etcd', () => {
-  test('root puts and gets with its password, by flag and by variable', async () => {
+  test('root puts and gets with a password from a flag or a variable', async () => {
     await using etcd = await startRealEtcd()
     await etcd.etcdctl(['user', 'add', 'root:PASSWORD'])
     await etcd.etcdctl(['user', 'grant-role', 'root', 'root']).catch(() => '')
@@ -205,8 +205,8 @@ describeWithEtcd('the tutorial with users of a real etcd', () => {
     const withUser = { ...env, ETCDCTL_USER: 'root:PASSWORD' }
     expect(await tsctl.run(['get', '/message'], withUser)).toMatchObject(ok('/message\nHello\n'))
     for (const wrong of [[], ['--user=root:wrong']]) {
-      const words = [...wrong, 'get', '/message']
-      const [ours, theirs] = [await tsctl.run(words, env), await etcdctl.run(words, env)]
+      const args = [...wrong, 'get', '/message']
+      const [ours, theirs] = [await tsctl.run(args, env), await etcdctl.run(args, env)]
       expect(ours.code).toBe(theirs.code)
       expect(theirs.lastError).toContain(ours.lastError.replace(/^Error: /, ''))
     }
@@ -214,10 +214,10 @@ describeWithEtcd('the tutorial with users of a real etcd', () => {
 })
 
 describe('the real processes', () => {
-  test('server and client of the built command do what the tutorial says', async () => {
+  test('the built server and client behave as the tutorial describes', async () => {
     await using server = await startServerProcess(['--data-dir='])
     const env = { ETCDCTL_ENDPOINTS: server.endpoint }
-    const run = (...words: string[]) => runTsctl(words, { env })
+    const run = (...args: string[]) => runTsctl(args, { env })
     expect(await run('put', 'mykey', 'myvalue')).toEqual({ code: 0, stdout: 'OK\n', stderr: '' })
     expect((await run('get', 'mykey')).stdout).toBe('mykey\nmyvalue\n')
     expect((await run('member', 'list')).stdout).toBe(

@@ -1,14 +1,14 @@
-// whole-state.ts: something of every kind that a cluster keeps, written through a connection, and
-// all of it read back in a form that two servers can be compared by.
+// This module writes every kind of state that a cluster stores, and reads all of it back in a form
+// in which two servers can be compared.
 import { createHash } from 'node:crypto'
 import type { Connection } from '../../src/connection/connect.js'
 import type { DeepPartial, RequestOp } from '../../src/protocol/etcd/gen/rpc.js'
 
 export const credentials = { name: 'root', password: 'secret' }
 
-/** How many operations etcd takes in a transaction. */
+/** The number of operations per transaction, within etcd's limit. */
 const opsPerTxn = 100
-/** Revisions that stay behind the compaction. */
+/** The number of revisions that the compaction retains. */
 const keptRevisions = 8
 
 const keyOf = (index: number): Buffer => Buffer.from(`key/${String(index).padStart(6, '0')}`)
@@ -17,9 +17,12 @@ const put = (key: Buffer, value: string | Buffer, more = {}): DeepPartial<Reques
   request_put: { key, value: Buffer.from(value), ...more },
 })
 
-/** Keys, changes and deletions of them, leases, users who log in, a compaction, and more keys. */
-export async function fillEverything(to: Connection, keyCount: number): Promise<void> {
-  const { kv } = to
+/**
+ * Writes keys, updates, deletions, leases, a compaction, more keys and users, and enables
+ * authentication.
+ */
+export async function fillEverything(connection: Connection, keyCount: number): Promise<void> {
+  const { kv } = connection
   const inTxns = async (operations: DeepPartial<RequestOp>[]): Promise<void> => {
     for (let at = 0; at < operations.length; at += opsPerTxn) {
       await kv.txn({ success: operations.slice(at, at + opsPerTxn) })
@@ -29,7 +32,7 @@ export async function fillEverything(to: Connection, keyCount: number): Promise<
   await inTxns(indexes.map((at) => put(keyOf(at), `value ${at} ${'x'.repeat(at % 40)}`)))
   await inTxns(indexes.filter((at) => at % 7 === 0).map((at) => put(keyOf(at), `again ${at}`)))
   await kv.deleteRange({ key: keyOf(keyCount >> 1), range_end: keyOf((keyCount >> 1) + 500) })
-  await grantLeases(to)
+  await grantLeases(connection)
   const { header } = await kv.put({ key: Buffer.from([0, 255, 10]), value: Buffer.from([0xff, 0]) })
   await kv.compact({ revision: String(Number(header?.revision) - keptRevisions), physical: true })
   await inTxns(
@@ -40,7 +43,7 @@ export async function fillEverything(to: Connection, keyCount: number): Promise<
   await kv.put({ key: Buffer.from('large'), value: Buffer.alloc(300_000, 'large') })
   await kv.deleteRange({ key: keyOf(0), range_end: keyOf(200) })
   await kv.put({ key: keyOf(3), value: Buffer.from('back') })
-  await makeUsers(to)
+  await makeUsers(connection)
 }
 
 const deletion = (key: Buffer): DeepPartial<RequestOp> => ({ request_delete_range: { key } })
@@ -57,7 +60,7 @@ async function grantLeases({ kv, lease }: Connection): Promise<void> {
   await kv.put({ key: Buffer.from('leased'), value: Buffer.from('v'), lease: '-5' })
 }
 
-/** After this, only users may do anything. */
+/** Creates users and enables authentication, after which every call needs credentials. */
 async function makeUsers({ auth }: Connection): Promise<void> {
   await auth.roleAdd({ name: 'root' })
   await auth.roleAdd({ name: 'reader' })
@@ -70,30 +73,30 @@ async function makeUsers({ auth }: Connection): Promise<void> {
   await auth.authEnable()
 }
 
-export type WholeState = Awaited<ReturnType<typeof wholeState>>
+export type WholeState = Awaited<ReturnType<typeof readWholeState>>
 
-export interface Depth {
-  /** How many revisions are looked at, counted from the newest; all that are kept, by default. */
+export interface WholeStateOptions {
+  /** The number of newest revisions to read. The default is all retained revisions. */
   revisionsMax?: number
-  /** Content is compared by HashKV alone, not by what a read gives. */
+  /** If true, content is compared only by HashKV and not by range reads. */
   isHashed?: boolean
 }
 
-/** Of all that clients can see, what must not change when another server takes over. */
-export async function wholeState(of: Connection, depth: Depth = {}) {
-  const { revisionsMax = Number.POSITIVE_INFINITY, isHashed = false } = depth
-  const { header, count } = await of.kv.range({ ...everything, count_only: true })
+/** Reads the client-visible state that must not change when another server takes over the data. */
+export async function readWholeState(connection: Connection, options: WholeStateOptions = {}) {
+  const { revisionsMax = Number.POSITIVE_INFINITY, isHashed = false } = options
+  const { header, count } = await connection.kv.range({ ...everything, count_only: true })
   const revision = Number(header?.revision)
-  const { compact_revision } = await of.maintenance.hashKV({ revision: '0' })
+  const { compact_revision } = await connection.maintenance.hashKV({ revision: '0' })
   const pairs: Record<number, string> = {}
   const hashes: Record<number, number> = {}
   const oldest = Math.max(Number(compact_revision), revision - revisionsMax + 1)
   for (let at = oldest; at <= revision; at++) {
     if (!isHashed)
-      pairs[at] = contentDigest(await of.rangeRaw({ ...everything, revision: String(at) }))
-    // 3.4 does not tell the hash of the compaction itself.
+      pairs[at] = contentDigest(await connection.rangeRaw({ ...everything, revision: String(at) }))
+    // 3.4 does not return a hash at the compaction revision itself.
     if (at === Number(compact_revision)) continue
-    hashes[at] = (await of.maintenance.hashKV({ revision: String(at) })).hash
+    hashes[at] = (await connection.maintenance.hashKV({ revision: String(at) })).hash
   }
   return {
     revision,
@@ -101,18 +104,20 @@ export async function wholeState(of: Connection, depth: Depth = {}) {
     compactRevision: Number(compact_revision),
     pairs,
     hashes,
-    leases: await leasesOf(of),
-    members: await membersOf(of),
-    ...(await usersOf(of)),
+    leases: await leasesOf(connection),
+    members: await membersOf(connection),
+    ...(await usersOf(connection)),
   }
 }
 
 const everything = { key: Buffer.from([0]), range_end: Buffer.from([0]) }
 
-/** Of a RangeResponse without its header, which names the member and the term. */
+/**
+ * Hashes an encoded RangeResponse without its header, which contains the member ID and the term.
+ */
 function contentDigest(response: Buffer): string {
   let at = 1
-  while ((response[at] ?? 0) >= 0x80) at++ // A header has less than 128 bytes.
+  while ((response[at] ?? 0) >= 0x80) at++ // A header is shorter than 128 bytes.
   const content = response.subarray(at + 1 + (response[at] ?? 0))
   return createHash('sha256').update(content).digest('hex')
 }
@@ -148,5 +153,5 @@ async function usersOf({ auth }: Connection) {
   }
 }
 
-/** What root may do needs no list: 3.4 shows none, later releases one that they make up. */
+/** Skips the root role's permissions: 3.4 lists none, and later releases list a synthetic one. */
 const isListed = (role: string): boolean => role !== 'root'

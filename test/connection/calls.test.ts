@@ -1,4 +1,5 @@
-// Single calls against a server that answers by a script.
+// Tests unary calls of the connection layer against a scripted server: retries, deadlines,
+// authentication and size limits.
 import { once } from 'node:events'
 import { type AddressInfo, createServer, type Socket } from 'node:net'
 import { expect, test } from 'vitest'
@@ -17,7 +18,7 @@ import { MemberUrlError } from '../../src/protocol/etcd/member-url.js'
 import { toClientError } from '../../src/sdk/client/errors.js'
 import { newManualClock } from '../support/manual-clock.js'
 import { connected, defaults, failure, onManualClock, untilUnreachable } from './connecting.js'
-import { inTurn, startFakeServer, status } from './fake-server.js'
+import { respondInOrder, startFakeServer, status } from './fake-server.js'
 
 const key = Buffer.from('k')
 const empty = RangeResponse.encode(RangeResponse.fromPartial({ count: '7' })).finish()
@@ -25,17 +26,17 @@ const put = PutResponse.encode(PutResponse.fromPartial({})).finish()
 const unavailable = status('unavailable', 'etcdserver: request timed out')
 const noLeader = status('unavailable', 'etcdserver: no leader')
 
-const tokenAnswer = (token: string) =>
+const tokenResponse = (token: string) =>
   AuthenticateResponse.encode(AuthenticateResponse.fromPartial({ token })).finish()
 
-test('a call carries the API version and the metadata of its own', async () => {
-  await using server = await startFakeServer({ unary: { 'KV/Range': inTurn(empty) } })
+test('a call sends the API version and its own metadata', async () => {
+  await using server = await startFakeServer({ unary: { 'KV/Range': respondInOrder(empty) } })
   await using connection = await connected(server.endpoint)
   expect((await connection.kv.range({ key }, { metadata: { own: 'mine' } })).count).toBe('7')
   expect(server.calls[0]?.metadata).toMatchObject({ 'client-api-version': '3.7', own: 'mine' })
 })
 
-test('a malformed URL of a member is never sent, and a sound one without the blanks', async () => {
+test('a malformed member URL is never sent, and a valid one is trimmed', async () => {
   const updated = MemberUpdateResponse.encode(MemberUpdateResponse.fromPartial({})).finish()
   const requests: MemberUpdateRequest[] = []
   await using server = await startFakeServer({
@@ -57,35 +58,39 @@ test('a malformed URL of a member is never sent, and a sound one without the bla
   expect(server.calls).toHaveLength(1)
 })
 
-test('a read survives a server that is unavailable for a moment', async () => {
-  const handler = inTurn(unavailable, unavailable, empty)
+test('a read is retried while the server is briefly unavailable', async () => {
+  const handler = respondInOrder(unavailable, unavailable, empty)
   await using server = await startFakeServer({ unary: { 'KV/Range': handler } })
   await using connection = await connected(server.endpoint)
   expect((await connection.kv.range({ key })).count).toBe('7')
   expect(server.calls).toHaveLength(3)
 })
 
-test('a write that a handler saw is not sent again', async () => {
-  await using server = await startFakeServer({ unary: { 'KV/Put': inTurn(unavailable, put) } })
+test('a write that the server may have processed is not retried', async () => {
+  await using server = await startFakeServer({
+    unary: { 'KV/Put': respondInOrder(unavailable, put) },
+  })
   await using connection = await connected(server.endpoint)
   const error = await failure(connection.kv.put({ key }))
   expect(error.message).toBe('etcdserver: request timed out')
   expect(server.calls).toHaveLength(1)
 })
 
-test('a write that found no leader waits for one, as long as it may', async () => {
-  const refusals = Array(200).fill(noLeader)
-  await using server = await startFakeServer({ unary: { 'KV/Put': inTurn(...refusals, put) } })
+test('a write that is rejected for lack of a leader is retried until its deadline', async () => {
+  const rejections = Array(200).fill(noLeader)
+  await using server = await startFakeServer({
+    unary: { 'KV/Put': respondInOrder(...rejections, put) },
+  })
   const { connection, clock } = await onManualClock(server.endpoint)
   await using _closing = connection
   const [long, short] = [3_600_000, 1000].map((deadlineMs) => {
     return connection.kv.put({ key }, { deadlineMs }).catch((error: Error) => error)
   })
-  let isOver = false
+  let isSettled = false
   void long?.finally(() => {
-    isOver = true
+    isSettled = true
   })
-  while (!isOver) {
+  while (!isSettled) {
     await new Promise(setImmediate)
     if (clock.pending().some((ms) => ms <= 500)) clock.advance(100)
   }
@@ -96,7 +101,10 @@ test('a write that found no leader waits for one, as long as it may', async () =
 })
 
 test('defragmentation and reads need no leader', async () => {
-  const unary = { 'KV/Range': inTurn(empty), 'Maintenance/Defragment': inTurn(Buffer.alloc(0)) }
+  const unary = {
+    'KV/Range': respondInOrder(empty),
+    'Maintenance/Defragment': respondInOrder(Buffer.alloc(0)),
+  }
   await using server = await startFakeServer({ unary })
   await using connection = await connected(server.endpoint)
   await connection.kv.range({ key })
@@ -106,34 +114,38 @@ test('defragmentation and reads need no leader', async () => {
 
 const oldRevision = status('invalidArgument', 'etcdserver: revision of auth store is old')
 
-test('a user by certificate asks again after users were edited, one by token does not', async () => {
-  await using server = await startFakeServer({ unary: { 'KV/Put': inTurn(oldRevision, put) } })
+test('a stale auth revision is retried without a token, but not with a user-supplied token', async () => {
+  await using server = await startFakeServer({
+    unary: { 'KV/Put': respondInOrder(oldRevision, put) },
+  })
   await using connection = await connected(server.endpoint)
   await connection.kv.put({ key })
   expect(server.calls).toHaveLength(2)
-  await using other = await startFakeServer({ unary: { 'KV/Put': inTurn(oldRevision, put) } })
+  await using other = await startFakeServer({
+    unary: { 'KV/Put': respondInOrder(oldRevision, put) },
+  })
   await using withToken = await connected(other.endpoint, { token: 'made.elsewhere' })
   expect((await failure(withToken.kv.put({ key }))).message).toBe(oldRevision.details)
 })
 
-test('lease grant counts as a read, as it does for etcdctl', async () => {
+test('a lease grant is retried like a read, as in etcdctl', async () => {
   const granted = LeaseGrantResponse.encode(LeaseGrantResponse.fromPartial({ ID: '5' })).finish()
-  const handler = inTurn(unavailable, granted)
+  const handler = respondInOrder(unavailable, granted)
   await using server = await startFakeServer({ unary: { 'Lease/LeaseGrant': handler } })
   await using connection = await connected(server.endpoint)
   expect((await connection.lease.leaseGrant({ TTL: '60' })).ID).toBe('5')
 })
 
-test('retries end with the deadline of the call', async () => {
-  await using server = await startFakeServer({ unary: { 'KV/Range': inTurn(unavailable) } })
+test('retries stop at the deadline of the call', async () => {
+  await using server = await startFakeServer({ unary: { 'KV/Range': respondInOrder(unavailable) } })
   const { connection, clock } = await onManualClock(server.endpoint)
   await using _closing = connection
-  let isOver = false
+  let isSettled = false
   const failed = failure(connection.kv.range({ key }, { deadlineMs: 1_000 })).finally(() => {
-    isOver = true
+    isSettled = true
   })
-  // The pauses are 25 ms, give or take a tenth.
-  while (!isOver) {
+  // The retry delay is 25 ms with 10% jitter.
+  while (!isSettled) {
     if (clock.pending().some((ms) => ms < 28)) clock.advance(28)
     await new Promise(setImmediate)
   }
@@ -142,15 +154,15 @@ test('retries end with the deadline of the call', async () => {
   expect(server.calls.length).toBeLessThan(1_000 / 28 + 2)
 })
 
-test('a deadline of 0 is over before anything is sent', async () => {
-  await using server = await startFakeServer({ unary: { 'KV/Range': inTurn(empty) } })
+test('a deadline of 0 expires before anything is sent', async () => {
+  await using server = await startFakeServer({ unary: { 'KV/Range': respondInOrder(empty) } })
   await using connection = await connected(server.endpoint)
   const error = await failure(connection.kv.range({ key }, { deadlineMs: 0 }))
   expect(error.message).toBe('context deadline exceeded')
   expect(server.calls).toHaveLength(0)
 })
 
-test('a server that nobody can reach is a deadline, with the reason as its cause', async () => {
+test('an unreachable server yields a deadline error with the connect error as its cause', async () => {
   const server = await startFakeServer({})
   await server[Symbol.asyncDispose]()
   const { connection, clock } = await onManualClock(server.endpoint)
@@ -163,14 +175,14 @@ test('a server that nobody can reach is a deadline, with the reason as its cause
   expect(String(error.cause)).toContain('connection refused')
 })
 
-test('endpoints that lead nowhere fail at once, in the words of the deadline', async () => {
+test('an invalid endpoint fails immediately with the deadline error message', async () => {
   await using connection = await connected('localhost')
   const error = await failure(connection.kv.range({ key }))
   expect(error.message).toBe('context deadline exceeded')
   expect(String(error.cause)).toContain('endpoint "localhost" has no port')
 })
 
-test('an aborted call is cancelled', async () => {
+test('an aborted call fails with "context canceled"', async () => {
   let reach = (): void => {}
   const reached = new Promise<void>((resolve) => {
     reach = resolve
@@ -191,9 +203,12 @@ test('an aborted call is cancelled', async () => {
   expect((await failed).message).toBe('context canceled')
 })
 
-test('a name with its password is exchanged for a token, which then travels along', async () => {
+test('a user name and password are exchanged for a token that later calls send', async () => {
   await using server = await startFakeServer({
-    unary: { 'Auth/Authenticate': inTurn(tokenAnswer('t.1')), 'KV/Range': inTurn(empty) },
+    unary: {
+      'Auth/Authenticate': respondInOrder(tokenResponse('t.1')),
+      'KV/Range': respondInOrder(empty),
+    },
   })
   const user = { name: 'root', password: 'secret' }
   await using connection = await connected(server.endpoint, { user })
@@ -208,11 +223,11 @@ test.each([
   ['unauthenticated', 'etcdserver: invalid auth token'],
   ['invalidArgument', 'etcdserver: revision of auth store is old'],
   ['invalidArgument', 'etcdserver: user name is empty'],
-] as const)('%s %s: the token is renewed and even a write is sent again', async (code, text) => {
+] as const)('%s %s: the token is renewed and even a write is retried', async (code, text) => {
   await using server = await startFakeServer({
     unary: {
-      'Auth/Authenticate': inTurn(tokenAnswer('old'), tokenAnswer('new')),
-      'KV/Put': inTurn(status(code, text), put),
+      'Auth/Authenticate': respondInOrder(tokenResponse('old'), tokenResponse('new')),
+      'KV/Put': respondInOrder(status(code, text), put),
     },
   })
   const user = { name: 'root', password: 'secret' }
@@ -226,16 +241,16 @@ test.each([
   ])
 })
 
-test('calls that fail together wait for one new token together', async () => {
+test('concurrent calls with an expired token share one renewal', async () => {
   let valid = 'old'
-  const checked = (_request: Buffer, { metadata }: { metadata: { token?: string } }) => {
+  const checkToken = (_request: Buffer, { metadata }: { metadata: { token?: string } }) => {
     if (metadata.token !== valid) throw status('unauthenticated', 'etcdserver: invalid auth token')
     return empty
   }
   await using server = await startFakeServer({
     unary: {
-      'Auth/Authenticate': inTurn(tokenAnswer('old'), tokenAnswer('new')),
-      'KV/Range': checked,
+      'Auth/Authenticate': respondInOrder(tokenResponse('old'), tokenResponse('new')),
+      'KV/Range': checkToken,
     },
   })
   const user = { name: 'root', password: 'secret' }
@@ -246,11 +261,11 @@ test('calls that fail together wait for one new token together', async () => {
   expect(logins).toHaveLength(2)
 })
 
-test('connections of one user log in once, and again only where the token is not known', async () => {
+test('connections of one user share a login, and log in again only where the token is rejected', async () => {
   const member = (token: string) =>
     startFakeServer({
       unary: {
-        'Auth/Authenticate': inTurn(tokenAnswer(token)),
+        'Auth/Authenticate': respondInOrder(tokenResponse(token)),
         'KV/Put'(_request, { metadata }) {
           if (metadata.token === token) return put
           throw status('unauthenticated', 'etcdserver: invalid auth token')
@@ -274,11 +289,11 @@ test('connections of one user log in once, and again only where the token is not
   expect(logins(other)).toBe(1)
 })
 
-test('a token that has run out is renewed once for all connections of its user', async () => {
+test('an expired token is renewed once for all connections of its user', async () => {
   let token = 'old'
   await using server = await startFakeServer({
     unary: {
-      'Auth/Authenticate': () => tokenAnswer(token),
+      'Auth/Authenticate': () => tokenResponse(token),
       'KV/Range'(_request, { metadata }) {
         if (metadata.token === token) return empty
         throw status('unauthenticated', 'etcdserver: invalid auth token')
@@ -295,26 +310,31 @@ test('a token that has run out is renewed once for all connections of its user',
   expect(logins).toHaveLength(2)
 })
 
-test('a login of long ago is no use for a new connection', async () => {
+test('a new connection does not reuse an old shared login', async () => {
   await using server = await startFakeServer({
-    unary: { 'Auth/Authenticate': () => tokenAnswer('token') },
+    unary: { 'Auth/Authenticate': () => tokenResponse('token') },
   })
   const clock = newManualClock()
   const user = { name: 'root', password: 'secret' }
   const sharedLogin = {}
   const options = { ...defaults, endpoints: [server.endpoint], user }
-  for (const laterMs of [0, 1000, 10_000]) {
-    clock.advance(laterMs)
+  for (const elapsedMs of [0, 1000, 10_000]) {
+    clock.advance(elapsedMs)
     await (await connect(options, { clock, random: systemRandom, sharedLogin })).close()
   }
   expect(server.calls).toHaveLength(2)
 })
 
-test('a login that one member refuses is tried at the next', async () => {
+test('a shared login that one member rejects is retried on another member', async () => {
   const refused = status('unavailable', 'etcdserver: rpc not supported for learner')
-  await using learner = await startFakeServer({ unary: { 'Auth/Authenticate': inTurn(refused) } })
+  await using learner = await startFakeServer({
+    unary: { 'Auth/Authenticate': respondInOrder(refused) },
+  })
   await using voter = await startFakeServer({
-    unary: { 'Auth/Authenticate': inTurn(tokenAnswer('t')), 'KV/Range': inTurn(empty) },
+    unary: {
+      'Auth/Authenticate': respondInOrder(tokenResponse('t')),
+      'KV/Range': respondInOrder(empty),
+    },
   })
   const user = { name: 'root', password: 'secret' }
   const sharedLogin = {}
@@ -327,37 +347,40 @@ test('a login that one member refuses is tried at the next', async () => {
   expect((await connection.kv.range({ key })).count).toBe('7')
 })
 
-test('a login at a silent member holds up no other connection', async () => {
+test('a login that hangs on one member does not block other connections', async () => {
   await using silent = await startFakeServer({
     unary: { 'Auth/Authenticate': () => new Promise(() => {}) },
   })
-  await using sound = await startFakeServer({
-    unary: { 'Auth/Authenticate': inTurn(tokenAnswer('t')), 'KV/Range': inTurn(empty) },
+  await using healthy = await startFakeServer({
+    unary: {
+      'Auth/Authenticate': respondInOrder(tokenResponse('t')),
+      'KV/Range': respondInOrder(empty),
+    },
   })
   const user = { name: 'root', password: 'secret' }
   const sharedLogin = {}
-  const ending = new AbortController()
+  const controller = new AbortController()
   const clock = newManualClock()
-  const open = ({ endpoint }: typeof sound) =>
+  const open = ({ endpoint }: typeof healthy) =>
     connect(
       { ...defaults, endpoints: [endpoint], user },
-      { clock, random: systemRandom, signal: ending.signal, sharedLogin },
+      { clock, random: systemRandom, signal: controller.signal, sharedLogin },
     )
-  const held = failure(open(silent))
-  const opening = open(sound)
+  const stalledLogin = failure(open(silent))
+  const opening = open(healthy)
   while (!clock.pending().some((ms) => ms <= 1000)) await new Promise(setImmediate)
   clock.advance(1000)
   const connection = await opening
   expect((await connection.kv.range({ key })).count).toBe('7')
-  ending.abort()
-  expect((await held).message).toBe('context canceled')
+  controller.abort()
+  expect((await stalledLogin).message).toBe('context canceled')
   await connection.close()
 })
 
-test('a cluster without authentication takes a user for nobody', async () => {
+test('credentials are ignored if authentication is not enabled', async () => {
   const off = status('failedPrecondition', 'etcdserver: authentication is not enabled')
   await using server = await startFakeServer({
-    unary: { 'Auth/Authenticate': inTurn(off), 'KV/Range': inTurn(empty) },
+    unary: { 'Auth/Authenticate': respondInOrder(off), 'KV/Range': respondInOrder(empty) },
   })
   const user = { name: 'root', password: 'secret' }
   await using connection = await connected(server.endpoint, { user })
@@ -368,23 +391,25 @@ test('a cluster without authentication takes a user for nobody', async () => {
 test.each([
   [{ name: 'root', password: '' }, undefined],
   [{ name: 'root', password: 'secret' }, 'ready'],
-])('%j with the token %j: nothing is asked of the server', async (user, token) => {
-  await using server = await startFakeServer({ unary: { 'KV/Range': inTurn(empty) } })
+])('user %j with the token %j sends no Authenticate request', async (user, token) => {
+  await using server = await startFakeServer({ unary: { 'KV/Range': respondInOrder(empty) } })
   await using connection = await connected(server.endpoint, { user, token })
   await connection.kv.range({ key })
   expect(server.calls.map(({ metadata }) => metadata.token)).toEqual([token])
 })
 
-test('a wrong password is an error of the connection', async () => {
+test('a wrong password is a ConnectionError', async () => {
   const text = 'etcdserver: authentication failed, invalid user ID or password'
   const refused = status('invalidArgument', text)
-  await using server = await startFakeServer({ unary: { 'Auth/Authenticate': inTurn(refused) } })
+  await using server = await startFakeServer({
+    unary: { 'Auth/Authenticate': respondInOrder(refused) },
+  })
   const user = { name: 'root', password: 'wrong' }
   const error = await failure(connected(server.endpoint, { user }))
   expect(error).toMatchObject({ name: 'ConnectionError', exitCode: 2, message: text })
 })
 
-test('the dial timeout bounds the authentication', async () => {
+test('the dial timeout also limits authentication', async () => {
   const server = await startFakeServer({})
   await server[Symbol.asyncDispose]()
   const user = { name: 'root', password: 'secret' }
@@ -392,7 +417,7 @@ test('the dial timeout bounds the authentication', async () => {
   expect(error).toMatchObject({ exitCode: 2, message: 'context deadline exceeded' })
 })
 
-test('limits that contradict each other are an error of the connection', async () => {
+test('a receive limit below the send limit is a connection error', async () => {
   const limits = { maxSendBytes: 20, maxReceiveBytes: 10 }
   expect(await failure(connected('127.0.0.1:1', limits))).toMatchObject({
     exitCode: 2,
@@ -400,8 +425,8 @@ test('limits that contradict each other are an error of the connection', async (
   })
 })
 
-test('a request over the limit is refused before it is sent', async () => {
-  await using server = await startFakeServer({ unary: { 'KV/Put': inTurn(put) } })
+test('a request over the send limit is rejected before it is sent', async () => {
+  await using server = await startFakeServer({ unary: { 'KV/Put': respondInOrder(put) } })
   await using connection = await connected(server.endpoint, { maxSendBytes: 10 })
   const error = await failure(connection.kv.put({ key, value: Buffer.alloc(100) }))
   expect(error.message).toBe(
@@ -410,7 +435,7 @@ test('a request over the limit is refused before it is sent', async () => {
   expect(server.calls).toHaveLength(0)
 })
 
-test('names of enums are numbers on the wire, in the spelling of etcd3 and of etcd', async () => {
+test('enum names are sent as numbers, whether spelled as in etcd3 or as in etcd', async () => {
   let request: RangeRequest | undefined
   await using server = await startFakeServer({
     unary: {
@@ -421,14 +446,15 @@ test('names of enums are numbers on the wire, in the spelling of etcd3 and of et
     },
   })
   await using connection = await connected(server.endpoint)
-  // As a user of etcd3 writes it; our own types take numbers only.
+  // Users of the etcd3 package pass enum names. The cast is needed because our types accept only
+  // numbers.
   const named = { key, sort_order: 'Descend', sort_target: 'MOD' } as unknown as { key: Buffer }
   await connection.kv.range(named)
   expect(request).toMatchObject({ sort_order: 2, sort_target: 3 })
 })
 
-test('an undecoded answer is the answer, byte for byte', async () => {
-  await using server = await startFakeServer({ unary: { 'KV/Range': inTurn(empty) } })
+test('rangeRaw() returns the response bytes unchanged', async () => {
+  await using server = await startFakeServer({ unary: { 'KV/Range': respondInOrder(empty) } })
   await using connection = await connected(server.endpoint)
   expect((await connection.rangeRaw({ key })).equals(empty)).toBe(true)
 })
@@ -437,12 +463,12 @@ test.each([
   ['a member without leader', noLeader, 'range'],
   ['a member without leader', noLeader, 'put'],
   ['a learner', status('unavailable', 'etcdserver: rpc not supported for learner'), 'put'],
-] as const)('%s is left for another endpoint', async (_who, refusal, method) => {
-  const refuses = inTurn(refusal)
-  const handlers = { 'KV/Range': refuses, 'KV/Put': refuses }
+] as const)('a call that %s rejects moves to another endpoint', async (_who, rejection, method) => {
+  const rejectingHandler = respondInOrder(rejection)
+  const handlers = { 'KV/Range': rejectingHandler, 'KV/Put': rejectingHandler }
   await using first = await startFakeServer({ unary: handlers })
   await using second = await startFakeServer({
-    unary: { 'KV/Range': inTurn(empty), 'KV/Put': inTurn(put) },
+    unary: { 'KV/Range': respondInOrder(empty), 'KV/Put': respondInOrder(put) },
   })
   await using connection = await connected([first.endpoint, second.endpoint])
   await connection.kv[method]({ key })
@@ -451,7 +477,7 @@ test.each([
   expect(second.calls).toHaveLength(2)
 })
 
-test('a server that never says a word is a deadline', async () => {
+test('a server that never responds yields a deadline error', async () => {
   await using silent = await startSilentServer()
   await using connection = await connected(silent.endpoint)
   for (const method of ['range', 'put'] as const) {
@@ -463,8 +489,8 @@ test('a server that never says a word is a deadline', async () => {
   expect(refused).toMatchObject({ exitCode: 2, message: 'context deadline exceeded' })
 })
 
-test('TLS to a server without TLS is a deadline, with the reason as its cause', async () => {
-  await using server = await startFakeServer({ unary: { 'KV/Range': inTurn(empty) } })
+test('TLS to a plaintext server yields a deadline error that explains the mismatch', async () => {
+  await using server = await startFakeServer({ unary: { 'KV/Range': respondInOrder(empty) } })
   const { connection, clock } = await onManualClock(`https://${server.endpoint}`)
   await using _closing = connection
   const failed = failure(connection.kv.range({ key }, { deadlineMs: 5_000 }))
@@ -473,14 +499,14 @@ test('TLS to a server without TLS is a deadline, with the reason as its cause', 
   const error = await failed
   expect(error.message).toBe('context deadline exceeded')
   expect(server.calls).toHaveLength(0)
-  // What a program is told.
-  const asked = { label: 'get "k"', endpoints: [server.endpoint], timeoutMs: 5_000 }
-  expect(toClientError(error, asked)).toMatchObject({
+  // This is the error that a program using the client library receives.
+  const callInfo = { label: 'get "k"', endpoints: [server.endpoint], timeoutMs: 5_000 }
+  expect(toClientError(error, callInfo)).toMatchObject({
     message: expect.stringMatching(/^get "k": no answer from .* within 5 s: .*does it use TLS\?/),
   })
 })
 
-test('a connection that is closed ends the calls under way', async () => {
+test('closing the connection fails the calls in flight', async () => {
   await using silent = await startSilentServer()
   await using connection = await connected(silent.endpoint)
   const failed = failure(connection.kv.range({ key }))
@@ -488,7 +514,7 @@ test('a connection that is closed ends the calls under way', async () => {
   expect((await failed).message).toContain('client connection is closing')
 })
 
-/** Takes connections and leaves it at that. */
+/** Starts a server that accepts connections and never responds. */
 async function startSilentServer(): Promise<{ endpoint: string } & AsyncDisposable> {
   const sockets = new Set<Socket>()
   const server = createServer((socket) => void sockets.add(socket.on('error', () => {})))

@@ -1,5 +1,5 @@
-// What becomes of things under way when their connection is closed: all of them end, whether they
-// wait for an answer, for a server to come back, or for the time of their next attempt.
+// Tests that closing a connection ends all of its pending operations, whether they wait for a
+// response, for a server to come back, or for their next retry.
 import { expect, test, vi } from 'vitest'
 import { type Connection, connect } from '../../src/connection/connect.js'
 import { systemRandom } from '../../src/platform/random.js'
@@ -10,7 +10,7 @@ import {
 } from '../../src/protocol/etcd/gen/rpc.js'
 import { newManualClock } from '../support/manual-clock.js'
 import { connected, defaults, failure } from './connecting.js'
-import { gone, inTurn, startFakeServer, status } from './fake-server.js'
+import { respondInOrder, startFakeServer, status, untilAborted } from './fake-server.js'
 
 const key = Buffer.from('k')
 const created = WatchResponse.encode(WatchResponse.fromPartial({ created: true })).finish()
@@ -18,33 +18,39 @@ const renewed = LeaseKeepAliveResponse.encode(
   LeaseKeepAliveResponse.fromPartial({ ID: '5', TTL: '60' }),
 ).finish()
 
-/** A server that begins every stream and then says nothing more. */
+/**
+ * Starts a server that sends the first response of watch and keepalive streams and otherwise never
+ * responds.
+ */
 function startQuietServer() {
   return startFakeServer({
-    unary: { 'KV/Range': (_request, call) => gone(call).then(() => Buffer.alloc(0)) },
+    unary: { 'KV/Range': (_request, call) => untilAborted(call).then(() => Buffer.alloc(0)) },
     streams: {
       'Watch/Watch': async (stream) => {
         await stream.write(created)
-        await gone(stream)
+        await untilAborted(stream)
       },
       'Lease/LeaseKeepAlive': async (stream) => {
         await stream.write(renewed)
-        await gone(stream)
+        await untilAborted(stream)
       },
-      'Maintenance/Snapshot': gone,
-      'KV/RangeStream': gone,
+      'Maintenance/Snapshot': untilAborted,
+      'KV/RangeStream': untilAborted,
     },
   })
 }
 
-/** Begins one of each; the first answers of watch and renewals are here when it resolves. */
-async function begun(connection: Connection) {
+/**
+ * Starts one operation of each kind, and resolves once the watch and the keepalive stream have
+ * their first responses.
+ */
+async function startOperations(connection: Connection) {
   const watch = connection.watch({ key })[Symbol.asyncIterator]()
   const renewals = connection.keepAlive('5')[Symbol.asyncIterator]()
   await Promise.all([watch.next(), renewals.next()])
   return {
-    iterated: [watch.next(), renewals.next()],
-    called: [
+    pendingReads: [watch.next(), renewals.next()],
+    callErrors: [
       failure(connection.kv.range({ key })),
       failure(connection.rangeRaw({ key })),
       failure(connection.rangeStream({ key })[Symbol.asyncIterator]().next()),
@@ -53,63 +59,64 @@ async function begun(connection: Connection) {
   }
 }
 
-const isOver = { done: true, value: undefined }
+const iteratorDone = { done: true, value: undefined }
 const closing = expect.stringContaining('client connection is closing')
 
-test('what waits for an answer ends with the connection', async () => {
+test('closing ends operations that wait for a response', async () => {
   await using server = await startQuietServer()
   await using connection = await connected(server.endpoint)
-  const { iterated, called } = await begun(connection)
+  const { pendingReads, callErrors } = await startOperations(connection)
   await connection.close()
-  expect(await Promise.all(iterated)).toEqual([isOver, isOver])
-  for (const error of await Promise.all(called)) expect(error.message).toEqual(closing)
+  expect(await Promise.all(pendingReads)).toEqual([iteratorDone, iteratorDone])
+  for (const error of await Promise.all(callErrors)) expect(error.message).toEqual(closing)
 })
 
-test('calls with signals of their own leave nothing with the connection', async () => {
-  const answer = RangeResponse.encode(RangeResponse.fromPartial({})).finish()
-  await using server = await startFakeServer({ unary: { 'KV/Range': inTurn(answer) } })
+test('calls with their own signals leave no state attached to the connection', async () => {
+  const response = RangeResponse.encode(RangeResponse.fromPartial({})).finish()
+  await using server = await startFakeServer({ unary: { 'KV/Range': respondInOrder(response) } })
   await using connection = await connected(server.endpoint)
   const { signal } = new AbortController()
   await connection.kv.range({ key }, { signal })
-  // What is put together is remembered for as long as the connection's own signal lives.
+  // A signal from `AbortSignal.any` would be retained for as long as the signal of the connection
+  // lives.
   const any = vi.spyOn(AbortSignal, 'any')
   await connection.kv.range({ key }, { signal })
   expect(any).not.toHaveBeenCalled()
   any.mockRestore()
 })
 
-test('what waits for a server to come back ends with the connection', async () => {
+test('closing ends operations that wait for a server to come back', async () => {
   const server = await startQuietServer()
   await using connection = await connected(server.endpoint)
-  const { iterated, called } = await begun(connection)
+  const { pendingReads, callErrors } = await startOperations(connection)
   await server[Symbol.asyncDispose]()
   await connection.close()
-  expect(await Promise.all(iterated)).toEqual([isOver, isOver])
-  for (const error of await Promise.all(called)) expect(error.message).toEqual(closing)
+  expect(await Promise.all(pendingReads)).toEqual([iteratorDone, iteratorDone])
+  for (const error of await Promise.all(callErrors)) expect(error.message).toEqual(closing)
 })
 
-test('what waits for its next attempt ends with the connection', async () => {
+test('closing ends operations that wait for their next retry', async () => {
   const refused = status('unavailable', 'etcdserver: request timed out')
   const refuse = () => Promise.reject(refused)
   await using server = await startFakeServer({
-    unary: { 'KV/Range': inTurn(refused) },
+    unary: { 'KV/Range': respondInOrder(refused) },
     streams: {
       'Watch/Watch': refuse,
       'Lease/LeaseKeepAlive': refuse,
       'Maintenance/Snapshot': refuse,
     },
   })
-  // Time stands still, so nothing gets to a second attempt.
+  // The clock never advances, so no operation reaches a second attempt.
   const clock = newManualClock()
   const connection = await connect(
     { ...defaults, endpoints: [server.endpoint] },
     { clock, random: systemRandom },
   )
-  const iterated = [
+  const pendingReads = [
     connection.watch({ key })[Symbol.asyncIterator]().next(),
     connection.keepAlive('5')[Symbol.asyncIterator]().next(),
   ]
-  const called = [
+  const callErrors = [
     failure(connection.kv.range({ key })),
     failure(connection.snapshot()[Symbol.asyncIterator]().next()),
     failure(connection.keepAlive('5', { once: true })[Symbol.asyncIterator]().next()),
@@ -117,47 +124,47 @@ test('what waits for its next attempt ends with the connection', async () => {
   const isPause = (ms: number) => ms <= 28 || ms === 500
   while (clock.pending().filter(isPause).length < 5) await new Promise(setImmediate)
   await connection.close()
-  expect(await Promise.all(iterated)).toEqual([isOver, isOver])
-  for (const error of await Promise.all(called)) expect(error.message).toBe('context canceled')
+  expect(await Promise.all(pendingReads)).toEqual([iteratorDone, iteratorDone])
+  for (const error of await Promise.all(callErrors)) expect(error.message).toBe('context canceled')
   expect(clock.pending()).toEqual([])
 })
 
-test('many watches and calls without signals of their own are no reason for a warning', async () => {
+test('many watches and calls without their own signals cause no process warning', async () => {
   const warnings: string[] = []
-  const note = ({ name }: Error) => void warnings.push(name)
-  process.on('warning', note)
+  const recordWarning = ({ name }: Error) => void warnings.push(name)
+  process.on('warning', recordWarning)
   await using server = await startQuietServer()
   await using connection = await connected(server.endpoint)
-  const some = Array.from({ length: 12 }, () => begun(connection))
-  await Promise.all(some)
+  const operations = Array.from({ length: 12 }, () => startOperations(connection))
+  await Promise.all(operations)
   await connection.close()
-  for (const { iterated, called } of await Promise.all(some)) {
-    await Promise.all([...iterated, ...called])
+  for (const { pendingReads, callErrors } of await Promise.all(operations)) {
+    await Promise.all([...pendingReads, ...callErrors])
   }
-  process.off('warning', note)
+  process.off('warning', recordWarning)
   expect(warnings).toEqual([])
 })
 
-test('a closed connection begins nothing', async () => {
+test('a closed connection starts no new operation', async () => {
   const range = RangeResponse.encode(RangeResponse.fromPartial({})).finish()
-  await using server = await startFakeServer({ unary: { 'KV/Range': inTurn(range) } })
+  await using server = await startFakeServer({ unary: { 'KV/Range': respondInOrder(range) } })
   await using connection = await connected(server.endpoint)
   await connection.kv.range({ key })
   await connection.close()
-  expect(await connection.watch({ key })[Symbol.asyncIterator]().next()).toEqual(isOver)
-  expect(await connection.keepAlive('5')[Symbol.asyncIterator]().next()).toEqual(isOver)
+  expect(await connection.watch({ key })[Symbol.asyncIterator]().next()).toEqual(iteratorDone)
+  expect(await connection.keepAlive('5')[Symbol.asyncIterator]().next()).toEqual(iteratorDone)
   expect((await failure(connection.kv.range({ key }))).message).toEqual(closing)
   expect(server.calls).toHaveLength(1)
 })
 
-test('a signal for the whole connection ends a watch that nobody gave one', async () => {
+test('aborting the signal of the connection ends operations that have no signal of their own', async () => {
   await using server = await startQuietServer()
   const controller = new AbortController()
-  const parts = { clock: newManualClock(), random: systemRandom, signal: controller.signal }
-  const connection = await connect({ ...defaults, endpoints: [server.endpoint] }, parts)
-  const { iterated, called } = await begun(connection)
+  const deps = { clock: newManualClock(), random: systemRandom, signal: controller.signal }
+  const connection = await connect({ ...defaults, endpoints: [server.endpoint] }, deps)
+  const { pendingReads, callErrors } = await startOperations(connection)
   controller.abort()
-  expect(await Promise.all(iterated)).toEqual([isOver, isOver])
-  for (const error of await Promise.all(called)) expect(error.message).toBe('context canceled')
+  expect(await Promise.all(pendingReads)).toEqual([iteratorDone, iteratorDone])
+  for (const error of await Promise.all(callErrors)) expect(error.message).toBe('context canceled')
   await connection.close()
 })

@@ -1,5 +1,5 @@
-// A write that is sent again: of two copies one counts, and one that a server finds late does no
-// harm.
+// Tests that a conditional write is safe to resend: only one of two copies takes effect, and a copy
+// that reaches the server late does no harm.
 import { expect, test } from 'vitest'
 import type { KvClient } from '../../src/connection/codecs.js'
 import { compareAndSwap } from '../../src/connection/compare-and-swap.js'
@@ -7,22 +7,25 @@ import { startEmbedded } from '../support/embedded.js'
 import { connected } from './connecting.js'
 
 const key = Buffer.from('state')
-const made = (value: string) => ({ value: Buffer.from(value), lease: '0' })
+const withValue = (value: string) => ({ value: Buffer.from(value), lease: '0' })
 
-test('the second copy finds the first, and a late one overwrites nothing', async () => {
+test('a resent write detects its first copy, and a delayed copy overwrites nothing', async () => {
   await using server = await startEmbedded({ storage: 'memory' })
   await using connection = await connected([server.endpoint])
   const { kv } = connection
   await kv.put({ key, value: Buffer.from('old') })
   const sent: Parameters<KvClient['txn']>[0][] = []
-  /** The first answer is lost; the copy that is answered comes after it. */
+  /**
+   * Simulates a lost response: the first transaction is sent twice, and only the second result is
+   * returned.
+   */
   const txn: KvClient['txn'] = async (request, options) => {
     sent.push(request)
     if (sent.length === 1) await kv.txn(request, options)
     return kv.txn(request, options)
   }
   const lossy = { kv: { ...kv, range: kv.range.bind(kv), txn } }
-  const write = { key, computeValue: () => made('new'), isRepeatable: true }
+  const write = { key, computeValue: () => withValue('new'), isRepeatable: true }
   const { isWritten, previous } = await compareAndSwap(lossy, write, {})
   expect([isWritten, previous?.value.toString(), sent.length]).toEqual([true, 'old', 1])
   expect((await kv.range({ key })).kvs[0]).toMatchObject({
@@ -31,6 +34,6 @@ test('the second copy finds the first, and a late one overwrites nothing', async
   })
 
   await kv.put({ key, value: Buffer.from('newer') })
-  for (const late of sent) expect((await kv.txn(late)).succeeded).toBe(false)
+  for (const delayedCopy of sent) expect((await kv.txn(delayedCopy)).succeeded).toBe(false)
   expect((await kv.range({ key })).kvs[0]?.value.toString()).toBe('newer')
 })

@@ -1,5 +1,5 @@
-// connecting.ts: connections for tests, with the defaults of the flags but for the time that a busy
-// machine may take to log in.
+// This module opens connections for tests. They use the default values of the flags, except for a
+// long dial timeout that lets a busy machine log in.
 import {
   type ConnectDeps,
   type Connection,
@@ -21,20 +21,20 @@ export const defaults: Omit<ConnectOptions, 'endpoints'> = {
 
 export type Disposable<T> = T & AsyncDisposable
 
-/** A connection that is closed at the end of its block. */
+/** Opens a connection that `await using` closes at the end of the block. */
 export async function connected(
   endpoints: string | readonly string[],
   options: Partial<ConnectOptions> = {},
-  parts: Partial<ConnectDeps> = {},
+  deps: Partial<ConnectDeps> = {},
 ): Promise<Disposable<Connection>> {
   const connection = await connect(
     { ...defaults, endpoints: typeof endpoints === 'string' ? [endpoints] : endpoints, ...options },
-    { clock: systemClock, random: systemRandom, ...parts },
+    { clock: systemClock, random: systemRandom, ...deps },
   )
   return Object.assign(connection, { [Symbol.asyncDispose]: () => connection.close() })
 }
 
-/** A connection on a clock that the test moves. */
+/** Opens a connection that uses a manual clock, and returns both. */
 export async function onManualClock(
   endpoint: string,
   options: Partial<ConnectOptions> = {},
@@ -48,16 +48,19 @@ export async function onManualClock(
   return { connection: Object.assign(connection, closing), clock }
 }
 
-/** No other timer of a connection is as short as the pause after all addresses have failed once. */
-const pauseMaxMs = 200
+/**
+ * An upper bound for the backoff after all addresses have failed once. No other timer of a
+ * connection is this short.
+ */
+const backoffMaxMs = 200
 
-/** Resolves when nobody could be reached, so that the reason is known. */
+/** Resolves once every address has failed, so that the connect error is known. */
 export async function untilUnreachable(clock: ManualClock): Promise<void> {
-  const isPausing = () => clock.pending().some((ms) => ms < pauseMaxMs)
-  while (!isPausing()) await new Promise(setImmediate)
+  const isBackingOff = () => clock.pending().some((ms) => ms < backoffMaxMs)
+  while (!isBackingOff()) await new Promise(setImmediate)
 }
 
-/** The error that the work fails with. */
+/** Returns the error with which `work` rejects, and throws if it succeeds. */
 export async function failure(work: Promise<unknown>): Promise<Error> {
   try {
     await work

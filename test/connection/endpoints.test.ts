@@ -1,4 +1,4 @@
-// Every form of endpoint, and who decides about TLS.
+// Tests parsing of every endpoint form, and which settings enable TLS.
 import { expect, test } from 'vitest'
 import type { TlsSettings } from '../../src/connection/connect.js'
 import { parseEndpoints } from '../../src/connection/endpoints.js'
@@ -22,7 +22,7 @@ test.each([
   ['unix:///a/b', { path: '/a/b' }, false],
   ['unixs:a/b', { path: 'a/b' }, true],
   ['unixs:///a/b', { path: '/a/b' }, true],
-])('%s is understood', (text, address, secure) => {
+])('parses %s', (text, address, secure) => {
   expect(parseEndpoints([text], noTls)).toEqual({ addresses: [address], secure, problems: [] })
 })
 
@@ -36,20 +36,20 @@ test.each([
   ['ftp://a:21', 'endpoint "ftp://a:21" has the unknown scheme ftp'],
   ['unix:', 'endpoint "unix:" names no socket'],
   ['', 'endpoint "" has no port'],
-])('%j leads nowhere, and it is known why', (text, problem) => {
+])('reports why %j is not a valid endpoint', (text, problem) => {
   const { addresses, problems } = parseEndpoints([text], noTls)
   expect(addresses).toEqual([])
   expect(problems).toEqual([problem])
 })
 
-test('no endpoints are an error of exit code 2', () => {
+test('an empty endpoint list is an error with exit code 2', () => {
   expect(() => parseEndpoints([], noTls)).toThrow(
     expect.objectContaining({ message: 'etcdclient: no available endpoints', exitCode: 2 }),
   )
   expect(() => parseEndpoints([], noTls)).toThrow(ConnectionError)
 })
 
-test('the first endpoint decides about TLS for all of them', () => {
+test('the first endpoint determines whether all of them use TLS', () => {
   expect(parseEndpoints(['https://a:1', 'http://b:2'], noTls).secure).toBe(true)
   expect(parseEndpoints(['http://a:1', 'https://b:2'], noTls).secure).toBe(false)
   expect(parseEndpoints(['http://a:1', 'b:2'], noTls).addresses).toHaveLength(2)
@@ -61,14 +61,14 @@ test.each([
   { serverName: 'name' },
   { insecureSkipVerify: true },
   { insecureTransport: false },
-])('with %j an endpoint that does not say is met with TLS', (settings) => {
+])('with %j, endpoints use TLS unless their scheme is http', (settings) => {
   const tls = { ...noTls, ...settings }
   expect(parseEndpoints(['a:1'], tls).secure).toBe(true)
   expect(parseEndpoints(['unix:a'], tls).secure).toBe(true)
   expect(parseEndpoints(['http://a:1'], tls).secure).toBe(false)
 })
 
-test('an endpoint that leads nowhere does not spoil the others', () => {
+test('an invalid endpoint does not affect the others', () => {
   const { addresses, problems } = parseEndpoints(['nowhere', 'a:1'], noTls)
   expect(addresses).toEqual([{ host: 'a', port: 1 }])
   expect(problems).toHaveLength(1)

@@ -1,4 +1,4 @@
-// What a failed call is called.
+// Tests how the error of a failed call is converted to the error that the caller sees.
 import { expect, test } from 'vitest'
 import { convertCallError, isTokenRejected } from '../../src/connection/errors.js'
 import { EtcdError } from '../../src/protocol/etcd/rpc-errors.js'
@@ -7,44 +7,48 @@ import { RpcError, Status } from '../../src/protocol/grpc/status.js'
 const unreachable = new Error('connect ECONNREFUSED 127.0.0.1:1')
 const idle = { aborted: false, lastConnectError: undefined }
 
-test('a text that etcd names is its error, whatever code it came with', () => {
-  const sent = new RpcError(Status.unknown, 'etcdserver: permission denied')
-  const error = convertCallError(sent, idle)
+test('a known etcd error message becomes an EtcdError regardless of its status code', () => {
+  const rpcError = new RpcError(Status.unknown, 'etcdserver: permission denied')
+  const error = convertCallError(rpcError, idle)
   expect(error).toBeInstanceOf(EtcdError)
-  expect(error).toMatchObject({ message: 'etcdserver: permission denied', cause: sent })
+  expect(error).toMatchObject({ message: 'etcdserver: permission denied', cause: rpcError })
 })
 
 test.each([
   'etcdserver: permission not given',
   'etcdserver: request timed out, waiting for the applied index took too long',
   'something else',
-])('%s stays in the long form', (details) => {
-  const sent = new RpcError(Status.unavailable, details)
-  expect(convertCallError(sent, idle)).toBe(sent)
-  expect(sent.message).toBe(`rpc error: code = Unavailable desc = ${details}`)
+])('the unrecognized message %s keeps the "rpc error" form', (details) => {
+  const rpcError = new RpcError(Status.unavailable, details)
+  expect(convertCallError(rpcError, idle)).toBe(rpcError)
+  expect(rpcError.message).toBe(`rpc error: code = Unavailable desc = ${details}`)
 })
 
-test('our own deadline has the words of Go, and the reason with them', () => {
-  const sent = new RpcError(Status.deadlineExceeded, 'over')
-  const error = convertCallError(sent, { ...idle, lastConnectError: unreachable })
+test('a client deadline has the message of Go and the connect error as its cause', () => {
+  const rpcError = new RpcError(Status.deadlineExceeded, 'over')
+  const error = convertCallError(rpcError, { ...idle, lastConnectError: unreachable })
   expect(error).toMatchObject({ message: 'context deadline exceeded', cause: unreachable })
 })
 
 test.each([Status.deadlineExceeded, Status.unknown])(
-  "a server's deadline has the same words, with code %i, too",
+  'a server deadline with code %i has the same message as a client deadline',
   (code) => {
-    const sent = new RpcError(code, 'context deadline exceeded')
-    const error = convertCallError(sent, idle)
-    expect(error).toMatchObject({ code: 'deadlineExceeded', message: sent.details, cause: sent })
+    const rpcError = new RpcError(code, 'context deadline exceeded')
+    const error = convertCallError(rpcError, idle)
+    expect(error).toMatchObject({
+      code: 'deadlineExceeded',
+      message: rpcError.details,
+      cause: rpcError,
+    })
   },
 )
 
-test('an aborted call is called cancelled', () => {
+test('an aborted call is reported as canceled', () => {
   const error = convertCallError(new RpcError(Status.canceled, 'x'), { ...idle, aborted: true })
   expect(error).toMatchObject({ message: 'context canceled', code: 'canceled' })
 })
 
-test('an error of our own passes as it is', () => {
+test('an error that is not an RpcError is returned unchanged', () => {
   const error = new TypeError('a mistake')
   expect(convertCallError(error, idle)).toBe(error)
 })
@@ -56,6 +60,6 @@ test.each([
   ['etcdserver: user name is empty', true],
   ['etcdserver: permission denied', false],
   ['anything', false],
-])('%s: a new token may help: %j', (details, expected) => {
+])('%s: is a token rejection: %j', (details, expected) => {
   expect(isTokenRejected(new RpcError(Status.unknown, details))).toBe(expected)
 })

@@ -1,5 +1,5 @@
-// fake-server.ts: a gRPC server whose answers a test writes down, for what a real etcd cannot be
-// made to do on demand.
+// This module provides a gRPC server with scripted responses, for behavior thon a real etcd cannot
+// produce on demand.
 
 import { systemClock } from '../../src/platform/clock.js'
 import { silentLog } from '../../src/platform/log.js'
@@ -11,9 +11,9 @@ import {
 import { RpcError, Status, type StatusCode } from '../../src/protocol/grpc/status.js'
 
 export interface FakeServer extends AsyncDisposable {
-  /** 127.0.0.1:PORT */
+  /** The address of the server, in the form 127.0.0.1:PORT. */
   readonly endpoint: string
-  /** The calls that came, in order. */
+  /** The calls that the server has received, in order. */
   readonly calls: ServerCall[]
 }
 
@@ -24,23 +24,26 @@ export interface FakeHandlers {
   streams?: Readonly<Record<string, (stream: ServerStream) => Promise<void>>>
 }
 
-/** Handlers by the path below /etcdserverpb. */
+/**
+ * Starts a fake server. Handlers are keyed by the method path after `/etcdserverpb.`, such as
+ * `KV/Range`.
+ */
 export async function startFakeServer({ unary, streams }: FakeHandlers): Promise<FakeServer> {
   const calls: ServerCall[] = []
   const handlers = new Map()
   for (const [path, handle] of Object.entries(unary ?? {})) {
-    const counted: Unary = (request, call) => {
+    const recordingHandler: Unary = (request, call) => {
       calls.push(call)
       return handle(request, call)
     }
-    handlers.set(`/etcdserverpb.${path}`, { kind: 'unary', handle: counted })
+    handlers.set(`/etcdserverpb.${path}`, { kind: 'unary', handle: recordingHandler })
   }
   for (const [path, handle] of Object.entries(streams ?? {})) {
-    const counted = (stream: ServerStream): Promise<void> => {
+    const recordingHandler = (stream: ServerStream): Promise<void> => {
       calls.push(stream)
       return handle(stream)
     }
-    handlers.set(`/etcdserverpb.${path}`, { kind: 'stream', handle: counted })
+    handlers.set(`/etcdserverpb.${path}`, { kind: 'stream', handle: recordingHandler })
   }
   const server = newGrpcServer({
     handlers,
@@ -57,13 +60,13 @@ export async function startFakeServer({ unary, streams }: FakeHandlers): Promise
   }
 }
 
-/** Answers of the list one after the other; the last one again and again. */
-export function inTurn(...answers: readonly (Uint8Array | Error)[]): Unary {
-  let turn = 0
+/** Returns a handler that returns or throws `responses` in order, and then repeats the last one. */
+export function respondInOrder(...responses: readonly (Uint8Array | Error)[]): Unary {
+  let callCount = 0
   return () => {
-    const answer = answers[Math.min(turn++, answers.length - 1)]
-    if (answer instanceof Error) throw answer
-    return answer ?? Buffer.alloc(0)
+    const response = responses[Math.min(callCount++, responses.length - 1)]
+    if (response instanceof Error) throw response
+    return response ?? Buffer.alloc(0)
   }
 }
 
@@ -72,8 +75,8 @@ export function status(code: keyof typeof Status, details: string): RpcError {
   return new RpcError(number, details)
 }
 
-/** Resolves when the client leaves. */
-export function gone({ signal }: ServerCall): Promise<void> {
+/** Resolves when the client cancels the call or disconnects. */
+export function untilAborted({ signal }: ServerCall): Promise<void> {
   return new Promise((resolve) => {
     if (signal.aborted) resolve()
     else signal.addEventListener('abort', () => resolve(), { once: true })

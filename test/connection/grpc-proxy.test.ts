@@ -1,5 +1,5 @@
-// Behind etcd's own proxy everything that reads says the same as at the cluster itself, and nothing
-// is called broken that a proxy does not have.
+// Tests tsctl behind etcd's grpc-proxy. Read commands must print the same as against the cluster
+// itself, and features that the proxy lacks must not be reported as failures.
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { run } from '../cli/framework/run.js'
 import {
@@ -25,12 +25,12 @@ describeWithEtcd('behind etcd grpc-proxy', () => {
   })
 
   const tsctl = async (line: string, endpoint = proxy.endpoint) => {
-    const words = [...line.split(' '), `--endpoints=${endpoint}`]
-    const { code, stdout, stderr } = await run(words, { connection: 'real' })
+    const args = [...line.split(' '), `--endpoints=${endpoint}`]
+    const { code, stdout, stderr } = await run(args, { connection: 'real' })
     return { code, stdout: `${stdout}`.replaceAll(endpoint, 'HERE'), stderr }
   }
 
-  test('what reads finds the same', async () => {
+  test('read commands print the same as against etcd directly', async () => {
     for (const line of [
       ...['get /a --prefix', 'get /a/x --rev 2 -w json', 'ls', 'ls /a/', 'find --value 2', 'du'],
       ...['export /a', 'history /a/', 'diff /a --from 2', 'wait last'],
@@ -41,7 +41,7 @@ describeWithEtcd('behind etcd grpc-proxy', () => {
     }
   })
 
-  test('it is healthy, though it does not tell of members', async () => {
+  test('doctor and status report healthy although the proxy does not list members', async () => {
     const { code, stdout } = await tsctl('doctor')
     expect([code, stdout]).toEqual([
       0,

@@ -1,4 +1,5 @@
-// What a context forbids is not sent, whichever command asks for it, and what only reads is.
+// Tests the guards of a context (read-only mode and protected keys). No command may send a
+// forbidden request, and reads must still work.
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
@@ -6,13 +7,13 @@ import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { rangesOverlap } from '../../src/connection/guard.js'
 import { prefixRange } from '../../src/connection/key-range.js'
 import { type Run, run } from '../cli/framework/run.js'
-import { type Embedded, startEmbedded } from '../support/embedded.js'
+import { type EmbeddedServer, startEmbedded } from '../support/embedded.js'
 
-let server: Embedded
-let other: Embedded
+let server: EmbeddedServer
+let other: EmbeddedServer
 let folder: string
-const open = async (...words: string[]): Promise<Run> =>
-  run(words, { env: { ETCDCTL_ENDPOINTS: server.endpoint }, connection: 'real' })
+const runUnguarded = async (...args: string[]): Promise<Run> =>
+  run(args, { env: { ETCDCTL_ENDPOINTS: server.endpoint }, connection: 'real' })
 
 beforeAll(async () => {
   server = await startEmbedded({ storage: 'memory' })
@@ -33,14 +34,17 @@ afterAll(async () => {
   await rm(folder, { recursive: true, force: true })
 })
 
-const inContext = (name: string, words: readonly string[], stdin = ''): Promise<Run> => {
+const inContext = (name: string, args: readonly string[], stdin = ''): Promise<Run> => {
   const env = { XDG_CONFIG_HOME: folder, TSCTL_CONTEXT: name }
-  return run(words, { env, stdin, connection: 'real' })
+  return run(args, { env, stdin, connection: 'real' })
 }
 
-/** Whatever a write would change: revision, users, members, leases. */
-async function state(): Promise<string> {
-  const parts = [
+/**
+ * Returns the state that a write could change: the revision, users, roles, members, leases and
+ * alarms.
+ */
+async function clusterState(): Promise<string> {
+  const commands = [
     ['get', 'x', '-w', 'json'],
     ['user', 'list'],
     ['role', 'list'],
@@ -49,12 +53,12 @@ async function state(): Promise<string> {
     ['alarm', 'list'],
   ]
   const texts: string[] = []
-  for (const words of parts) texts.push(`${(await open(...words)).stdout}`)
+  for (const args of commands) texts.push(`${(await runUnguarded(...args)).stdout}`)
   return texts.join('').replace(/"raft_term":\d+/, '')
 }
 
 describe('a read-only context', () => {
-  const refused = 'Error: the context ro is read-only: nothing was written\n'
+  const readOnlyError = 'Error: the context ro is read-only: nothing was written\n'
 
   test.each([
     ['put a 1'],
@@ -94,17 +98,17 @@ describe('a read-only context', () => {
     ['copy seed new'],
     ['rollback seed --from 2'],
     ['rollback --changes LATEST'],
-  ])('%s', async (line, stdin = '') => {
-    await open('put', 'seed/a', '1')
-    const latest = JSON.parse(`${(await open('put', 'seed/a', '2', '-w', 'json')).stdout}`)
-    const before = await state()
+  ])('rejects %s', async (line, stdin = '') => {
+    await runUnguarded('put', 'seed/a', '1')
+    const latest = JSON.parse(`${(await runUnguarded('put', 'seed/a', '2', '-w', 'json')).stdout}`)
+    const before = await clusterState()
     const { revision } = latest.header
-    const words = line.replace('FOLDER', folder).replace('LATEST', revision).split(' ')
-    const got = await inContext('ro', words, stdin)
-    expect(got.stderr).toContain(refused)
-    expect(got.stderr).toContain('tsctl context set ro --read-only=false')
-    expect(got.code).toBe(7)
-    expect(await state()).toBe(before)
+    const args = line.replace('FOLDER', folder).replace('LATEST', revision).split(' ')
+    const result = await inContext('ro', args, stdin)
+    expect(result.stderr).toContain(readOnlyError)
+    expect(result.stderr).toContain('tsctl context set ro --read-only=false')
+    expect(result.code).toBe(7)
+    expect(await clusterState()).toBe(before)
   })
 
   test.each([
@@ -125,16 +129,16 @@ describe('a read-only context', () => {
     ['export'],
     ['copy seed new --dry-run'],
     ['snapshot save FOLDER/saved.db'],
-  ])('lets %s pass', async (line, stdin = '') => {
-    await open('put', 'a', '1')
-    const got = await inContext('ro', line.replace('FOLDER', folder).split(' '), stdin)
-    expect(got.stderr).not.toContain('is read-only')
+  ])('allows %s', async (line, stdin = '') => {
+    await runUnguarded('put', 'a', '1')
+    const result = await inContext('ro', line.replace('FOLDER', folder).split(' '), stdin)
+    expect(result.stderr).not.toContain('is read-only')
   })
 
-  test('is read from by commands that write elsewhere', async () => {
-    await open('put', 'from/a', '1')
-    const got = await inContext('ro', ['copy', 'from', '--to', 'other'])
-    expect(got).toMatchObject({ code: 0, stderr: '' })
+  test('can be the source of a command that writes to another context', async () => {
+    await runUnguarded('put', 'from/a', '1')
+    const result = await inContext('ro', ['copy', 'from', '--to', 'other'])
+    expect(result).toMatchObject({ code: 0, stderr: '' })
     expect(`${(await inContext('other', ['get', 'from/a', '--print-value-only'])).stdout}`).toBe(
       '1\n',
     )
@@ -143,13 +147,13 @@ describe('a read-only context', () => {
 
 describe('protected keys', () => {
   beforeEach(async () => {
-    await open('put', '/registry/pods/a', '1')
-    await open('put', '/one', '1')
-    await open('put', '/other/a', '1')
-    await open('put', '/onerous', '1')
+    await runUnguarded('put', '/registry/pods/a', '1')
+    await runUnguarded('put', '/one', '1')
+    await runUnguarded('put', '/other/a', '1')
+    await runUnguarded('put', '/onerous', '1')
   })
   const keys = async (): Promise<string> =>
-    `${(await open('get', '/', '--prefix', '--keys-only')).stdout}`
+    `${(await runUnguarded('get', '/', '--prefix', '--keys-only')).stdout}`
 
   test.each([
     ['del /registry/pods/a'],
@@ -162,23 +166,23 @@ describe('protected keys', () => {
     ['txn', '\n\ndel /registry/pods/a\n\n'],
     ['copy /other /registry --prune --yes'],
     ['rollback /registry --from 1 --prune --yes'],
-  ])('%s is refused', async (line, stdin = '') => {
+  ])('are not deleted by %s', async (line, stdin = '') => {
     const before = await keys()
-    const got = await inContext('kube', line.split(' '), stdin)
-    expect(got.stderr).toMatch(
+    const result = await inContext('kube', line.split(' '), stdin)
+    expect(result.stderr).toMatch(
       /^Error: the context kube protects \/(registry\/|one) from deletion: nothing was deleted$/m,
     )
-    expect(got.code).toBe(7)
+    expect(result.code).toBe(7)
     expect(await keys()).toBe(before)
   })
 
   test('so is the revoke lease that they hang on', async () => {
     const [, id = ''] =
-      /lease (\S+) granted/.exec(`${(await open('lease', 'grant', '600')).stdout}`) ?? []
-    await open('put', '/registry/events/a', '1', `--lease=${id}`)
-    const got = await inContext('kube', ['lease', 'revoke', id])
-    expect(got).toMatchObject({ code: 7 })
-    await open('put', '/registry/events/a', '1')
+      /lease (\S+) granted/.exec(`${(await runUnguarded('lease', 'grant', '600')).stdout}`) ?? []
+    await runUnguarded('put', '/registry/events/a', '1', `--lease=${id}`)
+    const result = await inContext('kube', ['lease', 'revoke', id])
+    expect(result).toMatchObject({ code: 7 })
+    await runUnguarded('put', '/registry/events/a', '1')
     expect(await inContext('kube', ['lease', 'revoke', id])).toMatchObject({ code: 0, stderr: '' })
   })
 
@@ -187,20 +191,20 @@ describe('protected keys', () => {
     ['del /onerous'],
     ['put /registry/pods/a 2'],
     ['del /other/ --prefix'],
-  ])('lets %s pass', async (line) => {
+  ])('do not prevent %s', async (line) => {
     expect(await inContext('kube', line.split(' '))).toMatchObject({ code: 0, stderr: '' })
   })
 
-  test('nothing is written when a part of a plan is refused', async () => {
-    await open('put', '/new/1', '1')
+  test('cause a whole plan to be rejected, so that nothing is written', async () => {
+    await runUnguarded('put', '/new/1', '1')
     const before = await keys()
-    const got = await inContext('kube', ['copy', '/new', '/registry/pods', '--prune', '--yes'])
-    expect(got.code).toBe(7)
+    const result = await inContext('kube', ['copy', '/new', '/registry/pods', '--prune', '--yes'])
+    expect(result.code).toBe(7)
     expect(await keys()).toBe(before)
   })
 })
 
-test('ranges that have a key in common overlap', () => {
+test('ranges overlap if they have a key in common', () => {
   const one = (key: string) => ({ key: Buffer.from(key), range_end: Buffer.alloc(0) })
   const below = (prefix: string) => prefixRange(Buffer.from(prefix))
   expect(rangesOverlap(one('a'), one('a'))).toBe(true)

@@ -1,4 +1,4 @@
-// Prefixes and open ends as ranges.
+// Tests the conversion of prefixes and open-ended ranges to etcd key ranges.
 import { endRangeForPrefix } from 'etcd3/lib/util.js'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
@@ -14,11 +14,11 @@ test.each([
   ['ff', '00'],
   ['ffff', '00'],
   ['', '00'],
-])('the prefix %s ends before %s', (prefix, end) => {
+])('the prefix %s has the range end %s', (prefix, end) => {
   expect(prefixEnd(Buffer.from(prefix, 'hex')).toString('hex')).toBe(end)
 })
 
-test('a key is below the end of a prefix exactly if it begins with the prefix or is below it', () => {
+test('a key is in a prefix range exactly if it starts with the prefix', () => {
   const keys = fc.uint8Array({ minLength: 1, maxLength: 4 }).map((bytes) => Buffer.from(bytes))
   fc.assert(
     fc.property(keys, keys, (prefix, key) => {
@@ -31,7 +31,7 @@ test('a key is below the end of a prefix exactly if it begins with the prefix or
   )
 })
 
-test('the prefix end is the one that etcd3 computes, and the prefix stays as it was', () => {
+test('prefixEnd() matches the etcd3 package and does not modify its argument', () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 6 }), (bytes) => {
       const prefix = Buffer.from(bytes)
@@ -41,7 +41,7 @@ test('the prefix end is the one that etcd3 computes, and the prefix stays as it 
   )
 })
 
-test('the empty key stands for the first key there can be', () => {
+test('the empty key stands for the lowest possible key', () => {
   expect(prefixRange(Buffer.alloc(0))).toEqual({ key: openEnd, range_end: openEnd })
   expect(fromKeyRange(Buffer.alloc(0))).toEqual({ key: openEnd, range_end: openEnd })
   expect(fromKeyRange(Buffer.from('a'))).toEqual({ key: Buffer.from('a'), range_end: openEnd })

@@ -1,5 +1,5 @@
-// Kine, the etcd of k3s: reading commands find every key, and nothing is called broken that kine
-// does not have.
+// Tests tsctl against a fake of kine, the etcd replacement in k3s. Read commands must find every
+// key, and features that kine lacks must not be reported as failures.
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { run } from '../cli/framework/run.js'
 import { startKine } from '../support/kine.js'
@@ -11,14 +11,14 @@ beforeAll(async () => {
 })
 afterAll(() => kine?.[Symbol.asyncDispose]())
 
-const tsctl = async (...words: string[]) => {
-  const { code, stdout, stderr } = await run([...words, `--endpoints=${kine.endpoint}`], {
+const tsctl = async (...args: string[]) => {
+  const { code, stdout, stderr } = await run([...args, `--endpoints=${kine.endpoint}`], {
     connection: 'real',
   })
   return { code, stdout: `${stdout}`, stderr }
 }
 
-test('all keys, and those of one level, are found', async () => {
+test('find lists all keys, and export reads the keys under a prefix', async () => {
   expect(await tsctl('find')).toEqual({
     code: 0,
     stdout: '/a/x\n/registry/health\nlast\n',
@@ -31,7 +31,7 @@ test('all keys, and those of one level, are found', async () => {
   ])
 })
 
-test('it is healthy without a leader, alarms and transactions', async () => {
+test('doctor and status report healthy although kine has no leader, alarms or transactions', async () => {
   expect(await tsctl('doctor')).toMatchObject({ code: 0, stderr: '' })
   const { code, stdout } = await tsctl('status')
   expect(code).toBe(0)

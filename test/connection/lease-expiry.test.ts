@@ -1,5 +1,5 @@
-// Until when a lease counts as alive, on clocks that the tests move: one of them calls nobody back,
-// as after a pause of the whole process.
+// Tests how long a lease is considered alive, using fake clocks. One of the clocks never fires its
+// timers, which simulates a pause of the whole process.
 import { describe, expect, test } from 'vitest'
 import { openSession } from '../../src/connection/concurrency/session.js'
 import type { Connection } from '../../src/connection/connect.js'
@@ -7,7 +7,7 @@ import { LeaseExpiry, readClocks } from '../../src/connection/lease-expiry.js'
 import { LeaseKeepAliveResponse } from '../../src/protocol/etcd/gen/rpc.js'
 import { newManualClock } from '../support/manual-clock.js'
 
-/** Time goes by, and no timer is called. */
+/** Returns a clock whose time the test sets and whose timers never fire. */
 function stoppedTimers() {
   const time = { now: 0, wall: 0 }
   const cancel = () => undefined
@@ -23,20 +23,20 @@ function stoppedTimers() {
 }
 
 describe('a lease', () => {
-  test('counts from when it was asked for, not from the answer', () => {
+  test('expires one TTL after the renewal request, not after the response', () => {
     const clock = newManualClock()
     const life = new LeaseExpiry(clock, 10_000)
     clock.advance(5000)
-    const asked = readClocks(clock)
+    const requestedAt = readClocks(clock)
     clock.advance(4000)
-    life.renew(10_000, asked)
+    life.renew(10_000, requestedAt)
     clock.advance(5999)
     expect(life.signal.aborted).toBe(false)
     clock.advance(1)
     expect(life.signal.aborted).toBe(true)
   })
 
-  test('that was renewed too late stays lost', () => {
+  test('stays lost if it is renewed too late', () => {
     const { clock, time } = stoppedTimers()
     const life = new LeaseExpiry(clock, 10_000)
     time.now = 10_000
@@ -44,7 +44,7 @@ describe('a lease', () => {
     expect(life.isOver).toBe(true)
   })
 
-  test('goes on while the machine sleeps and the clock for durations stands', () => {
+  test('expires by the wall clock while the machine sleeps and the monotonic clock is stopped', () => {
     const { clock, time } = stoppedTimers()
     const life = new LeaseExpiry(clock, 10_000)
     time.wall = 10_000
@@ -53,8 +53,8 @@ describe('a lease', () => {
 })
 
 test.each(['aborted', 'reason', 'throwIfAborted', 'AbortSignal.any'])(
-  'a session is lost when its time is over, though no timer has run: %s',
-  async (look) => {
+  'a session is lost at expiry even if no timer has fired, when checked with %s',
+  async (accessor) => {
     const { clock, time } = stoppedTimers()
     const connection = {
       clock,
@@ -64,19 +64,19 @@ test.each(['aborted', 'reason', 'throwIfAborted', 'AbortSignal.any'])(
         if (!signal.aborted) await new Promise((end) => signal.addEventListener('abort', end))
       },
     }
-    // As much of a connection as a session uses.
+    // The stub implements only the members of `Connection` that a session uses.
     const { lost, close } = await openSession(connection as unknown as Connection, 10)
     time.now = 9999
     expect(lost.aborted).toBe(false)
-    let toldCount = 0
-    lost.addEventListener('abort', () => toldCount++)
+    let abortEventCount = 0
+    lost.addEventListener('abort', () => abortEventCount++)
     time.now = 10_000
-    if (look === 'aborted') expect(lost.aborted).toBe(true)
-    else if (look === 'reason') expect(lost.reason).toMatchObject({ code: 'leaseNotFound' })
-    else if (look === 'throwIfAborted')
+    if (accessor === 'aborted') expect(lost.aborted).toBe(true)
+    else if (accessor === 'reason') expect(lost.reason).toMatchObject({ code: 'leaseNotFound' })
+    else if (accessor === 'throwIfAborted')
       expect(() => lost.throwIfAborted()).toThrow('lease 7 is lost')
     else expect(AbortSignal.any([lost]).aborted).toBe(true)
-    expect(toldCount).toBe(1)
+    expect(abortEventCount).toBe(1)
     await close()
   },
 )

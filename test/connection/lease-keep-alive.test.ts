@@ -1,23 +1,26 @@
-// Keeping a lease alive, on a clock that the test moves and a server that answers by a script.
+// Tests lease renewal (keepalive) with a manual clock and a scripted server.
 import { expect, test } from 'vitest'
 import { LeaseKeepAliveRequest, LeaseKeepAliveResponse } from '../../src/protocol/etcd/gen/rpc.js'
 import type { ServerStream } from '../../src/protocol/grpc/server/server.js'
 import type { ManualClock } from '../support/manual-clock.js'
 import { connected, defaults, failure, onManualClock } from './connecting.js'
-import { gone, startFakeServer, status } from './fake-server.js'
+import { startFakeServer, status, untilAborted } from './fake-server.js'
 
 type Script = (stream: ServerStream, renewals: AsyncIterator<Buffer>) => Promise<void>
 
-/** One script for each stream that comes; IDs asked for, in order. */
+/**
+ * Starts a server that runs the next script for each new stream. `requestedIds` records the lease
+ * ID of each request in order.
+ */
 async function startLeaseServer(...scripts: readonly Script[]) {
-  const asked: string[] = []
+  const requestedIds: string[] = []
   let turn = 0
   const server = await startFakeServer({
     streams: {
       'Lease/LeaseKeepAlive': async (stream) => {
         const requests = async function* () {
           for await (const bytes of stream) {
-            asked.push(LeaseKeepAliveRequest.decode(bytes).ID)
+            requestedIds.push(LeaseKeepAliveRequest.decode(bytes).ID)
             yield bytes
           }
         }
@@ -25,26 +28,26 @@ async function startLeaseServer(...scripts: readonly Script[]) {
       },
     },
   })
-  return Object.assign(server, { asked })
+  return Object.assign(server, { requestedIds })
 }
 
-const answer = (TTL: string): Uint8Array =>
+const encodeResponse = (TTL: string): Uint8Array =>
   LeaseKeepAliveResponse.encode(LeaseKeepAliveResponse.fromPartial({ ID: '5', TTL })).finish()
 
-/** Answers every request with the TTL. */
-const alive =
+/** Returns a script that responds to every request with `ttl`. */
+const respondWithTtl =
   (ttl: string): Script =>
   async (stream, renewals) => {
     for (let next = await renewals.next(); !next.done; next = await renewals.next()) {
-      await stream.write(answer(ttl))
+      await stream.write(encodeResponse(ttl))
     }
   }
 
 const lost = status('unavailable', 'connection lost')
 const noLeader = status('unavailable', 'etcdserver: no leader')
 
-test('a request goes out every third of the TTL', async () => {
-  await using server = await startLeaseServer(alive('60'))
+test('sends a renewal after every third of the TTL', async () => {
+  await using server = await startLeaseServer(respondWithTtl('60'))
   const { connection, clock } = await onManualClock(server.endpoint)
   await using _closing = connection
   let renewals = 0
@@ -53,89 +56,89 @@ test('a request goes out every third of the TTL', async () => {
     expect(TTL).toBe('60')
     times.push(clock.now())
     if (++renewals === 3) break
-    // The next request waits for the clock.
+    // The next renewal is sent only when the clock advances.
     queueMicrotask(async () => {
-      await waitsFor(clock, 20_000)
+      await untilTimerPending(clock, 20_000)
       clock.advance(19_999)
-      expect(server.asked).toHaveLength(renewals)
+      expect(server.requestedIds).toHaveLength(renewals)
       clock.advance(1)
     })
   }
   expect(times).toEqual([0, 20_000, 40_000])
-  expect(server.asked).toEqual(['5', '5', '5'])
+  expect(server.requestedIds).toEqual(['5', '5', '5'])
 })
 
-/** Resolves when somebody waits for that long. */
-async function waitsFor(clock: ManualClock, ms: number): Promise<void> {
+/** Resolves once a timer with a delay of `ms` is pending. */
+async function untilTimerPending(clock: ManualClock, ms: number): Promise<void> {
   while (!clock.pending().includes(ms)) await new Promise(setImmediate)
 }
 
-test('a lease that is gone ends the renewals', async () => {
-  await using server = await startLeaseServer(alive('0'))
+test('stops renewing a lease that no longer exists', async () => {
+  await using server = await startLeaseServer(respondWithTtl('0'))
   await using connection = await connected(server.endpoint)
-  for await (const _answer of connection.keepAlive('5')) throw new Error('there is no lease')
+  for await (const _response of connection.keepAlive('5')) throw new Error('there is no lease')
 })
 
-test('a member that does not answer in time leaves the renewal to another one', async () => {
-  const answerOnce: Script = async (stream, renewals) => {
+test('renews through another member if one does not respond in time', async () => {
+  const respondOnce: Script = async (stream, renewals) => {
     await renewals.next()
-    await stream.write(answer('60'))
-    await gone(stream)
+    await stream.write(encodeResponse('60'))
+    await untilAborted(stream)
   }
-  await using silent = await startLeaseServer(answerOnce)
-  await using other = await startLeaseServer(alive('60'))
+  await using silent = await startLeaseServer(respondOnce)
+  await using other = await startLeaseServer(respondWithTtl('60'))
   const endpoints = [silent.endpoint, other.endpoint]
   const { connection, clock } = await onManualClock(silent.endpoint, { endpoints })
   await using _closing = connection
   const times: number[] = []
-  for await (const _answer of connection.keepAlive('5')) {
+  for await (const _response of connection.keepAlive('5')) {
     times.push(clock.now())
     if (times.length === 2) break
     queueMicrotask(async () => {
-      await waitsFor(clock, 20_000)
+      await untilTimerPending(clock, 20_000)
       clock.advance(20_000)
-      await waitsFor(clock, 2000)
+      await untilTimerPending(clock, 2000)
       clock.advance(2000)
     })
   }
   expect(times).toEqual([0, 22_000])
-  expect(other.asked).toEqual(['5'])
+  expect(other.requestedIds).toEqual(['5'])
 })
 
-test('a broken stream is replaced and the lease lives on', async () => {
-  const answerOnce: Script = async (stream, renewals) => {
+test('replaces a broken stream and keeps renewing', async () => {
+  const respondOnce: Script = async (stream, renewals) => {
     await renewals.next()
-    await stream.write(answer('60'))
+    await stream.write(encodeResponse('60'))
     throw lost
   }
-  await using server = await startLeaseServer(answerOnce, alive('60'))
+  await using server = await startLeaseServer(respondOnce, respondWithTtl('60'))
   const { connection, clock } = await onManualClock(server.endpoint)
   await using _closing = connection
   let renewals = 0
-  for await (const _answer of connection.keepAlive('5')) {
+  for await (const _response of connection.keepAlive('5')) {
     if (++renewals === 2) break
     queueMicrotask(async () => {
-      await waitsFor(clock, 20_000)
+      await untilTimerPending(clock, 20_000)
       clock.advance(20_000)
     })
   }
-  expect(server.asked).toEqual(['5', '5'])
+  expect(server.requestedIds).toEqual(['5', '5'])
 })
 
-test('without an answer for a whole TTL the lease counts as lost', async () => {
-  const answerOnce: Script = async (stream, renewals) => {
+test('considers the lease lost after a full TTL without a response', async () => {
+  const respondOnce: Script = async (stream, renewals) => {
     await renewals.next()
-    await stream.write(answer('60'))
-    await gone(stream)
+    await stream.write(encodeResponse('60'))
+    await untilAborted(stream)
   }
-  await using server = await startLeaseServer(answerOnce)
+  await using server = await startLeaseServer(respondOnce)
   const { connection, clock } = await onManualClock(server.endpoint)
   await using _closing = connection
   let renewals = 0
-  for await (const _answer of connection.keepAlive('5')) {
+  for await (const _response of connection.keepAlive('5')) {
     renewals++
     queueMicrotask(async () => {
-      await waitsFor(clock, 60_000)
+      await untilTimerPending(clock, 60_000)
       clock.advance(59_999)
       clock.advance(1)
     })
@@ -143,80 +146,80 @@ test('without an answer for a whole TTL the lease counts as lost', async () => {
   expect({ renewals, now: clock.now() }).toEqual({ renewals: 1, now: 60_000 })
 })
 
-test('a server that never answers is given the dial timeout and a second', async () => {
-  await using server = await startLeaseServer(gone)
+test('waits the dial timeout plus one second for the first response', async () => {
+  await using server = await startLeaseServer(untilAborted)
   const { connection, clock } = await onManualClock(server.endpoint)
   await using _closing = connection
-  const over = (async () => {
-    for await (const _answer of connection.keepAlive('5')) throw new Error('no answer was sent')
+  const renewalLoop = (async () => {
+    for await (const _response of connection.keepAlive('5')) throw new Error('no response was sent')
   })()
-  await waitsFor(clock, defaults.dialTimeoutMs + 1000)
+  await untilTimerPending(clock, defaults.dialTimeoutMs + 1000)
   clock.advance(defaults.dialTimeoutMs + 1000)
-  await over
+  await renewalLoop
 })
 
-test('a cluster without leader is waited for until the lease has run out', async () => {
-  const answerOnce: Script = async (stream, renewals) => {
+test('waits for a leader until the lease expires', async () => {
+  const respondOnce: Script = async (stream, renewals) => {
     await renewals.next()
-    await stream.write(answer('60'))
+    await stream.write(encodeResponse('60'))
     throw noLeader
   }
-  const refusals = Array(300).fill(() => Promise.reject(noLeader))
-  await using server = await startLeaseServer(answerOnce, ...refusals)
+  const rejections = Array(300).fill(() => Promise.reject(noLeader))
+  await using server = await startLeaseServer(respondOnce, ...rejections)
   const { connection, clock } = await onManualClock(server.endpoint, { keepaliveTimeMs: 0 })
   await using _closing = connection
   const times: number[] = []
-  const kept = (async () => {
-    for await (const _answer of connection.keepAlive('5')) times.push(clock.now())
+  const renewalLoop = (async () => {
+    for await (const _response of connection.keepAlive('5')) times.push(clock.now())
     times.push(clock.now())
   })()
   while (times.length < 2) {
     await new Promise(setImmediate)
-    // The next renewal, or the pause before the next stream.
+    // This timer is either the next renewal or the delay before the next stream.
     const next = clock.pending().find((ms) => ms === 20_000 || ms === 500)
     if (times.length > 0 && next !== undefined) clock.advance(next)
   }
-  await kept
+  await renewalLoop
   expect(times).toEqual([0, 60_000])
   expect(server.calls.every(({ metadata }) => metadata.hasleader === 'true')).toBe(true)
 })
 
-test('where the lease is known the first answer may take as long as it lives', async () => {
-  await using server = await startLeaseServer(gone)
+test('waits a full TTL for the first response if the TTL is known', async () => {
+  await using server = await startLeaseServer(untilAborted)
   const { connection, clock } = await onManualClock(server.endpoint)
   await using _closing = connection
-  const over = (async () => {
-    for await (const _answer of connection.keepAlive('5', { ttlSeconds: 500 })) break
+  const renewalLoop = (async () => {
+    for await (const _response of connection.keepAlive('5', { ttlSeconds: 500 })) break
   })()
-  await waitsFor(clock, 500_000)
+  await untilTimerPending(clock, 500_000)
   clock.advance(500_000)
-  await over
+  await renewalLoop
 })
 
-test('once is one request and one answer', async () => {
-  await using server = await startLeaseServer(alive('60'))
+test('with once, sends one request and yields one response', async () => {
+  await using server = await startLeaseServer(respondWithTtl('60'))
   await using connection = await connected(server.endpoint)
-  const answers: string[] = []
-  for await (const { TTL } of connection.keepAlive('5', { once: true })) answers.push(TTL)
-  expect(answers).toEqual(['60'])
-  expect(server.asked).toEqual(['5'])
+  const ttls: string[] = []
+  for await (const { TTL } of connection.keepAlive('5', { once: true })) ttls.push(TTL)
+  expect(ttls).toEqual(['60'])
+  expect(server.requestedIds).toEqual(['5'])
 })
 
-test('once says when there is no lease', async () => {
-  await using server = await startLeaseServer(alive('0'))
+test('with once, fails if the lease does not exist', async () => {
+  await using server = await startLeaseServer(respondWithTtl('0'))
   await using connection = await connected(server.endpoint)
   const once = async () => {
-    for await (const _answer of connection.keepAlive('5', { once: true })) break
+    for await (const _response of connection.keepAlive('5', { once: true })) break
   }
   expect((await failure(once())).message).toBe('etcdserver: requested lease not found')
 })
 
-test('an abort ends the renewals without a word', async () => {
-  await using server = await startLeaseServer(alive('60'))
+test('an abort stops the renewals without an error', async () => {
+  await using server = await startLeaseServer(respondWithTtl('60'))
   await using connection = await connected(server.endpoint)
   const controller = new AbortController()
   let renewals = 0
-  for await (const _answer of connection.keepAlive('5', { signal: controller.signal })) {
+  for await (const _response of connection.keepAlive('5', { signal: controller.signal })) {
     renewals++
     controller.abort()
   }

@@ -1,13 +1,13 @@
-// A range in pages: all of it, in few pages, none of them much larger than planned even where small
-// values are followed by large ones.
+// Tests reading a range in pages. The whole range must arrive in few pages, and no page may be much
+// larger than planned, even when large values follow small ones.
 import { expect, test } from 'vitest'
 import { openEnd } from '../../src/connection/key-range.js'
 import { rangePages } from '../../src/connection/whole-range.js'
 import { systemClock as clock } from '../../src/platform/clock.js'
-import { open } from '../data/keyspace/stores.js'
+import { open } from '../data/keyspace/sample-history.js'
 import { startEmbedded } from '../support/embedded.js'
 
-test('large values behind many small ones do not make a page too large', async () => {
+test('large values after many small ones do not produce an oversized page', async () => {
   await using server = await startEmbedded({ storage: 'memory' })
   const connection = await open(server.endpoint)
   const puts = Array.from({ length: 100 }, (_, at) => at)

@@ -1,4 +1,5 @@
-// The whole connection on a real etcd: every service, TLS, users, several endpoints, snapshots.
+// Tests the whole connection layer against a real etcd: every service, TLS, users, several
+// endpoints and snapshots.
 import { createHash } from 'node:crypto'
 import path from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
@@ -28,7 +29,7 @@ describeWithEtcd('a connection to a real etcd', () => {
     await etcd?.[Symbol.asyncDispose]()
   })
 
-  test('keys and values come back byte for byte', async () => {
+  test('binary keys and values round-trip unchanged', async () => {
     const key = Buffer.from([0, 255, 10, 0xc3])
     const value = Buffer.from([0xff, 0, 0x0a])
     await connection.kv.put({ key, value })
@@ -37,7 +38,7 @@ describeWithEtcd('a connection to a real etcd', () => {
     expect(BigInt(header?.cluster_id ?? 0)).toBeGreaterThan(0n)
   })
 
-  test('a transaction takes both of its branches', async () => {
+  test('a transaction runs its success branch or its failure branch', async () => {
     const key = bytes('txn')
     const isAbsent = { key, target: 1, result: 0, create_revision: '0' } as const
     const once = { compare: [isAbsent], success: [{ request_put: { key, value: key } }] }
@@ -47,31 +48,31 @@ describeWithEtcd('a connection to a real etcd', () => {
     expect(again.responses[0]?.response_range?.kvs).toMatchObject([{ key, value: key }])
   })
 
-  test('a prefix is deleted and counted', async () => {
+  test('deleting a prefix returns the number of deleted keys', async () => {
     await Promise.all(['p/1', 'p/2', 'q'].map((name) => connection.kv.put({ key: bytes(name) })))
     const { deleted } = await connection.kv.deleteRange(prefixRange(bytes('p/')))
     expect(deleted).toBe('2')
   })
 
-  test('a lease is granted, kept, shown and revoked', async () => {
+  test('a lease can be granted, renewed, inspected and revoked', async () => {
     const { ID, TTL } = await connection.lease.leaseGrant({ TTL: '60' })
     expect(TTL).toBe('60')
     await connection.kv.put({ key: bytes('leased'), lease: ID })
-    for await (const answer of connection.keepAlive(ID)) {
-      expect(answer).toMatchObject({ ID, TTL: '60' })
+    for await (const response of connection.keepAlive(ID)) {
+      expect(response).toMatchObject({ ID, TTL: '60' })
       break
     }
-    const shown = await connection.lease.leaseTimeToLive({ ID, keys: true })
-    expect(shown).toMatchObject({ grantedTTL: '60', keys: [bytes('leased')] })
+    const leaseInfo = await connection.lease.leaseTimeToLive({ ID, keys: true })
+    expect(leaseInfo).toMatchObject({ grantedTTL: '60', keys: [bytes('leased')] })
     expect((await connection.lease.leaseLeases()).leases).toEqual([{ ID }])
     await connection.lease.leaseRevoke({ ID })
     expect((await connection.kv.range({ key: bytes('leased') })).kvs).toEqual([])
     const again = await failure(connection.lease.leaseRevoke({ ID }))
     expect(again.message).toBe('etcdserver: requested lease not found')
-    for await (const _answer of connection.keepAlive(ID)) throw new Error('the lease is gone')
+    for await (const _response of connection.keepAlive(ID)) throw new Error('the lease is gone')
   })
 
-  test('members and status are those of the server', async () => {
+  test('the member list and the status describe the server', async () => {
     const { members } = await connection.cluster.memberList({})
     expect(members).toMatchObject([{ name: 'default', clientURLs: [`http://${etcd.endpoint}`] }])
     const status = await connection.maintenance.status()
@@ -80,7 +81,7 @@ describeWithEtcd('a connection to a real etcd', () => {
     expect((await connection.maintenance.alarm({})).alarms).toEqual([])
   })
 
-  test('an error of the server has its own text', async () => {
+  test('server errors keep their messages', async () => {
     expect((await failure(connection.kv.put({}))).message).toBe('etcdserver: key is not provided')
     const compacted = { key: bytes('k'), revision: '1000000' }
     expect((await failure(connection.kv.range(compacted))).message).toBe(
@@ -88,7 +89,7 @@ describeWithEtcd('a connection to a real etcd', () => {
     )
   })
 
-  test('a watch sees what is put while it lasts, and the previous pair', async () => {
+  test('a watch receives puts together with the previous key-value', async () => {
     const key = bytes('watched')
     await connection.kv.put({ key, value: bytes('before') })
     const values: unknown[] = []
@@ -100,17 +101,17 @@ describeWithEtcd('a connection to a real etcd', () => {
     expect(values).toEqual([[bytes('before'), bytes('now')]])
   })
 
-  test('a watch of what was compacted is cancelled with the revision that is left', async () => {
+  test('a watch from a compacted revision is canceled with the compact revision', async () => {
     const { header } = await connection.kv.put({ key: bytes('k') })
     await connection.kv.compact({ revision: header?.revision ?? '' })
     let last: unknown
-    for await (const answer of connection.watch({ key: bytes('k'), start_revision: '1' })) {
-      last = answer
+    for await (const response of connection.watch({ key: bytes('k'), start_revision: '1' })) {
+      last = response
     }
     expect(last).toMatchObject({ canceled: true, compact_revision: header?.revision })
   })
 
-  test('a watch outlives a restart of the server', async () => {
+  test('a watch survives a restart of the server', async () => {
     await using other = await startRealEtcd()
     await using toOther = await connected(other.endpoint)
     const key = bytes('k')
@@ -127,21 +128,21 @@ describeWithEtcd('a connection to a real etcd', () => {
     expect(values).toEqual(['1', '2'])
   })
 
-  test('a snapshot ends with the digest of what came before', async () => {
-    const pieces: Buffer[] = []
+  test('a snapshot ends with the SHA-256 digest of its content', async () => {
+    const chunks: Buffer[] = []
     let remaining = ''
     for await (const { blob, remaining_bytes } of connection.snapshot()) {
-      pieces.push(blob)
+      chunks.push(blob)
       remaining = remaining_bytes
     }
-    const all = Buffer.concat(pieces)
+    const all = Buffer.concat(chunks)
     const digest = createHash('sha256').update(all.subarray(0, -32)).digest()
     expect(all.subarray(-32).equals(digest)).toBe(true)
     expect(remaining).toBe('0')
     expect(all.length % 512).toBe(32)
   })
 
-  test('a snapshot that breaks off is an error, not a short file', async () => {
+  test('an interrupted snapshot is an error rather than a truncated file', async () => {
     await connection.kv.put({ key: bytes('large'), value: Buffer.alloc(1_000_000) })
     await using proxy = await startCuttingProxy({
       target: { host: '127.0.0.1', port: etcd.port },
@@ -149,7 +150,7 @@ describeWithEtcd('a connection to a real etcd', () => {
     })
     await using cut = await connected(`127.0.0.1:${proxy.port}`)
     const all = async () => {
-      for await (const _piece of cut.snapshot());
+      for await (const _chunk of cut.snapshot());
     }
     expect((await failure(all())).message).toMatch(/^rpc error: code = Unavailable/)
   })
@@ -161,7 +162,7 @@ describeWithEtcd('a connection to a real etcd', () => {
     expect(header).toBeDefined()
   })
 
-  test('a call under way when the connection breaks is repeated if it is a read', async () => {
+  test('reads in flight are retried when the connection breaks', async () => {
     await using proxy = await startCuttingProxy({ target: { host: '127.0.0.1', port: etcd.port } })
     await using cut = await connected(`127.0.0.1:${proxy.port}`)
     await cut.kv.range({ key: bytes('k') })
@@ -177,7 +178,7 @@ describeWithEtcd('TLS to a real etcd', () => {
     path.join(import.meta.dirname, '../../fixtures/tls', name)
   const settings = { insecureSkipVerify: false, insecureTransport: true }
   const trusted = { ...settings, cacert: fixture('ca.crt') }
-  const own = { cert: fixture('client.crt'), key: fixture('client.key') }
+  const clientCredentials = { cert: fixture('client.crt'), key: fixture('client.key') }
   let etcd: RealEtcd
 
   beforeAll(async () => {
@@ -193,28 +194,32 @@ describeWithEtcd('TLS to a real etcd', () => {
     await etcd?.[Symbol.asyncDispose]()
   })
 
-  const answers = async (endpoint: string, tls: typeof settings): Promise<string> => {
+  const readRevision = async (endpoint: string, tls: typeof settings): Promise<string> => {
     await using connection = await connected(endpoint, { tls })
     const { header } = await connection.kv.range({ key: bytes('k') })
     return header?.revision ?? ''
   }
 
-  test('a client with a certificate of the right authority is served', async () => {
-    expect(await answers(etcd.endpoint, { ...trusted, ...own })).toBe('1')
-    expect(await answers(`https://${etcd.endpoint}`, { ...trusted, ...own })).toBe('1')
-    expect(await answers(`https://localhost:${etcd.port}`, { ...trusted, ...own })).toBe('1')
+  test('a client with a certificate from the trusted CA is served', async () => {
+    expect(await readRevision(etcd.endpoint, { ...trusted, ...clientCredentials })).toBe('1')
+    expect(
+      await readRevision(`https://${etcd.endpoint}`, { ...trusted, ...clientCredentials }),
+    ).toBe('1')
+    expect(
+      await readRevision(`https://localhost:${etcd.port}`, { ...trusted, ...clientCredentials }),
+    ).toBe('1')
   })
 
-  test('a server that is not to be verified is not', async () => {
-    const blind = { ...settings, insecureSkipVerify: true, ...own }
-    expect(await answers(etcd.endpoint, blind)).toBe('1')
+  test('insecureSkipVerify connects without verifying the server', async () => {
+    const unverified = { ...settings, insecureSkipVerify: true, ...clientCredentials }
+    expect(await readRevision(etcd.endpoint, unverified)).toBe('1')
   })
 
   test.each([
     ['a client without a certificate', 'https', trusted],
-    ['a client that does not trust the server', 'https', { ...settings, ...own }],
+    ['a client that does not trust the server', 'https', { ...settings, ...clientCredentials }],
     ['a client that speaks without TLS', 'http', settings],
-  ])('%s runs into its deadline, and the cause is known', async (_who, scheme, tls) => {
+  ])('%s gets a deadline error with a cause', async (_who, scheme, tls) => {
     const { connection, clock } = await onManualClock(`${scheme}://${etcd.endpoint}`, { tls })
     await using _closing = connection
     const failed = failure(connection.kv.range({ key: bytes('k') }, { deadlineMs: 5_000 }))
@@ -243,19 +248,19 @@ describeWithEtcd('users of a real etcd', () => {
     await etcd?.[Symbol.asyncDispose]()
   })
 
-  test('root reads and writes, a guest does not, nobody is told to say a name', async () => {
+  test('root has access, a guest is denied, and an anonymous client needs a user name', async () => {
     await using asRoot = await connected(etcd.endpoint, { user: root })
     await asRoot.kv.put({ key: bytes('k'), value: bytes('v') })
     const user = { name: 'guest', password: 'guest' }
     await using asGuest = await connected(etcd.endpoint, { user })
     const denied = await failure(asGuest.kv.range({ key: bytes('k') }))
     expect(denied.message).toBe('etcdserver: permission denied')
-    await using asNobody = await connected(etcd.endpoint)
-    const nameless = await failure(asNobody.kv.range({ key: bytes('k') }))
+    await using asAnonymous = await connected(etcd.endpoint)
+    const nameless = await failure(asAnonymous.kv.range({ key: bytes('k') }))
     expect(nameless.message).toBe('etcdserver: user name is empty')
   })
 
-  test('a wrong password is refused when the connection is made', async () => {
+  test('a wrong password is rejected when connecting', async () => {
     const user = { name: 'root', password: 'wrong' }
     expect(await failure(connected(etcd.endpoint, { user }))).toMatchObject({
       exitCode: 2,
@@ -263,7 +268,7 @@ describeWithEtcd('users of a real etcd', () => {
     })
   })
 
-  test('a token that the server forgot is renewed for calls and watches', async () => {
+  test('a token that a server restart invalidated is renewed for calls and watches', async () => {
     await using asRoot = await connected(etcd.endpoint, { user: root })
     await asRoot.kv.range({ key: bytes('k') })
     await etcd.stop('SIGKILL')
@@ -277,12 +282,12 @@ describeWithEtcd('users of a real etcd', () => {
     }
   })
 
-  test('a refused watch says so in its only answer', async () => {
+  test('a denied watch yields a single canceled response', async () => {
     const user = { name: 'guest', password: 'guest' }
     await using asGuest = await connected(etcd.endpoint, { user })
-    const answers: unknown[] = []
-    for await (const answer of asGuest.watch({ key: bytes('k') })) answers.push(answer)
-    expect(answers).toMatchObject([
+    const responses: unknown[] = []
+    for await (const response of asGuest.watch({ key: bytes('k') })) responses.push(response)
+    expect(responses).toMatchObject([
       {
         canceled: true,
         cancel_reason: 'rpc error: code = PermissionDenied desc = etcdserver: permission denied',

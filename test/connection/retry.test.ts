@@ -1,4 +1,4 @@
-// Which failed calls are sent again, how often, and after how long.
+// Tests which failed calls are retried, how often, and after what delay.
 import { expect, test } from 'vitest'
 import { pause, withJitter, withRetry } from '../../src/connection/retry.js'
 import type { Random } from '../../src/platform/random.js'
@@ -6,7 +6,7 @@ import { RpcError, Status } from '../../src/protocol/grpc/status.js'
 import { newManualClock } from '../support/manual-clock.js'
 import { failure } from './connecting.js'
 
-const middle: Random = { below: (limit) => Math.floor(limit / 2), bytes: Buffer.alloc }
+const midpointRandom: Random = { below: (limit) => Math.floor(limit / 2), bytes: Buffer.alloc }
 const unavailable = new RpcError(Status.unavailable, 'connection lost')
 const learner = new RpcError(Status.unavailable, 'etcdserver: rpc not supported for learner')
 const fullDisk = new RpcError(
@@ -26,17 +26,17 @@ interface Script {
 
 /** Runs a call that fails with each of the errors in turn and then succeeds. */
 async function run({ errors, endpointCount = 1, isRepeatable = true, repair }: Script) {
-  const left = [...errors]
+  const remainingErrors = [...errors]
   const clock = newManualClock()
   const waits: number[] = []
   let attempts = 0
   let switches = 0
   const call = async (): Promise<string> => {
     attempts++
-    if (left.length > 0) throw left.shift()
+    if (remainingErrors.length > 0) throw remainingErrors.shift()
     return 'answer'
   }
-  const impatient = {
+  const instantClock = {
     ...clock,
     after(ms: number, callback: () => void) {
       waits.push(ms)
@@ -44,57 +44,57 @@ async function run({ errors, endpointCount = 1, isRepeatable = true, repair }: S
       return { cancel() {} }
     },
   }
-  const parts = {
-    clock: impatient,
-    random: middle,
+  const deps = {
+    clock: instantClock,
+    random: midpointRandom,
     endpointCount,
     switchAddress: () => {
       switches++
     },
   }
-  const result = await withRetry(call, parts, {
+  const result = await withRetry(call, deps, {
     isRepeatable,
     ...(repair && { recover: repair }),
   }).catch((error: unknown) => error)
   return { result, attempts, waits, switches }
 }
 
-test('a read is repeated while the server is unavailable', async () => {
+test('a read is retried while the server is unavailable', async () => {
   const { result, attempts, waits } = await run({ errors: [unavailable, unavailable] })
   expect({ result, attempts, waits }).toEqual({ result: 'answer', attempts: 3, waits: [25, 25] })
 })
 
-test('a read is given up after 100 attempts', async () => {
+test('a read fails after 100 attempts', async () => {
   const { result, attempts } = await run({ errors: Array(200).fill(unavailable) })
   expect({ result, attempts }).toEqual({ result: unavailable, attempts: 100 })
 })
 
-test('a write that may have been seen is never sent again', async () => {
+test('a write that may have been processed is never retried', async () => {
   const { result, attempts } = await run({ errors: [unavailable], isRepeatable: false })
   expect({ result, attempts }).toEqual({ result: unavailable, attempts: 1 })
 })
 
-test('a write that certainly was not seen is sent again', async () => {
+test('a write that was certainly not processed is retried', async () => {
   const { result, attempts } = await run({ errors: [unprocessed], isRepeatable: false })
   expect({ result, attempts }).toEqual({ result: 'answer', attempts: 2 })
 })
 
-test('a call that nobody saw for a reason that stays is not sent again', async () => {
+test('an unprocessed call with a permanent error is not retried', async () => {
   const large = new RpcError(Status.resourceExhausted, 'too large', { unprocessed: true })
   expect(await run({ errors: [large] })).toMatchObject({ result: large, attempts: 1 })
 })
 
-test('a refusal by the server is the end, whatever the call', async () => {
+test('a permission error is not retried, even for a read', async () => {
   const { result, attempts } = await run({ errors: [denied] })
   expect({ result, attempts }).toEqual({ result: denied, attempts: 1 })
 })
 
 test.each([learner, fullDisk])(
-  'even a write goes to another endpoint, if there is one: %s',
-  async (refusal) => {
-    const write = { errors: [refusal], isRepeatable: false }
+  'even a write moves to another endpoint, if there is one: %s',
+  async (rejection) => {
+    const write = { errors: [rejection], isRepeatable: false }
     expect(await run({ ...write, endpointCount: 1 })).toMatchObject({
-      result: refusal,
+      result: rejection,
       switches: 0,
     })
     expect(await run({ ...write, endpointCount: 2 })).toMatchObject({
@@ -104,7 +104,7 @@ test.each([learner, fullDisk])(
   },
 )
 
-test('a server that cannot serve is left; one that went away needs no leaving', async () => {
+test('switches address when a server has no leader, but not when the connection was lost', async () => {
   expect(await run({ errors: [noLeader] })).toMatchObject({ result: 'answer', switches: 1 })
   expect(await run({ errors: [unavailable] })).toMatchObject({ result: 'answer', switches: 0 })
 })
@@ -112,29 +112,29 @@ test('a server that cannot serve is left; one that went away needs no leaving', 
 test.each([
   new RpcError(Status.deadlineExceeded, 'context deadline exceeded'),
   new RpcError(Status.unknown, 'context deadline exceeded'),
-])("a read outlives the server's own time limit, a write does not: %s", async (limit) => {
+])('a server-side timeout is retried for a read but not for a write: %s', async (limit) => {
   expect(await run({ errors: [limit] })).toMatchObject({ result: 'answer', attempts: 2 })
   const write = { errors: [limit], isRepeatable: false }
   expect(await run(write)).toMatchObject({ result: limit, attempts: 1 })
 })
 
-test('with three endpoints every second attempt goes without a pause', async () => {
+test('with three endpoints, every second retry has no delay', async () => {
   const { waits } = await run({ errors: Array(4).fill(unavailable), endpointCount: 3 })
   expect(waits).toEqual([25, 25])
 })
 
-test('a repaired call is sent again, even a write', async () => {
+test('a call is retried after a successful repair, even a write', async () => {
   const repair = async (error: unknown) => error === denied
   const script = { errors: [denied], isRepeatable: false, repair }
   expect(await run(script)).toMatchObject({ result: 'answer', attempts: 2 })
 })
 
-test('the pause is a tenth shorter or longer at most', () => {
-  expect(withJitter(25, { ...middle, below: () => 0 })).toBeCloseTo(22.5)
-  expect(withJitter(25, { ...middle, below: (limit) => limit - 1 })).toBeCloseTo(27.5)
+test('jitter changes the delay by at most 10%', () => {
+  expect(withJitter(25, { ...midpointRandom, below: () => 0 })).toBeCloseTo(22.5)
+  expect(withJitter(25, { ...midpointRandom, below: (limit) => limit - 1 })).toBeCloseTo(27.5)
 })
 
-test('a pause ends with the deadline, or with an abort as an error', async () => {
+test('a retry delay ends at the deadline, and rejects on abort', async () => {
   const clock = newManualClock()
   const short = pause({ clock }, 1000, { deadline: 10 })
   clock.advance(10)

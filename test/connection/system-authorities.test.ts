@@ -1,5 +1,6 @@
-// Whom a command trusts: --cacert, or the authorities of the machine. The bundled server and a real
-// etcd show the same certificate, which an intermediate authority signed.
+// Tests which certificate authorities a command trusts: those from --cacert, or those of the
+// system. The bundled server and a real etcd present the same certificate, which an intermediate CA
+// signed.
 import { copyFile, mkdir, mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
@@ -27,19 +28,22 @@ interface Setting {
   flags?: string[]
   env?: Record<string, string>
 }
-const nowhere = { SSL_CERT_FILE: '/nowhere', SSL_CERT_DIR: '/nowhere' }
+const missingCaPaths = { SSL_CERT_FILE: '/nowhere', SSL_CERT_DIR: '/nowhere' }
 
-const enough: readonly [string, () => Setting][] = [
+const sufficientSettings: readonly [string, () => Setting][] = [
   ['--cacert with an intermediate', () => ({ flags: [`--cacert=${fixture('intermediate.crt')}`] })],
   ["--cacert with the server's certificate", () => ({ flags: [`--cacert=${certFile}`] })],
-  ['SSL_CERT_FILE', () => ({ env: { ...nowhere, SSL_CERT_FILE: fixture('intermediate.crt') } })],
-  ['SSL_CERT_DIR', () => ({ env: { ...nowhere, SSL_CERT_DIR: `/nowhere:${folder}` } })],
-  ["Node's variable", () => ({ env: { ...nowhere, NODE_EXTRA_CA_CERTS: certFile } })],
+  [
+    'SSL_CERT_FILE',
+    () => ({ env: { ...missingCaPaths, SSL_CERT_FILE: fixture('intermediate.crt') } }),
+  ],
+  ['SSL_CERT_DIR', () => ({ env: { ...missingCaPaths, SSL_CERT_DIR: `/nowhere:${folder}` } })],
+  ["Node's variable", () => ({ env: { ...missingCaPaths, NODE_EXTRA_CA_CERTS: certFile } })],
 ]
-const tooLittle: readonly [string, Setting][] = [
+const insufficientSettings: readonly [string, Setting][] = [
   ['another authority', { flags: [`--cacert=${fixture('impostor.crt')}`] }],
   ['the root, without what is between', { flags: [`--cacert=${fixture('root.crt')}`] }],
-  ['variables that lead nowhere', { env: nowhere }],
+  ['variables that lead nowhere', { env: missingCaPaths }],
   [
     'a variable beside --cacert',
     {
@@ -49,19 +53,21 @@ const tooLittle: readonly [string, Setting][] = [
   ],
 ]
 
-function trusts(endpoint: () => string): void {
+function defineTrustTests(endpoint: () => string): void {
   const get = ({ flags = [], env = {} }: Setting) =>
     run(['get', 'k', `--endpoints=https://${endpoint()}`, ...flags], { connection: 'real', env })
 
-  test.each(enough)('%s is enough', async (_name, setting) => {
+  test.each(sufficientSettings)('is trusted with %s', async (_name, setting) => {
     expect(await get(setting())).toMatchObject({ code: 0, stderr: '' })
   })
-  test('nothing less is', async () => {
-    const answers = tooLittle.map(async ([name, { flags = [], env = {} }]) => {
+  test('is rejected with any insufficient trust setting', async () => {
+    const results = insufficientSettings.map(async ([name, { flags = [], env = {} }]) => {
       const { code, stderr } = await get({ flags: [...flags, '--command-timeout=60s'], env })
       return [name, code, /signed by unknown authority/.test(stderr)]
     })
-    expect(await Promise.all(answers)).toEqual(tooLittle.map(([name]) => [name, 1, true]))
+    expect(await Promise.all(results)).toEqual(
+      insufficientSettings.map(([name]) => [name, 1, true]),
+    )
   })
 }
 
@@ -72,7 +78,7 @@ describe('the bundled server', () => {
     server = await startEmbedded({ storage: 'memory', config })
   })
   afterAll(() => server?.[Symbol.asyncDispose]())
-  trusts(() => server.endpoint.replace('https://', ''))
+  defineTrustTests(() => server.endpoint.replace('https://', ''))
 })
 
 describeWithEtcd('a real etcd', () => {
@@ -82,5 +88,5 @@ describeWithEtcd('a real etcd', () => {
     etcd = await startRealEtcd({ scheme: 'https', flags })
   })
   afterAll(() => etcd?.[Symbol.asyncDispose]())
-  trusts(() => etcd.endpoint)
+  defineTrustTests(() => etcd.endpoint)
 })

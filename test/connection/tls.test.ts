@@ -1,5 +1,5 @@
-// The PEM files of the flags: what is wrong with them is said before anything is dialled, in the
-// words that etcdctl has for it.
+// Tests loading the PEM files that the TLS flags name. Problems are reported before connecting,
+// with the messages of etcdctl.
 import { execFileSync } from 'node:child_process'
 import { mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -10,7 +10,7 @@ import type { TlsSettings } from '../../src/connection/connect.js'
 import { readTls } from '../../src/connection/tls.js'
 import { systemClock } from '../../src/platform/clock.js'
 import { systemRandom } from '../../src/platform/random.js'
-import { rawServer } from '../protocol/grpc/ends.js'
+import { rawServer } from '../protocol/grpc/harness.js'
 import { tlsFixture } from '../support/tls-fixture.js'
 import { defaults, failure } from './connecting.js'
 
@@ -24,15 +24,15 @@ const inDir = (name: string): string => path.join(dir, name)
 
 beforeAll(async () => {
   dir = await mkdtemp(path.join(tmpdir(), 'tls-'))
-  const unfit = '-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n'
+  const malformed = '-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n'
   await writeFile(inDir('text.txt'), 'no PEM\n')
-  await writeFile(inDir('unfit.crt'), unfit)
+  await writeFile(inDir('unfit.crt'), malformed)
   await symlink('loop', inDir('loop'))
   await writeFile(inDir('both.crt'), (await readFile(key, 'utf8')) + (await readFile(crt, 'utf8')))
 })
 afterAll(() => rm(dir, { recursive: true }))
 
-test('the files are read and the other settings kept', async () => {
+test('reads the files and keeps the other settings', async () => {
   const options = { ...none, cert: crt, key, cacert: ca, serverName: 'x', insecureSkipVerify: true }
   expect(await readTls(options)).toEqual({
     cert: await readFile(crt, 'utf8'),
@@ -57,7 +57,7 @@ test('a certificate file can be a pipe', async () => {
   await channel?.close()
 })
 
-test('a certificate behind other blocks is found', async () => {
+test('finds a certificate that follows other PEM blocks', async () => {
   const { cert } = await readTls({ ...none, cert: inDir('both.crt'), key })
   expect(cert).toContain('BEGIN CERTIFICATE')
 })
@@ -88,7 +88,7 @@ const tlsCases: readonly (readonly [Partial<TlsSettings>, string])[] = [
   [{ cert: ca, key }, 'tls: private key does not match public key'],
 ]
 
-test.each(tlsCases)('%j: %s', async (settings, message) => {
+test.each(tlsCases)('%j fails with: %s', async (settings, message) => {
   const inTestDir = Object.fromEntries(
     Object.entries(settings).map(([name, file]) => [name, String(file).replace('DIR', dir)]),
   )

@@ -1,4 +1,5 @@
-// What a watch makes of a server that breaks off, refuses, cuts answers into pieces or compacts.
+// Tests how a watch handles a server that disconnects, rejects it, fragments its responses or
+// compacts its history.
 import { expect, test } from 'vitest'
 import type { Watch } from '../../src/connection/connect.js'
 import {
@@ -9,28 +10,31 @@ import {
 } from '../../src/protocol/etcd/gen/rpc.js'
 import type { ServerStream } from '../../src/protocol/grpc/server/server.js'
 import { connected, onManualClock } from './connecting.js'
-import { gone, inTurn, startFakeServer, status } from './fake-server.js'
+import { respondInOrder, startFakeServer, status, untilAborted } from './fake-server.js'
 
 const key = Buffer.from('k')
 const created = (revision: string) => ({ header: { revision }, created: true })
 const events = (...revisions: string[]) =>
   revisions.map((mod_revision) => ({ kv: { key, mod_revision } }))
 
-type Answer = DeepPartial<WatchResponse>
+type PartialResponse = DeepPartial<WatchResponse>
 type Script = (
-  send: (answer: Answer) => Promise<void>,
+  send: (response: PartialResponse) => Promise<void>,
   stream: ServerStream,
-  /** What the client sends after its create. */
+  /** Returns the next request that the client sends after its create request. */
   nextRequest: () => Promise<WatchRequest>,
 ) => Promise<void>
 
-/** One script for each stream that comes, and what the streams were opened with. */
+/**
+ * Starts a server that runs the next script for each new stream. `creates` records the create
+ * request of each stream.
+ */
 async function startWatchServer(...scripts: readonly Script[]) {
   const creates: WatchRequest['create_request'][] = []
   let turn = 0
   const token = AuthenticateResponse.encode(AuthenticateResponse.fromPartial({ token: 't' }))
   const server = await startFakeServer({
-    unary: { 'Auth/Authenticate': inTurn(token.finish()) },
+    unary: { 'Auth/Authenticate': respondInOrder(token.finish()) },
     streams: {
       'Watch/Watch': async (stream) => {
         const script = scripts[turn++]
@@ -40,8 +44,8 @@ async function startWatchServer(...scripts: readonly Script[]) {
           return done ? {} : WatchRequest.decode(value)
         }
         creates.push((await nextRequest()).create_request)
-        const send = (answer: Answer) =>
-          stream.write(WatchResponse.encode(WatchResponse.fromPartial(answer)).finish())
+        const send = (response: PartialResponse) =>
+          stream.write(WatchResponse.encode(WatchResponse.fromPartial(response)).finish())
         await script?.(send, stream, nextRequest)
       },
     },
@@ -49,14 +53,14 @@ async function startWatchServer(...scripts: readonly Script[]) {
   return Object.assign(server, { creates })
 }
 
-/** The next answers of a watch, as far as they matter here. */
+/** Returns summaries of the next `count` responses of `watch`. */
 async function take(watch: Watch, count: number): Promise<string[]> {
-  const answers: string[] = []
-  for await (const answer of watch) {
-    answers.push(summary(answer))
-    if (answers.length === count) break
+  const responses: string[] = []
+  for await (const response of watch) {
+    responses.push(summary(response))
+    if (responses.length === count) break
   }
-  return answers
+  return responses
 }
 
 function summary({ created, canceled, cancel_reason, events, header }: WatchResponse): string {
@@ -67,19 +71,19 @@ function summary({ created, canceled, cancel_reason, events, header }: WatchResp
 }
 
 const lost = status('unavailable', 'connection lost')
-const breakOff = () => Promise.reject(lost)
+const failStream = () => Promise.reject(lost)
 
-test('it starts again behind the last event, not behind the revision in the header', async () => {
+test('resumes after the last event, not after the revision in the header', async () => {
   await using server = await startWatchServer(
     async (send) => {
       await send(created('5000'))
       await send({ header: { revision: '5000' }, events: events('3', '7') })
-      await breakOff()
+      await failStream()
     },
     async (send, stream) => {
       await send(created('5000'))
       await send({ header: { revision: '5000' }, events: events('9') })
-      await gone(stream)
+      await untilAborted(stream)
     },
   )
   await using connection = await connected(server.endpoint)
@@ -88,16 +92,16 @@ test('it starts again behind the last event, not behind the revision in the head
   expect(server.creates.map((create) => create?.start_revision)).toEqual(['2', '8'])
 })
 
-test('a watch from now starts again behind the revision at which it was created', async () => {
+test('a watch without a start revision resumes after the revision at which it was created', async () => {
   await using server = await startWatchServer(
     async (send) => {
       await send(created('41'))
-      await breakOff()
+      await failStream()
     },
     async (send, stream) => {
       await send(created('60'))
       await send({ header: { revision: '60' }, events: events('42') })
-      await gone(stream)
+      await untilAborted(stream)
     },
   )
   await using connection = await connected(server.endpoint)
@@ -105,18 +109,18 @@ test('a watch from now starts again behind the revision at which it was created'
   expect(server.creates.map((create) => create?.start_revision)).toEqual(['0', '42'])
 })
 
-test('a progress notification of the watcher moves the start, one of the stream does not', async () => {
+test('a progress notification for the watcher advances the resume revision, but one for the stream does not', async () => {
   await using server = await startWatchServer(
     async (send) => {
       await send(created('10'))
       await send({ header: { revision: '20' }, watch_id: '0' })
       await send({ header: { revision: '90' }, watch_id: '-1' })
-      await breakOff()
+      await failStream()
     },
     async (send, stream) => {
       await send(created('90'))
       await send({ header: { revision: '90' }, events: events('21') })
-      await gone(stream)
+      await untilAborted(stream)
     },
   )
   await using connection = await connected(server.endpoint)
@@ -125,7 +129,7 @@ test('a progress notification of the watcher moves the start, one of the stream 
   expect(server.creates.map((create) => create?.start_revision)).toEqual(['5', '21'])
 })
 
-test('a quiet watch asks how far it is, and believes what was said a second ago', async () => {
+test('an idle watch requests progress and trusts a reported revision only a second later', async () => {
   let revision = ''
   await using server = await startWatchServer(
     async (send, _stream, nextRequest) => {
@@ -133,23 +137,25 @@ test('a quiet watch asks how far it is, and believes what was said a second ago'
       while ((await nextRequest()).progress_request !== undefined && revision !== '40') {
         await send({ header: { revision }, watch_id: '-1' })
       }
-      await breakOff()
+      await failStream()
     },
-    (_send, stream) => gone(stream),
+    (_send, stream) => untilAborted(stream),
   )
   const { connection, clock } = await onManualClock(server.endpoint, { keepaliveTimeMs: 0 })
   await using _closing = connection
   const watch = connection.watch({ key })
-  const answers = watch[Symbol.asyncIterator]()
-  const next = async () => summary((await answers.next()).value)
+  const responses = watch[Symbol.asyncIterator]()
+  const next = async () => summary((await responses.next()).value)
   expect(await next()).toBe('created')
   for (revision of ['20', '30']) {
-    clock.advance(1000) // It asks by itself. When the other question is answered, so is that one.
+    // The watch sends its own progress request here. It precedes the explicit one, so it has been
+    // served once that one has.
+    clock.advance(1000)
     do await watch.requestProgress()
     while ((await next()) !== `progress ${revision}`)
   }
   revision = '40'
-  const over = answers.next()
+  const finished = responses.next()
   clock.advance(60_000)
   while (server.creates.length < 2) {
     clock.advance(10)
@@ -157,20 +163,20 @@ test('a quiet watch asks how far it is, and believes what was said a second ago'
   }
   expect(server.creates.map((create) => create?.start_revision)).toEqual(['0', '21'])
   await connection.close()
-  await over
+  await finished
 })
 
-test('a progress notification never moves the start of a watch of the future back', async () => {
+test('a progress notification never lowers a start revision that is in the future', async () => {
   await using server = await startWatchServer(
     async (send) => {
       await send(created('10'))
       await send({ header: { revision: '12' } })
-      await breakOff()
+      await failStream()
     },
     async (send, stream) => {
       await send(created('12'))
       await send({ header: { revision: '100' }, events: events('100') })
-      await gone(stream)
+      await untilAborted(stream)
     },
   )
   await using connection = await connected(server.endpoint)
@@ -178,7 +184,7 @@ test('a progress notification never moves the start of a watch of the future bac
   expect(server.creates.map((create) => create?.start_revision)).toEqual(['100', '100'])
 })
 
-test('pieces of an answer are put together; half an answer is asked for again', async () => {
+test('joins fragments, and requests an incomplete response again', async () => {
   await using server = await startWatchServer(
     async (send) => {
       await send(created('10'))
@@ -186,12 +192,12 @@ test('pieces of an answer are put together; half an answer is asked for again', 
       await send({ fragment: true, events: events('4') })
       await send({ events: events('5') })
       await send({ fragment: true, events: events('6') })
-      await breakOff()
+      await failStream()
     },
     async (send, stream) => {
       await send(created('10'))
       await send({ events: events('6', '7') })
-      await gone(stream)
+      await untilAborted(stream)
     },
   )
   await using connection = await connected(server.endpoint)
@@ -200,23 +206,24 @@ test('pieces of an answer are put together; half an answer is asked for again', 
   expect(server.creates.map((create) => create?.start_revision)).toEqual(['1', '6'])
 })
 
-test('a compaction is the last answer', async () => {
+test('a compaction response ends the watch', async () => {
   await using server = await startWatchServer(async (send, stream) => {
     await send(created('10'))
     await send({ canceled: true, compact_revision: '8' })
-    await gone(stream)
+    await untilAborted(stream)
   })
   await using connection = await connected(server.endpoint)
-  const answers: WatchResponse[] = []
-  for await (const answer of connection.watch({ key, start_revision: '1' })) answers.push(answer)
-  expect(answers.map(({ compact_revision }) => compact_revision)).toEqual(['0', '8'])
+  const responses: WatchResponse[] = []
+  for await (const response of connection.watch({ key, start_revision: '1' }))
+    responses.push(response)
+  expect(responses.map(({ compact_revision }) => compact_revision)).toEqual(['0', '8'])
 })
 
-test('a refused watch has one answer', async () => {
+test('a rejected watch yields a single response', async () => {
   const cancel_reason = 'mvcc: watcher range is empty'
   await using server = await startWatchServer(async (send, stream) => {
     await send({ watch_id: '-1', created: true, canceled: true, cancel_reason })
-    await gone(stream)
+    await untilAborted(stream)
   })
   await using connection = await connected(server.endpoint)
   expect(await take(connection.watch({ key }), 9)).toEqual([`canceled ${cancel_reason}`])
@@ -229,19 +236,19 @@ test.each([
     'unknown service etcdserverpb.Watch',
     'rpc error: code = Unimplemented desc = unknown service etcdserverpb.Watch',
   ],
-] as const)('%s %s ends the watch as a refusal', async (code, text, reason) => {
+] as const)('%s %s ends the watch with a canceled response', async (code, text, reason) => {
   await using server = await startWatchServer(() => Promise.reject(status(code, text)))
   await using connection = await connected(server.endpoint)
   expect(await take(connection.watch({ key }), 9)).toEqual([`canceled ${reason}`])
 })
 
-test('a watch that is refused for its token gets a new one and goes on', async () => {
+test('renews a rejected token and continues', async () => {
   const cancel_reason = 'rpc error: code = Unauthenticated desc = etcdserver: invalid auth token'
   await using server = await startWatchServer(
     (send) => send({ watch_id: '-1', created: true, canceled: true, cancel_reason }),
     async (send, stream) => {
       await send(created('10'))
-      await gone(stream)
+      await untilAborted(stream)
     },
   )
   const user = { name: 'root', password: 'secret' }
@@ -249,23 +256,23 @@ test('a watch that is refused for its token gets a new one and goes on', async (
   expect(await take(connection.watch({ key }), 1)).toEqual(['created'])
 })
 
-test('a watch that may wait for a leader goes on when there is one', async () => {
+test('with waitsForLeader, continues once there is a leader', async () => {
   const noLeader = status('unavailable', 'etcdserver: no leader')
   await using server = await startWatchServer(
     () => Promise.reject(noLeader),
     async (send, stream) => {
       await send(created('10'))
-      await gone(stream)
+      await untilAborted(stream)
     },
   )
   await using connection = await connected(server.endpoint)
   expect(await take(connection.watch({ key }, { waitsForLeader: true }), 1)).toEqual(['created'])
 })
 
-test('it asks for a stream that ends when there is no leader', async () => {
+test('sends the metadata that makes the server end the stream when it has no leader', async () => {
   await using server = await startWatchServer(async (send, stream) => {
     await send(created('10'))
-    await gone(stream)
+    await untilAborted(stream)
   })
   await using connection = await connected(server.endpoint)
   await take(connection.watch({ key }), 1)
@@ -275,12 +282,12 @@ test('it asks for a stream that ends when there is no leader', async () => {
   })
 })
 
-test('a progress request that comes too early is sent as soon as there is a watcher', async () => {
+test('an early progress request is sent as soon as the watcher exists', async () => {
   await using server = await startWatchServer(async (send, stream, nextRequest) => {
     await send(created('10'))
     const { progress_request } = await nextRequest()
     if (progress_request) await send({ header: { revision: '11' }, watch_id: '-1' })
-    await gone(stream)
+    await untilAborted(stream)
   })
   await using connection = await connected(server.endpoint)
   const watch = connection.watch({ key })
@@ -288,53 +295,53 @@ test('a progress request that comes too early is sent as soon as there is a watc
   expect(await take(watch, 2)).toEqual(['created', 'progress 11'])
 })
 
-test('a progress request goes to the stream in use', async () => {
+test('a progress request is sent on the current stream after a reconnect', async () => {
   await using server = await startWatchServer(
     async (send) => {
       await send(created('10'))
       await send({ events: events('11') })
-      await breakOff()
+      await failStream()
     },
     async (send, stream, nextRequest) => {
       await send(created('10'))
       await send({ events: events('12') })
       const { progress_request } = await nextRequest()
       if (progress_request) await send({ header: { revision: '12' }, watch_id: '-1' })
-      await gone(stream)
+      await untilAborted(stream)
     },
   )
   await using connection = await connected(server.endpoint)
   const watch = connection.watch({ key })
-  const answers: string[] = []
-  for await (const answer of watch) {
-    answers.push(summary(answer))
-    if (answers.at(-1) === '12') await watch.requestProgress()
-    if (answers.at(-1) === 'progress 12') break
+  const responses: string[] = []
+  for await (const response of watch) {
+    responses.push(summary(response))
+    if (responses.at(-1) === '12') await watch.requestProgress()
+    if (responses.at(-1) === 'progress 12') break
   }
-  expect(answers).toEqual(['created', '11', '12', 'progress 12'])
+  expect(responses).toEqual(['created', '11', '12', 'progress 12'])
 })
 
-test('an abort ends the watch without a word, even while there is no server', async () => {
+test('an abort ends the watch without an error, even while no server is reachable', async () => {
   const server = await startFakeServer({})
   await server[Symbol.asyncDispose]()
   await using connection = await connected(server.endpoint)
   const controller = new AbortController()
-  const answers = take(connection.watch({ key }, { signal: controller.signal }), 1)
+  const responses = take(connection.watch({ key }, { signal: controller.signal }), 1)
   controller.abort()
-  expect(await answers).toEqual([])
+  expect(await responses).toEqual([])
 })
 
-test('leaving the loop ends the stream at the server', async () => {
-  let left = (): void => {}
-  const over = new Promise<void>((resolve) => {
-    left = resolve
+test('breaking out of the loop ends the stream on the server', async () => {
+  let onClientGone = (): void => {}
+  const finished = new Promise<void>((resolve) => {
+    onClientGone = resolve
   })
   await using server = await startWatchServer(async (send, stream) => {
     await send(created('10'))
-    await gone(stream)
-    left()
+    await untilAborted(stream)
+    onClientGone()
   })
   await using connection = await connected(server.endpoint)
   await take(connection.watch({ key }), 1)
-  await over
+  await finished
 })

@@ -1,4 +1,5 @@
-// docs/commands.md says what the commands are, and its examples print what it shows.
+// Tests that docs/commands.md matches the command declarations, and that its examples print what it
+// shows.
 import { readFileSync } from 'node:fs'
 import path from 'node:path'
 import { expect, test } from 'vitest'
@@ -7,7 +8,7 @@ import { commandsPage } from './commands.js'
 
 allowSlowTests()
 
-test('the page of commands is up to date (npm run manual)', async () => {
+test('the command reference is up to date (npm run manual)', async () => {
   const file = path.join(import.meta.dirname, '../../docs/commands.md')
   const text = readFileSync(file, 'utf8')
   expect(await commandsPage(text)).toBe(text)

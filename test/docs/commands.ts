@@ -1,5 +1,5 @@
-// commands.ts: the text of docs/commands.md, made from what declares the commands, what the manual
-// says about them, and what their examples print.
+// Generates docs/commands.md from the command declarations, their manual pages, and the output of
+// their examples.
 import { Command, type Option } from 'commander'
 import { table } from '../../src/cli/commands/table.js'
 import type { CommandNode } from '../../src/cli/framework/command.js'
@@ -7,9 +7,9 @@ import { envVariableName, globalFlags } from '../../src/cli/framework/global-fla
 import type { ManualPage } from '../../src/cli/framework/manual/page.js'
 import { pages } from '../../src/cli/framework/manual/pages.js'
 import { type CommandEntry, helpSections } from '../../src/cli/framework/resolve-command.js'
-import { masked, transcripts } from './transcript.js'
+import { maskVariableParts, recordTranscripts } from './transcript.js'
 
-const start = `# Commands
+const preamble = `# Commands
 
 <!-- Made by \`npm run manual\` from the source; changes here are lost. -->
 
@@ -19,24 +19,28 @@ they name.
 `
 
 /**
- * The page as it is now. `known` is the one before: what differs only in ids or times stays, and so
- * do all commands that are not in `only`, if that is given.
+ * Returns the current text of the page. An example is kept from `previousText` if it differs only
+ * in IDs or times. If `only` is given, the sections of all other commands are also kept.
  */
-export async function commandsPage(known: string, only?: readonly string[]): Promise<string> {
-  const sections: string[] = [start, contents(), globals()]
+export async function commandsPage(
+  previousText: string,
+  only?: readonly string[],
+): Promise<string> {
+  const sections: string[] = [preamble, tableOfContents(), globalFlagsSection()]
   for (const group of helpSections) {
     const entries = table.filter((entry) => entry.group === group)
     if (entries.length === 0) continue
     sections.push(`## ${group}\n`)
     for (const entry of entries) {
-      const before = only?.includes(entry.name) === false ? sectionIn(known, entry.name) : undefined
-      sections.push(...(before === undefined ? await sectionsOf(entry, known) : [before]))
+      const before =
+        only?.includes(entry.name) === false ? findSection(previousText, entry.name) : undefined
+      sections.push(...(before === undefined ? await sectionsOf(entry, previousText) : [before]))
     }
   }
   return sections.join('\n')
 }
 
-function contents(): string {
+function tableOfContents(): string {
   const rows = helpSections.flatMap((group) => {
     const names = table.filter((entry) => entry.group === group).map(({ name }) => name)
     const links = names.sort().map((name) => `[${name}](#${name})`)
@@ -45,7 +49,7 @@ function contents(): string {
   return `| | |\n| --- | --- |\n${rows.join('')}`
 }
 
-function globals(): string {
+function globalFlagsSection(): string {
   const rows = globalFlags.map(({ name, short, defaultText, description, isSecret }) => {
     const flag = `${short === undefined ? '' : `\`-${short}\`, `}\`--${name}\``
     const initial = defaultText === '' || isSecret ? '' : ` (${code(defaultText)})`
@@ -55,26 +59,26 @@ function globals(): string {
   return `## Flags of every command\n\n${head}${rows.join('')}`
 }
 
-async function sectionsOf(entry: CommandEntry, known: string): Promise<string[]> {
+async function sectionsOf(entry: CommandEntry, previousText: string): Promise<string[]> {
   const defined = await entry.load()
-  const own = await section([entry.name], entry.summary, defined, known)
-  if (defined.kind === 'command') return [own]
-  const below: string[] = []
+  const ownSection = await section([entry.name], entry.summary, defined, previousText)
+  if (defined.kind === 'command') return [ownSection]
+  const subsections: string[] = []
   for (const [name, { summary, command }] of Object.entries(defined.commands)) {
-    below.push(await section([entry.name, name], summary, command, known))
+    subsections.push(await section([entry.name, name], summary, command, previousText))
   }
-  return [own, ...below]
+  return [ownSection, ...subsections]
 }
 
-/** With those below it. */
-const sectionIn = (known: string, name: string): string | undefined =>
-  known.split(/\n(?=###? )/).find((text) => text.startsWith(`### ${name}\n`))
+/** Returns the section of a command, including the sections of its subcommands. */
+const findSection = (previousText: string, name: string): string | undefined =>
+  previousText.split(/\n(?=###? )/).find((text) => text.startsWith(`### ${name}\n`))
 
 async function section(
   path: readonly string[],
   summary: string,
   defined: CommandNode,
-  known: string,
+  previousText: string,
 ): Promise<string> {
   const name = path.join(' ')
   const page: ManualPage = pages[name] ?? { description: summary }
@@ -87,33 +91,36 @@ async function section(
   if (options.length > 0) {
     parts.push(`| flag | meaning |\n| --- | --- |\n${options.map(flagRow).join('')}`)
   }
-  parts.push(...(await examplesOf(page, known)))
+  parts.push(...(await examplesOf(page, previousText)))
   if (page.scriptNotes !== undefined) {
     parts.push(`For scripts:\n\n${page.scriptNotes.map((note) => `- ${note}\n`).join('')}`)
   }
   return parts.join('\n')
 }
 
-async function examplesOf({ examples = [] }: ManualPage, known: string): Promise<string[]> {
+async function examplesOf({ examples = [] }: ManualPage, previousText: string): Promise<string[]> {
   const run = examples.filter(({ skipReason }) => skipReason === undefined)
   const lines = run.flatMap(({ setup = [], commands }) => [setup, commands])
-  const printed = run.length === 0 ? [] : await transcripts(lines)
+  const printed = run.length === 0 ? [] : await recordTranscripts(lines)
   return examples.map((example) => {
-    const typed = example.commands.map((line) => `$ ${line}\n`).join('')
-    const text = printed[2 * run.indexOf(example) + 1] ?? typed
+    const commandText = example.commands.map((line) => `$ ${line}\n`).join('')
+    const text = printed[2 * run.indexOf(example) + 1] ?? commandText
     const title = `${example.title[0]?.toUpperCase()}${example.title.slice(1)}:\n\n\`\`\`console\n`
-    const before = blockAfter(known, title, text)
+    const before = findMatchingBlock(previousText, title, text)
     return `${title}${before ?? text}\`\`\`\n`
   })
 }
 
-/** The block that stood below this title, if it says the same. */
-function blockAfter(known: string, title: string, text: string): string | undefined {
-  return known
+/**
+ * Returns the previous block under this title, if it matches `text` apart from values that vary
+ * between runs.
+ */
+function findMatchingBlock(previousText: string, title: string, text: string): string | undefined {
+  return previousText
     .split(title)
     .slice(1)
     .map((rest) => rest.slice(0, rest.indexOf('```\n')))
-    .find((block) => masked(block) === masked(text))
+    .find((block) => maskVariableParts(block) === maskVariableParts(text))
 }
 
 function flagRow({ flags, description, ...option }: Option): string {

@@ -1,6 +1,6 @@
-// The examples in the manual print what is shown. A block called `console` is typed into a shell,
-// page by page, against a server that is empty at first. docs/commands.md has a test of its own.
-// UPDATE_GOLDEN=1 writes what they print into the pages.
+// Tests that the examples in the manual print what is shown. The `console` blocks of each page run
+// in a shell against an initially empty server. docs/commands.md has its own test. UPDATE_GOLDEN=1
+// writes the actual output into the pages.
 
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { mkdtemp, rm } from 'node:fs/promises'
@@ -9,9 +9,9 @@ import path from 'node:path'
 import { expect, test } from 'vitest'
 import { run } from '../cli/framework/run.js'
 import { startProcessCluster } from '../support/cluster.js'
-import { madeBackup } from '../support/made-backup.js'
+import { startSyntheticBackup } from '../support/synthetic-backup.js'
 import { allowSlowTests } from '../support/timeouts.js'
-import { masked, transcripts } from './transcript.js'
+import { maskVariableParts, recordTranscripts } from './transcript.js'
 
 allowSlowTests()
 
@@ -23,88 +23,91 @@ const blocksOf = (page: string): string[] =>
     ([, block = '']) => block,
   )
 
-/** The lines that are typed: those behind `$ `, and what goes on after a backslash. */
-function typedIn(block: string): string[] {
-  const typed: string[] = []
+/**
+ * Returns the input lines of a block: those that start with `$ `, and their continuations after a
+ * backslash.
+ */
+function inputLinesOf(block: string): string[] {
+  const lines: string[] = []
   for (const line of block.split('\n')) {
-    if (line.startsWith('$ ')) typed.push(line.slice(2))
-    else if (typed.at(-1)?.endsWith('\\')) typed.push(line)
+    if (line.startsWith('$ ')) lines.push(line.slice(2))
+    else if (lines.at(-1)?.endsWith('\\')) lines.push(line)
   }
-  return typed
+  return lines
 }
 
 const manual = readdirSync(path.join(root, 'docs')).filter((name) => name.endsWith('.md'))
 const pages = ['README.md', ...manual.map((name) => `docs/${name}`)]
 
-const withExamples = pages.filter(
+const pagesWithExamples = pages.filter(
   (page) => page !== 'docs/commands.md' && page !== recipes && blocksOf(page).length > 0,
 )
 
-/** What has to be there where a page does not make it. */
-const before: Readonly<Record<string, readonly string[]>> = {
+/** Setup commands for pages whose examples need keys that the page does not create. */
+const setupCommands: Readonly<Record<string, readonly string[]>> = {
   'docs/troubleshooting.md': ['tsctl put old/1 a', 'tsctl put new/1 b'],
 }
 
-test.each(withExamples)('%s', async (page) => {
-  const examples = blocksOf(page).map(typedIn)
-  const [, ...printed] = await transcripts([before[page] ?? [], ...examples])
-  compare(page, printed)
+test.each(pagesWithExamples)('the examples in %s print what is shown', async (page) => {
+  const examples = blocksOf(page).map(inputLinesOf)
+  const [, ...printed] = await recordTranscripts([setupCommands[page] ?? [], ...examples])
+  compareOrUpdate(page, printed)
 })
 
-function compare(page: string, printed: readonly string[]): void {
+function compareOrUpdate(page: string, printed: readonly string[]): void {
   const blocks = blocksOf(page)
   if (process.env.UPDATE_GOLDEN) {
     const file = path.join(root, page)
     const text = blocks.reduce(
-      (text, block, at) =>
-        masked(block) === masked(printed[at] ?? '')
+      (text, block, index) =>
+        maskVariableParts(block) === maskVariableParts(printed[index] ?? '')
           ? text
-          : text.replace(`\n${block}\`\`\``, () => `\n${printed[at]}\`\`\``),
+          : text.replace(`\n${block}\`\`\``, () => `\n${printed[index]}\`\`\``),
       readFileSync(file, 'utf8'),
     )
     writeFileSync(file, text)
-  } else expect(printed.map(masked)).toEqual(blocks.map(masked))
+  } else expect(printed.map(maskVariableParts)).toEqual(blocks.map(maskVariableParts))
 }
 
-// The recipes have two clusters. `prod` is one of three members, of which m3 is dead, with a backup
-// that saw at 14:05 how its orders were deleted.
+// The recipes use two clusters. `prod` has three members, of which m3 is dead, and a backup that
+// recorded the deletion of its orders at 14:05.
 test(recipes, async () => {
   const flags = ['--strict-reconfig-check=false', '--heartbeat-interval=50']
   await using prod = await startProcessCluster({ programs: ['tsctl', 'tsctl', 'tsctl'], flags })
   const folder = await mkdtemp(path.join(tmpdir(), 'backup-'))
   try {
     const endpoints = prod.endpoints.join(',')
-    const tsctl = (...words: string[]) =>
-      run(words, { env: { ETCDCTL_ENDPOINTS: endpoints }, connection: 'real' })
+    const tsctl = (...args: string[]) =>
+      run(args, { env: { ETCDCTL_ENDPOINTS: endpoints }, connection: 'real' })
     await tsctl('put', '/orders/1', 'two lamps')
     await tsctl('put', '/orders/2', 'a chair')
-    const backup = await madeBackup(folder, prod.endpoints[0] ?? '')
+    const backup = await startSyntheticBackup(folder, prod.endpoints[0] ?? '')
     await tsctl('del', '/orders/', '--prefix')
     const deletedMs = Date.now() - 3_600_000
     await backup.follow((revision) => deletedMs - (revision === 4 ? 0 : 3_600_000))
     await prod.members[2]?.stop('SIGKILL')
 
     const minuteBefore = new Date(deletedMs - 60_000).toISOString()
-    const typed = (line: string) =>
+    const toActualInput = (line: string) =>
       line.replace('@14:04', `@${minuteBefore}`).replace('/backup/prod', folder)
-    const shown = (text: string) =>
+    const toDocumentedOutput = (text: string) =>
       prod.members.reduce(
-        (text, { endpoint, peerUrl }, at) =>
+        (text, { endpoint, peerUrl }, index) =>
           text
-            .replaceAll(endpoint, `10.0.0.${at + 1}:2379`)
+            .replaceAll(endpoint, `10.0.0.${index + 1}:2379`)
             .replaceAll(/:\d+$/.exec(endpoint)?.[0] ?? endpoint, ':2379')
-            .replaceAll(peerUrl, `http://10.0.0.${at + 1}:2380`),
+            .replaceAll(peerUrl, `http://10.0.0.${index + 1}:2380`),
         text.replaceAll(`@${minuteBefore}`, '@14:04').replaceAll(folder, '/backup/prod'),
       )
-    const before = [
+    const setupCommands = [
       'tsctl context set staging',
       'unset ETCDCTL_ENDPOINTS',
       `tsctl context set prod --endpoints ${endpoints}`,
       'tsctl context use staging',
     ]
-    const examples = blocksOf(recipes).map((block) => typedIn(block).map(typed))
-    const [, ...printed] = await transcripts([before, ...examples])
-    compare(recipes, printed.map(shown))
+    const examples = blocksOf(recipes).map((block) => inputLinesOf(block).map(toActualInput))
+    const [, ...printed] = await recordTranscripts([setupCommands, ...examples])
+    compareOrUpdate(recipes, printed.map(toDocumentedOutput))
   } finally {
     await rm(folder, { recursive: true, force: true })
   }

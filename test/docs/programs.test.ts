@@ -1,5 +1,5 @@
-// The whole programs of the manual on clusters of three, of the bundled server and of a real etcd:
-// they print what they say, also while members are killed and hang.
+// Runs the complete programs from the manual on three-member clusters of the bundled server and of
+// a real etcd. They must print the documented output even while members are killed or suspended.
 import { readFile } from 'node:fs/promises'
 import path from 'node:path'
 import { transform } from 'esbuild'
@@ -7,9 +7,9 @@ import { beforeAll, describe, expect, test } from 'vitest'
 import { Etcd } from '../../src/sdk/client/client.js'
 import {
   type ClusterMember,
-  leaderOf,
   type Program,
   startProcessCluster,
+  waitForLeader,
 } from '../support/cluster.js'
 import { describeWithEtcd } from '../support/real-etcd.js'
 import { allowSlowTests } from '../support/timeouts.js'
@@ -26,17 +26,23 @@ beforeAll(async () => {
   expect(programs).toHaveLength(4)
 })
 
-type Body = (client: typeof Etcd, console: { log(...words: unknown[]): void }) => Promise<void>
-const AsyncFunction = (async () => {}).constructor as new (...words: string[]) => Body
+type ProgramBody = (
+  client: typeof Etcd,
+  console: { log(...args: unknown[]): void },
+) => Promise<void>
+const AsyncFunction = (async () => {}).constructor as new (...args: string[]) => ProgramBody
 
-interface Place {
+interface RunOptions {
   endpoints: string[]
   prefix: string
   onCall(): void
 }
 
-/** Runs one below a prefix of its own; it has to print the comments behind `console.log`. */
-async function run(program: string, { prefix, ...options }: Place): Promise<void> {
+/**
+ * Runs one program under its own key prefix. It must print the text in the comment after each
+ * `console.log`.
+ */
+async function run(program: string, { prefix, ...options }: RunOptions): Promise<void> {
   const text = program.replace(/^import .*/, '')
   const { code } = await transform(text, { loader: 'ts', format: 'esm', target: 'node20' })
   class Client extends Etcd {
@@ -45,27 +51,30 @@ async function run(program: string, { prefix, ...options }: Place): Promise<void
     }
   }
   const printed: string[] = []
-  const console = { log: (...words: unknown[]) => printed.push(words.join(' ')) }
+  const console = { log: (...args: unknown[]) => printed.push(args.join(' ')) }
   await new AsyncFunction('Etcd', 'console', code)(Client, console)
-  const shown = [...text.matchAll(/console\.log\(.*\) \/\/ (.+)$/gm)].map(([, one]) => one)
-  expect(printed, text).toEqual(expect.arrayContaining(shown))
+  const documented = [...text.matchAll(/console\.log\(.*\) \/\/ (.+)$/gm)].map(([, one]) => one)
+  expect(printed, text).toEqual(expect.arrayContaining(documented))
 }
 
-describe('members of the bundled server', () => programsOn('tsctl'))
-describeWithEtcd('members of a real etcd', () => programsOn('etcd'))
+describe('members of the bundled server', () => programTests('tsctl'))
+describeWithEtcd('members of a real etcd', () => programTests('etcd'))
 
-function programsOn(program: Program): void {
-  test('the programs print what they say while members hang and are killed', async () => {
+function programTests(program: Program): void {
+  test('the programs print the documented output while members are suspended and killed', async () => {
     const flags = ['--heartbeat-interval=50', '--election-timeout=500']
     await using cluster = await startProcessCluster({ programs: Array(3).fill(program), flags })
     let round = 0
-    /** All at once, twice. When they are under way, something happens to the member they use. */
-    const runAll = async (member: ClusterMember | undefined, strike: () => void) => {
+    /**
+     * Runs two copies of every program concurrently, and injects a fault into the member that they
+     * use once they are running.
+     */
+    const runAll = async (member: ClusterMember | undefined, injectFault: () => void) => {
       const others = cluster.endpoints.filter((endpoint) => endpoint !== member?.endpoint)
       const endpoints = [member?.endpoint ?? '', ...others]
       let callCount = 0
       const onCall = () => {
-        if (++callCount === 10) strike()
+        if (++callCount === 10) injectFault()
       }
       const running = [++round, ++round].flatMap((at) =>
         programs.map((text) => run(text, { endpoints, prefix: `${at}/`, onCall })),
@@ -73,7 +82,7 @@ function programsOn(program: Program): void {
       await Promise.all(running)
     }
     for (const isLeader of [false, true]) {
-      const leader = await leaderOf(cluster.members)
+      const leader = await waitForLeader(cluster.members)
       const member = isLeader ? leader : cluster.members.find((one) => one !== leader)
       await runAll(member, () => member?.suspend())
       member?.resume()

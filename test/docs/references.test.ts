@@ -1,4 +1,5 @@
-// What the manual names exists: files, links, commands and their flags, npm scripts.
+// Tests that everything the manual refers to exists: files, links, commands and their flags, and
+// npm scripts.
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import path from 'node:path'
 import { describe, expect, test } from 'vitest'
@@ -10,13 +11,16 @@ const manual = readdirSync(path.join(root, 'docs')).filter((name) => name.endsWi
 const pages = ['README.md', ...manual.map((name) => `docs/${name}`)]
 const textOf = (page: string): string => readFileSync(path.join(root, page), 'utf8')
 
-/** `src/server/raft/`, `test/docs/*.test.ts`, `server/apply.ts`, `lessor.ts`. */
+/**
+ * Matches a path in backticks: a directory with a trailing slash, a glob, a partial path or a bare
+ * file name.
+ */
 const filePattern = /`((?:[\w.-]+\/)*[\w*.-]+(?:\/|\.(?:ts|mjs|js|md|json|txt|yml)))`/g
 
-const ours = 'src test packaging scripts bench docs fixtures bin proto .ci'.split(' ')
+const projectDirs = 'src test packaging scripts bench docs fixtures bin proto .ci'.split(' ')
 
-/** Every file and folder, the latter with a slash at its end. */
-const known = ours.flatMap((folder) => [
+/** Every file and directory of the project. Directories have a trailing slash. */
+const projectPaths = projectDirs.flatMap((folder) => [
   `${folder}/`,
   ...readdirSync(path.join(root, folder), { recursive: true, withFileTypes: true }).map((entry) => {
     const name = path.relative(root, path.join(entry.parentPath, entry.name))
@@ -24,46 +28,49 @@ const known = ours.flatMap((folder) => [
   }),
 ])
 
-/** A name may begin at any folder, and `*` stands for any letters. */
-const isThere = (name: string): boolean => {
+/**
+ * Returns whether a path exists. It may start at any directory, and `*` matches any characters
+ * within a path segment.
+ */
+const pathExists = (name: string): boolean => {
   const pattern = name.replaceAll('.', '\\.').replaceAll('*', '[^/]*')
-  const whole = new RegExp(`(^|/)${pattern}$`)
-  return name.startsWith('dist/') || known.some((one) => whole.test(one))
+  const regex = new RegExp(`(^|/)${pattern}$`)
+  return name.startsWith('dist/') || projectPaths.some((one) => regex.test(one))
 }
 
 describe.each(pages)('%s', (page) => {
   const text = textOf(page)
 
-  test('its links lead somewhere', () => {
+  test('has no broken links', () => {
     const links = [...text.matchAll(/\]\(([^)\s]+)\)/g)].map(([, link = '']) => link)
-    const lost = links.filter((link) => {
+    const missing = links.filter((link) => {
       if (/^(https?|mailto):/.test(link)) return false
       const [file = '', anchor] = link.split('#')
       const target = file === '' ? page : path.join(path.dirname(page), file)
       if (!existsSync(path.join(root, target))) return true
       return anchor !== undefined && !anchors(textOf(target)).has(anchor)
     })
-    expect(lost).toEqual([])
+    expect(missing).toEqual([])
   })
 
-  test('its commands and their flags are those of the tool', async () => {
-    const lost: string[] = []
+  test('uses only commands and flags that exist', async () => {
+    const missing: string[] = []
     for (const line of commandLines(text)) {
-      const words = line.split(/\s+/)
-      // What stands behind -- is another program's.
-      const own = words.includes('--') ? words.slice(0, words.indexOf('--')) : words
-      const found = await resolveCommand(own, table).catch(() => undefined)
-      if (found === undefined) lost.push(`tsctl ${line}`)
-      for (const word of found === undefined ? [] : own) {
-        const [, flag] = /^--([a-z][\w-]*)/.exec(word) ?? []
-        if (flag === undefined || found?.flags.some(({ name }) => name === flag)) continue
-        lost.push(`--${flag} of tsctl ${line}`)
+      const args = line.split(/\s+/)
+      // Arguments after -- belong to another program.
+      const tsctlArgs = args.includes('--') ? args.slice(0, args.indexOf('--')) : args
+      const command = await resolveCommand(tsctlArgs, table).catch(() => undefined)
+      if (command === undefined) missing.push(`tsctl ${line}`)
+      for (const arg of command === undefined ? [] : tsctlArgs) {
+        const [, flag] = /^--([a-z][\w-]*)/.exec(arg) ?? []
+        if (flag === undefined || command?.flags.some(({ name }) => name === flag)) continue
+        missing.push(`--${flag} of tsctl ${line}`)
       }
     }
-    expect(lost).toEqual([])
+    expect(missing).toEqual([])
   })
 
-  test('its scripts of npm are there', () => {
+  test('names only npm scripts that exist', () => {
     const { scripts } = JSON.parse(textOf('package.json'))
     const named = [...text.matchAll(/npm run ([\w:-]+)/g)].map(([, name = '']) => name)
     expect(named.filter((name) => scripts[name] === undefined)).toEqual([])
@@ -71,14 +78,17 @@ describe.each(pages)('%s', (page) => {
 })
 
 test.each(['README.md', 'docs/architecture.md', 'docs/contributing.md'])(
-  'files that %s names',
+  'the files that %s names exist',
   (page) => {
     const named = [...textOf(page).matchAll(filePattern)].map(([, name = '']) => name)
-    expect(named.filter((name) => !isThere(name))).toEqual([])
+    expect(named.filter((name) => !pathExists(name))).toEqual([])
   },
 )
 
-/** Everything behind `tsctl ` in code, up to what ends a command in a shell. */
+/**
+ * Returns the text after each `tsctl ` in code blocks and spans, up to the end of the shell
+ * command.
+ */
 function commandLines(text: string): string[] {
   const code = [...text.matchAll(/```(?:console|sh|yaml|bash)\n([\s\S]*?)```|`([^`\n]+)`/g)]
   return code.flatMap(([, block, span = '']) =>

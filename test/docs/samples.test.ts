@@ -1,5 +1,6 @@
-// The programs in the pages about the client and about testing compile, and run one after the other
-// against one server. Programs print what the comments behind `console.log` say; test files pass.
+// Tests that the code samples in the pages about the client and about testing compile, and runs
+// them in sequence against one server. Programs must print the text in the comment after each
+// `console.log`, and test files must pass.
 import { execFile } from 'node:child_process'
 import { mkdir, mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -7,45 +8,45 @@ import path from 'node:path'
 import { promisify } from 'node:util'
 import { transform } from 'esbuild'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { type Embedded, startEmbedded } from '../support/embedded.js'
+import { type EmbeddedServer, startEmbedded } from '../support/embedded.js'
 import { allowSlowTests } from '../support/timeouts.js'
 
 allowSlowTests()
 
 const root = path.join(import.meta.dirname, '../..')
 const pages = ['client', 'from-etcd3', 'programs', 'testing']
-const library = path.join(root, 'src/sdk/test-server')
+const testServerDir = path.join(root, 'src/sdk/test-server')
 
 const options = {
   target: 'es2022',
   lib: ['es2023', 'esnext.disposable'],
   module: 'nodenext',
   strict: true,
-  exactOptionalPropertyTypes: true, // as the sources want it
+  exactOptionalPropertyTypes: true, // The imported sources require this option.
   types: ['node'],
   skipLibCheck: true,
   noEmit: true,
   paths: {
     'tsctl/client': [path.join(root, 'src/sdk/client/client.ts')],
-    'tsctl/server': [path.join(library, 'library.ts')],
-    'tsctl/vitest': [path.join(library, 'vitest.ts')],
+    'tsctl/server': [path.join(testServerDir, 'library.ts')],
+    'tsctl/vitest': [path.join(testServerDir, 'vitest.ts')],
   },
 }
 
 interface Sample {
   page: string
   text: string
-  /** Without its ending. */
+  /** The path of the sample, without a file extension. */
   file: string
   isTest: boolean
 }
 
 let dir: string
-let server: Embedded
+let server: EmbeddedServer
 const samples: Sample[] = []
 
-const run = async (...words: readonly string[]): Promise<string> => {
-  const { stdout } = await promisify(execFile)(process.execPath, words, { cwd: dir })
+const runNode = async (...args: readonly string[]): Promise<string> => {
+  const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: dir })
   return stdout
 }
 
@@ -72,46 +73,51 @@ afterAll(async () => {
   await rm(dir, { recursive: true, force: true })
 })
 
-test('all of them compile', async () => {
+test('all samples compile', async () => {
   const files = samples.map(({ file }) => `${file}.mts`)
   await writeFile(
     path.join(dir, 'tsconfig.json'),
     JSON.stringify({ compilerOptions: options, files }),
   )
-  const compile = run(path.join(root, 'node_modules/typescript/bin/tsc'), '-p', dir)
+  const compile = runNode(path.join(root, 'node_modules/typescript/bin/tsc'), '-p', dir)
   expect(await compile.catch(({ stdout }) => stdout)).toBe('')
 })
 
-/** One process for all of a page starts fast; it ends when each has closed what it opened. */
-const oneByOne = `for (const file of process.argv.slice(1)) {
+/**
+ * A script that runs all samples of a page in one process, to save startup time. The process exits
+ * only if every sample closes what it opened.
+ */
+const sequentialRunner = `for (const file of process.argv.slice(1)) {
   await import(file)
   console.log('\\x1e')
 }`
 
-test.each(pages)('the programs of %s.md print what they say', async (page) => {
+test.each(pages)('the programs in %s.md print the documented output', async (page) => {
   const programs = samples.filter((one) => one.page === page && !one.isTest)
   for (const { text, file } of programs) {
     const { code } = await transform(text, { loader: 'ts', format: 'esm', target: 'node20' })
     await writeFile(`${file}.mjs`, code)
   }
   const files = programs.map(({ file }) => `${file}.mjs`)
-  const printed = (await run('--input-type=module', '-e', oneByOne, ...files)).split('\x1e\n')
+  const printed = (await runNode('--input-type=module', '-e', sequentialRunner, ...files)).split(
+    '\x1e\n',
+  )
   expect(printed).toHaveLength(programs.length + 1)
-  for (const [at, { text }] of programs.entries()) {
-    const shown = [...text.matchAll(/console\.log\(.*\) \/\/ (.+)$/gm)].map(([, one]) => one)
-    expect(printed[at]?.split('\n'), text).toEqual(expect.arrayContaining(shown))
+  for (const [index, { text }] of programs.entries()) {
+    const documented = [...text.matchAll(/console\.log\(.*\) \/\/ (.+)$/gm)].map(([, one]) => one)
+    expect(printed[index]?.split('\n'), text).toEqual(expect.arrayContaining(documented))
   }
 })
 
-test('the test files of testing.md pass', async () => {
+test('the test files in testing.md pass', async () => {
   const setup = samples.find(({ text }) => text.includes('shareServer'))
   const globalSetup = JSON.stringify(`${setup?.file}.mts`)
   const config = `export default { test: { globalSetup: ${globalSetup}, include: ['testing-*.mts'],
     exclude: [${globalSetup}], isolate: false, maxWorkers: 1 } }`
   await writeFile(path.join(dir, 'vitest.config.mjs'), config)
   const files = samples.filter(({ isTest }) => isTest).map(({ file }) => path.basename(file))
-  const words = ['run', '--reporter=json', ...files]
-  const report = await run(path.join(root, 'node_modules/vitest/vitest.mjs'), ...words).catch(
+  const args = ['run', '--reporter=json', ...files]
+  const report = await runNode(path.join(root, 'node_modules/vitest/vitest.mjs'), ...args).catch(
     ({ stdout }) => stdout,
   )
   expect(JSON.parse(report)).toMatchObject({ success: true, numPassedTests: files.length })

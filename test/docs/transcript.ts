@@ -1,6 +1,7 @@
-// transcript.ts: examples as a user types them in a shell, with what they print. Each page has a
-// server of its own and an empty folder, so that its examples always see the same. A line that is
-// only a command of tsctl runs in this process, which is much faster; the others get a shell.
+// Runs examples from the manual as a user would type them in a shell, and records their output.
+// Each page gets its own server and an empty directory, so that its examples are reproducible. A
+// line that is a single tsctl command runs in this process, which is much faster; other lines run
+// in a shell.
 import { spawn } from 'node:child_process'
 import { mkdtemp, rm, symlink } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -8,32 +9,37 @@ import path from 'node:path'
 import { run } from '../cli/framework/run.js'
 import { startEmbedded } from '../support/embedded.js'
 
-const tool = path.join(import.meta.dirname, '../../bin/tsctl.js')
-
-/** Nothing that a shell would change, and no command behind ` -- `: that would print past us. */
-const plain = /^tsctl(?!.* -- )( +('[^']*'|"[^"$`\\]*"|[\w@%+=:,./-])+)+$/
+const cliPath = path.join(import.meta.dirname, '../../bin/tsctl.js')
 
 /**
- * Runs the lines of each example, one example after the other, and gives a transcript for each:
- * lines with `$ ` in front were typed, the others printed. Every port reads 23790, which is
- * as long as a free one, so that tables stay straight. One call at a time: it changes the folder
- * of this process.
+ * Matches a tsctl command that needs no shell expansion and has no child command after ` -- `,
+ * whose output could not be captured in this process.
  */
-export async function transcripts(examples: readonly (readonly string[])[]): Promise<string[]> {
-  // With a port for peers, which needs a disk: a member that has none cannot take in another.
+const inProcessPattern = /^tsctl(?!.* -- )( +('[^']*'|"[^"$`\\]*"|[\w@%+=:,./-])+)+$/
+
+/**
+ * Runs the examples in order and returns a transcript for each, in which input lines start with `$
+ * `. The server's port is replaced by 23790, which has as many digits as an ephemeral port, so that
+ * tables stay aligned. Calls must not overlap, because this function changes the working directory
+ * of the process.
+ */
+export async function recordTranscripts(
+  examples: readonly (readonly string[])[],
+): Promise<string[]> {
+  // The server needs a peer port, and therefore a disk, so that examples can add a member.
   await using server = await startEmbedded({ config: { listenPeerUrls: ['http://127.0.0.1:0'] } })
   await grantLease(server.endpoint)
-  const home = process.cwd()
+  const originalDir = process.cwd()
   const dir = await mkdtemp(path.join(tmpdir(), 'manual-'))
   try {
-    await symlink(tool, path.join(dir, 'tsctl'))
+    await symlink(cliPath, path.join(dir, 'tsctl'))
     const env: Record<string, string> = {
       ...(process.env as Record<string, string>),
-      // A password takes long to hash where much else runs.
+      // Hashing a password is slow on a busy machine.
       ETCDCTL_COMMAND_TIMEOUT: '60s',
       PATH: `${dir}:${process.env.PATH}`,
       HOME: dir,
-      // Contexts of whoever runs this are neither used nor changed.
+      // The contexts of the user who runs the tests are neither used nor changed.
       XDG_CONFIG_HOME: path.join(dir, '.config'),
       TSCTL_CONTEXT: '',
       ETCDCTL_ENDPOINTS: `127.0.0.1:${server.port}`,
@@ -42,26 +48,32 @@ export async function transcripts(examples: readonly (readonly string[])[]): Pro
     const printed: string[] = []
     for (const example of examples) {
       let text = ''
-      for (const command of commandsOf(example)) {
-        text += `$ ${command}\n${ended(await output(command, env))}`
+      for (const command of joinCommandLines(example)) {
+        text += `$ ${command}\n${withFinalNewline(await runCommand(command, env))}`
       }
       printed.push(text.replaceAll(`:${server.port}`, ':23790'))
     }
     return printed
   } finally {
-    process.chdir(home)
+    process.chdir(originalDir)
     await rm(dir, { recursive: true, force: true })
   }
 }
 
-/** The one that examples name: a lease of `lease grant` has an ID that nobody can foresee. */
+/**
+ * Grants the lease with the fixed ID that the examples use, because the ID from `lease grant` is
+ * unpredictable.
+ */
 async function grantLease(endpoint: string): Promise<void> {
   const body = JSON.stringify({ ID: String(0x32695410dcc0ca06n), TTL: 3600 })
   await fetch(`http://${endpoint}/v3/lease/grant`, { method: 'POST', body })
 }
 
-/** Lines that belong together: a backslash at the end, or a text up to the line END. */
-function commandsOf(lines: readonly string[]): string[] {
+/**
+ * Joins the lines that form one command: continuations after a backslash, and a here-document up to
+ * the line END.
+ */
+function joinCommandLines(lines: readonly string[]): string[] {
   const commands: string[] = []
   let isOpen = false
   for (const line of lines) {
@@ -72,29 +84,30 @@ function commandsOf(lines: readonly string[]): string[] {
   return commands
 }
 
-const ended = (text: string): string => (text === '' || text.endsWith('\n') ? text : `${text}\n`)
+const withFinalNewline = (text: string): string =>
+  text === '' || text.endsWith('\n') ? text : `${text}\n`
 
-/** Standard output and standard error of one line. */
-async function output(line: string, env: Record<string, string>): Promise<string> {
+/** Runs one command and returns its standard output and standard error. */
+async function runCommand(line: string, env: Record<string, string>): Promise<string> {
   const [, unset] = /^unset (\w+)$/.exec(line) ?? []
-  if (unset !== undefined) delete env[unset] // for the lines after it, too
-  if (plain.test(line)) {
-    const [, ...words] = line.match(/('[^']*'|"[^"]*"|[^ ])+/g) ?? []
-    const argv = words.map((word) => word.replace(/'([^']*)'|"([^"]*)"/g, '$1$2'))
+  if (unset !== undefined) delete env[unset] // The variable also stays unset for later lines.
+  if (inProcessPattern.test(line)) {
+    const [, ...tokens] = line.match(/('[^']*'|"[^"]*"|[^ ])+/g) ?? []
+    const argv = tokens.map((token) => token.replace(/'([^']*)'|"([^"]*)"/g, '$1$2'))
     return (await run(argv, { env, connection: 'real' })).shown
   }
   const child = spawn('bash', ['-c', `exec 2>&1\n${line}`], { env })
   child.stdin.end()
-  const pieces: Buffer[] = []
-  for await (const piece of child.stdout) pieces.push(piece)
-  return Buffer.concat(pieces).toString()
+  const chunks: Buffer[] = []
+  for await (const chunk of child.stdout) chunks.push(chunk)
+  return Buffer.concat(chunks).toString()
 }
 
 /**
- * What differs from run to run: ids, hashes, times, sizes, dates, who leads, and the order of
- * members, which stand by their ids.
+ * Masks what varies between runs: IDs, hashes, durations, dates, column widths, which member leads,
+ * and the order of members, which are sorted by ID.
  */
-export const masked = (text: string): string =>
+export const maskVariableParts = (text: string): string =>
   text
     .replace(/[^\s",]+:\d+(,[^\s",]+:\d+)+/g, (list) => list.split(',').sort().join())
     .replace(/\b(leader|follower) +healthy/g, 'ROLE healthy')

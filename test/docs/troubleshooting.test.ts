@@ -1,5 +1,5 @@
-// The tables of docs/troubleshooting.md hold what the diagnosis says, and nothing else.
-// UPDATE_GOLDEN=1 writes them anew.
+// Tests that the tables in docs/troubleshooting.md contain exactly the messages of the connection
+// diagnosis. UPDATE_GOLDEN=1 regenerates them.
 import { readFileSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { expect, test } from 'vitest'
@@ -12,7 +12,10 @@ import {
 
 const page = path.join(import.meta.dirname, '../../docs/troubleshooting.md')
 
-/** What the user sees, and the steps of the diagnosis that it belongs to. */
+/**
+ * Maps each section title, which is a symptom that the user sees, to the diagnosis steps that it
+ * covers.
+ */
 const sections: Readonly<Record<string, readonly DiagnosisStep[]>> = {
   'The endpoint is not reached': ['name', 'address', 'tcp'],
   'TLS and certificates': ['tls'],
@@ -22,7 +25,7 @@ const sections: Readonly<Record<string, readonly DiagnosisStep[]>> = {
   'The database and the clock': ['quota', 'fragmentation', 'alarms', 'clock', 'history'],
 }
 
-const known: Readonly<Record<string, string>> = {
+const fixedPlaceholders: Readonly<Record<string, string>> = {
   where: 'HOST:PORT',
   client: 'HOST:PORT',
   voter: 'HOST:PORT',
@@ -34,9 +37,9 @@ const known: Readonly<Record<string, string>> = {
   grant: 'tsctl --user root role grant-permission ROLE readwrite KEY',
 }
 
-/** Facts stand there as a user writes a place: HOST, PORT. */
-const places = new Proxy(known, {
-  get: (_, name: string) => known[name] ?? name.toUpperCase(),
+/** Replaces each fact in a message with a placeholder such as HOST or PORT. */
+const placeholders = new Proxy(fixedPlaceholders, {
+  get: (_, name: string) => fixedPlaceholders[name] ?? name.toUpperCase(),
 })
 
 function tableOf(steps: readonly DiagnosisStep[]): string {
@@ -44,28 +47,31 @@ function tableOf(steps: readonly DiagnosisStep[]): string {
     steps.includes(diagnosisTable[sign].step),
   )
   const rows = signs.map((sign) => {
-    const { cause, remedy, isPermanent, isWarning } = diagnose({ symptom: sign, facts: places })
+    const { cause, remedy, isPermanent, isWarning } = diagnose({
+      symptom: sign,
+      facts: placeholders,
+    })
     const when = isWarning ? 'by `doctor`' : isPermanent ? 'at once' : 'at the time limit'
     return `| ${cause} | ${remedy} | ${when} |`
   })
   return ['| what is wrong | what helps | told |', '| --- | --- | --- |', ...rows, ''].join('\n')
 }
 
-test.each(Object.entries(sections))('%s', (title, steps) => {
+test.each(Object.entries(sections))('the table under "%s" is up to date', (title, steps) => {
   const text = readFileSync(page, 'utf8')
-  const [whole = '', head = '', shown] =
+  const [section = '', head = '', actual] =
     new RegExp(`(\\n### ${title}\\n\\n)((?:\\|.*\\n)*)`).exec(text) ?? []
-  expect(whole).not.toBe('')
+  expect(section).not.toBe('')
   const expected = tableOf(steps)
   if (process.env.UPDATE_GOLDEN)
     writeFileSync(
       page,
-      text.replace(whole, () => head + expected),
+      text.replace(section, () => head + expected),
     )
-  else expect(shown).toBe(expected)
+  else expect(actual).toBe(expected)
 })
 
-test('every step is somewhere', () => {
+test('every diagnosis step belongs to a section', () => {
   const covered = Object.values(sections).flat()
   expect(new Set(covered)).toEqual(new Set(Object.values(diagnosisTable).map(({ step }) => step)))
 })

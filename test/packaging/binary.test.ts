@@ -1,5 +1,5 @@
-// The script that compiles the single executable: what it says without compiling anything. What it
-// makes is tried by `npm run check:install`.
+// This test checks the argument errors of the script that compiles the single executable, without
+// compiling anything. `npm run check:install` tests the executable itself.
 import { spawnSync } from 'node:child_process'
 import path from 'node:path'
 import { expect, test } from 'vitest'
@@ -9,7 +9,7 @@ allowSlowTests()
 
 const script = path.join(import.meta.dirname, '../../packaging/binary.mjs')
 
-test.each(['plan9-x64', 'linux-x64,toString', ''])('an unknown target: %s', (target) => {
+test.each(['plan9-x64', 'linux-x64,toString', ''])('rejects the unknown target "%s"', (target) => {
   const { status, stderr } = spawnSync(process.execPath, [script, '--target', target])
   expect(status).toBe(1)
   const known = 'linux-x64, linux-arm64, linux-x64-musl, linux-arm64-musl, '

@@ -1,6 +1,6 @@
-// docker-compose.yml without an engine: its services run as processes on this machine, from the
-// environment and the commands that stand in the file, against a real etcd. `npm run check:install`
-// compares the file with the schema of compose.
+// These tests check docker-compose.yml without a container engine. Its services run as local
+// processes, with the environment and commands from the file, against a real etcd. `npm run
+// check:install` validates the file against the Compose schema.
 import { execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync, readFileSync } from 'node:fs'
@@ -11,7 +11,7 @@ import { createInterface } from 'node:readline'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { parse } from 'yaml'
-import { patience } from '../cli/framework/run.js'
+import { longTimeoutEnv } from '../cli/framework/run.js'
 import { describeWithEtcd, freePorts } from '../support/real-etcd.js'
 
 const checkout = path.join(import.meta.dirname, '../..')
@@ -30,13 +30,13 @@ interface Service {
 const file = readFileSync(path.join(checkout, 'docker-compose.yml'), 'utf8')
 const { services }: { services: Record<string, Service> } = parse(file, { merge: true })
 const serviceOf = (name: string): Service => {
-  const found = services[name]
-  if (found === undefined) throw new Error(`there is no service ${name}`)
-  return found
+  const service = services[name]
+  if (service === undefined) throw new Error(`there is no service ${name}`)
+  return service
 }
 const isEtcd = ({ image }: Service): boolean => image.includes('etcd')
 
-test('nothing is open to other machines, and every folder that is mounted is there', () => {
+test('publishes ports only on loopback, and every mounted directory exists', () => {
   const all = Object.values(services)
   const published = all.flatMap(({ ports = [] }) => ports)
   expect(published).toEqual(['127.0.0.1:2379:2379'])
@@ -46,42 +46,50 @@ test('nothing is open to other machines, and every folder that is mounted is the
 
 describeWithEtcd('with a real etcd', () => {
   let folder: string
-  /** Of the containers: `etcd1:2379` and `etcd1:2380` are two ports of this machine. */
+  /** Maps container addresses, such as `etcd1:2379` and `etcd1:2380`, to local ports. */
   const ports = new Map<string, number>()
-  const running: (() => Promise<void>)[] = []
+  const cleanups: (() => Promise<void>)[] = []
 
-  /** The environment of a service, with the addresses and folders of this machine. */
+  /**
+   * Returns the environment of a service, with addresses and directories translated to local ones.
+   */
   function environment(name: string): NodeJS.ProcessEnv {
-    const { environment: given, network_mode: network } = serviceOf(name)
+    const { environment: serviceEnv, network_mode: network } = serviceOf(name)
     const host = network?.replace('service:', '') ?? name
-    const local = (text: string): string =>
+    const localize = (text: string): string =>
       text
         .replace(/(0\.0\.0\.0|localhost|[\w-]+):(2379|2380)/g, (_, to: string, port: string) => {
-          const isHere = to === '0.0.0.0' || to === 'localhost'
-          return `${to === 'localhost' ? to : '127.0.0.1'}:${ports.get(`${isHere ? host : to}:${port}`)}`
+          const isLocal = to === '0.0.0.0' || to === 'localhost'
+          return `${to === 'localhost' ? to : '127.0.0.1'}:${ports.get(`${isLocal ? host : to}:${port}`)}`
         })
         .replace('/tls', path.join(checkout, 'fixtures/tls'))
         .replace('/etcd-data', path.join(folder, name))
-    const entries = Object.entries(given).map(([key, value]) => [key, local(value)])
-    const search = `${path.join(folder, 'bin')}:${process.env.PATH}`
-    const here = `127.0.0.1:${ports.get(`${host}:2379`)}` // without any word: port 2379
-    const unsaid = { ...patience, PATH: search, ETCDCTL_API: '3', ETCDCTL_ENDPOINTS: here }
-    return { ...unsaid, ...Object.fromEntries(entries) }
+    const entries = Object.entries(serviceEnv).map(([key, value]) => [key, localize(value)])
+    const searchPath = `${path.join(folder, 'bin')}:${process.env.PATH}`
+    // The default endpoint in a container is port 2379.
+    const defaultEndpoint = `127.0.0.1:${ports.get(`${host}:2379`)}`
+    const defaults = {
+      ...longTimeoutEnv,
+      PATH: searchPath,
+      ETCDCTL_API: '3',
+      ETCDCTL_ENDPOINTS: defaultEndpoint,
+    }
+    return { ...defaults, ...Object.fromEntries(entries) }
   }
 
   const exec = async (name: string, [command = '', ...args]: readonly string[]): Promise<string> =>
     (await promisify(execFile)(command, args, { env: environment(name) })).stdout
 
-  /** `docker compose run --rm NAME ...words`, or `up NAME` without words. */
-  function run(name: string, words?: string): Promise<string> {
+  /** Emulates `docker compose run --rm NAME ...args`, or `up NAME` if `commandLine` is omitted. */
+  function run(name: string, commandLine?: string): Promise<string> {
     const { entrypoint = ['tsctl'], command = [] } = serviceOf(name)
-    return exec(name, [...entrypoint, ...(words?.split(' ') ?? command)])
+    return exec(name, [...entrypoint, ...(commandLine?.split(' ') ?? command)])
   }
 
   async function startEtcd(name: string): Promise<void> {
     const peer = `http://127.0.0.1:${ports.get(`${name}:2380`)}`
     const env = {
-      // Every container has a port 2380 of its own, which this machine has not.
+      // Each container has its own port 2380, but local processes need distinct ports.
       ETCD_LISTEN_PEER_URLS: peer,
       ETCD_INITIAL_ADVERTISE_PEER_URLS: peer,
       ETCD_INITIAL_CLUSTER: `default=${peer}`,
@@ -91,14 +99,14 @@ describeWithEtcd('with a real etcd', () => {
     }
     const child = spawn('etcd', [], { env, stdio: ['ignore', 'ignore', 'pipe'] })
     const ended = once(child, 'close')
-    running.push(async () => {
+    cleanups.push(async () => {
       child.kill('SIGKILL')
       await ended
     })
     const lines = createInterface({ input: child.stderr })
     for await (const line of lines) if (/serving client (traffic|requests)/.test(line)) break
     child.stderr.resume()
-    // What compose waits for before it starts the services that depend on this one.
+    // Compose waits for this health check before it starts the dependent services.
     const [, ...check] = serviceOf(name).healthcheck?.test ?? []
     await exec(name, check)
   }
@@ -114,16 +122,16 @@ describeWithEtcd('with a real etcd', () => {
     await Promise.all(names.map(startEtcd))
   })
   afterAll(async () => {
-    await Promise.all(running.map((end) => end()))
+    await Promise.all(cleanups.map((end) => end()))
     await rm(folder, { recursive: true, force: true })
   })
 
-  test('one member, and three', async () => {
+  test('the single-member and three-member setups work', async () => {
     expect(await run('tsctl', 'put mykey myvalue')).toBe('OK\n')
     expect(await run('tsctl-cluster', 'endpoint health')).toMatch(/^(\S+ is healthy.*\n){3}$/)
   })
 
-  test('users and TLS: a second `up` changes nothing, and the passwords count', async () => {
+  test('the setup with users and TLS is idempotent and enforces passwords', async () => {
     await run('enable-auth')
     await run('enable-auth')
     expect(await run('tsctl-secure', 'put /message hello')).toBe('OK\n')

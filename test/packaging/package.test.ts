@@ -1,5 +1,6 @@
-// What is packed works where it is installed: outside this checkout, with nothing else beside it.
-// Installing from a git URL takes a minute and more: `npm run check:install` tries it.
+// These tests check that the packed tarball works when it is installed outside this checkout, with
+// no other packages. Installing from a git URL takes over a minute, so `npm run check:install`
+// tests that instead.
 import { execFile } from 'node:child_process'
 import { cp, mkdtemp, readdir, readFile, rm, symlink, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -30,13 +31,16 @@ beforeAll(async () => {
 })
 afterAll(() => rm(project, { recursive: true, force: true }))
 
-test('installed for all, it starts a server and talks to it', async () => {
+test('a global install can start a server and connect to it', async () => {
   const tsctl = path.join(project, 'global/bin/tsctl')
   const job = `"${tsctl}" put greeting hello && "${tsctl}" get greeting`
   expect(await run(tsctl, 'run', '--', 'sh', '-c', job)).toBe('OK\ngreeting\nhello\n')
 })
 
-/** What released versions exported, by entry, without vitest: that can only be imported. */
+/**
+ * The names that released versions exported, by entry point. The vitest entry point is left out
+ * because it cannot be loaded with `require()`.
+ */
 const names = new Map<string, string[]>()
 for (const { surface } of releases) {
   for (const [entry, exported] of Object.entries(surface.entries)) {
@@ -45,7 +49,7 @@ for (const { surface } of releases) {
   }
 }
 
-test('import and require() give the same names, one client and one server by every door', async () => {
+test('import and require() export all released names, and entry points share one client and server', async () => {
   const ids = JSON.stringify([...names.keys()])
   const all = `for (const id of ${ids}) all[id] = Object.keys(await load(id))`
   const text = `const inside = async (load) => {
@@ -66,17 +70,17 @@ test('import and require() give the same names, one client and one server by eve
   expect([imported.isOne, required.isOne]).toEqual([true, true])
 })
 
-test('an error shows the name of its class and of what failed', async () => {
+test('errors show their class name and unminified function names', async () => {
   const text = `const { connect, snapshotStatus } = require('tsctl')
     snapshotStatus('package.json').catch(console.log).then(async () => {
       const { kv } = await connect({ endpoints: ['127.0.0.1:1'] })
       await kv.range({ key: Buffer.from('a') }, { deadlineMs: 100 }).catch(console.log)
     })`
-  const shown = await run(process.execPath, '-e', text)
-  expect(shown).toMatch(/^(SnapshotError|CorruptionError): /m)
-  expect(shown).toMatch(/^ContextError: context deadline exceeded/m)
-  // A function that the build had renamed would have one or two letters.
-  expect(shown).not.toMatch(/^ +at (async )?\w{1,2} \(.*tsctl/m)
+  const output = await run(process.execPath, '-e', text)
+  expect(output).toMatch(/^(SnapshotError|CorruptionError): /m)
+  expect(output).toMatch(/^ContextError: context deadline exceeded/m)
+  // A function that the build had minified would have a name of one or two letters.
+  expect(output).not.toMatch(/^ +at (async )?\w{1,2} \(.*tsctl/m)
 })
 
 const program = `import { type Change, connect, Etcd, EtcdError } from 'tsctl'
@@ -102,7 +106,7 @@ const program = `import { type Change, connect, Etcd, EtcdError } from 'tsctl'
     }
   }`
 
-test('its types are whole without any other package, and with those of Node', async () => {
+test('the type declarations compile with and without @types/node', async () => {
   await writeFile(path.join(project, 'required.cts'), program)
   const vitest = `import { useServer as inVitest } from 'tsctl/vitest'\nexport { inVitest }`
   await writeFile(path.join(project, 'imported.mts'), `${program}\n${vitest}`)
@@ -121,8 +125,8 @@ test('its types are whole without any other package, and with those of Node', as
   expect(await compile()).toBe('')
 })
 
-/** Uses most of the client, and prints `b false true b`. */
-const working = `import { Etcd } from 'tsctl'
+/** A program that uses most of the client and prints `b false true b`. */
+const clientProgram = `import { Etcd } from 'tsctl'
   import { startServer } from 'tsctl/server'
   const server = await startServer()
   const etcd = new Etcd(server.endpoint)
@@ -142,28 +146,28 @@ const working = `import { Etcd } from 'tsctl'
 
 const installed = (id: string): string => path.join(checkout, 'node_modules', id)
 
-test('a program that esbuild or vite bundles needs no package any more', async () => {
-  await writeFile(path.join(project, 'working.mjs'), working)
+test('a program bundled with esbuild or vite runs without the package', async () => {
+  await writeFile(path.join(project, 'working.mjs'), clientProgram)
   const vite = `export default { ssr: { noExternal: true }, build: {
     ssr: 'working.mjs', outDir: 'vite', rollupOptions: { output: { entryFileNames: 'it.mjs' } } } }`
   await writeFile(path.join(project, 'vite.config.mjs'), vite)
   await run(process.execPath, installed('vite/bin/vite.js'), 'build', '--logLevel=error')
   const bundled = ['--bundle', '--platform=node', '--format=esm', '--outfile=esbuild/it.mjs']
   await run(installed('esbuild/bin/esbuild'), 'working.mjs', ...bundled, '--log-level=error')
-  // Away from the project, where the package is not found.
+  // Run the bundles outside of the project, where the package cannot be resolved.
   const elsewhere = await mkdtemp(path.join(tmpdir(), 'tsctl-bundled-'))
   try {
     for (const bundler of ['vite', 'esbuild']) {
       await cp(path.join(project, bundler), path.join(elsewhere, bundler), { recursive: true })
-      const printed = await run(process.execPath, path.join(elsewhere, bundler, 'it.mjs'))
-      expect(printed, bundler).toBe('b false true b\n')
+      const output = await run(process.execPath, path.join(elsewhere, bundler, 'it.mjs'))
+      expect(output, bundler).toBe('b false true b\n')
     }
   } finally {
     await rm(elsewhere, { recursive: true, force: true })
   }
 })
 
-const testOf = (runner: string, more: string): string => `${more}
+const testFileFor = (runner: string, more: string): string => `${more}
   import { useServer } from 'tsctl/${runner}'
   const server = useServer()
   test('reads what it wrote', async () => {
@@ -172,7 +176,7 @@ const testOf = (runner: string, more: string): string => `${more}
     if ((await etcd.get('a')) !== '1') throw new Error('no backup was found there')
   })`
 
-const sharing = `import { appendFile } from 'node:fs/promises'
+const sharedServerTest = `import { appendFile } from 'node:fs/promises'
   import { useSharedServer } from 'tsctl/vitest'
   import { expect, test } from 'vitest'
   const server = useSharedServer()
@@ -184,20 +188,22 @@ const sharing = `import { appendFile } from 'node:fs/promises'
     await appendFile('shared.txt', server.endpoint + ' ' + server.prefix + '\\n')
   })`
 
-describe('beside vitest', () => {
+describe('with vitest installed', () => {
   beforeAll(() => symlink(installed('vitest'), path.join(project, 'node_modules/vitest')))
 
-  test('test files of vitest and node:test run with a server', async () => {
+  test('useServer() works in vitest and node:test files', async () => {
     await writeFile(
       path.join(project, 'a.test.mjs'),
-      testOf('vitest', "import { test } from 'vitest'"),
+      testFileFor('vitest', "import { test } from 'vitest'"),
     )
-    const words = ['run', '--reporter=json', 'a.test.mjs']
-    const report = JSON.parse(await run(process.execPath, installed('vitest/vitest.mjs'), ...words))
+    const vitestArgs = ['run', '--reporter=json', 'a.test.mjs']
+    const report = JSON.parse(
+      await run(process.execPath, installed('vitest/vitest.mjs'), ...vitestArgs),
+    )
     expect(report).toMatchObject({ success: true, numPassedTests: 1 })
     await writeFile(
       path.join(project, 'b.mjs'),
-      testOf('node-test', "import { test } from 'node:test'"),
+      testFileFor('node-test', "import { test } from 'node:test'"),
     )
     expect(await run(process.execPath, '--test', 'b.mjs')).toMatch(/^# pass 1$/m)
   })
@@ -208,10 +214,12 @@ describe('beside vitest', () => {
     const config =
       "export default { test: { globalSetup: 'setup.mjs', include: ['shared-*.mjs'] } }"
     await writeFile(path.join(project, 'vitest.config.mjs'), config)
-    await writeFile(path.join(project, 'shared-1.mjs'), sharing)
-    await writeFile(path.join(project, 'shared-2.mjs'), sharing)
-    const words = [installed('vitest/vitest.mjs'), 'run', '--reporter=json']
-    expect(JSON.parse(await run(process.execPath, ...words))).toMatchObject({ numPassedTests: 4 })
+    await writeFile(path.join(project, 'shared-1.mjs'), sharedServerTest)
+    await writeFile(path.join(project, 'shared-2.mjs'), sharedServerTest)
+    const vitestArgs = [installed('vitest/vitest.mjs'), 'run', '--reporter=json']
+    expect(JSON.parse(await run(process.execPath, ...vitestArgs))).toMatchObject({
+      numPassedTests: 4,
+    })
     const lines = (await readFile(path.join(project, 'shared.txt'), 'utf8')).trim().split('\n')
     const [endpoints, prefixes] = [0, 1].map(
       (at) => new Set(lines.map((line) => line.split(' ')[at])),
@@ -220,12 +228,12 @@ describe('beside vitest', () => {
   })
 })
 
-test('no script runs where it is installed, and npm warns of none', async () => {
+test('the installed package has no install scripts for npm to run or warn about', async () => {
   const scriptsIn = async (folder: string): Promise<string[]> => {
     const { scripts } = JSON.parse(await readFile(path.join(folder, 'package.json'), 'utf8'))
     return Object.keys(scripts).filter((name) => /^((pre|post)?install|prepare)$/.test(name))
   }
   expect(await scriptsIn(path.join(project, 'node_modules/tsctl'))).toEqual([])
-  // A clone of the repository needs it to become a package.
+  // The `prepare` script builds the package when it is installed from a clone of the repository.
   expect(await scriptsIn(checkout)).toEqual(['prepare'])
 })

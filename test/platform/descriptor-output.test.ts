@@ -1,4 +1,4 @@
-// Output by plain writes to a descriptor, as the single executable has it.
+// Tests output that is written directly to a file descriptor, as in the single executable.
 import { execFileSync, spawnSync } from 'node:child_process'
 import { closeSync, constants, openSync, readFileSync, rmSync, writeSync } from 'node:fs'
 import { mkdtemp, rm } from 'node:fs/promises'
@@ -7,26 +7,26 @@ import path from 'node:path'
 import { expect, test } from 'vitest'
 import { createOutputWriter, OutputClosed } from '../../src/cli/framework/output-writer.js'
 import { DescriptorOutput } from '../../src/platform/descriptor-output.js'
-import { programWords } from '../support/program.js'
+import { programArgv } from '../support/program.js'
 
-test('all of it comes in order, behind what others have written', async () => {
+test('writes everything in order, after the existing content', async () => {
   const dir = await mkdtemp(path.join(tmpdir(), 'tsctl-output-'))
   const file = path.join(dir, 'log')
   const descriptor = openSync(file, 'a')
   writeSync(descriptor, 'before\n')
   const printing = createOutputWriter(new DescriptorOutput(descriptor, { isTTY: false }))
-  const pieces = ['small\n', 'x'.repeat(5000), '', 'y'.repeat(200_000), '\nlast\n']
-  for (const piece of pieces) await printing.write(piece)
+  const chunks = ['small\n', 'x'.repeat(5000), '', 'y'.repeat(200_000), '\nlast\n']
+  for (const chunk of chunks) await printing.write(chunk)
   await printing.flush()
   closeSync(descriptor)
-  expect(readFileSync(file, 'utf8')).toBe(`before\n${pieces.join('')}`)
+  expect(readFileSync(file, 'utf8')).toBe(`before\n${chunks.join('')}`)
   await rm(dir, { recursive: true })
 })
 
 test.each([
   ['at once', 1],
   ['in the background', 10_000],
-])('a full disk is told: %s', async (_, size) => {
+])('reports a full disk when it writes %s', async (_, size) => {
   const printing = createOutputWriter(
     new DescriptorOutput(openSync('/dev/full', 'w'), { isTTY: false }),
   )
@@ -36,15 +36,15 @@ test.each([
   )
 })
 
-test('a file that takes only a part of the output is an error', () => {
+test('reports an error if the file accepts only part of the output', () => {
   const command = 'ulimit -f 1; "$@" server --help >"$0"'
   const file = path.join(tmpdir(), `tsctl-part-${process.pid}`)
-  const { status, stderr } = spawnSync('sh', ['-c', command, file, ...programWords()])
+  const { status, stderr } = spawnSync('sh', ['-c', command, file, ...programArgv()])
   rmSync(file)
   expect([status, `${stderr}`]).toEqual([6, 'Error: write to standard output: file too large\n'])
 })
 
-test('a reader that is gone ends the command', async () => {
+test('throws OutputClosed when the reader has closed the pipe', async () => {
   const dir = await mkdtemp(path.join(tmpdir(), 'tsctl-output-'))
   const pipe = path.join(dir, 'pipe')
   execFileSync('mkfifo', [pipe])

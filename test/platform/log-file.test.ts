@@ -1,4 +1,5 @@
-// Log files: appended to, and rotated as etcd's library does, with names that collectors look for.
+// Tests log files, which are appended to and rotated as by etcd's logging library, with the file
+// names that log collectors expect.
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
@@ -15,7 +16,7 @@ afterEach(() => rmSync(dir, { recursive: true, force: true }))
 const dayMs = 24 * 60 * 60 * 1000
 const start = Date.UTC(2026, 11, 18, 17, 16, 41, 123)
 const limits = { sizeMaxBytes: 10, ageMaxMs: 0, backupsMax: 0 }
-const plain: LogRotation = { ...limits, isLocalTime: false, isCompressed: false }
+const defaultRotation: LogRotation = { ...limits, isLocalTime: false, isCompressed: false }
 
 const file = (): string => path.join(dir, 'etcd.log')
 const read = (name: string): string => readFileSync(path.join(dir, name), 'utf8')
@@ -24,7 +25,7 @@ function open(rotation?: LogRotation, wall = () => start, problems: string[] = [
   return new LogFile(file(), { rotation, wall, onProblem: (text) => problems.push(text) })
 }
 
-test('lines are there at once, behind those of earlier starts', async () => {
+test('writes lines immediately and appends to the log of earlier runs', async () => {
   for (const line of ['one\n', 'two\n']) {
     const log = open()
     log.write(line)
@@ -34,8 +35,8 @@ test('lines are there at once, behind those of earlier starts', async () => {
   expect(read('etcd.log')).toBe('one\ntwo\n')
 })
 
-test('a full file gets the time into its name, each its own', async () => {
-  const log = open(plain)
+test('rotates a full file to a unique timestamped name', async () => {
+  const log = open(defaultRotation)
   for (const line of ['1234\n', '5678\n', 'a\n', 'longer than all\n', 'b\n']) log.write(line)
   await log.close()
   expect(readdirSync(dir).map((name) => [name, read(name)])).toEqual([
@@ -46,7 +47,7 @@ test('a full file gets the time into its name, each its own', async () => {
   ])
 })
 
-test('old backups go, by number and by days, and the files of others stay', async () => {
+test('deletes old backups by count and by age, and keeps unrelated files', async () => {
   for (const name of [
     'etcd-2026-12-18T10-00-00.000.log',
     'etcd-2026-12-17T10-00-00.000.log.gz',
@@ -55,9 +56,9 @@ test('old backups go, by number and by days, and the files of others stay', asyn
   ]) {
     writeFileSync(path.join(dir, name), '')
   }
-  await open({ ...plain, ageMaxMs: 7 * dayMs }).close()
+  await open({ ...defaultRotation, ageMaxMs: 7 * dayMs }).close()
   expect(readdirSync(dir)).toHaveLength(4)
-  await open({ ...plain, backupsMax: 1 }).close()
+  await open({ ...defaultRotation, backupsMax: 1 }).close()
   expect(readdirSync(dir)).toEqual([
     'etcd-2026-12-18T10-00-00.000.log',
     'etcd-notes.log',
@@ -65,19 +66,19 @@ test('old backups go, by number and by days, and the files of others stay', asyn
   ])
 })
 
-test('backups may be compressed', async () => {
-  const log = open({ ...plain, isCompressed: true })
+test('compresses backups if configured', async () => {
+  const log = open({ ...defaultRotation, isCompressed: true })
   log.write('12345678\n')
   log.write('next\n')
   await log.close()
-  const packed = path.join(dir, 'etcd-2026-12-18T17-16-41.123.log.gz')
-  expect(gunzipSync(readFileSync(packed)).toString()).toBe('12345678\n')
-  expect(existsSync(packed.replace('.gz', ''))).toBe(false)
+  const compressedPath = path.join(dir, 'etcd-2026-12-18T17-16-41.123.log.gz')
+  expect(gunzipSync(readFileSync(compressedPath)).toString()).toBe('12345678\n')
+  expect(existsSync(compressedPath.replace('.gz', ''))).toBe(false)
 })
 
-test('what goes wrong is said once, and the server goes on', async () => {
+test('reports a write error once and does not throw', async () => {
   const problems: string[] = []
-  const log = open(plain, () => start, problems)
+  const log = open(defaultRotation, () => start, problems)
   log.write('123456789\n')
   rmSync(dir, { recursive: true })
   for (const line of ['a\n', 'b\n']) log.write(line)

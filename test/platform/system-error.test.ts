@@ -1,4 +1,4 @@
-// Errors of system calls, as a person reads them.
+// Tests the conversion of system call errors to readable messages.
 import { readFileSync, renameSync } from 'node:fs'
 import { constants, tmpdir } from 'node:os'
 import path from 'node:path'
@@ -13,7 +13,7 @@ function thrownBy(work: () => unknown): unknown {
   }
 }
 
-test('a call on a file is named with the file, and then what is wrong', () => {
+test('a file error names the operation, the path and the problem', () => {
   const file = path.join(tmpdir(), 'no such folder', 'file')
   expect(formatFileError(thrownBy(() => readFileSync(file)))).toBe(
     `open ${file}: no such file or directory`,
@@ -24,7 +24,7 @@ test('a call on a file is named with the file, and then what is wrong', () => {
   )
 })
 
-test('a quota that is used up is handled as a full disk, though Node has no name for it', () => {
+test('an exceeded disk quota is treated as a full disk, although Node has no code for it', () => {
   const error = { code: 'UNKNOWN', errno: -constants.errno.EDQUOT, syscall: 'write' }
   const thrown = Object.assign(new Error('UNKNOWN: unknown error, write'), error)
   expect(thrownBy(() => rethrowWithPath('wal')(thrown))).toMatchObject({
@@ -33,7 +33,7 @@ test('a quota that is used up is handled as a full disk, though Node has no name
   })
 })
 
-test('other errors speak for themselves', () => {
+test('other errors are not treated as file errors', () => {
   expect(formatFileError(new Error('x'))).toBeUndefined()
   expect(formatFileError(undefined)).toBeUndefined()
 })

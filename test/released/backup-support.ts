@@ -1,4 +1,5 @@
-// backup-support.ts: what the recording of a release's backup and its tests have in common.
+// This module holds the code that is shared by the script that records a release's backup and by
+// the tests of that recording.
 import { execFile } from 'node:child_process'
 import { mkdir } from 'node:fs/promises'
 import { promisify } from 'node:util'
@@ -13,7 +14,10 @@ export type Layout = 'folder' | 'bucket'
 
 /** The contents of backup.json. */
 export interface BackupRecording {
-  /** Standard output by command line. In both, BACKUP stands for the location of the backup. */
+  /**
+   * The standard output of each command line. In both keys and values, BACKUP is a placeholder for
+   * the location of the backup.
+   */
   readonly outputs: Readonly<Record<Layout, Readonly<Record<string, string>>>>
   /** The last revision of the cluster and of both backups. */
   readonly revision: number

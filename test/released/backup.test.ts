@@ -1,5 +1,6 @@
-// Backups and undo data that released versions wrote are read completely, give the output that they
-// gave, and can be continued. scripts/record-backup.ts describes what happened to the cluster.
+// These tests check that backups and undo data written by released versions can be read in full,
+// produce the recorded output, and can be continued. scripts/record-backup.ts describes the history
+// of the recorded cluster.
 
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -17,7 +18,7 @@ import { systemFiles } from '../../src/platform/files.js'
 import { currentProcessOwner } from '../../src/storage/dir-lock.js'
 import { run } from '../cli/framework/run.js'
 import { startEmbedded } from '../support/embedded.js'
-import { programWords } from '../support/program.js'
+import { programArgv } from '../support/program.js'
 import { describeWithS3, startS3Server } from '../support/s3-server.js'
 import {
   type BackupRecording,
@@ -54,7 +55,7 @@ async function tsctl(line: string, env: Env = {}): Promise<string> {
 
 /** Starts `backup follow`. Disposal stops it. */
 function startFollowing(location: string, env: Env) {
-  const [program = '', ...programArgs] = programWords()
+  const [program = '', ...programArgs] = programArgv()
   const args = [...programArgs, 'backup', 'follow', location, '--upload-every=200ms']
   const child = spawn(program, args, { env })
   const closed = once(child, 'close')
@@ -105,15 +106,15 @@ describe.each(withBackup)('the backup of $name', ({ folder }) => {
   }
 
   describe('in a folder', () => {
-    test('gives the recorded output', async () => {
+    test('produces the recorded output', async () => {
       await expectOutputs('folder', await unpack('folder'))
     })
 
-    test('is continued', { timeout: slowTestMs }, async () => {
+    test('can be continued', { timeout: slowTestMs }, async () => {
       await expectToContinue(await unpack('folder'))
     })
 
-    test('has segment headers that are encoded again byte for byte', async () => {
+    test('has segment headers that re-encode byte for byte', async () => {
       const backup = await unpack('folder')
       const names = (await readdir(backup)).filter((name) => name.endsWith('.changes'))
       expect(names).toHaveLength(6)
@@ -138,7 +139,7 @@ describe.each(withBackup)('the backup of $name', ({ folder }) => {
       }
     })
 
-    test('has a verification result that is written again byte for byte', async () => {
+    test('has a verification result that re-encodes byte for byte', async () => {
       const backup = await unpack('folder')
       const verification = await readVerification(folderStore(backup, systemFiles))
       if (verification === undefined) throw new Error('the verification result was not read')
@@ -166,7 +167,7 @@ describe.each(withBackup)('the backup of $name', ({ folder }) => {
   })
 
   describeWithS3('in a bucket', () => {
-    test('gives the recorded output and is continued', { timeout: slowTestMs }, async () => {
+    test('produces the recorded output and can be continued', { timeout: slowTestMs }, async () => {
       await using s3 = await startS3Server()
       const bucket = await createBucket(s3)
       const objects = await unpack('bucket')

@@ -1,4 +1,5 @@
-// entry-points.ts: every entry point of the package as one module, for public-types.ts to inspect.
+// This module re-exports every entry point of the package, so that `currentTypeGraph` can inspect
+// them all from one root.
 export type * as client from '../../src/sdk/client/client.js'
 export type * as tsctl from '../../src/sdk/index.js'
 export type * as jest from '../../src/sdk/test-server/jest.js'

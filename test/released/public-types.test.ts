@@ -1,4 +1,4 @@
-// Every export, field, method and option that a released version offered to programs still exists.
+// These tests check that every export, field, method and option of a released version still exists.
 import { existsSync, readFileSync } from 'node:fs'
 import path from 'node:path'
 import { beforeAll, expect, test } from 'vitest'

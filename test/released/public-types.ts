@@ -1,6 +1,7 @@
-// public-types.ts: the names that a program can use through the package's entry points: exports,
-// fields, methods, options and the values of string unions. They are recorded as a graph of types
-// without type names, so an internal type can be renamed or moved, but none of its members can.
+// This module collects the names that a program can use through the package's entry points:
+// exports, fields, methods, options and the values of string unions. They are recorded as a graph
+// of types without type names, so an internal type can be renamed or moved, but none of its members
+// can.
 import path from 'node:path'
 import {
   API,
@@ -52,15 +53,18 @@ export function missingNames(released: TypeGraph, current: TypeGraph): string[] 
     if (visited.has(`${before} ${after}`)) continue
     visited.add(`${before} ${after}`)
     for (const [label, target] of Object.entries(released[before] ?? {})) {
-      const found = current[after]?.[label]
-      if (found === undefined) missing.push(route + label)
-      else queue.push({ before: target, after: found, route: route + label })
+      const currentTarget = current[after]?.[label]
+      if (currentTarget === undefined) missing.push(route + label)
+      else queue.push({ before: target, after: currentTarget, route: route + label })
     }
   }
   return missing
 }
 
-/** A node stands for a set of types, so that the order of union members and overloads is free. */
+/**
+ * Builds the graph. A node represents a set of types, so that the order of union members and
+ * overloads does not matter.
+ */
 function buildGraph(checker: Checker, module: TypeSymbol): TypeGraph {
   const indexes = new Map<string, number>()
   const pending: Type[][] = []

@@ -1,4 +1,5 @@
-// releases.ts: the records of released versions: a folder of fixtures/released/ for each.
+// This module loads the recordings of released versions. Each version has a directory in
+// fixtures/released/.
 import { readdirSync, readFileSync } from 'node:fs'
 import path from 'node:path'
 import type { Surface } from './surface.js'
@@ -10,28 +11,31 @@ export interface Release {
   readonly name: string
   readonly folder: string
   readonly surface: Surface
-  readonly answers: Answers
+  readonly answers: RecordedOutputs
 }
 
-/** What that version printed, by command line; in a line, DIR/ is the folder of the release. */
-export interface Answers {
-  /** On the directory of the member that was killed. */
+/**
+ * The output of a released version, by command line. In a command line, DIR/ is a placeholder for
+ * the directory of the release.
+ */
+export interface RecordedOutputs {
+  /** The output of commands run against the data directory of the killed member. */
   readonly killed: Readonly<Record<string, string>>
-  /** About the snapshot, which is FILE. */
+  /** The output of commands run on the snapshot, for which FILE is the placeholder. */
   readonly snapshot: Readonly<Record<string, string>>
-  /** About exports and contexts; not in the first release, which had neither. */
+  /** The output of commands for exports and contexts. The first release had neither. */
   readonly files?: Readonly<Record<string, string>>
-  /** Of a watch that went on behind its `--state` file on the member that was stopped. */
+  /** The output of watches that resumed from their `--state` file on the stopped member. */
   readonly watches?: Readonly<Record<string, string>>
 }
 
-const json = (...names: string[]) => JSON.parse(readFileSync(path.join(...names), 'utf8'))
+const readJson = (...names: string[]) => JSON.parse(readFileSync(path.join(...names), 'utf8'))
 
 export const releases: readonly Release[] = readdirSync(folder, { withFileTypes: true })
   .filter((entry) => entry.isDirectory())
   .map(({ name }) => ({
     name,
     folder: path.join(folder, name),
-    surface: json(folder, name, 'surface.json'),
-    answers: json(folder, name, 'answers.json'),
+    surface: readJson(folder, name, 'surface.json'),
+    answers: readJson(folder, name, 'answers.json'),
   }))

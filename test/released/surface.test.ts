@@ -1,35 +1,48 @@
-// What released versions offered is still there: commands with their arguments and flags, global
-// flags with their defaults, and what each entry of the package exports. Scripts and programs stand
-// on it. The records never change; new things need no entry.
+// These tests check that the public interface of released versions still exists, because scripts
+// and programs depend on it: commands with their arguments and flags, global flags with their
+// defaults, and the exports of each entry point. The recordings never change, and new features need
+// no entry in them.
 import { beforeAll, describe, expect, test } from 'vitest'
 import { releases } from './releases.js'
 import { currentSurface, type Surface } from './surface.js'
 
-/** `-w, --write-out <string> = simple` without the name of the value, which only help shows. */
-const flag = (text: string): string => text.replace(/<[^>]*>/, '<>')
+/**
+ * Removes the value placeholder from a flag such as `-w, --write-out <string> = simple`, because it
+ * appears only in the help.
+ */
+const normalizeFlag = (text: string): string => text.replace(/<[^>]*>/, '<>')
 
-let now: Surface
+let currentVersion: Surface
 beforeAll(async () => {
-  now = await currentSurface()
+  currentVersion = await currentSurface()
 })
 
-describe.each(releases)('since $name', ({ surface: then }) => {
-  test('every global flag, with its default', () => {
-    expect(now.globals.map(flag)).toEqual(expect.arrayContaining(then.globals.map(flag)))
+describe.each(releases)('compatibility with $name', ({ surface: then }) => {
+  test('keeps every global flag and its default', () => {
+    expect(currentVersion.globals.map(normalizeFlag)).toEqual(
+      expect.arrayContaining(then.globals.map(normalizeFlag)),
+    )
   })
 
-  test.each(Object.entries(then.commands))('the command %s', (name, words) => {
-    const current = now.commands[name]
-    if (current === undefined) throw new Error(`the command ${name} is gone`)
-    expect(current.flags.map(flag)).toEqual(expect.arrayContaining(words.flags.map(flag)))
-    // More words may be taken than before, fewer may not, and none may be demanded.
-    expect(current.arguments.length).toBeGreaterThanOrEqual(words.arguments.length)
-    const demanded = (all: readonly string[]): number =>
-      all.filter((word) => word.startsWith('<')).length
-    expect(demanded(current.arguments)).toBeLessThanOrEqual(demanded(words.arguments))
-  })
+  test.each(Object.entries(then.commands))(
+    'keeps the arguments and flags of the command %s',
+    (name, released) => {
+      const current = currentVersion.commands[name]
+      if (current === undefined) throw new Error(`the command ${name} is gone`)
+      expect(current.flags.map(normalizeFlag)).toEqual(
+        expect.arrayContaining(released.flags.map(normalizeFlag)),
+      )
+      // A command may accept more arguments than before, but must not accept fewer or require more.
+      expect(current.arguments.length).toBeGreaterThanOrEqual(released.arguments.length)
+      const countRequired = (all: readonly string[]): number =>
+        all.filter((arg) => arg.startsWith('<')).length
+      expect(countRequired(current.arguments)).toBeLessThanOrEqual(
+        countRequired(released.arguments),
+      )
+    },
+  )
 
-  test.each(Object.entries(then.entries))('exports of %s', (entry, names) => {
-    expect(now.entries[entry]).toEqual(expect.arrayContaining([...names]))
+  test.each(Object.entries(then.entries))('keeps the exports of %s', (entry, names) => {
+    expect(currentVersion.entries[entry]).toEqual(expect.arrayContaining([...names]))
   })
 })

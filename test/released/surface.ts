@@ -1,6 +1,6 @@
-// surface.ts: what a version offers to scripts and programs: its global flags, its commands with
-// their arguments and flags, and what each entry of the package exports. It is recorded with each
-// release (scripts/record-release.ts), and every later version is held against the records.
+// This module collects the public interface of a version: its global flags, its commands with their
+// arguments and flags, and the exports of each entry point. scripts/record-release.ts records it
+// for each release, and every later version is compared with those recordings.
 import { readFileSync } from 'node:fs'
 import path from 'node:path'
 import { Command } from 'commander'
@@ -10,20 +10,20 @@ import { globalFlags } from '../../src/cli/framework/global-flags.js'
 
 export interface Surface {
   readonly globals: readonly string[]
-  readonly commands: Readonly<Record<string, Words>>
-  /** By entry of the package, `./client` for example. */
+  readonly commands: Readonly<Record<string, CommandSyntax>>
+  /** The exported names by package entry point, such as `./client`. */
   readonly entries: Readonly<Record<string, readonly string[]>>
 }
 
-export interface Words {
-  /** `<file>` must be given, `[prefix]` may be. */
+export interface CommandSyntax {
+  /** The positional arguments: `<file>` is required and `[prefix]` is optional. */
   readonly arguments: readonly string[]
   readonly flags: readonly string[]
 }
 
 const root = path.join(import.meta.dirname, '../..')
 
-/** Needs a build. */
+/** Collects the public interface of this checkout. It needs the build. */
 export async function currentSurface(): Promise<Surface> {
   return { globals: globals(), commands: await commands(), entries: entries() }
 }
@@ -34,20 +34,20 @@ const globals = (): string[] =>
     return `${letter}--${name}${placeholder === undefined ? '' : ` <${placeholder}>`} = ${defaultText}`
   })
 
-async function commands(): Promise<Record<string, Words>> {
-  const found: Record<string, Words> = {}
+async function commands(): Promise<Record<string, CommandSyntax>> {
+  const result: Record<string, CommandSyntax> = {}
   for (const { name, load } of table) {
-    const defined: DefinedCommand | DefinedGroup = await load()
-    found[name] = wordsOf(defined.declareArgs(new Command(name)))
-    if (defined.kind !== 'group') continue
-    for (const [below, { command }] of Object.entries(defined.commands)) {
-      found[`${name} ${below}`] = wordsOf(command.declareArgs(new Command(below)))
+    const definition: DefinedCommand | DefinedGroup = await load()
+    result[name] = syntaxOf(definition.declareArgs(new Command(name)))
+    if (definition.kind !== 'group') continue
+    for (const [subcommand, { command }] of Object.entries(definition.commands)) {
+      result[`${name} ${subcommand}`] = syntaxOf(command.declareArgs(new Command(subcommand)))
     }
   }
-  return found
+  return result
 }
 
-const wordsOf = ({ registeredArguments, options }: Command): Words => ({
+const syntaxOf = ({ registeredArguments, options }: Command): CommandSyntax => ({
   arguments: registeredArguments.map((one) => {
     const name = `${one.name()}${one.variadic ? '...' : ''}`
     return one.required ? `<${name}>` : `[${name}]`
@@ -58,26 +58,28 @@ const wordsOf = ({ registeredArguments, options }: Command): Words => ({
 })
 
 function entries(): Record<string, string[]> {
-  const { exports: doors }: { exports: Record<string, string | { default: string }> } = JSON.parse(
-    readFileSync(path.join(root, 'package.json'), 'utf8'),
-  )
-  const found: Record<string, string[]> = {}
-  for (const [name, door] of Object.entries(doors)) {
-    if (typeof door !== 'string') found[name] = exported(path.join(root, door.default))
+  const { exports: entryPoints }: { exports: Record<string, string | { default: string }> } =
+    JSON.parse(readFileSync(path.join(root, 'package.json'), 'utf8'))
+  const result: Record<string, string[]> = {}
+  for (const [name, entryPoint] of Object.entries(entryPoints)) {
+    if (typeof entryPoint !== 'string')
+      result[name] = exportedNames(path.join(root, entryPoint.default))
   }
-  return found
+  return result
 }
 
 /**
- * A bundle names what it exports at its end: `export{a as connect,...}`. All that another door has
- * may be among it: `export*from"./client.js"`.
+ * Returns the names that a bundle exports. A bundle lists them at its end (`export{a as
+ * connect,...}`) and may also re-export another entry point (`export*from"./client.js"`).
  */
-function exported(file: string): string[] {
+function exportedNames(file: string): string[] {
   const text = readFileSync(file, 'utf8')
   const [, list = ''] = [...text.matchAll(/export\s*\{([^}]*)\}/g)].at(-1) ?? []
-  const doors = [...text.matchAll(/export\s*\*\s*from\s*"(\.[^"]*)"/g)]
+  const reExports = [...text.matchAll(/export\s*\*\s*from\s*"(\.[^"]*)"/g)]
   return [
     ...list.split(',').map((one) => one.trim().split(' as ').at(-1) ?? ''),
-    ...doors.flatMap(([, door = '']) => exported(path.join(path.dirname(file), door))),
+    ...reExports.flatMap(([, specifier = '']) =>
+      exportedNames(path.join(path.dirname(file), specifier)),
+    ),
   ]
 }

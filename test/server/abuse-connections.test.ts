@@ -1,6 +1,7 @@
-// Connections that are abused: streams that stay half open or are reset at once, floods of frames,
-// clients that never read, and those that speak something else. Each is bounded or refused, and the
-// server serves on; what is asserted are counts of what is open and of what was begun, never time.
+// Tests the server against misbehaving connections: streams that stay half open or are reset
+// immediately, frame floods, clients that never read, and clients that use another protocol. Each
+// case must be bounded or rejected while the server keeps serving. The tests assert on counts of
+// open connections and started calls, never on time.
 import { once } from 'node:events'
 import net from 'node:net'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
@@ -11,96 +12,106 @@ import {
   WatchRequest,
 } from '../../src/protocol/etcd/gen/rpc.js'
 import { frameMessage } from '../../src/protocol/grpc/message-framing.js'
-import { type Ground, groundOf } from '../conformance/imitations/ground.js'
+import { connectToServer, type ServerUnderTest } from '../conformance/imitations/harness.js'
 import { eventually } from '../support/cluster.js'
-import { type Embedded, startEmbedded } from '../support/embedded.js'
-import { callHead, frameBytes, frameType, RawHttp2 } from '../support/raw-http2.js'
+import { type EmbeddedServer, startEmbedded } from '../support/embedded.js'
+import { callHeadersFrame, frameBytes, frameType, RawHttp2 } from '../support/raw-http2.js'
 
 const range = '/etcdserverpb.KV/Range'
 const watch = '/etcdserverpb.Watch/Watch'
 const key = Buffer.from('k')
 const { data, headers, reset, settings, ping, goaway, continuation } = frameType
 
-let server: Embedded
-let ground: Ground & AsyncDisposable
-/** What the test's own client has open. */
-let before: { connections: number; calls: number }
+let server: EmbeddedServer
+let ground: ServerUnderTest & AsyncDisposable
+/** The connections and calls that the test's own client has open. */
+let baseline: { connections: number; calls: number }
 
 async function start(config = {}): Promise<void> {
   server = await startEmbedded({ storage: 'memory', config })
-  ground = await groundOf(server.port)
-  await serves()
-  before = server.server.open
+  ground = await connectToServer(server.port)
+  await expectServing()
+  baseline = server.server.open
 }
 beforeEach(() => start())
 afterEach(async () => {
-  await serves()
+  await expectServing()
   await ground[Symbol.asyncDispose]()
   await server[Symbol.asyncDispose]()
 })
 
-async function serves(): Promise<void> {
+async function expectServing(): Promise<void> {
   expect(await ground.client.outcome('Put', { key, value: Buffer.from('v') })).toBe('ok')
   const { kvs } = await ground.client.call('Range', { key })
   expect(kvs[0]?.value.toString()).toBe('v')
 }
 
-/** Calls begun with their HEADERS, `each` on a connection. */
-async function halfOpen(clients: readonly RawHttp2[], each: number, path = range): Promise<void> {
-  const heads = Array.from({ length: each }, (_, at) => callHead(path, 1 + 2 * at))
+/** Starts `each` calls on every connection by sending only their HEADERS frames. */
+async function openHalfOpenStreams(
+  clients: readonly RawHttp2[],
+  each: number,
+  path = range,
+): Promise<void> {
+  const heads = Array.from({ length: each }, (_, at) => callHeadersFrame(path, 1 + 2 * at))
   await Promise.all(clients.map((client) => client.send(...heads)))
 }
 
 const connect = (options = {}) => RawHttp2.connect(server.port, options)
-/** Once the test's connections are closed. */
-const nothingIsLeft = () =>
+/**
+ * Waits until the server has released the connections and calls of the test. Call it after closing
+ * them.
+ */
+const waitForCleanup = () =>
   eventually('nothing of the abuse is left', async () => {
     const { connections, calls } = server.server.open
-    return (connections <= before.connections && calls <= before.calls) || undefined
+    return (connections <= baseline.connections && calls <= baseline.calls) || undefined
   })
-const openCalls = () => server.server.open.calls - before.calls
+const openCalls = () => server.server.open.calls - baseline.calls
 
 describe('streams', () => {
-  test('ten thousand that stay half open cost nobody else anything, and go with their connections', async () => {
+  test('10,000 half-open streams do not affect other clients and are released with their connections', async () => {
     const clients = await Promise.all([1, 2, 3, 4].map(() => connect()))
-    await halfOpen(clients, 2_500)
+    await openHalfOpenStreams(clients, 2_500)
     await Promise.all(clients.map((client) => client.settled()))
     expect(openCalls()).toBe(10_000)
-    await serves()
+    await expectServing()
     for (const client of clients) client.socket.destroy()
-    await nothingIsLeft()
+    await waitForCleanup()
   })
 
-  test('a thousand watches that ask for nothing go in the same way', async () => {
+  test('1,000 watch streams without a request are released with their connections', async () => {
     const clients = await Promise.all([1, 2, 3, 4].map(() => connect()))
-    await halfOpen(clients, 250, watch)
+    await openHalfOpenStreams(clients, 250, watch)
     await Promise.all(clients.map((client) => client.settled()))
     expect(openCalls()).toBe(1_000)
-    await serves()
+    await expectServing()
     for (const client of clients) client.socket.destroy()
-    await nothingIsLeft()
+    await waitForCleanup()
   })
 
-  test('beyond the limit of a connection they are refused', async () => {
+  test('streams beyond the per-connection limit are refused', async () => {
     await ground[Symbol.asyncDispose]()
     await server[Symbol.asyncDispose]()
     await start({ maxConcurrentStreams: 100 })
     using client = await connect()
-    await halfOpen([client], 1_000)
+    await openHalfOpenStreams([client], 1_000)
     await client.settled()
     const refused = client.received.filter(({ type }) => type === reset)
     expect(refused).toHaveLength(900)
     for (const { payload } of refused) expect(payload.readUInt32BE(0)).toBe(7) // REFUSED_STREAM
     expect(openCalls()).toBeLessThanOrEqual(100)
-    await serves()
+    await expectServing()
   })
 
-  test('opened and reset in a loop, they leave nothing, and whoever goes on is told to leave', async () => {
+  test('opening and resetting streams in a loop leaks no calls and ends in GOAWAY', async () => {
     using client = await connect()
     const payload = Buffer.from([0, 0, 0, 8]) // CANCEL
     const pairs = Array.from({ length: 5_000 }, (_, at) => {
       const stream = 1 + 2 * at
-      return Buffer.concat([callHead(range, stream), frameBytes(reset, { stream, payload })])
+      return Buffer.concat([
+        callHeadersFrame(range, stream),
+        frameBytes(reset, { stream, payload }),
+      ])
     })
     await client.send(...pairs)
     expect(await client.frame(({ type }) => type === goaway)).toBeDefined()
@@ -108,29 +119,35 @@ describe('streams', () => {
   })
 })
 
-describe('floods', () => {
-  test('of pings end the connection with one word about it, in the log as well', async () => {
+describe('frame floods', () => {
+  test('of pings close the connection with one GOAWAY and one log line', async () => {
     using client = await connect()
     await client.send(...Array(1_000).fill(frameBytes(ping, { payload: Buffer.alloc(8) })))
     await client.frame(() => false)
-    const parting = client.received.filter(({ type, payload }) => {
+    const goawayFrames = client.received.filter(({ type, payload }) => {
       return type === goaway && payload.subarray(8).toString() === 'too_many_pings'
     })
-    expect(parting).toHaveLength(1)
+    expect(goawayFrames).toHaveLength(1)
     expect(server.log.filter((line) => line.includes('pings too often'))).toHaveLength(1)
   })
 
   test.each([
-    ['of settings', Array(20_000).fill(frameBytes(settings, { payload: setting(4, 65_535) }))],
-    ['of settings in one frame', [frameBytes(settings, { payload: setting(4, 65_535, 100) })]],
+    [
+      'of settings',
+      Array(20_000).fill(frameBytes(settings, { payload: settingsPayload(4, 65_535) })),
+    ],
+    [
+      'of settings in one frame',
+      [frameBytes(settings, { payload: settingsPayload(4, 65_535, 100) })],
+    ],
     [
       'of empty frames',
-      [callHead(range, 1), ...Array(5_000).fill(frameBytes(data, { stream: 1 }))],
+      [callHeadersFrame(range, 1), ...Array(5_000).fill(frameBytes(data, { stream: 1 }))],
     ],
     [
       'of header frames that never end',
       [
-        callHead(range, 1, 0),
+        callHeadersFrame(range, 1, 0),
         ...Array(5_000).fill(
           frameBytes(continuation, {
             stream: 1,
@@ -148,16 +165,16 @@ describe('floods', () => {
         ),
       ],
     ],
-  ])('%s end the connection', async (_name, frames: Buffer[]) => {
+  ])('%s close the connection', async (_name, frames: Buffer[]) => {
     using client = await connect()
     const sent = client.send(...frames)
     await client.frame(({ type }) => type === goaway)
-    client.socket.destroy() // the rest is not read
+    client.socket.destroy() // The server does not read the remaining frames.
     await sent
   })
 })
 
-function setting(id: number, value: number, times = 1): Buffer {
+function settingsPayload(id: number, value: number, times = 1): Buffer {
   const one = Buffer.alloc(6)
   one.writeUInt16BE(id)
   one.writeUInt32BE(value, 2)
@@ -165,10 +182,10 @@ function setting(id: number, value: number, times = 1): Buffer {
 }
 
 describe('clients that never read', () => {
-  test('have to make room before their large answers are put together', async () => {
-    const pair = { key: Buffer.from('big'), value: Buffer.alloc(100_000) }
-    await ground.client.call('Put', pair)
-    const range = RangeRequest.fromPartial({ key: pair.key })
+  test('get a large response built only after send capacity is available', async () => {
+    const kv = { key: Buffer.from('big'), value: Buffer.alloc(100_000) }
+    await ground.client.call('Put', kv)
+    const range = RangeRequest.fromPartial({ key: kv.key })
     const txn = TxnRequest.fromPartial({ success: [{ request_range: range }] })
     for (const [path, request] of [
       ['/etcdserverpb.KV/Range', RangeRequest.encode(range).finish()],
@@ -176,34 +193,34 @@ describe('clients that never read', () => {
     ] as const) {
       const handler = server.server.methods.get(path)
       if (handler?.kind !== 'unary') throw new Error(path)
-      const asked: number[] = []
+      const requestedBytes: number[] = []
       let admit = () => {}
-      const room = new Promise<void>((resolve) => {
+      const capacity = new Promise<void>((resolve) => {
         admit = resolve
       })
       const roomFor = (bytes: number) => {
-        asked.push(bytes)
-        return room
+        requestedBytes.push(bytes)
+        return capacity
       }
       const call = { path, metadata: {}, signal: AbortSignal.abort(), peer: { address: '@' } }
-      const answer = Promise.resolve(
+      const response = Promise.resolve(
         handler.handle(Buffer.from(request), { ...call, reserveResponse: roomFor }),
       )
-      // What comes later is answered before.
-      await serves()
-      expect(await Promise.race([answer, 'it waits'])).toBe('it waits')
+      // A later request completes while this one is waiting.
+      await expectServing()
+      expect(await Promise.race([response, 'it waits'])).toBe('it waits')
       admit()
-      expect((await answer).length).toBeGreaterThan(pair.value.length)
-      expect(asked).toHaveLength(1)
-      expect(asked[0]).toBeGreaterThan(pair.value.length)
+      expect((await response).length).toBeGreaterThan(kv.value.length)
+      expect(requestedBytes).toHaveLength(1)
+      expect(requestedBytes[0]).toBeGreaterThan(kv.value.length)
     }
   })
 
-  test('of a watch hold no more events than there is room for, and nobody up', async () => {
+  test('have a bounded number of watch events buffered and do not block other watchers', async () => {
     using client = await connect({ reads: false })
     const create = WatchRequest.fromPartial({ create_request: { key } })
     const payload = frameMessage(WatchRequest.encode(create).finish())
-    await client.send(callHead(watch, 1), frameBytes(data, { stream: 1, payload }))
+    await client.send(callHeadersFrame(watch, 1), frameBytes(data, { stream: 1, payload }))
     await eventually('it watches', async () => openCalls() === 1 || undefined)
     const value = Buffer.alloc(1_000_000, 'x')
     const store = server.server.service.store
@@ -211,28 +228,28 @@ describe('clients that never read', () => {
     for (let at = 0; at < 50; at++) {
       await ground.client.call('Put', PutRequest.fromPartial({ key, value }))
     }
-    // Another watcher is told everything meanwhile.
+    // Meanwhile, another watcher receives every event.
     const seen: number[] = []
     const other = ground.channel.stream(watch)
     const from = { create_request: { key, start_revision: String(first) } }
     await other.write(WatchRequest.encode(WatchRequest.fromPartial(from)).finish())
-    for await (const answer of other) {
-      if (answer.length > 100) seen.push(answer.length)
+    for await (const response of other) {
+      if (response.length > 100) seen.push(response.length)
       if (seen.reduce((sum, length) => sum + length, 0) >= 50 * value.length) break
     }
     other.cancel()
     client.socket.destroy()
-    await nothingIsLeft()
+    await waitForCleanup()
   })
 })
 
-describe('who speaks something else', () => {
+describe('clients that use another protocol', () => {
   const inputs: Record<string, Buffer> = {
     garbage: Buffer.from(Array.from({ length: 4096 }, (_, at) => (at * 167 + 13) & 255)),
     'a TLS hello': Buffer.from('16030100050100000103', 'hex'),
     zeros: Buffer.alloc(4096),
   }
-  test.each(Object.entries(inputs))('%s is refused, and logged', async (_name, bytes) => {
+  test.each(Object.entries(inputs))('%s is rejected and logged', async (_name, bytes) => {
     const socket = net.connect(server.port, '127.0.0.1').on('error', () => {})
     socket.end(bytes)
     await once(socket.resume(), 'close')
@@ -243,7 +260,7 @@ describe('who speaks something else', () => {
     expect(lines[0]).toContain('"remote-addr":"127.0.0.1:')
   })
 
-  test('a thousand that begin to speak and never go on are nobody else’s matter', async () => {
+  test('1,000 connections that stall in the HTTP/2 preface do not affect other clients', async () => {
     const sockets = await Promise.all(
       Array.from({ length: 1_000 }, async (_, at) => {
         const socket = net.connect(server.port, '127.0.0.1').on('error', () => {})
@@ -253,10 +270,10 @@ describe('who speaks something else', () => {
       }),
     )
     await eventually('all are here', async () => {
-      return server.server.open.connections - before.connections === 1_000 || undefined
+      return server.server.open.connections - baseline.connections === 1_000 || undefined
     })
-    await serves()
+    await expectServing()
     for (const socket of sockets) socket.destroy()
-    await nothingIsLeft()
+    await waitForCleanup()
   })
 })

@@ -1,6 +1,7 @@
-// Messages that are none, are too large or break off: what etcd answers to them is answered here
-// too, the call ends, and the server serves on. And requests that are well-formed but absurd: they
-// go through the log, and what cannot be applied there would end the member at each start.
+// Tests gRPC messages that are malformed, too large or truncated: the server must return the same
+// status as etcd, end the call and keep serving. Also tests well-formed requests with absurd field
+// values. These go through the Raft log, so an entry that cannot be applied would crash the member
+// at every start.
 import { once } from 'node:events'
 import http2 from 'node:http2'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
@@ -8,9 +9,13 @@ import type { Json } from '../../src/protocol/etcd/exact-json.js'
 import { enums, messages, methods } from '../../src/protocol/etcd/gen/schema.js'
 import { frameMessage } from '../../src/protocol/grpc/message-framing.js'
 import { encodeFromJson } from '../../src/server/http/json.js'
-import { type Ground, groundOf, onBoth } from '../conformance/imitations/ground.js'
+import {
+  connectToServer,
+  describeOnBothServers,
+  type ServerUnderTest,
+} from '../conformance/imitations/harness.js'
 import { seededRandom } from '../support/cutting-proxy.js'
-import { type Embedded, startEmbedded } from '../support/embedded.js'
+import { type EmbeddedServer, startEmbedded } from '../support/embedded.js'
 import { outcomeOf } from './token-client.js'
 import { versionDifferences } from './version-differences.js'
 
@@ -19,18 +24,18 @@ const watch = '/etcdserverpb.Watch/Watch'
 const keepAlive = '/etcdserverpb.Lease/LeaseKeepAlive'
 const request = Buffer.from('0a016b', 'hex') // RangeRequest{key: k}
 
-function announced(length: number, { flag = 0, body = request } = {}): Buffer {
+function frameWithLength(length: number, { flag = 0, body = request } = {}): Buffer {
   const head = Buffer.of(flag, 0, 0, 0, 0)
   head.writeUInt32BE(length, 1)
   return Buffer.concat([head, body])
 }
 
-interface Broken {
+interface BadMessage {
   path?: string
   head?: Record<string, string>
   bytes: Buffer
-  /** The client says no more. */
-  isEnd?: boolean
+  /** Whether the client half-closes the stream after `bytes`. */
+  endsStream?: boolean
   status: string
 }
 
@@ -38,13 +43,13 @@ const unknownEncoding = '12 grpc: Decompressor is not installed for grpc-encodin
 const tooLarge = (bytes: number) =>
   `8 grpc: received message larger than max (${bytes} vs. 2097152)`
 const compressed = '13 grpc: compressed flag set with identity or empty encoding'
-const unary = '13 grpc: error unmarshalling request: '
+const unmarshalErrorPrefix = '13 grpc: error unmarshalling request: '
 
-const broken: Record<string, Broken> = {
-  'compressed without an encoding': { bytes: announced(3, { flag: 1 }), status: compressed },
-  'compressed with one that nobody knows': {
+const badMessages: Record<string, BadMessage> = {
+  'compressed without an encoding': { bytes: frameWithLength(3, { flag: 1 }), status: compressed },
+  'compressed with an unknown encoding': {
     head: { 'grpc-encoding': 'deflate' },
-    bytes: announced(3, { flag: 1 }),
+    bytes: frameWithLength(3, { flag: 1 }),
     status: unknownEncoding,
   },
   'an unknown encoding, though not used': {
@@ -52,126 +57,141 @@ const broken: Record<string, Broken> = {
     bytes: frameMessage(request),
     status: unknownEncoding,
   },
-  'a flag that is none': {
-    bytes: announced(3, { flag: 2 }),
+  'an invalid compression flag': {
+    bytes: frameWithLength(3, { flag: 2 }),
     status: '13 grpc: received unexpected payload format 2',
   },
-  'longer than declared': { bytes: announced(2), status: `${unary}unexpected EOF` },
-  truncated: { bytes: announced(30), isEnd: true, status: '2 unexpected EOF' },
-  'truncated within its head': { bytes: Buffer.alloc(2), isEnd: true, status: '2 unexpected EOF' },
-  'no message at all': { bytes: Buffer.alloc(0), isEnd: true, status: '2 EOF' },
+  'longer than declared': {
+    bytes: frameWithLength(2),
+    status: `${unmarshalErrorPrefix}unexpected EOF`,
+  },
+  truncated: { bytes: frameWithLength(30), endsStream: true, status: '2 unexpected EOF' },
+  'truncated within its head': {
+    bytes: Buffer.alloc(2),
+    endsStream: true,
+    status: '2 unexpected EOF',
+  },
+  'no message at all': { bytes: Buffer.alloc(0), endsStream: true, status: '2 EOF' },
   'declared larger than the limit, and not sent': {
-    bytes: announced(3_000_000),
+    bytes: frameWithLength(3_000_000),
     status: tooLarge(3_000_000),
   },
-  'declared as large as can be': {
-    bytes: announced(0xffffffff),
+  'declared with the maximum length': {
+    bytes: frameWithLength(0xffffffff),
     status: tooLarge(0xffffffff),
   },
   'a field cut off': {
     bytes: frameMessage(Buffer.from('0aff', 'hex')),
-    status: `${unary}unexpected EOF`,
+    status: `${unmarshalErrorPrefix}unexpected EOF`,
   },
-  'a number without end': {
+  'an unterminated varint': {
     bytes: frameMessage(Buffer.from('18ffffffffffffffffffffff', 'hex')),
-    status: `${unary}proto: integer overflow`,
+    status: `${unmarshalErrorPrefix}proto: integer overflow`,
   },
   'a field of another type': {
     bytes: frameMessage(Buffer.from('0801', 'hex')),
-    status: `${unary}proto: wrong wireType = 0 for field Key`,
+    status: `${unmarshalErrorPrefix}proto: wrong wireType = 0 for field Key`,
   },
-  'a revocation that is none': {
+  'a malformed LeaseRevoke request': {
     path: '/etcdserverpb.Lease/LeaseRevoke',
     bytes: frameMessage(Buffer.from('08', 'hex')),
-    status: `${unary}unexpected EOF`,
+    status: `${unmarshalErrorPrefix}unexpected EOF`,
   },
-  'a watch that breaks off': {
+  'a truncated watch request': {
     path: watch,
-    bytes: announced(30),
-    isEnd: true,
+    bytes: frameWithLength(30),
+    endsStream: true,
     status: '13 unexpected EOF',
   },
   'a watch request that is too large': {
     path: watch,
-    bytes: announced(3_000_000),
+    bytes: frameWithLength(3_000_000),
     status: tooLarge(3_000_000),
   },
 }
 
-onBoth({}, (ground) => {
-  test.each(Object.entries(broken))('%s', async (_name, one) => {
-    expect(await statusOf(ground(), one)).toBe(one.status)
-    expect(await ground().client.outcome('Put', { key: Buffer.from('k') })).toBe('ok')
-  })
+describeOnBothServers({}, (ground) => {
+  test.each(Object.entries(badMessages))(
+    "returns etcd's status for a bad message: %s",
+    async (_name, testCase) => {
+      expect(await statusOf(ground(), testCase)).toBe(testCase.status)
+      expect(await ground().client.outcome('Put', { key: Buffer.from('k') })).toBe('ok')
+    },
+  )
 
   test.each([
     [watch, '0aff'],
     [keepAlive, '08'],
-  ])('%s with a request that is none', async (path, hex) => {
+  ])('%s rejects a malformed request', async (path, hex) => {
     const status = await statusOf(ground(), { path, bytes: frameMessage(Buffer.from(hex, 'hex')) })
-    expect(status).toBe(`13 ${ground().by(versionDifferences.malformedInStream)}`)
+    expect(status).toBe(`13 ${ground().forVersion(versionDifferences.malformedInStream)}`)
     expect(await ground().client.outcome('Range', { key: Buffer.from('k') })).toBe('ok')
   })
 })
 
-/** How a call ends that opens with this head and these bytes. */
-async function statusOf({ port }: Ground, one: Omit<Broken, 'status'>): Promise<string> {
+/** Sends a call with the given headers and bytes, and returns its gRPC status code and message. */
+async function statusOf(
+  { port }: ServerUnderTest,
+  testCase: Omit<BadMessage, 'status'>,
+): Promise<string> {
   const session = http2.connect(`http://127.0.0.1:${port}`)
   onTestFinished(() => session.destroy())
-  const head = { ':method': 'POST', ':path': one.path ?? range, te: 'trailers' }
-  const stream = session.request({ ...head, 'content-type': 'application/grpc', ...one.head })
+  const head = { ':method': 'POST', ':path': testCase.path ?? range, te: 'trailers' }
+  const stream = session.request({ ...head, 'content-type': 'application/grpc', ...testCase.head })
   stream.on('error', () => {})
-  if (one.isEnd) stream.end(one.bytes)
-  else stream.write(one.bytes)
+  if (testCase.endsStream) stream.end(testCase.bytes)
+  else stream.write(testCase.bytes)
   const [headers] = await once(stream, 'response')
   return `${headers['grpc-status']} ${headers['grpc-message']}`
 }
 
 describe('well-formed requests with absurd fields', () => {
-  let server: Embedded
-  let ground: Ground & AsyncDisposable
-  let failed: Error | undefined
+  let server: EmbeddedServer
+  let ground: ServerUnderTest & AsyncDisposable
+  let fatalError: Error | undefined
   beforeAll(async () => {
     server = await startEmbedded({ config: { bcryptCost: 4 } })
     server.server.failed.then((error) => {
-      failed = error
+      fatalError = error
     })
-    ground = await groundOf(server.port)
+    ground = await connectToServer(server.port)
   })
   afterAll(async () => {
     await ground?.[Symbol.asyncDispose]()
     await server?.[Symbol.asyncDispose]()
   })
 
-  // Those that wait for something by their nature, or after which nobody else gets in.
-  const left = /AuthEnable|Lock\/Lock|Campaign|Member(Add|Remove|Update)/
+  // Methods that block by design, or that would lock out later requests.
+  const excludedMethods = /AuthEnable|Lock\/Lock|Campaign|Member(Add|Remove|Update)/
   const paths = Object.keys(methods).filter(
-    (path) => methods[path]?.kind === 'unary' && !left.test(path),
+    (path) => methods[path]?.kind === 'unary' && !excludedMethods.test(path),
   )
 
-  test.each([1, 2, 3, 4])('are answered and forgotten (seed %i)', async (seed) => {
+  test.each([1, 2, 3, 4])('get a response and leave the server healthy (seed %i)', async (seed) => {
     const random = seededRandom(seed)
     const outcomes = new Map<string, number>()
     for (let round = 0; round < 8; round++) {
       for (const path of paths) {
         const type = methods[path]?.request ?? ''
-        const message = encodeFromJson(type, absurd(type, random, 0))
+        const message = encodeFromJson(type, absurdMessage(type, random, 0))
         const outcome = await outcomeOf(ground.channel.unary(path, message, { deadlineMs: 5_000 }))
         outcomes.set(outcome, (outcomes.get(outcome) ?? 0) + 1)
       }
     }
-    expect(failed).toBeUndefined()
+    expect(fatalError).toBeUndefined()
     expect(outcomes.get('ok')).toBeGreaterThan(paths.length)
-    // What is Unknown has etcd's words, and not those of a reader of ours that fell over.
+    // An Unknown status must carry one of etcd's texts, not the message of an exception in our
+    // decoder.
     const unknown = [...outcomes.keys()].filter((outcome) => outcome.startsWith('Unknown'))
-    const told = /^Unknown: (etcdserver: |election: |bcrypt: |"leader" field must be provided)/
-    expect(unknown.filter((outcome) => !told.test(outcome))).toEqual([])
+    const etcdErrorPattern =
+      /^Unknown: (etcdserver: |election: |bcrypt: |"leader" field must be provided)/
+    expect(unknown.filter((outcome) => !etcdErrorPattern.test(outcome))).toEqual([])
     expect(await ground.client.outcome('Put', { key: Buffer.from('k') })).toBe('ok')
   })
 
-  test('and the log that has them can be read again', async () => {
+  test('leave a log that can be replayed after a restart', async () => {
     await server.restart()
-    await using again = await groundOf(server.port)
+    await using again = await connectToServer(server.port)
     expect(await again.client.outcome('Put', { key: Buffer.from('k') })).toBe('ok')
   })
 })
@@ -180,21 +200,24 @@ const numbers = ['0', '1', '-1', String(2n ** 53n), String(2n ** 63n - 1n), Stri
 const texts = ['', '\0', 'a', '/', '\u00ff'.repeat(300)]
 
 /** A message in the gateway's JSON, with at most a few levels of messages within. */
-function absurd(type: string, random: (limit: number) => number, depth: number): Json {
+function absurdMessage(type: string, random: (limit: number) => number, depth: number): Json {
   const message = new Map<string, Json>()
   for (const [name, text] of Object.entries(messages[type] ?? {})) {
     if (random(3) === 0) continue
     const element = text.replace(/^repeated /, '')
-    const one = (): Json => single(element, random, depth)
+    const randomElement = (): Json => absurdValue(element, random, depth)
     if (messages[element] !== undefined && depth > 2) continue
-    message.set(name, element === text ? one() : Array.from({ length: random(4) }, one))
+    message.set(
+      name,
+      element === text ? randomElement() : Array.from({ length: random(4) }, randomElement),
+    )
   }
   return message
 }
 
-function single(type: string, random: (limit: number) => number, depth: number): Json {
+function absurdValue(type: string, random: (limit: number) => number, depth: number): Json {
   const oneOf = <T>(list: readonly T[]): T => list[random(list.length)] as T
-  if (messages[type] !== undefined) return absurd(type, random, depth + 1)
+  if (messages[type] !== undefined) return absurdMessage(type, random, depth + 1)
   if (enums[type] !== undefined) return oneOf([0, 1, 2, 3, 99, -1])
   if (type === 'bool') return random(2) === 0
   if (type === 'string') return oneOf(texts)

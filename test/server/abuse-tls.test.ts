@@ -1,5 +1,5 @@
-// A port with TLS, met by who speaks none, and by clients whose certificates are none of ours: each
-// is refused, with etcd's words in the log, and the server serves on.
+// Tests a TLS port against clients that do not use TLS and clients with untrusted certificates. The
+// server must reject each connection, log etcd's message for it and keep serving.
 import { once } from 'node:events'
 import net from 'node:net'
 import tls from 'node:tls'
@@ -7,11 +7,11 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { createSelfSigned } from '../../src/server/tls/self-signed.js'
 import { run } from '../cli/framework/run.js'
 import { eventually } from '../support/cluster.js'
-import { type Embedded, startEmbedded } from '../support/embedded.js'
+import { type EmbeddedServer, startEmbedded } from '../support/embedded.js'
 import { freePorts } from '../support/free-ports.js'
 import { tlsFixture } from '../support/tls-fixture.js'
 
-let server: Embedded
+let server: EmbeddedServer
 let url: URL
 beforeEach(async () => {
   server = await startEmbedded({
@@ -27,21 +27,21 @@ beforeEach(async () => {
   url = new URL(server.server.endpoints[0] ?? '')
 })
 afterEach(async () => {
-  await serves()
+  await expectServing()
   await eventually('no connection is left', async () => {
     return server.server.open.connections === 0 || undefined
   })
   await server[Symbol.asyncDispose]()
 })
 
-async function serves(): Promise<void> {
+async function expectServing(): Promise<void> {
   const files = { cacert: 'ca.crt', cert: 'client.crt', key: 'client.key' }
   const flags = Object.entries(files).map(([name, file]) => `--${name}=${tlsFixture(file)}`)
-  const words = ['put', 'k', 'v', `--endpoints=${url.origin}`, ...flags]
-  expect((await run(words, { connection: 'real' })).stdout.toString()).toBe('OK\n')
+  const args = ['put', 'k', 'v', `--endpoints=${url.origin}`, ...flags]
+  expect((await run(args, { connection: 'real' })).stdout.toString()).toBe('OK\n')
 }
 
-interface Rejection {
+interface RejectionLogEntry {
   level: string
   msg: string
   'remote-addr': string
@@ -49,14 +49,14 @@ interface Rejection {
   error: string
 }
 
-async function rejection(by = server): Promise<Rejection> {
+async function waitForRejection(member = server): Promise<RejectionLogEntry> {
   const line = await eventually('a line about it', async () =>
-    by.log.find((each) => each.includes('"rejected connection on ')),
+    member.log.find((each) => each.includes('"rejected connection on ')),
   )
   return JSON.parse(line)
 }
 
-const told = (error: string, { name = '', port = 'client' } = {}) => ({
+const expectedLogEntry = (error: string, { name = '', port = 'client' } = {}) => ({
   level: 'warn',
   msg: `rejected connection on ${port} endpoint`,
   'remote-addr': expect.stringMatching(/^127\.0\.0\.1:\d+$/),
@@ -75,15 +75,15 @@ test.each([
     noHandshake,
   ],
   ['nothing', Buffer.alloc(0), 'EOF'],
-])('%s', async (_name, bytes, error) => {
+])('rejects and logs a connection that sends %s', async (_name, bytes, error) => {
   const socket = net.connect(Number(url.port), '127.0.0.1').on('error', () => {})
   const closed = once(socket.resume(), 'close')
   socket.end(bytes)
   await closed
-  expect(await rejection()).toMatchObject(told(error))
+  expect(await waitForRejection()).toMatchObject(expectedLogEntry(error))
 })
 
-test('plain text at the port for members', async () => {
+test('rejects and logs plain text on the peer port', async () => {
   const [port = 0] = await freePorts(1)
   const urls = [`https://127.0.0.1:${port}`]
   await using member = await startEmbedded({
@@ -100,10 +100,12 @@ test('plain text at the port for members', async () => {
   const closed = once(socket.resume(), 'close')
   socket.end('GET /version HTTP/1.1\r\nhost: x\r\n\r\n')
   await closed
-  expect(await rejection(member)).toMatchObject(told(noHandshake, { port: 'peer' }))
+  expect(await waitForRejection(member)).toMatchObject(
+    expectedLogEntry(noHandshake, { port: 'peer' }),
+  )
 })
 
-test('plain text at a port for metrics', async () => {
+test('rejects and logs plain text on a metrics port', async () => {
   const [port = 0] = await freePorts(1)
   const config = {
     listenMetricsUrls: [`https://127.0.0.1:${port}`],
@@ -115,37 +117,37 @@ test('plain text at a port for metrics', async () => {
   const closed = once(socket.resume(), 'close')
   socket.end('GET /metrics HTTP/1.1\r\nhost: x\r\n\r\n')
   await closed
-  expect(await rejection(metrics)).toMatchObject(told(noHandshake))
+  expect(await waitForRejection(metrics)).toMatchObject(expectedLogEntry(noHandshake))
 })
 
-describe('a certificate', () => {
-  const made = (year: number) =>
+describe('a client certificate', () => {
+  const selfSignedIn = (year: number) =>
     createSelfSigned(['localhost'], { nowMs: Date.UTC(year, 0, 2), serial: Buffer.alloc(15, 7) })
   const year = new Date().getUTCFullYear()
   const notVerified = 'tls: failed to verify client certificate: x509: certificate '
 
-  async function meet(options: tls.ConnectionOptions): Promise<void> {
+  async function connectUntilClosed(options: tls.ConnectionOptions): Promise<void> {
     const at = { host: '127.0.0.1', port: Number(url.port), rejectUnauthorized: false }
     const socket = tls.connect({ ...at, servername: 'localhost', ...options })
     socket.on('error', () => {}).resume()
     await new Promise<void>((resolve) => socket.on('close', () => resolve()))
   }
 
-  test('that is not there', async () => {
-    await meet({})
+  test('that is missing is rejected', async () => {
+    await connectUntilClosed({})
     const error = "tls: client didn't provide a certificate"
-    expect(await rejection()).toMatchObject(told(error, { name: 'localhost' }))
+    expect(await waitForRejection()).toMatchObject(expectedLogEntry(error, { name: 'localhost' }))
   })
 
-  test('that somebody made for himself', async () => {
-    await meet(made(year))
+  test('that is self-signed is rejected', async () => {
+    await connectUntilClosed(selfSignedIn(year))
     const error = `${notVerified}signed by unknown authority`
-    expect(await rejection()).toMatchObject(told(error, { name: 'localhost' }))
+    expect(await waitForRejection()).toMatchObject(expectedLogEntry(error, { name: 'localhost' }))
   })
 
-  test('that has expired', async () => {
-    await meet(made(2020))
-    const { error } = await rejection()
+  test('that has expired is rejected', async () => {
+    await connectUntilClosed(selfSignedIn(2020))
+    const { error } = await waitForRejection()
     expect(error).toBe(`${notVerified}has expired or is not yet valid`)
   })
 })

@@ -1,5 +1,6 @@
-// applier.test.ts: membership changes out of the log, at first and again after a restart; and whose
-// word counts for what an entry says.
+// Tests how the applier handles committed entries: membership changes, both when first applied and
+// when replayed after a restart, and entries whose request ID matches a different pending local
+// request.
 import { expect, test } from 'vitest'
 import { systemClock } from '../../src/platform/clock.js'
 import { silentLog } from '../../src/platform/log.js'
@@ -26,7 +27,7 @@ const member = (id: bigint) => ({
   clientUrls: [],
 })
 
-/** The second one has the URL of the first, so every member refuses it. */
+/** The second member has the same URL as the first, so every member rejects that change. */
 const entries: Entry[] = [1n, 2n].map((id, at) => ({
   Type: EntryType.EntryConfChange,
   Term: 1,
@@ -34,10 +35,13 @@ const entries: Entry[] = [1n, 2n].map((id, at) => ({
   Data: Buffer.from(ConfChange.encode(addMemberConfChange(0n, member(id))).finish()),
 }))
 
-/** Ids that raft was told of by an applier whose state contains everything up to `index`. */
-function told(membership: Membership, index: number): bigint[] {
+/**
+ * Returns the node IDs passed to Raft by an applier whose state already includes everything up to
+ * `index`.
+ */
+function confChangeNodeIds(membership: Membership, index: number): bigint[] {
   const ids: bigint[] = []
-  const parts: Partial<ApplierDeps> = {
+  const deps: Partial<ApplierDeps> = {
     membership,
     wait: new RequestWait<Outcome>(),
     applyConfChange: ({ node_id }) => ids.push(node_id),
@@ -45,25 +49,25 @@ function told(membership: Membership, index: number): bigint[] {
     stats: new MemberStats({ clock: systemClock, log: silentLog }, 100),
     slow: { applyThresholdMs: Number.POSITIVE_INFINITY, onApplied: () => {} },
   }
-  // Nothing but membership changes comes out of this log, so the rest is never asked for.
-  const applier = new Applier(parts as ApplierDeps, { index, term: 1 }, new Membership(9n))
+  // This log contains only membership changes, so the other dependencies are never used.
+  const applier = new Applier(deps as ApplierDeps, { index, term: 1 }, new Membership(9n))
   applier.apply(entries)
   return ids
 }
 
-test('a change that was refused reaches raft without effect, after a restart too', () => {
+test('a rejected membership change reaches Raft as a no-op, also after a restart', () => {
   const membership = new Membership(9n)
-  expect(told(membership, 0)).toEqual([1n, 0n])
+  expect(confChangeNodeIds(membership, 0)).toEqual([1n, 0n])
   expect(membership.list().map(({ id }) => id)).toEqual([1n])
-  expect(told(membership, 2)).toEqual([1n, 0n])
+  expect(confChangeNodeIds(membership, 2)).toEqual([1n, 0n])
   expect(membership.list().map(({ id }) => id)).toEqual([1n])
 })
 
-test('an entry does what its own bytes say, though a request with its id waits here', async () => {
+test('an entry is applied from its own bytes even if a local request with the same ID is pending', async () => {
   const wait = new RequestWait<Outcome>()
   const machine = { clock: systemClock, random, log: silentLog }
   const tokens = new SimpleTokens(machine, 60)
-  const parts: Partial<ApplierDeps> = {
+  const deps: Partial<ApplierDeps> = {
     ...createAppliedState({
       ...machine,
       minTtlSeconds: 2,
@@ -75,7 +79,7 @@ test('an entry does what its own bytes say, though a request with its id waits h
     stats: new MemberStats(machine, 100),
     slow: { applyThresholdMs: Number.POSITIVE_INFINITY, onApplied: () => {} },
   }
-  const applier = new Applier(parts as ApplierDeps, { index: 0, term: 1 }, new Membership(9n))
+  const applier = new Applier(deps as ApplierDeps, { index: 0, term: 1 }, new Membership(9n))
   const put = (key: string) => PutRequest.fromPartial({ key: Buffer.from(key) })
   const entry = (id: bigint, key: string): Buffer =>
     encodeLogEntry(
@@ -90,6 +94,6 @@ test('an entry does what its own bytes say, though a request with its id waits h
     applier.apply([{ Type: EntryType.EntryNormal, Term: 1, Index: at + 1, Data }])
   }
   await Promise.all(outcomes)
-  const { items } = parts.store?.range(Buffer.from('a'), Buffer.from('z')) ?? { items: [] }
+  const { items } = deps.store?.range(Buffer.from('a'), Buffer.from('z')) ?? { items: [] }
   expect(items.map(({ keyText }) => keyText)).toEqual(['mine', 'theirs'])
 })

@@ -1,14 +1,14 @@
-// Authentication on the bundled server against a real etcd: the same calls, made up from a seed, by
-// the same users, one after the other; every answer and refusal must be equal, and so must users,
-// roles and keys at the end. What 3.4 and 3.7 treat differently is not asked (server-api.md 3.6):
-// transactions in transactions, permissions on empty ranges, an empty new password, leases, and a
-// bad token with a login or while authentication is off; and the permissions of root, which 3.4
-// does not tell.
+// Compares authentication on the bundled server with a real etcd. The same users send the same
+// seeded random calls to both, one at a time. Every response and error must be equal, and so must
+// the final users, roles and keys. Cases in which etcd 3.4 and 3.7 differ are not generated
+// (server-api.md 3.6): nested transactions, permissions on empty ranges, an empty new password,
+// leases, a bad token sent with a login or while authentication is disabled, and the permissions of
+// root, which 3.4 does not report.
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { Permission_Type as Type } from '../../src/protocol/etcd/gen/auth.js'
 import { bytes } from '../support/bytes.js'
 import { seededRandom } from '../support/cutting-proxy.js'
-import { type Embedded, startEmbedded } from '../support/embedded.js'
+import { type EmbeddedServer, startEmbedded } from '../support/embedded.js'
 import { describeWithEtcd, type RealEtcd, startRealEtcd } from '../support/real-etcd.js'
 import { type Fields, type Method, outcomeOf, TokenClient } from './token-client.js'
 
@@ -27,17 +27,17 @@ const intervals = [
 
 type Call = { [M in Method]: readonly [method: M, fields: Fields<M>] }[Method]
 
-describeWithEtcd('users of the bundled server and of a real etcd', () => {
-  let embedded: Embedded
+describeWithEtcd('users of the bundled server and users of a real etcd', () => {
+  let embedded: EmbeddedServer
   let etcd: RealEtcd
-  let ours: Side
-  let theirs: Side
+  let ours: ServerUnderTest
+  let theirs: ServerUnderTest
 
   beforeAll(async () => {
     embedded = await startEmbedded({ config: { bcryptCost: 4 } })
     etcd = await startRealEtcd({ flags: ['--bcrypt-cost=4'] })
-    ours = new Side(embedded.port)
-    theirs = new Side(etcd.port)
+    ours = new ServerUnderTest(embedded.port)
+    theirs = new ServerUnderTest(etcd.port)
     for (const side of [ours, theirs]) {
       await side.client.call('UserAdd', { name: 'root', password: 'p' })
       await side.client.call('UserGrantRole', { user: 'root', role: 'root' })
@@ -50,26 +50,26 @@ describeWithEtcd('users of the bundled server and of a real etcd', () => {
     await etcd?.[Symbol.asyncDispose]()
   })
 
-  test.each([1, 2, 3, 4, 5, 6])('see the same (seed %i)', async (seed) => {
+  test.each([1, 2, 3, 4, 5, 6])('get the same responses (seed %i)', async (seed) => {
     const random = seededRandom(seed)
     const outcomes = new Map<string, number>()
     for (let at = 0; at < callsPerSeed; at++) {
-      const who = random(5) === 0 ? undefined : oneOf(random, ['root', 'root', ...users])
+      const caller = random(5) === 0 ? undefined : oneOf(random, ['root', 'root', ...users])
       const call = randomCall(random)
-      const [our, their] = await Promise.all([ours.answer(call, who), theirs.answer(call, who)])
-      expect(our, `${at}: ${who} ${call[0]} ${JSON.stringify(call[1])}`).toEqual(their)
+      const [our, their] = await Promise.all([ours.send(call, caller), theirs.send(call, caller)])
+      expect(our, `${at}: ${caller} ${call[0]} ${JSON.stringify(call[1])}`).toEqual(their)
       const kind = typeof our === 'string' ? our : 'ok'
       outcomes.set(kind, (outcomes.get(kind) ?? 0) + 1)
     }
-    expect(await wholeState(ours)).toEqual(await wholeState(theirs))
-    // Refusals alone would prove little, and so would answers alone.
+    expect(await readFullState(ours)).toEqual(await readFullState(theirs))
+    // The comparison is only meaningful with a mix of successes and errors.
     expect(outcomes.get('ok')).toBeGreaterThan(callsPerSeed / 5)
     expect(outcomes.size).toBeGreaterThan(6)
   })
 })
 
-/** One of the two servers, with the tokens that it gave. */
-class Side {
+/** A client for one of the two servers, with the tokens which that server issued. */
+class ServerUnderTest {
   readonly client: TokenClient
   readonly #tokens = new Map<string, string>()
   #isEnabled = false
@@ -78,13 +78,15 @@ class Side {
     this.client = new TokenClient(port)
   }
 
-  /** The answer without what differs by server, or status and text of the refusal. */
-  async answer([method, fields]: Call, who: string | undefined): Promise<unknown> {
-    const token = this.#isEnabled && method !== 'Authenticate' && this.#tokens.get(who ?? '')
-    let answer: object = {}
+  /**
+   * Returns the response without its server-specific fields, or the status and text of the error.
+   */
+  async send([method, fields]: Call, caller: string | undefined): Promise<unknown> {
+    const token = this.#isEnabled && method !== 'Authenticate' && this.#tokens.get(caller ?? '')
+    let response: object = {}
     const outcome = await outcomeOf(
-      this.client.call(method, fields, token || undefined).then((given) => {
-        answer = given
+      this.client.call(method, fields, token || undefined).then((result) => {
+        response = result
       }),
     )
     if (outcome !== 'ok') return outcome
@@ -92,35 +94,35 @@ class Side {
     if (method === 'AuthDisable') this.#isEnabled = false
     if (method === 'Authenticate') {
       const { name } = fields as Fields<'Authenticate'>
-      this.#tokens.set(name ?? '', (answer as { token: string }).token)
-      return { ...masked(answer), token: '' }
+      this.#tokens.set(name ?? '', (response as { token: string }).token)
+      return { ...maskHeader(response), token: '' }
     }
-    return masked(answer)
+    return maskHeader(response)
   }
 
-  /** As root, whatever has become of tokens. */
+  /** Sends the call as root, logging in again first because the old token may be invalid. */
   async asRoot(call: Call): Promise<unknown> {
-    if (this.#isEnabled) await this.answer(['Authenticate', { name: 'root', password: 'p' }], '')
-    return this.answer(call, 'root')
+    if (this.#isEnabled) await this.send(['Authenticate', { name: 'root', password: 'p' }], '')
+    return this.send(call, 'root')
   }
 }
 
-function masked(answer: object): object {
-  const { header } = answer as { header?: { revision: string } }
-  return { ...answer, header: header?.revision }
+function maskHeader(response: object): object {
+  const { header } = response as { header?: { revision: string } }
+  return { ...response, header: header?.revision }
 }
 
-async function wholeState(side: Side): Promise<unknown[]> {
-  const questions: Call[] = [
+async function readFullState(side: ServerUnderTest): Promise<unknown[]> {
+  const calls: Call[] = [
     ['UserList', {}],
     ['RoleList', {}],
     ...users.map((name): Call => ['UserGet', { name }]),
     ...roles.slice(1).map((role): Call => ['RoleGet', { role }]),
     ['Range', { key: bytes('\0'), range_end: bytes('\0') }],
   ]
-  const answers: unknown[] = []
-  for (const question of questions) answers.push(await side.asRoot(question))
-  return answers
+  const responses: unknown[] = []
+  for (const call of calls) responses.push(await side.asRoot(call))
+  return responses
 }
 
 function oneOf<T>(random: (limit: number) => number, choices: readonly T[]): T {
@@ -129,7 +131,7 @@ function oneOf<T>(random: (limit: number) => number, choices: readonly T[]): T {
 
 function randomCall(random: (limit: number) => number): Call {
   const user = () => oneOf(random, users)
-  // root keeps its password, so that there is a way back in.
+  // The password of root never changes, so that the test can always log in again.
   const other = () => oneOf(random, users.slice(1))
   const role = () => oneOf(random, roles)
   const keys = () => oneOf(random, intervals)

@@ -1,5 +1,6 @@
-// Authentication over a socket: who may call what, with which status and text it is refused, and
-// what a token, a certificate and a role are worth. Requirements are those of 3.7.
+// Tests authentication over a real socket: which users may call which methods, the status and text
+// of each rejection, and what tokens, certificates and roles permit. The expected behavior is that
+// of etcd 3.7.
 import { cp, rm } from 'node:fs/promises'
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
@@ -7,7 +8,7 @@ import { Permission_Type as Type } from '../../src/protocol/etcd/gen/auth.js'
 import * as rpc from '../../src/protocol/etcd/gen/rpc.js'
 import type { ServerConfig } from '../../src/server/config.js'
 import { bytes } from '../support/bytes.js'
-import { type Embedded, startEmbedded } from '../support/embedded.js'
+import { type EmbeddedServer, startEmbedded } from '../support/embedded.js'
 import { type Fields, type Method, outcomeOf, TokenClient } from './token-client.js'
 
 const { READ, WRITE, READWRITE } = Type
@@ -18,9 +19,12 @@ const invalidToken = 'Unauthenticated: etcdserver: invalid auth token'
 const denied = 'PermissionDenied: etcdserver: permission denied'
 const oldRevision = 'InvalidArgument: etcdserver: revision of auth store is old'
 
-let server: Embedded
+let server: EmbeddedServer
 let client: TokenClient
-/** Tokens: root may do everything, ann what the role `some` grants, bob nothing. */
+/**
+ * Auth tokens. `root` may do everything, `ann` has the permissions of the role `some`, and `bob`
+ * has none.
+ */
 let root: string
 let ann: string
 let bob: string
@@ -59,16 +63,16 @@ type Call = { [M in Method]: readonly [method: M, fields: Fields<M>] }[Method]
 
 const outcome = ([method, fields]: Call, token?: string) => client.outcome(method, fields, token)
 
-/** Requests that change nothing, whoever sends them. */
-const open: Call[] = [['AuthStatus', {}]]
-const forUsers: Call[] = [
+/** Requests that change nothing, regardless of who sends them. */
+const publicCalls: Call[] = [['AuthStatus', {}]]
+const userCalls: Call[] = [
   ['Status', {}],
   ['MemberList', {}],
   ['Alarm', { action: 0 }],
   ['LeaseTimeToLive', { ID: '4711' }],
   ['LeaseLeases', {}],
 ]
-const forRoot: Call[] = [
+const rootCalls: Call[] = [
   ['Compact', { revision: '999999' }],
   ['MemberAdd', { peerURLs: [] }],
   ['MemberRemove', { ID: '1' }],
@@ -95,7 +99,7 @@ const forRoot: Call[] = [
   ['UserGet', { name: 'root' }],
   ['RoleGet', { role: 'root' }],
 ]
-const aboutKeys: Call[] = [
+const keyCalls: Call[] = [
   ['Range', keys('k')],
   ['Range', { ...keys('k'), serializable: true }],
   ['Put', { key: bytes('k') }],
@@ -104,28 +108,28 @@ const aboutKeys: Call[] = [
   ['Txn', { success: [{ request_put: { key: bytes('k') } }] }],
 ]
 
-/** Bytes are shown as text. */
-const show = (_: string, value: unknown) =>
+/** A JSON replacer that prints buffers as text. */
+const buffersAsText = (_: string, value: unknown) =>
   typeof value === 'object' && value !== null && 'data' in value
     ? Buffer.from(value.data as number[]).toString('latin1')
     : value
-const described = (calls: Call[]) =>
-  calls.map((call) => [`${call[0]} ${JSON.stringify(call[1], show)}`, call] as const)
+const withTitles = (calls: Call[]) =>
+  calls.map((call) => [`${call[0]} ${JSON.stringify(call[1], buffersAsText)}`, call] as const)
 
-describe('who may call', () => {
-  test.each(described(open))('%s: everybody', async (_, call) => {
+describe('method authorization', () => {
+  test.each(withTitles(publicCalls))('%s is open to all callers', async (_, call) => {
     expect(await outcome(call)).toBe('ok')
     expect(await outcome(call, bob)).toBe('ok')
   })
 
-  test.each(described(forUsers))('%s: users', async (_, call) => {
+  test.each(withTitles(userCalls))('%s requires an authenticated user', async (_, call) => {
     expect(await outcome(call)).toBe(userEmpty)
     expect(await outcome(call, 'nonsense.1')).toBe(invalidToken)
     expect(await outcome(call, bob)).toBe('ok')
     expect(await outcome(call, root)).toBe('ok')
   })
 
-  test.each(described(forRoot))('%s: administrators', async (_, call) => {
+  test.each(withTitles(rootCalls))('%s requires the root role', async (_, call) => {
     expect(await outcome(call)).toBe(userEmpty)
     expect(await outcome(call, 'nonsense.1')).toBe(invalidToken)
     expect(await outcome(call, bob)).toBe(denied)
@@ -133,14 +137,14 @@ describe('who may call', () => {
     expect([userEmpty, invalidToken, denied]).not.toContain(allowed)
   })
 
-  test.each(described(aboutKeys))('%s: who may touch the key', async (_, call) => {
+  test.each(withTitles(keyCalls))('%s requires permission on the key', async (_, call) => {
     expect(await outcome(call)).toBe(userEmpty)
     expect(await outcome(call, 'nonsense.1')).toBe(invalidToken)
     expect(await outcome(call, ann)).toBe(denied)
     expect(await outcome(call, root)).toBe('ok')
   })
 
-  test('UserGet: the user, RoleGet: who has the role', async () => {
+  test('UserGet is allowed for that user, and RoleGet for users with that role', async () => {
     expect((await client.call('UserGet', { name: 'ann' }, ann)).roles).toEqual(['some'])
     expect(await client.outcome('UserGet', { name: 'ann' }, bob)).toBe(denied)
     const { perm } = await client.call('RoleGet', { role: 'some' }, ann)
@@ -152,7 +156,7 @@ describe('who may call', () => {
     expect(await client.outcome('RoleGet', { role: 'some' }, bob)).toBe(denied)
   })
 
-  test('Snapshot: administrators', async () => {
+  test('Snapshot requires the root role', async () => {
     const run = async (token?: string) => {
       const stream = client.stream('Maintenance/Snapshot', token)
       await stream.write(rpc.SnapshotRequest.encode({}).finish())
@@ -165,20 +169,24 @@ describe('who may call', () => {
   })
 })
 
-describe('keys', () => {
+describe('key permissions', () => {
   test.each<[call: string, Call, allowed: boolean]>([
-    ['read of what may be read', ['Range', keys('r', 's')], true],
-    ['read beyond it', ['Range', keys('r', 't')], false],
-    ['read of all', ['Range', keys('\0', '\0')], false],
-    ['read of what may be written', ['Range', keys('w')], false],
-    ['put where one may write', ['Put', { key: bytes('w1') }], true],
-    ['put where one may read', ['Put', { key: bytes('r1') }], false],
-    ['put that shows what was', ['Put', { key: bytes('w1'), prev_kv: true }], false],
-    ['put that shows what one may see', ['Put', { key: bytes('b'), prev_kv: true }], true],
-    ['deletion where one may write', ['DeleteRange', keys('w', 'x')], true],
-    ['deletion beyond it', ['DeleteRange', keys('w', 'y')], false],
-    ['deletion that shows what was', ['DeleteRange', { ...keys('w', 'x'), prev_kv: true }], false],
-  ])('a %s', async (_, call, allowed) => {
+    ['read of a readable range', ['Range', keys('r', 's')], true],
+    ['read beyond the readable range', ['Range', keys('r', 't')], false],
+    ['read of all keys', ['Range', keys('\0', '\0')], false],
+    ['read of a write-only key', ['Range', keys('w')], false],
+    ['put of a writable key', ['Put', { key: bytes('w1') }], true],
+    ['put of a read-only key', ['Put', { key: bytes('r1') }], false],
+    ['put with prev_kv of a write-only key', ['Put', { key: bytes('w1'), prev_kv: true }], false],
+    ['put with prev_kv of a read-write key', ['Put', { key: bytes('b'), prev_kv: true }], true],
+    ['deletion of a writable range', ['DeleteRange', keys('w', 'x')], true],
+    ['deletion beyond the writable range', ['DeleteRange', keys('w', 'y')], false],
+    [
+      'deletion with prev_kv of a write-only range',
+      ['DeleteRange', { ...keys('w', 'x'), prev_kv: true }],
+      false,
+    ],
+  ])('are checked for a %s', async (_, call, allowed) => {
     expect(await outcome(call, ann)).toBe(allowed ? 'ok' : denied)
   })
 
@@ -190,13 +198,17 @@ describe('keys', () => {
     target: rpc.Compare_CompareTarget.VERSION,
   })
   test.each<[name: string, Fields<'Txn'>, allowed: boolean]>([
-    ['permitted parts', { compare: [compare('r')], success: [get('b'), put('b')] }, true],
-    ['a hidden compare', { compare: [compare('w')], success: [get('b')] }, false],
-    ['a hidden interval compared', { compare: [compare('r', 't')], success: [get('b')] }, false],
-    ['a hidden read in the branch taken', { success: [get('b'), get('k')] }, false],
-    ['a hidden read in the other branch', { success: [put('b')], failure: [get('k')] }, false],
+    ['only permitted operations', { compare: [compare('r')], success: [get('b'), put('b')] }, true],
+    ['a compare of an unreadable key', { compare: [compare('w')], success: [get('b')] }, false],
+    [
+      'a compare of an unreadable range',
+      { compare: [compare('r', 't')], success: [get('b')] },
+      false,
+    ],
+    ['a forbidden read in the branch taken', { success: [get('b'), get('k')] }, false],
+    ['a forbidden read in the other branch', { success: [put('b')], failure: [get('k')] }, false],
     ['a forbidden put in the other branch', { success: [get('b')], failure: [put('k')] }, false],
-    ['a hidden read in a transaction inside', { success: [nested(get('k'))] }, false],
+    ['a forbidden read in a nested transaction', { success: [nested(get('k'))] }, false],
     [
       'a forbidden put two transactions deep, never reached',
       { failure: [nested(nested(put('k')))] },
@@ -204,22 +216,22 @@ describe('keys', () => {
     ],
     ['a forbidden deletion', { success: [put('b'), { request_delete_range: keys('r') }] }, false],
     [
-      'a deletion that shows what was',
+      'a deletion with prev_kv of a write-only key',
       { success: [{ request_delete_range: { ...keys('w'), prev_kv: true } }] },
       false,
     ],
-  ])('a transaction with %s', async (_, request, allowed) => {
+  ])('are checked for a transaction with %s', async (_, request, allowed) => {
     expect(await client.outcome('Txn', request, ann)).toBe(allowed ? 'ok' : denied)
   })
 
-  test('a refused transaction has changed nothing', async () => {
+  test('a rejected transaction changes nothing', async () => {
     const before = await client.call('Range', keys('b'), root)
     await client.outcome('Txn', { success: [put('b'), put('k')] }, ann)
     const after = await client.call('Range', keys('b'), root)
     expect(after.header?.revision).toBe(before.header?.revision)
   })
 
-  test('a stream of pairs asks as a range does', async () => {
+  test('RangeStream requires the same permissions as Range', async () => {
     const run = async (key: string, token?: string) => {
       const stream = client.stream('KV/RangeStream', token)
       await stream.write(rpc.RangeRequest.encode(rpc.RangeRequest.fromPartial(keys(key))).finish())
@@ -232,7 +244,7 @@ describe('keys', () => {
   })
 })
 
-test('a stream of pairs that outlives a change of roles ends with an error', async () => {
+test('a RangeStream fails if roles change while it is open', async () => {
   const value = Buffer.alloc(64 * 1024)
   const put = (at: number) => client.call('Put', { key: bytes(`r${at}`), value }, root)
   await Promise.all(Array.from({ length: 100 }, (_, at) => put(at)))
@@ -240,20 +252,20 @@ test('a stream of pairs that outlives a change of roles ends with an error', asy
   const request = rpc.RangeRequest.fromPartial(keys('r', 's'))
   await stream.write(rpc.RangeRequest.encode(request).finish())
   stream.end()
-  const answers = stream[Symbol.asyncIterator]()
-  await answers.next()
+  const responses = stream[Symbol.asyncIterator]()
+  await responses.next()
   await client.call('RoleAdd', { name: 'meanwhile' }, root)
   const rest = async () => {
-    while (!(await answers.next()).done);
+    while (!(await responses.next()).done);
   }
   expect(await outcomeOf(rest())).toBe(oldRevision)
   await client.call('DeleteRange', keys('r', 's'), root)
 })
 
 describe('leases', () => {
-  const leaseWith = async (...held: string[]) => {
+  const leaseWith = async (...attachedKeys: string[]) => {
     const { ID } = await client.call('LeaseGrant', { TTL: '600' }, ann)
-    for (const key of held) await client.call('Put', { key: bytes(key), lease: ID }, root)
+    for (const key of attachedKeys) await client.call('Put', { key: bytes(key), lease: ID }, root)
     return ID
   }
 
@@ -262,7 +274,7 @@ describe('leases', () => {
     expect(await client.outcome('LeaseGrant', { TTL: '600' }, bob)).toBe('ok')
   })
 
-  test('can be revoked by who may write all their keys', async () => {
+  test('can be revoked only by a user who may write all their keys', async () => {
     const mixed = await leaseWith('w1', 'k1')
     expect(await client.outcome('LeaseRevoke', { ID: mixed })).toBe(userEmpty)
     expect(await client.outcome('LeaseRevoke', { ID: mixed }, ann)).toBe(denied)
@@ -273,14 +285,14 @@ describe('leases', () => {
     expect(await client.outcome('LeaseRevoke', { ID: await leaseWith() }, bob)).toBe('ok')
   })
 
-  test('take keys only from who may write those that they have', async () => {
+  test('accept a new key only from a user who may write their existing keys', async () => {
     const lease = await leaseWith('k1')
     expect(await client.outcome('Put', { key: bytes('w1'), lease }, ann)).toBe(denied)
     const own = await leaseWith('w2')
     expect(await client.outcome('Put', { key: bytes('w1'), lease: own }, ann)).toBe('ok')
   })
 
-  test('tell their keys to who may read them, their time to any user', async () => {
+  test('report their keys only to users who may read them, and their TTL to any user', async () => {
     const ID = await leaseWith('w1', 'r1')
     expect(await client.outcome('LeaseTimeToLive', { ID, keys: true })).toBe(userEmpty)
     expect(await client.outcome('LeaseTimeToLive', { ID, keys: true }, ann)).toBe(denied)
@@ -290,13 +302,13 @@ describe('leases', () => {
     expect(names.map(String)).toEqual(['r2'])
   })
 
-  test('are listed for who may read the keys of all', async () => {
+  test('can be listed only by a user who may read the keys of all leases', async () => {
     await leaseWith('k1')
     expect(await client.outcome('LeaseLeases', {}, ann)).toBe(denied)
     expect(await client.outcome('LeaseLeases', {}, root)).toBe('ok')
   })
 
-  test('are kept alive by who may write their keys', async () => {
+  test('can be kept alive only by a user who may write their keys', async () => {
     const keepAlive = async (ID: string, token?: string) => {
       const stream = client.stream('Lease/LeaseKeepAlive', token)
       await stream.write(rpc.LeaseKeepAliveRequest.encode({ ID }).finish())
@@ -312,7 +324,7 @@ describe('leases', () => {
     expect(await outcomeOf(keepAlive(ID, ann))).toBe('ok')
   })
 
-  test('end by themselves while authentication is on', async () => {
+  test('expire while authentication is enabled', async () => {
     const { ID } = await client.call('LeaseGrant', { TTL: '4' }, ann)
     const { header } = await client.call('Put', { key: bytes('w9'), lease: ID }, ann)
     const watch = client.stream('Watch/Watch', root)
@@ -334,10 +346,10 @@ describe('leases', () => {
 describe('watches', () => {
   class Watch {
     readonly #stream
-    readonly #answers
+    readonly #responses
     constructor(token?: string) {
       this.#stream = client.stream('Watch/Watch', token)
-      this.#answers = this.#stream[Symbol.asyncIterator]()
+      this.#responses = this.#stream[Symbol.asyncIterator]()
     }
     async create(key: string, end = ''): Promise<rpc.WatchResponse> {
       const create_request = keys(key, end)
@@ -347,38 +359,38 @@ describe('watches', () => {
       return this.next()
     }
     async next(): Promise<rpc.WatchResponse> {
-      const { value } = await this.#answers.next()
+      const { value } = await this.#responses.next()
       return rpc.WatchResponse.decode(value as Buffer)
     }
     [Symbol.dispose](): void {
       this.#stream.cancel()
     }
   }
-  const refusal = (cancel_reason: string) => ({
+  const rejection = (cancel_reason: string) => ({
     watch_id: '-1',
     created: true,
     canceled: true,
     cancel_reason,
   })
   const reason = (text: string) => {
-    const [status, ...words] = text.split(': ')
-    return `rpc error: code = ${status} desc = ${words.join(': ')}`
+    const [status, ...messageParts] = text.split(': ')
+    return `rpc error: code = ${status} desc = ${messageParts.join(': ')}`
   }
 
-  test('are refused with the reason of a range, and the stream goes on', async () => {
-    using nobody = new Watch()
-    expect(await nobody.create('r')).toMatchObject(refusal(reason(userEmpty)))
+  test('are rejected with the same error as a range, and the stream stays open', async () => {
+    using anonymous = new Watch()
+    expect(await anonymous.create('r')).toMatchObject(rejection(reason(userEmpty)))
     using unknown = new Watch('nonsense.1')
-    expect(await unknown.create('r')).toMatchObject(refusal(reason(invalidToken)))
+    expect(await unknown.create('r')).toMatchObject(rejection(reason(invalidToken)))
     using anns = new Watch(ann)
-    expect(await anns.create('k')).toMatchObject(refusal(reason(denied)))
-    expect(await anns.create('r', 't')).toMatchObject(refusal(reason(denied)))
-    expect(await anns.create('r', '\0')).toMatchObject(refusal(reason(denied)))
-    expect(await anns.create('')).toMatchObject(refusal(reason(denied)))
+    expect(await anns.create('k')).toMatchObject(rejection(reason(denied)))
+    expect(await anns.create('r', 't')).toMatchObject(rejection(reason(denied)))
+    expect(await anns.create('r', '\0')).toMatchObject(rejection(reason(denied)))
+    expect(await anns.create('')).toMatchObject(rejection(reason(denied)))
     expect(await anns.create('r', 's')).toMatchObject({ created: true, canceled: false })
   })
 
-  test('go on when the right to begin them is gone', async () => {
+  test('keep running after their user is deleted', async () => {
     await client.call('RoleAdd', { name: 'short' }, root)
     await grant('short', READ, 'v')
     const carl = await addUser('carl', 'short')
@@ -387,14 +399,14 @@ describe('watches', () => {
     await client.call('UserDelete', { name: 'carl' }, root)
     await client.call('Put', { key: bytes('v'), value: bytes('seen') }, root)
     expect((await watch.next()).events[0]?.kv?.value.toString()).toBe('seen')
-    expect(await watch.create('v')).toMatchObject(refusal(reason(invalidToken)))
+    expect(await watch.create('v')).toMatchObject(rejection(reason(invalidToken)))
   })
 })
 
 describe('a token', () => {
-  const range = (shown: Record<string, string>) => client.outcome('Range', keys('r'), shown)
+  const range = (metadata: Record<string, string>) => client.outcome('Range', keys('r'), metadata)
 
-  test('is taken from either name, with or without Bearer', async () => {
+  test('is read from the token or authorization header, with or without Bearer', async () => {
     expect(await range({ token: ann })).toBe('ok')
     expect(await range({ token: `Bearer ${ann}` })).toBe('ok')
     expect(await range({ authorization: ann })).toBe('ok')
@@ -404,14 +416,14 @@ describe('a token', () => {
     expect(await range({ token: '' })).toBe(invalidToken)
   })
 
-  test('carries the index of its login and changes each time', async () => {
+  test('contains the log index of its login and differs for each login', async () => {
     const again = await client.logIn('ann', "ann's")
     expect(again).toMatch(/^[A-Za-z]{16}\.\d+$/)
     expect(again).not.toBe(ann)
     expect(Number(again.split('.')[1])).toBeGreaterThan(Number(ann.split('.')[1]))
   })
 
-  test('is worth nothing once the password changed', async () => {
+  test('is invalid after the password changes', async () => {
     const dora = await addUser('dora', 'some')
     expect(await range({ token: dora })).toBe('ok')
     await client.call('UserChangePassword', { name: 'dora', password: 'new' }, root)
@@ -420,7 +432,7 @@ describe('a token', () => {
     expect(await range({ token: await client.logIn('dora', 'new') })).toBe('ok')
   })
 
-  test('goes by the roles of now, not of its login', async () => {
+  test('uses the current roles of the user, not those at login', async () => {
     const emil = await addUser('emil')
     expect(await range({ token: emil })).toBe(denied)
     await client.call('UserGrantRole', { user: 'emil', role: 'some' }, root)
@@ -432,41 +444,41 @@ describe('logging in', () => {
   const failed = 'InvalidArgument: etcdserver: authentication failed, invalid user ID or password'
   const logIn = (name: string, password: string) => outcomeOf(client.logIn(name, password))
 
-  test('is refused for a wrong password and for an unknown user alike', async () => {
+  test('fails with the same error for a wrong password and an unknown user', async () => {
     expect(await logIn('ann', 'wrong')).toBe(failed)
     expect(await logIn('ann', '')).toBe(failed)
     expect(await logIn('zoe', "ann's")).toBe(failed)
     expect(await logIn('', '')).toBe(failed)
   })
 
-  test('is not for users without a password', async () => {
+  test('fails for a user without a password', async () => {
     const options = { no_password: true }
     await client.call('UserAdd', { name: 'certified', options }, root)
     const text = 'Unknown: auth: authentication failed, password was given for no password user'
     expect(await logIn('certified', 'x')).toBe(text)
   })
 
-  test('works with an empty password given at first, but not with one given later', async () => {
+  test('accepts an empty password set at creation, but not one set by a password change', async () => {
     await client.call('UserAdd', { name: 'empty', password: '' }, root)
     expect(await logIn('empty', '')).toBe('ok')
     await client.call('UserChangePassword', { name: 'empty', password: '' }, root)
     expect(await logIn('empty', '')).toBe(failed)
   })
 
-  test('needs a password that can be hashed', async () => {
+  test("requires a password within bcrypt's limit of 72 bytes", async () => {
     const text = 'Unknown: bcrypt: password length exceeds 72 bytes'
     const password = 'x'.repeat(73)
     expect(await client.outcome('UserAdd', { name: 'long', password }, root)).toBe(text)
     expect(await client.outcome('UserChangePassword', { name: 'ann', password }, root)).toBe(text)
   })
 
-  test('never puts a password into the log', async () => {
+  test('never writes a password to the log', async () => {
     await client.call('UserAdd', { name: 'secretive', password: 'whisper it' }, root)
     await client.logIn('secretive', 'whisper it')
     expect(server.log.join('\n')).not.toContain('whisper it')
   })
 
-  test('many at once do not stand in the way of a read', async () => {
+  test('does not block a read when many logins run concurrently', async () => {
     const logins = Array.from({ length: 30 }, () => client.logIn('ann', "ann's"))
     const isFirst = await Promise.race([
       client.call('Range', keys('r'), ann).then(() => true),
@@ -477,7 +489,7 @@ describe('logging in', () => {
   })
 })
 
-describe('texts', () => {
+describe('error texts', () => {
   test.each<[text: string, Call]>([
     ['FailedPrecondition: etcdserver: user name already exists', ['UserAdd', { name: 'ann' }]],
     [userEmpty, ['UserAdd', { name: '' }]],
@@ -511,7 +523,7 @@ describe('texts', () => {
     expect(await outcome(call, root)).toBe(text)
   })
 
-  test('of an administrator who was deleted meanwhile: unknown token', async () => {
+  test('the token of a deleted administrator is reported as invalid', async () => {
     const gone = await addUser('gone', 'root')
     expect(await client.outcome('UserList', {}, gone)).toBe('ok')
     await client.call('UserDelete', { name: 'gone' }, root)
@@ -520,7 +532,7 @@ describe('texts', () => {
 })
 
 describe('headers and status', () => {
-  test('every answer has a header with the revision, which auth changes leave alone', async () => {
+  test('every response header carries the store revision, which auth changes do not increase', async () => {
     const before = await client.call('Range', keys('r'), root)
     const { header } = await client.call('UserAdd', { name: 'header', password: 'p' }, root)
     expect(header).toEqual(before.header)
@@ -532,12 +544,12 @@ describe('headers and status', () => {
       ['AuthStatus', {}],
     ]
     for (const [method, fields] of names) {
-      const answer = await client.call(method, fields, root)
-      expect((answer as { header?: object }).header, method).toEqual(before.header)
+      const response = await client.call(method, fields, root)
+      expect((response as { header?: object }).header, method).toEqual(before.header)
     }
   })
 
-  test('the status tells the auth revision, which every change raises by one', async () => {
+  test('AuthStatus reports the auth revision, which each change increases by one', async () => {
     const before = await client.call('AuthStatus', {})
     expect(before.enabled).toBe(true)
     await client.call('RoleAdd', { name: 'counted' }, root)
@@ -547,11 +559,11 @@ describe('headers and status', () => {
   })
 })
 
-describe('a server of its own', () => {
+describe('a dedicated server', () => {
   const rootPassword = 'of all'
-  async function enabled(
+  async function startWithAuth(
     config: Partial<ServerConfig> = {},
-  ): Promise<{ server: Embedded; client: TokenClient }> {
+  ): Promise<{ server: EmbeddedServer; client: TokenClient }> {
     const own = await startEmbedded({ config: { bcryptCost: 4, ...config } })
     const client = new TokenClient(own.port)
     await client.call('UserAdd', { name: 'root', password: rootPassword })
@@ -560,7 +572,7 @@ describe('a server of its own', () => {
     return { server: own, client }
   }
 
-  test('is open until enabled, which needs root, and after it is disabled', async () => {
+  test('requires a root user to enable auth, and is open before that and after auth is disabled', async () => {
     await using own = await startEmbedded({ storage: 'memory', config: { bcryptCost: 4 } })
     await using to = new TokenClient(own.port)
     const off = 'FailedPrecondition: etcdserver: authentication is not enabled'
@@ -582,8 +594,8 @@ describe('a server of its own', () => {
     expect(await to.outcome('Put', { key: bytes('k') }, token)).toBe(invalidToken)
   })
 
-  test('knows its users after a restart, but no tokens', async () => {
-    const { server: own, client: first } = await enabled()
+  test('keeps its users across a restart but invalidates tokens', async () => {
+    const { server: own, client: first } = await startWithAuth()
     await using _ = own
     const token = await first.logIn('root', rootPassword)
     await first.call('RoleAdd', { name: 'r' }, token)
@@ -604,13 +616,14 @@ describe('a server of its own', () => {
     expect({ isOn, authRevision }).toEqual({ isOn: true, authRevision: before.authRevision })
   })
 
-  test('does not let a password in that is changed while it is checked', async () => {
-    const { server: own, client: to } = await enabled({ bcryptCost: 9 })
+  test('rejects a password that is changed while it is being verified', async () => {
+    const { server: own, client: to } = await startWithAuth({ bcryptCost: 9 })
     await using _ = own
     await using __ = to
     const token = await to.logIn('root', rootPassword)
     await to.call('UserAdd', { name: 'u', password: 'old' }, token)
-    // The new password is hashed first; the old one is found right before the change is applied.
+    // The new password is hashed first, so the old one is verified just before the change is
+    // applied.
     const [changed, old] = await Promise.all([
       to.outcome('UserChangePassword', { name: 'u', password: 'new' }, token),
       outcomeOf(to.logIn('u', 'old')),
@@ -620,14 +633,14 @@ describe('a server of its own', () => {
     expect(await outcomeOf(to.logIn('u', 'new'))).toBe('ok')
   })
 
-  test('has lost nothing of them after it was killed', async () => {
-    const { server: own, client: to } = await enabled()
+  test('keeps users and roles after a crash', async () => {
+    const { server: own, client: to } = await startWithAuth()
     await using _ = own
     await using __ = to
     const token = await to.logIn('root', rootPassword)
     await to.call('UserAdd', { name: 'u', password: 'p' }, token)
     await to.call('UserGrantRole', { user: 'u', role: 'root' }, token)
-    // The directory as it is now: what a checkpoint would write is in the log only.
+    // Copy the live directory. The changes that a checkpoint would write exist only in the WAL.
     const dataDir = `${own.dataDir}-copy`
     await cp(own.dataDir, dataDir, { recursive: true })
     await rm(path.join(dataDir, 'member/tsctl.lock'))
@@ -638,10 +651,10 @@ describe('a server of its own', () => {
     expect(await toSecond.outcome('UserList', {})).toBe(userEmpty)
   })
 
-  test('refuses a signed token after users or roles changed, for keys only', async () => {
+  test('rejects a JWT after users or roles change, but only for key requests', async () => {
     const privateKeyFile = `${import.meta.dirname}/../../fixtures/tls/server.key`
     const authToken = { kind: 'jwt', signMethod: 'ES256', ttlMs: 300_000, privateKeyFile } as const
-    const { server: own, client: to } = await enabled({ authToken })
+    const { server: own, client: to } = await startWithAuth({ authToken })
     await using _ = own
     await using __ = to
     const token = await to.logIn('root', rootPassword)
@@ -669,7 +682,7 @@ describe('a server of its own', () => {
     expect(await to.outcome('Put', { key: bytes('k') }, fresh)).toBe('ok')
   })
 
-  test('does not start with tokens that it cannot make', async () => {
+  test('fails to start if the JWT signing key cannot be read', async () => {
     const privateKeyFile = '/nowhere'
     const authToken = { kind: 'jwt', signMethod: 'RS256', ttlMs: 1, privateKeyFile } as const
     await expect(startEmbedded({ config: { authToken } })).rejects.toThrow(

@@ -1,4 +1,4 @@
-// When a leader compacts by itself, and what its log says, on a clock that is moved by hand.
+// Tests when a leader compacts automatically and what it logs, using a manual clock.
 import { expect, test } from 'vitest'
 import { silentLog } from '../../src/platform/log.js'
 import { EtcdError } from '../../src/protocol/etcd/rpc-errors.js'
@@ -7,12 +7,12 @@ import { newManualClock } from '../support/manual-clock.js'
 
 const minute = 60_000
 
-function compacting(
+function startCompactor(
   config: Parameters<typeof startAutoCompaction>[0],
-  answer: (revision: number) => Promise<unknown> = async () => {},
+  onCompact: (revision: number) => Promise<unknown> = async () => {},
 ) {
   const clock = newManualClock()
-  const asked: number[] = []
+  const requestedRevisions: number[] = []
   const warnings: string[] = []
   const store = { revision: 100 }
   startAutoCompaction(config, {
@@ -21,47 +21,50 @@ function compacting(
     revision: () => store.revision,
     isLeader: () => true,
     compact(revision) {
-      asked.push(revision)
-      return answer(revision)
+      requestedRevisions.push(revision)
+      return onCompact(revision)
     },
   })
-  /** Lets what was answered meanwhile arrive. */
-  const pass = async (ms: number) => {
-    for (let left = ms; left > 0; left -= minute) {
-      clock.advance(Math.min(left, minute))
+  /**
+   * Advances the clock a minute at a time, letting pending compaction results settle after each
+   * step.
+   */
+  const advance = async (ms: number) => {
+    for (let remainingMs = ms; remainingMs > 0; remainingMs -= minute) {
+      clock.advance(Math.min(remainingMs, minute))
       await Promise.resolve()
       await Promise.resolve()
     }
   }
-  return { asked, warnings, store, pass }
+  return { requestedRevisions, warnings, store, advance }
 }
 
 const periodic = { autoCompactionMode: 'periodic', autoCompactionRetention: 10 * minute } as const
 const byRevision = { autoCompactionMode: 'revision', autoCompactionRetention: 40 } as const
 
 test.each([periodic, byRevision])('an idle store is compacted once: %o', async (config) => {
-  const { asked, warnings, store, pass } = compacting(config)
-  await pass(60 * minute)
-  expect(asked).toHaveLength(1)
+  const { requestedRevisions, warnings, store, advance } = startCompactor(config)
+  await advance(60 * minute)
+  expect(requestedRevisions).toHaveLength(1)
   store.revision = 200
-  await pass(60 * minute)
-  expect(asked).toHaveLength(2)
+  await advance(60 * minute)
+  expect(requestedRevisions).toHaveLength(2)
   expect(warnings).toEqual([])
 })
 
-test('what somebody else has compacted is neither a failure nor tried again', async () => {
-  const { asked, warnings, pass } = compacting(periodic, async () => {
+test('a revision that is already compacted causes no warning and no retry', async () => {
+  const { requestedRevisions, warnings, advance } = startCompactor(periodic, async () => {
     throw new EtcdError('compacted')
   })
-  await pass(60 * minute)
-  expect([asked, warnings]).toEqual([[100], []])
+  await advance(60 * minute)
+  expect([requestedRevisions, warnings]).toEqual([[100], []])
 })
 
-test('what failed is tried again', async () => {
-  const { asked, warnings, pass } = compacting(periodic, async () => {
+test('a failed compaction is logged and retried', async () => {
+  const { requestedRevisions, warnings, advance } = startCompactor(periodic, async () => {
     throw new EtcdError('timeout')
   })
-  await pass(35 * minute)
-  expect(asked).toEqual([100, 100, 100])
+  await advance(35 * minute)
+  expect(requestedRevisions).toEqual([100, 100, 100])
   expect(warnings).toContain('failed auto periodic compaction')
 })

@@ -1,8 +1,9 @@
-// What a member is not started with, in etcd's words (server/embed/config.go: Validate).
+// Tests the validation and defaults of the server configuration. The error messages are etcd's
+// (server/embed/config.go: Validate).
 import { expect, test } from 'vitest'
 import { ConfigError, type ServerConfig, serverConfig } from '../../src/server/config.js'
 
-const refused: readonly (readonly [given: Partial<ServerConfig>, problem: string])[] = [
+const invalidConfigs: readonly (readonly [given: Partial<ServerConfig>, problem: string])[] = [
   [{ heartbeatIntervalMs: 0 }, '--heartbeat-interval must be >0 (set to 0ms)'],
   [{ electionTimeoutMs: 0 }, '--election-timeout must be >0 (set to 0ms)'],
   [{ maxRequestBytes: 0 }, '--max-request-bytes=0 would reject every request'],
@@ -40,11 +41,11 @@ const refused: readonly (readonly [given: Partial<ServerConfig>, problem: string
   ],
 ]
 
-test.each(refused)('%o is refused', (given, problem) => {
-  expect(() => serverConfig(given)).toThrow(new ConfigError(problem))
+test.each(invalidConfigs)('%o is rejected', (settings, problem) => {
+  expect(() => serverConfig(settings)).toThrow(new ConfigError(problem))
 })
 
-test('blanks around a URL and the slash of a browser behind it do not count', () => {
+test('ignores whitespace around a URL and a trailing slash', () => {
   const listenClientUrls = ['http://127.0.0.1:2379/', ' http://[::1]:2379']
   expect(serverConfig({ listenClientUrls })).toMatchObject({
     listenClientUrls: ['http://127.0.0.1:2379', 'http://[::1]:2379'],
@@ -52,16 +53,16 @@ test('blanks around a URL and the slash of a browser behind it do not count', ()
   })
 })
 
-test('what follows from other settings follows them', () => {
-  const given = { name: 'm1', initialAdvertisePeerUrls: ['http://a:1', 'http://b:2'] }
-  expect(serverConfig({ ...given, listenClientUrls: ['http://c:3'] })).toMatchObject({
+test('derives defaults from related settings', () => {
+  const settings = { name: 'm1', initialAdvertisePeerUrls: ['http://a:1', 'http://b:2'] }
+  expect(serverConfig({ ...settings, listenClientUrls: ['http://c:3'] })).toMatchObject({
     dataDir: 'm1.etcd',
     initialCluster: 'm1=http://a:1,m1=http://b:2',
     advertiseClientUrls: ['http://c:3'],
   })
 })
 
-test('zero is the default where nothing would work with it', () => {
+test('zero selects the default for settings where zero is unusable', () => {
   const zeros = {
     snapshotCount: 0,
     snapshotCatchupEntries: 0,

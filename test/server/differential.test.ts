@@ -1,23 +1,23 @@
-// The bundled server against a real etcd: the same requests, made up from a seed, one after the
-// other; the answers must be equal. Where 3.7, which is what we are, differs from the 3.4 that we
-// compare with, version-differences.ts says how, and nowhere else.
+// Compares the bundled server with a real etcd. Both receive the same seeded random requests, one
+// at a time, and their responses must be equal. The bundled server implements etcd 3.7, while the
+// reference is 3.4; the known differences are listed only in `responseDifferences`.
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { Connection } from '../../src/connection/connect.js'
 import { connected, type Disposable } from '../connection/connecting.js'
 import { seededRandom } from '../support/cutting-proxy.js'
-import { type Embedded, startEmbedded } from '../support/embedded.js'
+import { type EmbeddedServer, startEmbedded } from '../support/embedded.js'
 import { describeWithEtcd, type RealEtcd, startRealEtcd } from '../support/real-etcd.js'
-import { type Known, type RandomRequest, randomRequest } from './random-requests.js'
-import { answerDifferences } from './version-differences.js'
+import { type KnownState, type RandomRequest, randomRequest } from './random-requests.js'
+import { responseDifferences } from './version-differences.js'
 
 const requestsPerSeed = 400
 
 describeWithEtcd('the bundled server and a real etcd', () => {
-  let embedded: Embedded
+  let embedded: EmbeddedServer
   let etcd: RealEtcd
   let ours: Disposable<Connection>
   let theirs: Disposable<Connection>
-  const known: Known = { revision: 1, compactRevision: -1, deletions: new Set() }
+  const known: KnownState = { revision: 1, compactRevision: -1, deletions: new Set() }
 
   beforeAll(async () => {
     embedded = await startEmbedded()
@@ -32,23 +32,23 @@ describeWithEtcd('the bundled server and a real etcd', () => {
     await etcd?.[Symbol.asyncDispose]()
   })
 
-  test.each([1, 2, 3, 4, 5, 6, 7, 8])('give the same answers (seed %i)', async (seed) => {
+  test.each([1, 2, 3, 4, 5, 6, 7, 8])('return the same responses (seed %i)', async (seed) => {
     const random = seededRandom(seed)
     const kinds = new Map<string, number>()
     for (let at = 0; at < requestsPerSeed; at++) {
-      const made = randomRequest(random, known)
-      const [our, their] = await Promise.all([answer(made, ours), answer(made, theirs)])
-      expect(our, describeRequest(made, at)).toEqual(their)
-      learn(made, our)
-      const kind = 'error' in our ? `${made.name} refused` : made.name
+      const generated = randomRequest(random, known)
+      const [our, their] = await Promise.all([execute(generated, ours), execute(generated, theirs)])
+      expect(our, describeRequest(generated, at)).toEqual(their)
+      updateKnownState(generated, our)
+      const kind = 'error' in our ? `${generated.name} refused` : generated.name
       kinds.set(kind, (kinds.get(kind) ?? 0) + 1)
     }
-    // Most requests have an effect; refusals alone would prove little.
+    // Most requests must succeed, because comparing only errors would verify little.
     expect(kinds.get('put')).toBeGreaterThan(kinds.get('put refused') ?? 0)
     expect(kinds.get('txn')).toBeGreaterThan(20)
   })
 
-  function learn({ name, request }: RandomRequest, result: Answer): void {
+  function updateKnownState({ name, request }: RandomRequest, result: Result): void {
     const { header, ...rest } = result as { header?: { revision: string } }
     const before = known.revision
     if (header !== undefined) known.revision = Number(header.revision)
@@ -60,33 +60,36 @@ describeWithEtcd('the bundled server and a real etcd', () => {
   }
 })
 
-type Answer = Record<string, unknown>
+type Result = Record<string, unknown>
 
-async function answer({ name, request, send }: RandomRequest, to: Connection): Promise<Answer> {
+async function execute(
+  { name, request, send }: RandomRequest,
+  connection: Connection,
+): Promise<Result> {
   try {
-    return sameForBoth(name, request, await send(to))
+    return normalize(name, request, await send(connection))
   } catch (error) {
     return { error: (error as Error).message }
   }
 }
 
-/** Takes out what cannot be equal, and what is known to differ between versions. */
-function sameForBoth(name: string, request: object, response: object): Answer {
-  const plain: Answer = JSON.parse(JSON.stringify(response))
-  // Every cluster has ids and terms of its own.
-  if (plain.header) plain.header = { revision: (plain.header as Answer).revision }
-  // Time goes on between two requests; keys have no order.
+/** Removes the fields that cannot be equal and those known to differ between versions. */
+function normalize(name: string, request: object, response: object): Result {
+  const normalized: Result = JSON.parse(JSON.stringify(response))
+  // Each cluster has its own IDs and terms.
+  if (normalized.header) normalized.header = { revision: (normalized.header as Result).revision }
+  // Time passes between the two requests, and the keys of a lease are unordered.
   if (name === 'timeToLive') {
-    delete plain.TTL
-    plain.keys = (plain.keys as unknown[]).map((key) => JSON.stringify(key)).toSorted()
+    delete normalized.TTL
+    normalized.keys = (normalized.keys as unknown[]).map((key) => JSON.stringify(key)).toSorted()
   }
   if (name === 'leases') {
-    plain.leases = (plain.leases as Answer[]).map(({ ID }) => ID).toSorted()
+    normalized.leases = (normalized.leases as Result[]).map(({ ID }) => ID).toSorted()
   }
-  for (const { methods, level } of answerDifferences) {
-    if (methods.includes(name)) level(request as Answer, plain)
+  for (const { methods, normalize } of responseDifferences) {
+    if (methods.includes(name)) normalize(request as Result, normalized)
   }
-  return plain
+  return normalized
 }
 
 function describeRequest({ name, request }: RandomRequest, at: number): string {

@@ -1,5 +1,6 @@
-// A full disk of a member that is alone: it refuses writes, may be stopped, and has everything when
-// it starts again. Of a member among others: ../conformance/cluster-full-disk.test.ts.
+// Tests a single-member cluster with a full disk: the member rejects writes, can be stopped, and
+// has all its data after a restart. The conformance tests cover a full disk in a multi-member
+// cluster.
 import { expect, test } from 'vitest'
 import { systemFiles } from '../../src/platform/files.js'
 import { connected, failure } from '../connection/connecting.js'
@@ -12,19 +13,19 @@ const put = async (endpoint: string, key: string, deadlineMs = 60_000) => {
   await connection.kv.put({ key: Buffer.from(key), value: Buffer.from('v') }, { deadlineMs })
 }
 
-const health = async (endpoint: string): Promise<unknown> => {
-  const answer = await fetch(`http://${endpoint}/health`)
-  return ((await answer.json()) as { reason: string }).reason
+const healthReason = async (endpoint: string): Promise<unknown> => {
+  const response = await fetch(`http://${endpoint}/health`)
+  return ((await response.json()) as { reason: string }).reason
 }
 
-const keys = async (endpoint: string, more = {}) => {
+const listKeys = async (endpoint: string, more = {}) => {
   await using connection = await connected(endpoint)
   const all = { key: Buffer.alloc(1), range_end: Buffer.alloc(1) }
   const { kvs } = await connection.kv.range({ ...all, ...more }, { deadlineMs: 60_000 })
   return kvs.map(({ key }) => key.toString())
 }
 
-test('a member that is stopped while its disk is full has everything afterwards', async () => {
+test('a member that is stopped while its disk is full keeps all its data', async () => {
   const disk = fillingFiles(systemFiles)
   await using embedded = await startEmbedded({ files: disk })
   await put(embedded.endpoint, 'a')
@@ -32,26 +33,27 @@ test('a member that is stopped while its disk is full has everything afterwards'
   await embedded.stop()
   disk.isFull = false
   await embedded.restart()
-  expect(await keys(embedded.endpoint)).toEqual(['a'])
+  expect(await listKeys(embedded.endpoint)).toEqual(['a'])
 })
 
-test('a member that is alone reads while its disk is full, and writes again afterwards', async () => {
+test('a single member serves reads while its disk is full and accepts writes again afterwards', async () => {
   const disk = fillingFiles(systemFiles)
   await using embedded = await startEmbedded({ files: disk })
   await put(embedded.endpoint, 'a')
   disk.isFull = true
-  // It is in the log of the member, which waits for room: nobody can say yet whether it is done.
-  const unsure = failure(put(embedded.endpoint, 'unsure', 500))
-  // Some of these come before the member finds out that its disk is full, some after it.
-  const reads = Array.from({ length: 20 }, () => keys(embedded.endpoint))
-  for (const found of await Promise.all(reads)) expect(found).toEqual(['a'])
-  await unsure
-  const refusal = await failure(put(embedded.endpoint, 'refused'))
-  expect(refusal.message).toBe('etcdserver: no space left on the disk of this member')
-  expect(await health(embedded.endpoint)).toBe('DISK FULL')
-  expect(await keys(embedded.endpoint)).toEqual(['a'])
+  // This put is in the member's log, which is waiting for free space, so its outcome is still
+  // unknown.
+  const pendingPut = failure(put(embedded.endpoint, 'unsure', 500))
+  // Some of these reads arrive before the member detects the full disk, and some after.
+  const reads = Array.from({ length: 20 }, () => listKeys(embedded.endpoint))
+  for (const keyNames of await Promise.all(reads)) expect(keyNames).toEqual(['a'])
+  await pendingPut
+  const error = await failure(put(embedded.endpoint, 'refused'))
+  expect(error.message).toBe('etcdserver: no space left on the disk of this member')
+  expect(await healthReason(embedded.endpoint)).toBe('DISK FULL')
+  expect(await listKeys(embedded.endpoint)).toEqual(['a'])
   disk.isFull = false
   await eventually('it takes writes again', () => put(embedded.endpoint, 'b').then(() => true))
-  expect(await keys(embedded.endpoint)).toEqual(['a', 'b', 'unsure'])
-  expect(await health(embedded.endpoint)).toBe('')
+  expect(await listKeys(embedded.endpoint)).toEqual(['a', 'b', 'unsure'])
+  expect(await healthReason(embedded.endpoint)).toBe('')
 })

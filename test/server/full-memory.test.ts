@@ -1,5 +1,6 @@
-// A server that is filled until its memory is full: it refuses writes while it can still start
-// again and delete every key, and takes writes again once they are gone.
+// Tests a server that is filled until it reaches its memory limit. It must reject writes while it
+// still has enough memory to restart and delete every key, and accept writes again once the keys
+// are deleted.
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
@@ -7,18 +8,21 @@ import { expect, onTestFinished, test } from 'vitest'
 import type { Connection } from '../../src/connection/connect.js'
 import { MemoryBudget } from '../../src/server/quota.js'
 import { connected, failure } from '../connection/connecting.js'
-import { memoryGroup } from '../support/control-group.js'
+import { createMemoryGroup } from '../support/control-group.js'
 import { binary } from '../support/program.js'
-import { type Limits, startServerProcess } from '../support/server-process.js'
+import { type ProcessLimits, startServerProcess } from '../support/server-process.js'
 import { allowSlowTests } from '../support/timeouts.js'
 
 allowSlowTests()
 
-const everything = { key: Buffer.from([0]), range_end: Buffer.from([0]) }
+const allKeys = { key: Buffer.from([0]), range_end: Buffer.from([0]) }
 
 const put = ({ kv }: Connection, key: string) => kv.put({ key: Buffer.from(key) })
 
-/** Writes a hundred keys at a time, many at once, until there is no more room. */
+/**
+ * Writes concurrent transactions of 100 keys until the server rejects them. Returns the number of
+ * keys written.
+ */
 async function fill({ kv }: Connection): Promise<number> {
   let next = 0
   let count = 0
@@ -36,7 +40,7 @@ async function fill({ kv }: Connection): Promise<number> {
   return count
 }
 
-async function isUsableWhenFull(limits: Limits): Promise<void> {
+async function expectUsableWhenFull(limits: ProcessLimits): Promise<void> {
   const dir = await mkdtemp(path.join(tmpdir(), 'memory-'))
   onTestFinished(() => rm(dir, { recursive: true, force: true }))
   const start = () => startServerProcess([`--data-dir=${dir}/data`], limits)
@@ -53,10 +57,10 @@ async function isUsableWhenFull(limits: Limits): Promise<void> {
 
   await using second = await start()
   await using again = await connected(second.endpoint)
-  const kept = await again.kv.range({ ...everything, count_only: true })
-  expect(kept.count).toBe(String(count))
+  const stored = await again.kv.range({ ...allKeys, count_only: true })
+  expect(stored.count).toBe(String(count))
   expect((await failure(put(again, 'more'))).message).toContain('no room left in the memory')
-  const { deleted, header } = await again.kv.deleteRange(everything)
+  const { deleted, header } = await again.kv.deleteRange(allKeys)
   expect(deleted).toBe(String(count))
   await again.kv.compact({ revision: header?.revision ?? '0', physical: true })
   const { alarms } = await again.maintenance.alarm({ action: 0 })
@@ -66,16 +70,18 @@ async function isUsableWhenFull(limits: Limits): Promise<void> {
   await put(again, 'more')
 }
 
-// Only Node has a limit that can be set.
+// Only Node has a configurable heap limit.
 test.skipIf(binary)(
-  'a server whose heap is full lives, starts again, and takes writes after deletions',
-  () => isUsableWhenFull({ heapMb: 48 }),
+  'a server with a full heap survives, restarts, and accepts writes after deletions',
+  () => expectUsableWhenFull({ heapMb: 48 }),
 )
 
-test('a server does the same in a container with little memory', async ({ skip }) => {
-  using group = memoryGroup(192 * 1024 * 1024)
-  if (group === undefined) skip('this machine lets nobody make a control group')
-  else await isUsableWhenFull({ group })
+test('a server at its container memory limit survives, restarts, and accepts writes after deletions', async ({
+  skip,
+}) => {
+  using group = createMemoryGroup(192 * 1024 * 1024)
+  if (group === undefined) skip('cgroups cannot be created on this machine')
+  else await expectUsableWhenFull({ group })
 })
 
 test.each([
@@ -89,12 +95,13 @@ test.each([
   expect([isFull(0), isFull(20e6)]).toEqual([false, true])
 })
 
-// Its runtime gives a limit of the heap that is none; Node's is known.
-test.runIf(binary)('a machine with room takes keys whose names are 600 MB', async () => {
+// The runtime of the standalone binary reports a heap limit that does not really apply; Node's
+// limit is accurate.
+test.runIf(binary)('a machine with enough memory accepts 600 MB of key names', async () => {
   await using server = await startServerProcess(['--data-dir='])
   await using client = await connected(server.endpoint)
   const rest = 'x'.repeat(1_400_000)
   for (let at = 0; at < 430; at++) await put(client, `${at} ${rest}`)
-  const { count } = await client.kv.range({ ...everything, count_only: true })
+  const { count } = await client.kv.range({ ...allKeys, count_only: true })
   expect(count).toBe('430')
 })

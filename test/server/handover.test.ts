@@ -1,19 +1,19 @@
-// Who is handed the leadership when a leader stops.
+// Tests which member a stopping leader transfers its leadership to.
 import { describe, expect, test } from 'vitest'
 import { chooseSuccessor } from '../../src/server/leadership.js'
 import type { ProgressView } from '../../src/server/raft/raw-node.js'
 
-interface Other {
+interface Peer {
   id: bigint
   isLearner?: boolean
-  /** Clock time since when it is connected. */
+  /** The clock time at which the member connected. */
   since?: number
   match?: number
   state?: ProgressView['state']
 }
 
-function successorAmong(...others: Other[]): bigint | undefined {
-  const records = [{ id: 1n }, ...others].map(({ id, isLearner = false }: Other) => {
+function successorAmong(...others: Peer[]): bigint | undefined {
+  const records = [{ id: 1n }, ...others].map(({ id, isLearner = false }: Peer) => {
     return { id, isLearner, name: '', peerUrls: [], clientUrls: [] }
   })
   const membership = { list: () => records }
@@ -31,20 +31,20 @@ describe('the successor of a leader', () => {
     expect(successorAmong({ id: 2n, since: 20 }, longest, { id: 4n, since: 30 })).toBe(3n)
   })
 
-  test('is no learner', () => {
+  test('is never a learner', () => {
     const learner = { id: 2n, since: 10, isLearner: true }
     expect(successorAmong(learner, { id: 3n, since: 20 })).toBe(3n)
     expect(successorAmong({ ...learner, state: 'replicate', match: 9 })).toBeUndefined()
   })
 
-  test('is of those without streams the one that holds most of the log', () => {
+  test('is the member with the longest log if none has an active stream', () => {
     const behind = { id: 2n, match: 7, state: 'replicate' } as const
     const ahead = { id: 3n, match: 8, state: 'replicate' } as const
     expect(successorAmong(behind, ahead)).toBe(3n)
     expect(successorAmong(behind, ahead, { id: 4n, since: 20 })).toBe(4n)
   })
 
-  test('is nobody where nobody answers', () => {
+  test('is undefined if no member is reachable', () => {
     expect(successorAmong()).toBeUndefined()
     expect(successorAmong({ id: 2n }, { id: 3n, match: 9, state: 'probe' })).toBeUndefined()
   })

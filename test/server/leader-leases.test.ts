@@ -1,35 +1,39 @@
-// What a leader says of a lease is worth something only while it leads, which it may not know any
-// more; and who asks for a client goes on asking while the leader changes. The other member answers
-// over its real peer port.
+// Tests lease renewals and TTL queries across leader changes. A leader's response is valid only
+// while it still leads, and it may not yet know that it was replaced. A follower that forwards a
+// client's request must retry while the leader changes. The other member responds over a real peer
+// port.
 import { describe, expect, test } from 'vitest'
 import { systemClock } from '../../src/platform/clock.js'
 import { EtcdError } from '../../src/protocol/etcd/rpc-errors.js'
 import { LeaderLeases } from '../../src/server/leader-leases.js'
 import { Lessor } from '../../src/storage/lease/lessor.js'
 import { newManualClock } from '../support/manual-clock.js'
-import { type End, startEnd } from './peer/ends.js'
+import { startTestMember, type TestMember } from './peer/test-members.js'
 
 const self = 1n
 const other = 2n
 const lease = 7n
 const ttlSeconds = 60
 
-/** A member with one lease; `confirm` is what a round of the quorum finds out. */
-function memberWith(parts: {
+/**
+ * Creates a member with one lease. `confirm` simulates the outcome of the quorum round that
+ * confirms leadership.
+ */
+function memberWith(options: {
   leader: bigint
   confirm?: (node: { leader: bigint }) => void
-  end?: Pick<End, 'url'>
+  end?: Pick<TestMember, 'url'>
   clock?: typeof systemClock
   isPrimary?: boolean
 }) {
   const lessor = new Lessor({ clock: newManualClock(), minTtlSeconds: 1, deleteKeys: () => {} })
   lessor.grant(lease, ttlSeconds)
-  if (parts.isPrimary ?? true) lessor.promote(0)
+  if (options.isPrimary ?? true) lessor.promote(0)
   const node = {
-    leader: parts.leader,
-    linearizable: async () => parts.confirm?.(node),
+    leader: options.leader,
+    linearizable: async () => options.confirm?.(node),
   }
-  const peerUrls = parts.end === undefined ? [] : [parts.end.url]
+  const peerUrls = options.end === undefined ? [] : [options.end.url]
   const record = { id: other, peerUrls, isLearner: false, name: 'm2', clientUrls: [] }
   const leases = new LeaderLeases({
     memberId: self,
@@ -38,7 +42,7 @@ function memberWith(parts: {
     writeCheckpoint: undefined,
     membership: { member: (id) => (id === other ? record : undefined) },
     node,
-    clock: parts.clock ?? systemClock,
+    clock: options.clock ?? systemClock,
     requestTimeoutMs: 5_000,
     electionTimeoutMs: 1_000,
     peerRequestOptions: {},
@@ -46,20 +50,23 @@ function memberWith(parts: {
   return { leases, node, lessor }
 }
 
-const forEver = new AbortController().signal
+const neverAborted = new AbortController().signal
 
 describe('a leader', () => {
-  test('renews once a majority has confirmed it', async () => {
+  test('renews a lease after a quorum confirms its leadership', async () => {
     let rounds = 0
     const { leases } = memberWith({ leader: self, confirm: () => rounds++ })
-    expect(await leases.renew(lease, forEver)).toBe(ttlSeconds)
-    expect(await leases.timeToLive(lease, true, forEver)).toMatchObject({ ttlSeconds, revision: 5 })
-    expect(await leases.renew(8n, forEver)).toBeUndefined()
+    expect(await leases.renew(lease, neverAborted)).toBe(ttlSeconds)
+    expect(await leases.timeToLive(lease, true, neverAborted)).toMatchObject({
+      ttlSeconds,
+      revision: 5,
+    })
+    expect(await leases.renew(8n, neverAborted)).toBeUndefined()
     expect(rounds).toBe(3)
   })
 
-  test('that was replaced says nothing of its own; the new one is asked', async () => {
-    await using end = await startEnd({
+  test('that was replaced forwards the request to the new leader', async () => {
+    await using end = await startTestMember({
       id: other,
       handlers: { renewLease: async () => 33, leaseTimeToLive: async () => undefined },
     })
@@ -69,32 +76,32 @@ describe('a leader', () => {
     const { leases } = memberWith({ leader: self, confirm, end })
     await expect(leases.renewAsLeader(lease)).rejects.toEqual(new EtcdError('notLeader'))
     const { leases: more } = memberWith({ leader: self, confirm, end })
-    expect(await more.renew(lease, forEver)).toBe(33)
+    expect(await more.renew(lease, neverAborted)).toBe(33)
     const { leases: again } = memberWith({ leader: self, confirm, end })
-    expect(await again.timeToLive(lease, false, forEver)).toBeUndefined()
+    expect(await again.timeToLive(lease, false, neverAborted)).toBeUndefined()
   })
 
-  test('that cannot find out tells other members to ask again', async () => {
+  test('that cannot confirm its leadership returns a retryable error to other members', async () => {
     const confirm = () => {
       throw new EtcdError('timeout')
     }
     const { leases } = memberWith({ leader: self, confirm })
-    const late = expect.objectContaining({ code: 'timeoutWaitAppliedIndex' })
-    await expect(leases.renewAsLeader(lease)).rejects.toEqual(late)
-    await expect(leases.timeToLiveAsLeader(lease)).rejects.toEqual(late)
+    const timeoutError = expect.objectContaining({ code: 'timeoutWaitAppliedIndex' })
+    await expect(leases.renewAsLeader(lease)).rejects.toEqual(timeoutError)
+    await expect(leases.timeToLiveAsLeader(lease)).rejects.toEqual(timeoutError)
   })
 
-  test('says at once what is a fault of its own', async () => {
+  test('reports an internal error immediately', async () => {
     const fault = new TypeError('a fault')
     const confirm = () => {
       throw fault
     }
     const { leases } = memberWith({ leader: self, confirm, clock: newManualClock() })
-    await expect(leases.renew(lease, forEver)).rejects.toBe(fault)
-    await expect(leases.timeToLive(lease, true, forEver)).rejects.toBe(fault)
+    await expect(leases.renew(lease, neverAborted)).rejects.toBe(fault)
+    await expect(leases.timeToLive(lease, true, neverAborted)).rejects.toBe(fault)
   })
 
-  test('does not say how long a lease lives before it keeps the time', async () => {
+  test('rejects TTL queries and renewals until its lessor is primary', async () => {
     const { leases } = memberWith({ leader: self, isPrimary: false })
     await expect(leases.timeToLiveAsLeader(lease)).rejects.toEqual(new EtcdError('notLeader'))
     await expect(leases.renewAsLeader(lease)).rejects.toEqual(new EtcdError('notLeader'))
@@ -102,35 +109,35 @@ describe('a leader', () => {
 })
 
 describe('a follower', () => {
-  test('asks again until the leader keeps the time', async () => {
-    const answers = [new EtcdError('notLeader'), new EtcdError('timeoutWaitAppliedIndex')]
-    await using end = await startEnd({
+  test("retries until the leader's lessor is primary", async () => {
+    const errors = [new EtcdError('notLeader'), new EtcdError('timeoutWaitAppliedIndex')]
+    await using end = await startTestMember({
       id: other,
       handlers: {
         async renewLease() {
-          const error = answers.shift()
+          const error = errors.shift()
           if (error !== undefined) throw error
           return ttlSeconds
         },
       },
     })
     const { leases } = memberWith({ leader: other, end })
-    expect(await leases.renew(lease, forEver)).toBe(ttlSeconds)
-    expect(answers).toEqual([])
+    expect(await leases.renew(lease, neverAborted)).toBe(ttlSeconds)
+    expect(errors).toEqual([])
   })
 
-  test('waits for a leader as long as a request may take, or as its client does', async () => {
+  test('waits for a leader until the request timeout or until the client cancels', async () => {
     const clock = newManualClock()
     const { leases } = memberWith({ leader: 0n, clock })
-    const renewal = leases.renew(lease, forEver)
+    const renewal = leases.renew(lease, neverAborted)
     const client = new AbortController()
-    const forgotten = leases.renew(lease, client.signal)
+    const canceledRenewal = leases.renew(lease, client.signal)
     client.abort()
-    for (let waited = 0; waited < 5_000; waited += 50) {
+    for (let waitedMs = 0; waitedMs < 5_000; waitedMs += 50) {
       await new Promise(setImmediate)
       clock.advance(50)
     }
     await expect(renewal).rejects.toEqual(new EtcdError('noLeader'))
-    expect(await forgotten).toBeUndefined()
+    expect(await canceledRenewal).toBeUndefined()
   })
 })

@@ -1,5 +1,6 @@
-// What a long lease has left is written down where that is asked for, so that who leads next goes
-// on from there: after a crash, and in a real etcd that takes over the log.
+// Tests lease checkpoints. When they are enabled, the remaining TTL of a long lease is written to
+// the log so that the next leader resumes from it, both after a crash and in a real etcd that takes
+// over the log.
 import { cp, mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
@@ -11,99 +12,108 @@ import { startServer } from '../../src/sdk/test-server/library.js'
 import { startLeaseCheckpoints } from '../../src/server/background.js'
 import { requestField } from '../../src/server/proposer.js'
 import { connected } from '../connection/connecting.js'
-import { copyInUse } from '../support/embedded.js'
+import { copyLiveDataDir } from '../support/embedded.js'
 import { newManualClock } from '../support/manual-clock.js'
 import { describeWithEtcd, startRealEtcd } from '../support/real-etcd.js'
 
 const lease = '4711'
 const ttlSeconds = 3_600
-/** What is left of longer ones is written down once in this time. */
+/** The interval at which the remaining TTL of longer leases is checkpointed. */
 const intervalSeconds = 300
-/** The most that is left then; a new leader adds an election timeout. */
-const leftSeconds = ttlSeconds - intervalSeconds + 1
+/** The largest remaining TTL after one checkpoint; a new leader adds an election timeout. */
+const maxRemainingSeconds = ttlSeconds - intervalSeconds + 1
 
-const remaining = async ({ lease: of }: Connection): Promise<number> =>
-  Number((await of.leaseTimeToLive({ ID: lease })).TTL)
+const remainingTtl = async ({ lease: leaseClient }: Connection): Promise<number> =>
+  Number((await leaseClient.leaseTimeToLive({ ID: lease })).TTL)
 
-describe('a lease of an hour, after six minutes and a crash', () => {
+describe('a one-hour lease, after six minutes and a crash,', () => {
   let parent: string
-  /** Where it is granted, and what is on the disk at the time of the crash: the log alone. */
+  /**
+   * `dir` is the data directory in which the lease is granted. `crashDir` is its copy at the time
+   * of the crash, when only the log has the lease.
+   */
   let dir: string
-  let left: string
+  let crashDir: string
   beforeEach(async () => {
     parent = await mkdtemp(path.join(tmpdir(), 'lease-checkpoints-'))
     dir = path.join(parent, 'dir')
-    left = path.join(parent, 'left')
+    crashDir = path.join(parent, 'left')
   })
   afterEach(() => rm(parent, { recursive: true, force: true }))
 
-  async function start(at: string, leaseCheckpoint: boolean) {
+  async function start(dataDir: string, leaseCheckpoint: boolean) {
     const config = { leaseCheckpoint, maxClusterVersion: '3.4.0' }
-    const server = await startServer({ storage: { dir: at }, config })
+    const server = await startServer({ storage: { dir: dataDir }, config })
     const connection = await connected(server.endpoint)
-    const end = async () => {
+    const stop = async () => {
       await connection.close()
       await server.stop()
     }
-    return { server, connection, [Symbol.asyncDispose]: end }
+    return { server, connection, [Symbol.asyncDispose]: stop }
   }
 
-  /** Grants it, lets six minutes pass, and does what is to be done before the crash. */
-  async function pass(leaseCheckpoint: boolean, work?: (to: Connection) => Promise<unknown>) {
+  /**
+   * Grants the lease, advances the clock by six minutes, runs `work`, and copies the data directory
+   * as a crash would leave it.
+   */
+  async function runUntilCrash(
+    leaseCheckpoint: boolean,
+    work?: (to: Connection) => Promise<unknown>,
+  ) {
     await using started = await start(dir, leaseCheckpoint)
     const { server, connection } = started
     await connection.lease.leaseGrant({ ID: lease, TTL: String(ttlSeconds) })
     await server.clock.advance('6m')
     await work?.(connection)
-    // Behind it in the log.
+    // This put follows the checkpoint in the log.
     await connection.kv.put({ key: Buffer.from('k') })
-    await copyInUse(dir, left)
+    await copyLiveDataDir(dir, crashDir)
   }
 
-  async function remainingAfterwards(): Promise<number> {
-    await using started = await start(left, true)
-    return await remaining(started.connection)
+  async function remainingTtlAfterRestart(): Promise<number> {
+    await using started = await start(crashDir, true)
+    return await remainingTtl(started.connection)
   }
 
-  test('goes on from what was written down', async () => {
-    await pass(true)
-    const seconds = await remainingAfterwards()
-    expect(seconds).toBeLessThanOrEqual(leftSeconds)
-    expect(seconds).toBeGreaterThan(leftSeconds - 2 * intervalSeconds)
+  test('resumes from the checkpointed TTL', async () => {
+    await runUntilCrash(true)
+    const seconds = await remainingTtlAfterRestart()
+    expect(seconds).toBeLessThanOrEqual(maxRemainingSeconds)
+    expect(seconds).toBeGreaterThan(maxRemainingSeconds - 2 * intervalSeconds)
   })
 
-  test('has all its time again where nothing is written down', async () => {
-    await pass(false)
-    expect(await remainingAfterwards()).toBeGreaterThan(leftSeconds)
+  test('has its full TTL again if checkpoints are disabled', async () => {
+    await runUntilCrash(false)
+    expect(await remainingTtlAfterRestart()).toBeGreaterThan(maxRemainingSeconds)
   })
 
-  test('has all its time again when it was renewed after that', async () => {
-    await pass(true, async (connection) => {
+  test('has its full TTL again if it was renewed after the checkpoint', async () => {
+    await runUntilCrash(true, async (connection) => {
       for await (const { TTL } of connection.keepAlive(lease, { once: true })) {
         expect(TTL).toBe(String(ttlSeconds))
       }
     })
-    expect(await remainingAfterwards()).toBeGreaterThan(leftSeconds)
+    expect(await remainingTtlAfterRestart()).toBeGreaterThan(maxRemainingSeconds)
   })
 
   describeWithEtcd('in a real etcd', () => {
-    test('goes on from what the log says', async () => {
+    test('resumes from the checkpoint in the log', async () => {
       await using etcd = await startRealEtcd()
       await etcd.stop()
-      await pass(true)
+      await runUntilCrash(true)
       const data = path.join(etcd.dir, 'data')
       await rm(data, { recursive: true })
-      await cp(left, data, { recursive: true })
+      await cp(crashDir, data, { recursive: true })
       await etcd.start()
       await using connection = await connected(etcd.endpoint)
-      const seconds = await remaining(connection)
-      expect(seconds).toBeLessThanOrEqual(leftSeconds)
-      expect(seconds).toBeGreaterThan(leftSeconds - 2 * intervalSeconds)
+      const seconds = await remainingTtl(connection)
+      expect(seconds).toBeLessThanOrEqual(maxRemainingSeconds)
+      expect(seconds).toBeGreaterThan(maxRemainingSeconds - 2 * intervalSeconds)
     })
   })
 })
 
-test('what cannot be written down is due again', async () => {
+test('a checkpoint whose proposal fails does not stop the next one', async () => {
   const clock = newManualClock()
   const due = [[{ id: 1n, remainingTtlSeconds: 3300 }], [{ id: 1n, remainingTtlSeconds: 3000 }]]
   const proposed: unknown[] = []

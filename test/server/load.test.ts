@@ -1,63 +1,69 @@
-// A share of what bench/watchers.ts does to a server: watchers and leases held while writes pass,
-// a client that reads nothing meanwhile, and what is left in memory when all is over.
+// A scaled-down version of the watcher benchmark. It holds watchers and leases during a stream of
+// writes, includes a client that does not read, and checks what remains in memory afterwards.
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { systemClock } from '../../src/platform/clock.js'
 import { AdvancingClock } from '../../src/sdk/test-server/clock.js'
-import { type Embedded, startEmbedded } from '../support/embedded.js'
+import { type EmbeddedServer, startEmbedded } from '../support/embedded.js'
 import {
-  Account,
   compact,
   grantAll,
-  type Interval,
   KeepAlive,
+  type KeyInterval,
   LoadClient,
   revokeAll,
   WatchCall,
   type Write,
+  WriteLog,
   writeAll,
 } from '../support/load.js'
-import { NarrowClient } from '../support/narrow-client.js'
+import { SmallWindowClient } from '../support/small-window-client.js'
 
 const prefixCount = 20
-const keysAPrefix = 25
+const keysPerPrefix = 25
 const inFlight = 64
 
-const prefix = (place: number): string => `load/${String(place).padStart(2, '0')}/`
-const intervalOf = (place: number): Interval => ({
-  key: prefix(place),
-  end: prefix(place).replace(/\/$/, '0'),
+const prefix = (index: number): string => `load/${String(index).padStart(2, '0')}/`
+const intervalOf = (index: number): KeyInterval => ({
+  key: prefix(index),
+  end: prefix(index).replace(/\/$/, '0'),
 })
-const everything: Interval = { key: 'load/', end: 'load0' }
+const everything: KeyInterval = { key: 'load/', end: 'load0' }
 
-/** Puts over the keys in turn; each tenth write deletes one. */
+/**
+ * Returns write number `number`. The writes cycle through the keys, and every tenth one is a
+ * deletion.
+ */
 function write(number: number): Write {
-  const place = (number * 7) % (prefixCount * keysAPrefix)
-  const key = `${prefix(place % prefixCount)}${Math.floor(place / prefixCount)}`
+  const index = (number * 7) % (prefixCount * keysPerPrefix)
+  const key = `${prefix(index % prefixCount)}${Math.floor(index / prefixCount)}`
   return { key, value: number % 10 === 9 ? undefined : `${number} ${'v'.repeat(100)}` }
 }
 
 const leaseIds = (count: number): bigint[] =>
   Array.from({ length: count }, (_, at) => BigInt(at + 1))
 
-/** So long that no lease ends by itself, however slowly the writes go; the clock is put forward. */
+/**
+ * Long enough that no lease expires however slow the writes are. The tests advance the clock
+ * instead.
+ */
 const ttlSeconds = 3_600
 
 let clock: AdvancingClock
-let server: Embedded
+let server: EmbeddedServer
 let client: LoadClient
-let account: Account
+let account: WriteLog
 beforeEach(async () => {
   clock = new AdvancingClock(systemClock)
   server = await startEmbedded({ storage: 'memory', clock })
   client = new LoadClient(server.port, 4)
-  account = new Account()
+  account = new WriteLog()
 })
 afterEach(async () => {
   await client?.close()
   await server?.[Symbol.asyncDispose]()
 })
 
-/** Half of the watchers on calls of their own, half ten to a call. */
+/** Opens half of the watchers on a stream each, and the other half ten per stream. */
 async function openWatchers(count: number): Promise<WatchCall[]> {
   const intervals = Array.from({ length: count }, (_, at) => intervalOf(at % prefixCount))
   const calls: WatchCall[] = []
@@ -71,38 +77,41 @@ async function openWatchers(count: number): Promise<WatchCall[]> {
 }
 
 const faults = (calls: readonly WatchCall[]) =>
-  calls.flatMap(({ watched }) => watched.map((each) => each.fault())).filter(Boolean)
+  calls.flatMap(({ watched }) => watched.map((each) => each.findMismatch())).filter(Boolean)
 
-/** Turns of the event loop until the server has noticed it; the test's limit ends a vain wait. */
+/**
+ * Yields to the event loop until the condition holds. The test timeout ends the wait if it never
+ * does.
+ */
 async function until(isTrue: () => boolean): Promise<void> {
   while (!isTrue()) await new Promise((resolve) => setImmediate(resolve))
 }
 
-describe('100 watchers and 1000 leases, held while 5000 writes pass', () => {
-  test('are all told and kept, and a client that reads nothing holds nobody and misses nothing', async () => {
+describe('100 watchers and 1000 leases during 5000 writes', () => {
+  test('no event or lease is lost, and a client that does not read blocks no others and catches up later', async () => {
     const { hub, lessor } = server.server.service
     const ids = leaseIds(1000)
     await grantAll(client, ids, ttlSeconds)
     const keepAlive = new KeepAlive(client, ids, 4)
-    const narrow = new NarrowClient(server.port)
+    const narrow = new SmallWindowClient(server.port)
     try {
       const slow = await WatchCall.open(narrow, account, [everything])
       const calls = await openWatchers(100)
       calls.push(await WatchCall.open(client, account, [everything]))
       for (const call of calls) call.read()
       const rounds: Promise<bigint[]>[] = []
-      let answered = 0
+      let writtenCount = 0
       await writeAll(client, account, {
         count: 5000,
         inFlight,
         write,
         onWritten: () => {
-          if (++answered % 1000 === 0) rounds.push(keepAlive.round())
+          if (++writtenCount % 1000 === 0) rounds.push(keepAlive.round())
         },
       })
       await Promise.all(calls.map((call) => call.complete(account)))
 
-      // All of it has arrived where it is read, and at the slow one nothing but `created`.
+      // The reading clients have received everything; the slow client has received only `created`.
       expect(faults(calls)).toEqual([])
       expect(slow.watched[0]?.count).toBe(0)
       expect(hub.unsyncedCount).toBe(1)
@@ -122,25 +131,25 @@ describe('100 watchers and 1000 leases, held while 5000 writes pass', () => {
   })
 })
 
-test('of 1000 leases those that are renewed outlive those that are not, with their keys', async () => {
+test('of 1000 leases, the renewed ones keep their keys and the others expire', async () => {
   const { store, lessor } = server.server.service
   const ids = leaseIds(1000)
-  const [renewed, forgotten] = [
+  const [renewed, unrenewed] = [
     ids.filter((id) => id % 2n === 0n),
     ids.filter((id) => id % 2n > 0n),
   ]
   await grantAll(client, ids, ttlSeconds)
-  // Five keys to a lease, and five hundred more to the last one that is forgotten.
+  // Attach five keys to each lease, and 500 more to the last lease that is not renewed.
   await writeAll(client, account, {
     count: 5000,
     inFlight,
     write: (number) => ({ key: `leased/${number}`, value: 'v', lease: ids[number % 1000] ?? 0n }),
   })
-  const lastForgotten = forgotten.at(-1) ?? 0n
+  const lastUnrenewed = unrenewed.at(-1) ?? 0n
   await writeAll(client, account, {
     count: 500,
     inFlight,
-    write: (number) => ({ key: `many/${number}`, value: 'v', lease: lastForgotten }),
+    write: (number) => ({ key: `many/${number}`, value: 'v', lease: lastUnrenewed }),
   })
   const call = await WatchCall.open(client, account, [{ key: 'leased/', end: 'many0' }])
   call.read()
@@ -149,24 +158,25 @@ test('of 1000 leases those that are renewed outlive those that are not, with the
   expect(await keepAlive.round()).toEqual([])
   clock.shift((ttlSeconds * 1_000 * 2) / 3)
   clock.runDue()
-  await call.told(2500 + 500)
+  await call.waitForEvents(2500 + 500)
 
-  // One revision a lease, since its keys go together: 500 more than the puts made.
+  // Each lease deletes its keys in one revision, so there are 500 revisions in addition to those of
+  // the puts.
   await until(() => lessor.size === 500)
   expect(lessor.leases().toSorted()).toEqual(renewed.toSorted())
   expect(store.keyCount).toBe(2500)
   expect(store.revision).toBe(1 + 5500 + 500)
   expect(await keepAlive.round()).toEqual([])
   keepAlive.close()
-  const gone = new KeepAlive(client, forgotten, 4)
-  expect((await gone.round()).length).toBe(500)
-  gone.close()
+  const expired = new KeepAlive(client, unrenewed, 4)
+  expect((await expired.round()).length).toBe(500)
+  expired.close()
   call.close()
 })
 
-test('after a compaction the store is what it was before 3000 writes over the same keys', async () => {
+test('compaction returns the store to its previous size after 3000 writes to the same keys', async () => {
   const { store, hub, lessor, size } = server.server.service
-  const keyCount = prefixCount * keysAPrefix
+  const keyCount = prefixCount * keysPerPrefix
   const put = (number: number) => ({ ...write(number), value: 'v'.repeat(100) })
   const measure = async () => {
     await writeAll(client, account, { count: keyCount, inFlight, write: put })
@@ -180,12 +190,12 @@ test('after a compaction the store is what it was before 3000 writes over the sa
       leases: lessor.size,
     }
   }
-  const level = await measure()
-  expect(level).toMatchObject({ records: keyCount, keys: keyCount, watchers: 0, leases: 0 })
+  const baseline = await measure()
+  expect(baseline).toMatchObject({ records: keyCount, keys: keyCount, watchers: 0, leases: 0 })
 
   const ids = leaseIds(100)
   await grantAll(client, ids, ttlSeconds)
-  account = new Account() // of what the watchers are told
+  account = new WriteLog() // Records the events that the watchers must receive.
   const calls = await openWatchers(20)
   for (const call of calls) call.read()
   const leased = (number: number) => ({ ...write(number), lease: ids[number % 100] ?? 0n })
@@ -195,5 +205,5 @@ test('after a compaction the store is what it was before 3000 writes over the sa
   await revokeAll(client, ids)
   for (const call of calls) call.close()
   await until(() => hub.watcherCount === 0)
-  expect(await measure()).toEqual(level)
+  expect(await measure()).toEqual(baseline)
 })

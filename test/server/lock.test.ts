@@ -1,5 +1,6 @@
-// The services Lock and Election: the same story told to the bundled server and to a real etcd, and
-// locks that exclude, and are excluded by, those of etcdctl and of our own command.
+// Tests the Lock and Election services. The same scenario runs against the bundled server and a
+// real etcd, and locks taken through the service must be mutually exclusive with those of etcdctl
+// and tsctl.
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { createInterface } from 'node:readline'
@@ -17,7 +18,7 @@ import * as rpc from '../../src/protocol/etcd/gen/rpc.js'
 import type { Channel, ClientStream } from '../../src/protocol/grpc/client/channel.js'
 import { RpcError, statusName } from '../../src/protocol/grpc/status.js'
 import { bytes } from '../support/bytes.js'
-import { type Embedded, startEmbedded } from '../support/embedded.js'
+import { type EmbeddedServer, startEmbedded } from '../support/embedded.js'
 import { openPlainChannel } from '../support/open-plain-channel.js'
 import { describeWithEtcd, type RealEtcd, startRealEtcd } from '../support/real-etcd.js'
 
@@ -25,33 +26,36 @@ interface Services {
   lock(name: string, lease: number, signal?: AbortSignal): Promise<string>
   unlock(key: string): Promise<string>
   campaign(name: string, lease: number, value: string, signal?: AbortSignal): Promise<string>
-  proclaim(lead: Lead, value: string): Promise<string>
+  proclaim(lead: Leadership, value: string): Promise<string>
   leader(name: string): Promise<string>
-  resign(lead: Lead): Promise<string>
+  resign(lead: Leadership): Promise<string>
   observe(name: string): { next(): Promise<string>; cancel(): void }
   grant(id: number, ttlSeconds?: number): Promise<void>
   revoke(id: number): Promise<void>
   keys(prefix: string): Promise<string[]>
-  /** Resolves when the prefix has so many keys. */
+  /** Resolves when there are exactly `count` keys under the prefix. */
   untilKeys(prefix: string, count: number): Promise<void>
   close(): Promise<void>
 }
 
-interface Lead {
+interface Leadership {
   key: string
   rev: number
   lease: number
 }
 
-/** Answers and errors as text, without ids. */
-function servicesOf(port: number): Services {
+/**
+ * Returns a client for both services that reports responses and errors as text, without cluster or
+ * member IDs.
+ */
+function connectServices(port: number): Services {
   const channel = openPlainChannel(port)
-  const told = (path: string, request: Uint8Array, signal?: AbortSignal) =>
+  const call = (path: string, request: Uint8Array, signal?: AbortSignal) =>
     channel.unary(path, request, signal ? { signal } : {}).then(
-      (answer) => answer,
+      (response) => response,
       (error: unknown) => errorText(error),
     )
-  const lead = ({ key, rev, lease }: Lead) => ({
+  const lead = ({ key, rev, lease }: Leadership) => ({
     name: bytes(key.split('/')[0] ?? ''),
     key: bytes(key),
     rev: String(rev),
@@ -60,61 +64,61 @@ function servicesOf(port: number): Services {
   const range = async (prefix: string) => {
     const key = bytes(prefix)
     const request = rpc.RangeRequest.fromPartial({ key, range_end: bytes(`${prefix}~`) })
-    const answer = await channel.unary(
+    const response = await channel.unary(
       '/etcdserverpb.KV/Range',
       rpc.RangeRequest.encode(request).finish(),
     )
-    return rpc.RangeResponse.decode(answer)
+    return rpc.RangeResponse.decode(response)
   }
   return {
     async lock(name, lease, signal) {
       const request = LockRequest.encode({ name: bytes(name), lease: String(lease) }).finish()
-      const answer = await told('/v3lockpb.Lock/Lock', request, signal)
-      if (typeof answer === 'string') return answer
-      const { key, header } = LockResponse.decode(answer)
+      const response = await call('/v3lockpb.Lock/Lock', request, signal)
+      if (typeof response === 'string') return response
+      const { key, header } = LockResponse.decode(response)
       return `${key} at ${header?.revision}`
     },
     async unlock(key) {
-      const answer = await told(
+      const response = await call(
         '/v3lockpb.Lock/Unlock',
         UnlockRequest.encode({ key: bytes(key) }).finish(),
       )
-      return typeof answer === 'string' ? answer : 'OK'
+      return typeof response === 'string' ? response : 'OK'
     },
     async campaign(name, lease, value, signal) {
       const request = { name: bytes(name), lease: String(lease), value: bytes(value) }
-      const answer = await told(
+      const response = await call(
         '/v3electionpb.Election/Campaign',
         CampaignRequest.encode(request).finish(),
         signal,
       )
-      if (typeof answer === 'string') return answer
-      const { leader } = CampaignResponse.decode(answer)
+      if (typeof response === 'string') return response
+      const { leader } = CampaignResponse.decode(response)
       return `${leader?.name} ${leader?.key} rev ${leader?.rev} lease ${leader?.lease}`
     },
     async proclaim(leader, value) {
       const request = ProclaimRequest.encode({ leader: lead(leader), value: bytes(value) })
-      const answer = await told('/v3electionpb.Election/Proclaim', request.finish())
-      return typeof answer === 'string' ? answer : 'OK'
+      const response = await call('/v3electionpb.Election/Proclaim', request.finish())
+      return typeof response === 'string' ? response : 'OK'
     },
     async leader(name) {
       const request = LeaderRequest.encode({ name: bytes(name) }).finish()
-      const answer = await told('/v3electionpb.Election/Leader', request)
-      return typeof answer === 'string' ? answer : leaderText(answer)
+      const response = await call('/v3electionpb.Election/Leader', request)
+      return typeof response === 'string' ? response : leaderText(response)
     },
     async resign(leader) {
       const request = ResignRequest.encode({ leader: lead(leader) }).finish()
-      const answer = await told('/v3electionpb.Election/Resign', request)
-      return typeof answer === 'string' ? answer : 'OK'
+      const response = await call('/v3electionpb.Election/Resign', request)
+      return typeof response === 'string' ? response : 'OK'
     },
     observe(name) {
       const stream: ClientStream = channel.stream('/v3electionpb.Election/Observe')
       void stream.write(LeaderRequest.encode({ name: bytes(name) }).finish())
       stream.end()
-      const answers = stream[Symbol.asyncIterator]()
+      const responses = stream[Symbol.asyncIterator]()
       return {
         async next() {
-          const { value, done } = await answers.next()
+          const { value, done } = await responses.next()
           return done ? 'ended' : leaderText(value)
         },
         cancel: () => stream.cancel(),
@@ -136,15 +140,15 @@ function servicesOf(port: number): Services {
   }
 }
 
-function leaderText(answer: Buffer): string {
-  const { kv, header } = LeaderResponse.decode(answer)
+function leaderText(response: Buffer): string {
+  const { kv, header } = LeaderResponse.decode(response)
   return `${kv?.key} = ${kv?.value} at ${header?.revision}`
 }
 
 const errorText = (error: unknown): string =>
   error instanceof RpcError ? `${statusName(error.code)} ${error.details}` : String(error)
 
-/** Watches instead of asking again and again. */
+/** Waits until the prefix has `count` keys, using a watch instead of polling. */
 async function untilKeys(channel: Channel, prefix: string, count: number): Promise<void> {
   const range = { key: bytes(prefix), range_end: bytes(`${prefix}~`) }
   const stream = channel.stream('/etcdserverpb.Watch/Watch')
@@ -152,19 +156,21 @@ async function untilKeys(channel: Channel, prefix: string, count: number): Promi
   const request = rpc.WatchRequest.fromPartial({ create_request: create })
   await stream.write(rpc.WatchRequest.encode(request).finish())
   for await (const _ of stream) {
-    const answer = await channel.unary(
+    const response = await channel.unary(
       '/etcdserverpb.KV/Range',
       rpc.RangeRequest.encode(rpc.RangeRequest.fromPartial(range)).finish(),
     )
-    if (rpc.RangeResponse.decode(answer).kvs.length === count) break
+    if (rpc.RangeResponse.decode(response).kvs.length === count) break
   }
   stream.cancel()
 }
 
-/** What two clients live through; each line is what one of them was told. */
-async function story(services: Services): Promise<string[]> {
+/**
+ * Runs a scenario of competing clients. Each returned line is a response that one of them received.
+ */
+async function runScenario(services: Services): Promise<string[]> {
   const lines: string[] = []
-  const note = (what: string, told: string) => lines.push(`${what}: ${told}`)
+  const note = (what: string, result: string) => lines.push(`${what}: ${result}`)
   for (const id of [1, 2, 0x1a2b]) await services.grant(id)
   note('lock', await services.lock('L', 1))
   note('the same lease again', await services.lock('L', 1))
@@ -204,9 +210,9 @@ async function story(services: Services): Promise<string[]> {
   return lines
 }
 
-describeWithEtcd('beside a real etcd', () => {
+describeWithEtcd('compared with a real etcd', () => {
   let etcd: RealEtcd
-  let ours: Embedded
+  let ours: EmbeddedServer
   beforeAll(async () => {
     etcd = await startRealEtcd()
     ours = await startEmbedded({ storage: 'memory' })
@@ -216,16 +222,16 @@ describeWithEtcd('beside a real etcd', () => {
     await ours?.[Symbol.asyncDispose]()
   })
 
-  test('both tell the same story', async () => {
-    const [there, here] = [servicesOf(etcd.port), servicesOf(ours.port)]
-    const [theirs, own] = await Promise.all([story(there), story(here)])
-    await Promise.all([there.close(), here.close()])
+  test('both servers return the same responses in a lock and election scenario', async () => {
+    const [etcdServices, ourServices] = [connectServices(etcd.port), connectServices(ours.port)]
+    const [theirs, own] = await Promise.all([runScenario(etcdServices), runScenario(ourServices)])
+    await Promise.all([etcdServices.close(), ourServices.close()])
     expect(own).toEqual(theirs)
     expect(own).toContain('the second: L/2 at 5')
   })
 
-  test('etcdctl waits for the service, and the service for etcdctl', async () => {
-    const services = servicesOf(ours.port)
+  test('etcdctl and the Lock service exclude each other', async () => {
+    const services = connectServices(ours.port)
     await services.grant(11)
     const [held] = (await services.lock('shared', 11)).split(' ')
     const holder = etcdctlLock(ours.endpoint, 'shared')
@@ -250,7 +256,7 @@ function etcdctlLock(endpoint: string, name: string) {
   reader.on('line', (line) => lines.push(line))
   return {
     lines,
-    /** The first one, though it may be there already. */
+    /** Returns the first line of output, waiting for it if necessary. */
     async line(): Promise<string> {
       if (lines.length === 0) await once(reader, 'line')
       return lines[0] ?? ''
@@ -263,19 +269,19 @@ function etcdctlLock(endpoint: string, name: string) {
   }
 }
 
-describe('who gives up', () => {
-  let ours: Embedded
+describe('a waiting client', () => {
+  let ours: EmbeddedServer
   let services: Services
   beforeAll(async () => {
     ours = await startEmbedded({ storage: 'memory' })
-    services = servicesOf(ours.port)
+    services = connectServices(ours.port)
   })
   afterAll(async () => {
     await services?.close()
     await ours?.[Symbol.asyncDispose]()
   })
 
-  test('waiting for a lock leaves the queue', async () => {
+  test('that cancels a lock request leaves the queue', async () => {
     for (const id of [1, 2]) await services.grant(id)
     await services.lock('L', 1)
     const controller = new AbortController()
@@ -287,7 +293,7 @@ describe('who gives up', () => {
     expect(await services.keys('L/')).toEqual(['L/1'])
   })
 
-  test('waiting to lead never leads', async () => {
+  test('that cancels a campaign never becomes leader', async () => {
     for (const id of [3, 4]) await services.grant(id)
     await services.campaign('E', 3, 'a')
     const controller = new AbortController()
@@ -299,7 +305,7 @@ describe('who gives up', () => {
     expect(await services.leader('E')).toMatch(/^E\/3 = a at /)
   })
 
-  test('loses its place with its lease', async () => {
+  test('loses its position in the queue when its lease is revoked', async () => {
     for (const id of [5, 6]) await services.grant(id)
     await services.lock('M', 5)
     const waiting = services.lock('M', 6)
@@ -309,7 +315,7 @@ describe('who gives up', () => {
     expect(await waiting).toBe('Unknown mutex: session is expired')
   })
 
-  test('gets a lease of a minute when it brought none', async () => {
+  test('is given a lease if it supplies none', async () => {
     const [key = ''] = (await services.lock('N', 0)).split(' ')
     expect(key).toMatch(/^N\/[0-9a-f]{16}$|^N\/[0-9a-f]+$/)
     expect(await services.keys('N/')).toEqual([key])

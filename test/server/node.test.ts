@@ -1,6 +1,6 @@
-// The driver of the raft core: what becomes of proposals and reads while nobody leads, while a save
-// takes its time and while the disk is full. Nothing may be proposed for a caller who was told
-// already that there is no answer: it would take effect after its failure.
+// Tests `Node`, which drives the Raft core: what happens to proposals and reads while there is no
+// leader, while a WAL save is slow, and while the disk is full. A request must never be proposed
+// after its caller has received an error, because it would then take effect after it had failed.
 import { describe, expect, test } from 'vitest'
 import { lineLog } from '../../src/platform/log.js'
 import {
@@ -17,7 +17,7 @@ import { Node } from '../../src/server/node.js'
 import { RawNode } from '../../src/server/raft/raw-node.js'
 import { MemoryStorage } from '../../src/server/raft/storage.js'
 import { NoSpaceError } from '../../src/storage/errors.js'
-import { codeOf } from '../support/error-code.js'
+import { thrownErrorCode } from '../support/error-code.js'
 import { type ManualClock, newManualClock } from '../support/manual-clock.js'
 
 const self = 1n
@@ -27,12 +27,15 @@ const heartbeatMs = 100
 const electionTicks = 10
 const requestTimeoutMs = 7_000
 
-/** How the next saves end; each waits until the test says so, unless it is `saves` at once. */
-class Disk {
+/**
+ * A fake WAL. Depending on `mode`, a save succeeds immediately, waits until the test releases it,
+ * or fails with a full disk.
+ */
+class FakeDisk {
   mode: 'saves' | 'waits' | 'full' = 'saves'
   readonly waiting: (() => void)[] = []
   saved: Entry[] = []
-  /** Highest commit index that no power failure takes away. */
+  /** The highest commit index that would survive a power failure. */
   durableCommit = 0
 
   async save(
@@ -47,14 +50,14 @@ class Disk {
   }
 }
 
-class Driven implements AsyncDisposable {
+class NodeHarness implements AsyncDisposable {
   readonly clock: ManualClock = newManualClock()
-  readonly disk = new Disk()
+  readonly disk = new FakeDisk()
   readonly node: Node
-  /** Entry by entry: its index, and up to where the disk knew then what is committed. */
+  /** For each applied entry, its index and the durable commit index at that time. */
   readonly applied: { index: number; durableCommit: number }[] = []
-  /** What the log says. */
-  readonly told: string[] = []
+  /** The messages that were logged. */
+  readonly logMessages: string[] = []
   readonly #sent: Message[] = []
   readonly #raft: RawNode
 
@@ -75,12 +78,16 @@ class Driven implements AsyncDisposable {
       preVote: true,
       random: () => 0,
     })
-    const parts = {
+    const deps = {
       raft: this.#raft,
       log,
       wal: this.disk,
       clock: this.clock,
-      logger: lineLog('info', (line) => this.told.push(JSON.parse(line).msg), this.clock.wall),
+      logger: lineLog(
+        'info',
+        (line) => this.logMessages.push(JSON.parse(line).msg),
+        this.clock.wall,
+      ),
       apply: (entries: readonly Entry[]) => {
         const { durableCommit } = this.disk
         this.applied.push(...entries.map(({ Index }) => ({ index: Index, durableCommit })))
@@ -95,7 +102,7 @@ class Driven implements AsyncDisposable {
       },
     }
     const times = { heartbeatIntervalMs: heartbeatMs, requestTimeoutMs }
-    this.node = new Node(parts, { ...times, sync: true }, 1)
+    this.node = new Node(deps, { ...times, sync: true }, 1)
     this.node.start()
   }
 
@@ -108,293 +115,294 @@ class Driven implements AsyncDisposable {
     this.node.propose(Buffer.from(text), { deadlineMs, ...more })
   }
 
-  /** What was passed on to the leader so far. */
+  /** Returns the proposals forwarded to the leader so far. */
   async forwarded(): Promise<string[]> {
     await settled()
     const proposals = this.#sent.filter(({ type }) => type === MessageType.MsgProp)
     return proposals.flatMap(({ entries }) => entries.map(({ Data }) => String(Data)))
   }
 
-  /** Questions for an index to read at, to this member. */
-  async asked(to: bigint): Promise<Message[]> {
+  /** Returns the ReadIndex requests sent to member `to`. */
+  async readIndexRequests(to: bigint): Promise<Message[]> {
     await settled()
     return this.#sent.filter((each) => each.type === MessageType.MsgReadIndex && each.to === to)
   }
 
-  async sent(type: MessageType): Promise<number> {
+  async countSent(type: MessageType): Promise<number> {
     await settled()
     return this.#sent.filter((message) => message.type === type).length
   }
 
-  hear(type: MessageType, more: Partial<Message> = {}): void {
+  receive(type: MessageType, more: Partial<Message> = {}): void {
     const message = Message.fromPartial({ type, to: self, from: other, term: 2 })
     this.node.step({ ...message, ...more })
   }
 
-  async lead(): Promise<void> {
+  async becomeLeader(): Promise<void> {
     this.node.campaign()
     await settled()
-    this.hear(MessageType.MsgPreVoteResp)
+    this.receive(MessageType.MsgPreVoteResp)
     await settled()
-    this.hear(MessageType.MsgVoteResp)
+    this.receive(MessageType.MsgVoteResp)
     await settled()
     expect(this.node.isLeader).toBe(true)
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.disk.mode = 'saves'
-    for (const go of this.disk.waiting.splice(0)) go()
+    for (const release of this.disk.waiting.splice(0)) release()
     this.clock.advance(10_000)
     await this.node.close()
   }
 }
 
-/** All that can go on without the clock has gone on. */
+/** Resolves when all work that does not depend on the clock has finished. */
 const settled = (): Promise<void> => new Promise(setImmediate)
 
-describe('without a leader a proposal', () => {
-  test('waits for one and then goes there', async () => {
-    await using driven = new Driven()
-    driven.propose('a')
-    expect(await driven.forwarded()).toEqual([])
-    driven.hear(MessageType.MsgHeartbeat)
-    expect(await driven.forwarded()).toEqual(['a'])
-    // Once, whatever else is heard.
-    driven.hear(MessageType.MsgHeartbeat)
-    driven.clock.advance(heartbeatMs)
-    expect(await driven.forwarded()).toEqual(['a'])
+describe('without a leader, a proposal', () => {
+  test('waits for a leader and is then forwarded to it', async () => {
+    await using harness = new NodeHarness()
+    harness.propose('a')
+    expect(await harness.forwarded()).toEqual([])
+    harness.receive(MessageType.MsgHeartbeat)
+    expect(await harness.forwarded()).toEqual(['a'])
+    // The proposal is forwarded only once, whatever messages follow.
+    harness.receive(MessageType.MsgHeartbeat)
+    harness.clock.advance(heartbeatMs)
+    expect(await harness.forwarded()).toEqual(['a'])
   })
 
-  test('goes nowhere after its deadline', async () => {
-    await using driven = new Driven()
-    driven.propose('early')
-    driven.clock.advance(1_000)
-    driven.propose('late')
-    driven.clock.advance(requestTimeoutMs - 1_000)
-    driven.hear(MessageType.MsgHeartbeat)
-    expect(await driven.forwarded()).toEqual(['late'])
+  test('is dropped after its deadline', async () => {
+    await using harness = new NodeHarness()
+    harness.propose('early')
+    harness.clock.advance(1_000)
+    harness.propose('late')
+    harness.clock.advance(requestTimeoutMs - 1_000)
+    harness.receive(MessageType.MsgHeartbeat)
+    expect(await harness.forwarded()).toEqual(['late'])
   })
 
-  test('goes nowhere when its caller has gone', async () => {
-    await using driven = new Driven()
-    const gone = new AbortController()
-    driven.propose('gone', { caller: gone })
-    driven.propose('here', { caller: new AbortController() })
-    gone.abort()
-    driven.hear(MessageType.MsgHeartbeat)
-    expect(await driven.forwarded()).toEqual(['here'])
+  test('is dropped when its caller cancels', async () => {
+    await using harness = new NodeHarness()
+    const canceled = new AbortController()
+    harness.propose('gone', { caller: canceled })
+    harness.propose('here', { caller: new AbortController() })
+    canceled.abort()
+    harness.receive(MessageType.MsgHeartbeat)
+    expect(await harness.forwarded()).toEqual(['here'])
   })
 })
 
-test('a follower passes on what is still wanted when it has read all that came at once', async () => {
-  await using driven = new Driven()
-  driven.hear(MessageType.MsgHeartbeat)
+test('a follower forwards only the proposals of a batch that have not been canceled', async () => {
+  await using harness = new NodeHarness()
+  harness.receive(MessageType.MsgHeartbeat)
   await settled()
-  const gone = new AbortController()
-  driven.propose('taken back', { caller: gone })
-  driven.propose('wanted')
-  gone.abort()
-  expect(await driven.forwarded()).toEqual(['wanted'])
+  const canceled = new AbortController()
+  harness.propose('taken back', { caller: canceled })
+  harness.propose('wanted')
+  canceled.abort()
+  expect(await harness.forwarded()).toEqual(['wanted'])
 })
 
-test('a follower passes nothing on while a save takes longer than callers wait', async () => {
-  await using driven = new Driven()
-  driven.disk.mode = 'waits'
+test('a follower drops proposals that time out during a slow save', async () => {
+  await using harness = new NodeHarness()
+  harness.disk.mode = 'waits'
   const entries = [{ Type: EntryType.EntryNormal, Term: 2, Index: 2, Data: Buffer.from('x') }]
-  driven.hear(MessageType.MsgApp, { index: 1, logTerm: 1, entries })
+  harness.receive(MessageType.MsgApp, { index: 1, logTerm: 1, entries })
   await settled()
-  driven.propose('given up')
-  driven.clock.advance(requestTimeoutMs - 1)
-  driven.propose('in time')
-  driven.clock.advance(1)
-  driven.hear(MessageType.MsgHeartbeat)
-  driven.disk.waiting.shift()?.()
-  driven.disk.mode = 'saves'
-  expect(await driven.forwarded()).toEqual(['in time'])
+  harness.propose('given up')
+  harness.clock.advance(requestTimeoutMs - 1)
+  harness.propose('in time')
+  harness.clock.advance(1)
+  harness.receive(MessageType.MsgHeartbeat)
+  harness.disk.waiting.shift()?.()
+  harness.disk.mode = 'saves'
+  expect(await harness.forwarded()).toEqual(['in time'])
 })
 
-test('what a majority confirms is applied while the next batch is on its way to the disk', async () => {
-  await using driven = new Driven()
-  const applied = () => driven.applied.map(({ index }) => index)
-  await driven.lead()
-  driven.propose('first')
+test('committed entries are applied while the next batch is being saved', async () => {
+  await using harness = new NodeHarness()
+  const applied = () => harness.applied.map(({ index }) => index)
+  await harness.becomeLeader()
+  harness.propose('first')
   await settled()
-  driven.disk.mode = 'waits'
-  driven.propose('second')
+  harness.disk.mode = 'waits'
+  harness.propose('second')
   await settled()
-  expect([driven.disk.saved.length, driven.disk.waiting.length]).toEqual([2, 1])
-  driven.hear(MessageType.MsgAppResp, { index: 3 })
+  expect([harness.disk.saved.length, harness.disk.waiting.length]).toEqual([2, 1])
+  harness.receive(MessageType.MsgAppResp, { index: 3 })
   expect(applied()).toEqual([2, 3])
-  // Two of three have the second one, but this member does not.
-  for (const from of [other, third]) driven.hear(MessageType.MsgAppResp, { from, index: 4 })
+  // Two of the three members have saved the second entry, but this member has not.
+  for (const from of [other, third]) harness.receive(MessageType.MsgAppResp, { from, index: 4 })
   await settled()
   expect(applied()).toEqual([2, 3])
-  driven.disk.mode = 'saves'
-  driven.disk.waiting.shift()?.()
+  harness.disk.mode = 'saves'
+  harness.disk.waiting.shift()?.()
   await settled()
   expect(applied()).toEqual([2, 3, 4])
 })
 
-test('a read outlives its leader: the next one is asked', async () => {
-  await using driven = new Driven()
-  driven.hear(MessageType.MsgHeartbeat)
+test('a read is retried with the new leader after a leader change', async () => {
+  await using harness = new NodeHarness()
+  harness.receive(MessageType.MsgHeartbeat)
   await settled()
-  let isAnswered = false
-  const read = driven.node.linearizable().then(() => {
-    isAnswered = true
+  let isDone = false
+  const read = harness.node.linearizable().then(() => {
+    isDone = true
   })
-  expect(await driven.asked(other)).toHaveLength(1)
-  driven.hear(MessageType.MsgHeartbeat, { from: third, term: 3 })
-  const [question] = await driven.asked(third)
-  expect(isAnswered).toBe(false)
-  const answer = { from: third, term: 3, index: 1, entries: question?.entries ?? [] }
-  driven.hear(MessageType.MsgReadIndexResp, answer)
+  expect(await harness.readIndexRequests(other)).toHaveLength(1)
+  harness.receive(MessageType.MsgHeartbeat, { from: third, term: 3 })
+  const [request] = await harness.readIndexRequests(third)
+  expect(isDone).toBe(false)
+  const response = { from: third, term: 3, index: 1, entries: request?.entries ?? [] }
+  harness.receive(MessageType.MsgReadIndexResp, response)
   await read
 })
 
-test('a read that nobody leads to an answer ends with the time of a request', async () => {
-  await using driven = new Driven()
-  driven.hear(MessageType.MsgHeartbeat)
+test('a read that no leader responds to fails after the request timeout', async () => {
+  await using harness = new NodeHarness()
+  harness.receive(MessageType.MsgHeartbeat)
   await settled()
-  const read = driven.node.linearizable().catch((error: EtcdError) => error.code)
-  // Longer than an election takes: it knows no leader then.
-  driven.clock.advance(2 * electionTicks * heartbeatMs)
-  expect(driven.role).toBe('preCandidate')
-  driven.clock.advance(requestTimeoutMs)
+  const read = harness.node.linearizable().catch((error: EtcdError) => error.code)
+  // This is longer than the election timeout, so the member no longer has a leader.
+  harness.clock.advance(2 * electionTicks * heartbeatMs)
+  expect(harness.role).toBe('preCandidate')
+  harness.clock.advance(requestTimeoutMs)
   expect(await read).toBe('timeout')
 })
 
-test('what a follower was about to pass on when its disk got stuck is dropped in the end', async () => {
+test('a follower with a stalled disk drops queued proposals once they time out', async () => {
   for (const [waitedMs, expected] of [
     [requestTimeoutMs - 1, ['passed on']],
     [requestTimeoutMs, []],
   ] as const) {
-    await using driven = new Driven()
-    driven.hear(MessageType.MsgHeartbeat)
+    await using harness = new NodeHarness()
+    harness.receive(MessageType.MsgHeartbeat)
     await settled()
-    driven.disk.mode = 'waits'
+    harness.disk.mode = 'waits'
     const entries = [{ Type: EntryType.EntryNormal, Term: 2, Index: 2, Data: Buffer.from('x') }]
-    driven.hear(MessageType.MsgApp, { index: 1, logTerm: 1, entries })
-    driven.propose('passed on')
+    harness.receive(MessageType.MsgApp, { index: 1, logTerm: 1, entries })
+    harness.propose('passed on')
     await settled()
-    driven.clock.advance(waitedMs)
-    driven.disk.waiting.shift()?.()
-    driven.disk.mode = 'saves'
-    expect(await driven.forwarded()).toEqual(expected)
+    harness.clock.advance(waitedMs)
+    harness.disk.waiting.shift()?.()
+    harness.disk.mode = 'saves'
+    expect(await harness.forwarded()).toEqual(expected)
   }
 })
 
-test('a membership change waits as a proposal does, and no longer', async () => {
-  await using driven = new Driven()
+test('a membership change waits for a leader like a proposal and is dropped when canceled', async () => {
+  await using harness = new NodeHarness()
   const change = { id: 0n, type: ConfChangeType.ConfChangeAddNode, node_id: 7n, context: undefined }
-  const gone = new AbortController()
-  const deadlineMs = driven.clock.now() + requestTimeoutMs
-  driven.node.proposeConfChange(change, { deadlineMs, caller: gone })
-  driven.node.proposeConfChange(change, { deadlineMs })
-  gone.abort()
-  driven.hear(MessageType.MsgHeartbeat)
-  expect(await driven.forwarded()).toHaveLength(1)
+  const canceled = new AbortController()
+  const deadlineMs = harness.clock.now() + requestTimeoutMs
+  harness.node.proposeConfChange(change, { deadlineMs, caller: canceled })
+  harness.node.proposeConfChange(change, { deadlineMs })
+  canceled.abort()
+  harness.receive(MessageType.MsgHeartbeat)
+  expect(await harness.forwarded()).toHaveLength(1)
 })
 
-test('a membership change takes effect once the disk knows that it is committed', async () => {
-  await using driven = new Driven()
+test('a membership change is applied only after its commit index is durable', async () => {
+  await using harness = new NodeHarness()
   const entry = (Index: number, Type: EntryType) => ({ Type, Term: 2, Index, Data: Buffer.of() })
   const entries = [entry(2, EntryType.EntryNormal), entry(3, EntryType.EntryConfChange)]
-  driven.hear(MessageType.MsgApp, { index: 1, logTerm: 1, entries })
+  harness.receive(MessageType.MsgApp, { index: 1, logTerm: 1, entries })
   await settled()
-  driven.hear(MessageType.MsgHeartbeat, { commit: 2 })
+  harness.receive(MessageType.MsgHeartbeat, { commit: 2 })
   await settled()
-  // What is only written is committed anew after a crash, so it need not wait for the disk.
-  expect(driven.applied).toEqual([{ index: 2, durableCommit: 1 }])
-  driven.disk.mode = 'waits'
-  driven.hear(MessageType.MsgHeartbeat, { commit: 3 })
+  // A normal entry is committed again after a crash, so it need not wait for the commit index to be
+  // durable.
+  expect(harness.applied).toEqual([{ index: 2, durableCommit: 1 }])
+  harness.disk.mode = 'waits'
+  harness.receive(MessageType.MsgHeartbeat, { commit: 3 })
   await settled()
-  expect(driven.applied).toHaveLength(1)
-  driven.disk.waiting.shift()?.()
+  expect(harness.applied).toHaveLength(1)
+  harness.disk.waiting.shift()?.()
   await settled()
-  expect(driven.applied.slice(1)).toEqual([{ index: 3, durableCommit: 3 }])
+  expect(harness.applied.slice(1)).toEqual([{ index: 3, durableCommit: 3 }])
 })
 
 describe('with a full disk', () => {
-  test('a follower refuses proposals, answers nobody, and goes on once there is room', async () => {
-    await using driven = new Driven()
-    driven.disk.mode = 'full'
+  test('a follower rejects proposals, sends no acknowledgments, and resumes when space is available', async () => {
+    await using harness = new NodeHarness()
+    harness.disk.mode = 'full'
     const entry = (Index: number) => ({
       Type: EntryType.EntryNormal,
       Term: 2,
       Index,
       Data: Buffer.from('x'),
     })
-    driven.hear(MessageType.MsgApp, { index: 1, logTerm: 1, entries: [entry(2)] })
-    expect(await driven.sent(MessageType.MsgAppResp)).toBe(0)
-    expect(codeOf(() => driven.propose('refused'))).toBe('diskFull')
-    driven.hear(MessageType.MsgApp, { index: 2, logTerm: 2, entries: [entry(3)] })
+    harness.receive(MessageType.MsgApp, { index: 1, logTerm: 1, entries: [entry(2)] })
+    expect(await harness.countSent(MessageType.MsgAppResp)).toBe(0)
+    expect(thrownErrorCode(() => harness.propose('refused'))).toBe('diskFull')
+    harness.receive(MessageType.MsgApp, { index: 2, logTerm: 2, entries: [entry(3)] })
     for (let ms = 0; ms < 60_000; ms += 500) {
-      driven.clock.advance(500)
+      harness.clock.advance(500)
       await settled()
     }
-    expect(driven.disk.saved).toEqual([])
-    // Nor does it disturb the others by wishing to lead.
-    expect(driven.role).toBe('follower')
-    driven.disk.mode = 'saves'
-    driven.clock.advance(500)
+    expect(harness.disk.saved).toEqual([])
+    // It also does not disrupt the other members by campaigning.
+    expect(harness.role).toBe('follower')
+    harness.disk.mode = 'saves'
+    harness.clock.advance(500)
     await settled()
-    expect(driven.disk.saved.map(({ Index }) => Index)).toEqual([2])
-    expect(await driven.sent(MessageType.MsgAppResp)).toBe(1)
-    driven.hear(MessageType.MsgHeartbeat)
-    driven.propose('taken')
-    expect(await driven.forwarded()).toEqual(['taken'])
-    expect(driven.told).toEqual([
+    expect(harness.disk.saved.map(({ Index }) => Index)).toEqual([2])
+    expect(await harness.countSent(MessageType.MsgAppResp)).toBe(1)
+    harness.receive(MessageType.MsgHeartbeat)
+    harness.propose('taken')
+    expect(await harness.forwarded()).toEqual(['taken'])
+    expect(harness.logMessages).toEqual([
       'no space left for the log; waiting for room',
       'the log has room again',
     ])
   })
 
-  test('a member that is alone answers reads, those too that came before it knew', async () => {
-    await using driven = new Driven({ voters: [self] })
-    driven.node.campaign()
+  test('a single member serves reads, including those that arrived before it detected the full disk', async () => {
+    await using harness = new NodeHarness({ voters: [self] })
+    harness.node.campaign()
     await settled()
-    driven.disk.mode = 'waits'
-    const reads = [driven.node.linearizable()]
-    driven.propose('on the way')
-    reads.push(driven.node.linearizable())
+    harness.disk.mode = 'waits'
+    const reads = [harness.node.linearizable()]
+    harness.propose('on the way')
+    reads.push(harness.node.linearizable())
     await settled()
-    reads.push(driven.node.linearizable(), driven.node.linearizable())
-    driven.disk.mode = 'full'
-    driven.disk.waiting.shift()?.()
+    reads.push(harness.node.linearizable(), harness.node.linearizable())
+    harness.disk.mode = 'full'
+    harness.disk.waiting.shift()?.()
     await Promise.all(reads)
-    await driven.node.linearizable()
-    expect(codeOf(() => driven.propose('refused'))).toBe('diskFull')
+    await harness.node.linearizable()
+    expect(thrownErrorCode(() => harness.propose('refused'))).toBe('diskFull')
   })
 
-  test('a leader refuses proposals, and gives up leading', async () => {
-    await using driven = new Driven()
-    await driven.lead()
-    driven.disk.mode = 'full'
-    driven.propose('on the way')
+  test('a leader rejects proposals and steps down', async () => {
+    await using harness = new NodeHarness()
+    await harness.becomeLeader()
+    harness.disk.mode = 'full'
+    harness.propose('on the way')
     await settled()
-    expect(codeOf(() => driven.propose('refused'))).toBe('diskFull')
+    expect(thrownErrorCode(() => harness.propose('refused'))).toBe('diskFull')
     for (let tick = 0; tick < 2 * electionTicks; tick++) {
-      driven.clock.advance(heartbeatMs)
-      driven.hear(MessageType.MsgHeartbeatResp)
-      driven.hear(MessageType.MsgHeartbeatResp, { from: third })
+      harness.clock.advance(heartbeatMs)
+      harness.receive(MessageType.MsgHeartbeatResp)
+      harness.receive(MessageType.MsgHeartbeatResp, { from: third })
     }
-    // The answers would have kept it a leader who can do nothing.
-    expect(driven.role).toBe('follower')
-    driven.disk.mode = 'saves'
-    driven.clock.advance(500)
+    // Otherwise the heartbeat responses would have kept a leader in place that cannot write.
+    expect(harness.role).toBe('follower')
+    harness.disk.mode = 'saves'
+    harness.clock.advance(500)
     await settled()
-    expect(driven.node.isLeader).toBe(false)
+    expect(harness.node.isLeader).toBe(false)
   })
 })
 
-test('what only a leader may want is not kept for another one', async () => {
-  await using driven = new Driven()
-  expect(codeOf(() => driven.propose('x', { asLeader: true }))).toBe('notLeader')
-  await driven.lead()
-  driven.propose('x', { asLeader: true })
-  driven.node.transferLeader(other)
-  expect(codeOf(() => driven.propose('y', { asLeader: true }))).toBe('notLeader')
-  driven.hear(MessageType.MsgHeartbeat, { term: 3 })
-  expect(await driven.forwarded()).toEqual([])
+test('a leader-only proposal is rejected rather than held for another leader', async () => {
+  await using harness = new NodeHarness()
+  expect(thrownErrorCode(() => harness.propose('x', { asLeader: true }))).toBe('notLeader')
+  await harness.becomeLeader()
+  harness.propose('x', { asLeader: true })
+  harness.node.transferLeader(other)
+  expect(thrownErrorCode(() => harness.propose('y', { asLeader: true }))).toBe('notLeader')
+  harness.receive(MessageType.MsgHeartbeat, { term: 3 })
+  expect(await harness.forwarded()).toEqual([])
 })

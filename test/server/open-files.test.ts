@@ -1,5 +1,5 @@
-// More connections than the process may have files open: those beyond are refused, and the server
-// goes on to write its log and its checkpoints.
+// Tests a server that receives more connections than its open-file limit allows. It must refuse the
+// excess connections and still be able to write its log and checkpoints.
 import { once } from 'node:events'
 import { mkdtemp, rm } from 'node:fs/promises'
 import net from 'node:net'
@@ -10,7 +10,7 @@ import { ConnectionLimiter } from '../../src/protocol/grpc/server/connection-lim
 import { connected } from '../connection/connecting.js'
 import { startServerProcess } from '../support/server-process.js'
 
-test('idle connections leave a server the files that it needs', async () => {
+test('idle connections cannot use up the file descriptors that the server needs', async () => {
   const dir = await mkdtemp(path.join(tmpdir(), 'files-'))
   onTestFinished(() => rm(dir, { recursive: true, force: true }))
   await using server = await startServerProcess([`--data-dir=${dir}/data`], { openFiles: 256 })
@@ -20,7 +20,7 @@ test('idle connections leave a server the files that it needs', async () => {
   onTestFinished(() => {
     for (const socket of sockets) socket.destroy()
   })
-  // 256 less 150, one of which is the client's.
+  // The connection limit is 256 minus 150 reserved descriptors, and `client` uses one connection.
   const refused = sockets.map((socket) => once(socket.on('error', () => {}).resume(), 'close'))
   let refusedCount = 0
   await new Promise<void>((resolve) => {
@@ -31,12 +31,12 @@ test('idle connections leave a server the files that it needs', async () => {
   expect(server.log).toEqual([expect.stringContaining('refusing connections')])
 })
 
-test('members find room where clients do not, and closed connections give theirs back', () => {
-  const room = new ConnectionLimiter(() => 400)
+test('peers can connect when the client limit is reached, and closed connections free their slots', () => {
+  const limiter = new ConnectionLimiter(() => 400)
   const clients = Array.from({ length: 250 }, () => new net.Socket())
-  expect(clients.every((socket) => room.tryAdmit(socket))).toBe(true)
-  expect(room.tryAdmit(new net.Socket())).toBe(false)
-  expect(room.tryAdmit(new net.Socket(), { isMember: true })).toBe(true)
+  expect(clients.every((socket) => limiter.tryAdmit(socket))).toBe(true)
+  expect(limiter.tryAdmit(new net.Socket())).toBe(false)
+  expect(limiter.tryAdmit(new net.Socket(), { isMember: true })).toBe(true)
   for (const socket of clients.slice(0, 2)) socket.emit('close')
-  expect(room.tryAdmit(new net.Socket())).toBe(true)
+  expect(limiter.tryAdmit(new net.Socket())).toBe(true)
 })

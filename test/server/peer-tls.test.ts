@@ -1,5 +1,5 @@
-// peer-tls.test.ts: two members that meet over TLS, by certificates of several kinds, and one that
-// has none.
+// Tests TLS between members: two members that connect with several kinds of certificates, and a
+// member that has no certificate.
 import { copyFile, mkdtemp, readFile, rm } from 'node:fs/promises'
 import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
@@ -17,7 +17,7 @@ import { newAdmission } from '../../src/server/tls/admission.js'
 import { eventually } from '../support/cluster.js'
 import { openPlainChannel } from '../support/open-plain-channel.js'
 import { freePorts } from '../support/real-etcd.js'
-import { startEnd } from './peer/ends.js'
+import { startTestMember } from './peer/test-members.js'
 
 const fixtures = path.join(import.meta.dirname, '../../fixtures/tls')
 const identity = {
@@ -37,8 +37,8 @@ afterEach(async () => {
   await rm(dir, { recursive: true, force: true })
 })
 
-async function start(given: Partial<ServerConfig>): Promise<Server> {
-  const config = serverConfig({ listenClientUrls: ['http://127.0.0.1:0'], ...given })
+async function start(settings: Partial<ServerConfig>): Promise<Server> {
+  const config = serverConfig({ listenClientUrls: ['http://127.0.0.1:0'], ...settings })
   const server = await startServer(
     config,
     systemPlatform('error', () => {}),
@@ -47,14 +47,14 @@ async function start(given: Partial<ServerConfig>): Promise<Server> {
   return server
 }
 
-const members = (name: string): string => path.join(fixtures, 'members', name)
-const named = (name: string): Partial<ServerConfig> => ({
-  peerCertFile: members(`${name}.crt`),
-  peerKeyFile: members('key.pem'),
-  peerTrustedCaFile: members('ca.crt'),
+const memberFixture = (name: string): string => path.join(fixtures, 'members', name)
+const certSettingsFor = (name: string): Partial<ServerConfig> => ({
+  peerCertFile: memberFixture(`${name}.crt`),
+  peerKeyFile: memberFixture('key.pem'),
+  peerTrustedCaFile: memberFixture('ca.crt'),
 })
 
-/** Two members, each with its settings, that have to find each other. */
+/** Starts a two-member cluster in which each member has its own settings. */
 async function startPair(settings: readonly Partial<ServerConfig>[]): Promise<Server[]> {
   const urls = (await freePorts(2)).map((port) => `https://127.0.0.1:${port}`)
   const initialCluster = urls.map((url, at) => `m${at}=${url}`).join(',')
@@ -74,70 +74,72 @@ async function startPair(settings: readonly Partial<ServerConfig>[]): Promise<Se
 test.each<[string, Partial<ServerConfig>[]]>([
   ['certificates', [identity, identity]],
   [
-    'names that both allow',
-    ['one', 'two'].map((name) => ({ ...named(name), peerCertAllowedCn: 'one, two' })),
+    'mutually allowed common names',
+    ['one', 'two'].map((name) => ({ ...certSettingsFor(name), peerCertAllowedCn: 'one, two' })),
   ],
   [
-    'other certificates for dialling',
+    'separate client certificates',
     ['one', 'two'].map((name) => ({
-      ...named(name),
-      peerClientCertFile: members('stranger.crt'),
-      peerClientKeyFile: members('key.pem'),
+      ...certSettingsFor(name),
+      peerClientCertFile: memberFixture('stranger.crt'),
+      peerClientKeyFile: memberFixture('key.pem'),
       peerCertAllowedHostname: ['localhost'],
     })),
   ],
   ['certificates of their own', [{ peerAutoTls: true }, { peerAutoTls: true }]],
 ])(
-  'members with %s form a cluster, and each reads what went through the other',
+  'members with %s form a cluster, and a write to one can be read from the other',
   async (_, settings) => {
     const [first, second] = (await startPair(settings)).map(channelTo)
     const put = PutRequest.fromPartial({ key: Buffer.from('k'), value: Buffer.from('v') })
     await first?.unary('/etcdserverpb.KV/Put', PutRequest.encode(put).finish())
     const range = RangeRequest.encode(RangeRequest.fromPartial({ key: Buffer.from('k') })).finish()
-    const answer = await second?.unary('/etcdserverpb.KV/Range', range)
-    const { kvs } = RangeResponse.decode(answer ?? Buffer.alloc(0))
+    const response = await second?.unary('/etcdserverpb.KV/Range', range)
+    const { kvs } = RangeResponse.decode(response ?? Buffer.alloc(0))
     expect(kvs.map(({ value }) => value.toString())).toEqual(['v'])
     await Promise.all([first?.close(), second?.close()])
   },
 )
 
-test('a member that may not be dialled by its name is not talked to, though it lets others in', async () => {
-  await using one = await startEnd({
+test('does not talk to a dialed member whose certificate name is not allowed, even if that member accepts the connection', async () => {
+  await using one = await startTestMember({
     id: 1n,
     scheme: 'https',
-    listen: { host: '127.0.0.1', port: 0, tls: await pairOf('stranger') },
+    listen: { host: '127.0.0.1', port: 0, tls: await readCertAndKey('stranger') },
   })
   const admission = await newAdmission(
     { commonNames: ['one'], hostnames: [], crlFile: undefined, isAddressChecked: false },
     systemFiles,
   )
-  const ca = await readFile(members('ca.crt'))
-  const ask = (problem?: PeerTls['problem']) =>
+  const ca = await readFile(memberFixture('ca.crt'))
+  const fetchMembers = (problem?: PeerTls['problem']) =>
     getMembers([one.url], { timeoutMs: 60_000, tls: { ca, ...(problem && { problem }) } })
-  expect((await ask()).members).toEqual([])
-  await expect(ask(admission?.problem)).rejects.toThrow('client certificate authentication failed')
+  expect((await fetchMembers()).members).toEqual([])
+  await expect(fetchMembers(admission?.problem)).rejects.toThrow(
+    'client certificate authentication failed',
+  )
 })
 
-const pairOf = async (name: string) => ({
-  cert: await readFile(members(`${name}.crt`)),
-  key: await readFile(members('key.pem')),
+const readCertAndKey = async (name: string) => ({
+  cert: await readFile(memberFixture(`${name}.crt`)),
+  key: await readFile(memberFixture('key.pem')),
 })
 
-test('a certificate that is renewed is shown to members that are dialled from then on', async () => {
-  const own = path.join(dir, 'own.crt')
-  await copyFile(members('one.crt'), own)
-  const shown: string[] = []
-  // Another member as far as the dialling one can tell; it never answers.
+test('a renewed certificate is presented on new connections to other members', async () => {
+  const certFile = path.join(dir, 'own.crt')
+  await copyFile(memberFixture('one.crt'), certFile)
+  const presentedNames: string[] = []
+  // To the dialing member this looks like a peer, but it never responds.
   const other = tls.createServer(
     {
-      cert: await readFile(members('two.crt')),
-      key: await readFile(members('key.pem')),
-      ca: await readFile(members('ca.crt')),
+      cert: await readFile(memberFixture('two.crt')),
+      key: await readFile(memberFixture('key.pem')),
+      ca: await readFile(memberFixture('ca.crt')),
       requestCert: true,
       rejectUnauthorized: true,
     },
     (socket) => {
-      shown.push(String(socket.getPeerCertificate().subject.CN))
+      presentedNames.push(String(socket.getPeerCertificate().subject.CN))
       socket.on('error', () => {}).destroy()
     },
   )
@@ -148,8 +150,8 @@ test('a certificate that is renewed is shown to members that are dialled from th
   const stop = new AbortController()
   const starting = startServer(
     serverConfig({
-      ...named('one'),
-      peerCertFile: own,
+      ...certSettingsFor('one'),
+      peerCertFile: certFile,
       name: 'm0',
       dataDir: path.join(dir, 'm0'),
       listenClientUrls: ['http://127.0.0.1:0'],
@@ -161,15 +163,15 @@ test('a certificate that is renewed is shown to members that are dialled from th
     { signal: stop.signal },
   )
   const ended = expect(starting).rejects.toThrow('given up')
-  await eventually('a first visit', async () => shown.includes('one') || undefined)
-  await copyFile(members('two.crt'), own)
-  await eventually('the new certificate', async () => shown.at(-1) === 'two' || undefined)
+  await eventually('a first visit', async () => presentedNames.includes('one') || undefined)
+  await copyFile(memberFixture('two.crt'), certFile)
+  await eventually('the new certificate', async () => presentedNames.at(-1) === 'two' || undefined)
   stop.abort()
   await ended
   other.close()
 })
 
-test('an https peer URL without a certificate is refused at the start', async () => {
+test('an https peer URL without a certificate is rejected at startup', async () => {
   const url = 'https://127.0.0.1:2380'
   const peer = { listenPeerUrls: [url], initialAdvertisePeerUrls: [url] }
   await expect(start({ ...peer, dataDir: path.join(dir, 'm') })).rejects.toThrow(

@@ -1,6 +1,6 @@
-// Who may come in at the ports for clients and members, by certificate: the same names, revocations
-// and addresses, tried at both ports of the bundled server and at those of a real etcd.
-// Certificates that are replaced while the server runs count from the next connection on.
+// Tests certificate-based access control on the client and peer ports. The same allowed names,
+// revocation lists and addresses are tried against the bundled server and a real etcd. Certificate
+// files that are replaced at run time must apply from the next connection.
 import { X509Certificate } from 'node:crypto'
 import { copyFile, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import https from 'node:https'
@@ -14,18 +14,24 @@ import { startEmbedded } from '../support/embedded.js'
 import { describeWithEtcd, freePorts, startRealEtcd } from '../support/real-etcd.js'
 
 const tls = path.join(import.meta.dirname, '../../fixtures/tls')
-const member = (name: string): string => path.join(tls, 'members', name)
+const memberFixture = (name: string): string => path.join(tls, 'members', name)
 
-/** The certificates that try to come in, by the names of their files. */
-const visitors = ['one', 'two', 'stranger', 'revoked', 'elsewhere'] as const
-type Visitor = (typeof visitors)[number]
+/** The client certificates that try to connect, by file name. */
+const clientCerts = ['one', 'two', 'stranger', 'revoked', 'elsewhere'] as const
+type ClientCert = (typeof clientCerts)[number]
 
-/** The serial number of what the port shows, or why the visitor was not served. */
-async function visit(url: string, visitor: Visitor | 'nobody' | 'foreigner'): Promise<string> {
+/**
+ * Returns the serial number of the server's certificate, or 'refused' if the connection was
+ * rejected.
+ */
+async function tryConnect(
+  url: string,
+  clientCert: ClientCert | 'nobody' | 'foreigner',
+): Promise<string> {
   const files = {
     nobody: [],
     foreigner: [path.join(tls, 'client.crt'), path.join(tls, 'client.key')],
-  }[visitor as 'nobody'] ?? [member(`${visitor}.crt`), member('key.pem')]
+  }[clientCert as 'nobody'] ?? [memberFixture(`${clientCert}.crt`), memberFixture('key.pem')]
   const [cert, key] = await Promise.all(files.map((file) => readFile(file)))
   return new Promise((resolve) => {
     const options = { rejectUnauthorized: false, agent: false, ...(cert && { cert, key }) }
@@ -37,28 +43,28 @@ async function visit(url: string, visitor: Visitor | 'nobody' | 'foreigner'): Pr
   })
 }
 
-async function admitted(url: string): Promise<Visitor[]> {
-  const answers = await Promise.all(visitors.map((visitor) => visit(url, visitor)))
-  return visitors.filter((_, at) => answers[at] !== 'refused')
+async function acceptedCerts(url: string): Promise<ClientCert[]> {
+  const results = await Promise.all(clientCerts.map((clientCert) => tryConnect(url, clientCert)))
+  return clientCerts.filter((_, at) => results[at] !== 'refused')
 }
 
 const files = (prefix: '' | 'peer-'): string[] => [
-  `--${prefix}cert-file=${member('one.crt')}`,
-  `--${prefix}key-file=${member('key.pem')}`,
-  `--${prefix}trusted-ca-file=${member('ca.crt')}`,
+  `--${prefix}cert-file=${memberFixture('one.crt')}`,
+  `--${prefix}key-file=${memberFixture('key.pem')}`,
+  `--${prefix}trusted-ca-file=${memberFixture('ca.crt')}`,
   `--${prefix}client-cert-auth=true`,
 ]
 
-/** Flags for both ports, and who comes in at each. */
+/** Flags for both ports, and the certificates that each port accepts with them. */
 const rules: readonly {
   flags: readonly string[]
-  atClientPort: readonly Visitor[]
-  atPeerPort: readonly Visitor[]
-  /** Flags that a real etcd 3.4 does not have. */
-  isNew?: boolean
+  atClientPort: readonly ClientCert[]
+  atPeerPort: readonly ClientCert[]
+  /** Whether the rule uses flags that etcd 3.4 does not have. */
+  needsNewerEtcd?: boolean
 }[] = [
   {
-    flags: ['--peer-cert-allowed-cn=one', `--client-crl-file=${member('revoked.crl')}`],
+    flags: ['--peer-cert-allowed-cn=one', `--client-crl-file=${memberFixture('revoked.crl')}`],
     atClientPort: ['one', 'two', 'stranger', 'elsewhere'],
     atPeerPort: ['one', 'revoked'],
   },
@@ -66,7 +72,7 @@ const rules: readonly {
     flags: [
       '--peer-cert-allowed-hostname=stranger.example',
       '--client-cert-allowed-hostname=stranger.example',
-      `--peer-crl-file=${member('revoked.crl')}`,
+      `--peer-crl-file=${memberFixture('revoked.crl')}`,
     ],
     atClientPort: ['stranger'],
     atPeerPort: ['stranger'],
@@ -76,16 +82,21 @@ const rules: readonly {
       '--peer-cert-allowed-cn=stranger,two',
       '--client-cert-allowed-hostname=192.0.2.1,stranger.example',
       '--peer-skip-client-san-verification',
-      `--peer-crl-file=${member('revoked.crl.der')}`,
+      `--peer-crl-file=${memberFixture('revoked.crl.der')}`,
     ],
     atClientPort: ['stranger', 'elsewhere'],
     atPeerPort: ['two', 'stranger'],
-    isNew: true,
+    needsNewerEtcd: true,
   },
 ]
 
-/** Both ports with TLS, as a user writes it. */
-async function withPorts(flags: readonly string[]): Promise<{ urls: string[]; all: string[] }> {
+/**
+ * Returns the command-line flags that enable TLS on both ports, followed by `flags`, and the URLs
+ * of the ports.
+ */
+async function tlsFlagsForFreePorts(
+  flags: readonly string[],
+): Promise<{ urls: string[]; all: string[] }> {
   const [client = '', peer = ''] = (await freePorts(2)).map((port) => `https://127.0.0.1:${port}`)
   const listen = [`--listen-client-urls=${client}`, `--advertise-client-urls=${client}`]
   const peers = [`--listen-peer-urls=${peer}`, `--initial-advertise-peer-urls=${peer}`]
@@ -93,7 +104,7 @@ async function withPorts(flags: readonly string[]): Promise<{ urls: string[]; al
   return { urls: [client, peer], all: [...all, ...files(''), ...files('peer-'), ...flags] }
 }
 
-function configOf(flags: readonly string[]): Partial<ServerConfig> {
+function configFromFlags(flags: readonly string[]): Partial<ServerConfig> {
   const texts = new Map(
     flags.map((flag) => {
       const [, name = '', text = 'true'] = /^--([^=]+)=?(.*)$/.exec(flag) ?? []
@@ -103,78 +114,79 @@ function configOf(flags: readonly string[]): Partial<ServerConfig> {
   return parseServerSettings((name) => texts.get(name), { logLevel: 'info' }).overrides
 }
 
-describe.each(rules)('with $flags', ({ flags, atClientPort, atPeerPort, isNew }) => {
-  test('some may come in', async () => {
-    const { urls, all } = await withPorts(flags)
-    await using server = await startEmbedded({ config: configOf(all) })
+describe.each(rules)('with $flags', ({ flags, atClientPort, atPeerPort, needsNewerEtcd }) => {
+  test('each port accepts only the allowed certificates', async () => {
+    const { urls, all } = await tlsFlagsForFreePorts(flags)
+    await using server = await startEmbedded({ config: configFromFlags(all) })
     expect(server.server.endpoints).toEqual([urls[0]])
-    expect(await admitted(urls[0] ?? '')).toEqual(atClientPort)
-    expect(await admitted(urls[1] ?? '')).toEqual(atPeerPort)
+    expect(await acceptedCerts(urls[0] ?? '')).toEqual(atClientPort)
+    expect(await acceptedCerts(urls[1] ?? '')).toEqual(atPeerPort)
     for (const url of urls) {
-      expect([await visit(url, 'nobody'), await visit(url, 'foreigner')]).toEqual([
+      expect([await tryConnect(url, 'nobody'), await tryConnect(url, 'foreigner')]).toEqual([
         ...['refused', 'refused'],
       ])
     }
   })
 
-  if (isNew) return
-  describeWithEtcd('at a real etcd', () => {
-    test('the same may', async () => {
-      const { urls, all } = await withPorts(flags)
+  if (needsNewerEtcd) return
+  describeWithEtcd('on a real etcd', () => {
+    test('each port accepts the same certificates', async () => {
+      const { urls, all } = await tlsFlagsForFreePorts(flags)
       await using _ = await startRealEtcd({ flags: all })
-      expect(await admitted(urls[0] ?? '')).toEqual(atClientPort)
-      expect(await admitted(urls[1] ?? '')).toEqual(atPeerPort)
+      expect(await acceptedCerts(urls[0] ?? '')).toEqual(atClientPort)
+      expect(await acceptedCerts(urls[1] ?? '')).toEqual(atPeerPort)
     })
   })
 })
 
-test('files that are replaced count from the next connection on, when they fit together', async () => {
+test('replaced TLS files apply from the next connection, once the certificate and key match', async () => {
   const dir = await mkdtemp(path.join(tmpdir(), 'renewed-'))
   try {
-    const own = (name: string): string => path.join(dir, name)
-    const put = (name: string, from: string): Promise<void> => copyFile(from, own(name))
-    await put('server.crt', member('one.crt'))
-    await put('server.key', member('key.pem'))
-    await put('ca.crt', member('ca.crt'))
-    await writeFile(own('crl'), await readFile(member('revoked.crl')))
-    const { urls, all } = await withPorts([
+    const tempPath = (name: string): string => path.join(dir, name)
+    const put = (name: string, from: string): Promise<void> => copyFile(from, tempPath(name))
+    await put('server.crt', memberFixture('one.crt'))
+    await put('server.key', memberFixture('key.pem'))
+    await put('ca.crt', memberFixture('ca.crt'))
+    await writeFile(tempPath('crl'), await readFile(memberFixture('revoked.crl')))
+    const { urls, all } = await tlsFlagsForFreePorts([
       ...['', 'peer-'].flatMap((prefix) => [
-        `--${prefix}cert-file=${own('server.crt')}`,
-        `--${prefix}key-file=${own('server.key')}`,
-        `--${prefix}trusted-ca-file=${own('ca.crt')}`,
-        `--${prefix || 'client-'}crl-file=${own('crl')}`,
+        `--${prefix}cert-file=${tempPath('server.crt')}`,
+        `--${prefix}key-file=${tempPath('server.key')}`,
+        `--${prefix}trusted-ca-file=${tempPath('ca.crt')}`,
+        `--${prefix || 'client-'}crl-file=${tempPath('crl')}`,
       ]),
     ])
-    await using server = await startEmbedded({ config: configOf(all) })
-    const shown = () => Promise.all(urls.map((url) => visit(url, 'two')))
+    await using server = await startEmbedded({ config: configFromFlags(all) })
+    const presentedSerials = () => Promise.all(urls.map((url) => tryConnect(url, 'two')))
     const serials = await Promise.all(['one', 'two'].map(serialOf))
     const [before = '', after = ''] = serials
-    expect(await shown()).toEqual([before, before])
+    expect(await presentedSerials()).toEqual([before, before])
 
-    // Half of a renewal, as it is on the disk for a moment.
+    // A half-finished renewal: the key has been replaced but the certificate has not.
     await put('server.key', path.join(tls, 'server.key'))
-    expect(await shown()).toEqual([before, before])
+    expect(await presentedSerials()).toEqual([before, before])
     expect(server.log.join('')).toContain('is not the private key of')
-    await put('server.key', member('key.pem'))
-    await put('server.crt', member('two.crt'))
-    expect(await shown()).toEqual([after, after])
+    await put('server.key', memberFixture('key.pem'))
+    await put('server.crt', memberFixture('two.crt'))
+    expect(await presentedSerials()).toEqual([after, after])
 
-    expect(await Promise.all(urls.map((url) => visit(url, 'revoked')))).toEqual([
+    expect(await Promise.all(urls.map((url) => tryConnect(url, 'revoked')))).toEqual([
       'refused',
       'refused',
     ])
     await put('ca.crt', path.join(tls, 'ca.crt'))
-    expect(await shown()).toEqual(['refused', 'refused'])
-    await put('ca.crt', member('ca.crt'))
-    expect(await shown()).toEqual([after, after])
+    expect(await presentedSerials()).toEqual(['refused', 'refused'])
+    await put('ca.crt', memberFixture('ca.crt'))
+    expect(await presentedSerials()).toEqual([after, after])
 
-    // Nobody knows now who has been revoked.
-    await writeFile(own('crl'), 'nothing')
-    expect(await shown()).toEqual(['refused', 'refused'])
+    // With an unreadable CRL the server cannot know which certificates are revoked, so it rejects
+    // all.
+    await writeFile(tempPath('crl'), 'nothing')
+    expect(await presentedSerials()).toEqual(['refused', 'refused'])
   } finally {
     await rm(dir, { recursive: true, force: true })
   }
 })
 
 const serialOf = async (name: string): Promise<string> =>
-  new X509Certificate(await readFile(member(`${name}.crt`))).serialNumber
+  new X509Certificate(await readFile(memberFixture(`${name}.crt`))).serialNumber

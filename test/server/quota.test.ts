@@ -1,12 +1,13 @@
-// Members with unequal quotas: the smallest counts for all, whoever takes the writes.
+// Tests members with different backend quotas: the smallest quota applies to the whole cluster,
+// whichever member receives the writes.
 import { expect, test } from 'vitest'
 import { connected, failure } from '../connection/connecting.js'
-import { ownMembers } from '../support/own-members.js'
+import { createInProcessMembers } from '../support/in-process-members.js'
 
 const quotaBackendBytes = 1_000_000
 
-test('the member with the smallest quota raises the alarm, and nothing that was taken is lost', async () => {
-  await using members = await ownMembers(3)
+test('the member with the smallest quota raises the alarm, and no acknowledged write is lost', async () => {
+  await using members = await createInProcessMembers(3)
   const servers = await Promise.all([
     members.start(0),
     members.start(1, { quotaBackendBytes }),

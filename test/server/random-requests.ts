@@ -1,24 +1,26 @@
-// random-requests.ts: requests that a seed makes up, for two servers that should give the same
-// answers. Keys are few, so that requests meet each other's traces; revisions are mostly near
-// what is there, and sometimes out of reach.
+// Generates seeded random requests for two servers that should return the same responses. There are
+// few keys, so that requests affect each other. Revisions are mostly close to the current one and
+// sometimes out of range.
 
 import type { Connection } from '../../src/connection/connect.js'
 import type { DeepPartial, RequestOp, TxnRequest } from '../../src/protocol/etcd/gen/rpc.js'
 
+/** Returns a random integer from 0 up to, but not including, `limit`. */
 export type Random = (limit: number) => number
 
-/** What is known of the state, from the answers so far. */
-export interface Known {
+/** What the responses so far have revealed about the state of the store. */
+export interface KnownState {
   revision: number
   compactRevision: number
-  /** Revisions that may hold deletions: 3.4 and 3.7 compact those differently. */
+  /** Revisions that may contain deletions, which etcd 3.4 and 3.7 compact differently. */
   deletions: Set<number>
 }
 
+/** A generated request, with its method name and a function that sends it. */
 export interface RandomRequest {
   name: string
   request: object
-  send(to: Connection): Promise<object>
+  send(connection: Connection): Promise<object>
 }
 
 const keys = ['a', 'b', 'ba', 'bb', 'c', '\xff', '\xff\xff', 'b\0'].map(bytes)
@@ -30,21 +32,42 @@ function bytes(text: string): Buffer {
   return Buffer.from(text, 'latin1')
 }
 
-export function randomRequest(random: Random, known: Known): RandomRequest {
-  const made = new Maker(random, known)
+export function randomRequest(random: Random, known: KnownState): RandomRequest {
+  const generator = new RequestGenerator(random, known)
   const kinds: (() => RandomRequest)[] = [
-    ...Array(5).fill(() => call('put', made.put(), (to, request) => to.kv.put(request))),
-    ...Array(6).fill(() => call('range', made.range(), (to, request) => to.kv.range(request))),
-    ...Array(2).fill(() =>
-      call('deleteRange', made.deleteRange(), (to, request) => to.kv.deleteRange(request)),
+    ...Array(5).fill(() =>
+      call('put', generator.put(), (connection, request) => connection.kv.put(request)),
     ),
-    ...Array(6).fill(() => call('txn', made.txn(2), (to, request) => to.kv.txn(request))),
-    () => call('grant', made.grant(), (to, request) => to.lease.leaseGrant(request)),
-    () => call('revoke', made.leaseId(), (to, request) => to.lease.leaseRevoke(request)),
-    () => call('timeToLive', made.timeToLive(), (to, request) => to.lease.leaseTimeToLive(request)),
-    () => call('leases', {}, (to) => to.lease.leaseLeases()),
-    () => call('compact', made.compact(), (to, request) => to.kv.compact(request)),
-    () => call('hashKV', made.hashKv(), (to, request) => to.maintenance.hashKV(request)),
+    ...Array(6).fill(() =>
+      call('range', generator.range(), (connection, request) => connection.kv.range(request)),
+    ),
+    ...Array(2).fill(() =>
+      call('deleteRange', generator.deleteRange(), (connection, request) =>
+        connection.kv.deleteRange(request),
+      ),
+    ),
+    ...Array(6).fill(() =>
+      call('txn', generator.txn(2), (connection, request) => connection.kv.txn(request)),
+    ),
+    () =>
+      call('grant', generator.grant(), (connection, request) =>
+        connection.lease.leaseGrant(request),
+      ),
+    () =>
+      call('revoke', generator.leaseId(), (connection, request) =>
+        connection.lease.leaseRevoke(request),
+      ),
+    () =>
+      call('timeToLive', generator.timeToLive(), (connection, request) =>
+        connection.lease.leaseTimeToLive(request),
+      ),
+    () => call('leases', {}, (connection) => connection.lease.leaseLeases()),
+    () =>
+      call('compact', generator.compact(), (connection, request) => connection.kv.compact(request)),
+    () =>
+      call('hashKV', generator.hashKv(), (connection, request) =>
+        connection.maintenance.hashKV(request),
+      ),
   ]
   const kind = kinds[random(kinds.length)]
   if (kind === undefined) throw new Error('out of range')
@@ -54,21 +77,22 @@ export function randomRequest(random: Random, known: Known): RandomRequest {
 function call<T extends object>(
   name: string,
   request: T,
-  send: (to: Connection, request: T) => Promise<object>,
+  send: (connection: Connection, request: T) => Promise<object>,
 ): RandomRequest {
-  return { name, request, send: (to) => send(to, request) }
+  return { name, request, send: (connection) => send(connection, request) }
 }
 
-class Maker {
+class RequestGenerator {
   readonly #random: Random
-  readonly #known: Known
+  readonly #known: KnownState
   /**
-   * A transaction that deletes up to the open end what it then puts with ignore_value stops a real
-   * etcd. So each has either the one or the other.
+   * Whether the current transaction may use `ignore_value` and `ignore_lease`. A real etcd crashes
+   * on a transaction that deletes an open-ended range and then puts one of those keys with
+   * `ignore_value`, so each transaction uses only one of the two.
    */
-  #isIgnoring = true
+  #allowsIgnoreFlags = true
 
-  constructor(random: Random, known: Known) {
+  constructor(random: Random, known: KnownState) {
     this.#random = random
     this.#known = known
   }
@@ -79,8 +103,10 @@ class Maker {
       value: this.#oneOf(values),
       prev_kv: this.#chance(3),
       ...(this.#chance(4) ? { lease: this.#oneOf(leaseIds) } : {}),
-      ...(this.#ignores() ? { ignore_value: true, value: this.#oneOf(values.slice(0, 2)) } : {}),
-      ...(this.#ignores() ? { ignore_lease: true } : {}),
+      ...(this.#shouldSetIgnoreFlag()
+        ? { ignore_value: true, value: this.#oneOf(values.slice(0, 2)) }
+        : {}),
+      ...(this.#shouldSetIgnoreFlag() ? { ignore_lease: true } : {}),
     }
   }
 
@@ -105,7 +131,7 @@ class Maker {
   }
 
   txn(depth: number): DeepPartial<TxnRequest> {
-    this.#isIgnoring = this.#chance(2)
+    this.#allowsIgnoreFlags = this.#chance(2)
     return this.#txn(depth)
   }
 
@@ -119,7 +145,7 @@ class Maker {
     }
   }
 
-  /** Short ones would run out during the test. */
+  /** Uses only long TTLs, because short leases would expire during the test. */
   grant() {
     const TTL = this.#oneOf(['1000', '100000', '9000000000', '9000000001'])
     return { ...this.leaseId(), TTL }
@@ -136,11 +162,11 @@ class Maker {
   compact() {
     const { deletions, revision } = this.#known
     const at = this.#chance(3) ? Number(this.#revision()) : revision - this.#random(30)
-    // A real etcd goes on hashing what it removes until its next commit, unless it is to wait.
+    // Without `physical`, a real etcd keeps hashing the removed revisions until its next commit.
     return { revision: String(deletions.has(at) ? revision + 1 : at), physical: true }
   }
 
-  /** Old servers refuse the compact revision itself. */
+  /** Avoids the compaction revision itself, which old servers reject. */
   hashKv() {
     const { compactRevision, revision } = this.#known
     const span = revision - Math.max(compactRevision, 0)
@@ -170,7 +196,7 @@ class Maker {
       () => ({ request_put: this.put() }),
       () => ({ request_range: this.range() }),
       () => ({
-        request_delete_range: this.#isIgnoring ? this.#closedDelete() : this.deleteRange(),
+        request_delete_range: this.#allowsIgnoreFlags ? this.#closedDelete() : this.deleteRange(),
       }),
       () => (depth > 0 ? { request_txn: this.#txn(depth - 1) } : { request_put: this.put() }),
       () => (this.#chance(10) ? {} : { request_range: this.range() }),
@@ -182,8 +208,8 @@ class Maker {
     return { key: this.#key(), range_end: this.#oneOf(ends.filter((end) => end[0] !== 0)) }
   }
 
-  #ignores(): boolean {
-    return this.#chance(6) && this.#isIgnoring
+  #shouldSetIgnoreFlag(): boolean {
+    return this.#chance(6) && this.#allowsIgnoreFlags
   }
 
   #interval() {
@@ -194,7 +220,7 @@ class Maker {
     return this.#chance(60) ? bytes('') : this.#oneOf(keys)
   }
 
-  /** Mostly one that can be read. */
+  /** Returns a revision that is usually readable. */
   #revision(): string {
     const { revision, compactRevision } = this.#known
     if (this.#chance(10)) return this.#oneOf(['-1', '0', '1', String(revision + 1)])

@@ -1,4 +1,5 @@
-// Reads and the questions that they share: who waits for which answer, and for how long.
+// Tests how linearizable reads share ReadIndex requests: which reads wait for which response, and
+// for how long.
 import { expect, test } from 'vitest'
 import { lineLog } from '../../src/platform/log.js'
 import { EtcdError } from '../../src/protocol/etcd/rpc-errors.js'
@@ -9,37 +10,37 @@ const requestTimeoutMs = 7_000
 
 function newRounds(applied = 10) {
   const clock = newManualClock()
-  const asked: Buffer[] = []
+  const requests: Buffer[] = []
   const lines: string[] = []
   const log = lineLog('warn', (line) => lines.push(JSON.parse(line).msg), clock.wall)
-  const ask = (context: Buffer) => void asked.push(Buffer.from(context))
+  const ask = (context: Buffer) => void requests.push(Buffer.from(context))
   const rounds = new ReadRounds({ clock, log, requestTimeoutMs, sendReadIndex: ask }, applied)
-  const told: string[] = []
+  const outcomes: string[] = []
   const join = (name: string) => {
     rounds.join().then(
-      () => told.push(name),
-      (error: EtcdError) => told.push(`${name}: ${error.code}`),
+      () => outcomes.push(name),
+      (error: EtcdError) => outcomes.push(`${name}: ${error.code}`),
     )
   }
   const settled = async () => {
     await new Promise(setImmediate)
-    return told.splice(0)
+    return outcomes.splice(0)
   }
-  return { rounds, clock, asked, lines, join, settled }
+  return { rounds, clock, requests, lines, join, settled }
 }
 
-test('reads that come while a question is under way share the next one', async () => {
-  const { rounds, asked, join, settled } = newRounds()
+test('reads that arrive while a ReadIndex request is in flight share the next one', async () => {
+  const { rounds, requests, join, settled } = newRounds()
   for (const name of ['a', 'b', 'c']) join(name)
-  expect(asked).toHaveLength(1)
-  rounds.onReadIndex(10, asked[0] as Buffer)
+  expect(requests).toHaveLength(1)
+  rounds.onReadIndex(10, requests[0] as Buffer)
   expect(await settled()).toEqual(['a'])
   rounds.startRound()
-  expect(asked).toHaveLength(2)
-  // The answer to the first one once more, as it was repeated.
-  rounds.onReadIndex(10, asked[0] as Buffer)
+  expect(requests).toHaveLength(2)
+  // A duplicate response to the first request, as a retry would cause.
+  rounds.onReadIndex(10, requests[0] as Buffer)
   expect(await settled()).toEqual([])
-  rounds.onReadIndex(12, asked[1] as Buffer)
+  rounds.onReadIndex(12, requests[1] as Buffer)
   expect(await settled()).toEqual([])
   rounds.onApplied(11)
   expect(await settled()).toEqual([])
@@ -47,15 +48,15 @@ test('reads that come while a question is under way share the next one', async (
   expect(await settled()).toEqual(['b', 'c'])
 })
 
-test('a question is repeated as it was, and given up in the end', async () => {
-  const { rounds, clock, asked, lines, join, settled } = newRounds()
+test('a ReadIndex request is retried with the same context and finally times out', async () => {
+  const { rounds, clock, requests, lines, join, settled } = newRounds()
   join('a')
   for (let ms = 0; ms < requestTimeoutMs - 100; ms += 100) {
     clock.advance(100)
     rounds.tick()
   }
-  expect(asked.length).toBeGreaterThan(5)
-  expect(new Set(asked.map((context) => context.toString('hex'))).size).toBe(1)
+  expect(requests.length).toBeGreaterThan(5)
+  expect(new Set(requests.map((context) => context.toString('hex'))).size).toBe(1)
   join('b')
   clock.advance(100)
   rounds.tick()
@@ -65,14 +66,14 @@ test('a question is repeated as it was, and given up in the end', async () => {
     'timed out waiting for read index response (local node might have slow network)',
   ])
   expect(rounds.stats).toEqual({ slow: 1, failed: 0 })
-  rounds.onReadIndex(10, asked.at(-1) as Buffer)
+  rounds.onReadIndex(10, requests.at(-1) as Buffer)
   expect(await settled()).toEqual(['b'])
 })
 
-test('an index that is not applied in time is not waited for', async () => {
-  const { rounds, clock, asked, join, settled } = newRounds()
+test('a read times out if its index is not applied in time', async () => {
+  const { rounds, clock, requests, join, settled } = newRounds()
   join('a')
-  rounds.onReadIndex(11, asked[0] as Buffer)
+  rounds.onReadIndex(11, requests[0] as Buffer)
   clock.advance(requestTimeoutMs)
   rounds.tick()
   expect(await settled()).toEqual(['a: timeout'])
@@ -80,10 +81,10 @@ test('an index that is not applied in time is not waited for', async () => {
   expect(await settled()).toEqual([])
 })
 
-test('all who wait are told of an end', async () => {
-  const { rounds, asked, join, settled } = newRounds()
+test('a failure rejects all waiting reads', async () => {
+  const { rounds, requests, join, settled } = newRounds()
   join('known')
-  rounds.onReadIndex(11, asked[0] as Buffer)
+  rounds.onReadIndex(11, requests[0] as Buffer)
   join('asked')
   join('next')
   rounds.fail(new EtcdError('stopped'))

@@ -1,5 +1,5 @@
-// replayed-log.ts: the log of a server that has stopped, applied once more from its start, entry by
-// entry. So it is known which revision each request was applied at, whatever clients were told.
+// Replays the WAL of a stopped server from its start, entry by entry. This shows the revision at
+// which each request was really applied, independently of the responses that clients received.
 
 import { systemClock } from '../../src/platform/clock.js'
 import { systemFiles } from '../../src/platform/files.js'
@@ -18,15 +18,18 @@ import type { Store } from '../../src/storage/mvcc/store.js'
 import { readWal } from '../../src/storage/wal/reader.js'
 
 export interface ReplayedLog {
-  /** Revisions at which requests of that name were applied, in order. */
+  /** Returns the revisions at which requests with this name were applied, in order. */
   revisionsOf(name: string): readonly number[]
-  /** Leases that were there at some time while the store stood at the revision, sorted. */
+  /**
+   * Returns each set of leases that existed while the store was at `revision`, as sorted,
+   * comma-separated IDs.
+   */
   leasesAt(revision: number): readonly string[]
-  /** As it is in the end; what was not compacted can be read at any revision. */
+  /** The final store. It can be read at any revision that has not been compacted. */
   readonly store: Store
 }
 
-/** `walDir` must hold everything since the first start. */
+/** Replays the WAL in `walDir`, which must contain every entry since the first start. */
 export async function replayedLog(walDir: string): Promise<ReplayedLog> {
   const platform = { clock: systemClock, random: systemRandom, files: systemFiles, log: silentLog }
   const options = { files: systemFiles, log: silentLog }
@@ -58,7 +61,7 @@ export async function replayedLog(walDir: string): Promise<ReplayedLog> {
     const { revision } = state.store
     add(leases, revision, state.lessor.leases().sort().join())
     if (entry.Type !== EntryType.EntryNormal || !entry.Data?.length) continue
-    add(revisions, nameOf(InternalRaftRequest.decode(entry.Data)), revision)
+    add(revisions, requestName(InternalRaftRequest.decode(entry.Data)), revision)
   }
   return {
     revisionsOf: (name) => revisions.get(name) ?? [],
@@ -67,8 +70,11 @@ export async function replayedLog(walDir: string): Promise<ReplayedLog> {
   }
 }
 
-/** Its field in the log, and what it is about: `put k/1`, `txn delete k/1`, `lease_revoke 7`. */
-function nameOf({ header: _, ID: __, txn, ...request }: InternalRaftRequest): string {
+/**
+ * Names a request by its field in the log entry and its subject: `put k/1`, `txn delete k/1`,
+ * `lease_revoke 7`.
+ */
+function requestName({ header: _, ID: __, txn, ...request }: InternalRaftRequest): string {
   if (txn !== undefined) {
     const put = txn.success.find(({ request_put }) => request_put !== undefined)?.request_put
     const deleted = txn.success.find((op) => op.request_delete_range !== undefined)

@@ -1,28 +1,28 @@
-// The revision that the header of an answer names. Many clients use all services at once, over gRPC
-// and over the JSON gateway; then the log of the server is read from its start, entry by entry. A
-// write must have named the revision at which it was applied, and a read the one that its keys are
-// of: a client that lists keys and then watches from the next revision on must not miss any event.
+// Tests the revision in response headers. Many clients use all services concurrently, over gRPC and
+// over the JSON gateway; then the server's log is replayed entry by entry. A write must report the
+// revision at which it was applied, and a read the revision of the keys that it returned. Otherwise
+// a client that lists keys and then watches from the next revision could miss an event.
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { parseJson } from '../../src/protocol/etcd/exact-json.js'
 import { methods } from '../../src/protocol/etcd/gen/schema.js'
 import type { Channel } from '../../src/protocol/grpc/client/channel.js'
 import { rpcPath } from '../../src/server/http/gateway-paths.js'
 import { decodeToJson, encodeFromJson } from '../../src/server/http/json.js'
-import { type Embedded, startEmbedded } from '../support/embedded.js'
+import { type EmbeddedServer, startEmbedded } from '../support/embedded.js'
 import { openPlainChannel } from '../support/open-plain-channel.js'
 import { type ReplayedLog, replayedLog } from './replayed-log.js'
 
-/** As the gateway writes it; what is zero is left out. */
-interface Pair {
+/** A key-value in the gateway's JSON format, which omits zero values. */
+interface JsonKeyValue {
   key: string
   mod_revision: string
 }
-interface Answer {
-  range_response?: Answer
-  events?: { kv: Pair }[]
+interface JsonResponse {
+  range_response?: JsonResponse
+  events?: { kv: JsonKeyValue }[]
   header?: { revision?: string }
-  responses: Partial<Record<string, Answer>>[]
-  kvs?: Pair[]
+  responses: Partial<Record<string, JsonResponse>>[]
+  kvs?: JsonKeyValue[]
   keys?: string[]
   leases?: { ID: string }[]
   leader: object
@@ -31,12 +31,12 @@ interface Answer {
   hash_revision: string
 }
 
-let embedded: Embedded
+let embedded: EmbeddedServer
 let channel: Channel
-/** Each looks at one answer, when it is known what the log says. */
+/** Deferred assertions. Each checks one response against the replayed log. */
 const checks: ((log: ReplayedLog) => void)[] = []
-/** The newest revision that any answer has named. */
-let newest = 0
+/** The highest revision in any response so far. */
+let highestRevision = 0
 
 beforeAll(async () => {
   const config = { snapshotCount: 1_000_000, bcryptCost: 4 }
@@ -59,25 +59,31 @@ class Client {
     this.#isGateway = isGateway
   }
 
-  /** `path` is that of the gateway, without /v3/. No answer goes back behind an earlier one. */
-  async ask(path: string, body: object = {}): Promise<Answer> {
-    const floor = newest
+  /**
+   * Sends a request and asserts that the response's revision is not lower than any earlier one.
+   * `path` is the gateway path without /v3/.
+   */
+  async request(path: string, body: object = {}): Promise<JsonResponse> {
+    const floor = highestRevision
     const text = JSON.stringify(body)
-    const answer: Answer = JSON.parse(
+    const result: JsonResponse = JSON.parse(
       await (this.#isGateway ? this.#post(path, text) : this.#call(path, text)),
     )
-    const revision = revisionOf(answer)
+    const revision = revisionOf(result)
     expect(revision, path).toBeGreaterThanOrEqual(floor)
-    newest = Math.max(newest, revision)
-    return answer
+    highestRevision = Math.max(highestRevision, revision)
+    return result
   }
 
-  /** Asks for something that the log knows by `name`. */
-  async write(name: string, path: string, body: object = {}): Promise<Answer> {
-    const answer = await this.ask(path, body)
-    const revision = revisionOf(answer)
+  /**
+   * Sends a request that appears in the replayed log as `name`, and records a check of its
+   * revision.
+   */
+  async write(name: string, path: string, body: object = {}): Promise<JsonResponse> {
+    const result = await this.request(path, body)
+    const revision = revisionOf(result)
     checks.push((log) => expect(log.revisionsOf(name), `${path}: ${name}`).toContain(revision))
-    return answer
+    return result
   }
 
   async #post(path: string, body: string): Promise<string> {
@@ -98,10 +104,10 @@ class Client {
   }
 }
 
-const revisionOf = ({ header }: Answer): number => Number(header?.revision ?? 0)
+const revisionOf = ({ header }: JsonResponse): number => Number(header?.revision ?? 0)
 
-/** What a client of each service does; `id` is its own. */
-const stories: Record<string, (client: Client, id: number) => Promise<unknown>> = {
+/** One client scenario for each service. `id` is unique to each run of a scenario. */
+const scenarios: Record<string, (client: Client, id: number) => Promise<unknown>> = {
   async keys(client, id) {
     const key = base64(`key/${id}`)
     const put = { key, value: 'eA==' }
@@ -114,21 +120,21 @@ const stories: Record<string, (client: Client, id: number) => Promise<unknown>> 
         { request_delete_range: { key: base64('none') } },
       ],
     })
-    const branches = txn.responses.map((each) => revisionOf(Object.values(each)[0] as Answer))
+    const branches = txn.responses.map((each) => revisionOf(Object.values(each)[0] as JsonResponse))
     const revision = revisionOf(txn)
     expect(branches).toEqual([revision - 1, revision, revision, revision])
-    checkPairs(revision - 1, txn.responses[0]?.response_range)
+    checkKeyValues(revision - 1, txn.responses[0]?.response_range)
     await client.write(`delete_range key/${id}`, 'kv/deleterange', { key })
   },
   async reads(client) {
     for (let at = 0; at < 4; at++) {
-      const range = await client.ask('kv/range', everything)
-      checkPairs(revisionOf(range), range)
+      const range = await client.request('kv/range', everything)
+      checkKeyValues(revisionOf(range), range)
       const ranges = [{ request_range: everything }, { request_range: everything }]
-      const txn = await client.ask('kv/txn', { success: ranges })
+      const txn = await client.request('kv/txn', { success: ranges })
       for (const { response_range } of txn.responses) {
         expect(response_range?.header).toEqual({ revision: txn.header?.revision })
-        checkPairs(revisionOf(txn), response_range)
+        checkKeyValues(revisionOf(txn), response_range)
       }
     }
   },
@@ -142,19 +148,21 @@ const stories: Record<string, (client: Client, id: number) => Promise<unknown>> 
       key: base64(`leased/${id}/3`),
       lease: ID,
     })
-    const shown = await client.ask('lease/timetolive', { ID, keys: true })
+    const ttlResponse = await client.request('lease/timetolive', { ID, keys: true })
     checks.push(({ store }) => {
-      const at = { revision: revisionOf(shown) }
+      const at = { revision: revisionOf(ttlResponse) }
       const { items } = store.range(Buffer.from('leased/'), Buffer.from('leased0'), at)
       const keys = items.filter(({ lease }) => lease === BigInt(id)).map(({ key }) => key)
-      expect(shown.keys?.toSorted()).toEqual(keys.map((key) => key.toString('base64')))
+      expect(ttlResponse.keys?.toSorted()).toEqual(keys.map((key) => key.toString('base64')))
     })
     await other
-    const { leases = [], ...list } = await client.ask('lease/leases')
+    const { leases = [], ...list } = await client.request('lease/leases')
     const ids = leases.map((lease) => lease.ID).sort()
-    checks.push((log) => expect(log.leasesAt(revisionOf(list as Answer))).toContain(ids.join()))
+    checks.push((log) =>
+      expect(log.leasesAt(revisionOf(list as JsonResponse))).toContain(ids.join()),
+    )
     await client.write(`lease_revoke ${id}`, 'lease/revoke', { ID })
-    expect((await client.ask('lease/timetolive', { ID })).keys).toBeUndefined()
+    expect((await client.request('lease/timetolive', { ID })).keys).toBeUndefined()
   },
   async locks(client, id) {
     const [name, lease] = [base64(`lock/${id}`), String(id)]
@@ -167,10 +175,10 @@ const stories: Record<string, (client: Client, id: number) => Promise<unknown>> 
     const [name, lease] = [base64(`vote/${id}`), String(id)]
     await client.write(`lease_grant ${id}`, 'lease/grant', { ID: lease, TTL: '1000' })
     const key = `vote/${id}/${id.toString(16)}`
-    const asked = { name, lease, value: 'eA==' }
-    const { leader } = await client.write(`txn ${key}`, 'election/campaign', asked)
+    const campaign = { name, lease, value: 'eA==' }
+    const { leader } = await client.write(`txn ${key}`, 'election/campaign', campaign)
     await client.write(`txn ${key}`, 'election/proclaim', { leader, value: 'eQ==' })
-    await client.ask('election/leader', { name })
+    await client.request('election/leader', { name })
     await client.write(`txn delete ${key}`, 'election/resign', { leader })
   },
   async users(client, id) {
@@ -195,49 +203,53 @@ const stories: Record<string, (client: Client, id: number) => Promise<unknown>> 
     await client.write(`auth_user_change_password ${name}`, 'auth/user/changepw', change)
     await client.write(`auth_user_delete ${name}`, 'auth/user/delete', { name })
     await client.write(`auth_role_delete ${role}`, 'auth/role/delete', { role })
-    await client.ask('auth/status')
+    await client.request('auth/status')
   },
   async maintenance(client, id) {
     await client.write(`alarm ${id}`, 'maintenance/alarm', { memberID: String(id) })
-    await client.ask('maintenance/status')
-    await client.ask('maintenance/hash')
-    const hashed = await client.ask('maintenance/hashkv')
+    await client.request('maintenance/status')
+    await client.request('maintenance/hash')
+    const hashed = await client.request('maintenance/hashkv')
     expect(hashed.hash_revision).toBe(hashed.header?.revision)
   },
   async renewals(client, id) {
     await client.write(`lease_grant ${id}`, 'lease/grant', { ID: String(id), TTL: '1000' })
-    const floor = newest
-    for await (const answer of answers('/etcdserverpb.Lease/LeaseKeepAlive', { ID: id })) {
-      expect(revisionOf(answer)).toBeGreaterThanOrEqual(floor)
+    const floor = highestRevision
+    for await (const result of streamResponses('/etcdserverpb.Lease/LeaseKeepAlive', { ID: id })) {
+      expect(revisionOf(result)).toBeGreaterThanOrEqual(floor)
       break
     }
   },
   async watches() {
     const create_request = { ...everything, keys_only: undefined }
     let from: number | undefined
-    for await (const answer of answers('/etcdserverpb.Watch/Watch', { create_request })) {
-      const { events = [] } = answer
+    for await (const result of streamResponses('/etcdserverpb.Watch/Watch', { create_request })) {
+      const { events = [] } = result
       if (from !== undefined) expect(Number(events[0]?.kv.mod_revision)).toBe(from + 1)
       if (from !== undefined) break
-      from = revisionOf(answer)
+      from = revisionOf(result)
     }
   },
   async lists(client, id) {
-    const kvs: Pair[] = []
+    const kvs: JsonKeyValue[] = []
     let revision = 0
     const range = { ...everything, keys_only: false }
-    for await (const { range_response: piece } of answers('/etcdserverpb.KV/RangeStream', range)) {
-      kvs.push(...(piece?.kvs ?? []))
-      if (piece?.header !== undefined) revision = revisionOf(piece)
-      // The list is longer than what may be under way, so this comes before its last piece.
+    for await (const { range_response: chunk } of streamResponses(
+      '/etcdserverpb.KV/RangeStream',
+      range,
+    )) {
+      kvs.push(...(chunk?.kvs ?? []))
+      if (chunk?.header !== undefined) revision = revisionOf(chunk)
+      // The list is larger than the flow-control window, so this put is applied before the last
+      // chunk is sent.
       else await client.write(`put list/${id}`, 'kv/put', { key: base64(`list/${id}`) })
     }
-    checkPairs(revision, { kvs })
+    checkKeyValues(revision, { kvs })
   },
 }
 
-/** What one client at a time can do. */
-async function operate(client: Client): Promise<void> {
+/** Runs the operations that only one client at a time may perform. */
+async function runExclusiveOperations(client: Client): Promise<void> {
   const enable = { action: 'ENABLE', version: '3.6' }
   await client.write('downgrade_info_set 3.6.0', 'maintenance/downgrade', enable)
   await client.write('downgrade_info_set', 'maintenance/downgrade', { action: 'CANCEL' })
@@ -246,7 +258,10 @@ async function operate(client: Client): Promise<void> {
   }
 }
 
-/** Logins are writes too: every member learns of the token. */
+/**
+ * Enables auth and logs in several users. A login is also a write, because every member must learn
+ * the token.
+ */
 async function logIn(client: Client): Promise<void> {
   const names = ['root', 'admin1', 'admin2', 'admin3']
   await client.write('auth_role_add root', 'auth/role/add', { name: 'root' })
@@ -260,15 +275,18 @@ async function logIn(client: Client): Promise<void> {
     const admin = new Client(at % 2 === 0)
     const login = { name, password: name }
     admin.token = (await admin.write(`authenticate ${name}`, 'auth/authenticate', login)).token
-    for (let id = 1; id <= 10; id++) await stories.keys?.(admin, 10_000 * (at + 1) + id)
+    for (let id = 1; id <= 10; id++) await scenarios.keys?.(admin, 10_000 * (at + 1) + id)
     return admin
   })
   const [root] = await Promise.all(logins)
   await root?.write('auth_disable', 'auth/disable')
 }
 
-/** Messages of a stream that has one request. */
-async function* answers(method: string, request: object): AsyncGenerator<Answer, void, void> {
+/** Opens a stream, sends one request and yields the responses. */
+async function* streamResponses(
+  method: string,
+  request: object,
+): AsyncGenerator<JsonResponse, void, void> {
   const stream = channel.stream(method)
   const types = methods[method]
   const body = encodeFromJson(types?.request ?? '', parseJson(JSON.stringify(request)) ?? null)
@@ -283,37 +301,37 @@ async function* answers(method: string, request: object): AsyncGenerator<Answer,
   }
 }
 
-/** The pairs are those that the store had at the revision. */
-function checkPairs(revision: number, answer: Pick<Answer, 'kvs'> | undefined): void {
-  const told = (answer?.kvs ?? []).map(({ key, mod_revision: at }) => `${key} ${at}`)
+/** Records a check that the returned key-values are those that the store had at `revision`. */
+function checkKeyValues(revision: number, result: Pick<JsonResponse, 'kvs'> | undefined): void {
+  const actual = (result?.kvs ?? []).map(({ key, mod_revision: at }) => `${key} ${at}`)
   checks.push(({ store }) => {
     const { items } = store.range(Buffer.alloc(1), Buffer.alloc(1), { revision })
-    const were = items.map(({ key, main }) => `${key.toString('base64')} ${main}`)
-    expect(told, `at ${revision}`).toEqual(were)
+    const expected = items.map(({ key, main }) => `${key.toString('base64')} ${main}`)
+    expect(actual, `at ${revision}`).toEqual(expected)
   })
 }
 
-test('every answer names the revision at which it was applied or read', async () => {
+test('every response reports the revision at which it was applied or read', async () => {
   const large = Buffer.alloc(128 * 1024).toString('base64')
   const first = new Client(false)
   for (let at = 0; at < 24; at++) {
     await first.write(`put big/${at}`, 'kv/put', { key: base64(`big/${at}`), value: large })
   }
   let id = 100
-  const clients = Object.values(stories).flatMap((story) =>
+  const clients = Object.values(scenarios).flatMap((scenario) =>
     [false, true].map(async (isGateway) => {
       const client = new Client(isGateway)
-      for (let round = 0; round < 3; round++) await story(client, id++)
+      for (let round = 0; round < 3; round++) await scenario(client, id++)
     }),
   )
-  let isOver = false
+  let isDone = false
   const busy = Array.from({ length: 8 }, async (_, at) => {
-    while (!isOver) await first.write(`put busy/${at}`, 'kv/put', { key: base64(`busy/${at}`) })
+    while (!isDone) await first.write(`put busy/${at}`, 'kv/put', { key: base64(`busy/${at}`) })
   })
-  const ends = await Promise.allSettled([...clients, operate(first)])
-  isOver = true
+  const outcomes = await Promise.allSettled([...clients, runExclusiveOperations(first)])
+  isDone = true
   await Promise.all(busy)
-  for (const end of ends) if (end.status === 'rejected') throw end.reason
+  for (const outcome of outcomes) if (outcome.status === 'rejected') throw outcome.reason
   await logIn(first)
   await embedded.stop()
   const log = await replayedLog(`${embedded.dataDir}/member/wal`)

@@ -1,18 +1,19 @@
-// What the log says of slow requests: etcd's messages and fields, and neither values nor passwords.
+// Tests the log lines for slow requests. They must use etcd's messages and fields, and must not
+// contain values or passwords.
 import { expect, test } from 'vitest'
 import { Compare_CompareResult, Compare_CompareTarget } from '../../src/protocol/etcd/gen/rpc.js'
 import type { ServerConfig } from '../../src/server/config.js'
 import { connected } from '../connection/connecting.js'
 import { startEmbedded } from '../support/embedded.js'
 
-type Line = Readonly<Record<string, unknown>>
+type LogLine = Readonly<Record<string, unknown>>
 
 const key = Buffer.from('a"b')
 const value = Buffer.from('secret')
-const warnOfAll = { warningApplyDurationMs: -1, warningUnaryRequestDurationMs: -1 }
+const warnAlways = { warningApplyDurationMs: -1, warningUnaryRequestDurationMs: -1 }
 
-/** The lines with that message after one request of each kind. */
-async function linesOf(msg: string, config: Partial<ServerConfig>): Promise<Line[]> {
+/** Sends one request of each kind and returns the log lines with the message `msg`. */
+async function logLinesWith(msg: string, config: Partial<ServerConfig>): Promise<LogLine[]> {
   await using server = await startEmbedded({ storage: 'memory', config })
   await using client = await connected(server.endpoint)
   await client.kv.put({ key, value })
@@ -23,12 +24,12 @@ async function linesOf(msg: string, config: Partial<ServerConfig>): Promise<Line
   await client.kv.txn({ compare, success: [{ request_put: { key, value } }] })
   await client.kv.txn({ success: [{ request_range: { key } }] })
   await client.auth.userAdd({ name: 'ann', password: 'secret' })
-  const lines: Line[] = server.log.map((line) => JSON.parse(line))
+  const lines: LogLine[] = server.log.map((line) => JSON.parse(line))
   return lines.filter((line) => line.msg === msg)
 }
 
-test('what takes long to apply or to read is warned of', async () => {
-  const lines = await linesOf('apply request took too long', warnOfAll)
+test('logs a warning for slow applies and reads', async () => {
+  const lines = await logLinesWith('apply request took too long', warnAlways)
   expect(lines.map(({ level, prefix, response }) => [level, prefix, response])).toEqual([
     ['warn', '', ''],
     ['warn', 'read-only range ', expect.stringMatching(/^range_response_count:1 size:\d+$/)],
@@ -37,7 +38,7 @@ test('what takes long to apply or to read is warned of', async () => {
     ['warn', '', ''],
   ])
   expect(lines[0]).toMatchObject({ took: expect.stringMatching(/^[\d.]+(µs|ms)$/) })
-  // No request has the id 0.
+  // The pattern matches only nonzero IDs, because no request may have the ID 0.
   const requests = lines.map(({ request }) => String(request).replace(/ID:[1-9]\d*/, 'ID:1'))
   expect(requests).toEqual([
     'header:<ID:1> put:<key:"a\\"b" value_size:6>',
@@ -49,8 +50,8 @@ test('what takes long to apply or to read is warned of', async () => {
   ])
 })
 
-test('calls that take long are warned of, with what they asked for and got', async () => {
-  const lines = await linesOf('request stats', warnOfAll)
+test('logs a warning for slow calls, with request and response statistics', async () => {
+  const lines = await logLinesWith('request stats', warnAlways)
   const stats = lines.map((line) => [
     line['response type'],
     line['request count'],
@@ -67,8 +68,8 @@ test('calls that take long are warned of, with what they asked for and got', asy
   expect(lines[0]).toMatchObject({ remote: expect.stringMatching(/^127\.0\.0\.1:\d+$/) })
 })
 
-test('nothing is said of requests within the limits', async () => {
+test('logs nothing for requests within the time limits', async () => {
   const minute = { warningApplyDurationMs: 60_000, warningUnaryRequestDurationMs: 60_000 }
-  expect(await linesOf('apply request took too long', minute)).toEqual([])
-  expect(await linesOf('request stats', minute)).toEqual([])
+  expect(await logLinesWith('apply request took too long', minute)).toEqual([])
+  expect(await logLinesWith('request stats', minute)).toEqual([])
 })

@@ -1,5 +1,6 @@
-// A snapshot of the bundled server, taken by tsctl and by etcdctl while writes go on: the real
-// `etcdctl snapshot status` reads it and agrees with our status and with what the server says.
+// Tests snapshots of the bundled server, saved by tsctl and by etcdctl, including during concurrent
+// writes. The real `etcdctl snapshot status` must read them and agree with our status and with the
+// server.
 import { execFile } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { mkdtemp, readFile, rm } from 'node:fs/promises'
@@ -16,12 +17,12 @@ import { silentLog } from '../../src/platform/log.js'
 import { checkDatabase } from '../../src/storage/bbolt/check.js'
 import { run } from '../cli/framework/run.js'
 import { connected, type Disposable } from '../connection/connecting.js'
-import { type Embedded, startEmbedded } from '../support/embedded.js'
+import { type EmbeddedServer, startEmbedded } from '../support/embedded.js'
 import { describeWithEtcd, startRealEtcd } from '../support/real-etcd.js'
 
-const parts = { files: systemFiles, log: silentLog }
+const deps = { files: systemFiles, log: silentLog }
 const keyCount = 500
-let server: Embedded
+let server: EmbeddedServer
 let client: Disposable<Connection>
 let dir: string
 
@@ -59,7 +60,7 @@ async function etcdctl(...args: string[]): Promise<string> {
   return (await promisify(execFile)('etcdctl', args, options)).stdout
 }
 
-test('is sound, ends with its digest, and holds what the server has', async () => {
+test('a snapshot is valid, ends with its digest, and has the same hash as the server', async () => {
   const file = `${dir}/own.db`
   expect((await run(['snapshot', 'save', file], { env: env(), connection: 'real' })).code).toBe(0)
   const all = await readFile(file)
@@ -67,19 +68,20 @@ test('is sound, ends with its digest, and holds what the server has', async () =
   expect(all.subarray(-32).equals(digest)).toBe(true)
   expect((await checkDatabase(file, { files: systemFiles })).findings).toEqual([])
   const { hash, compact_revision } = await client.maintenance.hashKV({})
-  expect(await snapshotHashKv(file, parts)).toMatchObject({
+  expect(await snapshotHashKv(file, deps)).toMatchObject({
     hash,
     compactRevision: Number(compact_revision),
   })
 })
 
-test('is one moment, however many writes come while it is sent', async () => {
+test('a snapshot is consistent despite writes while it is being sent', async () => {
   const file = `${dir}/busy.db`
   let isSaved = false
   const saving = run(['snapshot', 'save', file], { env: env(), connection: 'real' }).then(() => {
     isSaved = true
   })
-  // Both keys change together; the snapshot has both or none of each change.
+  // Both keys change in one transaction, so the snapshot must contain both or neither part of each
+  // change.
   for (let at = 0; !isSaved; at++) {
     const value = Buffer.from(String(at))
     const puts = ['left', 'right'].map((key) => ({ request_put: { key: Buffer.from(key), value } }))
@@ -87,7 +89,7 @@ test('is one moment, however many writes come while it is sent', async () => {
   }
   await saving
   const restored = `${dir}/busy.etcd`
-  await restoreSnapshot(file, { ...restoreDefaults, dataDir: restored }, parts)
+  await restoreSnapshot(file, { ...restoreDefaults, dataDir: restored }, deps)
   const other = await startEmbedded({ dataDir: restored })
   await using connection = await connected(other.endpoint)
   const [left, right] = await Promise.all(
@@ -100,8 +102,9 @@ test('is one moment, however many writes come while it is sent', async () => {
 })
 
 describeWithEtcd('etcdctl', () => {
-  // Go's transport measures with pings how fast a large answer comes; they are no bad manners.
-  test('takes an answer of many windows', async () => {
+  // Go's transport sends pings to measure bandwidth during a large response; the server must not
+  // treat them as abuse.
+  test('receives a response that spans many flow-control windows', async () => {
     const value = Buffer.alloc(1_400_000, 'x')
     for (let at = 0; at < 12; at++) await client.kv.put({ key: Buffer.from(`huge ${at}`), value })
     const { stdout } = await promisify(execFile)(
@@ -117,24 +120,27 @@ describeWithEtcd('etcdctl', () => {
     await client.kv.deleteRange({ key: Buffer.from('huge'), range_end: Buffer.from('hugf') })
   })
 
-  test.each(['tsctl', 'etcdctl'])('reads what %s has saved, and agrees', async (saver) => {
-    const file = `${dir}/${saver}-saved.db`
-    if (saver === 'etcdctl') await etcdctl('snapshot', 'save', file)
-    else await run(['snapshot', 'save', file], { env: env(), connection: 'real' })
-    const theirs = JSON.parse(await etcdctl('snapshot', 'status', file, '-w', 'json'))
-    const { hash, revision, totalKey, totalSize } = await snapshotStatus(file, parts)
-    expect(theirs).toMatchObject({ hash, revision, totalSize })
-    const { header, count } = await client.kv.range({
-      key: Buffer.from([0]),
-      range_end: Buffer.from([0]),
-    })
-    expect(String(revision)).toBe(header?.revision)
-    // 3.4 counts the items of all buckets, 3.6 and later the keys that exist.
-    expect(String(totalKey)).toBe(count)
-    expect(theirs.totalKey).toBeGreaterThan(totalKey)
-  })
+  test.each(['tsctl', 'etcdctl'])(
+    'reads a snapshot saved by %s and reports the same status',
+    async (saver) => {
+      const file = `${dir}/${saver}-saved.db`
+      if (saver === 'etcdctl') await etcdctl('snapshot', 'save', file)
+      else await run(['snapshot', 'save', file], { env: env(), connection: 'real' })
+      const theirs = JSON.parse(await etcdctl('snapshot', 'status', file, '-w', 'json'))
+      const { hash, revision, totalKey, totalSize } = await snapshotStatus(file, deps)
+      expect(theirs).toMatchObject({ hash, revision, totalSize })
+      const { header, count } = await client.kv.range({
+        key: Buffer.from([0]),
+        range_end: Buffer.from([0]),
+      })
+      expect(String(revision)).toBe(header?.revision)
+      // etcd 3.4 counts the items of all buckets, while 3.6 and later count the live keys.
+      expect(String(totalKey)).toBe(count)
+      expect(theirs.totalKey).toBeGreaterThan(totalKey)
+    },
+  )
 
-  test('restores what tsctl has saved, and etcd serves it', async () => {
+  test('restores a snapshot saved by tsctl, and etcd serves it', async () => {
     const file = `${dir}/for-etcd.db`
     await run(['snapshot', 'save', file], { env: env(), connection: 'real' })
     await using etcd = await startRealEtcd()

@@ -1,5 +1,6 @@
-// What keeps a server from starting: one clear line in the log, exit code 1, and nothing half done.
-// And a clean stop by a signal. By the real command where the process matters.
+// Tests the conditions that prevent a server from starting. Each must produce one clear log line
+// and exit code 1, and leave nothing half done. Also tests a clean shutdown on a signal. The real
+// command is run wherever process behavior matters.
 
 import { spawnSync } from 'node:child_process'
 import { chmod, mkdir, mkdtemp, open, readdir, rm, writeFile } from 'node:fs/promises'
@@ -9,7 +10,7 @@ import path from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { connected, failure } from '../connection/connecting.js'
 import { startEmbedded } from '../support/embedded.js'
-import { programWords } from '../support/program.js'
+import { programArgv } from '../support/program.js'
 import { runTsctl, startServerProcess } from '../support/server-process.js'
 
 let dir: string
@@ -32,10 +33,10 @@ const serve = (...flags: string[]) =>
     ...flags,
   ])
 
-/** Standard error is one line of the log, and standard output is empty. */
-function expectOneLine(ended: { code: number; stdout: string; stderr: string }, error: RegExp) {
-  expect(ended).toMatchObject({ code: 1, stdout: '' })
-  expect(JSON.parse(ended.stderr)).toMatchObject({
+/** Asserts exit code 1, a single log line on standard error, and empty standard output. */
+function expectOneLine(result: { code: number; stdout: string; stderr: string }, error: RegExp) {
+  expect(result).toMatchObject({ code: 1, stdout: '' })
+  expect(JSON.parse(result.stderr)).toMatchObject({
     level: 'fatal',
     msg: 'bootstrap failed',
     error: expect.stringMatching(error),
@@ -45,7 +46,7 @@ function expectOneLine(ended: { code: number; stdout: string; stderr: string }, 
 const canMount = (): boolean =>
   spawnSync('unshare', ['-m', 'mount', '-t', 'tmpfs', 'tmpfs', tmpdir()]).status === 0
 
-async function filled(): Promise<string> {
+async function createFilledDataDir(): Promise<string> {
   const dataDir = `${dir}/data`
   const server = await startEmbedded({ dataDir })
   await using client = await connected(server.endpoint)
@@ -55,41 +56,41 @@ async function filled(): Promise<string> {
 }
 
 describe('the server does not start', () => {
-  test('on a port that is taken', async () => {
-    const taken = net.createServer()
-    await new Promise<void>((resolve) => taken.listen(0, '127.0.0.1', resolve))
-    const { port } = taken.address() as net.AddressInfo
-    const ended = await serve(`--listen-client-urls=http://127.0.0.1:${port}`)
+  test('on a port that is in use', async () => {
+    const portHolder = net.createServer()
+    await new Promise<void>((resolve) => portHolder.listen(0, '127.0.0.1', resolve))
+    const { port } = portHolder.address() as net.AddressInfo
+    const result = await serve(`--listen-client-urls=http://127.0.0.1:${port}`)
     const problem = `listen tcp 127.0.0.1:${port}: bind: address already in use`
-    expectOneLine(ended, new RegExp(`${problem}; ss -ltnp 'sport = :${port}' shows`))
-    taken.close()
+    expectOneLine(result, new RegExp(`${problem}; ss -ltnp 'sport = :${port}' shows`))
+    portHolder.close()
   })
 
-  test.skipIf(process.getuid?.() === 0)('in a directory that it may not write', async () => {
+  test.skipIf(process.getuid?.() === 0)('in a directory without write permission', async () => {
     await chmod(dir, 0o500)
     expectOneLine(await serve(), /.*permission denied/i)
   })
 
-  test.skipIf(process.platform !== 'linux')('where nobody may make a directory', async () => {
-    const ended = await serve('--data-dir=/sys/tsctl')
-    expectOneLine(ended, /\/sys\/tsctl.*: (permission denied|operation not permitted|read-only)/)
+  test.skipIf(process.platform !== 'linux')('if the data directory cannot be created', async () => {
+    const result = await serve('--data-dir=/sys/tsctl')
+    expectOneLine(result, /\/sys\/tsctl.*: (permission denied|operation not permitted|read-only)/)
   })
 
-  test.skipIf(!canMount())('on a read-only disk, and says so', async () => {
-    // The disk is there for this one process alone.
+  test.skipIf(!canMount())('on a read-only file system, and reports that', async () => {
+    // The mount exists only in the namespace of this one process.
     const mount = `mount -t tmpfs -o ro tmpfs ${dir} && exec "$@"`
-    const command = [...programWords(), 'server', `--data-dir=${dir}/data`]
+    const command = [...programArgv(), 'server', `--data-dir=${dir}/data`]
     const { status, stderr } = spawnSync('unshare', ['-m', 'sh', '-c', mount, 'sh', ...command])
     expect(status).toBe(1)
     expect(String(stderr)).toMatch(/"error":"cannot create directory .*read-only file system/)
   })
 
-  test('where a file stands in the place of the directory', async () => {
+  test('if the data directory path is a file', async () => {
     await writeFile(`${dir}/data`, 'a file')
     expectOneLine(await serve(), /.*data/)
   })
 
-  test('in a directory of something else', async () => {
+  test('in a directory with foreign contents', async () => {
     await mkdir(`${dir}/data/proxy`, { recursive: true })
     expectOneLine(await serve(), /.*proxy/)
     expect(await readdir(`${dir}/data`)).toEqual(['proxy'])
@@ -100,13 +101,13 @@ describe('the server does not start', () => {
     expectOneLine(await serve(), new RegExp(`.*in use by process ${running.pid}`))
   })
 
-  test('in a new cluster that does not name it; later the log knows the members', async () => {
+  test('if the initial cluster lacks its name, unless its log already lists the members', async () => {
     const dataDir = `${dir}/data`
     const config = { name: 'renamed', initialCluster: 'm1=http://127.0.0.1:2380' }
-    const refusal = `couldn't find local name "renamed" in the initial cluster configuration`
-    await expect(startEmbedded({ dataDir, config })).rejects.toThrow(refusal)
+    const message = `couldn't find local name "renamed" in the initial cluster configuration`
+    await expect(startEmbedded({ dataDir, config })).rejects.toThrow(message)
     expect(await readdir(dir)).toEqual([])
-    await filled()
+    await createFilledDataDir()
     const server = await startEmbedded({ dataDir, config })
     await using client = await connected(server.endpoint)
     const { members } = await client.cluster.memberList({})
@@ -114,8 +115,8 @@ describe('the server does not start', () => {
     await server.stop()
   })
 
-  test('with a damaged log, and says where the damage is', async () => {
-    const dataDir = await filled()
+  test('with a damaged WAL, and reports the offset of the damage', async () => {
+    const dataDir = await createFilledDataDir()
     const walDir = `${dataDir}/member/wal`
     const [name = ''] = (await readdir(walDir)).filter((each) => each.endsWith('.wal'))
     const file = await open(`${walDir}/${name}`, 'r+')
@@ -125,21 +126,21 @@ describe('the server does not start', () => {
   })
 
   test('with a damaged database', async () => {
-    const dataDir = await filled()
+    const dataDir = await createFilledDataDir()
     const file = await open(`${dataDir}/member/snap/db`, 'r+')
     await file.write(Buffer.alloc(8192, 0xff), 0, 8192, 0)
     await file.close()
     expectOneLine(await serve(), /.*snap\/db/)
   })
 
-  test('when the log is there and the database is gone', async () => {
-    const dataDir = await filled()
+  test('if the WAL exists but the database is missing', async () => {
+    const dataDir = await createFilledDataDir()
     await rm(`${dataDir}/member/snap/db`)
     expectOneLine(await serve(), /^data-dir .* holds a log but no .*snap\/db, which it builds on$/)
   })
 
-  test('when the database is there and the log is gone', async () => {
-    const dataDir = await filled()
+  test('if the database exists but the WAL is missing', async () => {
+    const dataDir = await createFilledDataDir()
     await rm(`${dataDir}/member/wal`, { recursive: true })
     expectOneLine(await serve(), /^data-dir .* holds data but no log in .*wal$/)
   })
@@ -150,26 +151,26 @@ describe('the server does not start', () => {
     ['--election-timeout=100'],
     ['--election-timeout=60000'],
     ['--initial-cluster-state=old'],
-  ])('with a flag that makes no sense: %s', async (flag) => {
-    const ended = await serve(flag)
-    expect(ended.code).not.toBe(0)
-    expect(ended.stdout).toBe('')
-    // What cannot be read is answered in plain text, as in etcd.
-    expect(ended.stderr).toMatch(ended.code === 2 ? /^Error: / : /"msg":"failed to verify flags"/)
+  ])('with an invalid flag: %s', async (flag) => {
+    const result = await serve(flag)
+    expect(result.code).not.toBe(0)
+    expect(result.stdout).toBe('')
+    // As in etcd, a flag that cannot be parsed is reported in plain text.
+    expect(result.stderr).toMatch(result.code === 2 ? /^Error: / : /"msg":"failed to verify flags"/)
     expect(await readdir(dir)).toEqual([])
   })
 })
 
-test('a start that fails leaves nothing open, and the directory to others', async () => {
-  const dataDir = await filled()
-  const taken = net.createServer()
-  await new Promise<void>((resolve) => taken.listen(0, '127.0.0.1', resolve))
-  const { port } = taken.address() as net.AddressInfo
+test('a failed start closes everything and unlocks the data directory', async () => {
+  const dataDir = await createFilledDataDir()
+  const portHolder = net.createServer()
+  await new Promise<void>((resolve) => portHolder.listen(0, '127.0.0.1', resolve))
+  const { port } = portHolder.address() as net.AddressInfo
   const config = { listenClientUrls: [`http://127.0.0.1:${port}`] }
   expect((await failure(startEmbedded({ dataDir, config }))).message).toMatch(
     /address already in use/,
   )
-  taken.close()
+  portHolder.close()
   const server = await startEmbedded({ dataDir })
   await using client = await connected(server.endpoint)
   expect((await client.kv.range({ key: Buffer.from('k49') })).count).toBe('1')
@@ -177,18 +178,18 @@ test('a start that fails leaves nothing open, and the directory to others', asyn
 })
 
 test.each(['SIGTERM', 'SIGINT'] as const)(
-  '%s stops it cleanly, with all in the database',
+  '%s stops the server cleanly, with all data in the database',
   async (signal) => {
     const server = await startServerProcess([`--data-dir=${dir}/data`])
     await using client = await connected(server.endpoint)
     await client.kv.put({ key: Buffer.from('k'), value: Buffer.from('v') })
-    // A watch under way does not keep the server from stopping.
-    const ending = new AbortController()
-    const watch = client.watch({ key: Buffer.from('k') }, ending)[Symbol.asyncIterator]()
+    // An open watch does not prevent the server from stopping.
+    const controller = new AbortController()
+    const watch = client.watch({ key: Buffer.from('k') }, controller)[Symbol.asyncIterator]()
     await watch.next()
     const next = watch.next()
     expect(await server.stop(signal)).toBe(0)
-    ending.abort()
+    controller.abort()
     expect(await next).toMatchObject({ done: true })
     const snaps = await readdir(`${dir}/data/member/snap`)
     expect(snaps).toContain('db')

@@ -1,4 +1,5 @@
-// The client port over TLS: whom it lets in, as whom, and with what it refuses to start.
+// Tests the client port over TLS: which clients it accepts, as which user, and which settings
+// prevent the server from starting.
 import { X509Certificate } from 'node:crypto'
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import https from 'node:https'
@@ -9,7 +10,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import type { ServerConfig } from '../../src/server/config.js'
 import { createSelfSigned } from '../../src/server/tls/self-signed.js'
 import { run } from '../cli/framework/run.js'
-import { type Embedded, startEmbedded } from '../support/embedded.js'
+import { type EmbeddedServer, startEmbedded } from '../support/embedded.js'
 import { describeWithEtcd, startRealEtcd } from '../support/real-etcd.js'
 import { tlsFixture } from '../support/tls-fixture.js'
 
@@ -19,17 +20,18 @@ const files = { certFile: tlsFixture('server.crt'), keyFile: tlsFixture('server.
 const start = (config: Partial<ServerConfig>, storage: 'memory' | 'disk' = 'memory') =>
   startEmbedded({ storage, config: { listenClientUrls: [url], ...config } })
 
-/** As tsctl connects, with the flags given. */
-const tsctl = (server: Embedded, ...words: string[]) =>
-  run([...words, `--endpoints=${address(server)}`], { connection: 'real' })
+/** Runs tsctl against the server with the given arguments. */
+const tsctl = (server: EmbeddedServer, ...args: string[]) =>
+  run([...args, `--endpoints=${address(server)}`], { connection: 'real' })
 
-const address = ({ endpoint }: Embedded): string => `https://${endpoint.replace('https://', '')}`
+const address = ({ endpoint }: EmbeddedServer): string =>
+  `https://${endpoint.replace('https://', '')}`
 
 const ca = `--cacert=${tlsFixture('ca.crt')}`
-const own = [`--cert=${tlsFixture('client.crt')}`, `--key=${tlsFixture('client.key')}`]
+const clientCertFlags = [`--cert=${tlsFixture('client.crt')}`, `--key=${tlsFixture('client.key')}`]
 
 describe('a server with a certificate', () => {
-  let server: Embedded
+  let server: EmbeddedServer
   beforeAll(async () => {
     server = await start(files)
   })
@@ -37,12 +39,12 @@ describe('a server with a certificate', () => {
     await server?.[Symbol.asyncDispose]()
   })
 
-  test('serves clients that trust its authority', async () => {
+  test('serves clients that trust its CA', async () => {
     expect((await tsctl(server, 'put', 'k', 'v', ca)).stdout.toString()).toBe('OK\n')
     expect((await tsctl(server, 'get', 'k', ca)).stdout.toString()).toBe('k\nv\n')
   })
 
-  test('is refused by those that do not', async () => {
+  test('is rejected by clients that do not trust its CA', async () => {
     const { code, stderr } = await tsctl(server, 'get', 'k', '--command-timeout=5s')
     expect(code).toBe(1)
     expect(stderr).toContain('certificate')
@@ -53,7 +55,7 @@ describe('a server with a certificate', () => {
       const options = { ca: undefined, rejectUnauthorized: false, ALPNProtocols: ['http/1.1'] }
       https
         .get(`${address(server)}/health`, options, (response) => {
-          response.on('data', (piece: Buffer) => resolve(piece.toString()))
+          response.on('data', (chunk: Buffer) => resolve(chunk.toString()))
         })
         .on('error', reject)
     })
@@ -61,8 +63,8 @@ describe('a server with a certificate', () => {
   })
 })
 
-describe('a server that names an authority for clients', () => {
-  let server: Embedded
+describe('a server with a trusted CA for clients', () => {
+  let server: EmbeddedServer
   beforeAll(async () => {
     server = await start({ ...files, trustedCaFile: tlsFixture('ca.crt'), clientCertAuth: true })
   })
@@ -70,40 +72,45 @@ describe('a server that names an authority for clients', () => {
     await server?.[Symbol.asyncDispose]()
   })
 
-  test('lets nobody in without a certificate', async () => {
+  test('rejects clients without a certificate', async () => {
     expect((await tsctl(server, 'get', 'k', ca, '--command-timeout=1s')).code).toBe(1)
-    expect((await tsctl(server, 'get', 'k', ca, ...own)).code).toBe(0)
+    expect((await tsctl(server, 'get', 'k', ca, ...clientCertFlags)).code).toBe(0)
   })
 
-  test('takes the common name for the user', async () => {
-    for (const words of [
+  test("uses the certificate's common name as the user", async () => {
+    for (const args of [
       ['user', 'add', 'root:pw'],
       ['role', 'add', 'root'],
       ['user', 'grant-role', 'root', 'root'],
       ['auth', 'enable'],
     ]) {
-      expect((await tsctl(server, ...words, ca, ...own)).code).toBe(0)
+      expect((await tsctl(server, ...args, ca, ...clientCertFlags)).code).toBe(0)
     }
-    // The certificate says root, and root may do this.
-    expect((await tsctl(server, 'put', 'k', 'v', ca, ...own)).stdout.toString()).toBe('OK\n')
-    expect((await tsctl(server, 'auth', 'disable', ca, ...own)).code).toBe(0)
+    // The certificate's common name is root, which has permission for this.
+    expect((await tsctl(server, 'put', 'k', 'v', ca, ...clientCertFlags)).stdout.toString()).toBe(
+      'OK\n',
+    )
+    expect((await tsctl(server, 'auth', 'disable', ca, ...clientCertFlags)).code).toBe(0)
   })
 })
 
-test('both ends read PEM files as Windows saves them', async () => {
+test('client and server read PEM files with Windows encodings and line endings', async () => {
   const dir = await mkdtemp(path.join(tmpdir(), 'pem-'))
-  const saved = async (name: string, encoding: 'utf8' | 'utf16le'): Promise<string> => {
+  const saveAsWindows = async (name: string, encoding: 'utf8' | 'utf16le'): Promise<string> => {
     const text = (await readFile(tlsFixture(name), 'latin1')).replaceAll('\n', '\r\n')
     const file = path.join(dir, name)
     await writeFile(file, `\uFEFFsubject=/CN=test\r\n${text}`, encoding)
     return file
   }
   try {
-    const [cert, key] = [await saved('client.crt', 'utf8'), await saved('client.key', 'utf16le')]
-    const cacert = await saved('ca.crt', 'utf8')
+    const [cert, key] = [
+      await saveAsWindows('client.crt', 'utf8'),
+      await saveAsWindows('client.key', 'utf16le'),
+    ]
+    const cacert = await saveAsWindows('ca.crt', 'utf8')
     await using server = await start({
-      certFile: await saved('server.crt', 'utf16le'),
-      keyFile: await saved('server.key', 'utf8'),
+      certFile: await saveAsWindows('server.crt', 'utf16le'),
+      keyFile: await saveAsWindows('server.key', 'utf8'),
       trustedCaFile: cacert,
       clientCertAuth: true,
     })
@@ -115,36 +122,36 @@ test('both ends read PEM files as Windows saves them', async () => {
 })
 
 describe('--auto-tls', () => {
-  test('makes a certificate once, in the directory, that a client can be told to trust', async () => {
+  test('creates a certificate once, in the data directory, that a client can use as its CA', async () => {
     await using server = await start({ autoTls: true }, 'disk')
     const file = path.join(server.dataDir, 'fixtures/client/cert.pem')
-    const made = await readFile(file, 'utf8')
+    const generated = await readFile(file, 'utf8')
     expect((await tsctl(server, 'put', 'k', 'v', `--cacert=${file}`)).stdout.toString()).toBe(
       'OK\n',
     )
     await server.restart()
-    expect(await readFile(file, 'utf8')).toBe(made)
+    expect(await readFile(file, 'utf8')).toBe(generated)
     expect((await tsctl(server, 'get', 'k', `--cacert=${file}`)).code).toBe(0)
   })
 
-  test('the certificate is one that others can read, for every kind of host', () => {
+  test('generates a certificate that parses and is valid for DNS names, IPv4 and IPv6 addresses', () => {
     const hosts = ['localhost', '127.0.0.1', '::1', '2001:db8::7']
     const serial = Buffer.alloc(15, 7)
     const { cert, key } = createSelfSigned(hosts, { nowMs: Date.UTC(2026, 0, 2), serial })
-    const read = new X509Certificate(cert)
+    const parsed = new X509Certificate(cert)
     expect(key).toMatch(/^-----BEGIN PRIVATE KEY-----/)
-    expect(read.verify(read.publicKey)).toBe(true)
-    expect(read.checkHost('localhost')).toBe('localhost')
-    for (const ip of hosts.slice(1)) expect(read.checkIP(ip)).toBe(ip)
-    expect(read.checkIP('127.0.0.2')).toBeUndefined()
-    expect([read.validFrom, read.validTo]).toEqual([
+    expect(parsed.verify(parsed.publicKey)).toBe(true)
+    expect(parsed.checkHost('localhost')).toBe('localhost')
+    for (const ip of hosts.slice(1)) expect(parsed.checkIP(ip)).toBe(ip)
+    expect(parsed.checkIP('127.0.0.2')).toBeUndefined()
+    expect([parsed.validFrom, parsed.validTo]).toEqual([
       'Jan  1 00:00:00 2026 GMT',
       'Jan  2 00:00:00 2027 GMT',
     ])
   })
 })
 
-describe('settings that cannot work are refused before anything listens', () => {
+describe('invalid TLS settings are rejected before any port is opened', () => {
   const absent = '/nowhere/server.crt'
   test.each<[string, Partial<ServerConfig>, string]>([
     ['https without files', {}, 'TLS needs --cert-file and --key-file, or --auto-tls'],
@@ -177,12 +184,12 @@ describe('settings that cannot work are refused before anything listens', () => 
     ],
     ['revocations without TLS', { clientCrlFile: absent }, '--client-crl-file needs --cert-file'],
     [
-      'revocations that are none',
+      'an invalid CRL file',
       { ...files, trustedCaFile: tlsFixture('ca.crt'), clientCrlFile: tlsFixture('ca.crt') },
       'not a certificate revocation list',
     ],
     [
-      'names and hosts of members at once',
+      'both allowed peer common names and host names',
       {
         peerCertFile: files.certFile,
         peerKeyFile: files.keyFile,
@@ -193,12 +200,12 @@ describe('settings that cannot work are refused before anything listens', () => 
       'AllowedCNs and AllowedHostnames are mutually exclusive (cns=["a","b"], hostnames=["c"])',
     ],
     [
-      'members that have to show a certificate that nobody checks',
+      'peer certificate authentication without a CA',
       { peerAutoTls: true, peerClientCertAuth: true },
       '--peer-client-cert-auth needs --peer-trusted-ca-file',
     ],
     [
-      'an authority that is none',
+      'an invalid CA file',
       { ...files, trustedCaFile: tlsFixture('server.key') },
       'not a certificate in PEM form',
     ],
@@ -206,7 +213,7 @@ describe('settings that cannot work are refused before anything listens', () => 
     await expect(start(config)).rejects.toThrow(message)
   })
 
-  test('an empty file is no certificate', async () => {
+  test('an empty certificate file', async () => {
     const dir = await mkdtemp(path.join(tmpdir(), 'tls-'))
     try {
       await writeFile(path.join(dir, 'empty'), '')
@@ -218,7 +225,7 @@ describe('settings that cannot work are refused before anything listens', () => 
   })
 })
 
-test('HTTP apart from gRPC: the client port speaks gRPC alone', async () => {
+test('with a separate HTTP port, the client port serves only gRPC', async () => {
   const [port] = await (await import('../support/real-etcd.js')).freePorts(1)
   await using server = await startEmbedded({
     storage: 'memory',
@@ -231,14 +238,14 @@ test('HTTP apart from gRPC: the client port speaks gRPC alone', async () => {
   expect(code).toBe(0)
 })
 
-describe('versions and suites', () => {
+describe('TLS versions and cipher suites', () => {
   const suites = [
     'TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384',
     'TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256',
   ]
 
-  /** What a handshake ends in: the suite that was agreed on, or `refused`. */
-  async function agreed(endpoint: string, options: ConnectionOptions): Promise<string> {
+  /** Returns the cipher suite that the handshake negotiated, or `refused`. */
+  async function negotiateSuite(endpoint: string, options: ConnectionOptions): Promise<string> {
     const { host = '', port } = new URL(`https://${endpoint.replace('https://', '')}`)
     const at = { host: host.replace(/:.*/, ''), port: Number(port), rejectUnauthorized: false }
     const socket = connect({ ...at, ...options })
@@ -250,36 +257,36 @@ describe('versions and suites', () => {
       socket.on('error', () => resolve('refused'))
     })
   }
-  const asked: readonly ConnectionOptions[] = [
+  const clientOptions: readonly ConnectionOptions[] = [
     { maxVersion: 'TLSv1.2', ciphers: 'ECDHE-ECDSA-AES256-GCM-SHA384' },
     { maxVersion: 'TLSv1.2', ciphers: 'ECDHE-ECDSA-AES128-GCM-SHA256' },
     { maxVersion: 'TLSv1.2', ciphers: 'ECDHE-ECDSA-CHACHA20-POLY1305' },
     { minVersion: 'TLSv1.3', ciphers: 'TLS_AES_128_GCM_SHA256' },
   ]
-  const answers = [...suites, 'refused', 'TLS_AES_128_GCM_SHA256']
-  const allAgreed = (endpoint: string) =>
-    Promise.all(asked.map((options) => agreed(endpoint, options)))
+  const expectedSuites = [...suites, 'refused', 'TLS_AES_128_GCM_SHA256']
+  const negotiateAll = (endpoint: string) =>
+    Promise.all(clientOptions.map((options) => negotiateSuite(endpoint, options)))
 
-  test('are those that were chosen; the suites of TLS 1.3 are always there', async () => {
+  test('are limited to the configured suites, except that TLS 1.3 suites are always enabled', async () => {
     await using server = await start({ ...files, cipherSuites: suites })
-    expect(await allAgreed(server.endpoint)).toEqual(answers)
+    expect(await negotiateAll(server.endpoint)).toEqual(expectedSuites)
   })
 
-  describeWithEtcd('as those of etcd', () => {
-    test('are the same', async () => {
+  describeWithEtcd('compared with etcd', () => {
+    test('are negotiated in the same way', async () => {
       const { certFile, keyFile } = files
-      const pair = [`--cert-file=${certFile}`, `--key-file=${keyFile}`]
-      const flags = [...pair, `--cipher-suites=${suites}`]
+      const certFlags = [`--cert-file=${certFile}`, `--key-file=${keyFile}`]
+      const flags = [...certFlags, `--cipher-suites=${suites}`]
       await using etcd = await startRealEtcd({ flags, scheme: 'https' })
-      expect(await allAgreed(etcd.endpoint)).toEqual(answers)
+      expect(await negotiateAll(etcd.endpoint)).toEqual(expectedSuites)
     })
   })
 
-  test('may be those of TLS 1.3 alone, or of TLS 1.2 alone', async () => {
+  test('can be restricted to TLS 1.3 only or TLS 1.2 only', async () => {
     await using newest = await start({ ...files, tlsMinVersion: 'TLS1.3' })
-    expect(await agreed(newest.endpoint, { maxVersion: 'TLSv1.2' })).toBe('refused')
+    expect(await negotiateSuite(newest.endpoint, { maxVersion: 'TLSv1.2' })).toBe('refused')
     await using older = await start({ ...files, tlsMaxVersion: 'TLS1.2' })
-    expect(await agreed(older.endpoint, { minVersion: 'TLSv1.3' })).toBe('refused')
+    expect(await negotiateSuite(older.endpoint, { minVersion: 'TLSv1.3' })).toBe('refused')
   })
 
   test.each([
@@ -292,7 +299,7 @@ describe('versions and suites', () => {
       { tlsMinVersion: 'TLS1.3', cipherSuites: suites },
       'cipher suites cannot be configured when only TLS1.3 is enabled',
     ],
-  ] as const)('%j is refused', async (config, message) => {
+  ] as const)('%j is rejected', async (config, message) => {
     await expect(start({ ...files, ...config })).rejects.toThrow(message)
   })
 })

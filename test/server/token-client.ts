@@ -1,11 +1,13 @@
-// token-client.ts: a client that says with each call who it is, by a token or not at all; nothing
-// is repeated and no token renewed behind the back of a test.
+// A gRPC test client that sends an explicit auth token, or none, with each call. It never retries a
+// call or renews a token, so a test sees exactly what the server returned.
 import * as rpc from '../../src/protocol/etcd/gen/rpc.js'
 import type { Channel, ClientStream } from '../../src/protocol/grpc/client/channel.js'
 import { RpcError, statusName } from '../../src/protocol/grpc/status.js'
 import { openPlainChannel } from '../support/open-plain-channel.js'
 
-/** The messages of each unary method that tests of authentication call. */
+/**
+ * The path, request type and response type of each unary method that the authentication tests call.
+ */
 const methods = {
   Range: ['KV/Range', rpc.RangeRequest, rpc.RangeResponse],
   Put: ['KV/Put', rpc.PutRequest, rpc.PutResponse],
@@ -73,37 +75,49 @@ const methods = {
 export type Method = keyof typeof methods
 
 type Decoded<T> = T extends rpc.MessageFns<infer Message> ? Message : never
+/** The request fields of method `M`, all optional. */
 export type Fields<M extends Method> = rpc.DeepPartial<Decoded<(typeof methods)[M][1]>>
-export type Answer<M extends Method> = Decoded<(typeof methods)[M][2]>
+export type ResponseOf<M extends Method> = Decoded<(typeof methods)[M][2]>
 
-/** Metadata of a call; a text is a token. */
-export type Shown = string | undefined | Readonly<Record<string, string>>
+/** The credentials of a call: a token, raw metadata, or undefined for none. */
+export type CallCredentials = string | undefined | Readonly<Record<string, string>>
 
 export class TokenClient implements AsyncDisposable {
   readonly #channel: Channel
 
-  /** A port of this machine, or the path of a unix socket. */
-  constructor(at: number | string) {
-    this.#channel = openPlainChannel(typeof at === 'string' ? { path: at } : at)
+  /** Connects to a port on this machine, or to the path of a Unix socket. */
+  constructor(target: number | string) {
+    this.#channel = openPlainChannel(typeof target === 'string' ? { path: target } : target)
   }
 
-  async call<M extends Method>(method: M, fields: Fields<M>, shown?: Shown): Promise<Answer<M>> {
+  async call<M extends Method>(
+    method: M,
+    fields: Fields<M>,
+    credentials?: CallCredentials,
+  ): Promise<ResponseOf<M>> {
     const [name, request, response] = methods[method]
-    // The table pairs each method with its own messages; the compiler sees their union.
+    // The table pairs each method with its own message types, but the compiler sees only their
+    // union.
     const { fromPartial, encode } = request as rpc.MessageFns<unknown>
     const bytes = encode(fromPartial(fields)).finish()
     const path = `/etcdserverpb.${name}`
-    const answer = await this.#channel.unary(path, bytes, { metadata: metadata(shown) })
-    return response.decode(answer) as Answer<M>
+    const responseBytes = await this.#channel.unary(path, bytes, {
+      metadata: metadata(credentials),
+    })
+    return response.decode(responseBytes) as ResponseOf<M>
   }
 
-  /** 'ok', or status and text. */
-  async outcome<M extends Method>(method: M, fields: Fields<M>, shown?: Shown): Promise<string> {
-    return outcomeOf(this.call(method, fields, shown))
+  /** Makes a call and returns 'ok', or the status name and text of the error. */
+  async outcome<M extends Method>(
+    method: M,
+    fields: Fields<M>,
+    credentials?: CallCredentials,
+  ): Promise<string> {
+    return outcomeOf(this.call(method, fields, credentials))
   }
 
-  stream(path: string, shown?: Shown): ClientStream {
-    return this.#channel.stream(`/etcdserverpb.${path}`, { metadata: metadata(shown) })
+  stream(path: string, credentials?: CallCredentials): ClientStream {
+    return this.#channel.stream(`/etcdserverpb.${path}`, { metadata: metadata(credentials) })
   }
 
   async logIn(name: string, password: string): Promise<string> {
@@ -115,7 +129,7 @@ export class TokenClient implements AsyncDisposable {
   }
 }
 
-/** 'ok', or status and text. */
+/** Awaits `work` and returns 'ok', or the status name and text of its gRPC error. */
 export async function outcomeOf(work: Promise<unknown>): Promise<string> {
   try {
     await work
@@ -126,6 +140,6 @@ export async function outcomeOf(work: Promise<unknown>): Promise<string> {
   }
 }
 
-function metadata(shown: Shown): Readonly<Record<string, string>> {
-  return typeof shown === 'string' ? { token: shown } : (shown ?? {})
+function metadata(credentials: CallCredentials): Readonly<Record<string, string>> {
+  return typeof credentials === 'string' ? { token: credentials } : (credentials ?? {})
 }

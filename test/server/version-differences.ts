@@ -1,17 +1,19 @@
-// version-differences.ts: where the API of 3.7, as which the bundled server behaves, differs from
-// that of an older etcd that it is compared with. The one table of such differences for tests that
-// speak gRPC or HTTP themselves; what etcdctl prints has its own in conformance/golden/. Each row
-// says since which release, and names the section and the word of the API's reference.
+// Lists where the API of etcd 3.7, which the bundled server implements, differs from the older etcd
+// that tests compare it with. This is the only such table for tests that use gRPC or HTTP directly;
+// the golden conformance tests have their own for etcdctl's output. Each row gives the release that
+// changed the behavior, and the section and keyword in the API reference.
 
 export interface VersionDifference<T> {
-  /** major.minor */
+  /** The release that introduced the change, as major.minor. */
   readonly since: string
   readonly reference: string
   readonly before: T
   readonly now: T
 }
 
-/** What can be said as a value: an error, a body, whether something is there. */
+/**
+ * Differences that can be expressed as a value: an error, a body, or whether a field is present.
+ */
 export const versionDifferences = {
   alarmHeader: {
     since: '3.5',
@@ -28,7 +30,7 @@ export const versionDifferences = {
   unknownSortTarget: {
     since: '3.6',
     reference: '2.1 invalid sort option',
-    before: undefined, // not to be asked: the question ends an etcd 3.4
+    before: undefined, // Never send this request to etcd 3.4, because it crashes the server.
     now: 'InvalidArgument: etcdserver: invalid sort option',
   },
   malformedInStream: {
@@ -69,54 +71,59 @@ export const versionDifferences = {
   },
 } as const satisfies Record<string, VersionDifference<unknown>>
 
-/** What a server of this version does. */
+/** Returns the value of `row` that applies to a server of this version. */
 export function byVersion<Before, Now>(
   version: string,
   row: { since: string; before: Before; now: Now },
 ): Before | Now {
-  return number(version) < number(row.since) ? row.before : row.now
+  return versionNumber(version) < versionNumber(row.since) ? row.before : row.now
 }
 
-/** 3.4.23 as 3004. */
-function number(version: string): number {
+/** Converts a version to a comparable number, such as 3.4.23 to 3004. */
+function versionNumber(version: string): number {
   const [major = 0, minor = 0] = version.split('.').map(Number)
   return major * 1000 + minor
 }
 
 export type Fields = Record<string, unknown>
 
-/** What random requests meet: takes out of an answer what the other version does not have. */
-export interface AnswerDifference {
+/**
+ * A difference that random requests can encounter. `normalize` removes from a response whatever
+ * only one of the versions returns.
+ */
+export interface ResponseDifference {
   readonly since: string
   readonly reference: string
-  /** By the client's method names. */
+  /** The affected methods, by the client's method names. */
   readonly methods: readonly string[]
-  level(request: Fields, answer: Fields): void
+  normalize(request: Fields, response: Fields): void
 }
 
-export const answerDifferences: readonly AnswerDifference[] = [
+export const responseDifferences: readonly ResponseDifference[] = [
   {
     since: '3.6',
     reference: '3.5 HashKV, hash_revision',
     methods: ['hashKV'],
-    level: (_request, answer) => {
-      delete answer.hash_revision
+    normalize: (_request, response) => {
+      delete response.hash_revision
     },
   },
   {
     since: versionDifferences.keysOnlyLease.since,
     reference: versionDifferences.keysOnlyLease.reference,
     methods: ['range', 'txn'],
-    level: dropLeases,
+    normalize: dropLeases,
   },
 ]
 
-/** Of ranges with keys_only, those in transactions included. */
-function dropLeases(request: Fields, answer: Fields): void {
-  if (request.keys_only) for (const kv of answer.kvs as Fields[]) delete kv.lease
-  const answers = (answer.responses ?? []) as Fields[]
-  const ops = (answer.succeeded ? request.success : request.failure) as Fields[] | undefined
-  answers.forEach((each, at) => {
+/**
+ * Removes the lease from the results of `keys_only` ranges, including those inside transactions.
+ */
+function dropLeases(request: Fields, response: Fields): void {
+  if (request.keys_only) for (const kv of response.kvs as Fields[]) delete kv.lease
+  const responses = (response.responses ?? []) as Fields[]
+  const ops = (response.succeeded ? request.success : request.failure) as Fields[] | undefined
+  responses.forEach((each, at) => {
     const op = ops?.[at] ?? {}
     for (const kind of ['range', 'txn']) {
       const nested = each[`response_${kind}`]

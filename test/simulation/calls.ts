@@ -1,5 +1,5 @@
-// calls.ts: how simulated clients call a member: through the handlers that its client port would
-// call, with nothing in between. What a crash of the member leaves unanswered stays unanswered.
+// Simulated clients use this module to call a member's gRPC handlers directly, with no transport in
+// between. A call that is pending when the member crashes never completes.
 import assert from 'node:assert/strict'
 import type { ServerStream } from '../../src/protocol/grpc/server/server.js'
 import type { MethodTable } from '../../src/server/rpc/handlers.js'
@@ -9,44 +9,53 @@ import type { ServiceDeps } from '../../src/server/rpc/service-deps.js'
 import { withGuards } from '../../src/server/rpc/services.js'
 import { watchService } from '../../src/server/rpc/watch.js'
 
-const services: Readonly<Record<string, (parts: ServiceDeps) => MethodTable>> = {
+const services: Readonly<Record<string, (deps: ServiceDeps) => MethodTable>> = {
   KV: kvService,
   Lease: leaseService,
   Watch: watchService,
 }
 
 const peer = { address: 'simulated' }
-const never = new AbortController().signal
+const neverAborted = new AbortController().signal
 
-/** `method` as in KV/Range. @throws what the handler throws */
+/**
+ * Calls a unary method such as KV/Range.
+ * @throws the handler's error
+ */
 export async function callUnary(
   service: ServiceDeps,
   method: string,
   request: Uint8Array,
 ): Promise<Buffer> {
-  const { path, handler } = find(service, method)
+  const { path, handler } = findHandler(service, method)
   assert(handler.kind === 'unary')
-  const call = { path, metadata: {}, signal: never, peer }
+  const call = { path, metadata: {}, signal: neverAborted, peer }
   return Buffer.from(await handler.handle(Buffer.from(request), call))
 }
 
 export interface StreamCall {
   request: Uint8Array
-  /** The client says no more after its request, and so the call ends with the answer. */
-  isShort: boolean
-  /** The client hangs up by it. */
+  /**
+   * If true, the client half-closes the stream after its request, so the call ends with the
+   * response.
+   */
+  halfCloses: boolean
+  /** The client cancels the call through this signal. */
   signal: AbortSignal
-  /** The member goes on when the client has taken what it was sent. */
+  /** The member's write blocks until this resolves, which simulates backpressure. */
   onMessage(message: Buffer): Promise<void>
 }
 
-/** Resolves when the handler has ended. @throws what the handler throws */
+/**
+ * Calls a streaming method and resolves when the handler returns.
+ * @throws the handler's error
+ */
 export async function callStream(
   service: ServiceDeps,
   method: string,
-  { request, isShort, signal, onMessage }: StreamCall,
+  { request, halfCloses, signal, onMessage }: StreamCall,
 ): Promise<void> {
-  const { path, handler } = find(service, method)
+  const { path, handler } = findHandler(service, method)
   assert(handler.kind === 'stream')
   const stream: ServerStream = {
     path,
@@ -58,21 +67,21 @@ export async function callStream(
     },
     async *[Symbol.asyncIterator]() {
       yield Buffer.from(request)
-      if (!isShort) await aborted(signal)
+      if (!halfCloses) await waitForAbort(signal)
     },
   }
   await handler.handle(stream)
 }
 
-function find(service: ServiceDeps, method: string) {
+function findHandler(service: ServiceDeps, method: string) {
   const [name = ''] = method.split('/')
   const path = `/etcdserverpb.${method}`
-  const found = services[name]?.(service).find(([each]) => each === path)
-  assert(found !== undefined, `no method ${path}`)
-  return { path, handler: withGuards(service, path, found[1]) }
+  const entry = services[name]?.(service).find(([each]) => each === path)
+  assert(entry !== undefined, `no method ${path}`)
+  return { path, handler: withGuards(service, path, entry[1]) }
 }
 
-function aborted(signal: AbortSignal): Promise<void> {
+function waitForAbort(signal: AbortSignal): Promise<void> {
   if (signal.aborted) return Promise.resolve()
   return new Promise((resolve) => {
     signal.addEventListener('abort', () => resolve(), { once: true })

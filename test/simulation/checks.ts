@@ -1,42 +1,44 @@
-// checks.ts: the promises of raft and of the state machine, held against every member after every
-// event. What was seen so far is kept here, outside of all members, where no crash can touch it.
+// `InvariantChecker` checks the invariants of Raft and of the state machine on every member after
+// every simulated event. It keeps its observations outside the members, so they survive crashes.
 //
-//     one leader a term        leaders      term → who led it (raft §5.2)
-//     one vote a term          votes        who, term → for whom; by the answers that left
-//     state machine safety     applied      index → the entry that somebody applied there (§5.4.3)
-//     leader completeness      at the first sight of a leader: it has all of `applied` that was
-//                              committed in earlier terms (§5.4); one that was cut off and is seen
-//                              late need not have what was committed after its election
-//     log matching             checkLogs(): equal term at one index, equal entries up to it (§5.3)
-//     equal states             hashes       index → hash of the whole state of who stood there
+//     one leader per term    #leaders maps a term to its leader (Raft §5.2)
+//     one vote per term      #votes maps voter and term to the candidate, from the responses sent
+//     state machine safety   #applied maps an index to the entry applied there (§5.4.3)
+//     leader completeness    a newly observed leader has all applied entries committed in earlier
+//                            terms (§5.4); a partitioned leader that is observed late may lack
+//                            those committed after its election
+//     log matching           logs with the same term at an index are equal up to it (§5.3)
+//     equal states           #hashes maps an index to the hash of the whole state at that index
 import assert from 'node:assert/strict'
 import { type Message, MessageType } from '../../src/protocol/etcd/gen/raft.js'
 import type { MemoryStorage } from '../../src/server/raft/storage.js'
 import type { ServiceDeps } from '../../src/server/rpc/service-deps.js'
 import { crc32c } from '../../src/storage/crc32c.js'
-import type { Acknowledged } from './history.js'
-import type { Running, SimulatedMember } from './simulated-member.js'
+import type { AcknowledgedWrite } from './history.js'
+import type { RunningMember, SimulatedMember } from './simulated-member.js'
 
-/** A hash costs as much as the keys are many, so only indexes divisible by this get one. */
+/**
+ * The cost of a hash grows with the number of keys, so only indexes divisible by this are hashed.
+ */
 const hashedEvery = 4
 
-export class Checks {
+export class InvariantChecker {
   readonly counts = { leaders: 0, hashes: 0 }
-  /** Called at the first sight of a leader. */
+  /** Called when a leader is first observed. */
   onLeader: () => void = () => {}
-  /** Called when a vote is given. */
+  /** Called when a member grants a vote. */
   onVote: (from: bigint) => void = () => {}
   readonly #leaders = new Map<number, bigint>()
   readonly #votes = new Map<string, bigint>()
-  /** Text of the entry at each index; index 0 is nothing. */
+  /** A fingerprint of the entry at each index. Index 0 is unused. */
   readonly #applied: string[] = ['']
-  /** A term in which, or before which, the entry at each index was committed. */
+  /** An upper bound on the term in which the entry at each index was committed. */
   readonly #committedBy: number[] = [0]
   readonly #hashes = new Map<number, string>()
-  /** Up to where each run was looked at. */
-  readonly #seen = new WeakMap<Running, number>()
+  /** The index up to which each run of a member has been checked. */
+  readonly #checkedIndex = new WeakMap<RunningMember, number>()
 
-  /** Every message on its way out. */
+  /** Must be called for every outgoing message. */
   onSend({ type, reject, from, to, term }: Message): void {
     if (type !== MessageType.MsgVoteResp || reject) return
     const name = `${from} ${term}`
@@ -46,7 +48,7 @@ export class Checks {
     this.onVote(from)
   }
 
-  /** To be called after every event. */
+  /** Must be called after every event. */
   check(members: readonly SimulatedMember[]): void {
     for (const { running, id } of members) {
       if (running === undefined || id === undefined) continue
@@ -55,7 +57,7 @@ export class Checks {
     }
   }
 
-  /** Log matching: costs too much to be asked for after every event. */
+  /** Checks log matching, which is too expensive to check after every event. */
   checkLogs(members: readonly SimulatedMember[]): void {
     const logs = members.flatMap(({ running }) => running?.log ?? [])
     for (const [at, one] of logs.entries()) {
@@ -67,20 +69,23 @@ export class Checks {
     return this.#applied.length - 1
   }
 
-  #checkApplied(running: Running, id: bigint): void {
+  #checkApplied(running: RunningMember, id: bigint): void {
     const { log, service, snapshotIndex } = running
     const { applied } = service.node
-    const from = this.#seen.get(running) ?? snapshotIndex
+    const from = this.#checkedIndex.get(running) ?? snapshotIndex
     if (applied === from) return
     assert(applied > from, `${id} falls back from ${from} to ${applied}`)
-    this.#seen.set(running, applied)
+    this.#checkedIndex.set(running, applied)
     const first = Math.max(from + 1, log.firstIndex())
     const entries = first > applied ? [] : log.entries(first, applied + 1, Number.MAX_SAFE_INTEGER)
     for (const { Index, Term, Type, Data } of entries) {
-      const own = `${Term} ${Type} ${crc32c(Data ?? nothing)}`
+      const actual = `${Term} ${Type} ${crc32c(Data ?? emptyBuffer)}`
       const known = this.#applied[Index]
-      assert(known === undefined || known === own, `${id} applies ${own} at ${Index}, not ${known}`)
-      this.#applied[Index] = own
+      assert(
+        known === undefined || known === actual,
+        `${id} applies ${actual} at ${Index}, not ${known}`,
+      )
+      this.#applied[Index] = actual
       this.#committedBy[Index] ??= service.node.status().term
     }
     const isExact = applied >= Math.max(running.installing, running.consistentIndex)
@@ -90,14 +95,17 @@ export class Checks {
   }
 
   #checkHash(service: ServiceDeps, { applied, id }: { applied: number; id: bigint }): void {
-    const own = stateText(service)
+    const actual = stateText(service)
     const known = this.#hashes.get(applied)
-    assert(known === undefined || known === own, `${id} at ${applied} has\n${own}, not\n${known}`)
-    this.#hashes.set(applied, own)
+    assert(
+      known === undefined || known === actual,
+      `${id} at ${applied} has\n${actual}, not\n${known}`,
+    )
+    this.#hashes.set(applied, actual)
     this.counts.hashes++
   }
 
-  #checkLeader({ log, service }: Running, id: bigint): void {
+  #checkLeader({ log, service }: RunningMember, id: bigint): void {
     const { role, term } = service.node.status()
     if (role !== 'leader') return
     const known = this.#leaders.get(term)
@@ -109,15 +117,15 @@ export class Checks {
     for (let index = log.firstIndex(); index <= this.appliedIndex; index++) {
       if ((this.#committedBy[index] ?? term) >= term) continue
       const expected = Number(this.#applied[index]?.split(' ')[0])
-      const own = log.term(index)
-      assert(own === expected, `leader ${id} of ${term} has ${own}/${index}, not ${expected}`)
+      const actual = log.term(index)
+      assert(actual === expected, `leader ${id} of ${term} has ${actual}/${index}, not ${expected}`)
     }
   }
 }
 
-const nothing = Buffer.alloc(0)
+const emptyBuffer = Buffer.alloc(0)
 
-/** Everything that must be equal wherever the same entries were applied. */
+/** Formats the state that must be equal on all members that applied the same entries. */
 function stateText({ store, membership, lessor, alarms }: ServiceDeps): string {
   const { hash, compactRevision } = store.hashKv(0)
   const members = membership.list().map(({ id, name, isLearner, peerUrls }) => {
@@ -137,19 +145,25 @@ function checkMatching(one: MemoryStorage, other: MemoryStorage): void {
   const texts = (log: MemoryStorage): string[] =>
     log
       .entries(lo, hi + 1, Number.MAX_SAFE_INTEGER)
-      .map(({ Index, Term, Data }) => `${Term}/${Index} ${crc32c(Data ?? nothing)}`)
+      .map(({ Index, Term, Data }) => `${Term}/${Index} ${crc32c(Data ?? emptyBuffer)}`)
   assert.deepEqual(texts(one), texts(other), `two logs that agree at ${hi} differ before it`)
 }
 
-/** Every write that a client was told of and no compaction took is in the store, as it was told. */
-export function checkKept({ store }: ServiceDeps, acknowledged: readonly Acknowledged[]): void {
+/**
+ * Asserts that every acknowledged write that has not been compacted is in the store, with the
+ * acknowledged value and revision.
+ */
+export function checkAcknowledgedWrites(
+  { store }: ServiceDeps,
+  acknowledged: readonly AcknowledgedWrite[],
+): void {
   const { compactRevision } = store.hashKv(0)
   for (const { key, value, revision } of acknowledged) {
     if (revision < compactRevision) continue
     assert(revision <= store.revision, `${key} at ${revision} is lost, the store ends before it`)
-    const [found] = store.range(Buffer.from(key), undefined, { revision }).items
-    const kept = found === undefined ? undefined : found.value.toString()
-    assert(kept === value, `${key} at ${revision} was ${value} and is ${kept}`)
-    if (found !== undefined) assert(found.main === revision, `${key} moved to ${found.main}`)
+    const [item] = store.range(Buffer.from(key), undefined, { revision }).items
+    const stored = item === undefined ? undefined : item.value.toString()
+    assert(stored === value, `${key} at ${revision} was ${value} and is ${stored}`)
+    if (item !== undefined) assert(item.main === revision, `${key} moved to ${item.main}`)
   }
 }

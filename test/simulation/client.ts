@@ -1,6 +1,6 @@
-// client.ts: a client of a simulated cluster. It puts, reads, deletes, swaps and compacts, one call
-// after the other, each on a member that chance picks, through the handlers that the network would
-// call. A call that the member does not answer in time is given up; it may take effect later.
+// This client of a simulated cluster puts, reads, deletes, swaps and compacts. It makes one call at
+// a time, directly on the handlers of a random member. A call that times out is abandoned, but may
+// still take effect later.
 import {
   CompactionRequest,
   Compare_CompareResult,
@@ -18,56 +18,58 @@ import {
 import type { ServiceDeps } from '../../src/server/rpc/service-deps.js'
 import { callUnary } from './calls.js'
 import type { History } from './history.js'
-import { brief, type Ledger } from './ledger.js'
-import type { Answer, Call } from './linearizable.js'
-import type { Running, SimulatedMember } from './simulated-member.js'
+import { abbreviatePadding, type Ledger } from './ledger.js'
+import type { Call, CallResult } from './linearizable.js'
+import type { RunningMember, SimulatedMember } from './simulated-member.js'
 import type { VirtualTime } from './virtual-time.js'
 
 type RandomNumber = (limit: number) => number
 
-export interface ClientParts {
+export interface ClientDeps {
   name: string
   time: VirtualTime
   random: RandomNumber
   history: History
   ledger: Ledger
   keys: readonly string[]
-  /** Values are made so long; what does not fit a sector of the disk may be written in part. */
+  /**
+   * Values are padded to this length. A value larger than a disk sector can be written partially.
+   */
   valueBytes: number
   members(): readonly SimulatedMember[]
   note(line: () => string): void
 }
 
-/** How long clients wait for an answer: some soon ask another member. */
-const patiencesMs = [300, 1_500, 4_000]
-/** Up to so long it thinks before the next call. */
+/** The timeouts that a client chooses from. A short one makes it move to another member early. */
+const timeoutChoicesMs = [300, 1_500, 4_000]
+/** The longest pause between two calls. */
 const thinkMs = 60
-/** Of a hundred answers so many get lost on their way back. */
+/** The percentage of responses that are lost on their way to the client. */
 const lostPercent = 2
 
-export class Client {
-  readonly #parts: ClientParts
-  /** What it saw last, to swap. */
+export class SimulatedClient {
+  readonly #deps: ClientDeps
+  /** The last observed value of each key, used as the expected value of a swap. */
   readonly #seen = new Map<string, string | undefined>()
-  readonly #patienceMs: number
+  readonly #timeoutMs: number
   #count = 0
   isStopped = false
-  /** Writes that were answered. */
-  answeredWrites = 0
+  /** The number of acknowledged writes. */
+  acknowledgedWrites = 0
 
-  constructor(parts: ClientParts) {
-    this.#parts = parts
-    this.#patienceMs = patiencesMs[parts.random(patiencesMs.length)] ?? 0
+  constructor(deps: ClientDeps) {
+    this.#deps = deps
+    this.#timeoutMs = timeoutChoicesMs[deps.random(timeoutChoicesMs.length)] ?? 0
   }
 
   start(): void {
-    const { time, random } = this.#parts
+    const { time, random } = this.#deps
     time.after(random(thinkMs), () => this.#next())
   }
 
   #next(): void {
     if (this.isStopped) return
-    const { members, random, keys } = this.#parts
+    const { members, random, keys } = this.#deps
     const up = members().flatMap(({ running }) => running ?? [])
     const running = up[random(up.length)]
     const key = keys[random(keys.length)]
@@ -80,53 +82,57 @@ export class Client {
   }
 
   #choose(key: string): Call {
-    const { random, name, valueBytes } = this.#parts
-    const dice = random(100)
+    const { random, name, valueBytes } = this.#deps
+    const roll = random(100)
     const value = `${name}-${this.#count++}`.padEnd(valueBytes, '.')
-    if (dice < 40) return { kind: 'put', value }
-    if (dice < 75) return { kind: 'get' }
-    if (dice < 82) return { kind: 'delete' }
+    if (roll < 40) return { kind: 'put', value }
+    if (roll < 75) return { kind: 'get' }
+    if (roll < 82) return { kind: 'delete' }
     return { kind: 'swap', expected: this.#seen.get(key), value }
   }
 
-  #call(running: Running, key: string, call: Call): void {
-    const { time, random, history, note, name } = this.#parts
-    const asked = history.begin(key, call)
-    let isOver = false
-    const end = (told?: Told): void => {
-      if (isOver) return
-      isOver = true
-      note(() => brief(`${name} ${Object.values(call).join(' ')} ${key} → ${text(told)}`))
-      if (told !== undefined) this.#answered(asked, told)
+  #call(running: RunningMember, key: string, call: Call): void {
+    const { time, random, history, note, name } = this.#deps
+    const operation = history.begin(key, call)
+    let isDone = false
+    const end = (response?: CallResponse): void => {
+      if (isDone) return
+      isDone = true
+      note(() =>
+        abbreviatePadding(
+          `${name} ${Object.values(call).join(' ')} ${key} → ${formatResponse(response)}`,
+        ),
+      )
+      if (response !== undefined) this.#recordResponse(operation, response)
       this.start()
     }
     const isLost = random(100) < lostPercent
-    time.after(this.#patienceMs, () => end())
-    running.life.mourn(() => end())
+    time.after(this.#timeoutMs, () => end())
+    running.life.onEnd(() => end())
     running.life.after(random(3), () => {
-      ask(running.service, key, call).then(
-        (told) => running.life.after(random(3), () => end(isLost ? undefined : told)),
+      execute(running.service, key, call).then(
+        (response) => running.life.after(random(3), () => end(isLost ? undefined : response)),
         () => running.life.after(random(3), () => end()),
       )
     })
   }
 
-  #answered(asked: ReturnType<History['begin']>, told: Told): void {
-    const { call, key } = asked
-    const { history, ledger } = this.#parts
-    history.end(asked, told.answer, told.revision)
-    ledger.check(key, call, told)
-    if (call.kind !== 'get') this.answeredWrites++
-    const isPut = call.kind === 'put' || told.answer.swapped === true
+  #recordResponse(operation: ReturnType<History['begin']>, response: CallResponse): void {
+    const { call, key } = operation
+    const { history, ledger } = this.#deps
+    history.end(operation, response.answer, response.revision)
+    ledger.check(key, call, response)
+    if (call.kind !== 'get') this.acknowledgedWrites++
+    const isPut = call.kind === 'put' || response.answer.swapped === true
     const isRead = call.kind === 'get' || call.kind === 'swap'
     if (isPut && 'value' in call) this.#seen.set(key, call.value)
-    else if (isRead) this.#seen.set(key, told.answer.before)
+    else if (isRead) this.#seen.set(key, response.answer.before)
     else this.#seen.delete(key)
   }
 
-  /** Nobody waits for it: whether it came through shows in what members keep. */
-  #compact({ service }: Running): void {
-    const { history, random, note, name } = this.#parts
+  /** The client does not wait for the compaction. Its effect shows in the members' state. */
+  #compact({ service }: RunningMember): void {
+    const { history, random, note, name } = this.#deps
     const revision = history.newest - random(20)
     if (revision <= 1) return
     note(() => `${name} compacts at ${revision}`)
@@ -135,12 +141,12 @@ export class Client {
   }
 }
 
-interface Told {
-  answer: Answer
+interface CallResponse {
+  answer: CallResult
   revision: number
 }
 
-async function ask(service: ServiceDeps, name: string, call: Call): Promise<Told> {
+async function execute(service: ServiceDeps, name: string, call: Call): Promise<CallResponse> {
   const key = Buffer.from(name)
   if (call.kind === 'get') {
     const request = RangeRequest.encode(RangeRequest.fromPartial({ key })).finish()
@@ -156,9 +162,9 @@ async function ask(service: ServiceDeps, name: string, call: Call): Promise<Told
   if (call.kind === 'delete') {
     const range = { key, prev_kv: true }
     const request = DeleteRangeRequest.encode(DeleteRangeRequest.fromPartial(range)).finish()
-    const answered = DeleteRangeResponse.decode(await send(service, 'DeleteRange', request))
-    const before = answered.prev_kvs[0]?.value.toString()
-    return { answer: { before }, revision: revisionOf(answered.header) }
+    const deleteResponse = DeleteRangeResponse.decode(await send(service, 'DeleteRange', request))
+    const before = deleteResponse.prev_kvs[0]?.value.toString()
+    return { answer: { before }, revision: revisionOf(deleteResponse.header) }
   }
   const request = TxnRequest.encode(swapRequest(key, call)).finish()
   const { header, succeeded, responses } = TxnResponse.decode(await send(service, 'Txn', request))
@@ -186,8 +192,8 @@ function revisionOf(header: ResponseHeader | undefined): number {
   return Number(header?.revision ?? 0)
 }
 
-function text(told: Told | undefined): string {
-  if (told === undefined) return 'no answer'
-  const { answer, revision } = told
+function formatResponse(response: CallResponse | undefined): string {
+  if (response === undefined) return 'no answer'
+  const { answer, revision } = response
   return `${answer.before ?? '-'} ${answer.swapped ?? ''} at ${revision}`
 }

@@ -1,49 +1,64 @@
-// cluster.ts: the members of one simulated cluster, and the operator who starts those that were
-// added to it.
+// `SimulatedCluster` holds the members of one simulated cluster. It also acts as the operator, who
+// starts newly added members and removes broken ones.
 import { EtcdError } from '../../src/protocol/etcd/rpc-errors.js'
 import { RpcError } from '../../src/protocol/grpc/status.js'
 import type { ServiceDeps } from '../../src/server/rpc/service-deps.js'
 import { SimulatedNetwork } from './network.js'
-import { SimulatedMember, type Surroundings } from './simulated-member.js'
+import { type MemberEnvironment, SimulatedMember } from './simulated-member.js'
 import type { VirtualTime } from './virtual-time.js'
 
-export interface ClusterParts extends Omit<Surroundings, 'network'> {
+export interface ClusterDeps extends Omit<MemberEnvironment, 'network'> {
   size: number
-  /** How old a connection is from its first moment, for those who ask before members change. */
+  /**
+   * The age that a new connection reports, for the health check that precedes a membership change.
+   */
   connectionAgeMs: number
 }
 
-/** How often the operator looks who has been added. */
-const operatorMs = 500
-/** After so long the operator takes a member without its disk for lost, if it has not said so. */
-const lostMs = 5_000
-/** Members that are ever made: a removed one never comes back. */
-const everMax = 9
+/** The interval at which the operator checks for added members. */
+const operatorIntervalMs = 500
+/**
+ * After this time the operator removes a member that lost its disk, even if the member has not
+ * exited.
+ */
+const lostDiskTimeoutMs = 5_000
+/** The limit on the number of members ever created. A removed member never returns. */
+const maxMembersEver = 9
 
-/** With these nothing was proposed; with others nobody knows. */
-const refusals: ReadonlySet<string> = new Set(['unhealthy', 'memberNotEnoughStarted', 'noSpace'])
+/** After these errors nothing was proposed. After any other error the outcome is unknown. */
+const notProposedErrorCodes: ReadonlySet<string> = new Set([
+  'unhealthy',
+  'memberNotEnoughStarted',
+  'noSpace',
+])
 
-/** No socket is ever opened for it: members have no certificates to dial it with. */
+/**
+ * Returns a member's peer URL. No socket is ever opened to it, because members have no certificates
+ * to dial it with.
+ */
 const urlOf = (number: number): string => `https://m${number}:2380`
 
-export class Cluster {
+export class SimulatedCluster {
   readonly time: VirtualTime
   readonly network: SimulatedNetwork
   readonly members: SimulatedMember[] = []
   readonly membersMax: number
-  /** Whose removal was asked for and not refused: it may be in a log, and happen any time. */
+  /**
+   * Members whose removal was requested and not rejected. The removal may be in a log and take
+   * effect at any time.
+   */
   readonly #leaving = new Set<bigint>()
-  readonly #around: Surroundings
+  readonly #environment: MemberEnvironment
   readonly #urls: readonly string[]
   readonly #initialCluster: string
 
-  constructor(parts: ClusterParts) {
-    const { time, random, size } = parts
+  constructor(deps: ClusterDeps) {
+    const { time, random, size } = deps
     this.time = time
-    this.network = new SimulatedNetwork(time, random, parts.connectionAgeMs)
+    this.network = new SimulatedNetwork(time, random, deps.connectionAgeMs)
     this.membersMax = size + 2
-    this.#around = { ...parts, network: this.network }
-    this.#urls = Array.from({ length: everMax }, (_, at) => urlOf(at + 1))
+    this.#environment = { ...deps, network: this.network }
+    this.#urls = Array.from({ length: maxMembersEver }, (_, at) => urlOf(at + 1))
     const first = this.#urls.slice(0, size)
     this.#initialCluster = first.map((url, at) => `m${at + 1}=${url}`).join()
     for (const url of first) this.#add(url)
@@ -51,10 +66,10 @@ export class Cluster {
 
   start(): void {
     for (const member of this.members) member.start()
-    this.#operate()
+    this.#scheduleOperator()
   }
 
-  /** Who leads in the newest term, as far as members know. */
+  /** Returns the member that considers itself the leader in the highest term. */
   leader(): SimulatedMember | undefined {
     const leading = this.members.filter(({ running }) => running?.service.node.isLeader)
     const termOf = ({ running }: SimulatedMember): number =>
@@ -62,7 +77,7 @@ export class Cluster {
     return leading.sort((a, b) => termOf(b) - termOf(a))[0]
   }
 
-  /** Members that went, as far as somebody knows. */
+  /** The highest number of removed members that any running member knows of. */
   get removedCount(): number {
     const counts = this.members.map(({ running }) => {
       return running?.service.membership.removedIds().length ?? 0
@@ -70,43 +85,50 @@ export class Cluster {
     return Math.max(...counts)
   }
 
-  /** Of a member that never was. */
+  /** Returns a peer URL that no member has ever used. */
   freeUrl(): string | undefined {
     return this.#urls.find((url) => this.members.every((member) => member.url !== url))
   }
 
   note(line: () => string): void {
-    this.#around.note(line)
+    this.#environment.note(line)
   }
 
-  /** Removes on the member asked, which may refuse. */
+  /** Requests the removal of `id` through the given member, which may reject it. */
   remove({ reconfigurer }: ServiceDeps, id: bigint): void {
     this.#leaving.add(id)
     const work = reconfigurer.remove(id).catch((error: unknown) => {
-      if (error instanceof EtcdError && refusals.has(error.code)) this.#leaving.delete(id)
+      if (error instanceof EtcdError && notProposedErrorCodes.has(error.code))
+        this.#leaving.delete(id)
       throw error
     })
-    tolerate(work)
+    ignoreRejection(work)
   }
 
-  /** Voters whom nobody has wished away: those who are left whatever becomes of other changes. */
+  /**
+   * Returns the voters with no pending removal, which remain however the pending changes turn out.
+   */
   stayingVoters(): bigint[] {
     const list = this.leader()?.running?.service.membership.list() ?? []
     const staying = list.filter(({ id, isLearner }) => !isLearner && !this.#leaving.has(id))
     return staying.map(({ id }) => id)
   }
 
-  /** Starts whoever was added and has no process yet; removes whose disk is broken. */
+  /**
+   * Starts the added members that are not running yet, and removes a member whose disk is broken.
+   */
   operate(): void {
     const service = this.leader()?.running?.service
     const broken = this.members.find(({ isDamaged, isGone, lostDiskMs }) => {
-      const isLost = lostDiskMs !== undefined && (isGone || this.time.now > lostDiskMs + lostMs)
+      const isLost =
+        lostDiskMs !== undefined && (isGone || this.time.now > lostDiskMs + lostDiskTimeoutMs)
       return isLost || (isDamaged && isGone)
     })?.id
     if (broken !== undefined && service?.membership.member(broken) !== undefined) {
-      tolerate(service.reconfigurer.remove(broken))
+      ignoreRejection(service.reconfigurer.remove(broken))
     }
-    // Those who know of somebody new may be too few to elect a leader without the new one.
+    // Check every member, because those that know of a new member may be too few to elect a leader
+    // without it.
     for (const { running } of this.members) this.#startAdded(running?.service)
   }
 
@@ -121,25 +143,27 @@ export class Cluster {
     }
   }
 
-  #operate(): void {
-    this.time.after(operatorMs, () => {
+  #scheduleOperator(): void {
+    this.time.after(operatorIntervalMs, () => {
       this.operate()
-      this.#operate()
+      this.#scheduleOperator()
     })
   }
 
   #add(url: string, joined?: ConstructorParameters<typeof SimulatedMember>[2]): SimulatedMember {
     const name = `m${this.#urls.indexOf(url) + 1}`
-    const own = joined === undefined ? '' : `,${name}=${url}`
-    const initialCluster = `${this.#initialCluster}${own}`
-    const member = new SimulatedMember({ name, url, initialCluster }, this.#around, joined)
+    const ownEntry = joined === undefined ? '' : `,${name}=${url}`
+    const initialCluster = `${this.#initialCluster}${ownEntry}`
+    const member = new SimulatedMember({ name, url, initialCluster }, this.#environment, joined)
     this.members.push(member)
     return member
   }
 }
 
-/** A refusal is an answer; anything else is a failure of the simulation. */
-export function tolerate(work: Promise<unknown>): void {
+/**
+ * Ignores an etcd or RPC error, which is a valid response. Any other error fails the simulation.
+ */
+export function ignoreRejection(work: Promise<unknown>): void {
   work.catch((error: unknown) => {
     if (!(error instanceof EtcdError || error instanceof RpcError)) throw error
   })

@@ -1,14 +1,14 @@
-// damage.ts: what a bad disk does to a log: a byte of the last record reads as another one. No
-// member can make that good again, so it must not start. Least of all must it take the record for
-// one that was never written, because it has answered for it.
+// This module simulates disk corruption by changing one byte in the last record of a member's
+// write-ahead log. The member cannot repair this, so it must refuse to start. In particular, it
+// must not treat the record as a torn write, because it has already acknowledged it.
 
 import { frameHeaderBytes, readFrameHeader } from '../../src/storage/wal/record.js'
 import { scanSegment } from '../../src/storage/wal/scan.js'
 import { parseSegmentName } from '../../src/storage/wal/segment.js'
 import type { FakeFiles } from '../support/fake-files.js'
 
-/** Where a record stands in its file, from its length word to its last byte of data. */
-export interface Place {
+/** The location of a record in its file, from its length field to its last data byte. */
+export interface RecordLocation {
   file: string
   start: number
   end: number
@@ -16,8 +16,8 @@ export interface Place {
 
 const walDir = '/data/member/wal'
 
-/** The last record of a log that nobody has open; undefined where there is none. */
-export async function lastRecord(files: FakeFiles): Promise<Place | undefined> {
+/** Locates the last record of a log that is not open. Returns undefined if there is none. */
+export async function findLastRecord(files: FakeFiles): Promise<RecordLocation | undefined> {
   if (!(await files.exists(walDir))) return undefined
   const names = (await files.list(walDir)).filter((name) => parseSegmentName(name) !== undefined)
   const file = `${walDir}/${names.at(-1)}`
@@ -38,32 +38,38 @@ export async function lastRecord(files: FakeFiles): Promise<Place | undefined> {
   }
 }
 
-/** The last byte of the record becomes another one. */
-export async function spoil(files: FakeFiles, { file, end }: Place): Promise<void> {
+/** Changes the last byte of the record. */
+export async function corruptRecord(
+  files: FakeFiles,
+  { file, end }: RecordLocation,
+): Promise<void> {
   const byte = Buffer.alloc(1)
-  await change(files, file, async (handle) => {
+  await modifyFile(files, file, async (handle) => {
     await handle.read(byte, end - 1)
     const other = (byte[0] ?? 0) ^ 0x55
     await handle.write([Buffer.of(other === 0 ? 0x33 : other)], end - 1)
   })
 }
 
-/** As if the record had never reached the disk. */
-export async function erase(files: FakeFiles, { file, start, end }: Place): Promise<void> {
-  await change(files, file, async (handle) => {
+/** Zeroes the record, as if it had never reached the disk. */
+export async function eraseRecord(
+  files: FakeFiles,
+  { file, start, end }: RecordLocation,
+): Promise<void> {
+  await modifyFile(files, file, async (handle) => {
     await handle.write([Buffer.alloc(end - start)], start)
   })
 }
 
 type Handle = Awaited<ReturnType<FakeFiles['open']>>
 
-async function change(
+async function modifyFile(
   files: FakeFiles,
   file: string,
   write: (handle: Handle) => Promise<void>,
 ): Promise<void> {
   files.onSync = () => {}
-  // A disk that goes bad does not ask for room.
+  // Corruption needs no free space.
   files.spaceBytes = Number.POSITIVE_INFINITY
   const handle = await files.open(file, 'write')
   try {

@@ -1,7 +1,7 @@
-// faults.ts: what goes wrong, and what operators do meanwhile. Each of these is a thing that the
-// design promises to survive, in any order and at any moment.
+// This module injects random faults and operator actions into a simulated cluster. The design must
+// survive each of them, in any order and at any time.
 import { type Message, MessageType } from '../../src/protocol/etcd/gen/raft.js'
-import { type Cluster, tolerate } from './cluster.js'
+import { ignoreRejection, type SimulatedCluster } from './cluster.js'
 import type { NetworkConditions } from './network.js'
 import type { SimulatedMember } from './simulated-member.js'
 
@@ -9,104 +9,113 @@ type RandomNumber = (limit: number) => number
 
 interface Fault {
   readonly name: string
-  /** How often it happens, compared with the others. */
+  /** The frequency of this fault relative to the others. */
   readonly weight: number
-  happen(cluster: Cluster, random: RandomNumber): void
+  inject(cluster: SimulatedCluster, random: RandomNumber): void
 }
 
-/** Faults that a seed has or has not, so that rare pairs of them are not always disturbed. */
+/**
+ * Each seed enables only a subset of these, so that other faults do not always disrupt rare
+ * combinations.
+ */
 const faults: readonly Fault[] = [
-  { name: 'partition', weight: 4, happen: partition },
-  { name: 'one way', weight: 3, happen: cutOneWay },
-  { name: 'alone', weight: 3, happen: isolateLeader },
-  { name: 'heal', weight: 5, happen: ({ network }) => network.heal() },
-  { name: 'crash', weight: 5, happen: crashOne },
-  { name: 'crash in a sync', weight: 4, happen: crashInSync },
-  { name: 'leader crash', weight: 4, happen: (cluster) => cluster.leader()?.crash() },
+  { name: 'partition', weight: 4, inject: partition },
+  { name: 'one way', weight: 3, inject: cutOneWay },
+  { name: 'alone', weight: 3, inject: isolateLeader },
+  { name: 'heal', weight: 5, inject: ({ network }) => network.heal() },
+  { name: 'crash', weight: 5, inject: crashOne },
+  { name: 'crash in a sync', weight: 4, inject: crashInSync },
+  { name: 'leader crash', weight: 4, inject: (cluster) => cluster.leader()?.crash() },
   {
     name: 'all crash',
     weight: 1,
-    happen: ({ members }) => crashAll(members),
+    inject: ({ members }) => crashAll(members),
   },
-  { name: 'power', weight: 4, happen: failPower },
-  { name: 'start', weight: 10, happen: ({ members }) => startAll(members) },
-  { name: 'stop', weight: 3, happen: (cluster, random) => one(cluster, random)?.stop() },
-  { name: 'pause', weight: 4, happen: pauseOne },
-  { name: 'slow disk', weight: 3, happen: slowDisk },
-  { name: 'transfer', weight: 4, happen: transfer },
-  { name: 'members', weight: 6, happen: changeMembers },
-  { name: 'hold', weight: 3, happen: holdMessages },
-  { name: 'full disk', weight: 3, happen: fillDisk },
-  { name: 'damage', weight: 1, happen: damageOne },
-  { name: 'lost disk', weight: 1, happen: loseDisk },
-  { name: 'network', weight: 3, happen: ({ network }, random) => setNetwork(network, random) },
+  { name: 'power', weight: 4, inject: failPower },
+  { name: 'start', weight: 10, inject: ({ members }) => startAll(members) },
+  {
+    name: 'stop',
+    weight: 3,
+    inject: (cluster, random) => randomRunningMember(cluster, random)?.stop(),
+  },
+  { name: 'pause', weight: 4, inject: pauseOne },
+  { name: 'slow disk', weight: 3, inject: slowDisk },
+  { name: 'transfer', weight: 4, inject: transferLeadership },
+  { name: 'members', weight: 6, inject: changeMembers },
+  { name: 'hold', weight: 3, inject: holdMessages },
+  { name: 'full disk', weight: 3, inject: fillDisk },
+  { name: 'damage', weight: 1, inject: damageOne },
+  { name: 'lost disk', weight: 1, inject: loseDisk },
+  { name: 'network', weight: 3, inject: ({ network }, random) => setNetwork(network, random) },
 ]
 
-/** The share of faults that a seed leaves out. */
-const leftOutPercent = 25
+/** The percentage of fault kinds that a seed disables. */
+const disabledPercent = 25
 
-/** Lets one fault after the other happen, until stopped. */
+/** Injects one random fault after another until it is stopped. */
 export class Nemesis {
-  readonly #cluster: Cluster
+  readonly #cluster: SimulatedCluster
   readonly #random: RandomNumber
-  readonly #lot: Fault[]
+  readonly #weightedFaults: Fault[]
   readonly #pauseMs: number
-  /** Leaders go down when they have hardly begun, voters when they have just voted. */
-  readonly #isCruel: boolean
+  /** In this mode, leaders fail right after their election and voters right after voting. */
+  readonly #targetsElections: boolean
   isStopped = false
 
-  constructor(cluster: Cluster, random: RandomNumber) {
+  constructor(cluster: SimulatedCluster, random: RandomNumber) {
     this.#cluster = cluster
     this.#random = random
     this.#pauseMs = 50 + random(1_500)
-    this.#isCruel = random(4) === 0
-    const chosen = faults.filter(({ name }) => name === 'start' || random(100) >= leftOutPercent)
-    this.#lot = chosen.flatMap((fault) => Array.from({ length: fault.weight }, () => fault))
+    this.#targetsElections = random(4) === 0
+    const chosen = faults.filter(({ name }) => name === 'start' || random(100) >= disabledPercent)
+    this.#weightedFaults = chosen.flatMap((fault) =>
+      Array.from({ length: fault.weight }, () => fault),
+    )
     setNetwork(cluster.network, random)
-    if (this.#isCruel) cluster.network.conditions = this.#cruelNetwork()
+    if (this.#targetsElections) cluster.network.conditions = this.#delayingNetwork()
   }
 
   start(): void {
     const delayMs = this.#random(2 * this.#pauseMs)
     this.#cluster.time.after(delayMs, () => {
       if (this.isStopped) return
-      const fault = this.#lot[this.#random(this.#lot.length)]
+      const fault = this.#weightedFaults[this.#random(this.#weightedFaults.length)]
       this.#cluster.note(() => `fault: ${fault?.name}`)
-      fault?.happen(this.#cluster, this.#random)
+      fault?.inject(this.#cluster, this.#random)
       this.start()
     })
   }
 
-  /** Somebody new leads. */
+  /** Called when a new leader is observed. */
   onLeader(): void {
-    if (!this.#isCruel || this.isStopped || this.#random(4) === 0) return
+    if (!this.#targetsElections || this.isStopped || this.#random(4) === 0) return
     const { time, network } = this.#cluster
     time.after(this.#random(8 * network.conditions.delayMs), () => {
-      if (!this.isStopped) endReign(this.#cluster, this.#random)
+      if (!this.isStopped) disruptLeader(this.#cluster, this.#random)
     })
   }
 
-  /** A vote is on its way. */
+  /** Called when a member sends a vote. */
   onVote(from: bigint): void {
-    if (!this.#isCruel || this.isStopped || this.#random(3) > 0) return
+    if (!this.#targetsElections || this.isStopped || this.#random(3) > 0) return
     const { time, members } = this.#cluster
     const voter = members.find(({ id }) => id === from)
     time.after(1, () => voter?.crash())
     time.after(2 + this.#random(50), () => voter?.start())
   }
 
-  /** Answers of one term often arrive in the next. */
-  #cruelNetwork(): NetworkConditions {
+  /** Returns conditions under which responses from one term often arrive in the next. */
+  #delayingNetwork(): NetworkConditions {
     const delayMs = [5, 10, 30][this.#random(3)] ?? 5
     return { delayMs, lossPercent: 2, repeatPercent: 2, latePercent: 25 }
   }
 }
 
-/** Whoever leads goes down, or is cut off, a few messages after it was elected. */
-function endReign(cluster: Cluster, random: RandomNumber): void {
+/** Crashes or isolates the leader a few messages after its election. */
+function disruptLeader(cluster: SimulatedCluster, random: RandomNumber): void {
   const { time, network } = cluster
   const leader = cluster.leader()
-  cluster.note(() => `fault: the reign of ${leader?.name} ends`)
+  cluster.note(() => `fault: leader ${leader?.name} is disrupted`)
   if (random(2) === 0) leader?.crash()
   else isolateLeader(cluster)
   time.after(100 + random(1_500), () => {
@@ -125,17 +134,20 @@ function setNetwork(network: { conditions: NetworkConditions }, random: RandomNu
   }
 }
 
-function one({ members }: Cluster, random: RandomNumber): SimulatedMember | undefined {
+function randomRunningMember(
+  { members }: SimulatedCluster,
+  random: RandomNumber,
+): SimulatedMember | undefined {
   const up = members.filter(({ isDown }) => !isDown)
   return up[random(up.length)]
 }
 
-function crashOne(cluster: Cluster, random: RandomNumber): void {
-  one(cluster, random)?.crash()
+function crashOne(cluster: SimulatedCluster, random: RandomNumber): void {
+  randomRunningMember(cluster, random)?.crash()
 }
 
-function crashInSync(cluster: Cluster, random: RandomNumber): void {
-  const member = one(cluster, random)
+function crashInSync(cluster: SimulatedCluster, random: RandomNumber): void {
+  const member = randomRunningMember(cluster, random)
   if (member !== undefined) member.crashesInSync = true
 }
 
@@ -147,43 +159,45 @@ function startAll(members: readonly SimulatedMember[]): void {
   for (const member of members) member.start()
 }
 
-/** Some of the changes that are under way reach the disk, the next one in part. */
-function failPower(cluster: Cluster, random: RandomNumber): void {
-  const member = one(cluster, random)
-  // Once it is off, only a crash lets it come back.
+/**
+ * Schedules a power failure: some pending changes reach the disk, and the next one does partially.
+ */
+function failPower(cluster: SimulatedCluster, random: RandomNumber): void {
+  const member = randomRunningMember(cluster, random)
+  // Once the power is off, only a crash may restore it.
   if (member?.files.hasPower === true) member.files.powerFailsAfter(random(25))
   if (random(2) === 0) member?.stop()
 }
 
-function pauseOne(cluster: Cluster, random: RandomNumber): void {
-  const member = random(2) === 0 ? cluster.leader() : one(cluster, random)
+function pauseOne(cluster: SimulatedCluster, random: RandomNumber): void {
+  const member = random(2) === 0 ? cluster.leader() : randomRunningMember(cluster, random)
   member?.pause(200 + random(3_000))
 }
 
-function slowDisk(cluster: Cluster, random: RandomNumber): void {
-  const member = one(cluster, random)
+function slowDisk(cluster: SimulatedCluster, random: RandomNumber): void {
+  const member = randomRunningMember(cluster, random)
   if (member !== undefined) member.syncMs = [1, 5, 50, 200][random(4)] ?? 1
 }
 
-const answerTypes: ReadonlySet<MessageType> = new Set([
+const responseTypes: ReadonlySet<MessageType> = new Set([
   MessageType.MsgVoteResp,
   MessageType.MsgAppResp,
   MessageType.MsgHeartbeatResp,
 ])
 
-/** Some messages, or some answers, arrive when nobody expects them any more. */
-function holdMessages({ network, time }: Cluster, random: RandomNumber): void {
+/** Delays some messages, or only some responses, until they are no longer expected. */
+function holdMessages({ network, time }: SimulatedCluster, random: RandomNumber): void {
   const percent = 20 + random(60)
-  const isAnswersOnly = random(2) === 0
+  const isResponsesOnly = random(2) === 0
   const held = network.hold(({ type }: Message) => {
-    return (!isAnswersOnly || answerTypes.has(type)) && random(100) < percent
+    return (!isResponsesOnly || responseTypes.has(type)) && random(100) < percent
   })
   time.after(200 + random(3_000), () => held.release())
 }
 
-/** Room for a few writes more, or for a part of the next one. */
-function fillDisk(cluster: Cluster, random: RandomNumber): void {
-  const files = one(cluster, random)?.files
+/** Leaves free space for a few more writes, or for part of the next one. */
+function fillDisk(cluster: SimulatedCluster, random: RandomNumber): void {
+  const files = randomRunningMember(cluster, random)?.files
   if (files === undefined) return
   files.spaceBytes = random(2) * random(4_000)
   cluster.time.after(200 + random(4_000), () => {
@@ -191,33 +205,36 @@ function fillDisk(cluster: Cluster, random: RandomNumber): void {
   })
 }
 
-function damageOne(cluster: Cluster, random: RandomNumber): void {
-  if (mayLoseOne(cluster)) one(cluster, random)?.damage()
+function damageOne(cluster: SimulatedCluster, random: RandomNumber): void {
+  if (mayLoseOne(cluster)) randomRunningMember(cluster, random)?.damage()
 }
 
 /**
- * A member of the first day comes back as on that day. The others must have seen it at work; else
- * nobody can tell it from one that comes late.
+ * Wipes the disk of an initial member, which then restarts with its original flags. The others must
+ * have seen it running, or they could not distinguish it from a member that starts late.
  */
-function loseDisk(cluster: Cluster, random: RandomNumber): void {
-  const member = one(cluster, random)
+function loseDisk(cluster: SimulatedCluster, random: RandomNumber): void {
+  const member = randomRunningMember(cluster, random)
   if (!mayLoseOne(cluster) || member === undefined || member.hasJoined) return
   if (isKnownToAll(cluster, member)) member.loseDisk()
 }
 
-/** Once in a history, and of three voters at least, whatever removals are under way. */
-function mayLoseOne(cluster: Cluster): boolean {
+/**
+ * A disk may be lost only once per simulation, and only if at least three voters remain after all
+ * pending removals.
+ */
+function mayLoseOne(cluster: SimulatedCluster): boolean {
   return !cluster.members.some(({ isBroken }) => isBroken) && cluster.stayingVoters().length >= 3
 }
 
-export function isKnownToAll({ members }: Cluster, { id = 0n }: SimulatedMember): boolean {
+export function isKnownToAll({ members }: SimulatedCluster, { id = 0n }: SimulatedMember): boolean {
   return members.every(({ running, isGone }) => {
     const known = running?.service.membership.member(id)
     return isGone || (known?.clientUrls.length ?? 0) > 0
   })
 }
 
-function partition({ members, network }: Cluster, random: RandomNumber): void {
+function partition({ members, network }: SimulatedCluster, random: RandomNumber): void {
   network.heal()
   const sides = members.map(() => random(2))
   members.forEach(({ id: from }, a) => {
@@ -227,7 +244,7 @@ function partition({ members, network }: Cluster, random: RandomNumber): void {
   })
 }
 
-function cutOneWay({ members, network }: Cluster, random: RandomNumber): void {
+function cutOneWay({ members, network }: SimulatedCluster, random: RandomNumber): void {
   const from = members[random(members.length)]?.id
   const isAllCut = random(2) === 0
   for (const { id: to } of members) {
@@ -236,7 +253,7 @@ function cutOneWay({ members, network }: Cluster, random: RandomNumber): void {
   }
 }
 
-function isolateLeader(cluster: Cluster): void {
+function isolateLeader(cluster: SimulatedCluster): void {
   const leader = cluster.leader()?.id
   for (const { id } of cluster.members) {
     if (leader === undefined || id === undefined || id === leader) continue
@@ -245,33 +262,36 @@ function isolateLeader(cluster: Cluster): void {
   }
 }
 
-function transfer(cluster: Cluster, random: RandomNumber): void {
+function transferLeadership(cluster: SimulatedCluster, random: RandomNumber): void {
   const service = cluster.leader()?.running?.service
   const members = service?.membership.list() ?? []
   const to = members[random(members.length)]?.id
   if (service === undefined || to === undefined) return
-  tolerate(service.transferLeadership(to))
+  ignoreRejection(service.transferLeadership(to))
 }
 
-/** Adds, removes or promotes somebody, on any member; what may not be is refused. */
-function changeMembers(cluster: Cluster, random: RandomNumber): void {
-  const service = one(cluster, random)?.running?.service
+/**
+ * Requests an addition, removal or promotion through a random member, which rejects invalid
+ * changes.
+ */
+function changeMembers(cluster: SimulatedCluster, random: RandomNumber): void {
+  const service = randomRunningMember(cluster, random)?.running?.service
   if (service === undefined) return
   const { reconfigurer, membership, node, memberId } = service
   const list = membership.list()
-  const someone = list[random(list.length)]?.id
+  const randomId = list[random(list.length)]?.id
   const learner = list.find(({ isLearner }) => isLearner)?.id
-  // Whoever takes away a sound member next to a broken one has no majority in the end.
+  // Removing a healthy member while another one is broken would lose the majority.
   const hasBroken = cluster.members.some(({ isBroken, id = 0n }) => {
     return isBroken && !membership.isRemoved(id)
   })
-  const dice = random(3)
+  const roll = random(3)
   const url = cluster.freeUrl()
   if (learner !== undefined && node.leader === memberId && random(2) === 0) {
-    tolerate(reconfigurer.promote(learner))
-  } else if (dice > 0 && url !== undefined && list.length < cluster.membersMax) {
-    tolerate(reconfigurer.add([url], random(2) === 0))
-  } else if (dice === 0 && someone !== undefined && list.length > 3 && !hasBroken) {
-    cluster.remove(service, someone)
+    ignoreRejection(reconfigurer.promote(learner))
+  } else if (roll > 0 && url !== undefined && list.length < cluster.membersMax) {
+    ignoreRejection(reconfigurer.add([url], random(2) === 0))
+  } else if (roll === 0 && randomId !== undefined && list.length > 3 && !hasBroken) {
+    cluster.remove(service, randomId)
   }
 }

@@ -1,46 +1,49 @@
-// history.ts: what clients asked, when, and what they were told. Some promises are held against
-// each answer as it comes: revisions rise with real time, and no two writes have the same one.
-// Whether an order of all operations explains the answers is looked at when everything is over.
+// `History` records each client operation, its order and its response. Two guarantees are checked
+// as responses arrive: revisions do not decrease in real time, and no two writes have the same
+// revision. Linearizability is checked at the end.
 import assert from 'node:assert/strict'
-import { type Answer, type Call, checkRegister, type Operation } from './linearizable.js'
+import { type Call, type CallResult, checkRegister, type Operation } from './linearizable.js'
 
-/** A write that a client was told of. */
-export interface Acknowledged {
+/** A write that was acknowledged to a client. */
+export interface AcknowledgedWrite {
   key: string
-  /** Undefined: it deleted the key. */
+  /** Undefined if the write deleted the key. */
   value: string | undefined
   revision: number
 }
 
-interface Asked extends Operation {
+interface RecordedOperation extends Operation {
   readonly key: string
-  /** Every answer to a later call must have at least this revision. */
+  /**
+   * The newest revision acknowledged before this call started. Its response must have at least this
+   * revision.
+   */
   readonly floor: number
 }
 
 export class History {
-  readonly acknowledged: Acknowledged[] = []
+  readonly acknowledged: AcknowledgedWrite[] = []
   readonly counts = { answered: 0, unanswered: 0, undecided: 0 }
-  /** The highest revision that anybody was told of. */
+  /** The highest revision in any response so far. */
   newest = 0
-  readonly #byKey = new Map<string, Asked[]>()
+  readonly #byKey = new Map<string, RecordedOperation[]>()
   readonly #writers = new Map<number, string>()
   #order = 0
 
-  begin(key: string, call: Call): Asked {
-    const asked = { key, call, called: this.#order++, floor: this.newest }
-    this.#byKey.set(key, [...(this.#byKey.get(key) ?? []), asked])
+  begin(key: string, call: Call): RecordedOperation {
+    const operation = { key, call, called: this.#order++, floor: this.newest }
+    this.#byKey.set(key, [...(this.#byKey.get(key) ?? []), operation])
     this.counts.unanswered++
-    return asked
+    return operation
   }
 
-  end(asked: Asked, answer: Answer, revision: number): void {
-    const { key, call, floor } = asked
-    asked.answered = this.#order++
-    asked.answer = answer
+  end(operation: RecordedOperation, answer: CallResult, revision: number): void {
+    const { key, call, floor } = operation
+    operation.answered = this.#order++
+    operation.answer = answer
     this.counts.unanswered--
     this.counts.answered++
-    this.hear(revision, { floor, what: `${call.kind} ${key}` })
+    this.observeRevision(revision, { floor, what: `${call.kind} ${key}` })
     if (!isWrite(call, answer)) return
     const text = `${call.kind} ${key} ${'value' in call ? call.value : ''}`
     const other = this.#writers.get(revision)
@@ -50,10 +53,13 @@ export class History {
     this.acknowledged.push({ key, value, revision })
   }
 
-  /** With every answer, also of those who keep no history; `floor`: `newest` before the call. */
-  hear(revision: number, { floor, what }: { floor: number; what: string }): void {
-    const told = `${what} was answered at revision ${revision}`
-    assert(revision >= floor, `${told} after an answer at ${floor}`)
+  /**
+   * Must be called for every response, even from clients that record no operations. `floor` is the
+   * value of `newest` before the call.
+   */
+  observeRevision(revision: number, { floor, what }: { floor: number; what: string }): void {
+    const description = `${what} was answered at revision ${revision}`
+    assert(revision >= floor, `${description} after an answer at ${floor}`)
     this.newest = Math.max(this.newest, revision)
   }
 
@@ -61,22 +67,26 @@ export class History {
     for (const [key, operations] of this.#byKey) {
       const verdict = checkRegister(operations)
       if (verdict === 'undecided') this.counts.undecided++
-      assert(verdict !== 'not linearizable', `${key} is not linearizable:\n${lines(operations)}`)
+      assert(
+        verdict !== 'not linearizable',
+        `${key} is not linearizable:\n${formatOperations(operations)}`,
+      )
     }
   }
 }
 
-export function isWrite(call: Call, { before, swapped }: Answer): boolean {
+export function isWrite(call: Call, { before, swapped }: CallResult): boolean {
   if (call.kind === 'delete') return before !== undefined
   return call.kind === 'put' || swapped === true
 }
 
-function lines(operations: readonly Asked[]): string {
+function formatOperations(operations: readonly RecordedOperation[]): string {
   return operations
     .map(({ call, called, answered, answer }) => {
-      const asked = Object.values(call).join(' ')
-      const told = answer === undefined ? '?' : `${answer.before ?? '-'} ${answer.swapped ?? ''}`
-      return `  ${called}..${answered ?? ''} ${asked} → ${told}`
+      const callText = Object.values(call).join(' ')
+      const resultText =
+        answer === undefined ? '?' : `${answer.before ?? '-'} ${answer.swapped ?? ''}`
+      return `  ${called}..${answered ?? ''} ${callText} → ${resultText}`
     })
     .join('\n')
 }

@@ -1,49 +1,57 @@
-// linearizable.ts: is there an order of the operations on one key that explains all answers, and in
-// which no operation comes before one that had ended when it began? The model is a register that
-// may be absent. The search is that of Wing and Gong with Lowe's memory of what was tried: an
-// operation without an answer may take effect at any later time, or as the last of all, which is
-// the same as never.
+// This module checks whether the operations on one key are linearizable: whether some order
+// explains all responses and never puts an operation before one that finished before it started.
+// The model is a register that may be absent.
+//
+// The search is the algorithm of Wing and Gong with Lowe's memoization. An operation without a
+// response may take effect at any later time, or last of all, which is equivalent to never.
 
-/** What a client asked for. Every value is put once, so that an answer names the write it saw. */
+/**
+ * A client's request. Every value is written only once, so a response identifies the write that it
+ * observed.
+ */
 export type Call =
   | { kind: 'put'; value: string }
   | { kind: 'get' }
   | { kind: 'delete' }
-  /** Puts `value` if `expected` is there. */
+  /** Puts `value` if the current value is `expected`. */
   | { kind: 'swap'; expected: string | undefined; value: string }
 
-/** What it was told. `before`: the value that was there. */
-export interface Answer {
+/** The result of a call. `before` is the value that the key had before it. */
+export interface CallResult {
   before: string | undefined
-  /** Of a swap: it took effect. */
+  /** Whether a swap took effect. */
   swapped?: boolean
 }
 
 export interface Operation {
   readonly call: Call
-  /** Order of the call among all calls and answers. */
+  /** The position of the call in the sequence of all calls and responses. */
   readonly called: number
-  /** Undefined: there was no answer, and it may have taken effect or not. */
+  /**
+   * The position of the response. It is undefined if there was none, in which case the call may or
+   * may not have taken effect.
+   */
   answered?: number
-  answer?: Answer
+  answer?: CallResult
 }
 
 export type Verdict = 'linearizable' | 'not linearizable' | 'undecided'
 
-/** Steps after which the search gives up. */
-const stepsMax = 500_000
+/** The number of steps after which the search gives up. */
+const maxSteps = 500_000
 
 export function checkRegister(all: readonly Operation[]): Verdict {
   const seen = new Set(all.flatMap(({ call, answer }) => [answer?.before, expectedBy(call)]))
   const operations = all
     .filter(({ call, answer }) => answer !== undefined || mayHaveBeenSeen(call, seen))
     .sort((a, b) => a.called - b.called)
-  return new Search(operations).run()
+  return new LinearizationSearch(operations).run()
 }
 
 /**
- * Of operations without an answer. A read says nothing. A value that nobody ever saw was put last
- * or was overwritten by something that was not answered either: both are as if it never was put.
+ * Decides whether an operation without a response matters. A read does not. A value that was never
+ * observed was written last or overwritten by another operation without a response, and both cases
+ * are equivalent to never writing it.
  */
 function mayHaveBeenSeen(call: Call, seen: ReadonlySet<string | undefined>): boolean {
   if (call.kind === 'get') return false
@@ -53,31 +61,31 @@ function mayHaveBeenSeen(call: Call, seen: ReadonlySet<string | undefined>): boo
 const expectedBy = (call: Call): string | undefined =>
   call.kind === 'swap' ? call.expected : undefined
 
-class Search {
+class LinearizationSearch {
   readonly #operations: readonly Operation[]
   readonly #isDone: boolean[]
   readonly #tried = new Set<string>()
-  /** Answered operations that have no place yet. */
-  #missing: number
+  /** The number of completed operations that have not been ordered yet. */
+  #unorderedCount: number
   #steps = 0
 
   constructor(operations: readonly Operation[]) {
     this.#operations = operations
     this.#isDone = operations.map(() => false)
-    this.#missing = operations.filter(({ answer }) => answer !== undefined).length
+    this.#unorderedCount = operations.filter(({ answer }) => answer !== undefined).length
   }
 
   run(): Verdict {
     const path: { at: number; before: string | undefined; next: number }[] = []
     let state: string | undefined
     let from = 0
-    while (this.#missing > 0) {
-      if (++this.#steps > stepsMax) return 'undecided'
+    while (this.#unorderedCount > 0) {
+      if (++this.#steps > maxSteps) return 'undecided'
       const at = this.#nextCandidate(from, state)
       if (at !== undefined) {
         path.push({ at, before: state, next: at + 1 })
         this.#set(at, true)
-        state = after(this.#of(at).call, state)
+        state = applyCall(this.#operationAt(at).call, state)
         from = 0
         if (this.#isNew(state)) continue
       }
@@ -90,7 +98,10 @@ class Search {
     return 'linearizable'
   }
 
-  /** The next operation that may come now: nothing that is still missing ended before it began. */
+  /**
+   * Finds the next operation that can be ordered now, meaning that no unordered operation finished
+   * before it started.
+   */
   #nextCandidate(from: number, state: string | undefined): number | undefined {
     let endsFirst = Number.POSITIVE_INFINITY
     for (const [at, operation] of this.#operations.entries()) {
@@ -114,10 +125,10 @@ class Search {
 
   #set(at: number, isDone: boolean): void {
     this.#isDone[at] = isDone
-    if (this.#of(at).answer !== undefined) this.#missing += isDone ? -1 : 1
+    if (this.#operationAt(at).answer !== undefined) this.#unorderedCount += isDone ? -1 : 1
   }
 
-  #of(at: number): Operation {
+  #operationAt(at: number): Operation {
     const operation = this.#operations[at]
     if (operation === undefined) throw new Error(`no operation ${at}`)
     return operation
@@ -133,7 +144,7 @@ function explains({ call, answer }: Operation, state: string | undefined): boole
   return answer.before === state
 }
 
-function after(call: Call, state: string | undefined): string | undefined {
+function applyCall(call: Call, state: string | undefined): string | undefined {
   if (call.kind === 'put') return call.value
   if (call.kind === 'delete') return undefined
   if (call.kind === 'swap') return state === call.expected ? call.value : state

@@ -1,7 +1,6 @@
-// lister.ts: a client that lists all keys, whole or in pieces, as those do who then watch for what
-// comes after. It has keys of its own, so that a list is long enough to have pieces, and takes its
-// time for each of them; writes go on meanwhile. The list must be that of the revision in its
-// header.
+// This simulated client lists all keys, in one response or as a stream of chunks, like a client
+// that lists and then watches. It writes keys of its own so that a list has several chunks, and it
+// consumes them slowly while other writes continue. The list must match the revision in its header.
 import {
   PutRequest,
   RangeRequest,
@@ -12,12 +11,12 @@ import {
 import { callStream, callUnary } from './calls.js'
 import type { History } from './history.js'
 import type { Ledger } from './ledger.js'
-import type { Running, SimulatedMember } from './simulated-member.js'
+import type { RunningMember, SimulatedMember } from './simulated-member.js'
 import type { VirtualTime } from './virtual-time.js'
 
 type RandomNumber = (limit: number) => number
 
-export interface ListerParts {
+export interface ListerDeps {
   name: string
   time: VirtualTime
   random: RandomNumber
@@ -27,46 +26,46 @@ export interface ListerParts {
   note(line: () => string): void
 }
 
-/** More than the first piece of a list has. */
+/** This is more keys than fit in the first chunk of a list. */
 const keyCount = 15
-/** Between two calls, at the most. */
+/** The longest pause between two calls. */
 const pauseMs = 800
-const patienceMs = 2_000
-/** How long it works on a piece, at the most. */
+const timeoutMs = 2_000
+/** The longest time spent processing one chunk. */
 const workMs = 60
 
 const all = Buffer.alloc(1)
 
 export class Lister {
-  readonly #parts: ListerParts
+  readonly #deps: ListerDeps
   #count = 0
   isStopped = false
   readonly counts = { lists: 0, pieces: 0 }
 
-  constructor(parts: ListerParts) {
-    this.#parts = parts
+  constructor(deps: ListerDeps) {
+    this.#deps = deps
   }
 
   start(): void {
-    const { time, random } = this.#parts
+    const { time, random } = this.#deps
     time.after(random(pauseMs), () => this.#next())
   }
 
   #next(): void {
     if (this.isStopped) return
-    const { members, random } = this.#parts
+    const { members, random } = this.#deps
     const up = members().flatMap(({ running }) => running ?? [])
     const running = up[random(up.length)]
     if (running === undefined) this.start()
     else if (this.#count === 0 || random(4) === 0) this.#write(running)
-    else this.#list(running, { inPieces: random(3) > 0, isLocal: random(4) === 0 })
+    else this.#list(running, { inChunks: random(3) > 0, isLocal: random(4) === 0 })
   }
 
-  /** All its keys at one revision. */
-  #write(running: Running): void {
-    const value = Buffer.from(`${this.#parts.name}-${this.#count++}`)
+  /** Writes all of its keys in one transaction. */
+  #write(running: RunningMember): void {
+    const value = Buffer.from(`${this.#deps.name}-${this.#count++}`)
     const success = Array.from({ length: keyCount }, (_, at) => {
-      const key = Buffer.from(`${this.#parts.name}-${at}`)
+      const key = Buffer.from(`${this.#deps.name}-${at}`)
       return { request_put: PutRequest.fromPartial({ key, value }) }
     })
     const request = TxnRequest.encode(TxnRequest.fromPartial({ success })).finish()
@@ -77,70 +76,72 @@ export class Lister {
     )
   }
 
-  #list(running: Running, how: { inPieces: boolean; isLocal: boolean }): void {
-    const { history, ledger, note, name } = this.#parts
-    const floor = how.isLocal ? 0 : history.newest
-    const range = { key: all, range_end: all, serializable: how.isLocal }
+  #list(running: RunningMember, mode: { inChunks: boolean; isLocal: boolean }): void {
+    const { history, ledger, note, name } = this.#deps
+    const floor = mode.isLocal ? 0 : history.newest
+    const range = { key: all, range_end: all, serializable: mode.isLocal }
     const request = RangeRequest.encode(RangeRequest.fromPartial(range)).finish()
-    const pairs = new Map<string, string>()
+    const keyValues = new Map<string, string>()
     let revision = 0
     const take = ({ header, kvs }: RangeResponse): void => {
-      for (const { key, value } of kvs) pairs.set(key.toString(), value.toString())
+      for (const { key, value } of kvs) keyValues.set(key.toString(), value.toString())
       revision = Number(header?.revision ?? revision)
       this.counts.pieces++
     }
     const { end, signal } = this.#call(running)
-    const answered = how.inPieces
-      ? this.#pieces(running, { request, signal, take })
+    const response = mode.inChunks
+      ? this.#listInChunks(running, { request, signal, take })
       : callUnary(running.service, 'KV/Range', request).then((bytes) =>
           take(RangeResponse.decode(bytes)),
         )
-    const told = (): void => {
+    const checkList = (): void => {
       const what = `${name}'s list of ${running.service.memberId}`
-      note(() => `${what} has ${pairs.size} keys at ${revision}`)
-      history.hear(revision, { floor, what })
-      ledger.checkAll(pairs, revision, what)
+      note(() => `${what} has ${keyValues.size} keys at ${revision}`)
+      history.observeRevision(revision, { floor, what })
+      ledger.checkAll(keyValues, revision, what)
       this.counts.lists++
     }
-    answered.then(
-      () => running.life.after(1, () => end(told)),
+    response.then(
+      () => running.life.after(1, () => end(checkList)),
       () => running.life.after(1, () => end()),
     )
   }
 
-  async #pieces(
-    { service, life }: Running,
-    asked: { request: Uint8Array; signal: AbortSignal; take(piece: RangeResponse): void },
+  async #listInChunks(
+    { service, life }: RunningMember,
+    params: { request: Uint8Array; signal: AbortSignal; take(chunk: RangeResponse): void },
   ): Promise<void> {
-    const { random } = this.#parts
+    const { random } = this.#deps
     await callStream(service, 'KV/RangeStream', {
-      request: asked.request,
-      isShort: true,
-      signal: asked.signal,
+      request: params.request,
+      halfCloses: true,
+      signal: params.signal,
       onMessage: (message) =>
         new Promise((resolve) => {
           life.after(random(workMs), () => {
-            const { range_response: piece } = RangeStreamResponse.decode(message)
-            if (piece !== undefined) asked.take(piece)
+            const { range_response: chunk } = RangeStreamResponse.decode(message)
+            if (chunk !== undefined) params.take(chunk)
             resolve()
           })
         }),
     })
   }
 
-  /** One call after the other: what is not over in time is given up. */
-  #call(running: Running): { end(then?: () => void): void; signal: AbortSignal } {
-    const hangUp = new AbortController()
-    let isOver = false
+  /**
+   * Tracks a call and schedules the next one when it completes, times out or the member crashes.
+   */
+  #call(running: RunningMember): { end(then?: () => void): void; signal: AbortSignal } {
+    const controller = new AbortController()
+    let isDone = false
     const end = (then: () => void = () => {}): void => {
-      if (isOver) return
-      isOver = true
-      hangUp.abort()
+      if (isDone) return
+      isDone = true
+      controller.abort()
       then()
       this.start()
     }
-    this.#parts.time.after(patienceMs, () => end())
-    running.life.mourn(() => end())
-    return { end, signal: hangUp.signal }
+    this.#deps.time.after(timeoutMs, () => end())
+    running.life.onEnd(() => end())
+    return { end, signal: controller.signal }
   }
 }

@@ -1,26 +1,27 @@
-// mutation.ts: a way to break members on purpose, and the search for a seed at which it is noticed.
+// This module supports mutation testing of the simulation. A `Mutation` is a deliberate bug in the
+// members, and `findMutation` searches for a seed that detects it.
 import type { RecoveredMember } from '../../src/server/recovery/recover.js'
-import type { Plot } from './plots.js'
+import type { Scenario } from './scenarios.js'
 import { type SimulationResult, simulate } from './simulation.js'
 
 export interface Mutation {
   readonly name: string
-  /** Takes many seeds to be found, also with its plot if it has one. */
+  /** True if detection takes many seeds, even with the mutation's scenario. */
   readonly isRare?: boolean
-  /** What brings it to light sooner. */
-  readonly plot?: Plot
-  /** Wraps what a member recovered. */
+  /** A scripted fault scenario that exposes the bug sooner. */
+  readonly plot?: Scenario
+  /** Modifies or wraps the state that a member recovered from its disk. */
   bend?(recovered: RecoveredMember): void
-  /** Replaces what cannot be wrapped; the function returned puts it back. */
+  /** Patches methods that cannot be wrapped, and returns a function that restores them. */
   install?(): () => void
 }
 
-/** The first seed at which a mutation is found; undefined when none of them finds it. */
+/** Returns the result of the first seed that detects the mutation, or undefined if none does. */
 export async function findMutation(
   { bend, install }: Mutation,
-  seeds: { first: number; count: number; plot?: Plot | undefined },
+  seeds: { first: number; count: number; plot?: Scenario | undefined },
 ): Promise<SimulationResult | undefined> {
-  const putBack = install?.()
+  const restore = install?.()
   const { plot } = seeds
   const options = { ...(bend && { bend }), ...(plot && { plot }) }
   try {
@@ -30,6 +31,6 @@ export async function findMutation(
     }
     return undefined
   } finally {
-    putBack?.()
+    restore?.()
   }
 }

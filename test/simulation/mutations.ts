@@ -1,7 +1,6 @@
-// mutations.ts: members that are broken on purpose, each in one way that the design must not allow.
-// Everything is bent from outside: what a member recovers is wrapped, or a method of a part is
-// replaced while a simulation runs. A simulation that does not notice would not notice the same
-// mistake in the code either.
+// This module lists deliberate bugs in Raft and storage, each violating one rule of the design.
+// They are injected from outside, by wrapping a member's recovered state or by patching a method
+// during a simulation. A simulation that misses one would also miss the same bug in the real code.
 import {
   type Entry,
   EntryType,
@@ -16,58 +15,58 @@ import { ProgressTracker } from '../../src/server/raft/tracker.js'
 import type { RecoveredMember } from '../../src/server/recovery/recover.js'
 import type { Wal } from '../../src/storage/wal/open.js'
 import { FakeFiles } from '../support/fake-files.js'
-import { erase } from './damage.js'
+import { eraseRecord } from './damage.js'
 import type { Mutation } from './mutation.js'
 import { SimulatedNetwork } from './network.js'
-import { lateAcknowledgements, lateVotes, lostDisk, oldEntry } from './plots.js'
-import { replace, wrapped } from './replace.js'
+import { patchMethod, withOverrides } from './replace.js'
+import { lateAcknowledgements, lateVotes, lostDisk, oldEntry } from './scenarios.js'
 import { serviceMutations } from './service-mutations.js'
 import { SimulatedMember } from './simulated-member.js'
 
 export const mutations: readonly Mutation[] = [
   {
     name: 'the log is never synced',
-    bend: (own) =>
-      bendWal(own, (wal) => (hardState, entries) => wal.save(hardState, entries, false)),
+    bend: (recovered) =>
+      wrapWalSave(recovered, (wal) => (hardState, entries) => wal.save(hardState, entries, false)),
   },
   {
-    name: 'a save is called done before it is',
+    name: 'a save is reported as complete too early',
     isRare: true,
-    bend: (own) =>
-      bendWal(own, (wal) => async (hardState, entries, sync) => {
+    bend: (recovered) =>
+      wrapWalSave(recovered, (wal) => async (hardState, entries, sync) => {
         wal.save(hardState, entries, sync).catch(() => {})
       }),
   },
   {
     name: 'the vote is not saved',
     isRare: true,
-    bend: (own) =>
-      bendWal(own, (wal) => (hardState, entries, sync) => {
+    bend: (recovered) =>
+      wrapWalSave(recovered, (wal) => (hardState, entries, sync) => {
         return wal.save(withoutVote(hardState), entries, sync)
       }),
   },
   {
     name: 'renames and new files are never synced',
-    install: () => replace(FakeFiles.prototype, 'syncDir', () => async () => {}),
+    install: () => patchMethod(FakeFiles.prototype, 'syncDir', () => async () => {}),
   },
   {
     name: 'a restart forgets what the database contains',
     isRare: true,
-    bend: (own) => {
-      own.consistent = { index: 0, term: 0 }
+    bend: (recovered) => {
+      recovered.consistent = { index: 0, term: 0 }
     },
   },
   { name: 'a vote counts twice', install: countVotesTwice },
   {
-    name: 'whoever asks first gets the vote, whatever is in its log',
+    name: 'the first candidate gets the vote, regardless of its log',
     isRare: true,
-    install: () => replace(Log.prototype, 'isUpToDate', () => () => true),
+    install: () => patchMethod(Log.prototype, 'isUpToDate', () => () => true),
   },
   {
     name: 'a leader does not notice that there is a newer term',
     isRare: true,
     install: () =>
-      replace(RawNode.prototype, 'step', (original) => {
+      patchMethod(RawNode.prototype, 'step', (original) => {
         return function (this: RawNode, message) {
           const isNewer = this.status().role === 'leader' && message.term > this.term
           original.call(this, isNewer ? { ...message, term: this.term } : message)
@@ -77,7 +76,7 @@ export const mutations: readonly Mutation[] = [
   {
     name: 'an entry is committed when one member has it',
     install: () =>
-      replace(ProgressTracker.prototype, 'committed', () => {
+      patchMethod(ProgressTracker.prototype, 'committed', () => {
         return function (this: ProgressTracker) {
           return Math.max(...this.voters.map((id) => this.progress.get(id)?.match ?? 0))
         }
@@ -87,7 +86,7 @@ export const mutations: readonly Mutation[] = [
     name: 'an entry of an older term is committed by counting',
     plot: oldEntry,
     install: () =>
-      replace(Log.prototype, 'maybeCommit', (original) => {
+      patchMethod(Log.prototype, 'maybeCommit', (original) => {
         return function (this: Log, index) {
           return original.call(this, index, this.term(index) ?? 0)
         }
@@ -96,79 +95,79 @@ export const mutations: readonly Mutation[] = [
   {
     name: 'votes of an older term are counted',
     plot: lateVotes,
-    install: () => countOld(MessageType.MsgVoteResp),
+    install: () => countStaleResponses(MessageType.MsgVoteResp),
   },
   {
     name: 'acknowledgements of an older term are counted',
     plot: lateAcknowledgements,
-    install: () => countOld(MessageType.MsgAppResp),
+    install: () => countStaleResponses(MessageType.MsgAppResp),
   },
   {
     name: 'a follower applies what is not committed yet',
     isRare: true,
     install: () =>
-      replace(Log.prototype, 'appendAfter', (original) => {
+      patchMethod(Log.prototype, 'appendAfter', (original) => {
         return function (this: Log, previous, entries) {
           return original.call(this, previous, entries, previous.index + entries.length)
         }
       }),
   },
   {
-    name: 'an append is taken without a look at what is before it',
+    name: 'an append is accepted without checking the previous entry',
     isRare: true,
     install: appendBlindly,
   },
   {
-    name: 'a leader answers reads without asking the others',
+    name: 'a leader serves reads without confirming its leadership',
     isRare: true,
     install: () =>
-      replace(Node.prototype, 'linearizable', (original) => {
+      patchMethod(Node.prototype, 'linearizable', (original) => {
         return function (this: Node) {
           return this.isLeader ? Promise.resolve() : original.call(this)
         }
       }),
   },
   {
-    name: 'a member answers reads from what it has',
-    install: () => replace(Node.prototype, 'linearizable', () => () => Promise.resolve()),
+    name: 'a member serves linearizable reads from its local state',
+    install: () => patchMethod(Node.prototype, 'linearizable', () => () => Promise.resolve()),
   },
-  { name: 'now and then an entry is not applied', install: skipEntries },
+  { name: 'an entry is occasionally not applied', install: skipEntries },
   {
     name: 'the name of a new segment is not synced',
     isRare: true,
     install: () =>
-      replace(FakeFiles.prototype, 'syncDir', (original) => {
+      patchMethod(FakeFiles.prototype, 'syncDir', (original) => {
         return async function (this: FakeFiles, dir) {
           if (!dir.endsWith('/wal')) await original.call(this, dir)
         }
       }),
   },
   {
-    name: 'what did not fit on a full disk counts as saved',
+    name: 'a write that failed on a full disk counts as saved',
     isRare: true,
-    bend: (own) =>
-      bendWal(own, (wal) => (hardState, entries, sync) => {
+    bend: (recovered) =>
+      wrapWalSave(recovered, (wal) => (hardState, entries, sync) => {
         return wal.save(hardState, entries, sync).catch(ignoreFullDisk)
       }),
   },
   {
-    name: 'a damaged record at the end of a log is taken for one that was never written',
+    name: 'a damaged record at the end of a log is treated as never written',
     isRare: true,
     install: () =>
-      replace(SimulatedMember.prototype, 'spoil', () => {
-        return async function (this: SimulatedMember, place) {
+      patchMethod(SimulatedMember.prototype, 'spoil', () => {
+        return async function (this: SimulatedMember, location) {
           this.isDamaged = false
-          await erase(this.files, place)
+          await eraseRecord(this.files, location)
         }
       }),
   },
   {
-    name: 'nobody remembers that a member which lost its disk had started',
+    name: 'peers forget that a member which lost its disk had started',
     plot: lostDisk,
     install: () =>
-      replace(SimulatedNetwork.prototype, 'askMembers', (original) => {
-        return async function (this: SimulatedNetwork, own, to) {
-          const members = await original.call(this, own, to)
+      patchMethod(SimulatedNetwork.prototype, 'askMembers', (original) => {
+        return async function (this: SimulatedNetwork, recovered, to) {
+          const members = await original.call(this, recovered, to)
           return members.map((member) => ({ ...member, clientUrls: [] }))
         }
       }),
@@ -176,9 +175,9 @@ export const mutations: readonly Mutation[] = [
   ...serviceMutations,
 ]
 
-function bendWal(recovered: RecoveredMember, save: (wal: Wal) => Wal['save']): void {
+function wrapWalSave(recovered: RecoveredMember, save: (wal: Wal) => Wal['save']): void {
   const { wal } = recovered
-  recovered.wal = wrapped(wal, { save: save(wal) })
+  recovered.wal = withOverrides(wal, { save: save(wal) })
 }
 
 function ignoreFullDisk(error: NodeJS.ErrnoException): void {
@@ -189,9 +188,9 @@ function withoutVote(hardState: HardState | undefined): HardState | undefined {
   return hardState && { ...hardState, vote: 0n }
 }
 
-/** Yes of an older term is taken as said now. */
-function countOld(type: MessageType): () => void {
-  return replace(RawNode.prototype, 'step', (original) => {
+/** Treats a positive response from an older term as one from the current term. */
+function countStaleResponses(type: MessageType): () => void {
+  return patchMethod(RawNode.prototype, 'step', (original) => {
     return function (this: RawNode, message) {
       const isOld = message.type === type && !message.reject && message.term < this.term
       original.call(this, isOld ? { ...message, term: this.term } : message)
@@ -200,7 +199,7 @@ function countOld(type: MessageType): () => void {
 }
 
 function countVotesTwice(): () => void {
-  return replace(ProgressTracker.prototype, 'recordVote', (original) => {
+  return patchMethod(ProgressTracker.prototype, 'recordVote', (original) => {
     return function (this: ProgressTracker, id, granted) {
       const other = this.voters.find((each) => each !== id)
       if (granted && other !== undefined) original.call(this, other, true)
@@ -210,19 +209,19 @@ function countVotesTwice(): () => void {
 }
 
 function appendBlindly(): () => void {
-  return replace(Log.prototype, 'appendAfter', (original) => {
+  return patchMethod(Log.prototype, 'appendAfter', (original) => {
     return function (this: Log, previous, entries, commit) {
-      const own = this.term(previous.index)
-      const before = own === undefined ? previous : { index: previous.index, term: own }
+      const localTerm = this.term(previous.index)
+      const before = localTerm === undefined ? previous : { index: previous.index, term: localTerm }
       return original.call(this, before, entries, commit)
     }
   })
 }
 
-/** A different one on each member, or else nobody could tell. */
+/** Skips different entries on each member, because identical omissions would be undetectable. */
 function skipEntries(): () => void {
   let count = 0
-  return replace(Applier.prototype, 'apply', (original) => {
+  return patchMethod(Applier.prototype, 'apply', (original) => {
     return function (this: Applier, entries) {
       const isSkipped = ++count % 100 === 0
       const empty = (entry: Entry): Entry =>

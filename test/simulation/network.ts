@@ -1,15 +1,18 @@
-// network.ts: the network of a simulation, behind the interface that members know. It delays,
-// loses, repeats and reorders messages and cuts links, also in one direction only. Messages travel
-// as bytes, so that no member sees what another does to its own.
+// `SimulatedNetwork` implements the members' peer transport in a simulation. It delays, drops,
+// duplicates and reorders messages, and cuts links in one or both directions. Messages are
+// serialized, so members never share objects.
 import { Message, MessageType } from '../../src/protocol/etcd/gen/raft.js'
 import type { PeerHandlers, PeerTransport, SnapshotBody } from '../../src/server/peer/transport.js'
 import type { MemberRecord } from '../../src/storage/schema.js'
-import type { Life, VirtualTime } from './virtual-time.js'
+import type { Lifetime, VirtualTime } from './virtual-time.js'
 
 export interface NetworkConditions {
-  /** Every message takes so long, and up to as much again. */
+  /** The minimum delay of a message. The actual delay is up to twice as long. */
   delayMs: number
-  /** Of a hundred messages, how many are lost, come twice, or take many times as long. */
+  /**
+   * The percentages of messages that are dropped, duplicated, or delayed many times longer than
+   * usual.
+   */
   lossPercent: number
   repeatPercent: number
   latePercent: number
@@ -22,15 +25,15 @@ export const perfectNetwork: NetworkConditions = {
   latePercent: 0,
 }
 
-/** How long a sender waits for a snapshot that nobody answers. */
+/** How long a sender waits for a snapshot to be acknowledged. */
 const snapshotTimeoutMs = 5_000
-/** The same for a question. */
-const askTimeoutMs = 1_000
+/** How long a member waits for the response to a member list request. */
+const requestTimeoutMs = 1_000
 
-/** Messages that something on their way holds up. They are past any cut that comes later. */
-export interface Held {
+/** Messages that are held in transit. Links that are cut later do not affect them. */
+export interface HeldMessages {
   readonly messages: readonly Message[]
-  /** They arrive, in any order; nothing is held up any more. */
+  /** Delivers the messages in random order and stops holding new ones. */
   release(): void
 }
 
@@ -41,10 +44,10 @@ interface Hold {
 
 interface Endpoint {
   readonly id: bigint
-  readonly life: Life
+  readonly life: Lifetime
   readonly handlers: PeerHandlers
   readonly peers: Set<bigint>
-  /** Members that sent something although they are no peers yet. */
+  /** Members that have sent a message but are not yet peers. */
   readonly remotes: Set<bigint>
   isClosed: boolean
 }
@@ -52,7 +55,7 @@ interface Endpoint {
 export class SimulatedNetwork {
   conditions: NetworkConditions = perfectNetwork
   readonly counts = { sent: 0, lost: 0, snapshots: 0 }
-  /** Sees every message that leaves a member. */
+  /** Called for every message that a member sends. */
   onSend: (message: Message) => void = () => {}
   readonly #time: VirtualTime
   readonly #random: (limit: number) => number
@@ -68,19 +71,19 @@ export class SimulatedNetwork {
     this.#connectionAgeMs = connectionAgeMs
   }
 
-  /** Nothing goes from one to the other any more. */
+  /** Cuts the link from `from` to `to`, in that direction only. */
   cut(from: bigint, to: bigint): void {
     this.#cuts.add(linkName(from, to))
   }
 
-  /** From now on messages that match do not arrive until they are released. */
-  hold(matches: (message: Message) => boolean): Held {
+  /** Holds all matching messages from now on, until they are released. */
+  hold(matches: (message: Message) => boolean): HeldMessages {
     const hold: Hold = { matches, messages: [] }
     this.#holds.add(hold)
     return { messages: hold.messages, release: () => this.#release(hold) }
   }
 
-  /** What was held up arrives, whoever holds it. */
+  /** Releases all held messages. */
   releaseAll(): void {
     for (const hold of this.#holds) this.#release(hold)
   }
@@ -89,16 +92,16 @@ export class SimulatedNetwork {
     this.#holds.delete(hold)
     for (const message of hold.messages.splice(0)) {
       const bytes = Buffer.from(Message.encode(message).finish())
-      this.#time.after(this.#delay(), () => this.#take(message.from, message.to, bytes))
+      this.#time.after(this.#delay(), () => this.#deliver(message.from, message.to, bytes))
     }
   }
 
-  /** Nothing goes from the first group to the second any more. */
+  /** Cuts the links from the first group to the second. */
   cutBetween(some: readonly bigint[], others: readonly bigint[]): void {
     for (const one of some) for (const other of others) this.cut(one, other)
   }
 
-  /** Nor back. */
+  /** Cuts the links between the two groups in both directions. */
   separate(some: readonly bigint[], others: readonly bigint[]): void {
     this.cutBetween(some, others)
     this.cutBetween(others, some)
@@ -109,9 +112,9 @@ export class SimulatedNetwork {
     this.#healedMs = this.#time.now
   }
 
-  /** The transport of one run of a member. */
-  attach(id: bigint, life: Life, handlers: PeerHandlers): PeerTransport {
-    const own: Endpoint = {
+  /** Returns the transport for one run of a member. */
+  attach(id: bigint, life: Lifetime, handlers: PeerHandlers): PeerTransport {
+    const local: Endpoint = {
       id,
       life,
       handlers,
@@ -119,41 +122,47 @@ export class SimulatedNetwork {
       remotes: new Set(),
       isClosed: false,
     }
-    this.#endpoints.set(id, own)
+    this.#endpoints.set(id, local)
     return {
-      addPeer: (peer) => void own.peers.add(peer),
+      addPeer: (peer) => void local.peers.add(peer),
       updatePeer: () => {},
-      removePeer: (peer) => void own.peers.delete(peer),
-      removeAll: () => own.peers.clear(),
-      addRemote: (peer) => void own.remotes.add(peer),
+      removePeer: (peer) => void local.peers.delete(peer),
+      removeAll: () => local.peers.clear(),
+      addRemote: (peer) => void local.remotes.add(peer),
       send: (messages) => {
-        for (const message of messages) this.#send(own, message)
+        for (const message of messages) this.#send(local, message)
       },
-      sendSnapshot: (message, database) => void this.#sendSnapshot(own, message, database),
-      activeSince: (peer) => this.#activeSince(own, peer),
+      sendSnapshot: (message, database) => void this.#sendSnapshot(local, message, database),
+      activeSince: (peer) => this.#activeSince(local, peer),
       listen: async () => ({ port: 0 }),
       pause: () => {},
       resume: () => {},
       close: async () => {
-        own.isClosed = true
+        local.isClosed = true
       },
     }
   }
 
-  /** What `to` knows of the members. @throws when the question or the answer gets lost */
-  async askMembers(own: { id: bigint; life: Life }, to: bigint): Promise<readonly MemberRecord[]> {
-    await this.#travel(own, { from: own.id, to })
+  /**
+   * Fetches the member list from `to`.
+   * @throws if the request or the response is lost
+   */
+  async askMembers(
+    local: { id: bigint; life: Lifetime },
+    to: bigint,
+  ): Promise<readonly MemberRecord[]> {
+    await this.#travel(local, { from: local.id, to })
     const target = this.#endpoints.get(to)
-    const isThere = target !== undefined && !isGone(target) && !target.life.isPaused
-    const members = isThere ? target.handlers.members() : undefined
-    await this.#travel(own, { from: to, to: own.id })
-    if (members === undefined) throw new Error('nobody answers')
+    const isReachable = target !== undefined && !isGone(target) && !target.life.isPaused
+    const members = isReachable ? target.handlers.members() : undefined
+    await this.#travel(local, { from: to, to: local.id })
+    if (members === undefined) throw new Error('no response')
     return members
   }
 
-  async #travel({ life }: { life: Life }, way: { from: bigint; to: bigint }): Promise<void> {
-    const isLost = this.#hits(this.conditions.lossPercent) || this.#isCut(way.from, way.to)
-    const delayMs = isLost ? askTimeoutMs : this.#delay()
+  async #travel({ life }: { life: Lifetime }, link: { from: bigint; to: bigint }): Promise<void> {
+    const isLost = this.#withChance(this.conditions.lossPercent) || this.#isCut(link.from, link.to)
+    const delayMs = isLost ? requestTimeoutMs : this.#delay()
     await new Promise<void>((resolve) => void life.after(delayMs, resolve))
     if (isLost) throw new Error('timed out')
   }
@@ -162,23 +171,23 @@ export class SimulatedNetwork {
     return this.#cuts.has(linkName(from, to))
   }
 
-  #activeSince(own: Endpoint, peer: bigint): number | undefined {
+  #activeSince(local: Endpoint, peer: bigint): number | undefined {
     const other = this.#endpoints.get(peer)
     if (other === undefined || isGone(other) || other.life.isPaused) return undefined
-    if (this.#isCut(own.id, peer) || this.#isCut(peer, own.id)) return undefined
-    const sinceMs = Math.max(this.#healedMs, own.life.bornMs, other.life.bornMs)
+    if (this.#isCut(local.id, peer) || this.#isCut(peer, local.id)) return undefined
+    const sinceMs = Math.max(this.#healedMs, local.life.startedMs, other.life.startedMs)
     return sinceMs - this.#connectionAgeMs
   }
 
-  #send(own: Endpoint, message: Message): void {
-    if (isGone(own)) return
+  #send(local: Endpoint, message: Message): void {
+    if (isGone(local)) return
     this.onSend(message)
     const { to } = message
-    if (!own.peers.has(to) && !own.remotes.has(to)) return
+    if (!local.peers.has(to) && !local.remotes.has(to)) return
     this.counts.sent++
-    if (this.#isCut(own.id, to)) {
+    if (this.#isCut(local.id, to)) {
       this.counts.lost++
-      own.life.after(0, () => own.handlers.reportUnreachable(to))
+      local.life.after(0, () => local.handlers.reportUnreachable(to))
       return
     }
     const hold = [...this.#holds].find(({ matches }) => matches(message))
@@ -187,40 +196,41 @@ export class SimulatedNetwork {
       return
     }
     const bytes = Buffer.from(Message.encode(message).finish())
-    // A proposal that is passed on is no part of raft: nobody would notice that it came twice.
+    // A forwarded proposal is not covered by Raft's deduplication, so a duplicate would be applied
+    // twice.
     const mayRepeat = message.type !== MessageType.MsgProp
-    const copies = mayRepeat && this.#hits(this.conditions.repeatPercent) ? 2 : 1
+    const copies = mayRepeat && this.#withChance(this.conditions.repeatPercent) ? 2 : 1
     for (let copy = 0; copy < copies; copy++) {
-      if (this.#hits(this.conditions.lossPercent)) this.counts.lost++
-      else this.#time.after(this.#delay(), () => this.#arrive(own.id, to, bytes))
+      if (this.#withChance(this.conditions.lossPercent)) this.counts.lost++
+      else this.#time.after(this.#delay(), () => this.#arrive(local.id, to, bytes))
     }
   }
 
   #arrive(from: bigint, to: bigint, bytes: Buffer): void {
-    if (!this.#isCut(from, to)) this.#take(from, to, bytes)
+    if (!this.#isCut(from, to)) this.#deliver(from, to, bytes)
   }
 
-  #take(from: bigint, to: bigint, bytes: Buffer): void {
+  #deliver(from: bigint, to: bigint, bytes: Buffer): void {
     const target = this.#endpoints.get(to)
     if (target === undefined || isGone(target)) return
-    const take = (): void => {
+    const deliver = (): void => {
       if (target.isClosed) return
-      if (target.handlers.isRemoved(from)) this.#tellRemoved(from)
+      if (target.handlers.isRemoved(from)) this.#notifyRemoved(from)
       if (!target.peers.has(from)) target.remotes.add(from)
       target.handlers.step(Message.decode(bytes))
     }
-    if (target.life.isPaused) target.life.after(0, take)
-    else take()
+    if (target.life.isPaused) target.life.after(0, deliver)
+    else deliver()
   }
 
-  /** A member that was removed hears of it from whoever knows. */
-  #tellRemoved(id: bigint): void {
+  /** Notifies a removed member of its removal, as any peer that knows of it would. */
+  #notifyRemoved(id: bigint): void {
     const removed = this.#endpoints.get(id)
     if (removed === undefined || isGone(removed)) return
     removed.life.after(this.#delay(), () => removed.handlers.onRemoved())
   }
 
-  async #sendSnapshot(own: Endpoint, message: Message, database: SnapshotBody): Promise<void> {
+  async #sendSnapshot(local: Endpoint, message: Message, database: SnapshotBody): Promise<void> {
     const { to } = message
     this.counts.snapshots++
     const chunks: Buffer[] = []
@@ -228,21 +238,21 @@ export class SimulatedNetwork {
     const bytes = Buffer.from(Message.encode(message).finish())
     let isDone = false
     const report = (ok: boolean): void => {
-      if (isDone || own.isClosed) return
+      if (isDone || local.isClosed) return
       isDone = true
-      own.handlers.reportSnapshot(to, ok)
+      local.handlers.reportSnapshot(to, ok)
     }
-    own.life.after(snapshotTimeoutMs, () => report(false))
+    local.life.after(snapshotTimeoutMs, () => report(false))
     this.#time.after(this.#delay(), () => {
       const target = this.#endpoints.get(to)
-      const isLost = this.#hits(this.conditions.lossPercent) || this.#isCut(own.id, to)
+      const isLost = this.#withChance(this.conditions.lossPercent) || this.#isCut(local.id, to)
       if (target === undefined || isGone(target) || isLost) {
-        own.life.after(0, () => report(false))
+        local.life.after(0, () => report(false))
         return
       }
       this.#receive(target, bytes, chunks).then(
-        () => own.life.after(this.#delay(), () => report(true)),
-        () => own.life.after(this.#delay(), () => report(false)),
+        () => local.life.after(this.#delay(), () => report(true)),
+        () => local.life.after(this.#delay(), () => report(false)),
       )
     })
   }
@@ -261,14 +271,14 @@ export class SimulatedNetwork {
   #delay(): number {
     const { delayMs, latePercent } = this.conditions
     const delay = delayMs + this.#random(delayMs + 1)
-    return this.#hits(latePercent) ? delay * (5 + this.#random(30)) : delay
+    return this.#withChance(latePercent) ? delay * (5 + this.#random(30)) : delay
   }
 
-  #hits(percent: number): boolean {
+  #withChance(percent: number): boolean {
     return percent > 0 && this.#random(100) < percent
   }
 }
 
-const isGone = ({ life, isClosed }: Endpoint): boolean => life.isOver || isClosed
+const isGone = ({ life, isClosed }: Endpoint): boolean => life.hasEnded || isClosed
 
 const linkName = (from: bigint, to: bigint): string => `${from} ${to}`

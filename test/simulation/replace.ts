@@ -1,8 +1,11 @@
-// replace.ts: puts other methods in the place of those that are there: of a class, for as long as a
-// simulation runs, or of one object.
+// This module overrides methods, either on a class for the duration of a simulation or on a single
+// object.
 
-/** @returns what puts the original back */
-export function replace<T extends object, Name extends keyof T>(
+/**
+ * Replaces a method on a prototype.
+ * @returns a function that restores the original
+ */
+export function patchMethod<T extends object, Name extends keyof T>(
   prototype: T,
   name: Name,
   make: (original: T[Name]) => T[Name],
@@ -14,13 +17,13 @@ export function replace<T extends object, Name extends keyof T>(
   }
 }
 
-/** Does as the object does, but for these methods. */
-export function wrapped<T extends object>(object: T, others: Partial<T>): T {
+/** Returns a proxy that behaves like `object` except for the methods in `overrides`. */
+export function withOverrides<T extends object>(object: T, overrides: Partial<T>): T {
   return new Proxy(object, {
     get(target, name) {
-      const found: unknown = Reflect.get(name in others ? others : target, name)
-      // A method of the object itself may reach for its private fields.
-      return typeof found === 'function' && !(name in others) ? found.bind(target) : found
+      const value: unknown = Reflect.get(name in overrides ? overrides : target, name)
+      // Bind the object's own methods to it, because they may access private fields.
+      return typeof value === 'function' && !(name in overrides) ? value.bind(target) : value
     },
   })
 }

@@ -1,4 +1,5 @@
-// service-mutations.ts: mistakes in what stands on top of the log: leases, watchers, answers.
+// This module lists deliberate bugs in the services above the Raft log: leases, watches and
+// response headers. The simulation must detect each of them.
 
 import { LeaderLeases } from '../../src/server/leader-leases.js'
 import { Node } from '../../src/server/node.js'
@@ -9,24 +10,24 @@ import type { Store } from '../../src/storage/mvcc/store.js'
 import { WatchHub } from '../../src/storage/mvcc/watch-hub.js'
 import { WatchStream } from '../../src/storage/mvcc/watch-stream.js'
 import type { Mutation } from './mutation.js'
-import { lateRevocation } from './plots.js'
-import { replace } from './replace.js'
+import { patchMethod } from './replace.js'
+import { lateRevocation } from './scenarios.js'
 
 export const serviceMutations: readonly Mutation[] = [
   {
-    name: 'a new leader takes leases for run out',
+    name: 'a new leader treats leases as expired',
     isRare: true,
     install: () =>
-      replace(Lessor.prototype, 'promote', (original) => {
+      patchMethod(Lessor.prototype, 'promote', (original) => {
         return function (this: Lessor) {
           original.call(this, -10_000)
         }
       }),
   },
   {
-    name: 'a renewal is answered and forgotten',
+    name: 'a renewal is acknowledged but not applied',
     install: () =>
-      replace(Lessor.prototype, 'renew', () => {
+      patchMethod(Lessor.prototype, 'renew', () => {
         return async function (this: Lessor, id) {
           return this.timeToLive(id)?.ttlSeconds
         }
@@ -36,9 +37,9 @@ export const serviceMutations: readonly Mutation[] = [
     name: 'a leader that was replaced renews a lease by its own clock',
     isRare: true,
     install: () =>
-      replace(LeaderLeases.prototype, 'renewAsLeader', (original) => {
+      patchMethod(LeaderLeases.prototype, 'renewAsLeader', (original) => {
         return function (this: LeaderLeases, id) {
-          return withoutAsking(() => original.call(this, id))
+          return withoutReadIndex(() => original.call(this, id))
         }
       }),
   },
@@ -47,7 +48,7 @@ export const serviceMutations: readonly Mutation[] = [
     isRare: true,
     plot: lateRevocation,
     install: () =>
-      replace(Node.prototype, 'propose', (original) => {
+      patchMethod(Node.prototype, 'propose', (original) => {
         return function (this: Node, data, terms) {
           original.call(this, data, { ...terms, asLeader: false })
         }
@@ -56,7 +57,7 @@ export const serviceMutations: readonly Mutation[] = [
   {
     name: 'keys outlive their lease',
     install: () =>
-      replace(Lessor.prototype, 'revoke', (original) => {
+      patchMethod(Lessor.prototype, 'revoke', (original) => {
         return function (this: Lessor, id) {
           for (const key of this.timeToLive(id)?.keys ?? []) this.attach(0n, key)
           original.call(this, id)
@@ -64,13 +65,13 @@ export const serviceMutations: readonly Mutation[] = [
       }),
   },
   {
-    name: 'no lease ever ends by itself',
-    install: () => replace(Lessor.prototype, 'takeExpired', () => () => []),
+    name: 'leases never expire',
+    install: () => patchMethod(Lessor.prototype, 'takeExpired', () => () => []),
   },
   {
-    name: 'a watcher that comes back misses a revision',
+    name: 'a resumed watcher misses a revision',
     install: () =>
-      replace(WatchStream.prototype, 'create', (original) => {
+      patchMethod(WatchStream.prototype, 'create', (original) => {
         return function (this: WatchStream, request) {
           const startRevision = (request.startRevision ?? 0) + 1
           return original.call(this, { ...request, startRevision })
@@ -78,49 +79,49 @@ export const serviceMutations: readonly Mutation[] = [
       }),
   },
   {
-    name: 'a watcher is not told what a snapshot from the leader brought',
+    name: 'a watcher misses the changes in a snapshot from the leader',
     isRare: true,
-    install: () => replace(WatchHub.prototype, 'handleRestore', () => () => {}),
+    install: () => patchMethod(WatchHub.prototype, 'handleRestore', () => () => {}),
   },
   {
-    name: 'an answer about a lease names the newest revision, not its own',
+    name: 'a lease response reports the newest revision instead of its own',
     isRare: true,
     bend: rememberStore,
     install: () =>
-      replace(ResponseHeaders.prototype, 'message', (original) => {
+      patchMethod(ResponseHeaders.prototype, 'message', (original) => {
         return function (this: ResponseHeaders, revision) {
           const header = original.call(this, revision)
-          return { ...header, revision: String(newestOf(header.member_id)) }
+          return { ...header, revision: String(newestRevisionOf(header.member_id)) }
         }
       }),
   },
   {
-    name: 'an answer about keys names the newest revision, not its own',
+    name: 'a KV response reports the newest revision instead of its own',
     bend: rememberStore,
     install: () =>
-      replace(ResponseHeaders.prototype, 'encoded', (original) => {
+      patchMethod(ResponseHeaders.prototype, 'encoded', (original) => {
         return function (this: ResponseHeaders) {
-          return original.call(this, newestOf(this.message(0).member_id))
+          return original.call(this, newestRevisionOf(this.message(0).member_id))
         }
       }),
   },
 ]
 
-/** By the id of the member. */
+/** The store of each member, keyed by member ID. */
 const stores = new Map<string, Store>()
 
 function rememberStore({ memberId, state }: RecoveredMember): void {
   stores.set(String(memberId), state.store)
 }
 
-const newestOf = (memberId: string): number => stores.get(memberId)?.revision ?? 0
+const newestRevisionOf = (memberId: string): number => stores.get(memberId)?.revision ?? 0
 
-/** Reads that begin in `work` are taken for confirmed. */
-function withoutAsking<T>(work: () => T): T {
-  const putBack = replace(Node.prototype, 'linearizable', () => () => Promise.resolve())
+/** Runs `work` so that linearizable reads started in it skip the leadership confirmation. */
+function withoutReadIndex<T>(work: () => T): T {
+  const restore = patchMethod(Node.prototype, 'linearizable', () => () => Promise.resolve())
   try {
     return work()
   } finally {
-    putBack()
+    restore()
   }
 }

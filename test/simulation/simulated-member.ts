@@ -1,6 +1,5 @@
-// simulated-member.ts: one member of a simulated cluster: the real server without its client port,
-// on a disk, a clock and a network of the simulation. It can crash at any moment, and starts again
-// from what its disk has kept.
+// `SimulatedMember` runs the real server, without its client listener, on a simulated disk, clock
+// and network. It can crash at any time and restarts from what survived on its disk.
 
 import type { Log } from '../../src/platform/log.js'
 import type { Random } from '../../src/platform/random.js'
@@ -20,44 +19,50 @@ import type { ServiceDeps } from '../../src/server/rpc/service-deps.js'
 import { openDataDir } from '../../src/storage/data-dir.js'
 import { CorruptionError } from '../../src/storage/errors.js'
 import { FakeFiles } from '../support/fake-files.js'
-import { lastRecord, type Place, spoil } from './damage.js'
+import { corruptRecord, findLastRecord, type RecordLocation } from './damage.js'
 import type { SimulatedNetwork } from './network.js'
-import { wrapped } from './replace.js'
-import { clockOf, Life, type VirtualTime } from './virtual-time.js'
+import { withOverrides } from './replace.js'
+import { clockOf, Lifetime, type VirtualTime } from './virtual-time.js'
 
 type RandomNumber = (limit: number) => number
 
-/** What a member works with. */
-export interface Surroundings {
+/** The simulated environment and the settings of a member. */
+export interface MemberEnvironment {
   time: VirtualTime
   network: SimulatedNetwork
   random: RandomNumber
   note(line: () => string): void
-  /** A member that could not go on, for a reason that no fault of the simulation explains. */
+  /** Called when a member fails for a reason that no injected fault explains. */
   onFailure(member: SimulatedMember, error: Error): void
-  /** Replaces parts of what a member recovers, to show that the checks find what is broken. */
+  /** Replaces parts of a member's recovered state, so that mutation tests can inject bugs. */
   bend(recovered: RecoveredMember): void
-  /** Entries that members keep for those who lag; a small number makes for many snapshots. */
+  /**
+   * The number of entries retained for lagging followers. A small number causes many snapshot
+   * transfers.
+   */
   snapshotCatchupEntries: number
   preVote: boolean
-  /** Entries between two checkpoints. */
+  /** The number of entries between two checkpoints. */
   snapshotCount: number
-  /** When a file of the log is full. */
+  /** The size at which a WAL segment is full. */
   segmentBytes: number
-  /** What else members are told. */
+  /** Additional server configuration. */
   config?: Partial<ServerConfig>
 }
 
-/** What runs between a start and a crash. */
-export interface Running {
-  readonly life: Life
+/** The state of one run of a member, from a start to a crash. */
+export interface RunningMember {
+  readonly life: Lifetime
   readonly member: Member
   readonly service: ServiceDeps
   readonly log: MemoryStorage
   readonly snapshotIndex: number
-  /** What the state contained from the start: a stopped checkpoint may be ahead of the snapshot. */
+  /**
+   * The index that the state included at startup. After an interrupted checkpoint it may be ahead
+   * of the snapshot.
+   */
   readonly consistentIndex: number
-  /** Above the applied index: a snapshot is taking the place of the state. */
+  /** While this is above the applied index, a snapshot is replacing the state. */
   installing: number
 }
 
@@ -65,60 +70,65 @@ export class SimulatedMember {
   readonly name: string
   readonly url: string
   files: FakeFiles
-  /** How long the disk takes to sync, and up to as much again. */
+  /** The minimum duration of a sync. The actual duration is up to twice as long. */
   syncMs = 1
-  /** It goes down the next time when something is on its way to the disk. */
+  /** If true, the member crashes during its next sync. */
   crashesInSync = false
-  running: Running | undefined
-  /** Its id once it is known. */
+  running: RunningMember | undefined
+  /** The member ID, once it is known. */
   id: bigint | undefined
-  /** It was removed from the cluster and has noticed it, or its disk is broken. */
+  /** True once the member has exited for good, because it was removed or its disk is broken. */
   isGone = false
-  /** Its log was damaged while it was down. */
+  /** True if the member's log was corrupted while it was down. */
   isDamaged = false
-  /** When it lost its disk; it starts as on its first day. */
+  /**
+   * The time at which the member lost its disk. It then starts with its original flags and no data.
+   */
   lostDiskMs: number | undefined
   readonly counts = { rolls: 0, waitsForRoom: 0, repairs: 0 }
-  readonly #around: Surroundings
+  readonly #environment: MemberEnvironment
   readonly #config: ServerConfig
   readonly #joined: JoinResult | undefined
-  #life: Life | undefined
+  #life: Lifetime | undefined
   #isStopping = false
 
-  /** `initialCluster` names all members of a new cluster; `joined` says that there is one. */
+  /**
+   * `initialCluster` lists all members of a new cluster. `joined` is set if the member joins an
+   * existing one.
+   */
   constructor(
-    place: { name: string; url: string; initialCluster: string },
-    around: Surroundings,
+    identity: { name: string; url: string; initialCluster: string },
+    environment: MemberEnvironment,
     joined?: JoinResult,
   ) {
-    this.name = place.name
-    this.url = place.url
-    this.#around = around
+    this.name = identity.name
+    this.url = identity.url
+    this.#environment = environment
     this.#joined = joined
     this.id = joined?.memberId
-    this.files = new FakeFiles({ random: around.random })
+    this.files = new FakeFiles({ random: environment.random })
     this.#config = serverConfig({
-      name: place.name,
+      name: identity.name,
       dataDir: '/data',
-      initialAdvertisePeerUrls: [place.url],
-      listenPeerUrls: [place.url],
-      initialCluster: place.initialCluster,
+      initialAdvertisePeerUrls: [identity.url],
+      listenPeerUrls: [identity.url],
+      initialCluster: identity.initialCluster,
       initialClusterState: joined === undefined ? 'new' : 'existing',
       heartbeatIntervalMs: 50,
       electionTimeoutMs: 500,
-      snapshotCatchupEntries: around.snapshotCatchupEntries,
-      preVote: around.preVote,
-      snapshotCount: around.snapshotCount,
-      ...around.config,
+      snapshotCatchupEntries: environment.snapshotCatchupEntries,
+      preVote: environment.preVote,
+      snapshotCount: environment.snapshotCount,
+      ...environment.config,
     })
   }
 
-  /** It was added to a cluster that existed. */
+  /** Whether the member was added to an existing cluster. */
   get hasJoined(): boolean {
     return this.#joined !== undefined
   }
 
-  /** It has to be replaced. */
+  /** Whether the member must be replaced. */
   get isBroken(): boolean {
     return this.isDamaged || this.lostDiskMs !== undefined
   }
@@ -127,16 +137,16 @@ export class SimulatedMember {
     return this.#life === undefined
   }
 
-  /** Begins to start; it runs once its disk has been read. */
+  /** Starts the member asynchronously. It is running once it has recovered from its disk. */
   start(): void {
     if (this.#life !== undefined || this.isGone) return
-    const life = new Life(this.#around.time, this.#around.random)
+    const life = new Lifetime(this.#environment.time, this.#environment.random)
     this.#life = life
     this.#note(() => 'starts')
     this.#start(life).catch((error: Error) => this.#onError(life, error))
   }
 
-  /** Everything stops at once, and the disk forgets what was not synced, or some of it. */
+  /** Stops the member instantly. The disk loses some or all unsynced data. */
   crash(): void {
     const life = this.#life
     if (life === undefined) return
@@ -146,7 +156,7 @@ export class SimulatedMember {
     this.files.crash()
   }
 
-  /** As an operator stops it: it hands over, and writes a checkpoint. */
+  /** Stops the member gracefully: it transfers leadership and writes a checkpoint. */
   stop(): void {
     const { running } = this
     const life = this.#life
@@ -159,29 +169,29 @@ export class SimulatedMember {
     )
   }
 
-  /** It goes down, and its log is damaged. Nobody notices before it starts. */
+  /** Crashes the member and corrupts its log, which goes undetected until the next start. */
   damage(): void {
     this.crash()
-    lastRecord(this.files)
-      .then(async (place) => {
-        if (place === undefined) return
-        this.#note(() => `has a bad disk: ${place.file} at ${place.start}`)
+    findLastRecord(this.files)
+      .then(async (location) => {
+        if (location === undefined) return
+        this.#note(() => `has a bad disk: ${location.file} at ${location.start}`)
         this.isDamaged = true
-        await this.spoil(place)
+        await this.spoil(location)
       })
-      .catch((error: Error) => this.#around.onFailure(this, error))
+      .catch((error: Error) => this.#environment.onFailure(this, error))
   }
 
-  /** It goes down and comes back with an empty disk. */
+  /** Crashes the member and gives it an empty disk. */
   loseDisk(): void {
     this.crash()
     this.#note(() => 'loses its disk')
-    this.lostDiskMs = this.#around.time.now
-    this.files = new FakeFiles({ random: this.#around.random })
+    this.lostDiskMs = this.#environment.time.now
+    this.files = new FakeFiles({ random: this.#environment.random })
   }
 
-  async spoil(place: Place): Promise<void> {
-    await spoil(this.files, place)
+  async spoil(location: RecordLocation): Promise<void> {
+    await corruptRecord(this.files, location)
   }
 
   pause(forMs: number): void {
@@ -193,7 +203,7 @@ export class SimulatedMember {
     this.#life?.resume()
   }
 
-  #end(life: Life): void {
+  #end(life: Lifetime): void {
     if (this.#life !== life) return
     this.#life = undefined
     this.running = undefined
@@ -201,20 +211,20 @@ export class SimulatedMember {
     life.end()
   }
 
-  async #start(life: Life): Promise<void> {
-    const { time, network, bend } = this.#around
+  async #start(life: Lifetime): Promise<void> {
+    const { time, network, bend } = this.#environment
     const clock = clockOf(life, time)
     const log = this.#logger()
     this.files.onSync = () => {
-      const delayMs = this.syncMs + this.#around.random(this.syncMs + 1)
+      const delayMs = this.syncMs + this.#environment.random(this.syncMs + 1)
       if (this.crashesInSync) life.after(Math.floor(delayMs / 2), () => this.crash())
       return new Promise((resolve) => void life.after(delayMs, resolve))
     }
     const { files } = this
-    const platform = { files, clock, random: seededBytes(this.#around.random), log }
+    const platform = { files, clock, random: seededBytes(this.#environment.random), log }
     const tokens = await newTokens(this.#config, platform)
-    const parts = { ...platform, tokens }
-    const newState = (clusterId: bigint) => emptyState(this.#config, clusterId, parts)
+    const deps = { ...platform, tokens }
+    const newState = (clusterId: bigint) => emptyState(this.#config, clusterId, deps)
     const owner = { identity: this.name, isAlive: async () => false }
     const dataDir = await openDataDir('/data', { files, log, owner })
     const join = async () => this.#joined
@@ -222,12 +232,12 @@ export class SimulatedMember {
       files,
       log,
       join,
-      segmentBytes: this.#around.segmentBytes,
+      segmentBytes: this.#environment.segmentBytes,
     })
-    if (this.isDamaged) throw new Error('a log that is damaged was taken for a sound one')
+    if (this.isDamaged) throw new Error('a corrupted log was accepted as valid')
     this.id = recovered.memberId
     bend(recovered)
-    const running = this.#watched(life, recovered)
+    const running = this.#instrumentWal(life, recovered)
     const member = new Member(this.#config, recovered, platform, {
       newTransport: (handlers) => network.attach(recovered.memberId, life, handlers),
       peerRequestOptions: { tls: refuseToDial },
@@ -239,14 +249,20 @@ export class SimulatedMember {
     this.#note(() => `runs, snapshot ${recovered.snapshotIndex}, log ${recovered.log.lastIndex()}`)
   }
 
-  /** Sees when a snapshot from a leader begins to take the place of the state. */
-  #watched(life: Life, recovered: RecoveredMember): Omit<Running, 'member' | 'service'> {
+  /**
+   * Wraps the WAL to trace saves and to detect when a snapshot from the leader starts to replace
+   * the state.
+   */
+  #instrumentWal(
+    life: Lifetime,
+    recovered: RecoveredMember,
+  ): Omit<RunningMember, 'member' | 'service'> {
     const { wal, log, snapshotIndex } = recovered
     const consistentIndex = recovered.consistent.index
     const running = { life, log, snapshotIndex, consistentIndex, installing: 0 }
-    recovered.wal = wrapped(wal, {
+    recovered.wal = withOverrides(wal, {
       save: (hardState, entries, sync) => {
-        this.#note(() => `saves ${saved(hardState, entries)}`)
+        this.#note(() => `saves ${describeSave(hardState, entries)}`)
         return wal.save(hardState, entries, sync)
       },
       saveSnapshot: (snapshot) => {
@@ -258,8 +274,8 @@ export class SimulatedMember {
     return running
   }
 
-  #onError(life: Life, error: Error): void {
-    if (life.isOver) return
+  #onError(life: Lifetime, error: Error): void {
+    if (life.hasEnded) return
     this.#note(() => `fails: ${error.message}`)
     const isRemoved = /permanently removed/.test(error.message)
     const isBroken = this.isDamaged && error instanceof CorruptionError
@@ -267,21 +283,24 @@ export class SimulatedMember {
       this.lostDiskMs !== undefined && /already been bootstrapped/.test(error.message)
     if (isRemoved || isBroken || isRefused) this.isGone = true
     else if (this.files.hasPower && !this.#isShortOfSpace(error)) {
-      this.#around.onFailure(this, error)
+      this.#environment.onFailure(this, error)
     }
     this.#end(life)
     this.files.crash()
   }
 
-  /** With a full disk it may run, but neither start nor write its last checkpoint. */
+  /**
+   * A member with a full disk must keep running, but may fail to start or to write its final
+   * checkpoint.
+   */
   #isShortOfSpace(error: Error): boolean {
-    const mayBe = this.running === undefined || this.#isStopping
+    const mayFail = this.running === undefined || this.#isStopping
     const causes = [error, error.cause] as (NodeJS.ErrnoException | undefined)[]
-    return mayBe && causes.some((each) => each?.code === 'ENOSPC')
+    return mayFail && causes.some((each) => each?.code === 'ENOSPC')
   }
 
   #note(line: () => string): void {
-    this.#around.note(() => `${this.name} ${line()}`)
+    this.#environment.note(() => `${this.name} ${line()}`)
   }
 
   #logger(): Log {
@@ -294,12 +313,12 @@ export class SimulatedMember {
   }
 }
 
-/** At once, so that nothing depends on sockets. */
+/** Throws immediately, so that the simulation never depends on sockets. */
 function refuseToDial(): never {
   throw new Error('members of a simulation reach each other by messages only')
 }
 
-/** What only the log of a member tells. */
+/** Events that can be counted only through the member's log messages. */
 const countedLines: Readonly<Record<string, 'rolls' | 'waitsForRoom' | 'repairs'>> = {
   'created a new WAL segment': 'rolls',
   'no space left for the log; waiting for room': 'waitsForRoom',
@@ -309,7 +328,7 @@ const countedLines: Readonly<Record<string, 'rolls' | 'waitsForRoom' | 'repairs'
 const asText = (fields: unknown): string =>
   JSON.stringify(fields, (_, value) => (typeof value === 'bigint' ? String(value) : value))
 
-function saved(hardState: HardState | undefined, entries: readonly Entry[]): string {
+function describeSave(hardState: HardState | undefined, entries: readonly Entry[]): string {
   const state = hardState === undefined ? '' : describeHardState(hardState)
   return [state, ...entries.map(describeEntry)].join(' ')
 }

@@ -1,5 +1,5 @@
-// A share of the simulations that `npm run sim` runs by the thousand. A failure names its seed;
-// `npm run sim -- --seed N` replays it with a line an event.
+// These tests run a sample of the simulations that `npm run sim` runs by the thousand. A failure
+// reports its seed, and `npm run sim -- --seed N` replays it with one trace line per event.
 import { describe, expect, test } from 'vitest'
 import { allowSlowTests } from '../support/timeouts.js'
 import { checkRegister, type Operation } from './linearizable.js'
@@ -11,7 +11,7 @@ allowSlowTests()
 
 const seeds = Array.from({ length: 15 }, (_, at) => at + 1)
 
-test(`clusters of ${seeds.length} seeds keep their promises, and do something`, async () => {
+test(`clusters of ${seeds.length} seeds satisfy all invariants and exercise every feature`, async () => {
   const totals = {
     applied: 0,
     leaders: 0,
@@ -33,10 +33,10 @@ test(`clusters of ${seeds.length} seeds keep their promises, and do something`, 
     pieces: 0,
   }
   for (const seed of seeds) {
-    const { failure, figures } = await simulate(seed)
+    const { failure, statistics } = await simulate(seed)
     expect(failure, `seed ${seed}`).toBeUndefined()
     for (const name of Object.keys(totals) as (keyof typeof totals)[]) {
-      totals[name] += figures[name] ?? 0
+      totals[name] += statistics[name] ?? 0
     }
   }
   expect(totals.answered / seeds.length).toBeGreaterThan(50)
@@ -61,22 +61,22 @@ test('a seed replays exactly, with and without a trace', async () => {
   const one = await simulate(7)
   const other = await simulate(7, { keepTrace: true })
   expect(other.digest).toBe(one.digest)
-  expect(other.figures).toEqual(one.figures)
+  expect(other.statistics).toEqual(one.statistics)
   expect(one.trace).toEqual([])
   expect(other.trace.length).toBeGreaterThan(50)
 })
 
-describe('a member that is broken on purpose is found out', () => {
-  /** Found within a few seeds; the others need `npm run sim -- --mutations`. */
+describe('the simulation detects an injected bug', () => {
+  /** These are detected within a few seeds. The others need `npm run sim -- --mutations`. */
   const quick = mutations.filter(({ isRare }) => isRare !== true)
 
   test.each(quick)('$name', async (mutation: Mutation) => {
-    const found = await findMutation(mutation, { first: 1, count: 60, plot: mutation.plot })
-    expect(found?.failure).toBeDefined()
+    const result = await findMutation(mutation, { first: 1, count: 60, plot: mutation.plot })
+    expect(result?.failure).toBeDefined()
   })
 })
 
-describe('the check of a history', () => {
+describe('the linearizability checker', () => {
   const put = (value: string, before: string | undefined, at: [number, number]): Operation => {
     return { call: { kind: 'put', value }, called: at[0], answered: at[1], answer: { before } }
   }
@@ -88,7 +88,7 @@ describe('the check of a history', () => {
   }
   const cases: { name: string; operations: Operation[]; is: boolean }[] = [
     {
-      name: 'one after the other',
+      name: 'sequential operations',
       operations: [put('a', undefined, [0, 1]), get('a', [2, 3])],
       is: true,
     },
@@ -98,32 +98,32 @@ describe('the check of a history', () => {
       is: false,
     },
     {
-      name: 'a read beside a write',
+      name: 'a read concurrent with a write',
       operations: [put('a', undefined, [0, 3]), get(undefined, [1, 2])],
       is: true,
     },
     {
-      name: 'an unanswered write that was seen',
+      name: 'an unacknowledged write that is observed',
       operations: [lost('a', 0), get('a', [1, 2])],
       is: true,
     },
     {
-      name: 'an unanswered write that never was',
+      name: 'an unacknowledged write that never takes effect',
       operations: [lost('a', 0), get(undefined, [1, 2])],
       is: true,
     },
     {
-      name: 'an unanswered write that is seen and then is not',
+      name: 'an unacknowledged write that is observed and then disappears',
       operations: [lost('a', 0), get('a', [1, 2]), get(undefined, [3, 4])],
       is: false,
     },
     {
-      name: 'two reads in the wrong order beside a write',
+      name: 'two reads in the wrong order during a write',
       operations: [put('a', undefined, [0, 9]), get('a', [1, 2]), get(undefined, [3, 4])],
       is: false,
     },
     {
-      name: 'a write that came twice',
+      name: 'a write that is applied twice',
       operations: [put('a', undefined, [0, 1]), put('b', 'a', [2, 3]), get('a', [4, 5])],
       is: false,
     },

@@ -1,32 +1,32 @@
-// simulation.ts: one seed, one history of a cluster. The seed decides how many members there are,
-// what goes wrong and when, and what clients ask for; so it replays exactly. First everything goes
-// wrong for a while, then the faults stop, and the cluster has to get on and to agree.
+// This module runs one deterministic simulation of a cluster. The seed decides the number of
+// members, the faults and their timing, and the client requests, so a run replays exactly. Faults
+// are injected for a while; then they stop, and the cluster must make progress and converge.
 import assert from 'node:assert/strict'
 import { Log } from '../../src/server/raft/log.js'
 import type { RecoveredMember } from '../../src/server/recovery/recover.js'
 import { crc32c } from '../../src/storage/crc32c.js'
 import { seededRandom } from '../support/fake-files.js'
-import { Checks, checkKept } from './checks.js'
-import { Client } from './client.js'
-import { Cluster } from './cluster.js'
+import { checkAcknowledgedWrites, InvariantChecker } from './checks.js'
+import { SimulatedClient } from './client.js'
+import { SimulatedCluster } from './cluster.js'
 import { Nemesis } from './faults.js'
 import { History } from './history.js'
+import { LeaseClient } from './lease-client.js'
 import { Ledger } from './ledger.js'
 import { Lister } from './lister.js'
 import { perfectNetwork } from './network.js'
-import { lateVotes, oldEntry, type Plot, Plotter, plots } from './plots.js'
-import { replace } from './replace.js'
-import { Tenant } from './tenant.js'
+import { patchMethod } from './replace.js'
+import { lateVotes, oldEntry, type Scenario, ScenarioRunner, scenarios } from './scenarios.js'
 import { VirtualTime } from './virtual-time.js'
 import { WatchLog } from './watch-log.js'
 import { Watcher } from './watcher.js'
 
 export interface SimulationOptions {
-  /** Keeps a line an event. */
+  /** Records one trace line per event. */
   keepTrace?: boolean
-  /** Begins with this, instead of with one that the seed chooses or with none. */
-  plot?: Plot
-  /** Replaces parts of what a member has recovered, to show that it would be noticed. */
+  /** A scripted fault scenario to start with. By default the seed chooses one or none. */
+  plot?: Scenario
+  /** Replaces parts of a member's recovered state, so that mutation tests can inject bugs. */
   bend?(recovered: RecoveredMember): void
 }
 
@@ -35,17 +35,17 @@ export interface SimulationResult {
   /** Undefined: all checks passed. */
   failure: string | undefined
   trace: readonly string[]
-  /** The same for the same seed. */
+  /** A checksum of the run, which is the same for the same seed. */
   digest: number
-  figures: Record<string, number>
+  statistics: Record<string, number>
 }
 
 const faultsMs = 12_000
-/** A plot has so much time of its own, before chance has its way. */
-const plotMs = 8_000
+/** The time that a scenario gets before random faults start. */
+const scenarioMs = 8_000
 const settleMs = 60_000
 const logCheckMs = 500
-/** Older lines of a trace are forgotten. */
+/** The maximum number of trace lines. Older lines are dropped. */
 const traceMax = 200_000
 
 export async function simulate(
@@ -53,8 +53,8 @@ export async function simulate(
   options: SimulationOptions = {},
 ): Promise<SimulationResult> {
   const simulation = new Simulation(seed, options)
-  const putBack = [
-    replace(Log.prototype, 'entriesFrom', (original) => {
+  const restorers = [
+    patchMethod(Log.prototype, 'entriesFrom', (original) => {
       return function (this: Log, lo, bytesMax) {
         return original.call(this, lo, Math.min(bytesMax, simulation.messageBytesMax))
       }
@@ -63,7 +63,7 @@ export async function simulate(
   try {
     return await simulation.run()
   } finally {
-    for (const each of putBack.reverse()) each()
+    for (const each of restorers.reverse()) each()
   }
 }
 
@@ -71,23 +71,26 @@ class Simulation {
   readonly #seed: number
   readonly #time = new VirtualTime()
   readonly #random: (limit: number) => number
-  readonly #checks = new Checks()
+  readonly #checks = new InvariantChecker()
   readonly #ledger = new Ledger()
   readonly #history = new History()
-  readonly #cluster: Cluster
-  /** Members of the beginning. */
+  readonly #cluster: SimulatedCluster
+  /** The initial number of members. */
   readonly #size: number
-  readonly #clients: Client[]
-  readonly #tenants: Tenant[]
+  readonly #clients: SimulatedClient[]
+  readonly #leaseClients: LeaseClient[]
   readonly #watchers: Watcher[]
   readonly #lister: Lister
   readonly #watchLog = new WatchLog()
   readonly #trace: string[] = []
   readonly #keepTrace: boolean
-  /** Entries of an append; 1: a single one, as if each were as large as a message may be. */
+  /**
+   * The size limit of an append message. A limit of 1 allows a single entry, as if each entry
+   * filled a message.
+   */
   readonly messageBytesMax: number
-  readonly #plot: Plot | undefined
-  #plotter: Plotter | undefined
+  readonly #scenario: Scenario | undefined
+  #scenarioRunner: ScenarioRunner | undefined
   #isSettling = false
   #failure: Error | undefined
   #digest = 0
@@ -97,25 +100,25 @@ class Simulation {
     this.#random = seededRandom(seed)
     this.#keepTrace = keepTrace
     const random = this.#random
-    const chosen = random(4) === 0 ? plots[random(plots.length)] : undefined
-    this.#plot = plot ?? chosen
-    const isSingle = this.#plot === oldEntry || random(3) === 0
+    const chosen = random(4) === 0 ? scenarios[random(scenarios.length)] : undefined
+    this.#scenario = plot ?? chosen
+    const isSingle = this.#scenario === oldEntry || random(3) === 0
     this.messageBytesMax = isSingle ? 1 : Number.POSITIVE_INFINITY
-    this.#size = this.#plot !== undefined || random(3) === 0 ? 5 : 3
-    this.#cluster = new Cluster({
+    this.#size = this.#scenario !== undefined || random(3) === 0 ? 5 : 3
+    this.#cluster = new SimulatedCluster({
       time: this.#time,
       random,
       size: this.#size,
       note: (line) => this.#note(line),
       onFailure: ({ name }, error) => {
-        this.#failure ??= new Error(`${name} cannot go on: ${error.stack}`)
+        this.#failure ??= new Error(`${name} failed: ${error.stack}`)
       },
       bend: (recovered) => {
         this.#ledger.follow(recovered)
         bend(recovered)
       },
       snapshotCatchupEntries: [3, 10, 50][random(3)] ?? 10,
-      preVote: this.#plot !== lateVotes && random(3) > 0,
+      preVote: this.#scenario !== lateVotes && random(3) > 0,
       segmentBytes: [2_000, 10_000, 64_000_000][random(3)] ?? 2_000,
       snapshotCount: [10, 40, 10_000][random(3)] ?? 40,
       connectionAgeMs: [0, 5_000][random(2)] ?? 0,
@@ -124,54 +127,59 @@ class Simulation {
     network.onSend = (message) => this.#checks.onSend(message)
     const keys = ['a', 'b', 'c', 'd'].slice(0, 1 + random(4))
     const valueBytes = [0, 600][random(2)] ?? 0
-    const known = { history: this.#history, ledger: this.#ledger }
+    const records = { history: this.#history, ledger: this.#ledger }
     this.#clients = Array.from({ length: 2 + random(4) }, (_, at) => {
-      const parts = { ...known, time: this.#time, random, keys, valueBytes }
+      const clientDeps = { ...records, time: this.#time, random, keys, valueBytes }
       const note = (line: () => string) => this.#note(line)
-      return new Client({ ...parts, name: `c${at + 1}`, members: () => members, note })
+      return new SimulatedClient({
+        ...clientDeps,
+        name: `c${at + 1}`,
+        members: () => members,
+        note,
+      })
     })
     const note = (line: () => string) => this.#note(line)
-    const beside = { ...known, time: this.#time, random, members: () => members, note }
-    this.#tenants = Array.from({ length: 1 + random(2) }, (_, at) => {
-      return new Tenant({ ...beside, name: `t${at + 1}` })
+    const commonDeps = { ...records, time: this.#time, random, members: () => members, note }
+    this.#leaseClients = Array.from({ length: 1 + random(2) }, (_, at) => {
+      return new LeaseClient({ ...commonDeps, name: `t${at + 1}` })
     })
     const watched = [undefined, undefined, keys[0]].slice(0, 1 + random(3))
     this.#watchers = watched.map((key, at) => {
-      return new Watcher({ ...beside, name: `w${at + 1}`, key, log: this.#watchLog })
+      return new Watcher({ ...commonDeps, name: `w${at + 1}`, key, log: this.#watchLog })
     })
-    this.#lister = new Lister({ ...beside, name: 'l' })
+    this.#lister = new Lister({ ...commonDeps, name: 'l' })
     this.#time.onEvent = () => {
       this.#checks.check(members)
-      this.#plotter?.look()
+      this.#scenarioRunner?.advance()
     }
   }
 
   async run(): Promise<SimulationResult> {
     let failure: Error | undefined
     try {
-      await this.#disturb()
+      await this.#injectFaults()
       await this.#settle()
       this.#checkEnd()
     } catch (error) {
       failure = error as Error
     }
     failure = this.#failure ?? failure
-    const figures = this.#figures()
+    const figures = this.#statistics()
     for (const member of this.#cluster.members) member.crash()
     return {
       seed: this.#seed,
       failure: failure && `${failure.message}\n${failure.stack}`,
       trace: this.#trace,
       digest: this.#digest,
-      figures,
+      statistics: figures,
     }
   }
 
-  async #disturb(): Promise<void> {
+  async #injectFaults(): Promise<void> {
     this.#cluster.start()
-    const all = [...this.#clients, ...this.#tenants, ...this.#watchers, this.#lister]
+    const all = [...this.#clients, ...this.#leaseClients, ...this.#watchers, this.#lister]
     for (const each of all) each.start()
-    await this.#runPlot()
+    await this.#runScenario()
     const nemesis = new Nemesis(this.#cluster, this.#random)
     this.#checks.onLeader = () => nemesis.onLeader()
     this.#checks.onVote = (from) => nemesis.onVote(from)
@@ -180,16 +188,18 @@ class Simulation {
     nemesis.isStopped = true
   }
 
-  async #runPlot(): Promise<void> {
-    if (this.#plot === undefined) return
-    this.#note(() => `plot: ${this.#plot?.name}`)
-    const plotter = new Plotter(this.#plot, this.#cluster, this.#random)
-    this.#plotter = plotter
-    await this.#runUntil(plotMs, () => plotter.isOver)
-    plotter.stop()
+  async #runScenario(): Promise<void> {
+    if (this.#scenario === undefined) return
+    this.#note(() => `plot: ${this.#scenario?.name}`)
+    const runner = new ScenarioRunner(this.#scenario, this.#cluster, this.#random)
+    this.#scenarioRunner = runner
+    await this.#runUntil(scenarioMs, () => runner.isStopped)
+    runner.stop()
   }
 
-  /** Everything works again, so every client must get on, and all members reach the same. */
+  /**
+   * Repairs all faults, then requires every client to make progress and all members to converge.
+   */
   async #settle(): Promise<void> {
     this.#note(() => 'the faults are over')
     const { network, members } = this.#cluster
@@ -205,15 +215,18 @@ class Simulation {
       member.files.powerFailsAfter(Number.POSITIVE_INFINITY)
       member.files.spaceBytes = Number.POSITIVE_INFINITY
     }
-    const before = this.#clients.map(({ answeredWrites }) => answeredWrites)
+    const before = this.#clients.map(({ acknowledgedWrites }) => acknowledgedWrites)
     const hasProgress = (): boolean =>
-      this.#clients.every(({ answeredWrites }, at) => answeredWrites > (before[at] ?? 0) + 3)
+      this.#clients.every(
+        ({ acknowledgedWrites }, at) => acknowledgedWrites > (before[at] ?? 0) + 3,
+      )
     const until = this.#time.now + settleMs
     await this.#runUntil(until, hasProgress)
     assert(hasProgress(), `no progress after the faults:\n${this.#describe()}`)
-    for (const each of [...this.#clients, ...this.#tenants, this.#lister]) each.isStopped = true
+    for (const each of [...this.#clients, ...this.#leaseClients, this.#lister])
+      each.isStopped = true
     await this.#runUntil(until + settleMs, () => this.#isSettled())
-    assert(this.#isSettled(), `members do not come together:\n${this.#describe()}`)
+    assert(this.#isSettled(), `members do not converge:\n${this.#describe()}`)
   }
 
   async #runUntil(ms: number, isDone: () => boolean = () => false): Promise<void> {
@@ -222,14 +235,14 @@ class Simulation {
       await this.#time.runUntil(next, () => this.#failure !== undefined || isDone())
       if (this.#failure !== undefined) throw this.#failure
       this.#checks.checkLogs(this.#cluster.members)
-      this.#mix(this.#time.eventCount)
+      this.#updateDigest(this.#time.eventCount)
       if (this.#isSettling) for (const member of this.#cluster.members) member.start()
     }
   }
 
   /**
-   * All who belong to the cluster run, and have applied everything; no lease is left, and watchers
-   * know it all.
+   * Returns whether all members are running and have applied everything, no lease remains, and all
+   * watchers are up to date.
    */
   #isSettled(): boolean {
     const { appliedIndex } = this.#checks
@@ -242,7 +255,7 @@ class Simulation {
     const { membership, store } = leader
     return (
       membership.list().every(isDone) &&
-      this.#tenants.every(({ isIdle }) => isIdle) &&
+      this.#leaseClients.every(({ isIdle }) => isIdle) &&
       this.#watchers.every((watcher) => watcher.isCurrent(store.revision))
     )
   }
@@ -251,7 +264,7 @@ class Simulation {
     this.#checks.checkLogs(this.#cluster.members)
     const leader = this.#cluster.leader()?.running?.service
     assert(leader !== undefined)
-    checkKept(leader, this.#history.acknowledged)
+    checkAcknowledgedWrites(leader, this.#history.acknowledged)
     this.#history.check()
     this.#watchLog.check(this.#history.acknowledged)
   }
@@ -272,11 +285,11 @@ class Simulation {
       .join('\n')
   }
 
-  #figures(): Record<string, number> {
+  #statistics(): Record<string, number> {
     const { answered, unanswered, undecided } = this.#history.counts
     const { sent, lost, snapshots } = this.#cluster.network.counts
     const { leaders, hashes } = this.#checks.counts
-    const tenants = sumOf(this.#tenants.map(({ counts }) => counts))
+    const tenants = sumOf(this.#leaseClients.map(({ counts }) => counts))
     const watchers = sumOf(this.#watchers.map(({ counts }) => counts))
     return {
       happened: this.#time.eventCount,
@@ -293,7 +306,7 @@ class Simulation {
       sent,
       lost,
       snapshots,
-      plots: this.#plotter?.isDone === true ? 1 : 0,
+      plots: this.#scenarioRunner?.isCompleted === true ? 1 : 0,
       damaged: this.#cluster.members.filter(({ isDamaged }) => isDamaged).length,
       lostDisks: this.#cluster.members.filter(({ lostDiskMs }) => lostDiskMs !== undefined).length,
       ...sumOf(this.#cluster.members.map(({ counts }) => counts)),
@@ -309,7 +322,7 @@ class Simulation {
     this.#trace.push(`${this.#time.now.toFixed(0).padStart(6)} ${line()}`)
   }
 
-  #mix(value: number): void {
+  #updateDigest(value: number): void {
     this.#digest = crc32c(
       Buffer.from(`${value} ${this.#time.now} ${this.#checks.appliedIndex}`),
       this.#digest,

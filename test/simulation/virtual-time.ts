@@ -1,30 +1,30 @@
-// virtual-time.ts: the time of a simulation. What is due happens in the order of its time, one
-// thing after the other; between two things everything that was set off gets to its next wait.
-// Nothing in a simulation waits for the real world, so the same calls always give the same order.
+// `VirtualTime` is the scheduler of a simulation. It runs events one at a time in time order, and
+// lets all resulting promises settle before the next event. Nothing in a simulation waits for real
+// I/O, so the same calls always produce the same order.
 import type { Clock, Timer } from '../../src/platform/clock.js'
 
-interface Due {
+interface ScheduledEvent {
   readonly at: number
   readonly order: number
   readonly callback: () => void
   isCancelled: boolean
 }
 
-/** All promises that can go on have gone on when a turn of the event loop is over. */
-const settled = (): Promise<void> => new Promise((resolve) => setImmediate(resolve))
+/** After one turn of the event loop, all promises that can make progress have done so. */
+const drainMicrotasks = (): Promise<void> => new Promise((resolve) => setImmediate(resolve))
 
 export class VirtualTime {
   now = 0
-  /** Things that happened so far. */
+  /** The number of events run so far. */
   eventCount = 0
-  /** Called after each of them, once everything waits again. */
+  /** Called after each event, once its promises have settled. */
   onEvent: () => void = () => {}
-  readonly #heap: Due[] = []
+  readonly #heap: ScheduledEvent[] = []
   #order = 0
 
   after(delayMs: number, callback: () => void): Timer {
     const at = this.now + Math.max(0, delayMs)
-    const due: Due = { at, order: this.#order++, callback, isCancelled: false }
+    const due: ScheduledEvent = { at, order: this.#order++, callback, isCancelled: false }
     this.#push(due)
     return {
       cancel: () => {
@@ -42,13 +42,13 @@ export class VirtualTime {
       this.now = due.at
       this.eventCount++
       due.callback()
-      await settled()
+      await drainMicrotasks()
       this.onEvent()
     }
     if (!isDone()) this.now = Math.max(this.now, ms)
   }
 
-  #push(due: Due): void {
+  #push(due: ScheduledEvent): void {
     const heap = this.#heap
     let at = heap.push(due) - 1
     while (at > 0) {
@@ -84,21 +84,22 @@ export class VirtualTime {
   }
 }
 
-const isBefore = (a: Due, b: Due): boolean => a.at < b.at || (a.at === b.at && a.order < b.order)
+const isBefore = (a: ScheduledEvent, b: ScheduledEvent): boolean =>
+  a.at < b.at || (a.at === b.at && a.order < b.order)
 
-/** One run of a member: a crash ends it, a pause keeps it from noticing anything. */
-export class Life {
-  isOver = false
-  readonly bornMs: number
+/** The lifetime of one run of a member. A crash ends it, and a pause defers its callbacks. */
+export class Lifetime {
+  hasEnded = false
+  readonly startedMs: number
   #pausedUntil = 0
   readonly #time: VirtualTime
   readonly #random: (limit: number) => number
-  readonly #mourners: (() => void)[] = []
+  readonly #endCallbacks: (() => void)[] = []
 
   constructor(time: VirtualTime, random: (limit: number) => number) {
     this.#time = time
     this.#random = random
-    this.bornMs = time.now
+    this.startedMs = time.now
   }
 
   get isPaused(): boolean {
@@ -114,23 +115,23 @@ export class Life {
   }
 
   end(): void {
-    this.isOver = true
-    for (const mourner of this.#mourners.splice(0)) mourner()
+    this.hasEnded = true
+    for (const callback of this.#endCallbacks.splice(0)) callback()
   }
 
-  /** Called when the life ends. */
-  mourn(callback: () => void): void {
-    this.#mourners.push(callback)
+  /** Registers a callback for the end of this lifetime. */
+  onEnd(callback: () => void): void {
+    this.#endCallbacks.push(callback)
   }
 
   /**
-   * Calls back while the life lasts. What falls into a pause comes after it, in any order: it came
-   * over several connections.
+   * Schedules a callback that runs only during this lifetime. Callbacks that fall due during a
+   * pause run after it in random order, as if they had arrived over several connections.
    */
   after(delayMs: number, callback: () => void): Timer {
     let timer: Timer
     const due = (): void => {
-      if (this.isOver) return
+      if (this.hasEnded) return
       if (this.isPaused) {
         const restMs = this.#pausedUntil - this.#time.now
         timer = this.#time.after(restMs + this.#random(3), due)
@@ -141,24 +142,24 @@ export class Life {
   }
 }
 
-/** Some day in 2020, so that ids made of the time look like real ones. */
+/** A date in 2020, so that IDs derived from the time look realistic. */
 const wallStartMs = 1_600_000_000_000
 
-/** The clock of one run of a member. */
-export function clockOf(life: Life, time: VirtualTime): Clock {
+/** Returns the clock for one run of a member. */
+export function clockOf(life: Lifetime, time: VirtualTime): Clock {
   return {
     now: () => time.now,
     wall: () => wallStartMs + time.now,
     after: (delayMs, callback) => life.after(delayMs, callback),
     every(intervalMs, callback) {
       let timer: Timer
-      const again = (): void => {
+      const schedule = (): void => {
         timer = life.after(intervalMs, () => {
-          again()
+          schedule()
           callback()
         })
       }
-      again()
+      schedule()
       return { cancel: () => timer.cancel() }
     },
   }

@@ -1,62 +1,72 @@
-// watch-log.ts: what watchers were told, and what they should have been. Whoever watches all keys
-// sees every revision; those that a compaction took before it came to them are the only exception.
+// `WatchLog` records the events that simulated watchers received and checks that they agree with
+// each other and with the acknowledged writes. A watcher of all keys sees every revision, except
+// those that were compacted before it reached them.
 import assert from 'node:assert/strict'
-import type { Acknowledged } from './history.js'
+import type { AcknowledgedWrite } from './history.js'
 
 export interface WatchedEvent {
   key: string
-  /** Undefined: deleted. */
+  /** Undefined if the key was deleted. */
   value: string | undefined
   revision: number
-  /** Everything that a watcher is told. */
+  /** All fields of the event as text, for comparison. */
   text: string
 }
 
 export class WatchLog {
-  /** What happened at each revision, as the first watcher of all keys was told. */
+  /** The events of each revision, as first received by a watcher of all keys. */
   readonly #events = new Map<number, readonly WatchedEvent[]>()
-  /** Events of single keys, by `key revision`, as the first watcher of one was told. */
-  readonly #ofKey = new Map<string, WatchedEvent>()
+  /** Events keyed by `key revision`, as first received by a single-key watcher. */
+  readonly #singleKeyEvents = new Map<string, WatchedEvent>()
 
-  /** All events of a revision. */
-  see(revision: number, events: readonly WatchedEvent[], who: string): void {
+  /** Records all events of a revision, as received by a watcher of all keys. */
+  recordRevision(revision: number, events: readonly WatchedEvent[], watcherName: string): void {
     const known = this.#events.get(revision)
     if (known === undefined) this.#events.set(revision, events)
-    else assert.equal(textOf(events), textOf(known), `${who} is told something else`)
+    else
+      assert.equal(
+        formatEvents(events),
+        formatEvents(known),
+        `${watcherName} received different events`,
+      )
   }
 
-  /** One who watches a single key. */
-  seeOne(event: WatchedEvent, who: string): void {
+  /** Records an event received by a single-key watcher. */
+  recordKeyEvent(event: WatchedEvent, watcherName: string): void {
     const name = `${event.key} ${event.revision}`
-    const known = this.#ofKey.get(name)
-    if (known === undefined) this.#ofKey.set(name, event)
-    else assert.equal(event.text, known.text, `${who} is told something else`)
+    const known = this.#singleKeyEvents.get(name)
+    if (known === undefined) this.#singleKeyEvents.set(name, event)
+    else assert.equal(event.text, known.text, `${watcherName} received different events`)
   }
 
-  /** Events of a key, by all that is known from watchers of all keys. */
-  ofKey(key: string): WatchedEvent[] {
+  /** Returns the events of `key` that watchers of all keys have received. */
+  eventsOfKey(key: string): WatchedEvent[] {
     return [...this.#events.values()].flat().filter((event) => event.key === key)
   }
 
-  /** What clients were told and what watchers were told is one story. */
-  check(acknowledged: readonly Acknowledged[]): void {
+  /** Asserts that the acknowledged writes and the events of all watchers are consistent. */
+  check(acknowledged: readonly AcknowledgedWrite[]): void {
     for (const { key, value, revision } of acknowledged) {
       const events = this.#events.get(revision)
       if (events === undefined) continue
-      const found = events.find((event) => event.key === key)
+      const match = events.find((event) => event.key === key)
       assert(
-        found !== undefined && found.value === value,
-        `${key} became ${value} at ${revision}, watchers were told ${textOf(events)}`,
+        match !== undefined && match.value === value,
+        `${key} became ${value} at ${revision}, watchers received ${formatEvents(events)}`,
       )
     }
-    for (const event of this.#ofKey.values()) {
+    for (const event of this.#singleKeyEvents.values()) {
       const all = this.#events.get(event.revision)
       if (all === undefined) continue
-      const found = all.find(({ key }) => key === event.key)
-      assert.equal(event.text, found?.text, 'watchers of one key and of all are told differently')
+      const match = all.find(({ key }) => key === event.key)
+      assert.equal(
+        event.text,
+        match?.text,
+        'single-key and all-key watchers received different events',
+      )
     }
   }
 }
 
-const textOf = (events: readonly WatchedEvent[]): string =>
+const formatEvents = (events: readonly WatchedEvent[]): string =>
   events.map(({ text }) => text).join(', ')

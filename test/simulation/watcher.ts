@@ -1,66 +1,66 @@
-// watcher.ts: a client that watches all keys, or one. It goes from member to member, when one
-// crashes or when it hears nothing for a while, and takes up behind the last revision it was told
-// of. Promised is: every event once, in order, whole revisions at a time; only a compaction may
-// take some, and then it is told from where on it may go on.
+// This simulated client watches one key or all keys. When its member crashes or stays silent for a
+// while, it moves to another member and resumes after the last revision that it received. It checks
+// that every event arrives once, in order and in whole revisions. Only a compaction may skip
+// events, and the server must then report where to resume.
 import assert from 'node:assert/strict'
 import { type Event, Event_EventType } from '../../src/protocol/etcd/gen/kv.js'
 import { WatchRequest, WatchResponse } from '../../src/protocol/etcd/gen/rpc.js'
 import { callStream } from './calls.js'
-import type { Running, SimulatedMember } from './simulated-member.js'
+import type { RunningMember, SimulatedMember } from './simulated-member.js'
 import type { VirtualTime } from './virtual-time.js'
 import type { WatchedEvent, WatchLog } from './watch-log.js'
 
 type RandomNumber = (limit: number) => number
 
-export interface WatcherParts {
+export interface WatcherDeps {
   name: string
   time: VirtualTime
   random: RandomNumber
   log: WatchLog
-  /** Undefined: all keys. */
+  /** The key to watch, or undefined for all keys. */
   key: string | undefined
   members(): readonly SimulatedMember[]
   note(line: () => string): void
 }
 
-/** It looks for another member after so long, and up to as much again. */
-const patienceMs = 1_500
-/** How long it works on an answer: mostly not at all, sometimes for a while. */
+/** The watcher moves to another member after a silence of this length, or up to twice as long. */
+const idleTimeoutMs = 1_500
+/** The times spent processing a response: usually none, occasionally long. */
 const workMs = [0, 0, 0, 5, 50, 1_000]
 
-/** An empty store stands at 1, so that is the first that a change can have. */
+/** An empty store is at revision 1, so the first change has revision 2. */
 const firstRevision = 2
 
 const all = Buffer.alloc(1)
 
 export class Watcher {
-  readonly #parts: WatcherParts
-  /** It was told everything before. */
+  readonly #deps: WatcherDeps
+  /** The next expected revision. All earlier ones have been received. */
   #next = firstRevision
-  /** Revisions that compactions took from it. */
+  /** The revision ranges that were missed because of compactions. */
   readonly #gaps: { from: number; to: number }[] = []
-  readonly #told: WatchedEvent[] = []
+  readonly #received: WatchedEvent[] = []
   readonly counts = { events: 0, resumed: 0, compacted: 0 }
 
-  constructor(parts: WatcherParts) {
-    this.#parts = parts
+  constructor(deps: WatcherDeps) {
+    this.#deps = deps
   }
 
   start(): void {
-    const { time, random } = this.#parts
+    const { time, random } = this.#deps
     time.after(random(100), () => this.#open())
   }
 
-  /** It was told everything up to the revision. */
+  /** Returns whether all events up to `revision` have been received. */
   isCurrent(revision: number): boolean {
-    const { key, log } = this.#parts
+    const { key, log } = this.#deps
     if (key === undefined) return this.#next > revision
-    return this.#missing(log.ofKey(key)).length === 0
+    return this.#missing(log.eventsOfKey(key)).length === 0
   }
 
   #missing(events: readonly WatchedEvent[]): WatchedEvent[] {
-    const told = new Set(this.#told.map(({ revision }) => revision))
-    return events.filter(({ revision }) => !told.has(revision) && !this.#isInGap(revision))
+    const received = new Set(this.#received.map(({ revision }) => revision))
+    return events.filter(({ revision }) => !received.has(revision) && !this.#isInGap(revision))
   }
 
   #isInGap(revision: number): boolean {
@@ -68,7 +68,7 @@ export class Watcher {
   }
 
   #open(): void {
-    const { members, random, note, name, time } = this.#parts
+    const { members, random, note, name, time } = this.#deps
     const up = members().flatMap(({ running }) => running ?? [])
     const running = up[random(up.length)]
     if (running === undefined) {
@@ -79,13 +79,13 @@ export class Watcher {
     const hangUp = new AbortController()
     const stream = { running, hangUp, isOver: false, heardMs: time.now }
     const end = (): void => this.#end(stream)
-    running.life.mourn(end)
-    this.#watchOver(stream)
+    running.life.onEnd(end)
+    this.#scheduleIdleCheck(stream)
     callStream(running.service, 'Watch/Watch', {
       request: this.#request(),
-      isShort: false,
+      halfCloses: false,
       signal: hangUp.signal,
-      onMessage: (message) => this.#take(stream, message),
+      onMessage: (message) => this.#receive(stream, message),
     }).then(
       () => running.life.after(1, end),
       () => running.life.after(1, end),
@@ -93,7 +93,7 @@ export class Watcher {
   }
 
   #request(): Uint8Array {
-    const { key } = this.#parts
+    const { key } = this.#deps
     const range = key === undefined ? { key: all, range_end: all } : { key: Buffer.from(key) }
     return WatchRequest.encode(
       WatchRequest.fromPartial({
@@ -102,13 +102,15 @@ export class Watcher {
     ).finish()
   }
 
-  /** Hears nothing: perhaps another member knows more. */
-  #watchOver(stream: Stream): void {
-    const { time, random } = this.#parts
-    time.after(patienceMs + random(patienceMs), () => {
+  /**
+   * Ends a stream that has been silent for too long, because another member may be further ahead.
+   */
+  #scheduleIdleCheck(stream: Stream): void {
+    const { time, random } = this.#deps
+    time.after(idleTimeoutMs + random(idleTimeoutMs), () => {
       if (stream.isOver) return
-      if (time.now - stream.heardMs >= patienceMs) this.#end(stream)
-      else this.#watchOver(stream)
+      if (time.now - stream.heardMs >= idleTimeoutMs) this.#end(stream)
+      else this.#scheduleIdleCheck(stream)
     })
   }
 
@@ -120,22 +122,22 @@ export class Watcher {
     this.start()
   }
 
-  /** The member sends no more before the client has taken this. */
-  #take(stream: Stream, message: Buffer): Promise<void> {
-    const { random, time } = this.#parts
+  /** Processes a message after a delay, during which the member sends nothing more. */
+  #receive(stream: Stream, message: Buffer): Promise<void> {
+    const { random, time } = this.#deps
     const delayMs = 1 + random(3) + (workMs[random(workMs.length)] ?? 0)
     return new Promise((resolve) => {
       stream.running.life.after(delayMs, () => {
         if (stream.isOver) return
         stream.heardMs = time.now
-        this.#onAnswer(stream, WatchResponse.decode(message))
+        this.#onResponse(stream, WatchResponse.decode(message))
         resolve()
       })
     })
   }
 
-  #onAnswer(stream: Stream, { canceled, compact_revision, events }: WatchResponse): void {
-    const { name, note } = this.#parts
+  #onResponse(stream: Stream, { canceled, compact_revision, events }: WatchResponse): void {
+    const { name, note } = this.#deps
     const compacted = Number(compact_revision)
     if (compacted > 0) {
       assert(compacted > this.#next, `${name} is refused ${this.#next}, compacted at ${compacted}`)
@@ -145,36 +147,36 @@ export class Watcher {
       this.counts.compacted++
     }
     if (canceled) this.#end(stream)
-    else this.#onEvents(events.map(watched))
+    else this.#onEvents(events.map(toWatchedEvent))
   }
 
   #onEvents(events: readonly WatchedEvent[]): void {
-    const { key, log, name } = this.#parts
+    const { key, log, name } = this.#deps
     this.counts.events += events.length
-    for (const [revision, together] of byRevision(events)) {
+    for (const [revision, revisionEvents] of groupByRevision(events)) {
       const isNext = key === undefined ? revision === this.#next : revision >= this.#next
-      assert(isNext, `${name} is told of ${revision} and waits for ${this.#next}`)
+      assert(isNext, `${name} received revision ${revision} but expected ${this.#next}`)
       this.#next = revision + 1
-      if (key === undefined) log.see(revision, together, name)
-      else for (const event of together) this.#onEvent(event)
+      if (key === undefined) log.recordRevision(revision, revisionEvents, name)
+      else for (const event of revisionEvents) this.#onEvent(event)
     }
   }
 
   #onEvent(event: WatchedEvent): void {
-    const { log, name } = this.#parts
-    this.#told.push(event)
-    log.seeOne(event, name)
+    const { log, name } = this.#deps
+    this.#received.push(event)
+    log.recordKeyEvent(event, name)
   }
 }
 
 interface Stream {
-  readonly running: Running
+  readonly running: RunningMember
   readonly hangUp: AbortController
   heardMs: number
   isOver: boolean
 }
 
-function watched({ type, kv }: Event): WatchedEvent {
+function toWatchedEvent({ type, kv }: Event): WatchedEvent {
   const key = kv?.key.toString() ?? ''
   const value = type === Event_EventType.DELETE ? undefined : kv?.value.toString()
   const revision = Number(kv?.mod_revision)
@@ -182,8 +184,8 @@ function watched({ type, kv }: Event): WatchedEvent {
   return { key, value, revision, text: `${revision} ${key} ${value} ${rest}` }
 }
 
-/** In the order in which they came; a revision that comes twice stands there twice. */
-function byRevision(events: readonly WatchedEvent[]): [number, WatchedEvent[]][] {
+/** Groups consecutive events by revision. A revision that is delivered twice appears twice. */
+function groupByRevision(events: readonly WatchedEvent[]): [number, WatchedEvent[]][] {
   const groups: [number, WatchedEvent[]][] = []
   for (const event of events) {
     const last = groups.at(-1)

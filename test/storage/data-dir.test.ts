@@ -1,5 +1,5 @@
-// data-dir.test.ts: what openDataDir makes, refuses and takes away. Locks are tried on real files
-// and processes; the rest on fake files.
+// Tests what `openDataDir` creates, rejects and cleans up. Locking is also tested with real files
+// and processes; everything else uses a fake file system.
 
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -24,7 +24,10 @@ const walName = '0000000000000000-0000000000000000.wal'
 const laterWalName = '0000000000000003-0000000000000100.wal'
 const snapName = '0000000000000001-0000000000000010.snap'
 
-/** Files and directories (ending in a slash) that are there before. */
+/**
+ * Returns a fake file system that contains the given files and directories. Directory names end in
+ * a slash.
+ */
 async function diskWith(...names: string[]): Promise<FakeFiles> {
   const files = new FakeFiles({ random: seededRandom(5) })
   for (const name of names) {
@@ -34,10 +37,10 @@ async function diskWith(...names: string[]): Promise<FakeFiles> {
   return files
 }
 
-const open = (files: Files, more: { walDir?: string; owner?: LockOwner } = {}) =>
-  openDataDir(dir, { files, log: silentLog, ...more })
+const open = (files: Files, overrides: { walDir?: string; owner?: LockOwner } = {}) =>
+  openDataDir(dir, { files, log: silentLog, ...overrides })
 
-test('a new directory is made with all its parts, and they outlive a crash', async () => {
+test('creates a new data directory with its subdirectories, which survive a crash', async () => {
   const files = await diskWith('/')
   const opened = await open(files)
   expect(opened).toMatchObject({
@@ -52,7 +55,7 @@ test('a new directory is made with all its parts, and they outlive a crash', asy
   expect(await files.stat('/data/member/snap')).toMatchObject({ isDirectory: true })
 })
 
-test('the lock is gone after a close, and nothing else is left', async () => {
+test('close() removes the lock file and leaves no other files behind', async () => {
   const files = await diskWith('/')
   const opened = await open(files)
   expect(await files.list('/data/member')).toEqual(['snap', 'tsctl.lock'])
@@ -62,7 +65,7 @@ test('the lock is gone after a close, and nothing else is left', async () => {
   expect(await files.list('/data/member/snap')).toEqual([])
 })
 
-const refused: [name: string, present: string[], message: RegExp][] = [
+const rejectedCases: [name: string, present: string[], message: RegExp][] = [
   ['of a proxy', ['/data/member/wal/', '/data/proxy/'], /etcd proxy: it holds "proxy"$/],
   ['that is a file', ['/data'], /^data-dir "\/data" is a file, not a directory$/],
   ['whose log directory is a file', ['/data/member/wal'], /^wal-dir "[^"]*" is a file, not a dir/],
@@ -79,8 +82,8 @@ const refused: [name: string, present: string[], message: RegExp][] = [
   ],
 ]
 
-for (const [name, present, message] of refused) {
-  test(`a directory ${name} is refused and stays as it is`, async () => {
+for (const [name, present, message] of rejectedCases) {
+  test(`a directory ${name} is rejected and left unchanged`, async () => {
     const files = await diskWith(...present)
     const failure = await open(files).catch((error: unknown) => error)
     expect(failure).toBeInstanceOf(DataDirError)
@@ -92,20 +95,20 @@ for (const [name, present, message] of refused) {
   })
 }
 
-const accepted: [name: string, present: string[], found: Partial<DataDir>][] = [
+const acceptedCases: [name: string, present: string[], found: Partial<DataDir>][] = [
   ['that is empty', ['/data/'], { fresh: true }],
   ['at the top of a file system', ['/data/lost+found/'], { fresh: true }],
-  ['with other names beside member', ['/data/member/snap/', '/data/notes'], { fresh: true }],
-  ['whose first start was cut short', ['/data/member/wal/0.tmp'], { hasUnfinishedLog: true }],
+  ['with other entries next to member', ['/data/member/snap/', '/data/notes'], { fresh: true }],
+  ['whose first start was interrupted', ['/data/member/wal/0.tmp'], { hasUnfinishedLog: true }],
   ['left by an earlier release', ['/data/member/wal.tmp/x'], { hasUnfinishedLog: true }],
   ['of something else', ['/data/package.json', '/data/src/', '/data/member/x'], { fresh: true }],
   [
-    'with a db alone, for the server to judge',
+    'with only a db, which the server validates later,',
     ['/data/member/snap/db'],
     { fresh: false, hasDb: true, hasLog: false },
   ],
   [
-    'with a whole log alone',
+    'with only a complete log',
     [`/data/member/wal/${walName}`],
     { fresh: false, hasDb: false, hasLog: true },
   ],
@@ -115,21 +118,21 @@ const accepted: [name: string, present: string[], found: Partial<DataDir>][] = [
     { fresh: false, hasDb: true, hasLog: true },
   ],
   [
-    'with a db still under the name it was received as',
+    'with a received db that has not been renamed yet',
     [`/data/member/wal/${laterWalName}`, '/data/member/snap/0000000000000200.snap.db'],
     { fresh: false, hasDb: false, hasLog: true },
   ],
 ]
 
-for (const [name, present, found] of accepted) {
+for (const [name, present, expected] of acceptedCases) {
   test(`a directory ${name} is accepted`, async () => {
     const opened = await open(await diskWith(...present))
-    expect(opened).toMatchObject(found)
+    expect(opened).toMatchObject(expected)
     await opened.close()
   })
 }
 
-test('a log that is elsewhere is found there, and its absence explained', async () => {
+test('finds a WAL in a separate directory, and explains when it is missing there', async () => {
   const files = await diskWith(`/elsewhere/${walName}`, '/data/member/snap/db')
   const opened = await open(files, { walDir: '/elsewhere' })
   expect(opened).toMatchObject({ hasLog: true, walDir: '/elsewhere' })
@@ -140,7 +143,7 @@ test('a log that is elsewhere is found there, and its absence explained', async 
   )
 })
 
-test('leftovers of a stopped process are deleted, and nothing else', async () => {
+test('deletes the temporary files of a previous process, and no other files', async () => {
   const names = ['db', 'db.tmp.12', 'tmp123', snapName, 'x.snap.broken']
   const files = await diskWith(
     ...names.map((name) => `/data/member/snap/${name}`),
@@ -150,7 +153,7 @@ test('leftovers of a stopped process are deleted, and nothing else', async () =>
   expect(await files.list('/data/member/snap')).toEqual([snapName, 'db', 'x.snap.broken'])
 })
 
-test('names beside member are mentioned', async () => {
+test('warns about unexpected entries next to the member directory', async () => {
   const files = await diskWith('/data/member/snap/', '/data/notes')
   const warnings: LogFields[] = []
   const log = { ...silentLog, warn: (_: string, fields: LogFields = {}) => warnings.push(fields) }
@@ -158,7 +161,7 @@ test('names beside member are mentioned', async () => {
   expect(warnings).toEqual([{ dir, names: ['notes'] }])
 })
 
-test('a directory that cannot be written to is refused with the reason', async () => {
+test('rejects a directory that is not writable, and reports the cause', async () => {
   const files = await diskWith('/data/member/snap/')
   files.open = async (file) => {
     throw Object.assign(new Error(`EACCES: permission denied, open '${file}'`), { code: 'EACCES' })
@@ -168,7 +171,7 @@ test('a directory that cannot be written to is refused with the reason', async (
   )
 })
 
-test('a full disk is named as the reason, and no lock is left behind', async () => {
+test('reports a full disk as the cause and leaves no lock file behind', async () => {
   const files = await diskWith('/data/member/snap/')
   files.spaceBytes = 0
   await expect(open(files)).rejects.toThrow('cannot write to directory "/data/member": ENOSPC')
@@ -176,13 +179,13 @@ test('a full disk is named as the reason, and no lock is left behind', async () 
   await (await open(files)).close()
 })
 
-/** A process list in which only the given ones live. */
+/** Returns a lock owner for which only the processes in `alive` are running. */
 const owner = (identity: string, alive: readonly string[] = []): LockOwner => ({
   identity,
   isAlive: async (other) => alive.includes(other),
 })
 
-test('a second tsctl is refused while the first lives, and takes over when it is dead', async () => {
+test('rejects a second process while the first is running, and admits it once the first has exited', async () => {
   const files = await diskWith('/')
   await open(files, { owner: owner('10 a') })
   await expect(open(files, { owner: owner('11 a', ['10 a']) })).rejects.toThrow(
@@ -193,28 +196,29 @@ test('a second tsctl is refused while the first lives, and takes over when it is
   expect(await files.list('/data/member')).toEqual(['snap'])
 })
 
-test('a lock that another start has just taken over is left alone', async () => {
+test('does not remove a stale lock that another process has just taken over', async () => {
   const files = await diskWith('/')
   await open(files, { owner: owner('10 a') })
-  const late: LockOwner = {
+  const racingOwner: LockOwner = {
     identity: '12 a',
     async isAlive() {
-      // Between our look at the lock and our taking it away, process 11 does both.
+      // After this process has read the stale lock and before it removes it, process 11 takes the
+      // lock over.
       await open(files, { owner: owner('11 a') })
       return false
     },
   }
-  await expect(open(files, { owner: late })).rejects.toThrow('in use by another process')
+  await expect(open(files, { owner: racingOwner })).rejects.toThrow('in use by another process')
   expect((await files.readFile('/data/member/tsctl.lock')).toString()).toBe('11 a\n')
 })
 
 async function temporaryDir(): Promise<string> {
-  const made = await mkdtemp(path.join(tmpdir(), 'data-dir-'))
-  onTestFinished(() => rm(made, { recursive: true, force: true }))
-  return made
+  const tempDir = await mkdtemp(path.join(tmpdir(), 'data-dir-'))
+  onTestFinished(() => rm(tempDir, { recursive: true, force: true }))
+  return tempDir
 }
 
-test('on a real disk the modes are right and the lock names this process', async () => {
+test('on a real disk, creates directories with mode 0700 and writes the PID to the lock file', async () => {
   const real = path.join(await temporaryDir(), 'new.etcd')
   const opened = await openDataDir(real, { files: systemFiles, log: silentLog })
   for (const each of [real, `${real}/member`, `${real}/member/snap`]) {
@@ -229,47 +233,48 @@ test('on a real disk the modes are right and the lock names this process', async
   await (await openDataDir(real, { files: systemFiles, log: silentLog })).close()
 })
 
-test('a process counts as alive until it has ended', async () => {
+test('reports a process as alive until it is killed', async () => {
   const child = spawn(process.execPath, ['-e', 'setInterval(() => {}, 1000)'])
-  const own = await currentProcessOwner(systemFiles)
+  const currentProcess = await currentProcessOwner(systemFiles)
   const identity = await identityOf(child.pid)
-  expect(await own.isAlive(identity)).toBe(true)
-  expect(await own.isAlive(identity.replace(/^(\d+) \d+/, '$1 1'))).toBe(false)
+  expect(await currentProcess.isAlive(identity)).toBe(true)
+  expect(await currentProcess.isAlive(identity.replace(/^(\d+) \d+/, '$1 1'))).toBe(false)
   const ended = once(child, 'exit')
   child.kill('SIGKILL')
-  // At once: it may still be giving its memory back.
-  expect(await own.isAlive(identity)).toBe(false)
+  // Check immediately, while the process may still be releasing its memory.
+  expect(await currentProcess.isAlive(identity)).toBe(false)
   await ended
-  expect(await own.isAlive(identity)).toBe(false)
+  expect(await currentProcess.isAlive(identity)).toBe(false)
 })
 
-test('a killed process whose parent never asks for it counts as ended', async () => {
+test('reports a zombie process as not alive', async () => {
   const parent = spawn('sh', ['-c', 'sleep 60 & echo $!; exec cat'])
   onTestFinished(() => void parent.kill())
   const [line] = await once(parent.stdout, 'data')
-  // The shell might still ask; once `cat` answers, nobody does.
+  // The shell could still reap the child. Once `cat` echoes the input, it has replaced the shell,
+  // and the child is never reaped.
   parent.stdin.write('?')
   await once(parent.stdout, 'data')
   const pid = Number(String(line))
   const identity = await identityOf(pid)
   process.kill(pid, 'SIGKILL')
-  const own = await currentProcessOwner(systemFiles)
-  expect(await own.isAlive(identity)).toBe(false)
-  expect(await identityOf(pid)).toBe(identity) // it is still listed
+  const currentProcess = await currentProcessOwner(systemFiles)
+  expect(await currentProcess.isAlive(identity)).toBe(false)
+  expect(await identityOf(pid)).toBe(identity) // The zombie is still in the process table.
 })
 
-/** What the lock file of that process would say. */
+/** Returns the identity that the process `pid` would write to its lock file. */
 async function identityOf(pid: number | undefined): Promise<string> {
-  const own = await currentProcessOwner(systemFiles)
-  return own.identity.replace(/^\d+ \d+/, `${pid} ${await startOf(pid)}`)
+  const currentProcess = await currentProcessOwner(systemFiles)
+  return currentProcess.identity.replace(/^\d+ \d+/, `${pid} ${await readStartTime(pid)}`)
 }
 
-async function startOf(pid: number | undefined): Promise<string> {
+async function readStartTime(pid: number | undefined): Promise<string> {
   const text = (await readFile(`/proc/${pid}/stat`)).toString()
   return text.slice(text.lastIndexOf(')') + 2).split(' ')[19] ?? ''
 }
 
-test('a file without a lock on it is free', async () => {
+test('lockedByEtcd() finds no lock on an unlocked file, a symlink to it or a missing file', async () => {
   const file = path.join(await temporaryDir(), 'free')
   await writeFile(file, '')
   await symlink(file, `${file}-link`)
@@ -279,7 +284,7 @@ test('a file without a lock on it is free', async () => {
 })
 
 describeWithEtcd('a real etcd', () => {
-  test('that runs keeps us out, and lets us in when it has stopped', async () => {
+  test('blocks opening its data directory while it runs, but not after it has stopped', async () => {
     await using etcd = await startRealEtcd()
     const data = `${etcd.dir}/data`
     await expect(openDataDir(data, { files: systemFiles, log: silentLog })).rejects.toThrow(

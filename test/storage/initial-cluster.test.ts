@@ -1,4 +1,5 @@
-// initial-cluster.test.ts: ids that real members have, and the texts about flags that do not fit.
+// Tests that member and cluster IDs match those of real etcd members, and checks the error messages
+// for invalid or inconsistent bootstrap flags.
 import { expect, test } from 'vitest'
 import {
   type BootstrapConfig,
@@ -10,19 +11,19 @@ import {
 
 const token = 'etcd-cluster'
 
-test('the default member and its cluster have the ids that everybody knows', () => {
+test('the default member and cluster have the well-known IDs of etcd', () => {
   const id = memberId(['http://localhost:2380'], token)
   expect(id.toString(16)).toBe('8e9e05c52164694d')
   expect(clusterId([id]).toString(16)).toBe('cdf818194e3a8c32')
 })
 
-test('the order of URLs and of members does not matter', () => {
+test('IDs do not depend on the order of URLs or members', () => {
   const urls = ['http://b:2', 'http://a:1']
   expect(memberId(urls, token)).toBe(memberId([...urls].reverse(), token))
   expect(clusterId([5n, 2n ** 63n, 7n])).toBe(clusterId([2n ** 63n, 7n, 5n]))
 })
 
-test('a member that joins later has another id than one that was there from the start', () => {
+test('the ID of a member that joins later depends on the time at which it joins', () => {
   const ids = [undefined, 1700000000, 1700000001].map((at) => memberId(['http://a:1'], token, at))
   expect(new Set(ids).size).toBe(3)
 })
@@ -34,7 +35,7 @@ const bootstrap: BootstrapConfig = {
   initialAdvertisePeerUrls: 'http://localhost:2380',
 }
 
-test('members come in ascending order of id, URLs of a repeated name add up', () => {
+test('sorts members by ID and merges the URLs of a repeated name', () => {
   const members = initialMembers({
     ...bootstrap,
     name: 'a',
@@ -50,7 +51,7 @@ test('members come in ascending order of id, URLs of a repeated name add up', ()
   expect((members[0]?.id ?? 0n) < (members[1]?.id ?? 0n)).toBe(true)
 })
 
-test('schemes are lower case and spaces around a URL do not count', () => {
+test('lowercases URL schemes and ignores spaces around a URL', () => {
   expect(parseInitialCluster('a= HTTP://x:1 ,,b=unix:///tmp/s,c=https://[::1]:2380')).toEqual(
     new Map([
       ['a', ['http://x:1']],
@@ -60,8 +61,9 @@ test('schemes are lower case and spaces around a URL do not count', () => {
   )
 })
 
-// Recorded from etcdctl 3.4.23 snapshot restore; the one with a port of three colons from 3.7.1.
-const refused: [change: Partial<BootstrapConfig>, message: string][] = [
+// These messages were recorded from `snapshot restore` of etcdctl 3.4.23, except the one for the
+// host with three colons, which is from 3.7.1.
+const rejectedCases: [change: Partial<BootstrapConfig>, message: string][] = [
   [
     { initialAdvertisePeerUrls: 'http://127.0.0.2:2380' },
     '--initial-cluster has default=http://localhost:2380 but missing from --initial-advertise-peer-urls=http://127.0.0.2:2380 (resolved urls: "http://127.0.0.2:2380" != "http://localhost:2380")',
@@ -116,8 +118,8 @@ const refused: [change: Partial<BootstrapConfig>, message: string][] = [
   ],
 ]
 
-for (const [change, message] of refused) {
-  test(`${JSON.stringify(change)} is refused as etcdctl refuses it`, () => {
+for (const [change, message] of rejectedCases) {
+  test(`${JSON.stringify(change)} is rejected with the same message as in etcdctl`, () => {
     expect(() => initialMembers({ ...bootstrap, ...change })).toThrow(
       expect.objectContaining({ name: 'InitialClusterError', message }),
     )

@@ -1,5 +1,5 @@
-// schema.test.ts: encodings against bytes that a real etcd wrote, and ids that no JavaScript number
-// can hold.
+// Tests the encodings of the database buckets against bytes thon a real etcd wrote, including
+// 64-bit IDs that do not fit in a JavaScript number.
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { systemFiles } from '../../src/platform/files.js'
@@ -30,14 +30,14 @@ import {
   parseMemberHex,
 } from '../../src/storage/schema.js'
 
-test('a revision key is 17 bytes, that of a deletion 18', () => {
+test('a revision key has 17 bytes, or 18 for a tombstone', () => {
   expect(encodeRevision(2, 0).toString('hex')).toBe('0000000000000002' + '5f' + '0000000000000000')
   expect(encodeRevision(2 ** 40 + 5, 3, true).toString('hex')).toBe(
     '0000010000000005' + '5f' + '0000000000000003' + '74',
   )
 })
 
-test('revision keys read back and their order is that of the revisions', () => {
+test('revision keys round-trip and sort in revision order', () => {
   const revision = fc.tuple(fc.maxSafeNat(), fc.nat(), fc.boolean())
   fc.assert(
     fc.property(revision, revision, ([main, sub, tombstone], [otherMain, otherSub]) => {
@@ -57,7 +57,7 @@ test('revision keys read back and their order is that of the revisions', () => {
   )
 })
 
-test('what is no revision key does not decode', () => {
+test('a malformed revision key decodes to undefined', () => {
   const key = encodeRevision(5, 1, true)
   expect(decodeRevision(Buffer.alloc(0))).toBeUndefined()
   expect(decodeRevision(key.subarray(0, 16))).toBeUndefined()
@@ -69,12 +69,12 @@ test('what is no revision key does not decode', () => {
   }
 })
 
-test('revisions that are no safe integers are a programming error', () => {
+test('encoding a revision that is negative or not a safe integer throws', () => {
   for (const main of [-1, 0.5, 2 ** 53, Number.NaN]) expect(() => encodeRevision(main, 0)).toThrow()
   expect(() => encodeRevision(0, -1)).toThrow()
 })
 
-test('numbers of eight bytes and flags of one read back', () => {
+test('8-byte integers and 1-byte flags round-trip', () => {
   expect(encodeUint64(2 ** 33 + 1).toString('hex')).toBe('0000000200000001')
   for (const value of [0, 1, 2 ** 32, Number.MAX_SAFE_INTEGER]) {
     expect(decodeUint64(encodeUint64(value))).toBe(value)
@@ -85,7 +85,7 @@ test('numbers of eight bytes and flags of one read back', () => {
   expect(decodeFlag(Buffer.alloc(0))).toBeUndefined()
 })
 
-test('an alarm is all in its key', () => {
+test('an alarm is encoded entirely in its key', () => {
   const alarm = { memberId: 2n ** 64n - 1n, alarm: 1 as const }
   expect(decodeAlarm(alarmKey(alarm))).toEqual(alarm)
   const recorded = Buffer.from('08e8e9fee582bfe2883b1001', 'hex')
@@ -95,7 +95,7 @@ test('an alarm is all in its key', () => {
   expect(decodeAlarm(Buffer.from('ff', 'hex'))).toBeUndefined()
 })
 
-test('a lease id keeps all 64 bits, also as a negative number', () => {
+test('a lease ID keeps all 64 bits, even if it is negative', () => {
   for (const id of [1n, 2n ** 63n - 1n, -(2n ** 63n), 0x4e94a20c27400305n]) {
     const lease = { id, ttlSeconds: 60, remainingTtlSeconds: 0 }
     expect(decodeLease(encodeLease(lease))).toEqual(lease)
@@ -138,13 +138,13 @@ for (const [what, json, change] of memberCases) {
   })
 }
 
-test('a promotion is marked in the JSON', () => {
+test('a promotion is encoded as isPromote in the member JSON', () => {
   const json = encodeMember(member, { promote: true })
   expect(json).toContain('"name":"default","isPromote":true}')
   expect(decodeMember(json)?.promote).toBe(true)
 })
 
-test('JSON that is no member does not decode', () => {
+test('invalid member JSON decodes to undefined', () => {
   for (const json of [
     ...['', '{}', '[]', 'null', '{"id":"1"}', '{"id":1.5}', '{"id":-1}', '{"id":1,"name":2}'],
     ...['{"id":18446744073709551616}', '{"id":1,"peerURLs":[1]}', '{"id":1}}', '{"id":1,}'],
@@ -162,17 +162,17 @@ test('JSON that is no member does not decode', () => {
   })
 })
 
-test('member ids are hexadecimal without leading zeros', () => {
+test('member IDs are hexadecimal without leading zeros', () => {
   expect(formatMemberHex(0xb39767d7bb8680en)).toBe('b39767d7bb8680e')
   expect(parseMemberHex('b39767d7bb8680e')).toBe(0xb39767d7bb8680en)
   for (const text of ['', '0b', 'B3', 'g', '1'.repeat(17)])
     expect(parseMemberHex(text)).toBeUndefined()
 })
 
-test('every item that a real etcd wrote is written the same here', async () => {
+test('every item thon a real etcd wrote re-encodes to the same bytes', async () => {
   const file = 'fixtures/disk/bbolt/etcd-3.4.23.snapshot'
   const database = await openDatabase(file, { files: systemFiles })
-  const again: Record<string, (key: Buffer, value: Buffer) => [Buffer, Buffer] | undefined> = {
+  const reencoders: Record<string, (key: Buffer, value: Buffer) => [Buffer, Buffer] | undefined> = {
     alarm: (key) => [alarmKey(decodeAlarm(key) ?? { memberId: 0n, alarm: 0 }), Buffer.alloc(0)],
     auth: (key, value) => {
       if (key.equals(authKey.enabled)) return [key, encodeFlag(decodeFlag(value) === true)]
@@ -211,7 +211,7 @@ test('every item that a real etcd wrote is written the same here', async () => {
   for (const name of bucketNames) {
     for await (const leaf of database.leaves(name)) {
       for (const { key, value } of leaf) {
-        expect(again[name]?.(key, value)).toEqual([key, value])
+        expect(reencoders[name]?.(key, value)).toEqual([key, value])
         count++
       }
     }

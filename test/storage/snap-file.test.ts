@@ -1,4 +1,5 @@
-// snap-file.test.ts: .snap files out and in, and which of several is taken.
+// Tests encoding and decoding of `.snap` files, and which file is selected when a directory
+// contains several.
 import { expect, test } from 'vitest'
 import { silentLog } from '../../src/platform/log.js'
 import { CorruptionError } from '../../src/storage/errors.js'
@@ -16,7 +17,7 @@ import { FakeFiles, seededRandom } from '../support/fake-files.js'
 const dir = '/snap'
 const ids = [1n, 0xb39767d7bb8680en, 0xffff_ffff_ffff_fffdn] as const
 
-const full: SnapFile = {
+const fullSnapshot: SnapFile = {
   index: 2 ** 40,
   term: 7,
   confState: {
@@ -48,20 +49,20 @@ const full: SnapFile = {
 }
 
 const at = (index: number, term = 1): SnapFile => ({
-  ...full,
+  ...fullSnapshot,
   index,
   term,
   tree: { members: [], removed: [] },
 })
 
-async function disk(seed = 3) {
+async function createDisk(seed = 3) {
   const files = new FakeFiles({ random: seededRandom(seed) })
   await files.makeDir(dir)
   await files.syncDir('/')
   return { files, options: { files, log: silentLog } }
 }
 
-async function change(files: FakeFiles, name: string, edit: (content: Buffer) => Buffer) {
+async function rewriteFile(files: FakeFiles, name: string, edit: (content: Buffer) => Buffer) {
   const content = edit(await files.readFile(`${dir}/${name}`))
   await files.remove(`${dir}/${name}`)
   const handle = await files.open(`${dir}/${name}`, 'create')
@@ -69,12 +70,12 @@ async function change(files: FakeFiles, name: string, edit: (content: Buffer) =>
   await handle.close()
 }
 
-test('ids of 64 bits, names and URLs come back as they were', () => {
-  expect(decodeSnapFile('f', encodeSnapFile(full))).toEqual(full)
+test('64-bit IDs, names and URLs round-trip', () => {
+  expect(decodeSnapFile('f', encodeSnapFile(fullSnapshot))).toEqual(fullSnapshot)
 })
 
-test('the tree holds what etcd looks for, and neither watchers nor statistics', () => {
-  const text = encodeSnapFile(full).toString()
+test('the v2 store tree contains the nodes that etcd expects, but no watchers or statistics', () => {
+  const text = encodeSnapFile(fullSnapshot).toString()
   expect(text).toContain('"Path":"/0/members/b39767d7bb8680e/raftAttributes","CreatedIndex":0,')
   expect(text).toContain('"Value":"{\\"peerURLs\\":[\\"http://c:2380\\"]}","Children":null}')
   expect(text).toContain('"Value":"{\\"peerURLs\\":[],\\"isLearner\\":true}","Children":null}')
@@ -83,64 +84,64 @@ test('the tree holds what etcd looks for, and neither watchers nor statistics', 
   expect(encodeSnapFile(at(5)).toString()).not.toContain('removed_members')
 })
 
-test('the name gives the term first', () => {
+test('the file name has the term before the index', () => {
   expect(snapFileName({ term: 2, index: 0x1234 })).toBe('0000000000000002-0000000000001234.snap')
 })
 
-test('a flipped bit anywhere is found', () => {
-  const sound = encodeSnapFile(at(5))
-  for (let position = 0; position < sound.length; position++) {
-    const damaged = Buffer.from(sound)
+test('detects a flipped bit at any position', () => {
+  const intact = encodeSnapFile(at(5))
+  for (let position = 0; position < intact.length; position++) {
+    const damaged = Buffer.from(intact)
     damaged[position] = (damaged[position] ?? 0) ^ (1 << (position % 8))
-    // The last byte of the checksum has four bits that mean nothing.
+    // The last byte of the encoded checksum has four unused bits.
     if (position === 5) expect(decodeSnapFile('f', damaged)).toEqual(at(5))
     else expect(() => decodeSnapFile('f', damaged), `${position}`).toThrow(CorruptionError)
   }
 })
 
-test('a file cut anywhere is found', () => {
-  const sound = encodeSnapFile(at(5))
-  for (let length = 0; length < sound.length; length++) {
-    expect(() => decodeSnapFile('f', sound.subarray(0, length))).toThrow(CorruptionError)
+test('detects truncation at any length', () => {
+  const intact = encodeSnapFile(at(5))
+  for (let length = 0; length < intact.length; length++) {
+    expect(() => decodeSnapFile('f', intact.subarray(0, length))).toThrow(CorruptionError)
   }
 })
 
-test('a written file survives a crash at once', async () => {
+test('a file survives a crash immediately after it is written', async () => {
   for (let seed = 0; seed < 20; seed++) {
-    const { files, options } = await disk(seed)
-    await writeSnapFile(dir, full, options)
+    const { files, options } = await createDisk(seed)
+    await writeSnapFile(dir, fullSnapshot, options)
     files.crash()
-    expect(await files.list(dir)).toEqual([snapFileName(full)])
-    expect(await readNewestSnapFile(dir, () => true, options)).toEqual(full)
+    expect(await files.list(dir)).toEqual([snapFileName(fullSnapshot)])
+    expect(await readNewestSnapFile(dir, () => true, options)).toEqual(fullSnapshot)
   }
 })
 
-test('at every moment of a power failure the file is there whole or not at all', async () => {
+test('after a power failure at any step, the file is either complete or absent', async () => {
   for (let seed = 0; seed < 80; seed++) {
-    const { files, options } = await disk(seed)
+    const { files, options } = await createDisk(seed)
     files.powerFailsAfter(seed % 8)
-    await writeSnapFile(dir, full, options).catch(() => {})
+    await writeSnapFile(dir, fullSnapshot, options).catch(() => {})
     files.crash()
     const found = await readNewestSnapFile(dir, () => true, options)
-    expect([undefined, full]).toContainEqual(found)
+    expect([undefined, fullSnapshot]).toContainEqual(found)
     expect((await files.list(dir)).filter((name) => name.endsWith('.broken'))).toEqual([])
   }
 })
 
-test('the newest file in name order that the log knows is taken', async () => {
-  const { options } = await disk()
+test('selects the last file in name order that the WAL has a record of', async () => {
+  const { options } = await createDisk()
   for (const snap of [at(900, 1), at(20, 2), at(30, 2)]) await writeSnapFile(dir, snap, options)
   expect(await readNewestSnapFile(dir, () => true, options)).toMatchObject({ term: 2, index: 30 })
-  const known = ({ index }: { index: number }) => index !== 30
-  expect(await readNewestSnapFile(dir, known, options)).toMatchObject({ term: 2, index: 20 })
+  const isInWal = ({ index }: { index: number }) => index !== 30
+  expect(await readNewestSnapFile(dir, isInWal, options)).toMatchObject({ term: 2, index: 20 })
   expect(await readNewestSnapFile(dir, () => false, options)).toBeUndefined()
 })
 
-test('a damaged file is set aside and the one before it taken', async () => {
-  const { files, options } = await disk()
+test('renames corrupt files to .broken and falls back to an older file', async () => {
+  const { files, options } = await createDisk()
   for (const snap of [at(10), at(20), at(30)]) await writeSnapFile(dir, snap, options)
-  await change(files, snapFileName(at(30)), (content) => content.subarray(0, 50))
-  await change(files, snapFileName(at(20)), () => Buffer.alloc(0))
+  await rewriteFile(files, snapFileName(at(30)), (content) => content.subarray(0, 50))
+  await rewriteFile(files, snapFileName(at(20)), () => Buffer.alloc(0))
   expect(await readNewestSnapFile(dir, () => true, options)).toMatchObject({ index: 10 })
   expect(await files.list(dir)).toEqual([
     snapFileName(at(10)),
@@ -149,8 +150,8 @@ test('a damaged file is set aside and the one before it taken', async () => {
   ])
 })
 
-test('five files are kept, and no database that a newer one overtook', async () => {
-  const { files, options } = await disk()
+test('purging keeps five snapshot files and removes superseded databases', async () => {
+  const { files, options } = await createDisk()
   for (let index = 1; index <= 7; index++) await writeSnapFile(dir, at(index), options)
   for (const name of ['0000000000000006.snap.db', '0000000000000007.snap.db', 'db']) {
     await (await files.open(`${dir}/${name}`, 'create')).close()

@@ -1,11 +1,12 @@
-// What etcd 3.4 writes into its log to publish a member, byte by byte, and what is another kind.
+// Tests decoding and applying the v2 requests that etcd 3.4 writes to its log to publish a member,
+// and checks that v3 requests are not mistaken for them.
 import { describe, expect, test } from 'vitest'
 import { InternalRaftRequest } from '../../src/protocol/etcd/gen/raft_internal.js'
 import { applyV2Request } from '../../src/server/membership/member-attributes.js'
 import { Membership } from '../../src/server/membership/membership.js'
 import { decodeV2Request } from '../../src/storage/v2-request.js'
 
-/** A Request as etcd's encoder writes it: all scalars, also those that are zero. */
+/** Encodes a v2 `Request` as etcd does: every scalar field is written, even if it is zero. */
 function request(method: string, path: string, value: string): Buffer {
   const text = (tag: number, content: string) => [tag, content.length, ...Buffer.from(content)]
   return Buffer.from([
@@ -20,7 +21,7 @@ const id = 0x8e9e05c52164694dn
 const member = { id, name: '', peerUrls: ['http://a:1'], clientUrls: [], isLearner: false }
 
 describe('a v2 request in the log', () => {
-  test('publishes name and client URLs of a member', () => {
+  test('publishes the name and client URLs of a member', () => {
     const membership = new Membership(1n)
     membership.restore([member], [])
     const value = '{"name":"m1","clientURLs":["http://b:2","http://c:3"]}'
@@ -38,21 +39,24 @@ describe('a v2 request in the log', () => {
     ['PUT', '/1/version', '3.4.0', undefined],
     ['PUT', '/0/members/8e9e05c52164694d/attributes', 'no JSON', undefined],
     ['PUT', '/0/members/1/attributes', '{"name":"stranger"}', undefined],
-  ])('%s %s %s sets the version %s and no member', (method, path, value, version) => {
-    const membership = new Membership(1n)
-    membership.restore([member], [])
-    const decoded = decodeV2Request(request(method, path, value))
-    if (decoded !== undefined) applyV2Request(decoded, membership)
-    expect(membership.agreedVersion).toBe(version)
-    expect(membership.list()).toEqual([member])
-  })
+  ])(
+    '%s %s %s leaves the cluster version at %s and changes no member',
+    (method, path, value, version) => {
+      const membership = new Membership(1n)
+      membership.restore([member], [])
+      const decoded = decodeV2Request(request(method, path, value))
+      if (decoded !== undefined) applyV2Request(decoded, membership)
+      expect(membership.agreedVersion).toBe(version)
+      expect(membership.list()).toEqual([member])
+    },
+  )
 
   test.each([
     ['a put', { put: { key: Buffer.from('k') } }],
     ['a put of etcd 3.0 with an id of its own', { ID: '300', put: { key: Buffer.from('PUT') } }],
     ['a transaction', { txn: {} }],
     ['a lease', { lease_grant: { ID: '18', TTL: '18' } }],
-  ])('is not seen in %s', (_what, content) => {
+  ])('is not detected in %s', (_what, content) => {
     const header = { ID: '1', username: 'PUT', auth_revision: '1' }
     const request = InternalRaftRequest.fromPartial({ header, ...content })
     const data = Buffer.from(InternalRaftRequest.encode(request).finish())

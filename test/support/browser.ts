@@ -1,28 +1,29 @@
-// browser.ts: a headless Chromium for a test: the one that CHROMIUM names, or one on PATH. Where
-// there is none the tests that need it are skipped and say so; with INTEROP=required that is a
-// failure.
+// This module starts a headless Chromium for tests, taken from the CHROMIUM variable or from PATH.
+// If there is none, the suites that need it are skipped with that reason; with INTEROP=required
+// they fail instead.
 import { existsSync } from 'node:fs'
 import path from 'node:path'
 import { type Browser, chromium } from 'playwright-core'
 import { describe } from 'vitest'
 
-const program = process.env.CHROMIUM ?? onPath(['chromium', 'chromium-browser', 'google-chrome'])
+const program =
+  process.env.CHROMIUM ?? findOnPath(['chromium', 'chromium-browser', 'google-chrome'])
 
-function onPath(names: readonly string[]): string | undefined {
+function findOnPath(names: readonly string[]): string | undefined {
   const folders = (process.env.PATH ?? '').split(path.delimiter)
   return names
     .flatMap((name) => folders.map((folder) => path.join(folder, name)))
     .find((file) => existsSync(file))
 }
 
-/** A suite that needs a browser. */
+/** Declares a suite that needs a browser. */
 export function describeWithBrowser(name: string, suite: () => void): void {
   if (program !== undefined || process.env.INTEROP === 'required') describe(name, suite)
   else describe.skip(`${name} (SKIPPED: no Chromium)`, suite)
 }
 
-/** It asks nobody but the page that a test opens. */
-const quiet = [
+/** These flags keep Chromium from contacting anything except the page that a test opens. */
+const offlineFlags = [
   '--disable-background-networking',
   '--disable-component-update',
   '--disable-gpu',
@@ -33,5 +34,5 @@ const quiet = [
 
 export function startBrowser(): Promise<Browser> {
   if (program === undefined) throw new Error('no Chromium on PATH')
-  return chromium.launch({ executablePath: program, args: quiet })
+  return chromium.launch({ executablePath: program, args: offlineFlags })
 }

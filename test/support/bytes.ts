@@ -1,2 +1,2 @@
-// bytes.ts: keys and values in tests, written as text: a character for each byte.
+// This module lets tests write keys and values as text, with one character for each byte.
 export const bytes = (text: string): Buffer => Buffer.from(text, 'latin1')

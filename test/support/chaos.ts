@@ -1,8 +1,9 @@
-// chaos.ts: members of a cluster of processes are killed and suspended at random, and lose their
-// disks, while clients write and read, and programs that are killed and suspended as well take
-// turns with a lock. What they were told is then held against the promises: there is one order of
-// all operations that explains every answer, nobody held the lock while somebody else did, and
-// afterwards all members have the same data.
+// This module runs a chaos test against a cluster of real processes. Members are randomly killed,
+// suspended or deprived of their disks while clients read and write. Other processes, which are
+// also killed and suspended, compete for a lock.
+//
+// Afterwards it checks that the history of operations is linearizable, that the lock never had two
+// holders at once, and that all members have applied the log data.
 import assert from 'node:assert/strict'
 import { rm } from 'node:fs/promises'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -13,27 +14,30 @@ import {
   Compare_CompareTarget as CompareTarget,
 } from '../../src/protocol/etcd/gen/rpc.js'
 import { connected } from '../connection/connecting.js'
-import { isUnanswered } from '../server/recovery/unanswered.js'
+import { isInterruptedCall } from '../server/recovery/interrupted-call.js'
 import { History } from '../simulation/history.js'
-import type { Answer, Call } from '../simulation/linearizable.js'
+import type { Call, CallResult } from '../simulation/linearizable.js'
 import {
   type ClusterMember,
   eventually,
   type ProcessCluster,
-  sameHash,
+  waitForSameHash,
   withMember,
 } from './cluster.js'
-import { idOf } from './cluster-calls.js'
+import { getMemberId } from './cluster-calls.js'
 import { seededRandom } from './cutting-proxy.js'
 import { LockHolders } from './lock-holders.js'
 
 type Random = (limit: number) => number
 
 export interface ChaosOptions {
-  /** In each something happens to members, and in most to a program that takes the lock. */
+  /**
+   * The number of rounds. Each injects a fault into members, and most also inject one into a lock
+   * holder.
+   */
   rounds: number
   random: Random
-  note?: (line: string) => void
+  log?: (line: string) => void
 }
 
 export interface ChaosResult {
@@ -49,129 +53,148 @@ export interface ChaosResult {
 }
 
 const clientCount = 6
-/** Keys that are in use at a time; after so many operations others take their place. */
+/**
+ * The number of keys in use at a time. They are replaced after `operationsPerKeySet` operations.
+ */
 const keyCount = 4
-const operationsPerKeys = 400
-const patienceMs = 2_000
+const operationsPerKeySet = 400
+const timeoutMs = 2_000
 const holderCount = 3
-/** Rounds. A disk may only be lost when all have what it held. */
+/**
+ * The number of rounds between disk losses. A disk may be lost only after all members have
+ * replicated its contents.
+ */
 const lostDiskEvery = 5
-/** Between two faults, and how long a fault lasts, at the most. */
-const calmMs = 1_000
-const faultMs = 2_000
-/** Some are longer than the two seconds after which a lock of who does not answer is lost. */
+/** The longest interval between two faults, and the longest duration of a fault. */
+const maxCalmMs = 1_000
+const maxFaultMs = 2_000
+/** Some pauses exceed the two-second TTL after which an unresponsive holder loses the lock. */
 const holderPauseMs = 5_000
 
-/** @throws AssertionError when a promise was broken */
-export async function chaos(cluster: ProcessCluster, options: ChaosOptions): Promise<ChaosResult> {
+/**
+ * Runs the chaos test and returns its statistics.
+ * @throws AssertionError if a guarantee was violated
+ */
+export async function runChaos(
+  cluster: ProcessCluster,
+  options: ChaosOptions,
+): Promise<ChaosResult> {
   const history = new History()
   const holders = new LockHolders(cluster.endpoints, holderCount)
-  const run: Run = { cluster, history, holders, isOver: false, keys: new Set(), ...options }
+  const run: ChaosRun = { cluster, history, holders, isDone: false, keys: new Set(), ...options }
   try {
-    const clients = Array.from({ length: clientCount }, (_, at) => client(run, `c${at}`))
-    const faults = makeFaults(run)
-    // On a busy machine little may have happened when the last fault is over.
+    const clients = Array.from({ length: clientCount }, (_, at) => runClient(run, `c${at}`))
+    const faults = injectFaults(run)
+    // On a busy machine, few operations may have completed by the end of the last fault.
     const enough = faults.then(() =>
-      eventually('locks and answers', async () => isEnough(run) || undefined),
+      eventually('enough locks and responses', async () => hasEnoughOperations(run) || undefined),
     )
-    const over = enough.finally(() => {
-      run.isOver = true
+    const done = enough.finally(() => {
+      run.isDone = true
     })
-    const [counts] = await Promise.all([faults, over, ...clients])
+    const [counts] = await Promise.all([faults, done, ...clients])
     await holders.stop()
-    await sameHash(cluster.members)
+    await waitForSameHash(cluster.members)
     await readAll(run)
     history.check()
-    holders.check(await keysBelow(cluster, 'by/'))
+    holders.check(await keysWithPrefix(cluster, 'by/'))
     return { ...history.counts, ...counts, ...holders.counts, keys: run.keys.size }
   } finally {
     await holders.stop()
   }
 }
 
-const isEnough = ({ history, holders }: Run): boolean =>
+const hasEnoughOperations = ({ history, holders }: ChaosRun): boolean =>
   history.counts.answered > 100 && holders.counts.holds > 1 && holders.counts.writes > 10
 
-interface Run extends ChaosOptions {
+interface ChaosRun extends ChaosOptions {
   cluster: ProcessCluster
   history: History
   holders: LockHolders
-  /** No faults are left, and clients come to their end. */
-  isOver: boolean
+  /** True once all faults have been injected, which makes the clients stop. */
+  isDone: boolean
   keys: Set<string>
 }
 
-async function client(run: Run, name: string): Promise<void> {
+async function runClient(run: ChaosRun, name: string): Promise<void> {
   const { cluster } = run
-  // Of its own: how often it draws depends on the answers.
+  // Each client has its own generator, because the number of values that it draws depends on the
+  // responses.
   const random = seededRandom(run.random(2 ** 31))
-  // Each begins with another member, and goes on to the next when that one is gone.
+  // Each client starts at a random member and fails over to the next when that one is down.
   await using connection = await connected(
     rotated(cluster.endpoints, random(cluster.endpoints.length)),
   )
   let seen: string | undefined
-  for (let count = 0; !run.isOver; count++) {
+  for (let count = 0; !run.isDone; count++) {
     const { answered, unanswered } = run.history.counts
-    const era = Math.floor((answered + unanswered) / operationsPerKeys)
+    const era = Math.floor((answered + unanswered) / operationsPerKeySet)
     const key = `${era}/${random(keyCount)}`
     run.keys.add(key)
-    const told = await ask(run, connection, key, chosen(random(100), `${name}-${count}`, seen))
-    seen = told?.before ?? seen
+    const result = await executeAndRecord(
+      run,
+      connection,
+      key,
+      chooseCall(random(100), `${name}-${count}`, seen),
+    )
+    seen = result?.before ?? seen
   }
 }
 
-function chosen(dice: number, value: string, expected: string | undefined): Call {
-  if (dice < 40) return { kind: 'put', value }
-  if (dice < 75) return { kind: 'get' }
-  if (dice < 82) return { kind: 'delete' }
+function chooseCall(roll: number, value: string, expected: string | undefined): Call {
+  if (roll < 40) return { kind: 'put', value }
+  if (roll < 75) return { kind: 'get' }
+  if (roll < 82) return { kind: 'delete' }
   return { kind: 'swap', expected, value }
 }
 
-/** Undefined: no answer. */
-async function ask(
-  { history }: Run,
+/**
+ * Executes an operation and records it in the history. Returns undefined if there was no response.
+ */
+async function executeAndRecord(
+  { history }: ChaosRun,
   connection: Connection,
   key: string,
   call: Call,
-): Promise<Answer | undefined> {
-  const asked = history.begin(key, call)
+): Promise<CallResult | undefined> {
+  const operation = history.begin(key, call)
   try {
-    const { answer, revision } = await answerOf(connection, Buffer.from(key), call)
-    history.end(asked, answer, revision)
+    const { answer, revision } = await execute(connection, Buffer.from(key), call)
+    history.end(operation, answer, revision)
     return answer
   } catch (error) {
-    if (!isUnanswered(error)) throw error
-    // As a program would, before it tries again.
+    if (!isInterruptedCall(error)) throw error
+    // Back off before retrying, as a real application would.
     await sleep(20)
     return undefined
   }
 }
 
-async function answerOf({ kv }: Connection, key: Buffer, call: Call) {
-  const patience = { deadlineMs: patienceMs }
+async function execute({ kv }: Connection, key: Buffer, call: Call) {
+  const callOptions = { deadlineMs: timeoutMs }
   if (call.kind === 'get') {
-    const { kvs, header } = await kv.range({ key }, patience)
-    return told(kvs[0]?.value, header)
+    const { kvs, header } = await kv.range({ key }, callOptions)
+    return toResponse(kvs[0]?.value, header)
   }
   if (call.kind === 'put') {
     const value = Buffer.from(call.value)
-    const { prev_kv, header } = await kv.put({ key, value, prev_kv: true }, patience)
-    return told(prev_kv?.value, header)
+    const { prev_kv, header } = await kv.put({ key, value, prev_kv: true }, callOptions)
+    return toResponse(prev_kv?.value, header)
   }
   if (call.kind === 'delete') {
-    const { prev_kvs, header } = await kv.deleteRange({ key, prev_kv: true }, patience)
-    return told(prev_kvs[0]?.value, header)
+    const { prev_kvs, header } = await kv.deleteRange({ key, prev_kv: true }, callOptions)
+    return toResponse(prev_kvs[0]?.value, header)
   }
-  const { succeeded, responses, header } = await kv.txn(swap(key, call), patience)
+  const { succeeded, responses, header } = await kv.txn(swapRequest(key, call), callOptions)
   const before = succeeded ? call.expected : responses[0]?.response_range?.kvs[0]?.value.toString()
   return { answer: { before, swapped: succeeded }, revision: Number(header?.revision) }
 }
 
-function told(before: Buffer | undefined, header: { revision: string } | undefined) {
+function toResponse(before: Buffer | undefined, header: { revision: string } | undefined) {
   return { answer: { before: before?.toString() }, revision: Number(header?.revision) }
 }
 
-function swap(key: Buffer, { expected, value }: Extract<Call, { kind: 'swap' }>) {
+function swapRequest(key: Buffer, { expected, value }: Extract<Call, { kind: 'swap' }>) {
   const compared =
     expected === undefined
       ? { target: CompareTarget.VERSION, version: '0' }
@@ -183,24 +206,24 @@ function swap(key: Buffer, { expected, value }: Extract<Call, { kind: 'swap' }>)
   }
 }
 
-interface Counts {
+interface FaultCounts {
   kills: number
   pauses: number
   lostDisks: number
 }
 
-/** One member at a time, now and then two, so that the others go on. */
-async function makeFaults(run: Run): Promise<Counts> {
-  const { cluster, note, rounds } = run
+/** Injects faults into one member at a time, occasionally two, so that the others keep running. */
+async function injectFaults(run: ChaosRun): Promise<FaultCounts> {
+  const { cluster, log, rounds } = run
   const random = seededRandom(run.random(2 ** 31))
   const counts = { kills: 0, pauses: 0, lostDisks: 0 }
   let restarts: Promise<void>[] = []
   for (let round = 1; round <= rounds; round++) {
-    const tell = (line: string) => note?.(`${round}: ${line}`)
-    await sleep(random(calmMs))
+    const tell = (line: string) => log?.(`${round}: ${line}`)
+    await sleep(random(maxCalmMs))
     if (random(4) > 0) void disturbHolder(run, tell)
     const victims = rotated(cluster.members, random(cluster.members.length))
-    const dice = random(10)
+    const roll = random(10)
     if (round % lostDiskEvery === 0) {
       await Promise.all(restarts)
       restarts = []
@@ -208,47 +231,55 @@ async function makeFaults(run: Run): Promise<Counts> {
       counts.lostDisks++
     } else {
       const some = victims.slice(0, random(8) === 0 ? 2 : 1)
-      counts[dice < 5 ? 'kills' : 'pauses'] += some.length
-      tell(`${dice < 5 ? 'kill' : 'pause'} ${some.map(({ name }) => name).join(' and ')}`)
-      restarts.push(...(await (dice < 5 ? killed(random, some) : paused(random, some))))
+      counts[roll < 5 ? 'kills' : 'pauses'] += some.length
+      tell(`${roll < 5 ? 'kill' : 'pause'} ${some.map(({ name }) => name).join(' and ')}`)
+      restarts.push(
+        ...(await (roll < 5 ? killAndRestart(random, some) : pauseAndResume(random, some))),
+      )
     }
   }
   await Promise.all(restarts)
   return counts
 }
 
-async function killed(random: Random, members: readonly ClusterMember[]): Promise<Promise<void>[]> {
+async function killAndRestart(
+  random: Random,
+  members: readonly ClusterMember[],
+): Promise<Promise<void>[]> {
   await Promise.all(members.map((member) => member.stop('SIGKILL')))
-  await sleep(random(faultMs))
-  return members.map(restarted)
+  await sleep(random(maxFaultMs))
+  return members.map(restart)
 }
 
-async function paused(random: Random, members: readonly ClusterMember[]): Promise<never[]> {
+async function pauseAndResume(random: Random, members: readonly ClusterMember[]): Promise<never[]> {
   for (const member of members) member.suspend()
-  await sleep(random(faultMs))
+  await sleep(random(maxFaultMs))
   for (const member of members) member.resume()
   return []
 }
 
-/** Goes on beside the next rounds. */
+/** Kills or suspends a lock holder. This runs concurrently with the following rounds. */
 async function disturbHolder(
-  { holders, random }: Run,
-  tell: (line: string) => void,
+  { holders, random }: ChaosRun,
+  log: (line: string) => void,
 ): Promise<void> {
-  // Mostly the one that has the lock: it must know when it has it no more.
+  // Usually pick the current holder, because it must notice when it has lost the lock.
   const anyone = holders.running[random(holders.running.length)]
   const holder = random(4) > 0 ? holders.current : anyone
   if (holder === undefined) return
   const isKill = random(3) === 0
-  tell(`${isKill ? 'kill' : 'pause'} ${holder.name}`)
+  log(`${isKill ? 'kill' : 'pause'} ${holder.name}`)
   if (isKill) return holders.replace(holder)
   holder.suspend()
   await sleep(random(holderPauseMs))
   holder.resume()
 }
 
-/** It may be killed again while it starts, or find no leader for long. */
-async function restarted(member: ClusterMember): Promise<void> {
+/**
+ * Restarts a member, tolerating that it is killed again during startup or finds no leader for a
+ * long time.
+ */
+async function restart(member: ClusterMember): Promise<void> {
   try {
     await member.start()
   } catch (error) {
@@ -257,32 +288,36 @@ async function restarted(member: ClusterMember): Promise<void> {
 }
 
 /**
- * A member comes back as on its first day, alone or together with all others after a power cut. It
- * must refuse, and is replaced.
+ * Restarts a member with an empty data directory and its original flags, alone or with all others
+ * after a power failure. The member must refuse to start, and is then replaced.
  */
 async function loseDisk(
-  { cluster, random }: Pick<Run, 'cluster' | 'random'>,
+  { cluster, random }: Pick<ChaosRun, 'cluster' | 'random'>,
   [victim, ...others]: readonly ClusterMember[],
-  tell: (line: string) => void,
+  log: (line: string) => void,
 ): Promise<void> {
   if (victim === undefined) return
   const isPowerCut = random(2) === 0
-  tell(`${victim.name} loses its disk${isPowerCut ? ' in a power cut' : ''}`)
-  const ID = await eventually(`an answer of ${victim.name}`, () => idOf(victim))
-  await untilAllHave(cluster)
-  const killed = isPowerCut ? cluster.members : [victim]
-  await Promise.all(killed.map((member) => member.stop('SIGKILL')))
+  log(`${victim.name} loses its disk${isPowerCut ? ' in a power cut' : ''}`)
+  const ID = await eventually(`a response from ${victim.name}`, () => getMemberId(victim))
+  await waitForReplication(cluster)
+  const killedMembers = isPowerCut ? cluster.members : [victim]
+  await Promise.all(killedMembers.map((member) => member.stop('SIGKILL')))
   await rm(victim.dataDir, { recursive: true })
   const first = `--initial-cluster=${cluster.initialCluster()}`
-  // A member that replaced another one is new to the others by its first id, and that was removed.
-  const refusal = /has already been bootstrapped|has been permanently removed/
-  const refused = assert.rejects(victim.start([first]), refusal)
+  // A member that replaced another derives the original member's ID from these flags, and that ID
+  // has been removed.
+  const expectedError = /has already been bootstrapped|has been permanently removed/
+  const refused = assert.rejects(victim.start([first]), expectedError)
   if (isPowerCut) await Promise.all(others.map((member) => member.start()))
   await refused
   await rm(victim.dataDir, { recursive: true })
-  const call = async (what: string, ask: (service: Connection['cluster']) => Promise<unknown>) => {
+  const call = async (
+    what: string,
+    action: (service: Connection['cluster']) => Promise<unknown>,
+  ) => {
     await eventually(what, () => {
-      return withMember(others[0] as ClusterMember, ({ cluster: service }) => ask(service))
+      return withMember(others[0] as ClusterMember, ({ cluster: service }) => action(service))
     })
   }
   await call('the lost member is removed', async (service) => {
@@ -291,41 +326,46 @@ async function loseDisk(
   })
   await call('another one is added', async (service) => {
     const { members } = await service.memberList({ linearizable: true })
-    const isThere = members.some(({ peerURLs }) => peerURLs.includes(victim.peerUrl))
-    return isThere ? 'done' : service.memberAdd({ peerURLs: [victim.peerUrl], isLearner: false })
+    const isListed = members.some(({ peerURLs }) => peerURLs.includes(victim.peerUrl))
+    return isListed ? 'done' : service.memberAdd({ peerURLs: [victim.peerUrl], isLearner: false })
   })
   await victim.start([first, '--initial-cluster-state=existing'])
-  await untilAllHave(cluster)
+  await waitForReplication(cluster)
 }
 
-/** Resolves when every member has applied what the first to answer had in its log. */
-async function untilAllHave({ members }: ProcessCluster): Promise<void> {
+/**
+ * Resolves when every member has applied the highest Raft index seen in the first successful status
+ * poll.
+ */
+async function waitForReplication({ members }: ProcessCluster): Promise<void> {
   const statusOf = (member: ClusterMember) =>
-    withMember(member, ({ maintenance }) => maintenance.status({ deadlineMs: 10 * patienceMs }))
+    withMember(member, ({ maintenance }) => maintenance.status({ deadlineMs: 10 * timeoutMs }))
   let target = 0
-  await eventually('all members have the same', async () => {
+  await eventually('all members have applied the log', async () => {
     const all = await Promise.all(members.map(statusOf))
     target ||= Math.max(...all.map(({ raftIndex }) => Number(raftIndex)))
     return all.every(({ raftAppliedIndex }) => Number(raftAppliedIndex) >= target) || undefined
   })
 }
 
-async function keysBelow(cluster: ProcessCluster, prefix: string): Promise<Set<string>> {
+async function keysWithPrefix(cluster: ProcessCluster, prefix: string): Promise<Set<string>> {
   await using connection = await connected(cluster.endpoints)
   const range = prefixRange(Buffer.from(prefix))
   const { kvs } = await connection.kv.range({ ...range, keys_only: true })
   return new Set(kvs.map(({ key }) => key.toString()))
 }
 
-/** The last answer for each key, from each member: what was acknowledged is there. */
-async function readAll({ cluster, history, keys }: Run): Promise<void> {
+/**
+ * Reads every key from every member into the history, to check that acknowledged writes survived.
+ */
+async function readAll({ cluster, history, keys }: ChaosRun): Promise<void> {
   for (const { endpoint } of cluster.members) {
     await using connection = await connected(endpoint)
     for (const key of keys) {
-      await eventually(`the answer for ${key}`, async () => {
-        const asked = history.begin(key, { kind: 'get' })
-        const { answer, revision } = await answerOf(connection, Buffer.from(key), { kind: 'get' })
-        history.end(asked, answer, revision)
+      await eventually(`a response for ${key}`, async () => {
+        const operation = history.begin(key, { kind: 'get' })
+        const { answer, revision } = await execute(connection, Buffer.from(key), { kind: 'get' })
+        history.end(operation, answer, revision)
         return answer
       })
     }

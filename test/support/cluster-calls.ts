@@ -1,18 +1,22 @@
-// cluster-calls.ts: what tests do to a cluster of processes, over connections of their own.
+// This module holds common test operations on a cluster of processes. Each operation opens its own
+// connection.
 import {
   type ClusterMember,
   eventually,
-  leaderOf,
   type ProcessCluster,
   type Program,
-  type Reachable,
+  type ReachableMember,
+  waitForLeader,
   withMember,
 } from './cluster.js'
 
-/** Longer than a member itself waits for a leader: its answer is what is to be seen. */
+/**
+ * This is longer than a member waits for a leader, so that a test sees the member's response and
+ * not a client timeout.
+ */
 const deadlineMs = 30_000
 
-export const put = (member: Pick<Reachable, 'endpoint'>, key: string, value: string) =>
+export const put = (member: Pick<ReachableMember, 'endpoint'>, key: string, value: string) =>
   withMember(member, ({ kv }) =>
     kv.put({ key: Buffer.from(key), value: Buffer.from(value) }, { deadlineMs }),
   )
@@ -33,9 +37,9 @@ export async function putMany(
   })
 }
 
-/** A learner answers stale reads only. */
-export async function valueAt(
-  member: Pick<Reachable, 'endpoint'>,
+/** Reads a key from one member. A learner serves only stale (serializable) reads. */
+export async function readValue(
+  member: Pick<ReachableMember, 'endpoint'>,
   key: string,
   kind: 'newest' | 'stale' = 'newest',
 ): Promise<string | undefined> {
@@ -44,15 +48,15 @@ export async function valueAt(
   return kvs[0]?.value.toString()
 }
 
-/** Tells the cluster of a new member and starts it. */
-export async function join(
+/** Adds a new member to the cluster and starts it. */
+export async function joinCluster(
   cluster: ProcessCluster,
   program: Program,
   { isLearner = false, more = [] as readonly string[] } = {},
 ): Promise<ClusterMember> {
   const [first] = cluster.members
   const member = await cluster.newMember(program)
-  await eventually('the cluster takes another member', () =>
+  await eventually('the cluster accepts another member', () =>
     withMember(first as ClusterMember, ({ cluster: service }) =>
       service.memberAdd({ peerURLs: [member.peerUrl], isLearner }, { deadlineMs }),
     ),
@@ -62,31 +66,34 @@ export async function join(
   return member
 }
 
-export async function idOf(member: Pick<Reachable, 'endpoint'>): Promise<string> {
+export async function getMemberId(member: Pick<ReachableMember, 'endpoint'>): Promise<string> {
   const { header } = await withMember(member, ({ maintenance }) => maintenance.status())
   return header?.member_id ?? ''
 }
 
-export async function moveLeader<M extends Reachable>(
+export async function moveLeader<M extends ReachableMember>(
   cluster: { readonly members: readonly M[] },
   to: M,
 ): Promise<void> {
-  const targetID = await idOf(to)
-  const leader = await leaderOf(cluster.members)
+  const targetID = await getMemberId(to)
+  const leader = await waitForLeader(cluster.members)
   if (leader === to) return
   await withMember(leader, ({ maintenance }) => maintenance.moveLeader({ targetID }))
-  await eventually('it leads', async () => (await leaderOf(cluster.members)) === to || undefined)
+  await eventually(
+    'it leads',
+    async () => (await waitForLeader(cluster.members)) === to || undefined,
+  )
 }
 
 export async function promote(cluster: ProcessCluster, member: ClusterMember): Promise<void> {
-  const ID = await idOf(member)
+  const ID = await getMemberId(member)
   await eventually('the learner is promoted', () =>
     withMember(cluster.members[0] as ClusterMember, ({ cluster: service }) =>
       service.memberPromote({ ID }, { deadlineMs }),
     ),
   )
-  // The others may know before the new voter itself does.
-  await eventually('the promoted member knows', () =>
+  // The other members may apply the promotion before the promoted member does.
+  await eventually('the promoted member is a voter', () =>
     withMember(member, async ({ maintenance }) => {
       const { isLearner } = await maintenance.status()
       return isLearner ? undefined : true

@@ -1,6 +1,6 @@
-// cluster.ts: clusters of real processes for tests: members of the bundled server, of a real etcd,
-// or of both, on loopback ports of their own. A member can be stopped, killed, suspended and
-// started again on its data; what it logged is kept for the message of a failure.
+// This module runs clusters of real processes for tests. The members are the bundled server, a real
+// etcd or a mix of both, each on its own loopback ports. A member can be stopped, killed, suspended
+// and restarted on its data. Its log is kept for failure messages.
 import { type ChildProcess, execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtemp, rm } from 'node:fs/promises'
@@ -12,67 +12,77 @@ import { promisify } from 'node:util'
 import type { Connection } from '../../src/connection/connection.js'
 import { connected } from '../connection/connecting.js'
 import { freePorts } from './free-ports.js'
-import { programWords } from './program.js'
+import { programArgv } from './program.js'
 
 export type Program = 'tsctl' | 'etcd'
 
 export interface ClusterMember {
   readonly name: string
   readonly program: Program
-  /** 127.0.0.1:PORT, unless it has another place. */
+  /** 127.0.0.1:PORT, unless the test chose another location. */
   readonly endpoint: string
   readonly clientUrl: string
   readonly peerUrl: string
   readonly dataDir: string
   readonly log: readonly string[]
-  /** Resolves when clients are served; fails with the log when the process ends before that. */
+  /** Resolves when the member serves clients. Rejects with the log if the process exits first. */
   start(flags?: readonly string[]): Promise<void>
-  /** Sends the signal; resolves with the exit code, null when the signal ended the process. */
+  /**
+   * Sends the signal and resolves with the exit code, or null if the signal terminated the process.
+   */
   stop(signal?: NodeJS.Signals): Promise<number | null>
-  /** SIGSTOP and SIGCONT. */
+  /** `suspend` sends SIGSTOP and `resume` sends SIGCONT. */
   suspend(): void
   resume(): void
   readonly isRunning: boolean
-  /** Resolves when the process ends by itself, with its exit code. */
+  /** Waits for the process to exit by itself and resolves with its exit code. */
   ended(): Promise<number | null>
 }
 
-/** Where a member runs, and is found. */
-export interface Place {
-  /** As clients are given it. */
+/** The addresses of a member and the environment that it runs in. */
+export interface MemberLocation {
+  /** The address that clients connect to. */
   endpoint: string
-  /** As the member is given it. */
+  /** The client URL that is passed to the member. */
   clientUrl: string
   peerUrl: string
-  /** The command that runs the member as its arguments; none: it runs by itself. */
+  /**
+   * A wrapper command, such as `ip netns exec`, that runs the member. Without it the member runs
+   * directly.
+   */
   within?: readonly string[]
 }
 
 export interface ClusterOptions {
   programs: readonly Program[]
-  /** For every member; those of etcd and ours have the same names. */
+  /** Flags for every member. etcd and the bundled server use the same flag names. */
   flags?: readonly string[]
-  /** For members of the bundled server alone. */
-  ownFlags?: readonly string[]
+  /** Flags only for members that run the bundled server. */
+  bundledFlags?: readonly string[]
   scheme?: 'http' | 'https'
-  /** Where a member keeps its data, when not in a temporary directory of the cluster's own. */
+  /** Returns a member's data directory. The default is inside the cluster's temporary directory. */
   dataDirOf?: (name: string) => string | undefined
-  /** Places of members, counted from zero; others are on loopback ports that are free. */
-  placeOf?: (at: number) => Place
+  /**
+   * Returns the location of the member with this zero-based index. The default is free loopback
+   * ports.
+   */
+  locationOf?: (at: number) => MemberLocation
 }
 
 export interface ProcessCluster extends AsyncDisposable {
   readonly members: ClusterMember[]
   readonly endpoints: string[]
-  /** A member that is not started yet; its name is new. Tell the others first. */
+  /**
+   * Creates a member with a new name without starting it. Add it to the cluster before starting it.
+   */
   newMember(program: Program): Promise<ClusterMember>
-  /** `name=peerUrl` of all members but those that are named. */
+  /** Returns the `name=peerUrl` list of all members except those in `without`. */
   initialCluster(without?: readonly ClusterMember[]): string
   /** Runs etcdctl against one member, or all. */
   etcdctl(args: readonly string[], to?: ClusterMember): Promise<string>
 }
 
-/** All members of a new cluster, running. */
+/** Creates a new cluster and starts all of its members. */
 export async function startProcessCluster(options: ClusterOptions): Promise<ProcessCluster> {
   const cluster = await newCluster(options)
   try {
@@ -86,15 +96,22 @@ export async function startProcessCluster(options: ClusterOptions): Promise<Proc
 }
 
 async function newCluster(options: ClusterOptions): Promise<ProcessCluster> {
-  const { programs, flags = [], ownFlags = [], scheme = 'http', dataDirOf, placeOf } = options
+  const {
+    programs,
+    flags = [],
+    bundledFlags = [],
+    scheme = 'http',
+    dataDirOf,
+    locationOf,
+  } = options
   const dir = await mkdtemp(path.join(tmpdir(), 'cluster-'))
-  const members: Process[] = []
-  const newMember = async (program: Program): Promise<Process> => {
-    const place = placeOf?.(members.length) ?? (await loopback(scheme))
+  const members: MemberProcess[] = []
+  const newMember = async (program: Program): Promise<MemberProcess> => {
+    const location = locationOf?.(members.length) ?? (await loopbackLocation(scheme))
     const name = `m${members.length + 1}`
-    const given = program === 'tsctl' ? [...flags, ...ownFlags] : flags
+    const memberFlags = program === 'tsctl' ? [...flags, ...bundledFlags] : flags
     const dataDir = dataDirOf?.(name) ?? path.join(dir, name)
-    const member = new Process({ name, program, place, dataDir, flags: given })
+    const member = new MemberProcess({ name, program, location, dataDir, flags: memberFlags })
     members.push(member)
     return member
   }
@@ -118,7 +135,7 @@ async function newCluster(options: ClusterOptions): Promise<ProcessCluster> {
         ETCDCTL_ENDPOINTS: endpoints,
         ETCDCTL_COMMAND_TIMEOUT: '30s',
       }
-      return (await promisify(execFile)('etcdctl', [...args], { env, timeout: becomesTrueMs }))
+      return (await promisify(execFile)('etcdctl', [...args], { env, timeout: waitTimeoutMs }))
         .stdout
     },
     async [Symbol.asyncDispose]() {
@@ -128,22 +145,22 @@ async function newCluster(options: ClusterOptions): Promise<ProcessCluster> {
   }
 }
 
-async function loopback(scheme: string): Promise<Place> {
+async function loopbackLocation(scheme: string): Promise<MemberLocation> {
   const [port = 0, peerPort = 0] = await freePorts(2)
   const endpoint = `127.0.0.1:${port}`
   const peerUrl = `${scheme}://127.0.0.1:${peerPort}`
   return { endpoint, clientUrl: `http://${endpoint}`, peerUrl }
 }
 
-interface ProcessAt {
+interface MemberProcessOptions {
   name: string
   program: Program
-  place: Place
+  location: MemberLocation
   dataDir: string
   flags: readonly string[]
 }
 
-class Process implements ClusterMember {
+class MemberProcess implements ClusterMember {
   readonly name: string
   readonly program: Program
   readonly endpoint: string
@@ -153,25 +170,28 @@ class Process implements ClusterMember {
   readonly log: string[] = []
   readonly #flags: readonly string[]
   readonly #within: readonly string[]
-  /** Of the last start, which the next one repeats unless it is given others. */
+  /** The flags of the last start, which the next start reuses by default. */
   #lastFlags: readonly string[] = []
   #child: ChildProcess | undefined
-  /** Resolves when it has ended and all of its log has been read, which comes later. */
+  /**
+   * Resolves when the process has exited and its whole log has been read, which happens after the
+   * exit.
+   */
   #closed: Promise<unknown> = Promise.resolve()
 
-  constructor({ name, program, place, dataDir, flags }: ProcessAt) {
+  constructor({ name, program, location, dataDir, flags }: MemberProcessOptions) {
     this.name = name
     this.program = program
-    this.endpoint = place.endpoint
-    this.clientUrl = place.clientUrl
-    this.peerUrl = place.peerUrl
-    this.#within = place.within ?? []
+    this.endpoint = location.endpoint
+    this.clientUrl = location.clientUrl
+    this.peerUrl = location.peerUrl
+    this.#within = location.within ?? []
     this.dataDir = dataDir
     this.#flags = flags
   }
 
   get isRunning(): boolean {
-    return this.#child !== undefined && !hasEnded(this.#child)
+    return this.#child !== undefined && !hasExited(this.#child)
   }
 
   async start(flags: readonly string[] = this.#lastFlags): Promise<void> {
@@ -200,7 +220,7 @@ class Process implements ClusterMember {
       listen(child.stderr, /"msg":"serving client (traffic|requests)/)
       child.on('error', reject)
       const limit = () => reject(new Error(`${this.name} does not serve:\n${this.tail}`))
-      setTimeout(limit, becomesTrueMs).unref()
+      setTimeout(limit, waitTimeoutMs).unref()
       child.on('close', (code) =>
         reject(new Error(`${this.name} ended with ${code}:\n${this.tail}`)),
       )
@@ -210,7 +230,7 @@ class Process implements ClusterMember {
   async stop(signal: NodeJS.Signals = 'SIGTERM'): Promise<number | null> {
     const child = this.#child
     if (child === undefined) return null
-    if (!hasEnded(child)) child.kill(signal)
+    if (!hasExited(child)) child.kill(signal)
     await this.#closed
     return child.exitCode
   }
@@ -236,40 +256,45 @@ class Process implements ClusterMember {
     if (this.program === 'etcd') {
       return this.#run(['etcd', '--logger=zap', ...flags], { PATH: process.env.PATH })
     }
-    return this.#run([...programWords(), 'server', ...flags], {})
+    return this.#run([...programArgv(), 'server', ...flags], {})
   }
 
-  #run(words: readonly string[], env: NodeJS.ProcessEnv): ChildProcess {
-    const [file = '', ...args] = [...this.#within, ...words]
+  #run(argv: readonly string[], env: NodeJS.ProcessEnv): ChildProcess {
+    const [file = '', ...args] = [...this.#within, ...argv]
     return spawn(file, args, { env, stdio: ['ignore', 'pipe', 'pipe'] })
   }
 }
 
-const hasEnded = (child: ChildProcess): boolean =>
+const hasExited = (child: ChildProcess): boolean =>
   child.exitCode !== null || child.signalCode !== null
 
-/** How often a member is asked again for what is to become true. */
-const askAgainMs = 50
-/** Ends what hangs; on a busy machine a start or an election may take many times its usual time. */
-const becomesTrueMs = 60_000
+/** The interval at which `eventually` polls. */
+const pollIntervalMs = 50
+/**
+ * This limit only stops hangs. On a busy machine a start or an election can take many times longer
+ * than usual.
+ */
+const waitTimeoutMs = 60_000
 
-/** Asks again and again until the answer is not undefined; a refusal counts as undefined. */
-export async function eventually<T>(what: string, ask: () => Promise<T | undefined>): Promise<T> {
-  const untilMs = performance.now() + becomesTrueMs
-  let last: unknown
+/**
+ * Calls `poll` until it returns something other than undefined. A rejection counts as undefined.
+ */
+export async function eventually<T>(what: string, poll: () => Promise<T | undefined>): Promise<T> {
+  const untilMs = performance.now() + waitTimeoutMs
+  let lastError: unknown
   while (performance.now() < untilMs) {
     try {
-      const answer = await ask()
-      if (answer !== undefined) return answer
+      const result = await poll()
+      if (result !== undefined) return result
     } catch (error) {
-      last = error
+      lastError = error
     }
-    await new Promise((resolve) => setTimeout(resolve, askAgainMs))
+    await new Promise((resolve) => setTimeout(resolve, pollIntervalMs))
   }
-  throw new Error(`it did not come to be: ${what}`, { cause: last })
+  throw new Error(`timed out waiting for: ${what}`, { cause: lastError })
 }
 
-/** Calls the work with a connection to this member alone. */
+/** Calls `work` with a connection to this member only. */
 export async function withMember<T>(
   { endpoint }: Pick<ClusterMember, 'endpoint'>,
   work: (connection: Connection) => Promise<T>,
@@ -278,40 +303,42 @@ export async function withMember<T>(
   return await work(connection)
 }
 
-const askTimeout = { deadlineMs: 5_000 }
+const callOptions = { deadlineMs: 5_000 }
 
-/** What is needed to ask a member, whatever it runs in. */
-export type Reachable = Pick<ClusterMember, 'endpoint' | 'isRunning'>
+/** The fields needed to query a member, whether or not it is a separate process. */
+export type ReachableMember = Pick<ClusterMember, 'endpoint' | 'isRunning'>
 
-/** The one that a member takes for the leader, of those given. */
-export async function leaderOf<M extends Reachable>(members: readonly M[]): Promise<M> {
-  return eventually('a leader that the others know', async () => {
+/** Waits until the running members agree on a leader among them, and returns it. */
+export async function waitForLeader<M extends ReachableMember>(members: readonly M[]): Promise<M> {
+  return eventually('a leader that all members agree on', async () => {
     const running = members.filter(({ isRunning }) => isRunning)
-    const answers = await Promise.all(
+    const responses = await Promise.all(
       running.map((member) =>
-        withMember(member, ({ maintenance }) => maintenance.status(askTimeout)),
+        withMember(member, ({ maintenance }) => maintenance.status(callOptions)),
       ),
     )
-    const leaders = new Set(answers.map(({ leader }) => leader))
+    const leaders = new Set(responses.map(({ leader }) => leader))
     const [leader] = leaders
     if (leaders.size !== 1 || leader === '0') return undefined
-    const at = answers.findIndex(({ header }) => header?.member_id === leader)
+    const at = responses.findIndex(({ header }) => header?.member_id === leader)
     return running[at]
   })
 }
 
-/** The same revision and the same hash on all of them. @returns the hash */
-export async function sameHash(members: readonly Pick<Reachable, 'endpoint'>[]): Promise<number> {
+/** Waits until all members report the same revision and hash, and returns the hash. */
+export async function waitForSameHash(
+  members: readonly Pick<ReachableMember, 'endpoint'>[],
+): Promise<number> {
   return eventually('equal hashes', async () => {
-    const answers = await Promise.all(
+    const responses = await Promise.all(
       members.map((member) =>
-        withMember(member, ({ maintenance }) => maintenance.hashKV({ revision: '0' }, askTimeout)),
+        withMember(member, ({ maintenance }) => maintenance.hashKV({ revision: '0' }, callOptions)),
       ),
     )
-    const kinds = answers.map(({ header, hash, compact_revision: compacted }) => {
+    const summaries = responses.map(({ header, hash, compact_revision: compacted }) => {
       return `${header?.revision} ${hash} ${compacted}`
     })
-    if (new Set(kinds).size === 1) return answers[0]?.hash
-    throw new Error(kinds.join(' | '))
+    if (new Set(summaries).size === 1) return responses[0]?.hash
+    throw new Error(summaries.join(' | '))
   })
 }

@@ -1,34 +1,37 @@
-// control-group.ts: a limit of memory as a container has it: a control group of Linux, for servers
-// that a test starts. Only root may make one, and not in every container.
+// This module creates a Linux control group (cgroup) that limits the memory of a test's servers, as
+// a container would. Only root can create one, and not in every container.
 import { mkdirSync, rmdirSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 
 export interface ControlGroup extends Disposable {
-  /** A process joins by writing its number into this file. */
+  /** A process joins the group by writing its PID to this file. */
   readonly processesFile: string
 }
 
-/** Where version 1 and version 2 keep groups, and the file that holds the limit. */
-const kinds = [
+/** The root directory and the memory limit file of cgroup v1 and v2. */
+const cgroupVersions = [
   { root: '/sys/fs/cgroup/memory', limitFile: 'memory.limit_in_bytes' },
   { root: '/sys/fs/cgroup', limitFile: 'memory.max' },
 ]
 
-/** Undefined where the machine allows none. It ends when no process is left in it. */
-export function memoryGroup(bytes: number): ControlGroup | undefined {
-  for (const { root, limitFile } of kinds) {
+/**
+ * Creates a group with a memory limit, or returns undefined if the machine does not allow it.
+ * Dispose of it only after its processes have exited.
+ */
+export function createMemoryGroup(bytes: number): ControlGroup | undefined {
+  for (const { root, limitFile } of cgroupVersions) {
     const dir = path.join(root, `tsctl-test-${process.pid}-${bytes}`)
     try {
       mkdirSync(dir)
     } catch {
       continue
     }
-    const end = () => rmdirSync(dir)
+    const remove = () => rmdirSync(dir)
     try {
       writeFileSync(path.join(dir, limitFile), String(bytes), { flag: 'r+' })
-      return { processesFile: path.join(dir, 'cgroup.procs'), [Symbol.dispose]: end }
+      return { processesFile: path.join(dir, 'cgroup.procs'), [Symbol.dispose]: remove }
     } catch {
-      end()
+      remove()
     }
   }
   return undefined

@@ -1,22 +1,25 @@
-// cutting-proxy.ts: a TCP proxy that breaks connections: all of them when cut() is called, or each
-// one after a number of bytes from the server that a seed decides. A cut is a reset: both ends
-// lose what was on its way, as when a machine goes away.
+// This TCP proxy breaks connections: all of them when `cut()` is called, or each one after a chosen
+// number of bytes from the server. It breaks them with a TCP reset, so both ends lose the data in
+// flight, as when a machine fails.
 import { once } from 'node:events'
 import net from 'node:net'
 
 export interface CuttingProxyOptions {
   target: { host: string; port: number }
-  /** How many bytes from the server the next connection may carry; undefined: no limit. */
+  /**
+   * Returns how many bytes from the server the next connection may carry, or undefined for no
+   * limit.
+   */
   nextLimitBytes?: () => number | undefined
 }
 
 export interface CuttingProxy {
   readonly port: number
-  /** Connections that were accepted so far. */
+  /** The number of connections accepted so far. */
   readonly connectionCount: number
-  /** Breaks every connection there is. */
+  /** Resets all open connections. */
   cut(): void
-  /** Breaks everything and accepts nothing until resume(). */
+  /** Resets all open connections, and every new one until `resume()` is called. */
   refuse(): void
   resume(): void
   [Symbol.asyncDispose](): Promise<void>
@@ -47,11 +50,11 @@ export async function startCuttingProxy(options: CuttingProxyOptions): Promise<C
     }
     client.pipe(upstream)
     upstream.on('data', (data) => {
-      // The bytes up to the limit still arrive: the cut falls inside a frame.
-      const passed = data.subarray(0, Math.min(left, data.length))
-      left -= passed.length
-      if (left === 0) client.write(passed, cutBoth)
-      else if (!client.write(passed)) {
+      // The bytes up to the limit are still delivered, so the cut falls inside a frame.
+      const forwarded = data.subarray(0, Math.min(left, data.length))
+      left -= forwarded.length
+      if (left === 0) client.write(forwarded, cutBoth)
+      else if (!client.write(forwarded)) {
         upstream.pause()
         client.once('drain', () => upstream.resume())
       }
@@ -84,7 +87,7 @@ export async function startCuttingProxy(options: CuttingProxyOptions): Promise<C
   }
 }
 
-/** Numbers in [0, limit) that depend on the seed alone (mulberry32). */
+/** Returns a deterministic generator (mulberry32) of integers in [0, limit). */
 export function seededRandom(seed: number): (limit: number) => number {
   let state = seed >>> 0
   return (limit) => {

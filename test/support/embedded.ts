@@ -1,6 +1,6 @@
-// embedded.ts: the bundled server for a test: one call starts it in this process, on a free port,
-// with its data in a temporary directory that goes away with it. When it is closed, what it left
-// behind is looked at: the database must be sound, and no file and no timer may be left open.
+// This module starts the bundled server inside the test process, on a free port and with a
+// temporary data directory. When the server stops, it checks that the database is consistent and
+// that no file or timer was left open.
 import { cp, mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
@@ -14,44 +14,51 @@ import { checkDatabase } from '../../src/storage/bbolt/check.js'
 import { freePorts } from './free-ports.js'
 
 export interface EmbeddedOptions {
-  /** In memory nothing is kept; on disk, the default, a directory is. */
+  /**
+   * With 'memory' nothing is persisted. With 'disk', the default, the server uses a data directory.
+   */
   storage?: 'disk' | 'memory'
-  /** An existing data directory, which stays; else a temporary one. */
+  /**
+   * An existing data directory, which is not removed afterwards. The default is a temporary one.
+   */
   dataDir?: string
   config?: Partial<ServerConfig>
-  /** Stands in for the machine's. */
+  /** Replaces the system clock. */
   clock?: Clock
   files?: Files
 }
 
-export interface Embedded {
+export interface EmbeddedServer {
   /** 127.0.0.1:PORT */
   readonly endpoint: string
   readonly port: number
   readonly server: Server
   readonly dataDir: string
-  /** member/snap/db */
+  /** The path of member/snap/db in the data directory. */
   readonly dbFile: string
-  /** Log lines so far, each one JSON. */
+  /** The log lines so far, each a JSON object. */
   readonly log: readonly string[]
   /** Stops cleanly and starts again on the same data and port. */
   restart(): Promise<void>
-  /** Stops cleanly and checks what is left; the directory stays until the end of the block. */
+  /**
+   * Stops cleanly and checks the database and open resources. The directory remains until disposal.
+   */
   stop(): Promise<void>
   [Symbol.asyncDispose](): Promise<void>
 }
 
-export async function startEmbedded(options: EmbeddedOptions = {}): Promise<Embedded> {
+export async function startEmbedded(options: EmbeddedOptions = {}): Promise<EmbeddedServer> {
   const isTemporary = options.dataDir === undefined && options.storage !== 'memory'
   const parent = isTemporary ? await mkdtemp(path.join(tmpdir(), 'embedded-')) : undefined
   const dataDir = options.dataDir ?? path.join(parent ?? '/nowhere', 'data')
   const dbFile = path.join(dataDir, 'member/snap/db')
   const log: string[] = []
-  const watched = watchedPlatform(
+  const tracker = trackingPlatform(
     options,
     lineLog('debug', (line) => log.push(line), systemClock.wall),
   )
-  // At a port of the system's choice somebody else may be as soon as this server has stopped.
+  // Reserve a port, because another process could take a system-assigned one as soon as this server
+  // stops.
   const [port] = await freePorts(1)
   const config = serverConfig({
     listenClientUrls: [`http://127.0.0.1:${port}`],
@@ -66,13 +73,13 @@ export async function startEmbedded(options: EmbeddedOptions = {}): Promise<Embe
     server = undefined
     if (stopping === undefined) return
     await stopping.close()
-    watched.checkNothingOpen()
+    tracker.checkNothingOpen()
     if (options.storage === 'memory') return
-    const { findings } = await checkDatabase(dbFile, { files: watched.platform.files })
+    const { findings } = await checkDatabase(dbFile, { files: tracker.platform.files })
     if (findings.length > 0) throw new Error(`${dbFile} is damaged: ${findings.join('\n')}`)
   }
   async function start(): Promise<void> {
-    server = await startServer(config, watched.platform)
+    server = await startServer(config, tracker.platform)
   }
   const running = (): Server => {
     if (server === undefined) throw new Error('the embedded server is stopped')
@@ -117,17 +124,17 @@ export async function startEmbedded(options: EmbeddedOptions = {}): Promise<Embe
 }
 
 /**
- * What a kill would leave of a directory that is in use. A file that is being written counts for
- * nothing, and may have another name before it is copied.
+ * Copies the data directory of a running server as a kill would leave it. Temporary files are
+ * skipped, because they do not count and may be renamed before they are copied.
  */
-export const copyInUse = (dataDir: string, copy: string): Promise<void> =>
+export const copyLiveDataDir = (dataDir: string, copy: string): Promise<void> =>
   cp(dataDir, copy, {
     recursive: true,
     filter: (name) => !/\.tmp(\.\d+)?$|tsctl\.lock$/.test(name),
   })
 
-/** A platform that knows which files are open and which timers tick. */
-function watchedPlatform({ clock = systemClock, files = systemFiles }: EmbeddedOptions, log: Log) {
+/** Returns a platform that tracks open files and running interval timers. */
+function trackingPlatform({ clock = systemClock, files = systemFiles }: EmbeddedOptions, log: Log) {
   const openFiles = new Map<FileHandle, string>()
   let tickerCount = 0
   const open: Files['open'] = async (file, mode) => {
@@ -137,7 +144,7 @@ function watchedPlatform({ clock = systemClock, files = systemFiles }: EmbeddedO
       return handle.close()
     }
     openFiles.set(handle, file)
-    return instead(handle, { close, [Symbol.asyncDispose]: close })
+    return withOverrides(handle, { close, [Symbol.asyncDispose]: close })
   }
   const every: Clock['every'] = (intervalMs, callback) => {
     const timer = clock.every(intervalMs, callback)
@@ -153,23 +160,23 @@ function watchedPlatform({ clock = systemClock, files = systemFiles }: EmbeddedO
   }
   return {
     platform: {
-      files: instead(files, { open }),
-      clock: instead(clock, { every }),
+      files: withOverrides(files, { open }),
+      clock: withOverrides(clock, { every }),
       random: systemRandom,
       log,
     },
     checkNothingOpen() {
       if (openFiles.size > 0) throw new Error(`left open: ${[...openFiles.values()].join(', ')}`)
-      if (tickerCount > 0) throw new Error(`${tickerCount} timers go on ticking`)
+      if (tickerCount > 0) throw new Error(`${tickerCount} timers are still running`)
     },
   }
 }
 
-/** The same thing with some of its methods replaced. */
-function instead<T extends object>(original: T, replaced: Partial<T>): T {
+/** Returns a proxy of `original` with some of its methods replaced. */
+function withOverrides<T extends object>(original: T, overrides: Partial<T>): T {
   return new Proxy(original, {
     get(target, name) {
-      if (Object.hasOwn(replaced, name)) return Reflect.get(replaced, name)
+      if (Object.hasOwn(overrides, name)) return Reflect.get(overrides, name)
       const value: unknown = Reflect.get(target, name)
       return typeof value === 'function' ? value.bind(target) : value
     },

@@ -1,8 +1,11 @@
-// error-code.ts: with which of etcd's errors something is refused.
+// This module lets a test find out which etcd error a function throws.
 import { EtcdError } from '../../src/protocol/etcd/rpc-errors.js'
 
-/** Undefined when nothing is thrown; what is no EtcdError is thrown on. */
-export function codeOf(act: () => unknown): string | undefined {
+/**
+ * Returns the code of the `EtcdError` that `act` throws, or undefined if it throws nothing. Other
+ * errors are rethrown.
+ */
+export function thrownErrorCode(act: () => unknown): string | undefined {
   try {
     act()
     return undefined

@@ -1,5 +1,5 @@
-// etcdctl-differences.ts: how the recorded texts of etcdctl 3.4.23 differ from those of 3.7.4,
-// which tsctl follows: one row a difference, with its reason.
+// This module lists how the recorded output of etcdctl 3.4.23 differs from that of 3.7.4, which
+// tsctl follows. Each entry is one difference with its reason.
 
 export interface RecordedCommand {
   file: string
@@ -9,16 +9,19 @@ export interface RecordedCommand {
 
 export interface Difference {
   reason: string
-  applies: (one: RecordedCommand) => boolean
+  applies: (command: RecordedCommand) => boolean
   change: (text: string) => string
 }
 
 const commandOf = ({ argv }: RecordedCommand): string => argv.slice(0, 2).join(' ')
 
-/** Why 3.7.4 prints something else, and what. Each must change at least one recorded text. */
+/**
+ * The changes that turn recorded output into that of 3.7.4. Each must change at least one recorded
+ * text.
+ */
 export const differences: readonly Difference[] = [
   {
-    reason: 'watch in JSON tells the reason of a cancellation',
+    reason: 'watch in JSON includes the reason of a cancellation',
     applies: ({ argv, format }) => argv[0] === 'watch' && format === 'json',
     change: (text) => text.replace(/("Created":(true|false))}/g, '$1,"CancelReason":""}'),
   },
@@ -33,7 +36,7 @@ export const differences: readonly Difference[] = [
     change: (text) => text.replace('"Revision" : 0\n', ''),
   },
   {
-    reason: 'txn in JSON uses the proto names for the answers inside',
+    reason: 'txn in JSON uses the proto names for the nested responses',
     applies: ({ argv, format }) => argv[0] === 'txn' && format === 'json',
     change: (text) =>
       text.replace(
@@ -47,7 +50,7 @@ export const differences: readonly Difference[] = [
     change: (text) => text.replace('\\u0008', '\\b').replace('\\u000c', '\\f'),
   },
   {
-    // The bytes of such a name are gone once it is decoded; newer servers refuse it anyway.
+    // The bytes of such a name are lost when it is decoded. Newer servers reject it anyway.
     reason: 'names are valid UTF-8, in JSON',
     applies: ({ file, format }) => file === 'names.json' && format === 'json',
     change: (text) => text.replace('bad\\ufffd\\ufffdname', 'bad\ufffd\ufffdname'),
@@ -59,16 +62,16 @@ export const differences: readonly Difference[] = [
   },
   {
     reason: 'the alarm line has no space at its end',
-    applies: (one) => one.argv[0] === 'alarm' && one.format === 'simple',
+    applies: (command) => command.argv[0] === 'alarm' && command.format === 'simple',
     change: (text) => text.replace(/ \n/g, '\n'),
   },
   {
     reason: 'alarm in fields shows an absent header as zeros instead of dying',
-    applies: (one) => commandOf(one) === 'alarm list' && one.format === 'fields',
+    applies: (command) => commandOf(command) === 'alarm list' && command.format === 'fields',
     change: () => '"ClusterID" : 0\n"MemberID" : 0\n"RaftTerm" : 0\n',
   },
 ]
 
-/** Tables that etcdctl refuses and tsctl draws. */
-export const drawnHere =
+/** Matches the commands for which tsctl supports the table format and etcdctl does not. */
+export const extraTableCommands =
   /^(get|watch|lease (list|grant|timetolive|keep-alive)|(user|role) (get|list)|alarm list)\b/

@@ -1,5 +1,5 @@
-// fake-bucket.ts: a bucket in memory, whose users can be killed at any request. What a killed one
-// had asked for last is done or not, and nothing after it.
+// `FakeBucket` is an in-memory bucket whose clients can be killed at any request. The last request
+// of a killed client may or may not take effect, and no later one does.
 import type { Bucket } from '../../src/data/s3/bucket.js'
 import { BucketError } from '../../src/data/s3/errors.js'
 import { Upload } from '../../src/data/s3/upload.js'
@@ -9,20 +9,23 @@ export class FakeBucket {
   readonly objects = new Map<string, Buffer>()
   readonly #random: (limit: number) => number
   #changesLeft = Number.POSITIVE_INFINITY
-  #boot = 0
+  #generation = 0
 
   constructor({ random }: { random: (limit: number) => number }) {
     this.#random = random
   }
 
-  /** Lets that many more changes happen; the next one happens or not, and then all fail. */
+  /**
+   * Allows this many more changes. The next change may or may not take effect, and all later
+   * requests fail.
+   */
   powerFailsAfter(changes: number): void {
     this.#changesLeft = changes
   }
 
-  /** Whoever has used it before never reaches it again. */
+  /** Permanently disconnects all existing clients. */
   kill(): void {
-    this.#boot++
+    this.#generation++
   }
 
   crash(): void {
@@ -30,16 +33,17 @@ export class FakeBucket {
     this.#changesLeft = Number.POSITIVE_INFINITY
   }
 
-  /** For one process. */
-  user(): Bucket {
-    const boot = this.#boot
+  /** Returns a client of the bucket for one simulated process. */
+  newClient(): Bucket {
+    const generation = this.#generation
     const { objects } = this
-    const ask = async (): Promise<void> => {
+    const roundTrip = async (): Promise<void> => {
       await new Promise(setImmediate)
-      if (boot !== this.#boot || this.#changesLeft < 0) throw new PowerFailure('no power')
+      if (generation !== this.#generation || this.#changesLeft < 0)
+        throw new PowerFailure('no power')
     }
     const change = async (work: () => void): Promise<void> => {
-      await ask()
+      await roundTrip()
       const isLast = --this.#changesLeft < 0
       if (!isLast || this.#random(2) === 0) work()
       if (isLast) throw new PowerFailure('no power')
@@ -50,19 +54,19 @@ export class FakeBucket {
     const bucket: Bucket = {
       name: 's3://fake',
       async list(prefix) {
-        await ask()
+        await roundTrip()
         return [...objects]
           .filter(([name]) => name.startsWith(prefix) && !name.slice(prefix.length).includes('/'))
           .map(([name, { length: size }]) => ({ name, size }))
           .sort((a, b) => (a.name < b.name ? -1 : 1))
       },
       async stat(name) {
-        await ask()
+        await roundTrip()
         const size = objects.get(name)?.length
         return size === undefined ? undefined : { name, size }
       },
       async read(name, from, to) {
-        await ask()
+        await roundTrip()
         return objects.get(name)?.subarray(from, to) ?? fail('ENOENT', name)
       },
       write: (name, content, { ifAbsent = false } = {}) =>
@@ -77,13 +81,13 @@ export class FakeBucket {
       async remove(names) {
         for (const name of names) await change(() => objects.delete(name))
       },
-      abortUploads: ask,
+      abortUploads: roundTrip,
     }
     return bucket
   }
 }
 
-/** For what reads files of this machine alone. */
+/** A bucket opener that always fails, for tests that read only local files. */
 export const noBucket = async (name: string): Promise<never> => {
   throw new Error(`${name} is not there`)
 }

@@ -1,5 +1,6 @@
-// fake-disk.ts: files and directories of fake-files.ts, each with what readers see, what is surely
-// on disk, and the changes between the two. afterCrash() says what is found after a power failure.
+// This module holds the files and directories of `FakeFiles`. Each tracks what readers see, what is
+// durable on disk, and the unsynced changes between the two. `afterCrash()` returns the state after
+// a power failure.
 
 const sectorBytes = 512
 
@@ -23,15 +24,15 @@ export class FakeDir {
   }
 
   afterCrash(random: Random): FakeDir {
-    const kept = this.#unsynced.slice(0, random(this.#unsynced.length + 1))
-    const survived = new FakeDir()
-    survived.entries = new Map(this.#synced)
-    for (const change of kept) apply(change, survived.entries)
-    for (const [name, entry] of survived.entries) {
-      survived.entries.set(name, entry.afterCrash(random))
+    const survivingChanges = this.#unsynced.slice(0, random(this.#unsynced.length + 1))
+    const survivor = new FakeDir()
+    survivor.entries = new Map(this.#synced)
+    for (const change of survivingChanges) apply(change, survivor.entries)
+    for (const [name, entry] of survivor.entries) {
+      survivor.entries.set(name, entry.afterCrash(random))
     }
-    survived.sync()
-    return survived
+    survivor.sync()
+    return survivor
   }
 }
 
@@ -46,8 +47,8 @@ type FileChange = { kind: 'write'; data: Buffer; at: number } | { kind: 'truncat
 
 export class FakeFile {
   readonly inode: bigint
-  #content = new Content()
-  #synced = new Content()
+  #content = new FileContent()
+  #synced = new FileContent()
   #unsynced: FileChange[] = []
 
   constructor(inode: bigint) {
@@ -81,11 +82,12 @@ export class FakeFile {
   }
 
   afterCrash(random: Random): FakeFile {
-    const survived = new FakeFile(this.inode)
+    const survivor = new FakeFile(this.inode)
     const content = this.#synced.copy()
-    // Nothing, everything, or some of it: the first two would be rare among coin tosses.
-    const mood = random(3)
-    const keeps = () => mood === 1 || (mood === 2 && random(2) === 1)
+    // Keep no changes, all changes or a random subset. Independent coin tosses would rarely produce
+    // the first two.
+    const mode = random(3)
+    const keeps = () => mode === 1 || (mode === 2 && random(2) === 1)
     for (const change of this.#unsynced) {
       if (change.kind === 'truncate') {
         if (keeps()) content.truncate(change.length)
@@ -95,13 +97,16 @@ export class FakeFile {
         }
       }
     }
-    survived.#content = content
-    survived.#synced = content.copy()
-    return survived
+    survivor.#content = content
+    survivor.#synced = content.copy()
+    return survivor
   }
 }
 
-/** As much of a write as `bytesMax` allows, all of it or up to the end of a sector. */
+/**
+ * Returns the part of a write that fits in `bytesMax`: all of it, or a prefix that ends at a sector
+ * boundary.
+ */
 export function wholeSectors(data: Buffer, at: number, bytesMax: number): Buffer {
   if (bytesMax >= data.length) return data
   return data.subarray(0, Math.max(0, bytesMax - ((at + bytesMax) % sectorBytes)))
@@ -116,8 +121,8 @@ function* sectorsOf(data: Buffer, at: number): Generator<{ data: Buffer; at: num
   }
 }
 
-/** Bytes of a file; what lies between those written and the length reads as zeros. */
-class Content {
+/** The bytes of a file. Ranges within its length that were never written read as zeros. */
+class FileContent {
   length = 0
   #bytes = Buffer.alloc(0)
 
@@ -145,8 +150,8 @@ class Content {
     this.length = length
   }
 
-  copy(): Content {
-    const copy = new Content()
+  copy(): FileContent {
+    const copy = new FileContent()
     copy.length = this.length
     copy.#bytes = Buffer.from(this.#bytes)
     return copy

@@ -1,26 +1,25 @@
-// fake-files.ts: a file system in memory that forgets on a crash what was not synced.
+// `FakeFiles` is an in-memory file system that loses unsynced data in a crash.
 //
-// Each file has the bytes that readers see and the bytes that are surely on disk; between them
-// stands the list of changes since the last sync. crash() decides for each of these changes, by
-// the seed, how much of it had reached the disk on its own:
+// Each file has the bytes that readers see, the bytes that are durable, and the list of changes
+// since the last sync. `crash()` uses the seed to decide how much of each change reached the disk:
 //
-//     write       any subset of its 512-byte sectors; the length grows as far as they reach
-//     truncate    or not
-//     rename, create, remove in a directory    the first so many since its last syncDir
+//     write       any subset of its 512-byte sectors; the file grows to cover them
+//     truncate    applied or not
+//     rename, create, remove in a directory    a prefix of those since its last syncDir
 //
-// A write that ends early, for lack of space or power, has taken whole sectors. What was synced
-// survives always. Handles opened before a crash are dead after it. Nothing is kept for lengths
-// that were never written, so preallocated files cost no memory.
+// A write that is cut short by a full disk or a power failure writes whole sectors. Synced data
+// always survives. Handles opened before a crash are invalid after it. Ranges that were never
+// written are not stored, so preallocated files use no memory.
 import path from 'node:path'
 import type { FileHandle, FileStat, Files, OpenMode } from '../../src/platform/files.js'
 import { FakeDir, FakeFile, wholeSectors } from './fake-disk.js'
 
 export interface FakeFilesOptions {
-  /** A whole number in [0, limit). Decides what survives a crash. */
+  /** Returns an integer in [0, limit). It decides what survives a crash. */
   random: (limit: number) => number
 }
 
-/** Numbers that only the seed decides (mulberry32). */
+/** Returns a deterministic generator (mulberry32) of integers in [0, limit). */
 export function seededRandom(seed: number): (limit: number) => number {
   let state = seed | 0
   return (limit) => {
@@ -31,21 +30,21 @@ export function seededRandom(seed: number): (limit: number) => number {
   }
 }
 
-/** Thrown by every operation between powerFailsAfter() coming due and crash(). */
+/** Thrown by every operation from the failure scheduled by `powerFailsAfter()` until `crash()`. */
 export class PowerFailure extends Error {
   override readonly name = 'PowerFailure'
 }
 
 export class FakeFiles implements Files {
-  /** How often each kind of call was made; a test may set them back to zero. */
+  /** The number of calls of each kind. A test may reset them to zero. */
   readonly counts = { reads: 0, writes: 0, syncs: 0, dirSyncs: 0 }
-  /** Bytes that writes may still take; sparse and overwritten bytes count too. */
+  /** The remaining free space. Sparse and overwritten bytes consume it too. */
   spaceBytes = Number.POSITIVE_INFINITY
-  /** Called before each sync of a file; what it throws is the sync's failure. */
+  /** Called before each file sync. If it throws, the sync fails with that error. */
   onSync: (file: string) => void | Promise<void> = () => {}
   readonly #random: (limit: number) => number
   #root = new FakeDir()
-  #powerLeft = Number.POSITIVE_INFINITY
+  #changesUntilFailure = Number.POSITIVE_INFINITY
   #boot = 0
   #inodes = 1n
 
@@ -53,48 +52,51 @@ export class FakeFiles implements Files {
     this.#random = random
   }
 
-  /** Lets that many more changes happen; the next one happens in part, and then all fail. */
+  /**
+   * Allows this many more changes. The next change is applied partially, and all later operations
+   * fail.
+   */
   powerFailsAfter(changes: number): void {
-    this.#powerLeft = changes
+    this.#changesUntilFailure = changes
   }
 
   get hasPower(): boolean {
-    return this.#powerLeft >= 0
+    return this.#changesUntilFailure >= 0
   }
 
-  /** The machine stops and starts again: what was not synced is lost, or partly kept. */
+  /** Simulates a reboot. Unsynced changes are lost or partially kept. */
   crash(): void {
     this.#boot++
-    this.#powerLeft = Number.POSITIVE_INFINITY
+    this.#changesUntilFailure = Number.POSITIVE_INFINITY
     this.#root = this.#root.afterCrash(this.#random)
   }
 
   async open(file: string, mode: OpenMode): Promise<FileHandle> {
-    this.#needPower()
+    this.#requirePower()
     const { dir, name } = this.#parentOf(file)
-    const found = dir.entries.get(name)
-    if (found instanceof FakeDir) throw failure('EISDIR', 'illegal operation on a directory', file)
+    const entry = dir.entries.get(name)
+    if (entry instanceof FakeDir) throw fsError('EISDIR', 'illegal operation on a directory', file)
     if (mode !== 'create') {
-      if (found === undefined) throw notFound(file)
-      return this.#handle(file, found)
+      if (entry === undefined) throw notFound(file)
+      return this.#handle(file, entry)
     }
-    if (found !== undefined) throw failure('EEXIST', 'file already exists', file)
+    if (entry !== undefined) throw fsError('EEXIST', 'file already exists', file)
     this.#change()
-    const made = new FakeFile(this.#inodes++)
-    dir.change([[name, made]])
-    return this.#handle(file, made)
+    const newFile = new FakeFile(this.#inodes++)
+    dir.change([[name, newFile]])
+    return this.#handle(file, newFile)
   }
 
   async readFile(file: string): Promise<Buffer> {
-    this.#needPower()
-    const found = this.#file(file)
-    const content = Buffer.alloc(found.length)
-    found.read(content, 0)
+    this.#requirePower()
+    const entry = this.#file(file)
+    const content = Buffer.alloc(entry.length)
+    entry.read(content, 0)
     return content
   }
 
   async list(dir: string): Promise<string[]> {
-    this.#needPower()
+    this.#requirePower()
     const names = [...this.#dir(dir).entries.keys()]
     return names.sort((a, b) => Buffer.compare(Buffer.from(a), Buffer.from(b)))
   }
@@ -104,27 +106,27 @@ export class FakeFiles implements Files {
   }
 
   async stat(file: string): Promise<FileStat | undefined> {
-    this.#needPower()
-    const found = this.#find(file)
-    if (found === undefined) return undefined
-    if (found instanceof FakeDir) {
+    this.#requirePower()
+    const entry = this.#find(file)
+    if (entry === undefined) return undefined
+    if (entry instanceof FakeDir) {
       return { isDirectory: true, isFile: false, size: 0, mode: 0o700, inode: 0n }
     }
-    const { length: size, inode } = found
+    const { length: size, inode } = entry
     return { isDirectory: false, isFile: true, size, mode: 0o600, inode }
   }
 
-  /** There are no links. */
+  /** This file system has no symbolic links. */
   async realPath(file: string): Promise<string> {
     return path.resolve('/', file)
   }
 
   async makeDir(dir: string): Promise<void> {
-    this.#needPower()
+    this.#requirePower()
     let at = this.#root
-    for (const name of partsOf(dir)) {
+    for (const name of pathSegments(dir)) {
       let next = at.entries.get(name)
-      if (next instanceof FakeFile) throw failure('ENOTDIR', 'not a directory', dir)
+      if (next instanceof FakeFile) throw fsError('ENOTDIR', 'not a directory', dir)
       if (next === undefined) {
         this.#change()
         next = new FakeDir()
@@ -135,14 +137,14 @@ export class FakeFiles implements Files {
   }
 
   async rename(from: string, to: string): Promise<void> {
-    this.#needPower()
+    this.#requirePower()
     const source = this.#parentOf(from)
     const target = this.#parentOf(to)
     const moved = source.dir.entries.get(source.name)
     if (moved === undefined) throw notFound(from)
     const replaced = target.dir.entries.get(target.name)
     if (replaced instanceof FakeDir && replaced.entries.size > 0) {
-      throw failure('ENOTEMPTY', 'directory not empty', to)
+      throw fsError('ENOTEMPTY', 'directory not empty', to)
     }
     if (source.dir !== target.dir) throw new Error('renames between directories are not modelled')
     this.#change()
@@ -153,7 +155,7 @@ export class FakeFiles implements Files {
   }
 
   async remove(file: string): Promise<void> {
-    this.#needPower()
+    this.#requirePower()
     if (this.#find(file) === undefined) return
     this.#change()
     const { dir, name } = this.#parentOf(file)
@@ -161,19 +163,19 @@ export class FakeFiles implements Files {
   }
 
   async syncDir(dir: string): Promise<void> {
-    this.#needPower()
-    const found = this.#dir(dir)
+    this.#requirePower()
+    const entry = this.#dir(dir)
     this.#change()
     this.counts.dirSyncs++
-    found.sync()
+    entry.sync()
   }
 
   #handle(name: string, file: FakeFile): FileHandle {
     const boot = this.#boot
     let isOpen = true
     const check = () => {
-      this.#needPower()
-      if (!isOpen) throw failure('EBADF', 'bad file descriptor', name)
+      this.#requirePower()
+      if (!isOpen) throw fsError('EBADF', 'bad file descriptor', name)
       if (boot !== this.#boot) throw new PowerFailure(`${name} was opened before the crash`)
     }
     return {
@@ -193,7 +195,7 @@ export class FakeFiles implements Files {
         file.write(fitting, position)
         this.spaceBytes -= fitting.length
         if (fitting.length < data.length) {
-          throw failure('ENOSPC', 'no space left on device', name)
+          throw fsError('ENOSPC', 'no space left on device', name)
         }
       },
       sync: async () => {
@@ -214,7 +216,7 @@ export class FakeFiles implements Files {
         return file.length
       },
       close: async () => {
-        if (!isOpen) throw failure('EBADF', 'bad file descriptor', name)
+        if (!isOpen) throw fsError('EBADF', 'bad file descriptor', name)
         isOpen = false
       },
       [Symbol.asyncDispose]() {
@@ -223,14 +225,14 @@ export class FakeFiles implements Files {
     }
   }
 
-  #needPower(): void {
+  #requirePower(): void {
     if (!this.hasPower) throw new PowerFailure('the power is off')
   }
 
-  /** Counts a change; the one at which the power fails happens as `partly` says. */
-  #change(partly: () => void = () => {}): void {
-    if (this.#powerLeft-- > 0) return
-    partly()
+  /** Counts a change. If the power fails during this change, calls `applyPartially` and throws. */
+  #change(applyPartially: () => void = () => {}): void {
+    if (this.#changesUntilFailure-- > 0) return
+    applyPartially()
     throw new PowerFailure('the power went off')
   }
 
@@ -239,22 +241,22 @@ export class FakeFiles implements Files {
   }
 
   #dir(dir: string): FakeDir {
-    const found = this.#find(dir)
-    if (found === undefined) throw notFound(dir)
-    if (found instanceof FakeFile) throw failure('ENOTDIR', 'not a directory', dir)
-    return found
+    const entry = this.#find(dir)
+    if (entry === undefined) throw notFound(dir)
+    if (entry instanceof FakeFile) throw fsError('ENOTDIR', 'not a directory', dir)
+    return entry
   }
 
   #file(file: string): FakeFile {
-    const found = this.#find(file)
-    if (found === undefined) throw notFound(file)
-    if (found instanceof FakeDir) throw failure('EISDIR', 'illegal operation on a directory', file)
-    return found
+    const entry = this.#find(file)
+    if (entry === undefined) throw notFound(file)
+    if (entry instanceof FakeDir) throw fsError('EISDIR', 'illegal operation on a directory', file)
+    return entry
   }
 
   #find(file: string): FakeFile | FakeDir | undefined {
     let at: FakeFile | FakeDir | undefined = this.#root
-    for (const name of partsOf(file)) {
+    for (const name of pathSegments(file)) {
       if (!(at instanceof FakeDir)) return undefined
       at = at.entries.get(name)
     }
@@ -262,10 +264,10 @@ export class FakeFiles implements Files {
   }
 }
 
-const partsOf = (file: string): string[] => file.split('/').filter((part) => part !== '')
+const pathSegments = (file: string): string[] => file.split('/').filter((part) => part !== '')
 
-function failure(code: string, reason: string, file: string): Error {
+function fsError(code: string, reason: string, file: string): Error {
   return Object.assign(new Error(`${code}: ${reason}, '${file}'`), { code })
 }
 
-const notFound = (file: string): Error => failure('ENOENT', 'no such file or directory', file)
+const notFound = (file: string): Error => fsError('ENOENT', 'no such file or directory', file)

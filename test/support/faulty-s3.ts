@@ -1,24 +1,27 @@
-// faulty-s3.ts: stands between a client and an S3 server, and does what networks and busy servers
-// do. What is signed stays as it was.
+// This proxy sits between a client and an S3 server and injects the faults of networks and
+// overloaded servers. It leaves the signed parts of a request unchanged.
 import http from 'node:http'
 import type { AddressInfo } from 'node:net'
 
 /**
- * `lost`: the request is carried out, and the answer says that it was not. `cut`: it is carried
- * out, and no answer comes. A number: it is answered with that status, and not carried out.
+ * With `lost`, the request is executed but the response reports a failure. With `cut`, it is
+ * executed and no response is sent. With a number, it is not executed and the response has that
+ * HTTP status.
  */
 export type Fault = 'none' | 'lost' | 'cut' | number
 
 export interface FaultyS3 {
   readonly endpoint: string
-  /** Decides about each request; undefined: none has a fault. */
+  /** Chooses the fault for each request. If undefined, no faults are injected. */
   fault: ((request: http.IncomingMessage) => Fault) | undefined
-  /** Requests by their method, and the bytes that came with them. */
+  /**
+   * The number of requests for each HTTP method, and the total size of their bodies under `bytes`.
+   */
   readonly counts: Record<string, number>
   [Symbol.asyncDispose](): Promise<void>
 }
 
-const codes: Readonly<Record<number, string>> = {
+const errorCodesByStatus: Readonly<Record<number, string>> = {
   400: 'ExpiredToken',
   403: 'InvalidAccessKeyId',
   503: 'SlowDown',
@@ -35,19 +38,21 @@ export async function startFaultyS3(target: string): Promise<FaultyS3> {
     const fault = faulty.fault?.(request) ?? 'none'
     if (typeof fault === 'number') {
       request.resume()
-      response.writeHead(fault).end(`<Error><Code>${codes[fault] ?? 'No'}</Code></Error>`)
+      response
+        .writeHead(fault)
+        .end(`<Error><Code>${errorCodesByStatus[fault] ?? 'No'}</Code></Error>`)
       return
     }
     const forwarded = http.request(
       new URL(url ?? '', target),
       { method, headers, agent },
-      (answer) => {
+      (upstreamResponse) => {
         if (fault === 'none') {
-          response.writeHead(answer.statusCode ?? 0, answer.headers)
-          answer.pipe(response)
+          response.writeHead(upstreamResponse.statusCode ?? 0, upstreamResponse.headers)
+          upstreamResponse.pipe(response)
           return
         }
-        answer.resume()
+        upstreamResponse.resume()
         if (fault === 'cut') response.destroy()
         else response.writeHead(500).end('<Error><Code>InternalError</Code></Error>')
       },

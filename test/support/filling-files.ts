@@ -1,5 +1,5 @@
-// filling-files.ts: the machine's files on a disk that can be full: until there is room again, no
-// write takes anything more, as on a file system whose last block is taken.
+// This module wraps a file system so that a test can simulate a full disk. While `isFull` is set,
+// every write fails with ENOSPC.
 import type { FileHandle, Files } from '../../src/platform/files.js'
 
 export interface FillingFiles extends Files {

@@ -1,33 +1,34 @@
-// free-ports.ts: ports for servers that must be told theirs before they start, or have to come back
-// to them. They are taken from below those that the system gives to clients, or to whoever asks for
-// port 0: such a one may have gone to somebody else before the server is there. Test files, and
-// runs of the tests, go side by side; so that none takes what another has been given, the UDP port
-// of the same number is held for as long as the process lives. Nothing here speaks UDP.
+// This module allocates ports for servers that need to know their port before they start, or that
+// restart on the same port. The ports are below the ephemeral range, because another process could
+// take an ephemeral port before the server binds it.
+//
+// Test files and test runs execute in parallel. To reserve a TCP port against them, this process
+// holds the UDP port of the same number until it exits. No UDP traffic is sent.
 import { randomInt } from 'node:crypto'
 import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
 import net from 'node:net'
 
 const portMin = 10_000
-/** Clusters of the library begin here (sdk/test-server/ports.ts). */
+/** The port range of the SDK's test clusters starts here. */
 const portEnd = 20_000
 
-/** So that those who run side by side seldom meet. */
+/** A random starting point makes collisions between parallel runs rare. */
 let next = randomInt(portMin, portEnd)
 
-/** All different, free, and nobody else's. */
+/** Returns distinct free ports that are reserved for this process. */
 export async function freePorts(count: number): Promise<number[]> {
   const ports: number[] = []
   while (ports.length < count) {
     const port = next
     next = port + 1 < portEnd ? port + 1 : portMin
-    if ((await isReserved(port)) && (await isFree(port))) ports.push(port)
+    if ((await tryReserve(port)) && (await isFree(port))) ports.push(port)
   }
   return ports
 }
 
-/** Whether it is ours from now on. */
-async function isReserved(port: number): Promise<boolean> {
+/** Tries to reserve the port for this process and returns whether that succeeded. */
+async function tryReserve(port: number): Promise<boolean> {
   const socket = createSocket('udp4').unref()
   try {
     socket.bind({ port, address: '127.0.0.1', exclusive: true })

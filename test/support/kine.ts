@@ -1,6 +1,7 @@
-// kine.ts: answers as kine does, the etcd of k3s, which keeps keys in SQL. ORIGIN: what kine 0.17.8
-// on SQLite answered to the same calls. It names no member, leader or quota, refuses a limit for a
-// single key, finds nothing in a range without an end, and has no alarms and no free transactions.
+// This fake server imitates kine, the SQL-backed etcd replacement of k3s. ORIGIN: the responses of
+// kine 0.17.8 on SQLite to the same calls. It reports no member ID, leader or quota, rejects a
+// limit on a single key, returns nothing for an open-ended range, and supports neither alarms nor
+// arbitrary transactions.
 import {
   MemberListResponse,
   RangeRequest,
@@ -9,8 +10,8 @@ import {
 } from '../../src/protocol/etcd/gen/rpc.js'
 import { type FakeServer, startFakeServer, status } from '../connection/fake-server.js'
 
-export async function startKine(pairs: Readonly<Record<string, string>>): Promise<FakeServer> {
-  const all = Object.entries(pairs).sort(([a], [b]) => (a < b ? -1 : 1))
+export async function startKine(keyValues: Readonly<Record<string, string>>): Promise<FakeServer> {
+  const all = Object.entries(keyValues).sort(([a], [b]) => (a < b ? -1 : 1))
   let endpoint = ''
   const server = await startFakeServer({
     unary: {
@@ -44,16 +45,16 @@ function range(
     throw status('unimplemented', 'limit is not implemented by kine')
   }
   const isWhole = key === '\0' && end === '\0' && revision === '0'
-  const found = all.filter(([name]) =>
+  const matches = all.filter(([name]) =>
     end === '' ? name === key : isWhole || (name >= (key ?? '') && name < (end ?? '')),
   )
-  const kvs = found.map(([name, value]) => ({
+  const kvs = matches.map(([name, value]) => ({
     key: Buffer.from(name),
     value: Buffer.from(value),
     mod_revision: '3',
     create_revision: '3',
     version: '1',
   }))
-  const answer = { header: { revision: '9' }, count: String(kvs.length), kvs: isCount ? [] : kvs }
-  return RangeResponse.encode(RangeResponse.fromPartial(answer)).finish()
+  const response = { header: { revision: '9' }, count: String(kvs.length), kvs: isCount ? [] : kvs }
+  return RangeResponse.encode(RangeResponse.fromPartial(response)).finish()
 }

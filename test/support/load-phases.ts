@@ -1,40 +1,39 @@
-// load-phases.ts: the phases of the load, each with the load that it makes and what it measures
-// of the server. A phase fails when a watcher was told anything but the truth, or a lease did not
-// do as it was told.
+// This module defines the phases of the load test. Each phase generates one kind of load and
+// measures the server. A phase fails if a watcher receives incorrect events or a lease misbehaves.
 import { cpuSeconds } from '../../bench/processes.js'
 import {
-  Account,
   compact,
   deleteAll,
   grantAll,
-  type Interval,
   KeepAlive,
+  type KeyInterval,
   LoadClient,
   revokeAll,
   WatchCall,
   type Write,
+  WriteLog,
   writeAll,
 } from './load.js'
 
-export interface Load {
+export interface LoadSize {
   readonly watchers: number
   readonly leases: number
   readonly writes: number
 }
 
-export interface Figure {
+export interface Measurement {
   readonly value: number
   readonly unit: string
   readonly digits: number
 }
 
-/** By what they are figures of. */
-export type Figures = Record<string, Figure>
+/** Measurements, keyed by their description. */
+export type Measurements = Record<string, Measurement>
 
-export interface Target {
+export interface LoadTarget {
   readonly port: number
   readonly pid: number
-  /** What the server holds now, after it had the chance to let go. */
+  /** Returns the server's memory use after it has had a chance to release memory. */
   memoryBytes(): Promise<number>
 }
 
@@ -43,52 +42,52 @@ const inFlight = 128
 const padding = 'v'.repeat(100)
 
 export async function measureLoad(
-  target: Target,
-  load: Load,
-  note: (line: string) => void,
-): Promise<Figures> {
-  const figures: Figures = {}
+  target: LoadTarget,
+  load: LoadSize,
+  log: (line: string) => void,
+): Promise<Measurements> {
+  const measurements: Measurements = {}
   await settle(target)
-  const levelBytes = await target.memoryBytes()
+  const baselineBytes = await target.memoryBytes()
   const phases = [holdPhase, sameKeyPhase, oneCallPhase, rangesPhase, keepAlivePhase, expiryPhase]
   for (const phase of phases) {
-    Object.assign(figures, await phase(target, load, note))
+    Object.assign(measurements, await phase(target, load, log))
     await settle(target)
     const bytes = await target.memoryBytes()
-    note(`${phase.name} is over; memory after a compaction: ${mebibytes(bytes)} MiB`)
-    figures['memory after the last compaction'] = memory(bytes)
+    log(`${phase.name} is over; memory after a compaction: ${mebibytes(bytes)} MiB`)
+    measurements['memory after the last compaction'] = memory(bytes)
   }
-  return { ...figures, 'memory after the first compaction': memory(levelBytes) }
+  return { ...measurements, 'memory after the first compaction': memory(baselineBytes) }
 }
 
 const mebibytes = (bytes: number): string => (bytes / 2 ** 20).toFixed(1)
-const memory = (bytes: number): Figure => ({ value: bytes / 2 ** 20, unit: 'MiB', digits: 1 })
+const memory = (bytes: number): Measurement => ({ value: bytes / 2 ** 20, unit: 'MiB', digits: 1 })
 
-/** Runs on connections that are closed at its end, however it ends. */
-async function connected<T>(
-  { port }: Target,
-  run: (client: LoadClient, account: Account) => Promise<T>,
+/** Calls `run` with new connections and closes them afterwards, even if it fails. */
+async function withClient<T>(
+  { port }: LoadTarget,
+  run: (client: LoadClient, writeLog: WriteLog) => Promise<T>,
 ): Promise<T> {
   const client = new LoadClient(port, connections)
   try {
-    return await run(client, new Account())
+    return await run(client, new WriteLog())
   } finally {
     await client.close()
   }
 }
 
-/** The same thousand keys each time, and a compaction. */
-function settle(target: Target): Promise<void> {
-  return connected(target, async (client, account) => {
+/** Brings the server to a baseline state by writing the same thousand keys and compacting. */
+function settle(target: LoadTarget): Promise<void> {
+  return withClient(target, async (client, writeLog) => {
     const write = (number: number) => ({ key: `level/${number}`, value: padding })
-    await writeAll(client, account, { count: 1000, inFlight, write })
-    await compact(client, account)
+    await writeAll(client, writeLog, { count: 1000, inFlight, write })
+    await compact(client, writeLog)
   })
 }
 
-/** Seconds of the server's processor and of the wall clock while it runs. */
+/** Returns the server's CPU time and the wall-clock time that `run` takes, in seconds. */
 async function timed(
-  { pid }: Target,
+  { pid }: LoadTarget,
   run: () => Promise<void>,
 ): Promise<{ cpu: number; wall: number }> {
   const [cpu, wall] = [cpuSeconds(pid), performance.now()]
@@ -96,184 +95,198 @@ async function timed(
   return { cpu: cpuSeconds(pid) - cpu, wall: (performance.now() - wall) / 1000 }
 }
 
-function check(calls: readonly WatchCall[]): void {
+function checkWatchers(calls: readonly WatchCall[]): void {
   for (const call of calls) {
     for (const watched of call.watched) {
-      const fault = watched.fault()
+      const fault = watched.findMismatch()
       if (fault !== undefined) throw new Error(fault)
     }
   }
 }
 
-const microseconds = (seconds: number): Figure => ({ value: seconds * 1e6, unit: 'us', digits: 1 })
-const perSecond = (value: number): Figure => ({ value, unit: '/s', digits: 0 })
+const microseconds = (seconds: number): Measurement => ({
+  value: seconds * 1e6,
+  unit: 'us',
+  digits: 1,
+})
+const perSecond = (value: number): Measurement => ({ value, unit: '/s', digits: 0 })
 
-/** Prefixes over which the writes of the first phase go. */
+/** The number of prefixes over which the first phase spreads its writes. */
 const prefixCount = 100
-const keysAPrefix = 100
-/** Each twentieth write is a deletion. */
+const keysPerPrefix = 100
+/** Every twentieth write is a deletion. */
 const deletionStride = 20
 
 const prefixName = (prefix: number): string => `hold/${String(prefix).padStart(3, '0')}/`
-const prefixInterval = (prefix: number): Interval => ({
+const prefixInterval = (prefix: number): KeyInterval => ({
   key: prefixName(prefix),
   end: prefixName(prefix).replace(/.$/, '0'),
 })
-const everything: Interval = { key: 'hold/', end: 'hold0' }
+const everything: KeyInterval = { key: 'hold/', end: 'hold0' }
 
 function holdWrite(number: number): Write & { lease?: bigint } {
-  const keyCount = prefixCount * keysAPrefix
-  const place = (number * 4099) % keyCount
-  const key = `${prefixName(place % prefixCount)}${Math.floor(place / prefixCount)}`
+  const keyCount = prefixCount * keysPerPrefix
+  const index = (number * 4099) % keyCount
+  const key = `${prefixName(index % prefixCount)}${Math.floor(index / prefixCount)}`
   const isDeletion = number >= keyCount && number % deletionStride === 0
   if (isDeletion) return { key, value: undefined }
   return { key, value: `${number} ${padding}` }
 }
 
-/** Half of them on calls of their own, half fifty to a call. */
-async function openHolders(
+/** Opens `count` watchers: half on a stream each, and half in groups of fifty per stream. */
+async function openHoldWatchers(
   client: LoadClient,
-  account: Account,
+  writeLog: WriteLog,
   count: number,
 ): Promise<WatchCall[]> {
   const intervals = Array.from({ length: count }, (_, at) => prefixInterval(at % prefixCount))
-  const own = intervals.slice(0, count / 2).map((interval) => [interval])
+  const dedicated = intervals.slice(0, count / 2).map((interval) => [interval])
   const shared = intervals.slice(count / 2)
-  const calls = [...own]
+  const calls = [...dedicated]
   for (let at = 0; at < shared.length; at += 50) calls.push(shared.slice(at, at + 50))
   const open: WatchCall[] = []
-  for (const call of calls) open.push(await WatchCall.open(client, account, call))
+  for (const call of calls) open.push(await WatchCall.open(client, writeLog, call))
   return open
 }
 
 /**
- * Watchers and leases are held while all writes pass. Each lease has a key, and is renewed about
- * once a second. One watcher of everything does not read until the others have been told all.
+ * Keeps watchers and leases open during all writes. Each lease has a key and is renewed about once
+ * a second. One watcher of all keys does not read until the others have received all events.
  */
-function holdPhase(target: Target, load: Load, note: (line: string) => void): Promise<Figures> {
-  return connected(target, async (client, account) => {
+function holdPhase(
+  target: LoadTarget,
+  load: LoadSize,
+  log: (line: string) => void,
+): Promise<Measurements> {
+  return withClient(target, async (client, writeLog) => {
     const slowClient = new LoadClient(target.port, 1)
     const ids = Array.from({ length: load.leases }, (_, at) => BigInt(at + 1))
     await grantAll(client, ids, 60)
     const keepAlive = new KeepAlive(client, ids, 10)
-    const calls = await openHolders(client, account, load.watchers)
-    const slow = await WatchCall.open(slowClient, account, [everything])
-    calls.push(await WatchCall.open(client, account, [everything]))
+    const calls = await openHoldWatchers(client, writeLog, load.watchers)
+    const slow = await WatchCall.open(slowClient, writeLog, [everything])
+    calls.push(await WatchCall.open(client, writeLog, [everything]))
     for (const call of calls) call.read()
-    let isOver = false
+    let isDone = false
     let rounds = 0
     const renewals = renewUntil(keepAlive, () => {
       rounds++
-      return isOver
+      return isDone
     })
     const write = (number: number) => {
-      const made = holdWrite(number)
-      return made.value === undefined ? made : { ...made, lease: ids[number % ids.length] ?? 0n }
+      const baseWrite = holdWrite(number)
+      return baseWrite.value === undefined
+        ? baseWrite
+        : { ...baseWrite, lease: ids[number % ids.length] ?? 0n }
     }
     const { cpu, wall } = await timed(target, async () => {
-      await writeAll(client, account, { count: load.writes, inFlight, write })
-      await Promise.all(calls.map((call) => call.complete(account)))
+      await writeAll(client, writeLog, { count: load.writes, inFlight, write })
+      await Promise.all(calls.map((call) => call.complete(writeLog)))
     })
-    isOver = true
+    isDone = true
     await renewals
-    note(`the others were told all, the slow one ${slow.watched[0]?.count}; it begins to read`)
+    log(`the others were told all, the slow one ${slow.watched[0]?.count}; it begins to read`)
     slow.read()
-    await slow.complete(account)
-    check([...calls, slow])
+    await slow.complete(writeLog)
+    checkWatchers([...calls, slow])
     for (const call of [...calls, slow]) call.close()
     await revokeAll(client, ids)
     keepAlive.close()
     await slowClient.close()
     return {
-      'held: writes': perSecond(account.size / wall),
-      'held: processor time a write': microseconds(cpu / account.size),
+      'held: writes': perSecond(writeLog.size / wall),
+      'held: processor time a write': microseconds(cpu / writeLog.size),
       'held: renewals': perSecond((rounds * load.leases) / wall),
     }
   })
 }
 
-async function renewUntil(keepAlive: KeepAlive, isOver: () => boolean): Promise<void> {
+async function renewUntil(keepAlive: KeepAlive, isDone: () => boolean): Promise<void> {
   for (;;) {
     const gone = await keepAlive.round()
     if (gone.length > 0) throw new Error(`${gone.length} leases are gone in spite of renewals`)
-    if (isOver()) return
+    if (isDone()) return
     await new Promise((resolve) => setTimeout(resolve, 1000))
   }
 }
 
-/** Events that a phase with all watchers on one key hands out. */
+/** The number of events delivered in a phase in which all watchers watch one key. */
 const fanOutEvents = 300_000
 
-/** All watchers watch the same key, each on a call of its own. */
-function sameKeyPhase(target: Target, { watchers }: Load): Promise<Figures> {
+/** All watchers watch the same key, each on its own stream. */
+function sameKeyPhase(target: LoadTarget, { watchers }: LoadSize): Promise<Measurements> {
   return fanOut(
     target,
     Array.from({ length: watchers }, () => 1),
-  ).then((figure) => ({
-    'one key, a call each: an event': figure,
+  ).then((measurement) => ({
+    'one key, a call each: an event': measurement,
   }))
 }
 
-/** The same on one call, as clients of etcd do it that share a connection. */
-function oneCallPhase(target: Target, { watchers }: Load): Promise<Figures> {
-  return fanOut(target, [watchers]).then((figure) => ({ 'one key, one call: an event': figure }))
+/** All watchers watch the same key on one stream, as etcd clients that share a connection do. */
+function oneCallPhase(target: LoadTarget, { watchers }: LoadSize): Promise<Measurements> {
+  return fanOut(target, [watchers]).then((measurement) => ({
+    'one key, one call: an event': measurement,
+  }))
 }
 
-/** The processor time of an event; `calls`: how many watchers each call has. */
-function fanOut(target: Target, calls: readonly number[]): Promise<Figure> {
-  return connected(target, async (client, account) => {
+/** Measures the CPU time per event. `calls` holds the number of watchers on each stream. */
+function fanOut(target: LoadTarget, calls: readonly number[]): Promise<Measurement> {
+  return withClient(target, async (client, writeLog) => {
     const interval = { key: 'fan', end: 'fao' }
     const open: WatchCall[] = []
     for (const count of calls) {
-      open.push(await WatchCall.open(client, account, Array(count).fill(interval)))
+      open.push(await WatchCall.open(client, writeLog, Array(count).fill(interval)))
     }
     for (const call of open) call.read()
     const watchers = calls.reduce((sum, count) => sum + count, 0)
     const count = Math.ceil(fanOutEvents / watchers)
     const write = (number: number) => ({ key: 'fan', value: `${number} ${padding}` })
     const { cpu } = await timed(target, async () => {
-      await writeAll(client, account, { count, inFlight: 4, write })
-      await Promise.all(open.map((call) => call.complete(account)))
+      await writeAll(client, writeLog, { count, inFlight: 4, write })
+      await Promise.all(open.map((call) => call.complete(writeLog)))
     })
-    check(open)
+    checkWatchers(open)
     for (const call of open) call.close()
     return microseconds(cpu / (count * watchers))
   })
 }
 
-/** Writes of the phase with ranges, and as many without watchers before it. */
+/** The number of writes in the ranges phase, made once without watchers and once with them. */
 const rangeWrites = 20_000
-/** Keys of one range, and how many of its keys the next one does not have. */
+/** The number of keys in a range, and the offset from one range to the next. */
 const rangeKeys = 50
 const rangeStep = 10
 
-/** Ranges that overlap: each key lies in five of them. */
-function rangesPhase(target: Target, { watchers }: Load): Promise<Figures> {
-  const name = (place: number): string => `range/${String(place).padStart(6, '0')}`
+/** Watches overlapping ranges, so that each key is in five of them. */
+function rangesPhase(target: LoadTarget, { watchers }: LoadSize): Promise<Measurements> {
+  const name = (index: number): string => `range/${String(index).padStart(6, '0')}`
   const keyCount = watchers * rangeStep
   const write = (number: number) => ({
     key: name((number * 4099) % keyCount),
     value: `${number} ${padding}`,
   })
-  return connected(target, async (client, account) => {
+  return withClient(target, async (client, writeLog) => {
     const options = { count: rangeWrites, inFlight, write }
-    const bare = await timed(target, () => writeAll(client, account, options))
-    const told = new Account()
+    const unwatched = await timed(target, () => writeAll(client, writeLog, options))
+    const watchedLog = new WriteLog()
     const intervals = Array.from({ length: watchers }, (_, at) => ({
       key: name(at * rangeStep),
       end: name(at * rangeStep + rangeKeys),
     }))
-    const calls = await Promise.all(intervals.map((each) => WatchCall.open(client, told, [each])))
+    const calls = await Promise.all(
+      intervals.map((each) => WatchCall.open(client, watchedLog, [each])),
+    )
     for (const call of calls) call.read()
     const watched = await timed(target, async () => {
-      await writeAll(client, told, options)
-      await Promise.all(calls.map((call) => call.complete(told)))
+      await writeAll(client, watchedLog, options)
+      await Promise.all(calls.map((call) => call.complete(watchedLog)))
     })
-    check(calls)
+    checkWatchers(calls)
     for (const call of calls) call.close()
     await deleteAll(client, { key: 'range/', end: 'range0' })
     return {
-      'ranges: processor time a write, unwatched': microseconds(bare.cpu / rangeWrites),
+      'ranges: processor time a write, unwatched': microseconds(unwatched.cpu / rangeWrites),
       'ranges: processor time a write, watched': microseconds(watched.cpu / rangeWrites),
     }
   })
@@ -281,9 +294,9 @@ function rangesPhase(target: Target, { watchers }: Load): Promise<Figures> {
 
 const keepAliveRounds = 10
 
-/** Renewals as fast as they are answered, over ten calls. */
-function keepAlivePhase(target: Target, { leases }: Load): Promise<Figures> {
-  return connected(target, async (client) => {
+/** Renews leases over ten streams as fast as the server responds. */
+function keepAlivePhase(target: LoadTarget, { leases }: LoadSize): Promise<Measurements> {
+  return withClient(target, async (client) => {
     const ids = Array.from({ length: leases }, (_, at) => BigInt(at + 1))
     await grantAll(client, ids, 600)
     const keepAlive = new KeepAlive(client, ids, 10)
@@ -300,25 +313,28 @@ function keepAlivePhase(target: Target, { leases }: Load): Promise<Figures> {
   })
 }
 
-/** Long enough to give every lease its key before the first one ends, on a busy machine too. */
+/**
+ * This is long enough to attach a key to every lease before the first one expires, even on a busy
+ * machine.
+ */
 const expiryTtlSeconds = 30
 
-/** Leases that nobody renews, each with a key, end together; a watcher is told of every key. */
-function expiryPhase(target: Target, { leases }: Load): Promise<Figures> {
-  return connected(target, async (client, account) => {
+/** Lets leases with one key each expire together, while a watcher receives every deletion. */
+function expiryPhase(target: LoadTarget, { leases }: LoadSize): Promise<Measurements> {
+  return withClient(target, async (client, writeLog) => {
     const ids = Array.from({ length: leases }, (_, at) => BigInt(at + 1))
     await grantAll(client, ids, expiryTtlSeconds)
     const interval = { key: 'expiry/', end: 'expiry0' }
-    const call = await WatchCall.open(client, account, [interval])
+    const call = await WatchCall.open(client, writeLog, [interval])
     call.read()
     const write = (number: number) => ({
       key: `expiry/${number}`,
       value: padding,
       lease: ids[number] ?? 0n,
     })
-    await writeAll(client, account, { count: leases, inFlight, write })
-    await call.told(leases + 1)
-    const { cpu, wall } = await timed(target, () => call.told(2 * leases))
+    await writeAll(client, writeLog, { count: leases, inFlight, write })
+    await call.waitForEvents(leases + 1)
+    const { cpu, wall } = await timed(target, () => call.waitForEvents(2 * leases))
     call.close()
     return {
       'expiry: leases revoked': perSecond(leases / wall),

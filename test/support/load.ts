@@ -1,8 +1,9 @@
-// load.ts: many watchers, many leases and many writes against one server, ours or another, with an
-// exact account of them: what was written at which revision, and what each watcher was told.
+// This module drives many watchers, leases and writes against one server (the bundled one or
+// another). It records what was written at each revision and what each watcher received.
 //
-// The account is made of the answers to the writes alone. A watcher is right when it was told every
-// write of its interval, from the revision at which it began, once and in order, and nothing else.
+// The `WriteLog` is built only from the responses to the writes. A watcher is correct if it
+// received every write in its key interval since its start revision, exactly once and in order, and
+// nothing else.
 import {
   CompactionRequest,
   DeleteRangeRequest,
@@ -19,7 +20,7 @@ import {
 import type { Channel, ClientStream } from '../../src/protocol/grpc/client/channel.js'
 import { openPlainChannel } from './open-plain-channel.js'
 
-/** Several connections to one server, taken in turn. */
+/** A pool of connections to one server, used round-robin. */
 export class LoadClient {
   readonly #channels: readonly Channel[]
   #next = 0
@@ -41,18 +42,19 @@ export class LoadClient {
   }
 
   #channel(): Channel {
-    return this.#channels[this.#next++ % this.#channels.length] as Channel // at least one
+    // The pool is never empty.
+    return this.#channels[this.#next++ % this.#channels.length] as Channel
   }
 }
 
 export interface Write {
   readonly key: string
-  /** undefined: the key was deleted. */
+  /** Undefined if the key was deleted. */
   readonly value: string | undefined
 }
 
-/** Every write that was answered, by its revision. */
-export class Account {
+/** All acknowledged writes, indexed by revision. */
+export class WriteLog {
   readonly #writes = new Map<number, Write>()
   readonly #expected = new Map<string, readonly number[]>()
 
@@ -64,17 +66,17 @@ export class Account {
     return this.#writes.get(revision)
   }
 
-  note(revision: number, write: Write): void {
+  record(revision: number, write: Write): void {
     if (this.#writes.has(revision)) throw new Error(`two writes were given revision ${revision}`)
     this.#writes.set(revision, write)
     this.#expected.clear()
   }
 
   /** Revisions of all writes in [key, end), in order. */
-  revisionsIn({ key, end }: Interval): readonly number[] {
+  revisionsIn({ key, end }: KeyInterval): readonly number[] {
     const name = `${key}\n${end}`
-    const known = this.#expected.get(name)
-    if (known !== undefined) return known
+    const cached = this.#expected.get(name)
+    if (cached !== undefined) return cached
     const found = [...this.#writes].filter(([, write]) => key <= write.key && write.key < end)
     const revisions = found.map(([revision]) => revision).sort((a, b) => a - b)
     this.#expected.set(name, revisions)
@@ -82,36 +84,38 @@ export class Account {
   }
 }
 
-/** [key, end), of keys in ASCII. */
-export interface Interval {
+/** The range [key, end) of ASCII keys. */
+export interface KeyInterval {
   readonly key: string
   readonly end: string
 }
 
-/** What one watcher was told. */
-export class Watched {
-  readonly interval: Interval
-  readonly #account: Account
+/** Records the events that one watcher received. */
+export class WatchRecorder {
+  readonly interval: KeyInterval
+  readonly #account: WriteLog
   readonly #revisions: number[] = []
   readonly #writes: Write[] = []
-  /** Anything else than events that came after the watcher was created. */
+  /** The reason, if the server canceled the watcher after creating it. */
   canceled: string | undefined
 
-  constructor(interval: Interval, account: Account) {
+  constructor(interval: KeyInterval, writeLog: WriteLog) {
     this.interval = interval
-    this.#account = account
+    this.#account = writeLog
   }
 
   get count(): number {
     return this.#revisions.length
   }
 
-  /** Told of that revision or a later one; 0 is before all. */
-  isAt(revision: number): boolean {
+  /**
+   * Returns whether the watcher has received this revision or a later one. It is always true for 0.
+   */
+  hasReached(revision: number): boolean {
     return (this.#revisions.at(-1) ?? 0) >= revision
   }
 
-  note({ events, canceled, cancel_reason, compact_revision }: WatchResponse): void {
+  record({ events, canceled, cancel_reason, compact_revision }: WatchResponse): void {
     if (canceled) this.canceled = `${cancel_reason} (compacted at ${compact_revision})`
     for (const { type, kv } of events) {
       this.#revisions.push(Number(kv?.mod_revision))
@@ -120,55 +124,60 @@ export class Watched {
     }
   }
 
-  /** The first thing that is wrong with what it was told, against all that was written. */
-  fault(): string | undefined {
+  /**
+   * Describes the first mismatch between the received events and the writes, or returns undefined.
+   */
+  findMismatch(): string | undefined {
     const { key, end } = this.interval
     const name = `the watcher of [${key}, ${end})`
     const expected = this.#account.revisionsIn(this.interval)
     if (this.canceled !== undefined) return `${name} was ended: ${this.canceled}`
     for (const [at, revision] of expected.entries()) {
       if (this.#revisions[at] !== revision) {
-        return `${name} was told of ${this.#revisions[at]} as number ${at}, not of ${revision}`
+        return `${name} received revision ${this.#revisions[at]} as event ${at}, expected ${revision}`
       }
-      const [told, written] = [this.#writes[at], this.#account.at(revision)]
-      if (told?.key !== written?.key || told?.value !== written?.value) {
-        return `${name} was told another write at ${revision}: ${told?.key} = ${told?.value}`
+      const [received, written] = [this.#writes[at], this.#account.at(revision)]
+      if (received?.key !== written?.key || received?.value !== written?.value) {
+        return `${name} received a different write at ${revision}: ${received?.key} = ${received?.value}`
       }
     }
     const excess = this.#revisions[expected.length]
-    return excess === undefined ? undefined : `${name} was told of ${excess} besides`
+    return excess === undefined ? undefined : `${name} received the unexpected revision ${excess}`
   }
 }
 
 interface Waiter {
-  /** Whether this watcher, which was just told something, is the last one that was waited for. */
-  isMetBy(watched: Watched): boolean
+  /** Called after `watched` has received a response. Returns whether the wait is now complete. */
+  isMetBy(watched: WatchRecorder): boolean
   resolve(): void
   reject(error: Error): void
 }
 
-/** One Watch call with any number of watchers. Nothing is read from it before read(). */
+/**
+ * One Watch stream with any number of watchers. No events are read from it until `read()` is
+ * called.
+ */
 export class WatchCall {
-  readonly watched: readonly Watched[]
+  readonly watched: readonly WatchRecorder[]
   readonly #stream: ClientStream
-  readonly #answers: AsyncIterator<Buffer>
-  #told = 0
+  readonly #responses: AsyncIterator<Buffer>
+  #eventCount = 0
   #isReading = false
   #waiters: Waiter[] = []
 
-  private constructor(stream: ClientStream, watched: readonly Watched[]) {
+  private constructor(stream: ClientStream, watched: readonly WatchRecorder[]) {
     this.#stream = stream
-    this.#answers = stream[Symbol.asyncIterator]()
+    this.#responses = stream[Symbol.asyncIterator]()
     this.watched = watched
   }
 
-  /** Resolves when all of them are created. */
+  /** Resolves when all watchers have been created. */
   static async open(
     client: Pick<LoadClient, 'stream'>,
-    account: Account,
-    intervals: readonly Interval[],
+    writeLog: WriteLog,
+    intervals: readonly KeyInterval[],
   ): Promise<WatchCall> {
-    const watched = intervals.map((interval) => new Watched(interval, account))
+    const watched = intervals.map((interval) => new WatchRecorder(interval, writeLog))
     const stream = client.stream('/etcdserverpb.Watch/Watch')
     const call = new WatchCall(stream, watched)
     for (const { key, end } of intervals) {
@@ -187,11 +196,11 @@ export class WatchCall {
     this.#isReading = true
     const read = async () => {
       while (this.#isReading) {
-        const answer = await this.#next()
-        const watched = this.watched[Number(answer.watch_id)]
-        if (watched === undefined) throw new Error(`nobody is watcher ${answer.watch_id}`)
-        watched.note(answer)
-        this.#told += answer.events.length
+        const response = await this.#next()
+        const watched = this.watched[Number(response.watch_id)]
+        if (watched === undefined) throw new Error(`unknown watcher ${response.watch_id}`)
+        watched.record(response)
+        this.#eventCount += response.events.length
         this.#wake(watched)
       }
     }
@@ -201,22 +210,22 @@ export class WatchCall {
     })
   }
 
-  /** Resolves when each of its watchers was told of the newest revision that concerns it. */
-  async complete(account: Account): Promise<void> {
+  /** Resolves when every watcher has received the newest revision in its interval. */
+  async complete(writeLog: WriteLog): Promise<void> {
     const open = new Map(
-      this.watched.map((each) => [each, account.revisionsIn(each.interval).at(-1) ?? 0]),
+      this.watched.map((each) => [each, writeLog.revisionsIn(each.interval).at(-1) ?? 0]),
     )
-    for (const [watched, revision] of open) if (watched.isAt(revision)) open.delete(watched)
+    for (const [watched, revision] of open) if (watched.hasReached(revision)) open.delete(watched)
     if (open.size === 0) return
-    await this.#met((watched) => {
-      if (watched.isAt(open.get(watched) ?? Number.POSITIVE_INFINITY)) open.delete(watched)
+    await this.#waitUntil((watched) => {
+      if (watched.hasReached(open.get(watched) ?? Number.POSITIVE_INFINITY)) open.delete(watched)
       return open.size === 0
     })
   }
 
-  /** Resolves when its watchers were told of so many events in all. */
-  async told(count: number): Promise<void> {
-    if (this.#told < count) await this.#met(() => this.#told >= count)
+  /** Resolves when the watchers have received `count` events in total. */
+  async waitForEvents(count: number): Promise<void> {
+    if (this.#eventCount < count) await this.#waitUntil(() => this.#eventCount >= count)
   }
 
   close(): void {
@@ -224,11 +233,11 @@ export class WatchCall {
     this.#stream.cancel()
   }
 
-  #met(isMetBy: Waiter['isMetBy']): Promise<void> {
+  #waitUntil(isMetBy: Waiter['isMetBy']): Promise<void> {
     return new Promise((resolve, reject) => this.#waiters.push({ isMetBy, resolve, reject }))
   }
 
-  #wake(watched: Watched): void {
+  #wake(watched: WatchRecorder): void {
     if (this.#waiters.length === 0) return
     this.#waiters = this.#waiters.filter((waiter) => {
       const isMet = waiter.isMetBy(watched)
@@ -238,7 +247,7 @@ export class WatchCall {
   }
 
   async #next(): Promise<WatchResponse> {
-    const { value, done } = await this.#answers.next()
+    const { value, done } = await this.#responses.next()
     if (done) throw new Error('the server ended a watch call')
     return WatchResponse.decode(value)
   }
@@ -247,32 +256,32 @@ export class WatchCall {
 export interface WriteOptions {
   readonly count: number
   readonly inFlight: number
-  /** Of the write with that number; `lease` 0n: none. */
+  /** Returns the write with this sequence number. A `lease` of 0n means no lease. */
   readonly write: (number: number) => Write & { lease?: bigint }
-  /** After each answer. */
+  /** Called after each response. */
   readonly onWritten?: (done: number) => void
 }
 
-/** Makes the writes, so many of them at a time, and puts them on the account. */
+/** Executes the writes, `inFlight` at a time, and records them in `writeLog`. */
 export async function writeAll(
   client: LoadClient,
-  account: Account,
+  writeLog: WriteLog,
   { count, inFlight, write, onWritten }: WriteOptions,
 ): Promise<void> {
   let next = 0
   let done = 0
   const work = async () => {
     while (next < count) {
-      const { lease = 0n, ...made } = write(next++)
-      const revision = await send(client, made, lease)
-      if (revision !== undefined) account.note(revision, made)
+      const { lease = 0n, ...keyValue } = write(next++)
+      const revision = await send(client, keyValue, lease)
+      if (revision !== undefined) writeLog.record(revision, keyValue)
       onWritten?.(++done)
     }
   }
   await Promise.all(Array.from({ length: inFlight }, work))
 }
 
-/** The revision of the write; undefined: there was nothing to delete. */
+/** Sends a write and returns its revision, or undefined if there was nothing to delete. */
 async function send(
   client: LoadClient,
   { key: name, value }: Write,
@@ -281,23 +290,23 @@ async function send(
   const key = Buffer.from(name)
   if (value === undefined) {
     const request = DeleteRangeRequest.encode(DeleteRangeRequest.fromPartial({ key })).finish()
-    const answer = await client.unary('/etcdserverpb.KV/DeleteRange', request)
-    const { header, deleted } = DeleteRangeResponse.decode(answer)
+    const response = await client.unary('/etcdserverpb.KV/DeleteRange', request)
+    const { header, deleted } = DeleteRangeResponse.decode(response)
     return deleted === '0' ? undefined : Number(header?.revision)
   }
-  const pair = { key, value: Buffer.from(value), lease: String(lease) }
-  const request = PutRequest.encode(PutRequest.fromPartial(pair)).finish()
+  const fields = { key, value: Buffer.from(value), lease: String(lease) }
+  const request = PutRequest.encode(PutRequest.fromPartial(fields)).finish()
   const { header } = PutResponse.decode(await client.unary('/etcdserverpb.KV/Put', request))
   return Number(header?.revision)
 }
 
-export async function deleteAll(client: LoadClient, { key, end }: Interval): Promise<void> {
+export async function deleteAll(client: LoadClient, { key, end }: KeyInterval): Promise<void> {
   const range = { key: Buffer.from(key), range_end: Buffer.from(end) }
   const request = DeleteRangeRequest.encode(DeleteRangeRequest.fromPartial(range)).finish()
   await client.unary('/etcdserverpb.KV/DeleteRange', request)
 }
 
-/** Leases that are granted or revoked at the same time. */
+/** The number of leases that are granted or revoked concurrently. */
 const leasesAtOnce = 64
 
 /** Grants a lease under each id. */
@@ -306,29 +315,32 @@ export async function grantAll(
   ids: readonly bigint[],
   ttlSeconds: number,
 ): Promise<void> {
-  await eachOf(ids, async (id) => {
-    const asked = LeaseGrantRequest.fromPartial({ ID: String(id), TTL: String(ttlSeconds) })
-    const request = LeaseGrantRequest.encode(asked).finish()
+  await forEachLease(ids, async (id) => {
+    const params = LeaseGrantRequest.fromPartial({ ID: String(id), TTL: String(ttlSeconds) })
+    const request = LeaseGrantRequest.encode(params).finish()
     await client.unary('/etcdserverpb.Lease/LeaseGrant', request)
   })
 }
 
-/** At the newest revision of the account; answered when the server has done it. */
-export async function compact(client: LoadClient, account: Account): Promise<void> {
-  const revision = String(account.revisionsIn({ key: '', end: '~' }).at(-1))
+/** Compacts at the newest revision in `writeLog` and waits for the physical compaction. */
+export async function compact(client: LoadClient, writeLog: WriteLog): Promise<void> {
+  const revision = String(writeLog.revisionsIn({ key: '', end: '~' }).at(-1))
   const request = CompactionRequest.encode({ revision, physical: true }).finish()
   await client.unary('/etcdserverpb.KV/Compact', request)
 }
 
-/** Revokes each of them, which deletes its keys. */
+/** Revokes the leases, which deletes their keys. */
 export async function revokeAll(client: LoadClient, ids: readonly bigint[]): Promise<void> {
-  await eachOf(ids, async (id) => {
+  await forEachLease(ids, async (id) => {
     const request = LeaseRevokeRequest.encode({ ID: String(id) }).finish()
     await client.unary('/etcdserverpb.Lease/LeaseRevoke', request)
   })
 }
 
-async function eachOf(ids: readonly bigint[], act: (id: bigint) => Promise<void>): Promise<void> {
+async function forEachLease(
+  ids: readonly bigint[],
+  act: (id: bigint) => Promise<void>,
+): Promise<void> {
   const queue = ids.values()
   const work = async () => {
     for (const id of queue) await act(id)
@@ -336,50 +348,50 @@ async function eachOf(ids: readonly bigint[], act: (id: bigint) => Promise<void>
   await Promise.all(Array.from({ length: leasesAtOnce }, work))
 }
 
-interface Share {
+interface KeepAliveShard {
   readonly stream: ClientStream
-  readonly answers: AsyncIterator<Buffer>
+  readonly responses: AsyncIterator<Buffer>
   readonly ids: readonly bigint[]
 }
 
-/** Renews leases over some keep-alive calls, which stay open. */
+/** Renews leases over several keep-alive streams, which stay open. */
 export class KeepAlive {
-  readonly #shares: Share[]
+  readonly #shards: KeepAliveShard[]
 
   constructor(client: LoadClient, ids: readonly bigint[], calls: number) {
-    this.#shares = Array.from({ length: calls }, (_, share) => {
+    this.#shards = Array.from({ length: calls }, (_, shard) => {
       const stream = client.stream('/etcdserverpb.Lease/LeaseKeepAlive')
-      const own = ids.filter((_id, at) => at % calls === share)
-      return { stream, answers: stream[Symbol.asyncIterator](), ids: own }
+      const shardIds = ids.filter((_id, at) => at % calls === shard)
+      return { stream, responses: stream[Symbol.asyncIterator](), ids: shardIds }
     })
   }
 
-  /** Renews each lease once; resolves with those that are gone. */
+  /** Renews each lease once and resolves with the IDs of those that no longer exist. */
   async round(): Promise<bigint[]> {
-    const gone = await Promise.all(this.#shares.map((share) => this.#roundOf(share)))
+    const gone = await Promise.all(this.#shards.map((shard) => this.#roundOf(shard)))
     return gone.flat()
   }
 
   close(): void {
-    for (const { stream } of this.#shares) stream.cancel()
+    for (const { stream } of this.#shards) stream.cancel()
   }
 
-  async #roundOf({ stream, answers, ids }: Share): Promise<bigint[]> {
-    const ask = async () => {
+  async #roundOf({ stream, responses, ids }: KeepAliveShard): Promise<bigint[]> {
+    const sendRequests = async () => {
       for (const id of ids) {
         await stream.write(LeaseKeepAliveRequest.encode({ ID: String(id) }).finish())
       }
     }
-    const asked = ask()
+    const sending = sendRequests()
     const gone: bigint[] = []
     for (const id of ids) {
-      const { value, done } = await answers.next()
+      const { value, done } = await responses.next()
       if (done) throw new Error('the server ended a keep-alive call')
       const { ID, TTL } = LeaseKeepAliveResponse.decode(value)
-      if (ID !== String(id)) throw new Error(`lease ${id} was asked for, ${ID} answered`)
+      if (ID !== String(id)) throw new Error(`renewed lease ${id}, but the response is for ${ID}`)
       if (TTL === '0') gone.push(id)
     }
-    await asked
+    await sending
     return gone
   }
 }

@@ -1,18 +1,18 @@
-// lock-holder.mjs: a program that takes one lock again and again, and works while it holds it. It
-// may be killed or suspended anywhere. Each line on standard output is a fact for lock-holders.ts:
+// This program repeatedly acquires one lock and writes keys while it holds it. It may be killed or
+// suspended at any point. `LockHolders` parses the lines that it prints:
 //
-//     held SESSION FROM TO   lock.lost was not aborted at some moment between these two
-//     wrote KEY              etcd has acknowledged it
+//     held SESSION FROM TO   lock.lost was not aborted at some time between FROM and TO
+//     wrote KEY              etcd acknowledged the write
 //
-// Times are milliseconds of the machine's clock that never goes back, which all processes share.
-// It ends with its standard input, for left alone it would write to whoever has the port next.
+// Times are milliseconds on the monotonic clock, which all processes share. The program exits when
+// its standard input closes, because an orphan would write to the next server on that port.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Etcd } from 'tsctl/client'
 
 const [endpoints = '', name = ''] = process.argv.slice(2)
 const now = () => Number(process.hrtime.bigint()) / 1e6
 const say = (line) => process.stdout.write(`${line}\n`)
-/** Members die under these calls; whoever asks tries again. */
+/** Ignores failures, because members are killed during these calls and the caller retries. */
 const tolerate = async (work) => {
   try {
     return await work()
@@ -27,7 +27,7 @@ const etcd = new Etcd({ endpoints: endpoints.split(','), timeout: '2s' })
 for (let session = 1; ; session++) {
   const lock = await tolerate(() => etcd.lock('job', { ttl: '2s' }))
   if (lock === undefined) continue
-  // By a timer that is nearly always due: after a suspension it runs among the first.
+  // This timer is almost always due, so it is among the first callbacks to run after a suspension.
   const looking = setInterval(() => {
     const from = now()
     if (!lock.lost.aborted) say(`held ${session} ${from} ${now()}`)

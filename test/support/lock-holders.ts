@@ -1,6 +1,6 @@
-// lock-holders.ts: programs that take turns with a lock, killed and suspended at will, and what
-// they said meanwhile, held against two promises: nobody believes to hold the lock while somebody
-// else does, and no write that one of them was told of is lost.
+// This module runs processes that compete for a lock and that a test can kill or suspend. It checks
+// their output against two guarantees: no two of them consider themselves the holder at the same
+// time, and no acknowledged write is lost.
 import assert from 'node:assert/strict'
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -9,8 +9,8 @@ import { createInterface } from 'node:readline'
 
 const program = path.join(import.meta.dirname, 'lock-holder.mjs')
 
-/** From the first to the last moment at which somebody surely believed to hold the lock. */
-export interface Hold {
+/** The interval during which a process certainly considered itself the holder of the lock. */
+export interface LockHold {
   holder: string
   fromMs: number
   toMs: number
@@ -34,13 +34,13 @@ export class LockHolders {
     return this.#all.filter(({ isRunning }) => isRunning)
   }
 
-  /** Who said last that it held the lock. */
+  /** The running process that most recently reported holding the lock. */
   get current(): Holder | undefined {
     const lastMs = ({ holds }: Holder) => [...holds.values()].at(-1)?.toMs ?? 0
     return [...this.running].sort((a, b) => lastMs(b) - lastMs(a))[0]
   }
 
-  /** Another one takes its place. */
+  /** Kills the holder and starts a new one. */
   async replace(holder: Holder): Promise<void> {
     await holder.kill()
     this.#add()
@@ -50,11 +50,15 @@ export class LockHolders {
     await Promise.all(this.running.map((holder) => holder.kill()))
   }
 
-  /** `kept`: all keys below `by/`, once the holders have ended. @throws AssertionError */
-  check(kept: ReadonlySet<string>): void {
+  /**
+   * Checks both guarantees. `storedKeys` holds all keys with the prefix `by/` after the holders
+   * have exited.
+   * @throws AssertionError
+   */
+  check(storedKeys: ReadonlySet<string>): void {
     checkHolds(this.#holds())
     assert.deepEqual(
-      this.#written().filter((key) => !kept.has(key)),
+      this.#written().filter((key) => !storedKeys.has(key)),
       [],
       'acknowledged writes are lost',
     )
@@ -64,7 +68,7 @@ export class LockHolders {
     return this.#all.flatMap(({ written }) => written)
   }
 
-  #holds(): Hold[] {
+  #holds(): LockHold[] {
     return this.#all.flatMap(({ holds }) => [...holds.values()])
   }
 
@@ -75,7 +79,7 @@ export class LockHolders {
 
 export class Holder {
   readonly name: string
-  readonly holds = new Map<string, Hold>()
+  readonly holds = new Map<string, LockHold>()
   /** Keys of writes that were acknowledged. */
   readonly written: string[] = []
   readonly #child: ChildProcess
@@ -87,8 +91,8 @@ export class Holder {
     const child = spawn(process.execPath, [program, endpoints, name], { stdio: [...stdio] })
     this.#child = child
     this.#closed = once(child, 'close')
-    if (child.stdout === null) throw new Error('a pipe was asked for')
-    createInterface({ input: child.stdout }).on('line', (line) => this.#hear(line))
+    if (child.stdout === null) throw new Error('stdout is not a pipe')
+    createInterface({ input: child.stdout }).on('line', (line) => this.#parseLine(line))
   }
 
   get isRunning(): boolean {
@@ -108,28 +112,28 @@ export class Holder {
     await this.#closed
   }
 
-  #hear(line: string): void {
+  #parseLine(line: string): void {
     const [what, first = '', from, to] = line.split(' ')
     if (what === 'wrote') this.written.push(first)
     if (what !== 'held') return
-    const known = this.holds.get(first)
-    if (known === undefined) {
+    const existing = this.holds.get(first)
+    if (existing === undefined) {
       this.holds.set(first, { holder: this.name, fromMs: Number(to), toMs: Number(to) })
-    } else known.toMs = Math.max(known.toMs, Number(from))
+    } else existing.toMs = Math.max(existing.toMs, Number(from))
   }
 }
 
-/** @throws AssertionError when two overlap */
-export function checkHolds(holds: readonly Hold[]): void {
+/** @throws AssertionError if two holds overlap */
+export function checkHolds(holds: readonly LockHold[]): void {
   const sorted = [...holds].sort((a, b) => a.fromMs - b.fromMs)
-  let last: Hold | undefined
+  let last: LockHold | undefined
   for (const hold of sorted) {
     const isFree = last === undefined || hold.fromMs >= last.toMs
-    assert(isFree, `held twice: ${textOf(last)}, and ${textOf(hold)}`)
+    assert(isFree, `held twice: ${formatHold(last)}, and ${formatHold(hold)}`)
     last = hold
   }
 }
 
-function textOf(hold: Hold | undefined): string {
+function formatHold(hold: LockHold | undefined): string {
   return `by ${hold?.holder} from ${hold?.fromMs.toFixed(1)} to ${hold?.toMs.toFixed(1)} ms`
 }

@@ -1,31 +1,31 @@
-// manual-clock.ts: a clock that moves only when a test says so. Callbacks run in the order of
-// their times while advance() is on its way.
+// `ManualClock` is a clock that moves only when a test calls `advance()`, which runs the due
+// callbacks in time order.
 import type { Clock, Timer } from '../../src/platform/clock.js'
 
 export interface ManualClock extends Clock {
   advance(ms: number): void
-  /** Resolves when somebody waits for the clock; at once if somebody does already. */
-  awaited(): Promise<void>
-  /** Delays of the calls that are pending, from now. */
+  /** Resolves as soon as at least one timer is pending. */
+  waitForTimer(): Promise<void>
+  /** Returns the remaining delays of the pending timers. */
   pending(): number[]
 }
 
-interface Due {
+interface PendingTimer {
   at: number
   callback: () => void
 }
 
 export function newManualClock(): ManualClock {
   let now = 0
-  const calls = new Set<Due>()
+  const calls = new Set<PendingTimer>()
   const waiters: (() => void)[] = []
 
-  const add = (due: Due): Timer => {
+  const add = (due: PendingTimer): Timer => {
     calls.add(due)
     for (const wake of waiters.splice(0)) wake()
     return { cancel: () => calls.delete(due) }
   }
-  const next = (until: number): Due | undefined =>
+  const next = (until: number): PendingTimer | undefined =>
     [...calls].filter(({ at }) => at <= until).sort((a, b) => a.at - b.at)[0]
 
   return {
@@ -34,14 +34,14 @@ export function newManualClock(): ManualClock {
     after: (delayMs, callback) => add({ at: now + delayMs, callback }),
     every(intervalMs, callback) {
       let timer: Timer
-      const again = (): void => {
+      const schedule = (): void => {
         timer = add({ at: now + intervalMs, callback: tick })
       }
       const tick = (): void => {
-        again()
+        schedule()
         callback()
       }
-      again()
+      schedule()
       return { cancel: () => timer.cancel() }
     },
     advance(ms) {
@@ -53,7 +53,7 @@ export function newManualClock(): ManualClock {
       }
       now = until
     },
-    async awaited() {
+    async waitForTimer() {
       if (calls.size === 0) await new Promise<void>((resolve) => waiters.push(resolve))
     },
     pending: () => [...calls].map(({ at }) => at - now),

@@ -1,27 +1,27 @@
-// network-namespaces.ts: machines that are no machines: network namespaces of Linux (root and `ip`
-// needed), each with a cable to one switch that can be pulled. Nothing of it is in the network of
-// the machine itself; programs in it are reached from outside by unix sockets.
+// This module simulates machines with Linux network namespaces, which requires root and `ip`. Each
+// machine has a link to one switch, and a test can disconnect it. The host's own network is not
+// touched; programs inside are reached through Unix sockets.
 //
 //     namespace NAME-0 [eth0 10.77.0.1] ──── v0 ┐
 //     namespace NAME-1 [eth0 10.77.0.2] ──── v1 ┼ switch, in namespace NAME-hub
 //     namespace NAME-2 [eth0 10.77.0.3] ──── v2 ┘
 import { execFileSync } from 'node:child_process'
 
-export interface Machines extends Disposable {
+export interface NamespaceMachines extends Disposable {
   address(at: number): string
-  /** What runs a program on that machine, as its arguments. */
+  /** Returns the command prefix that runs a program on that machine. */
   within(at: number): readonly string[]
-  pull(at: number): void
-  plug(at: number): void
+  disconnect(at: number): void
+  reconnect(at: number): void
 }
 
-const ip = (...words: string[]): void => {
-  execFileSync('ip', words, { stdio: ['ignore', 'ignore', 'pipe'] })
+const ip = (...args: string[]): void => {
+  execFileSync('ip', args, { stdio: ['ignore', 'ignore', 'pipe'] })
 }
 
-/** Undefined: they can be made; or why not. */
-export function whyNoMachines(): string | undefined {
-  if (process.platform !== 'linux') return 'network namespaces are of Linux'
+/** Returns why namespaces cannot be created here, or undefined if they can. */
+export function namespacesSkipReason(): string | undefined {
+  if (process.platform !== 'linux') return 'network namespaces require Linux'
   const name = `probe-${process.pid}`
   try {
     ip('netns', 'add', name)
@@ -32,18 +32,18 @@ export function whyNoMachines(): string | undefined {
   }
 }
 
-export function startMachines(count: number): Machines {
-  const name = `test-${process.pid}-${++made}`
+export function startMachines(count: number): NamespaceMachines {
+  const name = `test-${process.pid}-${++networkCount}`
   const hub = `${name}-hub`
-  const spaces = Array.from({ length: count }, (_, at) => `${name}-${at}`)
+  const namespaces = Array.from({ length: count }, (_, at) => `${name}-${at}`)
   const address = (at: number) => `10.77.0.${at + 1}`
-  // With a namespace go the ends of cables in it, and with one end the other.
+  // Deleting a namespace deletes the veth ends in it, and deleting one end deletes the other.
   const remove = () => {
-    for (const space of [...spaces, hub]) {
+    for (const space of [...namespaces, hub]) {
       try {
         ip('netns', 'del', space)
       } catch {
-        // It was not made.
+        // The namespace was never created.
       }
     }
   }
@@ -51,7 +51,7 @@ export function startMachines(count: number): Machines {
     ip('netns', 'add', hub)
     ip('-n', hub, 'link', 'add', 'switch', 'type', 'bridge')
     ip('-n', hub, 'link', 'set', 'switch', 'up')
-    for (const [at, space] of spaces.entries()) {
+    for (const [at, space] of namespaces.entries()) {
       ip('netns', 'add', space)
       const peer = ['peer', 'name', 'eth0', 'netns', space]
       ip('-n', hub, 'link', 'add', `v${at}`, 'type', 'veth', ...peer)
@@ -66,11 +66,11 @@ export function startMachines(count: number): Machines {
   }
   return {
     address,
-    within: (at) => ['ip', 'netns', 'exec', spaces[at] ?? ''],
-    pull: (at) => ip('-n', hub, 'link', 'set', `v${at}`, 'down'),
-    plug: (at) => ip('-n', hub, 'link', 'set', `v${at}`, 'up'),
+    within: (at) => ['ip', 'netns', 'exec', namespaces[at] ?? ''],
+    disconnect: (at) => ip('-n', hub, 'link', 'set', `v${at}`, 'down'),
+    reconnect: (at) => ip('-n', hub, 'link', 'set', `v${at}`, 'up'),
     [Symbol.dispose]: remove,
   }
 }
 
-let made = 0
+let networkCount = 0

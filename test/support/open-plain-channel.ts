@@ -1,5 +1,5 @@
-// open-plain-channel.ts: a channel that stays out of the way: no limits, no pings, no TLS, on the
-// machine's clock.
+// This module opens a minimal gRPC channel for tests: no size limits, keepalive pings or TLS, and
+// the system clock.
 
 import { systemClock } from '../../src/platform/clock.js'
 import { systemRandom } from '../../src/platform/random.js'
@@ -10,13 +10,13 @@ import {
   openChannel,
 } from '../../src/protocol/grpc/client/channel.js'
 
-/** A number is a port of this machine. */
+/** A number as `target` is a port on 127.0.0.1. */
 export function openPlainChannel(
-  at: number | Address | readonly Address[],
+  target: number | Address | readonly Address[],
   options: Partial<ChannelOptions> = {},
 ): DialingChannel {
   return openChannel({
-    addresses: typeof at === 'number' ? [{ host: '127.0.0.1', port: at }] : [at].flat(),
+    addresses: typeof target === 'number' ? [{ host: '127.0.0.1', port: target }] : [target].flat(),
     sendMaxBytes: 2 ** 31 - 1,
     receiveMaxBytes: 2 ** 31 - 1,
     keepaliveTimeMs: 0,

@@ -1,4 +1,5 @@
-// raw-http2.ts: HTTP/2 written frame by frame, for what no library lets a client do.
+// This HTTP/2 client writes individual frames, so that tests can send what no client library
+// allows.
 import { once } from 'node:events'
 import net from 'node:net'
 
@@ -28,20 +29,22 @@ export function frameBytes(
   type: number,
   { flags = 0, stream = 0, payload = Buffer.alloc(0) as Buffer } = {},
 ): Buffer {
-  const head = Buffer.alloc(9)
-  head.writeUIntBE(payload.length, 0, 3)
-  head[3] = type
-  head[4] = flags
-  head.writeUInt32BE(stream, 5)
-  return Buffer.concat([head, payload])
+  const header = Buffer.alloc(9)
+  header.writeUIntBE(payload.length, 0, 3)
+  header[3] = type
+  header[4] = flags
+  header.writeUInt32BE(stream, 5)
+  return Buffer.concat([header, payload])
 }
 
-/** A header block that uses no table: each field is a literal with its name. */
+/** Encodes a header block without the HPACK tables: each field is a literal name and value. */
 export function headerBlock(fields: readonly (readonly [string, string])[]): Buffer {
-  return Buffer.concat(fields.flatMap(([name, value]) => [Buffer.of(0), text(name), text(value)]))
+  return Buffer.concat(
+    fields.flatMap(([name, value]) => [Buffer.of(0), encodeString(name), encodeString(value)]),
+  )
 }
 
-function text(value: string): Buffer {
+function encodeString(value: string): Buffer {
   const bytes = Buffer.from(value)
   const size: number[] = []
   let rest = bytes.length
@@ -54,8 +57,8 @@ function text(value: string): Buffer {
   return Buffer.concat([Buffer.from(size), bytes])
 }
 
-/** What a gRPC call opens with. */
-export function callHead(path: string, stream: number, flags: number = endHeaders): Buffer {
+/** Returns the HEADERS frame that starts a gRPC call. */
+export function callHeadersFrame(path: string, stream: number, flags: number = endHeaders): Buffer {
   const payload = headerBlock([
     [':method', 'POST'],
     [':scheme', 'http'],
@@ -67,11 +70,13 @@ export function callHead(path: string, stream: number, flags: number = endHeader
   return frameBytes(frameType.headers, { flags, stream, payload })
 }
 
-/** A connection that says what it is told, and reads only if it `reads`. */
+/**
+ * A connection that sends exactly the given frames, and reads only if the `reads` option is set.
+ */
 export class RawHttp2 implements Disposable {
   readonly socket: net.Socket
   readonly received: Frame[] = []
-  #held: Buffer = Buffer.alloc(0)
+  #buffered: Buffer = Buffer.alloc(0)
   #wake: (() => void) | undefined
 
   private constructor(socket: net.Socket) {
@@ -83,25 +88,25 @@ export class RawHttp2 implements Disposable {
     socket.on('error', () => {})
     await once(socket, 'connect')
     const client = new RawHttp2(socket)
-    // One setting, so that nobody takes it for a client of Go.
+    // Send one setting, so that the server does not mistake this for a Go client.
     const payload = Buffer.from([0, 2, 0, 0, 0, 0])
     socket.write(Buffer.concat([preface, frameBytes(frameType.settings, { payload })]))
-    if (reads) socket.on('data', (piece) => client.#read(piece))
+    if (reads) socket.on('data', (chunk) => client.#read(chunk))
     socket.on('close', () => client.#wake?.())
     return client
   }
 
-  /** Resolves when the kernel has it all, or nobody is there to take it. */
+  /** Resolves when the kernel has accepted all bytes or the connection is closed. */
   async send(...frames: readonly Buffer[]): Promise<void> {
     await new Promise<void>((resolve) => {
       this.socket.write(Buffer.concat(frames), () => resolve())
     })
   }
 
-  /** The first frame that fits; undefined when the connection ends before one comes. */
-  async frame(fits: (frame: Frame) => boolean): Promise<Frame | undefined> {
+  /** Waits for the first matching frame. Returns undefined if the connection closes first. */
+  async frame(matches: (frame: Frame) => boolean): Promise<Frame | undefined> {
     for (;;) {
-      const found = this.received.find(fits)
+      const found = this.received.find(matches)
       if (found !== undefined || this.socket.destroyed) return found
       await new Promise<void>((resolve) => {
         this.#wake = resolve
@@ -109,7 +114,10 @@ export class RawHttp2 implements Disposable {
     }
   }
 
-  /** Resolves when the server has done what came before: it answers a ping. */
+  /**
+   * Sends a ping and waits for its acknowledgment, which shows that the server has processed all
+   * earlier frames.
+   */
   async settled(): Promise<void> {
     const payload = Buffer.from('settled?')
     await this.send(frameBytes(frameType.ping, { payload }))
@@ -120,15 +128,20 @@ export class RawHttp2 implements Disposable {
     this.socket.destroy()
   }
 
-  #read(piece: Buffer): void {
-    this.#held = Buffer.concat([this.#held, piece])
-    while (this.#held.length >= 9) {
-      const end = 9 + this.#held.readUIntBE(0, 3)
-      if (this.#held.length < end) break
-      const [type = 0, flags = 0] = this.#held.subarray(3, 5)
-      const stream = this.#held.readUInt32BE(5)
-      this.received.push({ type, flags, stream, payload: Buffer.from(this.#held.subarray(9, end)) })
-      this.#held = this.#held.subarray(end)
+  #read(chunk: Buffer): void {
+    this.#buffered = Buffer.concat([this.#buffered, chunk])
+    while (this.#buffered.length >= 9) {
+      const end = 9 + this.#buffered.readUIntBE(0, 3)
+      if (this.#buffered.length < end) break
+      const [type = 0, flags = 0] = this.#buffered.subarray(3, 5)
+      const stream = this.#buffered.readUInt32BE(5)
+      this.received.push({
+        type,
+        flags,
+        stream,
+        payload: Buffer.from(this.#buffered.subarray(9, end)),
+      })
+      this.#buffered = this.#buffered.subarray(end)
     }
     this.#wake?.()
   }

@@ -1,6 +1,6 @@
-// real-etcd.ts: a real etcd for a test: one member on free ports, its data in a temporary
-// directory that goes away with it. Where etcd is not installed the tests that need it are
-// skipped and say so; with INTEROP=required (the interop job) its absence is a failure.
+// This module starts a real single-member etcd for a test, on free ports and with a temporary data
+// directory. If etcd is not installed, the suites that need it are skipped with that reason; with
+// INTEROP=required (the interop CI job) they fail instead.
 import { type ChildProcess, execFile, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtemp, rm } from 'node:fs/promises'
@@ -19,16 +19,16 @@ export const isEtcdInstalled = isInstalled('etcd') && isInstalled('etcdctl')
 export const skipsEtcd = !isEtcdInstalled && process.env.INTEROP !== 'required'
 export const etcdSkipReason = 'etcd and etcdctl are not installed'
 
-/** A suite that needs a real etcd. */
+/** Declares a suite that needs a real etcd. */
 export function describeWithEtcd(name: string, suite: () => void): void {
   if (skipsEtcd) describe.skip(`${name} (SKIPPED: ${etcdSkipReason})`, suite)
   else describe(name, suite)
 }
 
 export interface RealEtcdOptions {
-  /** Further flags, or other values for those that are set here. */
+  /** Additional flags, which can also override the defaults. */
   flags?: readonly string[]
-  /** Serve clients over TLS; the flags name the files. */
+  /** With 'https' etcd serves clients over TLS, and `flags` must name the certificate files. */
   scheme?: 'http' | 'https'
 }
 
@@ -36,18 +36,24 @@ export interface RealEtcd {
   /** 127.0.0.1:PORT */
   readonly endpoint: string
   readonly port: number
-  /** Temporary; the data is in `data` below it. */
+  /** A temporary directory. The data directory is its subdirectory `data`. */
   readonly dir: string
-  /** Runs etcdctl against it and gives its standard output; fails when etcdctl does. */
+  /** Runs etcdctl against this server and returns its standard output. Rejects if etcdctl fails. */
   etcdctl(args: readonly string[], stdin?: string): Promise<string>
-  /** Stops the process, the directory stays; start() serves the same data on the same ports. */
+  /**
+   * Stops the process and keeps the directory, so that `start()` serves the same data on the same
+   * ports.
+   */
   stop(signal?: NodeJS.Signals): Promise<void>
   start(): Promise<void>
   [Symbol.asyncDispose](): Promise<void>
 }
 
-/** Where others are compared by them: no lease is shorter than one and a half election timeouts. */
-export const usualTimes = ['--heartbeat-interval=100', '--election-timeout=1000'] as const
+/**
+ * etcd's default timing, for tests that compare servers. It matters because the minimum lease TTL
+ * is 1.5 election timeouts.
+ */
+export const defaultTimingFlags = ['--heartbeat-interval=100', '--election-timeout=1000'] as const
 
 export async function startRealEtcd(options: RealEtcdOptions = {}): Promise<RealEtcd> {
   const { flags = [], scheme = 'http' } = options
@@ -55,7 +61,8 @@ export async function startRealEtcd(options: RealEtcdOptions = {}): Promise<Real
   const [port, peerPort] = await freePorts(2)
   const clientUrl = `${scheme}://127.0.0.1:${port}`
   const peerUrl = `http://127.0.0.1:${peerPort}`
-  // Alone it elects itself, but after a restart only when its election timeout is over.
+  // A single member elects itself, but after a restart only when its election timeout expires, so
+  // shorten that.
   const hasPeers = flags.some((flag) => /^--(initial-cluster|listen-peer-urls)=/.test(flag))
   const args = [
     `--data-dir=${path.join(dir, 'data')}`,
@@ -80,12 +87,12 @@ export async function startRealEtcd(options: RealEtcdOptions = {}): Promise<Real
     const child = running
     running = undefined
     if (child === undefined || child.exitCode !== null || child.signalCode !== null) return
-    const ended = once(child, 'close')
+    const closed = once(child, 'close')
     child.kill(signal)
-    await ended
+    await closed
   }
 
-  async function etcdctl(words: readonly string[], stdin = ''): Promise<string> {
+  async function etcdctl(commandArgs: readonly string[], stdin = ''): Promise<string> {
     const env = {
       PATH: process.env.PATH,
       ETCDCTL_API: '3',
@@ -93,8 +100,8 @@ export async function startRealEtcd(options: RealEtcdOptions = {}): Promise<Real
       ETCDCTL_COMMAND_TIMEOUT: '60s',
       ETCDCTL_DIAL_TIMEOUT: '60s',
     }
-    const run = promisify(execFile)('etcdctl', [...words], { env, maxBuffer: 1 << 28 })
-    // A command that ends before it has read everything tells why by its exit code.
+    const run = promisify(execFile)('etcdctl', [...commandArgs], { env, maxBuffer: 1 << 28 })
+    // If the command exits before reading all of its input, its exit code reports the reason.
     run.child.stdin?.on('error', () => {})
     run.child.stdin?.end(stdin)
     return (await run).stdout
@@ -115,26 +122,26 @@ export async function startRealEtcd(options: RealEtcdOptions = {}): Promise<Real
   }
 }
 
-/** Etcd's own proxy before a cluster, `etcd grpc-proxy start`. */
+/** Starts etcd's own proxy (`etcd grpc-proxy start`) in front of a cluster. */
 export async function startGrpcProxy(
   cluster: string,
 ): Promise<AsyncDisposable & { readonly endpoint: string }> {
   const [port] = await freePorts(1)
   const endpoint = `127.0.0.1:${port}`
-  const places = [`--listen-addr=${endpoint}`, `--advertise-client-url=${endpoint}`]
-  const words = ['grpc-proxy', 'start', `--endpoints=${cluster}`, ...places]
-  const child = await startProcess(words, tmpdir())
+  const addressFlags = [`--listen-addr=${endpoint}`, `--advertise-client-url=${endpoint}`]
+  const commandArgs = ['grpc-proxy', 'start', `--endpoints=${cluster}`, ...addressFlags]
+  const child = await startProcess(commandArgs, tmpdir())
   return {
     endpoint,
     async [Symbol.asyncDispose]() {
-      const ended = once(child, 'close')
+      const closed = once(child, 'close')
       child.kill('SIGKILL')
-      await ended
+      await closed
     },
   }
 }
 
-/** Resolves when clients are served; fails with the log when etcd gives up before that. */
+/** Resolves when etcd serves clients. Rejects with the log if it exits first. */
 async function startProcess(args: readonly string[], cwd: string): Promise<ChildProcess> {
   const env = { PATH: process.env.PATH }
   const child = spawn('etcd', [...args], { cwd, env, stdio: ['ignore', 'ignore', 'pipe'] })

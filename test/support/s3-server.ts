@@ -1,9 +1,10 @@
-// s3-server.ts: a real S3 server for a test, SeaweedFS on free ports of 127.0.0.1, or MinIO with
-// S3_SERVER=minio. Its data is in a temporary folder that goes away with it. It answers after about
-// a second, so a file of tests shares one and each test makes a bucket of its own. Where `weed` is
-// not on PATH the tests that need it are skipped and say so; with INTEROP=required that is a
-// failure, unless S3_SERVER=none says that this machine cannot have it. SeaweedFS 4.18 keeps
-// writers waiting for the first 15 seconds: .ci/run installs an older one.
+// This module starts a real S3 server for tests on free loopback ports with a temporary data
+// directory: SeaweedFS, or MinIO with S3_SERVER=minio. Startup takes about a second, so a test file
+// shares one server and each test creates its own bucket.
+//
+// If `weed` is not on PATH, the suites that need it are skipped with that reason. With
+// INTEROP=required they fail instead, unless S3_SERVER=none declares that this machine cannot run
+// it. SeaweedFS 4.18 blocks writers for the first 15 seconds, so .ci/run installs an older version.
 import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
@@ -18,7 +19,7 @@ export const isMinio = process.env.S3_SERVER === 'minio'
 const program = isMinio ? 'minio' : 'weed'
 const isInstalled = spawnSync(program, ['--version'], { stdio: 'ignore' }).error === undefined
 
-/** A suite that needs an S3 server. */
+/** Declares a suite that needs an S3 server. */
 export function describeWithS3(name: string, suite: () => void): void {
   const { INTEROP, S3_SERVER } = process.env
   if (isInstalled || (INTEROP === 'required' && S3_SERVER !== 'none')) describe(name, suite)
@@ -33,14 +34,14 @@ export interface S3Keys {
 export interface S3Server {
   /** http://127.0.0.1:PORT */
   readonly endpoint: string
-  /** Of a user who may do everything, and of one who may only read. */
+  /** `keys` belongs to a user with full access, and `readerKeys` to a read-only user. */
   readonly keys: S3Keys
   readonly readerKeys: S3Keys
-  /** What a command needs to be this user. */
+  /** The environment variables that authenticate a command as the user with full access. */
   readonly env: Readonly<Record<string, string>>
-  /** Names have 3 to 63 characters. */
+  /** A bucket name must have 3 to 63 characters. */
   createBucket(name: string): Promise<void>
-  /** Ends the process at once; start() serves the same data on the same ports. */
+  /** Kills the process. `start()` then serves the same data on the same ports. */
   kill(): Promise<void>
   start(): Promise<void>
   [Symbol.asyncDispose](): Promise<void>
@@ -64,9 +65,9 @@ export async function startS3Server(): Promise<S3Server> {
     const child = running
     running = undefined
     if (child === undefined || child.exitCode !== null || child.signalCode !== null) return
-    const ended = once(child, 'close')
+    const closed = once(child, 'close')
     child.kill('SIGKILL')
-    await ended
+    await closed
   }
 
   await start()
@@ -135,13 +136,13 @@ const minioEnv = {
   MINIO_UPDATE: 'off',
 }
 
-/** With `mc`, its own client: no call of S3 makes users. */
+/** Creates the read-only user with MinIO's client `mc`, because the S3 API cannot create users. */
 function addMinioReader(dir: string, endpoint: string): void {
   const { accessKey, secretKey } = readerKeys
   const owner = `${keys.accessKey}:${keys.secretKey}`
   const env = { PATH: process.env.PATH, MC_HOST_s3: endpoint.replace('//', `//${owner}@`) }
-  const mc = (...words: string[]) =>
-    execFileSync('mc', ['--quiet', `--config-dir=${dir}/mc`, 'admin', ...words], { env })
+  const mc = (...args: string[]) =>
+    execFileSync('mc', ['--quiet', `--config-dir=${dir}/mc`, 'admin', ...args], { env })
   mc('user', 'add', 's3', accessKey, secretKey)
   mc('policy', 'attach', 's3', 'readonly', '--user', accessKey)
 }
@@ -157,7 +158,10 @@ const portFlags = [
   'volume.port.grpc',
 ]
 
-/** It leaves sockets of these names behind, whatever its folder is; in the order of the ports. */
+/**
+ * SeaweedFS leaves sockets with these names in /tmp, regardless of its data directory. The order
+ * matches `portFlags`.
+ */
 const socketNames = [
   's3',
   'filer',
@@ -169,7 +173,7 @@ const socketNames = [
   'volume-grpc',
 ]
 
-/** Resolves when clients are served; fails with the log when it gives up before that. */
+/** Resolves when the server accepts clients. Rejects with the log if it exits first. */
 async function startProcess(args: readonly string[]): Promise<ChildProcess> {
   const env = { PATH: process.env.PATH, HOME: tmpdir(), ...minioEnv }
   const child = spawn(program, [...args], { env, stdio: ['ignore', 'pipe', 'pipe'] })

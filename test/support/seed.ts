@@ -1,5 +1,6 @@
-// seed.ts: property tests make the same cases at every run, so that a failure belongs to the change
-// that it came with. `SEED=2 npx vitest run` makes others.
+// This setup file fixes the seed of property tests, so that every run generates the same cases and
+// a failure can be attributed to the change under test. `SEED=2 npx vitest run` generates other
+// cases.
 import fc from 'fast-check'
 
 fc.configureGlobal({ seed: Number(process.env.SEED ?? 1) })

@@ -1,11 +1,10 @@
-// server-process.ts: the bundled server as users run it, a process of its own, for tests that kill
-// it.
+// This module runs the bundled server as a separate process, as users do, for tests that kill it.
 import { type ChildProcess, execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import path from 'node:path'
 import { createInterface } from 'node:readline'
 import type { ControlGroup } from './control-group.js'
-import { programWords } from './program.js'
+import { programArgv } from './program.js'
 
 const root = path.join(import.meta.dirname, '../..')
 
@@ -14,42 +13,44 @@ export interface ServerProcess {
   readonly endpoint: string
   readonly port: number
   readonly pid: number
-  /** Sends the signal; resolves with the exit code, or null when the signal ended the process. */
+  /**
+   * Sends the signal and resolves with the exit code, or null if the signal terminated the process.
+   */
   stop(signal: NodeJS.Signals): Promise<number | null>
   /** Lines of standard error so far. */
   readonly log: readonly string[]
   [Symbol.asyncDispose](): Promise<void>
 }
 
-/** What a process may have; else what the machine gives it. */
-export interface Limits {
-  /** On Node alone. */
+/** Resource limits for the process. An omitted limit keeps the machine's default. */
+export interface ProcessLimits {
+  /** Applies only when the server runs on Node. */
   heapMb?: number
   openFiles?: number
   group?: ControlGroup
 }
 
-/** Resolves when clients are served; fails with its log when the process ends before that. */
+/** Resolves when the server accepts clients. Rejects with its log if the process exits first. */
 export async function startServerProcess(
   flags: readonly string[],
-  limits: Limits = {},
+  limits: ProcessLimits = {},
 ): Promise<ServerProcess> {
   const listen = ['--listen-client-urls=http://127.0.0.1:0', '--listen-peer-urls=']
   const child = spawnServer([...listen, ...flags], limits)
-  /** Comes when it has ended and all of its log has been read. */
+  /** Resolves when the process has exited and its whole log has been read. */
   const closed = once(child, 'close').catch(() => {})
   const log: string[] = []
   createInterface({ input: child.stderr }).on('line', (line) => log.push(line))
   const url = await new Promise<URL>((resolve, reject) => {
     createInterface({ input: child.stdout }).on('line', (line) => {
-      const [, found] = /^serving clients on (http:\S+)$/.exec(line) ?? []
-      if (found !== undefined) resolve(new URL(found))
+      const [, urlText] = /^serving clients on (http:\S+)$/.exec(line) ?? []
+      if (urlText !== undefined) resolve(new URL(urlText))
     })
     child.on('error', reject)
     child.on('close', (code) => reject(new Error(`tsctl ended with ${code}:\n${log.join('\n')}`)))
   })
   async function stop(signal: NodeJS.Signals): Promise<number | null> {
-    if (!hasEnded(child)) child.kill(signal)
+    if (!hasExited(child)) child.kill(signal)
     await closed
     return child.exitCode
   }
@@ -65,37 +66,37 @@ export async function startServerProcess(
   }
 }
 
-const hasEnded = (child: ChildProcess): boolean =>
+const hasExited = (child: ChildProcess): boolean =>
   child.exitCode !== null || child.signalCode !== null
 
-function spawnServer(flags: readonly string[], { heapMb, openFiles, group }: Limits) {
-  const [program = '', ...first] = programWords()
+function spawnServer(flags: readonly string[], { heapMb, openFiles, group }: ProcessLimits) {
+  const [program = '', ...launchArgs] = programArgv()
   const heap = heapMb === undefined ? [] : [`--max-old-space-size=${heapMb}`]
-  const args = [...heap, ...first, 'server', '--log-level=warn', ...flags]
+  const args = [...heap, ...launchArgs, 'server', '--log-level=warn', ...flags]
   const steps = [
     ...(openFiles === undefined ? [] : [`ulimit -n ${openFiles}`]),
     ...(group === undefined ? [] : [`echo $$ > ${group.processesFile}`]),
   ]
   const limited = ['-c', [...steps, 'exec "$0" "$@"'].join(' && '), program, ...args]
-  const [file, words] = steps.length === 0 ? [program, args] : ['sh', limited]
-  return spawn(file, words, { env: {}, stdio: ['ignore', 'pipe', 'pipe'] })
+  const [file, spawnArgs] = steps.length === 0 ? [program, args] : ['sh', limited]
+  return spawn(file, spawnArgs, { env: {}, stdio: ['ignore', 'pipe', 'pipe'] })
 }
 
-export interface Ended {
+export interface ProcessResult {
   code: number
   stdout: string
   stderr: string
 }
 
-/** Runs a command to its end. */
+/** Runs a tsctl command to completion. */
 export function runTsctl(
   args: readonly string[],
   { env = {}, timeoutMs = 60_000, cwd = root } = {},
-): Promise<Ended> {
-  const [program = '', ...first] = programWords()
+): Promise<ProcessResult> {
+  const [program = '', ...launchArgs] = programArgv()
   return new Promise((resolve, reject) => {
     const options = { env, timeout: timeoutMs, cwd }
-    execFile(program, [...first, ...args], options, (error, stdout, stderr) => {
+    execFile(program, [...launchArgs, ...args], options, (error, stdout, stderr) => {
       const code = error === null ? 0 : error.code
       if (typeof code === 'number') resolve({ code, stdout, stderr })
       else reject(new Error(`tsctl ${args.join(' ')} did not end:\n${stdout}${stderr}`))

@@ -1,4 +1,4 @@
-// tls-fixture.ts: where the certificates and keys of fixtures/tls are.
+// This module returns the paths of the certificates and keys in fixtures/tls.
 import path from 'node:path'
 
 export const tlsFixture = (name: string): string =>

@@ -1,5 +1,6 @@
-// auth, user, role and downgrade: the checks of their words, the requests that they become, where
-// passwords come from, and that passwords stay with those whom they concern.
+// Tests the `auth`, `user`, `role` and `downgrade` commands: argument validation, the requests that
+// they send, where passwords are read from, and that passwords do not leak into output or the
+// process title.
 import { describe, expect, test } from 'vitest'
 import { grantPermissionOptions, revokePermissionOptions } from '../../../src/cli/commands/role.js'
 import { userAddOptions } from '../../../src/cli/commands/user.js'
@@ -7,11 +8,12 @@ import { titleWithoutSecrets } from '../../../src/cli/framework/argument.js'
 import { Permission_Type } from '../../../src/protocol/etcd/gen/auth.js'
 import * as rpc from '../../../src/protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../../src/protocol/etcd/rpc-errors.js'
-import { failing, lastLine, type Run, run, type Surroundings } from '../framework/run.js'
+import { failing, lastLine, type Run, type RunOptions, run } from '../framework/run.js'
 
-describe('words that are refused', () => {
-  const noText = 'rpc error: code = Internal desc = grpc: error while marshaling: string field'
-  const roleWords = 'role name, permission type, and key [endkey]'
+describe('invalid arguments', () => {
+  const marshalError =
+    'rpc error: code = Internal desc = grpc: error while marshaling: string field'
+  const roleUsage = 'role name, permission type, and key [endkey]'
   test.each<[string[], number, string]>([
     [['auth', 'enable', 'x'], 128, 'auth enable command does not accept any arguments'],
     [['auth', 'disable', 'x'], 128, 'auth disable command does not accept any arguments'],
@@ -40,7 +42,7 @@ describe('words that are refused', () => {
     [
       ['role', 'grant-permission', 'r', 'read'],
       128,
-      `role grant command requires ${roleWords} as its argument`,
+      `role grant command requires ${roleUsage} as its argument`,
     ],
     [['role', 'grant-permission', 'r', 'execute', 'k'], 128, 'invalid permission type: execute'],
     [
@@ -66,16 +68,19 @@ describe('words that are refused', () => {
     [['downgrade', 'validate'], 128, 'TARGET_VERSION not provided'],
     [['downgrade', 'enable', '3.6', '3.5'], 128, 'too many arguments'],
     [['downgrade', 'enable', ''], 128, 'target version not provided'],
-    [['role', 'add', 'bad\udcff'], 1, `${noText} contains invalid UTF-8`],
-    [['user', 'grant-role', 'u', 'bad\udcff'], 1, `${noText} contains invalid UTF-8`],
-  ])('%j', async (words, code, message) => {
-    const got = await run(words)
-    expect({ code: got.code, stderr: got.stderr }).toEqual({ code, stderr: `Error: ${message}\n` })
-    expect(got.dialled).toEqual([])
+    [['role', 'add', 'bad\udcff'], 1, `${marshalError} contains invalid UTF-8`],
+    [['user', 'grant-role', 'u', 'bad\udcff'], 1, `${marshalError} contains invalid UTF-8`],
+  ])('rejects %j without connecting', async (argv, code, message) => {
+    const result = await run(argv)
+    expect({ code: result.code, stderr: result.stderr }).toEqual({
+      code,
+      stderr: `Error: ${message}\n`,
+    })
+    expect(result.dialled).toEqual([])
   })
 })
 
-describe('where the password of a new user comes from', () => {
+describe('the password source of user add', () => {
   const flags = { interactive: true, newUserPassword: '', noPassword: false }
   test.each<[Partial<typeof flags>, string, string, unknown]>([
     [{}, 'a:b:c', 'a', { known: 'b:c' }],
@@ -85,12 +90,12 @@ describe('where the password of a new user comes from', () => {
     [{ interactive: false }, 'a:b', 'a', { known: 'b' }],
     [{ newUserPassword: 'pw' }, 'a:b', 'a:b', { known: 'pw' }],
     [{ noPassword: true, newUserPassword: 'pw' }, 'a:b', 'a:b', 'nowhere'],
-  ])('%j %s', (given, word, user, password) => {
-    expect(userAddOptions({ ...flags, ...given }, [word])).toEqual({ user, password })
+  ])('is chosen from the flags %j and the argument %s', (overrides, arg, user, password) => {
+    expect(userAddOptions({ ...flags, ...overrides }, [arg])).toEqual({ user, password })
   })
 })
 
-describe('the keys of a permission', () => {
+describe('the key range of a permission', () => {
   const bytes = (text: string): Buffer => Buffer.from(text, 'latin1')
   const none = { prefix: false, fromKey: false }
   test.each<[object, string[], string, string]>([
@@ -104,23 +109,29 @@ describe('the keys of a permission', () => {
     [{}, ['', 'm'], '\0', 'm'],
     [{ prefix: true }, [''], '\0', '\0'],
     [{ fromKey: true }, [''], '\0', '\0'],
-  ])('%j %j', (flags, [key = '', ...end], first, last) => {
-    const range = { key: bytes(first), range_end: bytes(last) }
-    const words = ['r', 'ReadWrite', key, ...end]
-    expect(grantPermissionOptions({ ...none, ...flags }, words)).toEqual({
-      role: 'r',
-      permType: Permission_Type.READWRITE,
-      range,
-    })
-    const revoked = revokePermissionOptions({ ...none, ...flags }, ['r', key, ...end])
-    expect(revoked).toMatchObject({ role: 'r', range })
-  })
+  ])(
+    'is built from the flags %j and the arguments %j',
+    (flags, [key = '', ...end], first, last) => {
+      const range = { key: bytes(first), range_end: bytes(last) }
+      const argv = ['r', 'ReadWrite', key, ...end]
+      expect(grantPermissionOptions({ ...none, ...flags }, argv)).toEqual({
+        role: 'r',
+        permType: Permission_Type.READWRITE,
+        range,
+      })
+      const revoked = revokePermissionOptions({ ...none, ...flags }, ['r', key, ...end])
+      expect(revoked).toMatchObject({ role: 'r', range })
+    },
+  )
 })
 
-/** What a service was asked, and answers that are empty. */
-async function asked(
-  words: readonly string[],
-  around: Omit<Surroundings, 'connection'> = {},
+/**
+ * Runs a command against a fake auth service that returns empty responses, and records the calls to
+ * it.
+ */
+async function runWithFakeAuth(
+  argv: readonly string[],
+  environment: Omit<RunOptions, 'connection'> = {},
 ): Promise<{ got: Run; calls: unknown[][] }> {
   const calls: unknown[][] = []
   const service = new Proxy(
@@ -132,15 +143,17 @@ async function asked(
       },
     },
   )
-  const got = await run(words, { ...around, connection: () => ({ auth: service }) })
-  return { got, calls }
+  const result = await run(argv, { ...environment, connection: () => ({ auth: service }) })
+  return { got: result, calls }
 }
 
-describe('passwords that are asked for', () => {
-  test('twice at a prompt', async () => {
-    const { got, calls } = await asked(['user', 'add', 'ann'], { stdin: 'pw 1\npw 1\n' })
+describe('password input', () => {
+  test('prompts twice for a new password', async () => {
+    const { got: result, calls } = await runWithFakeAuth(['user', 'add', 'ann'], {
+      stdin: 'pw 1\npw 1\n',
+    })
     const prompts = 'Password of ann: \nType password of ann again for confirmation: \n'
-    expect(got.stdout.toString()).toBe(`${prompts}User ann created\n`)
+    expect(result.stdout.toString()).toBe(`${prompts}User ann created\n`)
     const request = { name: 'ann', password: 'pw 1', options: { no_password: false } }
     expect(calls).toEqual([['userAdd', request]])
   })
@@ -150,47 +163,51 @@ describe('passwords that are asked for', () => {
     ['', 'empty password'],
     ['a\nb\n', 'given passwords are different'],
     ['a', 'given passwords are different'],
-  ])('%j is refused before anything is connected to', async (stdin, message) => {
-    const got = await run(['user', 'passwd', 'ann'], { stdin })
-    expect({ code: got.code, error: lastLine(got) }).toEqual({
+  ])('rejects the input %j before connecting', async (stdin, message) => {
+    const result = await run(['user', 'passwd', 'ann'], { stdin })
+    expect({ code: result.code, error: lastLine(result) }).toEqual({
       code: 128,
       error: `Error: ${message}`,
     })
-    expect(got.dialled).toEqual([])
+    expect(result.dialled).toEqual([])
   })
 
   test.each([
     ['pw rest\nmore\n', 'pw'],
     ['  pw', 'pw'],
     ['', ''],
-  ])('without a prompt the first word of %j', async (stdin, password) => {
-    const words = ['user', 'passwd', 'ann', '--interactive=false']
-    const { got, calls } = await asked(words, { stdin })
+  ])('--interactive=false uses the first word of the input %j', async (stdin, password) => {
+    const argv = ['user', 'passwd', 'ann', '--interactive=false']
+    const { got: result, calls } = await runWithFakeAuth(argv, { stdin })
     expect(calls).toEqual([['userChangePassword', { name: 'ann', password }]])
-    expect(got.stdout.toString()).toBe('Password updated\n')
+    expect(result.stdout.toString()).toBe('Password updated\n')
   })
 
-  test('the password of the one who asks comes after that of the new user', async () => {
-    const words = ['user', 'add', 'ann', '--user', 'root']
-    const { got } = await asked(words, { stdin: 'new\nnew\nrootpw\n' })
-    expect(got.dialled[0]?.user).toEqual({ name: 'root', password: 'rootpw' })
-    expect(got.stdout.toString()).toMatch(/^Password of ann: \nType .*\nPassword: \nUser/)
+  test('prompts for the password of the new user before the login password', async () => {
+    const argv = ['user', 'add', 'ann', '--user', 'root']
+    const { got: result } = await runWithFakeAuth(argv, { stdin: 'new\nnew\nrootpw\n' })
+    expect(result.dialled[0]?.user).toEqual({ name: 'root', password: 'rootpw' })
+    expect(result.stdout.toString()).toMatch(/^Password of ann: \nType .*\nPassword: \nUser/)
   })
 
-  test('--no-password is not taken for --password of the global flags', async () => {
-    const words = ['user', 'add', 'ann', '--no-password', '--user', 'root', '--password', 'rootpw']
-    const { got, calls } = await asked(words)
-    expect(got.dialled[0]?.user).toEqual({ name: 'root', password: 'rootpw' })
+  test('does not confuse --no-password with the global --password flag', async () => {
+    const argv = ['user', 'add', 'ann', '--no-password', '--user', 'root', '--password', 'rootpw']
+    const { got: result, calls } = await runWithFakeAuth(argv)
+    expect(result.dialled[0]?.user).toEqual({ name: 'root', password: 'rootpw' })
     const request = { name: 'ann', password: '', options: { no_password: true } }
     expect(calls).toEqual([['userAdd', request]])
   })
 })
 
-test('--debug shows no password', async () => {
-  const words = ['user', 'add', 'ann:hidden1', '--debug', '--user', 'root:hidden2']
-  const { got } = await asked([...words, '--password=hidden3', '--auth-jwt-token=hidden4'])
-  expect(got.stderr).toContain('ETCDCTL_USER=root')
-  expect(got.stderr + got.stdout).not.toContain('hidden')
+test('--debug does not print passwords or tokens', async () => {
+  const argv = ['user', 'add', 'ann:hidden1', '--debug', '--user', 'root:hidden2']
+  const { got: result } = await runWithFakeAuth([
+    ...argv,
+    '--password=hidden3',
+    '--auth-jwt-token=hidden4',
+  ])
+  expect(result.stderr).toContain('ETCDCTL_USER=root')
+  expect(result.stderr + result.stdout).not.toContain('hidden')
 })
 
 test.each([
@@ -204,65 +221,70 @@ test.each([
   [['user', 'add', '--', '-ann:pw'], true],
   [['user', 'list', '--endpoints=http://a:1'], false],
   [['watch', 'k', '--rev', '5'], false],
-])('whether the title of %j is hidden', (words, isHidden) => {
-  const title = titleWithoutSecrets(words)
+])('the process title for %j is masked if it contains a secret', (argv, isHidden) => {
+  const title = titleWithoutSecrets(argv)
   expect(title !== undefined).toBe(isHidden)
   expect(`${title}`).not.toContain('pw')
 })
 
 describe('auth enable', () => {
-  const enabling = async (problems: Record<string, Error[]>): Promise<[Run, string[]]> => {
+  const runAuthEnable = async (
+    errorsByMethod: Record<string, Error[]>,
+  ): Promise<[Run, string[]]> => {
     const calls: string[] = []
     const auth = new Proxy(
       {},
       {
         get: (_, method: string) => async () => {
           calls.push(method)
-          const problem = problems[method]?.shift()
-          if (problem !== undefined) await failing(problem)()
+          const error = errorsByMethod[method]?.shift()
+          if (error !== undefined) await failing(error)()
         },
       },
     )
     return [await run(['auth', 'enable'], { connection: () => ({ auth }) }), calls]
   }
 
-  test('gives root the role that it must have', async () => {
-    const [got, calls] = await enabling({ authEnable: [new EtcdError('rootRoleNotExist')] })
+  test('creates and grants the root role if it is missing', async () => {
+    const [result, calls] = await runAuthEnable({ authEnable: [new EtcdError('rootRoleNotExist')] })
     expect(calls).toEqual(['authEnable', 'roleAdd', 'userGrantRole', 'authEnable'])
-    expect(got.stdout.toString()).toBe('Authentication Enabled\n')
+    expect(result.stdout.toString()).toBe('Authentication Enabled\n')
   })
 
-  test('also when the role is there and not granted', async () => {
-    const [got, calls] = await enabling({
+  test('grants the root role if it exists but is not granted', async () => {
+    const [result, calls] = await runAuthEnable({
       authEnable: [new EtcdError('rootRoleNotExist')],
       roleAdd: [new EtcdError('roleAlreadyExist')],
     })
     expect(calls).toEqual(['authEnable', 'roleAdd', 'userGrantRole', 'authEnable'])
-    expect(got.code).toBe(0)
+    expect(result.code).toBe(0)
   })
 
-  test('makes no root user', async () => {
-    const [got, calls] = await enabling({ authEnable: [new EtcdError('rootUserNotExist')] })
+  test('does not create a missing root user', async () => {
+    const [result, calls] = await runAuthEnable({ authEnable: [new EtcdError('rootUserNotExist')] })
     expect(calls).toEqual(['authEnable'])
-    expect([got.code, got.stderr]).toEqual([1, 'Error: etcdserver: root user does not exist\n'])
+    expect([result.code, result.stderr]).toEqual([
+      1,
+      'Error: etcdserver: root user does not exist\n',
+    ])
   })
 })
 
-test('user get --detail asks for each role', async () => {
+test('user get --detail fetches each role of the user', async () => {
   const auth = {
     userGet: async () => rpc.AuthUserGetResponse.fromPartial({ roles: ['r1', 'r2'] }),
     roleGet: async () => rpc.AuthRoleGetResponse.fromPartial({}),
   }
-  const got = await run(['user', 'get', 'ann', '--detail'], { connection: () => ({ auth }) })
+  const result = await run(['user', 'get', 'ann', '--detail'], { connection: () => ({ auth }) })
   const role = (name: string): string => `\nRole ${name}\nKV Read:\nKV Write:\n`
-  expect(got.stdout.toString()).toBe(`User: ann\n${role('r1')}${role('r2')}`)
+  expect(result.stdout.toString()).toBe(`User: ann\n${role('r1')}${role('r2')}`)
 })
 
 test.each([
   ['validate', ['3.6'], { action: 0, version: '3.6' }],
   ['enable', ['3.6.1'], { action: 1, version: '3.6.1' }],
   ['cancel', ['ignored'], { action: 2, version: '' }],
-])('downgrade %s', async (word, args, request) => {
+])('downgrade %s sends the matching action and version', async (arg, args, request) => {
   const requests: unknown[] = []
   const maintenance = {
     async downgrade(one: unknown) {
@@ -270,7 +292,7 @@ test.each([
       return rpc.DowngradeResponse.fromPartial({ version: '3.7.0' })
     },
   }
-  const got = await run(['downgrade', word, ...args], { connection: () => ({ maintenance }) })
+  const result = await run(['downgrade', arg, ...args], { connection: () => ({ maintenance }) })
   expect(requests).toEqual([request])
-  expect(got.stdout.toString()).toBe(`Downgrade ${word} success, cluster version 3.7.0\n`)
+  expect(result.stdout.toString()).toBe(`Downgrade ${arg} success, cluster version 3.7.0\n`)
 })

@@ -1,5 +1,6 @@
-// Ways in which a pipeline that changes many keys can break. Each is run with --prune and a yes, so
-// that what it took for the truth would be deleted, and each leaves the cluster at its revision.
+// Tests the ways in which a pipeline that changes many keys (`import`, `copy`, `rollback`) can
+// break. The commands run with --prune and --yes, so accepting a broken input would delete keys.
+// Each case must leave the cluster at its previous revision.
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
@@ -7,35 +8,35 @@ import { gzipSync } from 'node:zlib'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { EtcdError } from '../../../src/protocol/etcd/rpc-errors.js'
 import { Etcd } from '../../../src/sdk/client/client.js'
-import { open } from '../../data/keyspace/stores.js'
-import { type Embedded, startEmbedded } from '../../support/embedded.js'
+import { open } from '../../data/keyspace/sample-history.js'
+import { type EmbeddedServer, startEmbedded } from '../../support/embedded.js'
 import { liveTsctl } from '../framework/live-tsctl.js'
-import { run, type Surroundings } from '../framework/run.js'
+import { type RunOptions, run } from '../framework/run.js'
 
-let server: Embedded
-let other: Embedded
+let server: EmbeddedServer
+let otherServer: EmbeddedServer
 let etcd: Etcd
 let dir = ''
-/** What `export app` gives: three keys, the last with a lease. */
-let whole = ''
+/** The output of `export app`: three keys, of which the last has a lease. */
+let fullExport = ''
 beforeAll(async () => {
   server = await startEmbedded({ storage: 'memory' })
-  other = await startEmbedded({ storage: 'memory' })
+  otherServer = await startEmbedded({ storage: 'memory' })
   etcd = new Etcd(server.endpoint)
   dir = await mkdtemp(path.join(tmpdir(), 'pipelines-'))
-  const there = liveTsctl(() => other)
-  await there('put', 'app/a', 'new')
-  await there('put', 'app/b', 'new')
-  await there('put', 'app/c', 'new', '--ttl', '600s')
-  const { stdout } = await tsctl({ server: other }, 'export', 'app')
-  whole = stdout.toString()
-  await there('snapshot', 'save', at('other.db'))
-  await there('export', 'app', '--to-dir', at('folder'))
+  const runOnOther = liveTsctl(() => otherServer)
+  await runOnOther('put', 'app/a', 'new')
+  await runOnOther('put', 'app/b', 'new')
+  await runOnOther('put', 'app/c', 'new', '--ttl', '600s')
+  const { stdout } = await tsctl({ server: otherServer }, 'export', 'app')
+  fullExport = stdout.toString()
+  await runOnOther('snapshot', 'save', tempPath('other.db'))
+  await runOnOther('export', 'app', '--to-dir', tempPath('folder'))
 })
 afterAll(async () => {
   await etcd.close()
   await server[Symbol.asyncDispose]()
-  await other[Symbol.asyncDispose]()
+  await otherServer[Symbol.asyncDispose]()
   await rm(dir, { recursive: true, force: true })
 })
 beforeEach(async () => {
@@ -43,17 +44,17 @@ beforeEach(async () => {
   for (const key of ['app/a', 'app/b', 'app/z', 'application', 'new/a']) await etcd.put(key, 'old')
 })
 
-const at = (name: string): string => path.join(dir, name)
+const tempPath = (name: string): string => path.join(dir, name)
 
 function tsctl(
-  { server: to = server, ...around }: Surroundings & { server?: Embedded },
-  ...words: string[]
+  { server: to = server, ...environment }: RunOptions & { server?: EmbeddedServer },
+  ...args: string[]
 ) {
-  const env = { ETCDCTL_ENDPOINTS: to.endpoint, ...around.env }
-  return run(words, { connection: 'real', ...around, env })
+  const env = { ETCDCTL_ENDPOINTS: to.endpoint, ...environment.env }
+  return run(args, { connection: 'real', ...environment, env })
 }
 
-async function state(): Promise<{ revision: number; keys: string[] }> {
+async function clusterState(): Promise<{ revision: number; keys: string[] }> {
   const { stdout } = await tsctl({}, 'get', '', '--prefix', '-w', 'json')
   const { header, kvs = [] } = JSON.parse(stdout.toString())
   const keys = kvs.map(({ key }: { key: string }) => Buffer.from(key, 'base64').toString())
@@ -62,48 +63,52 @@ async function state(): Promise<{ revision: number; keys: string[] }> {
 
 const lines = (text: string): string[] => text.trimEnd().split('\n')
 const withoutLine = (index: number): string =>
-  `${lines(whole)
+  `${lines(fullExport)
     .filter((_line, one) => one !== index)
     .join('\n')}\n`
 
-describe('an input that is broken', () => {
+describe('import of a broken input', () => {
   test.each<[string, () => string | Buffer | Promise<Buffer>, RegExp]>([
     ['an export that failed and wrote nothing', () => '', /is empty|complete/],
     ['the error of an export', () => 'Error: context deadline exceeded\n', /complete/],
-    ['a page of a proxy', () => '<html><body>502 Bad Gateway</body></html>\n', /complete/],
-    ['an export that ended after its first line', () => `${lines(whole)[0]}\n`, /not complete/],
+    ['an error page from a proxy', () => '<html><body>502 Bad Gateway</body></html>\n', /complete/],
+    [
+      'an export that ended after its first line',
+      () => `${lines(fullExport)[0]}\n`,
+      /not complete/,
+    ],
     ['an export that ended between two keys', () => withoutLine(4), /not complete/],
-    ['an export that ended in a key', () => whole.slice(0, -30), /not a JSON object/],
+    ['an export that ended in a key', () => fullExport.slice(0, -30), /not a JSON object/],
     ['a filter that dropped a key', () => withoutLine(2), /not complete/],
     ['a filter that dropped the first line', () => withoutLine(0), /complete/],
-    ['a sort that mixed the lines', () => lines(whole).toSorted().join('\n'), /complete/],
-    ['two exports in one', () => whole + whole, /nothing may follow the end/],
-    ['a compressed export', () => gzipSync(whole), /is compressed: unpack it first/],
-    ['a backup instead of an export', () => readFile(at('other.db')), /not UTF-8/],
-    ['the answer of get', () => '{"header":{"revision":3},"kvs":[]}\n', /complete/],
+    ['a sort that mixed the lines', () => lines(fullExport).toSorted().join('\n'), /complete/],
+    ['two exports in one', () => fullExport + fullExport, /nothing may follow the end/],
+    ['a compressed export', () => gzipSync(fullExport), /is compressed: unpack it first/],
+    ['a backup instead of an export', () => readFile(tempPath('other.db')), /not UTF-8/],
+    ['the JSON output of get', () => '{"header":{"revision":3},"kvs":[]}\n', /complete/],
     ['an export of a prefix without keys', () => emptyExport, /has no keys below "?nothing/],
     [
       'a value that is over the request limit',
-      () => whole.replace('"new"', `"${'x'.repeat(2_000_000)}"`),
+      () => fullExport.replace('"new"', `"${'x'.repeat(2_000_000)}"`),
       /nothing written: app\/a has 2000005 bytes/,
     ],
     [
-      'a key that is not of the prefix',
-      () => whole.replace('"app/a"', '"apart"'),
+      'a key outside the exported prefix',
+      () => fullExport.replace('"app/a"', '"apart"'),
       /not below the prefix/,
     ],
-  ])('%s', async (_what, input, why) => {
-    const before = await state()
+  ])('rejects %s and writes nothing', async (_what, input, expectedError) => {
+    const before = await clusterState()
     const stdin = await input()
-    await writeFile(at('input'), stdin)
-    for (const words of [['-'], [at('input')], ['-', '--to-prefix', 'app']]) {
-      const { code, stderr } = await tsctl({ stdin }, 'import', ...words, '--prune', '--yes')
-      expect(stderr).toMatch(why)
+    await writeFile(tempPath('input'), stdin)
+    for (const args of [['-'], [tempPath('input')], ['-', '--to-prefix', 'app']]) {
+      const { code, stderr } = await tsctl({ stdin }, 'import', ...args, '--prune', '--yes')
+      expect(stderr).toMatch(expectedError)
       expect(code).toBeGreaterThan(0)
-      expect(await state()).toEqual(before)
+      expect(await clusterState()).toEqual(before)
     }
     await tsctl({ stdin }, 'import', '-', '--yes')
-    expect((await state()).keys).toEqual(expect.arrayContaining(before.keys))
+    expect((await clusterState()).keys).toEqual(expect.arrayContaining(before.keys))
   })
 
   const emptyExport = [
@@ -116,11 +121,19 @@ const noLeader = async (): Promise<never> => {
   throw new EtcdError('noLeader')
 }
 
-describe('a command that cannot be right', () => {
+describe('a command that must not be executed', () => {
   test.each<[string, string[], RegExp]>([
     ['no yes', ['import', 'FOLDER', '--prune'], /^7 .*would delete 1 key and write 2/],
-    ['a prefix of nothing', ['import', 'JSON', '--prune', '--yes'], /^1 .*complete/],
-    ['a copy of a wrong name', ['copy', 'ap', 'new', '--prune', '--yes'], /^1 .*has no keys/],
+    [
+      'a JSON file without a target prefix',
+      ['import', 'JSON', '--prune', '--yes'],
+      /^1 .*complete/,
+    ],
+    [
+      'a copy from a misspelled prefix',
+      ['copy', 'ap', 'new', '--prune', '--yes'],
+      /^1 .*has no keys/,
+    ],
     [
       'a rollback to the backup of another cluster',
       ['rollback', 'new', '--from', 'BACKUP', '--prune', '--yes'],
@@ -131,42 +144,38 @@ describe('a command that cannot be right', () => {
       ['rollback', 'new', '--from', 'OTHER', '--prune', '--yes'],
       /^1 .*has no keys below new/,
     ],
+    ['a missing backup', ['rollback', 'app', '--from', 'NONE', '--prune', '--yes'], /^1 /],
+    ['a folder that is not an export', ['import', 'DIR', '--prune', '--yes'], /^1 .*interrupted/],
     [
-      'a backup that is not there',
-      ['rollback', 'app', '--from', 'NONE', '--prune', '--yes'],
-      /^1 /,
-    ],
-    ['a folder that is no export', ['import', 'DIR', '--prune', '--yes'], /^1 .*interrupted/],
-    [
-      'a lease that has run out',
+      'an expired lease',
       ['import', 'RUNOUT', '--prune', '--yes', '--leases', 'renew'],
       /^1 .*how long the lease of app\/c lives is not known/,
     ],
-  ])('%s', async (_what, words, why) => {
-    await writeFile(at('a.json'), '{"a":"1"}')
-    await writeFile(at('run-out'), whole.replace(/,"ttl":\d+/, ''))
+  ])('fails and writes nothing, given %s', async (_what, args, expectedError) => {
+    await writeFile(tempPath('a.json'), '{"a":"1"}')
+    await writeFile(tempPath('run-out'), fullExport.replace(/,"ttl":\d+/, ''))
     const names: Record<string, string> = {
-      FOLDER: at('folder'),
-      JSON: at('a.json'),
-      BACKUP: at('other.db'),
+      FOLDER: tempPath('folder'),
+      JSON: tempPath('a.json'),
+      BACKUP: tempPath('other.db'),
       DIR: dir,
-      OTHER: `http://${other.endpoint}`,
-      NONE: at('none.db'),
-      RUNOUT: at('run-out'),
+      OTHER: `http://${otherServer.endpoint}`,
+      NONE: tempPath('none.db'),
+      RUNOUT: tempPath('run-out'),
     }
-    const before = await state()
-    const { code, stderr } = await tsctl({}, ...words.map((word) => names[word] ?? word))
-    expect(`${code} ${stderr.trimEnd().split('\n').at(-1)}`).toMatch(why)
-    expect(await state()).toEqual(before)
+    const before = await clusterState()
+    const { code, stderr } = await tsctl({}, ...args.map((arg) => names[arg] ?? arg))
+    expect(`${code} ${stderr.trimEnd().split('\n').at(-1)}`).toMatch(expectedError)
+    expect(await clusterState()).toEqual(before)
   })
 })
 
-test('a leader that is lost before the first write', async () => {
-  const before = await state()
+test('import writes nothing if the leader is lost before the first write', async () => {
+  const before = await clusterState()
   const real = await open(server.endpoint)
   const { code, stderr } = await tsctl(
     {
-      stdin: whole,
+      stdin: fullExport,
       connection: () => ({
         rangeRaw: real.rangeRaw.bind(real),
         kv: { txn: noLeader },
@@ -177,14 +186,14 @@ test('a leader that is lost before the first write', async () => {
   )
   expect(stderr).toContain('no leader')
   expect(code).toBe(1)
-  expect(await state()).toEqual(before)
+  expect(await clusterState()).toEqual(before)
   await real.close()
 })
 
-test('a user who may write only some of the keys', async () => {
+test('import writes nothing if the user may write only some of the keys', async () => {
   await using secured = await startEmbedded({ storage: 'memory' })
   const root = liveTsctl(() => secured)
-  for (const words of [
+  for (const args of [
     'put app/a old',
     'put app/z old',
     'user add root:r',
@@ -198,10 +207,10 @@ test('a user who may write only some of the keys', async () => {
     'user grant-role u some',
     'auth enable',
   ]) {
-    expect(await root(...words.split(' '))).toMatch(/^0/)
+    expect(await root(...args.split(' '))).toMatch(/^0/)
   }
   const { code, stderr } = await tsctl(
-    { server: secured, stdin: whole },
+    { server: secured, stdin: fullExport },
     ...['import', '-', '--prune', '--yes', '--user', 'u:u'],
   )
   expect(`${code} ${stderr}`).toContain('1 1 key has a lease')

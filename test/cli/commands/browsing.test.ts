@@ -1,14 +1,18 @@
-// ls, find and du: the same words on a running bundled server, a real etcd, an old revision and a
-// snapshot file give the same answers; bad input gets a clear one.
+// Tests `ls`, `find`, `du`, `history` and `diff`. The same arguments must give the same output on a
+// running bundled server, a real etcd, an old revision and a snapshot file. Invalid input must give
+// a clear error.
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import type { Connection } from '../../../src/connection/connect.js'
-import { open, tell } from '../../data/keyspace/stores.js'
-import { type Embedded, startEmbedded } from '../../support/embedded.js'
+import { open, writeSampleHistory } from '../../data/keyspace/sample-history.js'
+import { type EmbeddedServer, startEmbedded } from '../../support/embedded.js'
 import { describeWithEtcd, type RealEtcd, startRealEtcd } from '../../support/real-etcd.js'
 import { lastLine, run } from '../framework/run.js'
 
-/** Words without their place, and what they print for the history in stores.ts. */
+/**
+ * Each scenario is a command line without --from, and its expected output for the shared sample
+ * history.
+ */
 const scenarios: readonly [string[], string][] = [
   [['ls'], '/app\n/app/\n/application\n/large\n/many/\nno-slash\n\u00ff\u00ff\n'],
   [['ls', '/app'], 'db/\ngone\nnew\n\u00ff\u0000\u001b[2J\n'],
@@ -78,38 +82,44 @@ const scenarios: readonly [string[], string][] = [
 
 type Env = Record<string, string>
 
-async function printed(words: readonly string[], env: Env): Promise<string> {
-  const { code, stdout, stderr } = await run(words, { connection: 'real', env })
+async function stdoutOf(args: readonly string[], env: Env): Promise<string> {
+  const { code, stdout, stderr } = await run(args, { connection: 'real', env })
   expect([code, stderr]).toEqual([0, ''])
   return stdout.toString('latin1')
 }
 
-/** Runs every scenario on a source; `from` is what --from is given. */
-function suite(from: () => { env: Env; from?: string }): void {
-  test.each(scenarios)('%j', async ([word = '', ...more], expected) => {
-    const { env, from: source } = from()
-    const place = source === undefined ? [] : ['--from', source]
-    // What is compared with itself does not differ.
-    const rest = more.map((one) => (one === 'SAME' ? (source ?? String(last)) : one))
-    expect(await printed([word, ...place, ...rest], env)).toBe(expected)
-  })
+/**
+ * Runs every scenario against one source. The callback returns the environment and the value of
+ * --from.
+ */
+function scenarioTests(from: () => { env: Env; from?: string }): void {
+  test.each(scenarios)(
+    '%j prints the expected output',
+    async ([command = '', ...more], expected) => {
+      const { env, from: source } = from()
+      const fromArgs = source === undefined ? [] : ['--from', source]
+      // `SAME` stands for the source itself, so that `diff` compares the source with itself.
+      const rest = more.map((one) => (one === 'SAME' ? (source ?? String(lastRevision)) : one))
+      expect(await stdoutOf([command, ...fromArgs, ...rest], env)).toBe(expected)
+    },
+  )
 }
 
 const env = (endpoint: string): Env => ({ ETCDCTL_ENDPOINTS: endpoint })
 
-/** A history that went on after the one that is asked about. */
-async function spoilt(connection: Connection): Promise<void> {
+/** Makes further changes, so that the current state differs from the revision under test. */
+async function makeLaterChanges(connection: Connection): Promise<void> {
   await connection.kv.deleteRange({ key: Buffer.from('/app'), range_end: Buffer.from('0') })
   await connection.kv.put({ key: Buffer.from('/later'), value: Buffer.from('x') })
 }
 
-let server: Embedded
+let server: EmbeddedServer
 let connection: Connection
-let last = 0
+let lastRevision = 0
 beforeAll(async () => {
   server = await startEmbedded({ storage: 'memory' })
   connection = await open(server.endpoint)
-  last = (await tell(connection)).last
+  lastRevision = (await writeSampleHistory(connection)).last
 })
 afterAll(async () => {
   await connection?.close()
@@ -117,10 +127,13 @@ afterAll(async () => {
 })
 
 describe('the bundled server', () => {
-  describe('now', () => suite(() => ({ env: env(server.endpoint) })))
-  describe('as another cluster, at an older revision', () => {
-    beforeAll(() => spoilt(connection))
-    suite(() => ({ env: env('127.0.0.1:1'), from: `http://${server.endpoint}@${last}` }))
+  describe('at the current revision', () => scenarioTests(() => ({ env: env(server.endpoint) })))
+  describe('addressed by URL, at an older revision', () => {
+    beforeAll(() => makeLaterChanges(connection))
+    scenarioTests(() => ({
+      env: env('127.0.0.1:1'),
+      from: `http://${server.endpoint}@${lastRevision}`,
+    }))
 
     test.each([
       'find WORD',
@@ -128,47 +141,50 @@ describe('the bundled server', () => {
       'export WORD',
       'rollback WORD --dry-run',
       'copy WORD /copy/app --dry-run',
-    ])('%s means a key and what is below it, with a slash at its end only that', async (line) => {
-      const found = async (word: string) => {
-        const words = `${line} --from ${last}`.replace('WORD', word).split(' ')
-        const text = await run(words, { connection: 'real', env: env(server.endpoint) })
-        const keys = ['/app', '/app/new', '/application']
-        return keys.filter((key) => new RegExp(`${key}["\\n]`).test(`${text.stdout}`))
-      }
-      expect(await found('/app')).toEqual(['/app', '/app/new'])
-      expect(await found('/app/')).toEqual(['/app/new'])
-    })
+    ])(
+      '%s selects a key and the keys below it, or only the keys below it with a trailing slash',
+      async (line) => {
+        const selectedKeys = async (arg: string) => {
+          const args = `${line} --from ${lastRevision}`.replace('WORD', arg).split(' ')
+          const text = await run(args, { connection: 'real', env: env(server.endpoint) })
+          const keys = ['/app', '/app/new', '/application']
+          return keys.filter((key) => new RegExp(`${key}["\\n]`).test(`${text.stdout}`))
+        }
+        expect(await selectedKeys('/app')).toEqual(['/app', '/app/new'])
+        expect(await selectedKeys('/app/')).toEqual(['/app/new'])
+      },
+    )
   })
 })
 
 describeWithEtcd('a real etcd', () => {
   let etcd: RealEtcd
-  let saved: string
+  let snapshotFile: string
   beforeAll(async () => {
     etcd = await startRealEtcd()
-    saved = path.join(etcd.dir, 'saved.db')
-    const there = await open(etcd.endpoint)
-    await tell(there)
-    await etcd.etcdctl(['snapshot', 'save', saved])
-    await spoilt(there)
-    await there.close()
+    snapshotFile = path.join(etcd.dir, 'saved.db')
+    const etcdConnection = await open(etcd.endpoint)
+    await writeSampleHistory(etcdConnection)
+    await etcd.etcdctl(['snapshot', 'save', snapshotFile])
+    await makeLaterChanges(etcdConnection)
+    await etcdConnection.close()
   })
   afterAll(() => etcd?.[Symbol.asyncDispose]())
   describe('at an older revision', () => {
-    suite(() => ({ env: env(etcd.endpoint), from: String(last) }))
+    scenarioTests(() => ({ env: env(etcd.endpoint), from: String(lastRevision) }))
   })
-  describe('saved', () => suite(() => ({ env: {}, from: saved })))
+  describe('saved to a snapshot file', () => scenarioTests(() => ({ env: {}, from: snapshotFile })))
 
   test(
     'diff compares a file with the cluster, and a file with itself at another ' + 'time',
     async () => {
-      const words = ['diff', '--from', saved, '/app']
-      expect(await printed([...words, '--keys-only'], env(etcd.endpoint))).toBe(
+      const args = ['diff', '--from', snapshotFile, '/app']
+      expect(await stdoutOf([...args, '--keys-only'], env(etcd.endpoint))).toBe(
         '- /app\n- /app/db/host\n- /app/gone\n- /app/new\n- /app/\u00ff\u0000\u001b[2J\n',
       )
-      const older = ['diff', '--from', `${saved}@7`, '--to', saved]
-      expect(await printed([...older, '/app/new'], {})).toBe('+ /app/new\n    +1\n')
-      expect(await printed([...older, '/many/1'], {})).toBe(
+      const older = ['diff', '--from', `${snapshotFile}@7`, '--to', snapshotFile]
+      expect(await stdoutOf([...older, '/app/new'], {})).toBe('+ /app/new\n    +1\n')
+      expect(await stdoutOf([...older, '/many/1'], {})).toBe(
         '~ /many/1/1\n    -value 1\n    +changed\n',
       )
       const { code, stdout } = await run([...older, '--exit-code', '-w', 'jsonl', '/app/db'])
@@ -180,12 +196,12 @@ describeWithEtcd('a real etcd', () => {
     },
   )
 
-  test('du tells what names take, and of a file also what their past does', async () => {
-    const words = ['du', '/app/db', '--from']
-    expect(await printed([...words, `${last}`], env(etcd.endpoint))).toBe(
+  test('du reports the size of each entry, and for a snapshot file also the size of its history', async () => {
+    const args = ['du', '/app/db', '--from']
+    expect(await stdoutOf([...args, `${lastRevision}`], env(etcd.endpoint))).toBe(
       '    13 B        1  host\n',
     )
-    expect(await printed([...words, saved], {})).toBe(
+    expect(await stdoutOf([...args, snapshotFile], {})).toBe(
       '    13 B     46 B        1  host\n     0 B     40 B        0  port\n',
     )
   })
@@ -205,12 +221,12 @@ test.each([
   [['diff', '/app'], 128, /^Error: diff needs --from or --to/],
   [['diff', 'a', 'b', 'c'], 128, /^Error: diff takes one prefix or two/],
   [['ls', '--from', '999'], 1, /revision 999 does not exist yet; the newest is 12$/],
-])('%j fails with %i', async (words, code, message) => {
-  const answer = await run(words, { connection: 'real', env: env(server.endpoint) })
-  expect([answer.code, lastLine(answer)]).toEqual([code, expect.stringMatching(message)])
+])('%j fails with exit code %i', async (args, code, message) => {
+  const result = await run(args, { connection: 'real', env: env(server.endpoint) })
+  expect([result.code, lastLine(result)]).toEqual([code, expect.stringMatching(message)])
 })
 
-test('patterns and sizes that are none are refused with their reason', async () => {
+test('find rejects invalid patterns and sizes with the reason', async () => {
   const reasons = {
     '--regex': /Unterminated group/,
     '--name': /out of order/,

@@ -1,5 +1,5 @@
-// check: its loads, its words, its verdicts; a minute of it on a clock that runs faster; and what
-// is left of its keys.
+// Tests `check perf` and `check datascale`: their workloads, arguments and verdicts, a one-minute
+// run on an accelerated clock, and the cleanup of their keys.
 import http from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { describe, expect, test } from 'vitest'
@@ -16,7 +16,7 @@ import { failing, lastLine, type Run, run } from '../framework/run.js'
 
 allowSlowTests()
 
-const ground = { prefix: 'p', autoCompact: true, autoDefrag: false }
+const commonFlags = { prefix: 'p', autoCompact: true, autoDefrag: false }
 
 test.each([
   ['s', 150, 50, 10_000, 50],
@@ -27,16 +27,19 @@ test.each([
   ['large', 8000, 500, 1_000_000, 500],
   ['xl', 15_000, 1000, 3_000_000, 1000],
   ['xLarge', 15_000, 1000, 3_000_000, 1000],
-])('the load %s', (load, perSecond, perfClients, keyCount, datascaleClients) => {
-  const perf = { perSecond, clients: perfClients, durationMs: 60_000 }
-  expect(perfOptions({ load, ...ground })).toEqual({ ...perf, ...ground })
-  const datascale = { keyCount, clients: datascaleClients }
-  expect(datascaleOptions({ load, ...ground })).toEqual({ ...datascale, ...ground })
-})
+])(
+  '--load=%s selects the workload parameters',
+  (load, perSecond, perfClients, keyCount, datascaleClients) => {
+    const perf = { perSecond, clients: perfClients, durationMs: 60_000 }
+    expect(perfOptions({ load, ...commonFlags })).toEqual({ ...perf, ...commonFlags })
+    const datascale = { keyCount, clients: datascaleClients }
+    expect(datascaleOptions({ load, ...commonFlags })).toEqual({ ...datascale, ...commonFlags })
+  },
+)
 
-test.each(['perf', 'datascale'])('check %s refuses a load that it does not know', async (word) => {
+test.each(['perf', 'datascale'])('check %s rejects an unknown load', async (subcommand) => {
   for (const load of ['x', 'XL', 'S', 'xlarge']) {
-    const result = await run(['check', word, `--load=${load}`])
+    const result = await run(['check', subcommand, `--load=${load}`])
     expect(result).toMatchObject({ code: 4, dialled: [] })
     expect(lastLine(result)).toBe(`Error: unknown load option ${load}`)
   }
@@ -57,15 +60,15 @@ test.each([
     ['datascale'],
     'prefix "/etcdctl-check-datascale/" has keys. Delete with etcdctl del --prefix /etcdctl-check-datascale/ first',
   ],
-])('check %j refuses a prefix that has keys', async (words, message) => {
+])('check %j rejects a prefix that already has keys', async (args, message) => {
   const connection = () => ({ kv: { range: async () => ({ kvs }) } })
-  const result = await run(['check', ...words], { connection })
+  const result = await run(['check', ...args], { connection })
   expect(result).toMatchObject({ code: 3, closedCount: 50 })
   expect(result.stdout.toString()).toBe('')
   expect(lastLine(result)).toBe(`Error: ${message}`)
 })
 
-test('check has as many connections as clients, and not more than fifty', async () => {
+test('check opens one connection per client, up to fifty', async () => {
   const connection = () => ({ kv: { range: failing(new Error('etcdserver: no leader')) } })
   for (const load of ['s', 'xl']) {
     const result = await run(['check', 'perf', `--load=${load}`], { connection })
@@ -74,7 +77,7 @@ test('check has as many connections as clients, and not more than fifty', async 
   }
 })
 
-const good = {
+const passingReport = {
   perSecond: 149.2,
   slowestSeconds: 0.0123456,
   stddevSeconds: 0.001,
@@ -83,28 +86,28 @@ const good = {
 
 test.each([
   [
-    good,
+    passingReport,
     'PASS: Throughput is 150 writes/s\nPASS: Slowest request took 0.012346s\nPASS: Stddev is 0.001000s\nPASS',
   ],
   [
-    { ...good, perSecond: 135 },
+    { ...passingReport, perSecond: 135 },
     'FAIL: Throughput too low: 136 writes/s\nPASS: Slowest request took 0.012346s\nPASS: Stddev is 0.001000s\nFAIL',
   ],
   [
-    { ...good, slowestSeconds: 0.51 },
+    { ...passingReport, slowestSeconds: 0.51 },
     'PASS: Throughput is 150 writes/s\nSlowest request took too long: 0.510000s\nPASS: Stddev is 0.001000s\nFAIL',
   ],
   [
-    { ...good, slowestSeconds: 0.5, stddevSeconds: 0.1 },
+    { ...passingReport, slowestSeconds: 0.5, stddevSeconds: 0.1 },
     'PASS: Throughput is 150 writes/s\nPASS: Slowest request took 0.500000s\nPASS: Stddev is 0.100000s\nPASS',
   ],
   [
-    { ...good, stddevSeconds: 0.11 },
+    { ...passingReport, stddevSeconds: 0.11 },
     'PASS: Throughput is 150 writes/s\nPASS: Slowest request took 0.012346s\nStddev too high: 0.110000s\nFAIL',
   ],
   [
     {
-      ...good,
+      ...passingReport,
       errors: new Map([
         ['a', 2],
         ['b', 1],
@@ -112,7 +115,7 @@ test.each([
     },
     'FAIL: too many errors\nFAIL: ERROR(a) -> 2\nFAIL: ERROR(b) -> 1\nPASS: Throughput is 150 writes/s\nPASS: Slowest request took 0.012346s\nPASS: Stddev is 0.001000s\nFAIL',
   ],
-])('the verdict on %j', (report, text) => {
+])('computes the perf verdict for %j', (report, text) => {
   const { lines, isPassed } = perfVerdict(report, 150)
   expect(lines.join('\n')).toBe(text)
   expect(isPassed).toBe(text.endsWith('\nPASS'))
@@ -122,7 +125,7 @@ test.each([
   [0, '[>                             ] 0/60 s'],
   [29, '[==============>               ] 29/60 s'],
   [60, '[==============================] 60/60 s'],
-])('the bar at %i', (done, text) => {
+])('renders the progress bar at %i seconds', (done, text) => {
   expect(formatProgressBar(done, 60, 's')).toBe(text)
 })
 
@@ -134,66 +137,68 @@ test.each([
   ],
   ['', { problem: 'could not find: process_resident_memory_bytes' }],
   ['process_resident_memory_bytes much\n', { problem: 'parse error: much is no number' }],
-])('the memory in the metrics %j', (metrics, memory) => {
+])('parses the resident memory from the metrics %j', (metrics, memory) => {
   expect(parseResidentMemory(metrics)).toEqual(memory)
 })
 
-/** The machine's clock, some times faster. */
-const hurried = (factor: number): Clock => ({
+/** Returns a clock that runs `factor` times faster than the system clock. */
+const acceleratedClock = (factor: number): Clock => ({
   now: () => systemClock.now() * factor,
   wall: () => systemClock.wall(),
   after: (delayMs, callback) => systemClock.after(delayMs / factor, callback),
   every: (intervalMs, callback) => systemClock.every(intervalMs / factor, callback),
 })
 
-interface Served extends AsyncDisposable {
+interface RunningServer extends AsyncDisposable {
   readonly endpoint: string
 }
 
-const verdict =
+const verdictPattern =
   /^(PASS: Throughput is|FAIL: Throughput too low:) \d+ writes\/s\n(PASS: Slowest request took|Slowest request took too long:) \d+\.\d{6}s\n(PASS: Stddev is|Stddev too high:) \d+\.\d{6}s\n(PASS|FAIL)\n$/
 
-function perfTests(serve: () => Promise<Served>): void {
-  // A minute in two seconds: the words and what is left are looked at, not the speed.
+function perfTests(startServer: () => Promise<RunningServer>): void {
+  // The one-minute run takes under two seconds. The tests check the output and the cleanup, not the
+  // speed.
   const factor = 40
-  const perf = async ({ endpoint }: Served, ...words: string[]): Promise<Run> => {
+  const perf = async ({ endpoint }: RunningServer, ...args: string[]): Promise<Run> => {
     const env = {
       ETCDCTL_ENDPOINTS: endpoint,
-      // By the hurried clock; none of them is to be over.
+      // These timeouts run on the accelerated clock, and none of them may expire.
       ETCDCTL_COMMAND_TIMEOUT: '1h',
       ETCDCTL_DIAL_TIMEOUT: '1h',
       ETCDCTL_KEEPALIVE_TIMEOUT: '1h',
     }
-    const argv = ['check', 'perf', ...words]
-    return run(argv, { env, clock: hurried(factor), connection: 'real' })
+    const argv = ['check', 'perf', ...args]
+    return run(argv, { env, clock: acceleratedClock(factor), connection: 'real' })
   }
-  const revision = async ({ endpoint }: Served): Promise<number> => {
+  const revision = async ({ endpoint }: RunningServer): Promise<number> => {
     const env = { ETCDCTL_ENDPOINTS: endpoint }
-    const words = ['get', '/etcdctl-check-perf/', '--prefix', '-w', 'json']
-    const { stdout } = await run(words, { env, connection: 'real' })
+    const args = ['get', '/etcdctl-check-perf/', '--prefix', '-w', 'json']
+    const { stdout } = await run(args, { env, connection: 'real' })
     const { header, count } = JSON.parse(stdout.toString())
     expect(count).toBeUndefined()
     return header.revision
   }
 
-  test('perf judges, and leaves no keys behind', async () => {
-    await using server = await serve()
+  test('perf prints a verdict and leaves no keys behind', async () => {
+    await using server = await startServer()
     const { code, stdout, stderr } = await perf(server)
-    expect(stdout.toString()).toMatch(verdict)
+    expect(stdout.toString()).toMatch(verdictPattern)
     expect(code).toBe(stdout.toString().endsWith('\nPASS\n') ? 0 : 1)
     expect(stderr).toBe('')
     const writes = (await revision(server)) - 2
-    // 150 a second for a minute, less what a busy machine does not get done in so short a time.
+    // The target is 150 writes a second for a minute, but a busy machine completes fewer in the
+    // shortened time.
     expect(writes).toBeGreaterThan(0)
     expect(writes).toBeLessThanOrEqual(9001)
   })
 
-  test('perf compacts and defragments when asked to, and a signal makes it short', async () => {
-    await using server = await serve()
+  test('perf honors --auto-compact and --auto-defrag, and stops early on a signal', async () => {
+    await using server = await startServer()
     const env = { ETCDCTL_ENDPOINTS: server.endpoint }
-    const words = ['check', 'perf', '--auto-compact', '--auto-defrag', '--prefix=x']
-    const live = liveRun(words, env, { isTerminal: true })
-    await live.shows(/ 1\/60 s/)
+    const args = ['check', 'perf', '--auto-compact', '--auto-defrag', '--prefix=x']
+    const live = liveRun(args, env, { isTerminal: true })
+    await live.waitForOutput(/ 1\/60 s/)
     live.interrupt()
     expect(await live.code).toBeLessThanOrEqual(1)
     const [, compacted, rest = ''] =
@@ -202,8 +207,9 @@ function perfTests(serve: () => Promise<Served>): void {
     expect(Number(compacted)).toBeGreaterThan(1)
     const defragmented = `Defragmenting "${server.endpoint}"\nDefragmented "${server.endpoint}"\n`
     expect(rest.slice(0, defragmented.length)).toBe(defragmented)
-    expect(rest.slice(defragmented.length)).toMatch(verdict)
-    // The bar is for a person, and stands where nobody takes it for the result.
+    expect(rest.slice(defragmented.length)).toMatch(verdictPattern)
+    // The progress bar is for an interactive user. It goes to stderr so that it is not mistaken for
+    // the result.
     expect(live.stderr()).toContain('] 1/60 s')
   })
 }
@@ -212,7 +218,7 @@ describe('check on the bundled server', () => perfTests(() => startEmbedded({ st
 describeWithEtcd('check on a real etcd', () => {
   perfTests(() => startRealEtcd())
 
-  test('datascale tells the memory that its keys take', async () => {
+  test('datascale reports the memory that its keys use', async () => {
     await using etcd = await startRealEtcd()
     const env = { ETCDCTL_ENDPOINTS: etcd.endpoint }
     const { code, stdout } = await run(['check', 'datascale'], { env, connection: 'real' })
@@ -224,8 +230,8 @@ describeWithEtcd('check on a real etcd', () => {
   })
 })
 
-/** A server of metrics that says this, one text a request. */
-async function metricsServer(...texts: string[]) {
+/** Starts a metrics server that responds to each request with the next of `texts`. */
+async function startMetricsServer(...texts: string[]) {
   const server = http.createServer((_request, response) => response.end(texts.shift()))
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
   const { port } = server.address() as AddressInfo
@@ -235,12 +241,15 @@ async function metricsServer(...texts: string[]) {
   }
 }
 
-const resident = (bytes: number): string => `process_resident_memory_bytes ${bytes}\n`
-const start =
+const residentMemoryMetric = (bytes: number): string => `process_resident_memory_bytes ${bytes}\n`
+const startMessage =
   'Start data scale check for work load [10000 key-value pairs, 1024 bytes per key-value, 50 concurrent clients].\n'
 
-/** The outcome of datascale, puts and all against stand-ins, and how often what was called. */
-async function scaled(endpoint: string, put: () => Promise<unknown> = async () => ({})) {
+/**
+ * Runs `check datascale` against a fake KV service, and returns its result with the numbers of puts
+ * and deletes.
+ */
+async function runDatascale(endpoint: string, put: () => Promise<unknown> = async () => ({})) {
   const counts = { puts: 0, deletes: 0 }
   const kv = {
     range: async () => ({ kvs: [] }),
@@ -253,67 +262,76 @@ async function scaled(endpoint: string, put: () => Promise<unknown> = async () =
       return { header: { revision: '9' } }
     },
   }
-  const words = ['check', 'datascale', `--endpoints=${endpoint}`]
-  const { code, stdout, stderr } = await run(words, { connection: () => ({ kv }) })
+  const args = ['check', 'datascale', `--endpoints=${endpoint}`]
+  const { code, stdout, stderr } = await run(args, { connection: () => ({ kv }) })
   return { code, stdout: stdout.toString(), stderr, ...counts }
 }
 
 describe('datascale', () => {
-  test('is the difference of two figures', async () => {
-    await using metrics = await metricsServer(resident(1_000_000), resident(4_145_728))
-    const stdout = `${start}PASS: Approximate system memory used : 3.00 MB.\n`
+  test('reports the difference between two memory readings', async () => {
+    await using metrics = await startMetricsServer(
+      residentMemoryMetric(1_000_000),
+      residentMemoryMetric(4_145_728),
+    )
+    const stdout = `${startMessage}PASS: Approximate system memory used : 3.00 MB.\n`
     const counts = { puts: 10_000, deletes: 1 }
-    expect(await scaled(metrics.endpoint)).toEqual({ code: 0, stdout, stderr: '', ...counts })
+    expect(await runDatascale(metrics.endpoint)).toEqual({ code: 0, stdout, stderr: '', ...counts })
   })
 
-  test('fails without the first figure, and writes nothing', async () => {
-    await using metrics = await metricsServer('')
+  test('fails and writes nothing if the first reading is missing', async () => {
+    await using metrics = await startMetricsServer('')
     const stdout =
       'could not find: process_resident_memory_bytes\n' +
       'FAIL: Could not read process_resident_memory_bytes before the put operations.\n'
     const counts = { puts: 0, deletes: 0 }
-    expect(await scaled(metrics.endpoint)).toEqual({ code: 1, stdout, stderr: '', ...counts })
+    expect(await runDatascale(metrics.endpoint)).toEqual({ code: 1, stdout, stderr: '', ...counts })
   })
 
-  test('fails without the second figure, and tidies up', async () => {
-    await using metrics = await metricsServer(resident(1), 'process_resident_memory_bytes x')
+  test('fails and cleans up if the second reading is invalid', async () => {
+    await using metrics = await startMetricsServer(
+      residentMemoryMetric(1),
+      'process_resident_memory_bytes x',
+    )
     const stdout =
-      `${start}parse error: x is no number\n` +
+      `${startMessage}parse error: x is no number\n` +
       'FAIL: Could not read process_resident_memory_bytes after the put operations.\n'
-    expect(await scaled(metrics.endpoint)).toMatchObject({ code: 1, stdout, deletes: 1 })
+    expect(await runDatascale(metrics.endpoint)).toMatchObject({ code: 1, stdout, deletes: 1 })
   })
 
-  test('fails when there are no metrics to be had', async () => {
-    const { code, stdout } = await scaled('127.0.0.1:1')
+  test('fails if the metrics endpoint is unreachable', async () => {
+    const { code, stdout } = await runDatascale('127.0.0.1:1')
     expect(code).toBe(1)
     expect(stdout).toMatch(
       /^fetch error: nothing listens at 127.0.0.1:1\nFAIL: Could not read .* before/,
     )
   })
 
-  test('counts what failed', async () => {
-    await using metrics = await metricsServer(resident(1), resident(2))
-    const result = await scaled(metrics.endpoint, failing(new Error('etcdserver: no space')))
-    const stdout = `${start}FAIL: too many errors\nFAIL: ERROR(etcdserver: no space) -> 10000\n`
+  test('counts the failed puts', async () => {
+    await using metrics = await startMetricsServer(residentMemoryMetric(1), residentMemoryMetric(2))
+    const result = await runDatascale(metrics.endpoint, failing(new Error('etcdserver: no space')))
+    const stdout = `${startMessage}FAIL: too many errors\nFAIL: ERROR(etcdserver: no space) -> 10000\n`
     expect(result).toMatchObject({ code: 1, stdout, stderr: '', deletes: 1 })
   })
 
-  test('needs files that are there when the endpoint speaks TLS', async () => {
+  test('fails if a TLS file for an https endpoint is missing', async () => {
     const kv = { range: async () => ({ kvs: [] }) }
-    const words = ['check', 'datascale', '--endpoints=https://127.0.0.1:1', '--cacert=/none']
-    const { code, stdout } = await run(words, { connection: () => ({ kv }) })
+    const args = ['check', 'datascale', '--endpoints=https://127.0.0.1:1', '--cacert=/none']
+    const { code, stdout } = await run(args, { connection: () => ({ kv }) })
     expect(code).toBe(1)
     expect(stdout.toString()).toMatch(/^client certificate error: .*\/none.*\nFAIL: Could not read/)
   })
 })
 
-test('perf tells when its keys could not be removed', async () => {
+test('perf reports a failure to delete its keys', async () => {
   const kv = {
     range: async () => ({ kvs: [] }),
     put: async () => ({}),
     deleteRange: failing(new Error('etcdserver: request timed out')),
   }
-  const result = await run(['check', 'perf'], { clock: hurried(100), connection: () => ({ kv }) })
+  const result = await run(['check', 'perf'], {
+    clock: acceleratedClock(100),
+    connection: () => ({ kv }),
+  })
   expect(result.stdout.toString()).toMatch(
     /^FAIL: Cleanup failed during key deletion: ERROR\(etcdserver: request timed out\)\n/,
   )

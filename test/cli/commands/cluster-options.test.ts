@@ -1,14 +1,15 @@
-// member, endpoint, alarm, defrag and move-leader: the checks of their words, and how they go
-// through several endpoints of which some fail.
+// Tests `member`, `endpoint`, `alarm`, `defrag` and `move-leader`: argument validation, and how
+// they handle several endpoints of which some fail.
 import { describe, expect, test } from 'vitest'
 import { ConnectionError } from '../../../src/connection/errors.js'
 import * as rpc from '../../../src/protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../../src/protocol/etcd/rpc-errors.js'
-import { failing, lastLine, run, type Stand } from '../framework/run.js'
+import { type ConnectionStub, failing, lastLine, run } from '../framework/run.js'
 
-describe('words that are refused', () => {
-  const hex = (call: string, text: string) => `strconv.${call}: parsing "${text}": invalid syntax`
-  const badMember = `bad member ID arg (${hex('ParseUint', 'zz')}), expecting ID in Hex`
+describe('invalid arguments', () => {
+  const parseError = (call: string, text: string) =>
+    `strconv.${call}: parsing "${text}": invalid syntax`
+  const badMember = `bad member ID arg (${parseError('ParseUint', 'zz')}), expecting ID in Hex`
   test.each<[string[], number, string]>([
     [['member', 'add'], 128, 'member name not provided'],
     [['member', 'add', 'n'], 128, 'member peer urls not provided'],
@@ -54,16 +55,19 @@ describe('words that are refused', () => {
     [['alarm', 'disarm', 'x'], 128, 'alarm disarm command accepts no arguments'],
     [['move-leader'], 128, 'move-leader command needs 1 argument'],
     [['move-leader', '1', '2'], 128, 'move-leader command needs 1 argument'],
-    [['move-leader', 'zz'], 128, hex('ParseUint', 'zz')],
-  ])('%j', async (words, code, message) => {
-    // tsctl takes names of members as well.
-    const got = await run(words, { program: 'etcdctl' })
-    expect({ code: got.code, stderr: got.stderr }).toEqual({ code, stderr: `Error: ${message}\n` })
-    expect(got.dialled).toEqual([])
+    [['move-leader', 'zz'], 128, parseError('ParseUint', 'zz')],
+  ])('rejects %j without connecting', async (args, code, message) => {
+    // Run as etcdctl, because tsctl also accepts member names in place of IDs.
+    const result = await run(args, { program: 'etcdctl' })
+    expect({ code: result.code, stderr: result.stderr }).toEqual({
+      code,
+      stderr: `Error: ${message}\n`,
+    })
+    expect(result.dialled).toEqual([])
   })
 })
 
-const status = (memberId: string, leader: string): rpc.StatusResponse =>
+const statusResponse = (memberId: string, leader: string): rpc.StatusResponse =>
   rpc.StatusResponse.fromPartial({
     header: { member_id: memberId },
     version: '3.7.1',
@@ -74,10 +78,13 @@ const status = (memberId: string, leader: string): rpc.StatusResponse =>
 
 const unavailable = new EtcdError('noLeader')
 
-/** By endpoint: a stand-in, as its maintenance service. */
+/**
+ * Returns a factory of fake connections. `services` maps each endpoint to its fake maintenance
+ * service.
+ */
 const maintenance =
   (services: Record<string, object>) =>
-  ({ endpoints }: { endpoints: readonly string[] }): Stand => ({
+  ({ endpoints }: { endpoints: readonly string[] }): ConnectionStub => ({
     maintenance: services[endpoints.join()],
     cluster: {
       memberList: async () =>
@@ -88,61 +95,65 @@ const maintenance =
   })
 
 describe('endpoint', () => {
-  test('status goes on after an endpoint that fails, and fails without a word at the end', async () => {
+  test('status continues after a failed endpoint and exits with 1 without a final error message', async () => {
     const connection = maintenance({
       a: { status: failing(unavailable) },
-      b: { status: async () => status('10', '10') },
+      b: { status: async () => statusResponse('10', '10') },
     })
-    const got = await run(['endpoint', 'status', '--endpoints=a,b'], { connection })
-    expect(got).toMatchObject({
+    const result = await run(['endpoint', 'status', '--endpoints=a,b'], { connection })
+    expect(result).toMatchObject({
       code: 1,
       stderr: 'Failed to get the status of endpoint a (etcdserver: no leader)\n',
       closedCount: 2,
     })
-    expect(`${got.stdout}`).toBe(
+    expect(`${result.stdout}`).toBe(
       'b, a, 3.7.1, , 20 kB, 16 kB, 20%, 0 B, true, false, 0, 0, 0, , , false\n',
     )
   })
 
-  test('hashkv ends with the last error', async () => {
+  test('hashkv continues after a failed endpoint and exits with the last error', async () => {
     const connection = maintenance({
       a: { hashKV: async () => rpc.HashKVResponse.fromPartial({ hash: 7, hash_revision: '3' }) },
       b: { hashKV: failing(unavailable) },
     })
-    const got = await run(['endpoint', 'hashkv', '--endpoints=a,b'], { connection })
-    expect([got.code, lastLine(got)]).toEqual([1, 'Error: etcdserver: no leader'])
-    expect(got.stderr).toMatch(/^Failed to get the hash of endpoint b \(etcdserver: no leader\)\n/)
-    expect(`${got.stdout}`).toBe('a, 7, 3\n')
+    const result = await run(['endpoint', 'hashkv', '--endpoints=a,b'], { connection })
+    expect([result.code, lastLine(result)]).toEqual([1, 'Error: etcdserver: no leader'])
+    expect(result.stderr).toMatch(
+      /^Failed to get the hash of endpoint b \(etcdserver: no leader\)\n/,
+    )
+    expect(`${result.stdout}`).toBe('a, 7, 3\n')
   })
 
   test.each([
     [['--cluster'], {}],
     [[], { ETCDCTL_CLUSTER: 'true' }],
-  ])('all members are asked with %j and %j', async (flags, env) => {
+  ])('queries all members with the flags %j and the environment %j', async (flags, env) => {
     const connection = maintenance({
-      a: { status: async () => status('1', '1') },
-      b: { status: async () => status('1', '1') },
-      c: { status: async () => status('2', '1') },
+      a: { status: async () => statusResponse('1', '1') },
+      b: { status: async () => statusResponse('1', '1') },
+      c: { status: async () => statusResponse('2', '1') },
     })
-    const got = await run(['endpoint', 'status', ...flags], { connection, env })
-    expect(got.code).toBe(0)
-    expect(`${got.stdout}`.split('\n').map((line) => line.split(',')[0])).toEqual([
+    const result = await run(['endpoint', 'status', ...flags], { connection, env })
+    expect(result.code).toBe(0)
+    expect(`${result.stdout}`.split('\n').map((line) => line.split(',')[0])).toEqual([
       ...['a', 'b', 'c', ''],
     ])
   })
 
-  test('the flag beats its variable', async () => {
-    const connection = maintenance({ x: { status: async () => status('1', '1') } })
-    const words = ['endpoint', 'status', '--cluster=false', '--endpoints=x']
-    const got = await run(words, { connection, env: { ETCDCTL_CLUSTER: 'true' } })
-    expect(`${got.stdout}`).toMatch(/^x, 1/)
+  test('--cluster overrides ETCDCTL_CLUSTER', async () => {
+    const connection = maintenance({ x: { status: async () => statusResponse('1', '1') } })
+    const args = ['endpoint', 'status', '--cluster=false', '--endpoints=x']
+    const result = await run(args, { connection, env: { ETCDCTL_CLUSTER: 'true' } })
+    expect(`${result.stdout}`).toMatch(/^x, 1/)
   })
 
-  test('a lookup of the members that fails is told as such', async () => {
+  test('reports a failure to fetch the member list', async () => {
     const cluster = { memberList: failing(unavailable) }
-    const got = await run(['endpoint', 'status', '--cluster'], { connection: () => ({ cluster }) })
-    expect(got.code).toBe(1)
-    expect(lastLine(got)).toBe(
+    const result = await run(['endpoint', 'status', '--cluster'], {
+      connection: () => ({ cluster }),
+    })
+    expect(result.code).toBe(1)
+    expect(lastLine(result)).toBe(
       'Error: failed to fetch endpoints from etcd cluster member list: etcdserver: no leader',
     )
   })
@@ -153,14 +164,14 @@ describe('endpoint', () => {
     [['defrag'], 2],
     [['endpoint', 'status', '--cluster'], 1],
     [['defrag', '--cluster'], 1],
-  ])('a refused password ends %j at once, with exit code %d', async (words, code) => {
+  ])('a rejected password stops %j immediately with exit code %d', async (args, code) => {
     const connection = () => {
       throw new ConnectionError('etcdserver: authentication failed')
     }
-    const got = await run([...words, '--endpoints=a,b'], { connection })
-    expect(got).toMatchObject({ code, stderr: 'Error: etcdserver: authentication failed\n' })
-    expect(got.dialled.length).toBe(1)
-    expect(`${got.stdout}`).toBe('')
+    const result = await run([...args, '--endpoints=a,b'], { connection })
+    expect(result).toMatchObject({ code, stderr: 'Error: etcdserver: authentication failed\n' })
+    expect(result.dialled.length).toBe(1)
+    expect(`${result.stdout}`).toBe('')
   })
 
   test.each([
@@ -168,44 +179,44 @@ describe('endpoint', () => {
     ['endpoint', 'health'],
     ['defrag'],
     ['snapshot', 'save', 'f'],
-  ])('words that make no sense end %s %s with their own exit code', async (...words) => {
-    const format = await run([...words, '-w=bogus'])
+  ])('invalid global flags stop %s %s with their own exit code', async (...args) => {
+    const format = await run([...args, '-w=bogus'])
     expect(format.code).toBe(4)
     expect(format.stderr).toMatch(
       /^there is no format "bogus"; .*\nError: unsupported output format\n$/,
     )
     const resolveSrv = failing(new Error('not found'))
-    const domain = await run([...words, '--discovery-srv=d'], { resolveSrv })
+    const domain = await run([...args, '--discovery-srv=d'], { resolveSrv })
     expect(domain).toMatchObject({ code: 1, dialled: [] })
     expect(domain.stderr).toMatch(/^Error: dns lookup errors: /)
   })
 
-  test('bad TLS files are not a matter of health', async () => {
+  test('health reports an unreadable TLS file as a usage error, not as an unhealthy endpoint', async () => {
     const connection = () => {
       throw new ConnectionError('open /nofile: no such file or directory', { exitCode: 128 })
     }
-    const got = await run(['endpoint', 'health'], { connection })
-    expect(got).toMatchObject({
+    const result = await run(['endpoint', 'health'], { connection })
+    expect(result).toMatchObject({
       code: 128,
       stderr: 'Error: open /nofile: no such file or directory\n',
     })
   })
 
-  test('leadership cannot move without endpoints', async () => {
-    const got = await run(['move-leader', '1', '--endpoints='], { connection: 'real' })
-    expect(got).toMatchObject({ code: 2, stderr: 'Error: etcdclient: no available endpoints\n' })
+  test('move-leader fails without endpoints', async () => {
+    const result = await run(['move-leader', '1', '--endpoints='], { connection: 'real' })
+    expect(result).toMatchObject({ code: 2, stderr: 'Error: etcdclient: no available endpoints\n' })
   })
 
-  const ranged = async () => rpc.RangeResponse.fromPartial({})
+  const emptyRange = async () => rpc.RangeResponse.fromPartial({})
   const alarms =
     (...list: rpc.DeepPartial<rpc.AlarmMember>[]) =>
     async () =>
       rpc.AlarmResponse.fromPartial({ alarms: list })
 
-  test.each<[string, Stand, RegExp | undefined]>([
-    ['a good endpoint', { kv: { range: ranged }, maintenance: { alarm: alarms() } }, undefined],
+  test.each<[string, ConnectionStub, RegExp | undefined]>([
+    ['a good endpoint', { kv: { range: emptyRange }, maintenance: { alarm: alarms() } }, undefined],
     [
-      'a refused read, since members had to agree on it',
+      'a denied read as healthy, because it needed a quorum',
       {
         kv: { range: failing(new EtcdError('permissionDenied')) },
         maintenance: { alarm: alarms() },
@@ -216,32 +227,32 @@ describe('endpoint', () => {
     [
       'an alarm',
       {
-        kv: { range: ranged },
+        kv: { range: emptyRange },
         maintenance: { alarm: alarms({ alarm: 1 }, { alarm: 2 }, { alarm: 0 }) },
       },
       /: Active Alarm\(s\): NOSPACE CORRUPT UNKNOWN \n/,
     ],
     [
       'alarms that cannot be read',
-      { kv: { range: ranged }, maintenance: { alarm: failing(unavailable) } },
+      { kv: { range: emptyRange }, maintenance: { alarm: failing(unavailable) } },
       /: Unable to fetch the alarm list\n/,
     ],
-  ])('health of %s', async (_name, stand, problem) => {
-    const got = await run(['endpoint', 'health'], { connection: () => stand })
-    expect(got.code).toBe(problem === undefined ? 0 : 1)
+  ])('health evaluates %s', async (_name, fake, problem) => {
+    const result = await run(['endpoint', 'health'], { connection: () => fake })
+    expect(result.code).toBe(problem === undefined ? 0 : 1)
     if (problem === undefined) {
-      expect(`${got.stdout}`).toMatch(
+      expect(`${result.stdout}`).toMatch(
         /^127.0.0.1:2379 is healthy: successfully committed proposal: took = /,
       )
     } else {
-      expect(got.stderr).toMatch(problem)
-      expect(lastLine(got)).toBe('Error: unhealthy cluster')
+      expect(result.stderr).toMatch(problem)
+      expect(lastLine(result)).toBe('Error: unhealthy cluster')
     }
   })
 })
 
 describe('alarm disarm', () => {
-  test('each alarm that is raised is disarmed by itself', async () => {
+  test('disarms each active alarm with a separate request', async () => {
     const raised = [
       { memberID: '8439526027888870300', alarm: 1 as const },
       { memberID: '5', alarm: 2 as const },
@@ -252,52 +263,56 @@ describe('alarm disarm', () => {
       const list = request.action === 0 ? raised : [request]
       return rpc.AlarmResponse.fromPartial({ alarms: list as typeof raised })
     }
-    const got = await run(['alarm', 'disarm'], { connection: () => ({ maintenance: { alarm } }) })
+    const result = await run(['alarm', 'disarm'], {
+      connection: () => ({ maintenance: { alarm } }),
+    })
     expect(requests).toEqual([
       { action: 0 },
       { action: 2, memberID: '8439526027888870300', alarm: 1 },
       { action: 2, memberID: '5', alarm: 2 },
     ])
-    expect(`${got.stdout}`).toBe(
+    expect(`${result.stdout}`).toBe(
       'memberID:8439526027888870300 alarm:NOSPACE\nmemberID:5 alarm:CORRUPT\n',
     )
   })
 })
 
 describe('defrag', () => {
-  test('it goes on after an endpoint that fails, and fails without a word at the end', async () => {
+  test('continues after a failed endpoint and exits with 1 without a final error message', async () => {
     const connection = maintenance({
       a: { defragment: failing(unavailable) },
       b: { defragment: async () => ({}) },
     })
-    const got = await run(['defrag', '--endpoints=a,b'], { connection })
-    expect(got.code).toBe(1)
-    expect(got.stderr).toMatch(
+    const result = await run(['defrag', '--endpoints=a,b'], { connection })
+    expect(result.code).toBe(1)
+    expect(result.stderr).toMatch(
       /^Failed to defragment etcd member\[a\]\. took [\d.]+\S+s\. \(etcdserver: no leader\)\n$/,
     )
-    expect(`${got.stdout}`).toMatch(/^Finished defragmenting etcd member\[b\]\. took [\d.]+\S+s\n$/)
+    expect(`${result.stdout}`).toMatch(
+      /^Finished defragmenting etcd member\[b\]\. took [\d.]+\S+s\n$/,
+    )
   })
 })
 
 describe('move-leader', () => {
-  test('the endpoint that leads is told to hand over', async () => {
+  test('sends the request to the endpoint that is the leader', async () => {
     const targets: unknown[] = []
     const moveLeader = async (request: unknown) => {
       targets.push(request)
       return rpc.MoveLeaderResponse.fromPartial({})
     }
     const connection = maintenance({
-      a: { status: async () => status('1', '255') },
-      b: { status: async () => status('255', '255'), moveLeader },
+      a: { status: async () => statusResponse('1', '255') },
+      b: { status: async () => statusResponse('255', '255'), moveLeader },
     })
-    const got = await run(['move-leader', 'ff01', '--endpoints=a,b'], { connection })
+    const result = await run(['move-leader', 'ff01', '--endpoints=a,b'], { connection })
     expect(targets).toEqual([{ targetID: '65281' }])
-    expect(`${got.stdout}`).toBe('Leadership transferred from ff to ff01\n')
+    expect(`${result.stdout}`).toBe('Leadership transferred from ff to ff01\n')
   })
 
-  test('without a leader among the endpoints nothing is done', async () => {
-    const connection = maintenance({ a: { status: async () => status('1', '2') } })
-    const got = await run(['move-leader', '1', '--endpoints=a'], { connection })
-    expect(got).toMatchObject({ code: 128, stderr: 'Error: no leader endpoint given at [a]\n' })
+  test('fails if none of the endpoints is the leader', async () => {
+    const connection = maintenance({ a: { status: async () => statusResponse('1', '2') } })
+    const result = await run(['move-leader', '1', '--endpoints=a'], { connection })
+    expect(result).toMatchObject({ code: 128, stderr: 'Error: no leader endpoint given at [a]\n' })
   })
 })

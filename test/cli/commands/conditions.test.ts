@@ -1,10 +1,11 @@
-// Commands that depend on what is there: txn --if, wait, compaction --keep.
+// Tests the commands that depend on the current state of the cluster: `txn --if`, `wait` and
+// `compaction --keep`.
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { type Embedded, startEmbedded } from '../../support/embedded.js'
+import { type EmbeddedServer, startEmbedded } from '../../support/embedded.js'
 import { liveTsctl } from '../framework/live-tsctl.js'
 import { lastLine, run } from '../framework/run.js'
 
-let server: Embedded
+let server: EmbeddedServer
 beforeAll(async () => {
   server = await startEmbedded({ storage: 'memory' })
 })
@@ -12,7 +13,7 @@ afterAll(() => server[Symbol.asyncDispose]())
 
 const tsctl = liveTsctl(() => server)
 
-test('txn with flags reads no input, and 7 says that a comparison failed', async () => {
+test('txn with flags does not read stdin, and exits with 7 if a comparison fails without --else', async () => {
   const absent = ['txn', '--if', 'create("t") = "0"', '--then', 'put t 1', '--then', 'put u 2']
   expect(await tsctl(...absent)).toBe('0 | SUCCESS\n\nOK\n\nOK')
   expect(await tsctl(...absent)).toBe('7 | FAILURE')
@@ -21,7 +22,7 @@ test('txn with flags reads no input, and 7 says that a comparison failed', async
   expect(await tsctl('txn', '--then', 'put t 3 --if-absent')).toMatch(/^3 /)
 })
 
-test('wait ends when the key is as wanted, or with 7', async () => {
+test('wait exits when the key meets the condition, or with 7 on timeout', async () => {
   const waiting = [
     tsctl('wait', 'w'),
     tsctl('wait', 'w', '--value', 'ready'),
@@ -36,10 +37,10 @@ test('wait ends when the key is as wanted, or with 7', async () => {
   expect(await Promise.all(waiting)).toEqual(['0', '0', '0'])
 })
 
-test('wait says that nobody answered, and nothing of the key, with 2', async () => {
+test('wait exits with 2 and reports that the state of the key is unknown if no server responds', async () => {
   const flags = ['--endpoints=127.0.0.1:1', '--dial-timeout=50ms']
-  const got = await run(['wait', 'k', '--timeout=50ms', ...flags], { connection: 'real' })
-  expect([got.code, lastLine(got)]).toEqual([
+  const result = await run(['wait', 'k', '--timeout=50ms', ...flags], { connection: 'real' })
+  expect([result.code, lastLine(result)]).toEqual([
     2,
     expect.stringContaining('no server reported whether'),
   ])

@@ -1,38 +1,38 @@
-// The commands about contexts, and that no password is told by any of them.
+// Tests the `context` commands, and that none of them prints a password.
 import { mkdir, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { titleWithoutSecrets } from '../../../src/cli/framework/argument.js'
-import { dialled, withContexts } from '../framework/contexts/with-contexts.js'
+import { connectOptionsFor, withContexts } from '../framework/contexts/with-contexts.js'
 
-const words = (line: string): string[] => line.split(' ')
+const splitArgs = (line: string): string[] => line.split(' ')
 
-test('set, use, list, show, remove', async () => {
+test('set, use, list, show and remove manage the stored contexts', async () => {
   using contexts = await withContexts()
-  const said = async (line: string, env = {}): Promise<string> => {
-    const { code, stdout, stderr } = await contexts.run(words(line), { env })
+  const outputOf = async (line: string, env = {}): Promise<string> => {
+    const { code, stdout, stderr } = await contexts.run(splitArgs(line), { env })
     return `${code} ${stdout}${stderr}`
   }
   const prod =
     '--endpoints https://p:1,https://p:2 --user root:secret --dial-timeout 3s --read-only'
-  expect(await said(`context set prod ${prod}`)).toBe('0 context prod saved\n')
+  expect(await outputOf(`context set prod ${prod}`)).toBe('0 context prod saved\n')
   const env = { ETCDCTL_ENDPOINTS: 'd:1', ETCDCTL_USER: 'ann', ETCDCTL_API: '3' }
-  expect(await said('context set dev', env)).toBe('0 context dev saved\n')
-  expect(await said('context use dev')).toBe('0 context dev is in use\n')
-  expect(await said('context list')).toBe('0 prod\ndev\n')
-  expect(await said('context list -w csv')).toBe(
+  expect(await outputOf('context set dev', env)).toBe('0 context dev saved\n')
+  expect(await outputOf('context use dev')).toBe('0 context dev is in use\n')
+  expect(await outputOf('context list')).toBe('0 prod\ndev\n')
+  expect(await outputOf('context list -w csv')).toBe(
     '0 name,current,endpoints,user,readOnly,protect\n' +
       '"prod",false,"https://p:1, https://p:2","root",true,""\n' +
       '"dev",true,"d:1","ann",false,""\n',
   )
-  expect(await said('context show prod')).toBe(
+  expect(await outputOf('context show prod')).toBe(
     '0 name: prod\nendpoints: [https://p:1,https://p:2]\ndial-timeout: 3s\nuser: root\npassword: ***\nread-only: true\n',
   )
-  expect(await said('context show')).toBe('0 name: dev\nendpoints: [d:1]\nuser: ann\n')
-  expect(await said('context remove dev')).toBe('0 context dev removed\n')
-  expect(await said('context list')).toBe('0 prod\n')
-  expect(await dialled(contexts)).toMatchObject({ endpoints: ['127.0.0.1:2379'] })
-  expect(await said('context use --none')).toBe('0 no context is in use\n')
+  expect(await outputOf('context show')).toBe('0 name: dev\nendpoints: [d:1]\nuser: ann\n')
+  expect(await outputOf('context remove dev')).toBe('0 context dev removed\n')
+  expect(await outputOf('context list')).toBe('0 prod\n')
+  expect(await connectOptionsFor(contexts)).toMatchObject({ endpoints: ['127.0.0.1:2379'] })
+  expect(await outputOf('context use --none')).toBe('0 no context is in use\n')
 })
 
 test.each([
@@ -49,41 +49,41 @@ test.each([
   ['context show', 1, 'no context is in use; specify a context name'],
   ['context set x', 128, 'nothing to change'],
   ['context import helm', 128, 'context import reads the files of kubeadm'],
-])('%s is refused', async (line, code, message) => {
+])('rejects %s and leaves the file unchanged', async (line, code, message) => {
   using contexts = await withContexts('contexts: { x: { endpoints: x:1 } }\n')
-  const got = await contexts.run(words(line))
-  expect(got.stderr).toContain(`Error: ${message.replace('FILE', contexts.file)}`)
-  expect(got.code).toBe(code)
+  const result = await contexts.run(splitArgs(line))
+  expect(result.stderr).toContain(`Error: ${message.replace('FILE', contexts.file)}`)
+  expect(result.code).toBe(code)
   expect(contexts.text()).toBe('contexts: { x: { endpoints: x:1 } }\n')
 })
 
-test('a person who chooses a context hears of a variable that overrides it', async () => {
+test('context use warns on a terminal if an environment variable overrides the context', async () => {
   using contexts = await withContexts('contexts: { a: { endpoints: a:1 } }\n')
-  const around = { terminal: { columns: 80 }, env: { ETCDCTL_ENDPOINTS: 'b:1' } }
-  const { stderr } = await contexts.run(words('context use a'), around)
+  const environment = { terminal: { columns: 80 }, env: { ETCDCTL_ENDPOINTS: 'b:1' } }
+  const { stderr } = await contexts.run(splitArgs('context use a'), environment)
   expect(stderr).toBe(
     'but ETCDCTL_ENDPOINTS=b:1 overrides it in this shell: unset ETCDCTL_ENDPOINTS\n',
   )
 })
 
-test('a new user does not keep the password of the one before', async () => {
+test('changing the user of a context discards the previous credentials', async () => {
   using contexts = await withContexts()
-  await contexts.run(words('context set a --endpoints a:1 --user ann:secret'))
-  await contexts.run(words('context set a --user eve'))
+  await contexts.run(splitArgs('context set a --endpoints a:1 --user ann:secret'))
+  await contexts.run(splitArgs('context set a --user eve'))
   expect(contexts.text()).not.toContain('secret')
-  await contexts.run([...words('context set a --password-command'), 'echo of-eve'])
-  expect((await dialled(contexts, ['--context=a'])).user).toEqual({
+  await contexts.run([...splitArgs('context set a --password-command'), 'echo of-eve'])
+  expect((await connectOptionsFor(contexts, ['--context=a'])).user).toEqual({
     name: 'eve',
     password: 'of-eve',
   })
-  await contexts.run(words('context set a --auth-jwt-token t'))
+  await contexts.run(splitArgs('context set a --auth-jwt-token t'))
   expect(contexts.text()).not.toContain('eve')
 })
 
-test('files and sockets are stored so that they are found from any folder', async () => {
+test('file and socket paths are stored as absolute paths', async () => {
   using contexts = await withContexts()
-  await contexts.run(words('context set a --endpoints unix:etcd.sock --cacert ca.crt'))
-  const { endpoints, tls } = await dialled(contexts, ['--context=a'])
+  await contexts.run(splitArgs('context set a --endpoints unix:etcd.sock --cacert ca.crt'))
+  const { endpoints, tls } = await connectOptionsFor(contexts, ['--context=a'])
   expect(endpoints).toEqual([`unix://${path.resolve('etcd.sock')}`])
   expect(tls?.cacert).toBe(path.resolve('ca.crt'))
 })
@@ -95,29 +95,32 @@ describe('a password command', () => {
   test.each([
     ["printf 'pw\\r\\nmore'", { name: 'u', password: 'pw' }],
     ['echo "p w"', { name: 'u', password: 'p w' }],
-  ])('%s', async (command, user) => {
+  ])('%s supplies its first output line as the password', async (command, user) => {
     using contexts = await withContexts(file(JSON.stringify(command)))
-    expect((await dialled(contexts)).user).toEqual(user)
+    expect((await connectOptionsFor(contexts)).user).toEqual(user)
   })
 
   test.each([
     ['exit 3', 'ended with exit code 3'],
     ['true', 'printed nothing'],
     ['kill -9 $$', 'ended with SIGKILL'],
-  ])('%s fails', async (command, why) => {
+  ])('%s is reported as a failure', async (command, reason) => {
     using contexts = await withContexts(file(command))
-    const error = `Error: the passwordCommand of the context a ${why}`
-    expect(await dialled(contexts)).toEqual({ error })
+    const error = `Error: the passwordCommand of the context a ${reason}`
+    expect(await connectOptionsFor(contexts)).toEqual({ error })
   })
 
-  test('is not run for a password that is known, nor without a connection', async () => {
+  test('is not run if the password is given or no connection is made', async () => {
     using contexts = await withContexts(file('exit 3'))
-    expect((await dialled(contexts, ['--password=x'])).user).toEqual({ name: 'u', password: 'x' })
-    expect((await contexts.run(words('context show --effective'))).code).toBe(0)
+    expect((await connectOptionsFor(contexts, ['--password=x'])).user).toEqual({
+      name: 'u',
+      password: 'x',
+    })
+    expect((await contexts.run(splitArgs('context show --effective'))).code).toBe(0)
   })
 })
 
-test('no output has a password or the command for it', async () => {
+test('no output contains a password or a password command', async () => {
   using contexts = await withContexts(`current: a
 contexts:
   a: { endpoints: a:1, user: "u:SECRET", passwordCommand: echo SECRET }
@@ -126,10 +129,10 @@ contexts:
   const lines = ['list', 'list -w json', 'list -w jsonl', 'list -w table']
   const shows = ['show', 'show b', 'show -w yaml', 'show --effective', 'show --effective --debug']
   for (const line of [...lines, ...shows, 'show --effective --context b']) {
-    const { stdout, stderr } = await contexts.run(words(`context ${line}`))
+    const { stdout, stderr } = await contexts.run(splitArgs(`context ${line}`))
     expect(`${stdout}${stderr}`, line).not.toContain('SECRET')
   }
-  expect(titleWithoutSecrets(words('context set a --password SECRET'))).not.toContain('SECRET')
+  expect(titleWithoutSecrets(splitArgs('context set a --password SECRET'))).not.toContain('SECRET')
   expect(titleWithoutSecrets(['context', 'set', 'a', '--password-command=echo SECRET'])).not.toBe(
     undefined,
   )
@@ -159,12 +162,12 @@ spec:
     name: etcd-data
 `
 
-  async function controlPlane(folder: string, names: readonly string[]): Promise<void> {
+  async function createControlPlane(folder: string, names: readonly string[]): Promise<void> {
     await mkdir(path.join(folder, 'pki/etcd'), { recursive: true })
     await mkdir(path.join(folder, 'manifests'))
     for (const name of names) await writeFile(path.join(folder, name), '')
   }
-  const pair = (name: string): string[] => [`pki/etcd/${name}.crt`, `pki/etcd/${name}.key`]
+  const certAndKey = (name: string): string[] => [`pki/etcd/${name}.crt`, `pki/etcd/${name}.key`]
 
   test.each([
     ['the folder of certificates', 'pki/etcd', true, 'healthcheck-client'],
@@ -172,14 +175,23 @@ spec:
     ['the folder of kubeadm', '', true, 'healthcheck-client'],
     ['the manifest', 'manifests/etcd.yaml', true, 'healthcheck-client'],
     ['its folder', 'manifests', true, 'server'],
-  ])('%s', async (_what, place, hasManifest, name) => {
+  ])('imports a context, given: %s', async (_what, relativePath, hasManifest, name) => {
     using contexts = await withContexts()
     const { folder } = contexts
-    await controlPlane(folder, ['pki/etcd/ca.crt', ...pair('server'), ...pair(name)])
+    await createControlPlane(folder, [
+      'pki/etcd/ca.crt',
+      ...certAndKey('server'),
+      ...certAndKey(name),
+    ])
     if (hasManifest) await writeFile(path.join(folder, 'manifests/etcd.yaml'), manifest(folder))
-    const got = await contexts.run(['context', 'import', 'kubeadm', path.join(folder, place)])
-    expect(got).toMatchObject({ code: 0, stderr: '' })
-    expect(await dialled(contexts, ['--context=kubernetes'])).toMatchObject({
+    const result = await contexts.run([
+      'context',
+      'import',
+      'kubeadm',
+      path.join(folder, relativePath),
+    ])
+    expect(result).toMatchObject({ code: 0, stderr: '' })
+    expect(await connectOptionsFor(contexts, ['--context=kubernetes'])).toMatchObject({
       endpoints: ['https://127.0.0.1:2379'],
       tls: {
         cacert: `${folder}/pki/etcd/ca.crt`,
@@ -191,11 +203,11 @@ spec:
   })
 
   test.each(['', 'pki/etcd', 'manifests/kube-apiserver.yaml'])(
-    'etcd on other machines is found through the API server: /%s',
-    async (place) => {
+    'finds an external etcd through the API server manifest, given /%s',
+    async (relativePath) => {
       using contexts = await withContexts()
       const { folder } = contexts
-      await controlPlane(folder, ['pki/etcd/ca.crt', ...pair('healthcheck-client')])
+      await createControlPlane(folder, ['pki/etcd/ca.crt', ...certAndKey('healthcheck-client')])
       const apiServer = `kind: Pod
 spec:
   containers:
@@ -209,9 +221,14 @@ spec:
   volumes: [{ hostPath: { path: "${folder}/pki" }, name: k8s-certs }]
 `
       await writeFile(path.join(folder, 'manifests/kube-apiserver.yaml'), apiServer)
-      const got = await contexts.run(['context', 'import', 'kubeadm', path.join(folder, place)])
-      expect(got).toMatchObject({ code: 0, stderr: '' })
-      expect(await dialled(contexts, ['--context=kubernetes'])).toMatchObject({
+      const result = await contexts.run([
+        'context',
+        'import',
+        'kubeadm',
+        path.join(folder, relativePath),
+      ])
+      expect(result).toMatchObject({ code: 0, stderr: '' })
+      expect(await connectOptionsFor(contexts, ['--context=kubernetes'])).toMatchObject({
         endpoints: ['https://10.0.0.11:2379', 'https://10.0.0.12:2379'],
         tls: {
           cacert: `${folder}/pki/etcd/ca.crt`,
@@ -222,10 +239,10 @@ spec:
     },
   )
 
-  test('a folder without any says what was looked for', async () => {
+  test('reports what it looked for if the folder has no kubeadm files', async () => {
     using contexts = await withContexts()
-    const got = await contexts.run(['context', 'import', 'kubeadm', contexts.folder])
-    expect(got.stderr).toContain('is this a kubeadm control plane node?')
-    expect(got.code).toBe(1)
+    const result = await contexts.run(['context', 'import', 'kubeadm', contexts.folder])
+    expect(result.stderr).toContain('is this a kubeadm control plane node?')
+    expect(result.code).toBe(1)
   })
 })

@@ -1,45 +1,46 @@
-// --decode on the commands that browse: values are searched, shown and compared as what they hold.
+// Tests --decode on the browsing commands: values are searched, printed and compared in their
+// decoded form.
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { Etcd } from '../../../src/sdk/client/client.js'
-import { encryptedBy } from '../../data/kubernetes/encrypted.js'
-import { type Embedded, startEmbedded } from '../../support/embedded.js'
+import { encryptValue } from '../../data/kubernetes/encrypted.js'
+import { type EmbeddedServer, startEmbedded } from '../../support/embedded.js'
 import { type Run, run } from '../framework/run.js'
 
-const saved = path.join(import.meta.dirname, '../../../fixtures/kubernetes/cluster.db')
+const snapshotFile = path.join(import.meta.dirname, '../../../fixtures/kubernetes/cluster.db')
 
 describe('a backup of a Kubernetes cluster', () => {
-  const found = async (...words: string[]): Promise<string> => {
-    const { code, stdout, stderr } = await run(['find', '--from', saved, ...words])
+  const runFind = async (...args: string[]): Promise<string> => {
+    const { code, stdout, stderr } = await run(['find', '--from', snapshotFile, ...args])
     expect([code, stderr]).toEqual([0, ''])
     return stdout.toString()
   }
 
-  test('is searched by what kubectl would show', async () => {
-    const words = ['--value-regex', '^kind: Namespace\\n', '--decode', '--name', 'default']
-    expect(await found(...words, '-0')).toBe('/registry/namespaces/default\0')
-    const text = await found(...words)
+  test('is searched by the YAML that kubectl would print', async () => {
+    const args = ['--value-regex', '^kind: Namespace\\n', '--decode', '--name', 'default']
+    expect(await runFind(...args, '-0')).toBe('/registry/namespaces/default\0')
+    const text = await runFind(...args)
     expect(text.split('\n').slice(0, 3)).toEqual([
       '/registry/namespaces/default',
       'apiVersion: v1',
       'kind: Namespace',
     ])
-    const { key, value } = JSON.parse(await found(...words, '-w', 'jsonl'))
+    const { key, value } = JSON.parse(await runFind(...args, '-w', 'jsonl'))
     expect([key, value.kind]).toEqual(['/registry/namespaces/default', 'Namespace'])
   })
 
-  test('has none of that in its bytes', async () => {
-    expect(await found('--value-regex', '^kind: Namespace\\n')).toBe('')
+  test('does not match that YAML without --decode', async () => {
+    expect(await runFind('--value-regex', '^kind: Namespace\\n')).toBe('')
   })
 })
 
 describe('JSON in a running cluster', () => {
-  let server: Embedded
-  const tsctl = (...words: string[]): Promise<Run> =>
-    run(words, { connection: 'real', env: { ETCDCTL_ENDPOINTS: server.endpoint } })
-  const printed = async (...words: string[]) => (await tsctl(...words)).stdout.toString()
+  let server: EmbeddedServer
+  const tsctl = (...args: string[]): Promise<Run> =>
+    run(args, { connection: 'real', env: { ETCDCTL_ENDPOINTS: server.endpoint } })
+  const stdoutOf = async (...args: string[]) => (await tsctl(...args)).stdout.toString()
 
   beforeAll(async () => {
     server = await startEmbedded({ storage: 'memory' })
@@ -48,15 +49,15 @@ describe('JSON in a running cluster', () => {
   })
   afterAll(() => server?.[Symbol.asyncDispose]())
 
-  test('is compared by field', async () => {
+  test('is compared field by field', async () => {
     const change = '    ~ cpu: 2 -> 4\n'
-    expect(await printed('diff', '--decode', '--from', '2', 'limits')).toBe(`~ limits\n${change}`)
-    expect(await printed('history', '--decode', '--diff', 'limits')).toContain(change)
-    const row = JSON.parse(await printed('diff', '--decode', '--from', '2', '-w', 'jsonl'))
+    expect(await stdoutOf('diff', '--decode', '--from', '2', 'limits')).toBe(`~ limits\n${change}`)
+    expect(await stdoutOf('history', '--decode', '--diff', 'limits')).toContain(change)
+    const row = JSON.parse(await stdoutOf('diff', '--decode', '--from', '2', '-w', 'jsonl'))
     expect([row.before.cpu, row.after.cpu]).toEqual([2, 4])
   })
 
-  test('is searched, and it says which values could not be', async () => {
+  test('is searched, with a warning about values that cannot be decoded', async () => {
     await tsctl('put', 'secret', 'k8s:enc:aescbc:v1:key1:x')
     const { stdout, stderr } = await tsctl('find', '--decode', '--value', 'zones', '-0')
     expect([stdout.toString(), stderr]).toEqual([
@@ -66,22 +67,22 @@ describe('JSON in a running cluster', () => {
     await tsctl('del', 'secret')
   })
 
-  test('is shown in lines below each change', async () => {
-    const [, ...lines] = (await printed('history', '--decode', 'limits')).split('\n')
+  test('is pretty-printed below each change in the history', async () => {
+    const [, ...lines] = (await stdoutOf('history', '--decode', 'limits')).split('\n')
     expect(lines.slice(0, 3)).toEqual(['    {', '      "cpu": 2,', '      "zones": ['])
   })
 })
 
-describe('what Kubernetes has encrypted', () => {
+describe('a value encrypted by Kubernetes', () => {
   const key = '/registry/secrets/shop/a'
   const secret = Buffer.alloc(32, 7)
-  let server: Embedded
+  let server: EmbeddedServer
   let dir: string
   let flags: readonly string[]
-  const tsctl = (...words: string[]): Promise<Run> =>
-    run(words, { connection: 'real', env: { ETCDCTL_ENDPOINTS: server.endpoint } })
-  const decoded = async (...words: string[]): Promise<string> => {
-    const { code, stdout, stderr } = await tsctl(...words, '--decode', ...flags)
+  const tsctl = (...args: string[]): Promise<Run> =>
+    run(args, { connection: 'real', env: { ETCDCTL_ENDPOINTS: server.endpoint } })
+  const runWithDecode = async (...args: string[]): Promise<string> => {
+    const { code, stdout, stderr } = await tsctl(...args, '--decode', ...flags)
     expect([code, stderr]).toEqual([0, ''])
     return `${stdout}`
   }
@@ -98,7 +99,7 @@ describe('what Kubernetes has encrypted', () => {
       const object = { apiVersion: 'v1', kind: 'Secret', metadata: { name: 'a' }, data: { word } }
       const plain = Buffer.from(JSON.stringify(object))
       const by = { provider: 'aesgcm', name: 'one', secret } as const
-      await etcd.put(key, encryptedBy(by, { key: Buffer.from(key), plain }))
+      await etcd.put(key, encryptValue(by, { key: Buffer.from(key), plain }))
     }
     await etcd.close()
   })
@@ -107,23 +108,28 @@ describe('what Kubernetes has encrypted', () => {
     await rm(dir, { recursive: true })
   })
 
-  test('is read by every command that prints values', async () => {
-    expect(await decoded('get', key)).toContain('"word": "changed"')
-    expect(JSON.parse(await decoded('get', key, '-w', 'jsonl')).value.data.word).toBe('changed')
-    expect(await decoded('find', '--value', 'changed', '-0')).toBe(`${key}\0`)
-    expect(await decoded('diff', key, '--from', '2')).toContain(
+  test('is decrypted by every command that prints values', async () => {
+    expect(await runWithDecode('get', key)).toContain('"word": "changed"')
+    expect(JSON.parse(await runWithDecode('get', key, '-w', 'jsonl')).value.data.word).toBe(
+      'changed',
+    )
+    expect(await runWithDecode('find', '--value', 'changed', '-0')).toBe(`${key}\0`)
+    expect(await runWithDecode('diff', key, '--from', '2')).toContain(
       '~ data.word: "hidden" -> "changed"',
     )
-    expect(await decoded('history', key)).toContain('"word": "hidden"')
-    expect(await decoded('watch', key, '--rev', '2', '--count', '1')).toContain('"word": "hidden"')
+    expect(await runWithDecode('history', key)).toContain('"word": "hidden"')
+    expect(await runWithDecode('watch', key, '--rev', '2', '--count', '1')).toContain(
+      '"word": "hidden"',
+    )
   })
 
-  test('says why it cannot be read, and a file without need is refused', async () => {
+  test('reports a missing encryption key, an invalid configuration, and a configuration without --decode', async () => {
     await tsctl('put', key, 'k8s:enc:aesgcm:v1:two:x')
-    const why = 'it is encrypted by aesgcm with the key two, which the configuration does not have'
-    expect(await decoded('get', key, '--print-value-only')).toBe(`${why}\n`)
-    for (const words of [['get', key], ['find'], ['history', key], ['watch', key]]) {
-      const { code, stderr } = await tsctl(...words, ...flags)
+    const reason =
+      'it is encrypted by aesgcm with the key two, which the configuration does not have'
+    expect(await runWithDecode('get', key, '--print-value-only')).toBe(`${reason}\n`)
+    for (const args of [['get', key], ['find'], ['history', key], ['watch', key]]) {
+      const { code, stderr } = await tsctl(...args, ...flags)
       expect([code, stderr]).toEqual([128, expect.stringContaining('needs --decode')])
     }
     const none = await tsctl('get', key, '--decode', '--encryption-provider-config=package.json')

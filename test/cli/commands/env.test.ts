@@ -1,11 +1,12 @@
-// env and export --format env: keys as variables, all of them or none.
+// Tests `env` and `export --format env`, which turn keys into environment variables. Either all
+// keys are converted or the command fails.
 import { spawnSync } from 'node:child_process'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { type Embedded, startEmbedded } from '../../support/embedded.js'
+import { type EmbeddedServer, startEmbedded } from '../../support/embedded.js'
 import { liveTsctl } from '../framework/live-tsctl.js'
 import { run } from '../framework/run.js'
 
-let server: Embedded
+let server: EmbeddedServer
 const values = {
   'app/db/host': 'db1',
   'app/2fa.secret': 'a b',
@@ -21,28 +22,28 @@ afterAll(() => server[Symbol.asyncDispose]())
 
 const tsctl = liveTsctl(() => server)
 const variables = ['_2FA_SECRET', 'DB_HOST', 'EMPTY', 'KEY', 'MOTD']
-const printing = `printf '%s\\0' ${variables.map((name) => `"$${name}"`).join(' ')}`
-const wanted = ['a b', 'db1', '', values['app/key'], values['app/motd'], '']
+const printVariables = `printf '%s\\0' ${variables.map((name) => `"$${name}"`).join(' ')}`
+const expectedValues = ['a b', 'db1', '', values['app/key'], values['app/motd'], '']
 
-test('the command has the keys below the prefix, and its end is ours', async () => {
+test('env passes the keys below the prefix to the command and returns its exit code', async () => {
   const script = `test "$DB_HOST$_2FA_SECRET$HOME" = "db1a bhome" && exit 3`
   const env = { ETCDCTL_ENDPOINTS: server.endpoint, PATH: process.env.PATH ?? '', HOME: 'home' }
-  const words = ['env', 'app', '--', 'sh', '-c', script]
-  expect((await run(words, { env, connection: 'real' })).code).toBe(3)
-  // A single key is called by its last name.
+  const args = ['env', 'app', '--', 'sh', '-c', script]
+  expect((await run(args, { env, connection: 'real' })).code).toBe(3)
+  // The variable for a single key is named after the last path segment.
   const one = ['env', 'app/db/host', '--', 'sh', '-c', 'test "$HOST" = db1']
   expect((await run(one, { env, connection: 'real' })).code).toBe(0)
 })
 
-test('a shell and import read the file as it was meant', async () => {
+test('a shell and import both read back the values of an exported env file', async () => {
   const env = { ETCDCTL_ENDPOINTS: server.endpoint }
   const file = (await run(['export', 'app', '--format', 'env'], { env, connection: 'real' })).stdout
-  const shell = spawnSync('sh', ['-c', `${file}\n${printing}`], { encoding: 'utf8' })
-  expect(shell.stdout.split('\0')).toEqual(wanted)
-  const words = ['import', '-', '--to-prefix', 'back', '--yes']
-  await run(words, { env, connection: 'real', stdin: file })
-  const got = await run(['get', 'back/MOTD', '--print-value-only'], { env, connection: 'real' })
-  expect(`${got.stdout}`).toBe(`${values['app/motd']}\n`)
+  const shell = spawnSync('sh', ['-c', `${file}\n${printVariables}`], { encoding: 'utf8' })
+  expect(shell.stdout.split('\0')).toEqual(expectedValues)
+  const args = ['import', '-', '--to-prefix', 'back', '--yes']
+  await run(args, { env, connection: 'real', stdin: file })
+  const result = await run(['get', 'back/MOTD', '--print-value-only'], { env, connection: 'real' })
+  expect(`${result.stdout}`).toBe(`${values['app/motd']}\n`)
 })
 
 test.each([
@@ -54,18 +55,18 @@ test.each([
   [{ 'x/bin': '\0' }, /is not text/],
   [{ 'x/-': '1' }, /no letter or digit/],
   [{}, /^1 .*no keys at or below "x" in 127/],
-])('%j starts no command', async (keys, problem) => {
+])('env rejects the keys %j without starting the command', async (keys, expectedError) => {
   const env = { ETCDCTL_ENDPOINTS: server.endpoint }
   for (const [key, stdin] of Object.entries(keys)) {
     await run(['put', '--', key], { env, connection: 'real', stdin })
   }
-  expect(await tsctl('env', 'x', '--', 'sh', '-c', 'exit 3')).toMatch(problem)
+  expect(await tsctl('env', 'x', '--', 'sh', '-c', 'exit 3')).toMatch(expectedError)
   if (Object.keys(keys).length > 0) {
-    expect(await tsctl('export', 'x', '--format', 'env')).toMatch(problem)
+    expect(await tsctl('export', 'x', '--format', 'env')).toMatch(expectedError)
   }
   await tsctl('del', 'x/', '--prefix')
 })
 
-test('env without a command says how it is written', async () => {
+test('env without a command prints its usage', async () => {
   expect(await tsctl('env', 'app')).toMatch(/^128 .*tsctl env <prefix> -- command/)
 })

@@ -1,16 +1,16 @@
-// Browsing a cluster that has less than what was asked for: revisions that were compacted, and a
-// server that goes away in the middle of a listing.
+// Tests browsing a cluster that cannot deliver what was requested: compacted revisions, and a
+// server that stops in the middle of a listing.
 import { Writable } from 'node:stream'
 import { expect, test } from 'vitest'
-import { open } from '../../data/keyspace/stores.js'
-import { type Embedded, startEmbedded } from '../../support/embedded.js'
+import { open } from '../../data/keyspace/sample-history.js'
+import { type EmbeddedServer, startEmbedded } from '../../support/embedded.js'
 import { lastLine, run } from '../framework/run.js'
 
-async function filled(server: Embedded, count: number): Promise<void> {
+async function fillAndCompact(server: EmbeddedServer, count: number): Promise<void> {
   const connection = await open(server.endpoint)
   for (let from = 0; from < count; from += 100) {
-    const success = Array.from({ length: 100 }, (_, at) => ({
-      request_put: { key: Buffer.from(`/a/${from + at}`), value: Buffer.from('v') },
+    const success = Array.from({ length: 100 }, (_, index) => ({
+      request_put: { key: Buffer.from(`/a/${from + index}`), value: Buffer.from('v') },
     }))
     await connection.kv.txn({ success })
   }
@@ -18,31 +18,31 @@ async function filled(server: Embedded, count: number): Promise<void> {
   await connection.close()
 }
 
-test('a revision that was compacted is named, whatever asks for it', async () => {
+test('every browsing command names the compacted revision in its error', async () => {
   await using server = await startEmbedded({ storage: 'memory' })
-  await filled(server, 400)
+  await fillAndCompact(server, 400)
   const env = { ETCDCTL_ENDPOINTS: server.endpoint }
-  for (const words of [['ls'], ['find'], ['du'], ['history', '/a/1'], ['diff']]) {
-    const answer = await run([...words, '--from', '2'], { connection: 'real', env })
+  for (const args of [['ls'], ['find'], ['du'], ['history', '/a/1'], ['diff']]) {
+    const result = await run([...args, '--from', '2'], { connection: 'real', env })
     const message = `Error: ${server.endpoint}: revision 2 was compacted`
-    expect([words, answer.code, lastLine(answer)]).toEqual([words, 1, message])
+    expect([args, result.code, lastLine(result)]).toEqual([args, 1, message])
   }
 })
 
-test('a listing whose server goes away fails, and keeps what it has printed', async () => {
+test('a listing fails if the server stops, and keeps the output printed so far', async () => {
   await using server = await startEmbedded()
-  await filled(server, 3000)
-  const printed: Buffer[] = []
+  await fillAndCompact(server, 3000)
+  const chunks: Buffer[] = []
   const stdout = new Writable({
-    write(piece: Buffer, _encoding, done) {
-      const isFirst = printed.push(Buffer.from(piece)) === 1
+    write(chunk: Buffer, _encoding, done) {
+      const isFirst = chunks.push(Buffer.from(chunk)) === 1
       if (isFirst) server.stop().then(() => done(), done)
       else done()
     },
   })
   const env = { ETCDCTL_ENDPOINTS: server.endpoint, ETCDCTL_COMMAND_TIMEOUT: '500ms' }
-  const answer = await run(['find'], { connection: 'real', env, stdout })
-  expect(answer.code).toBe(1)
-  expect(answer.stderr).toContain('context deadline exceeded')
-  expect(Buffer.concat(printed).toString().split('\n')).toHaveLength(1001)
+  const result = await run(['find'], { connection: 'real', env, stdout })
+  expect(result.code).toBe(1)
+  expect(result.stderr).toContain('context deadline exceeded')
+  expect(Buffer.concat(chunks).toString().split('\n')).toHaveLength(1001)
 })

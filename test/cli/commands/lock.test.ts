@@ -1,5 +1,5 @@
-// lock: words to options, and locks on a real socket: who holds, who waits, what becomes of the
-// command; excluded by the real etcdctl and excluding it; lost leases.
+// Tests `lock`: argument parsing, and locks over a real socket. It covers the order of waiters, the
+// handling of the child command, mutual exclusion with the real etcdctl, and lost leases.
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
@@ -14,7 +14,7 @@ import { describeWithEtcd, startRealEtcd } from '../../support/real-etcd.js'
 import { allowSlowTests } from '../../support/timeouts.js'
 import { liveRun } from '../framework/live-run.js'
 import { failing, lastLine, run } from '../framework/run.js'
-import { queueKeys, untilQueued } from './queue-keys.js'
+import { queueKeys, waitForQueueLength } from './queue-keys.js'
 
 allowSlowTests()
 
@@ -23,20 +23,20 @@ test.each([
   [[''], { ttl: 10 }, { name: '', command: [] }],
   [['name', 'echo', 'a b'], { ttl: 3 }, { command: ['echo', 'a b'], ttlSeconds: 3 }],
   [['name'], { ttl: -1 }, { ttlSeconds: -1 }],
-])('lock %j %j', (args, flags, expected) => {
+])('parses lock %j %j', (args, flags, expected) => {
   expect(lockOptions(flags, args)).toMatchObject(expected)
 })
 
 test.each([
   [[], 128, 'lock takes a lock name argument and an optional command to execute'],
   [['--ttl=2'], 128, 'lock takes a lock name argument and an optional command to execute'],
-])('lock %j is refused', async (words, code, message) => {
-  const result = await run(['lock', ...words])
+])('rejects lock %j', async (argv, code, message) => {
+  const result = await run(['lock', ...argv])
   expect(result).toMatchObject({ code, dialled: [] })
   expect(lastLine(result)).toBe(`Error: ${message}`)
 })
 
-test('a TTL that is no number is refused in the words of Go', async () => {
+test('rejects a non-numeric TTL with the error message of Go', async () => {
   const { code, stderr } = await run(['lock', 'n', '--ttl=x'])
   expect(code).toBe(1)
   expect(stderr).toMatch(
@@ -44,7 +44,7 @@ test('a TTL that is no number is refused in the words of Go', async () => {
   )
 })
 
-/** A connection on which the lock is free, and what is deleted on it. */
+/** Returns a fake connection on which the lock is free, and the list of keys deleted through it. */
 function freeLock(kv: Record<string, () => Promise<unknown>>) {
   const deleted: string[] = []
   const first = { response_range: { kvs: [{ create_revision: '5' }] } }
@@ -65,14 +65,14 @@ function freeLock(kv: Record<string, () => Promise<unknown>>) {
   return { deleted, connection }
 }
 
-test('a key that vanishes at once is an error', async () => {
+test('fails if the lock key disappears right after it is created', async () => {
   const { deleted, connection } = freeLock({ range: async () => ({ kvs: [] }) })
   const result = await run(['lock', 'n'], { connection })
   expect(result).toMatchObject({ code: 1, stderr: 'Error: lock lost on init\n', closedCount: 1 })
   expect(deleted).toEqual(['n/1f'])
 })
 
-test('what fails while the lock is taken gives it back', async () => {
+test('releases the lock if an error occurs while acquiring it', async () => {
   const txn = failing(new Error('etcdserver: permission denied'))
   const { deleted, connection } = freeLock({ txn })
   const result = await run(['lock', 'n', 'true'], { connection })
@@ -83,29 +83,32 @@ test('what fails while the lock is taken gives it back', async () => {
 test.each([
   ['true', 1, 'Error: etcdserver: no leader\n'],
   ['false', 1, 'Error: exit status 1\n'],
-])('a lock that cannot be given back after %s', async (command, code, stderr) => {
-  const deleteRange = failing(new Error('etcdserver: no leader'))
-  const { connection } = freeLock({ deleteRange })
-  const env = { PATH: process.env.PATH ?? '' }
-  expect(await run(['lock', 'n', command], { connection, env })).toMatchObject({ code, stderr })
-})
+])(
+  'reports the right error if the lock cannot be released after running %s',
+  async (command, code, stderr) => {
+    const deleteRange = failing(new Error('etcdserver: no leader'))
+    const { connection } = freeLock({ deleteRange })
+    const env = { PATH: process.env.PATH ?? '' }
+    expect(await run(['lock', 'n', command], { connection, env })).toMatchObject({ code, stderr })
+  },
+)
 
-interface Served extends AsyncDisposable {
+interface RunningServer extends AsyncDisposable {
   readonly endpoint: string
   readonly port: number
 }
 
-const bundled = (): Promise<Served> => startEmbedded({ storage: 'memory' })
+const startBundled = (): Promise<RunningServer> => startEmbedded({ storage: 'memory' })
 
-/** The tests of a lock, on each kind of server. Each test has a lock of its own. */
-function lockTests(serve: () => Promise<Served>): void {
-  let server: Served
+/** Defines the lock tests for one kind of server. Each test uses its own lock name. */
+function lockTests(startServer: () => Promise<RunningServer>): void {
+  let server: RunningServer
   let dir: string
   let env: Record<string, string>
   let name: string
   let count = 0
   beforeAll(async () => {
-    server = await serve()
+    server = await startServer()
     dir = await mkdtemp(path.join(tmpdir(), 'lock-'))
     env = { ETCDCTL_ENDPOINTS: server.endpoint, PATH: process.env.PATH ?? '' }
   })
@@ -118,14 +121,14 @@ function lockTests(serve: () => Promise<Served>): void {
     name = `lock${count}`
   })
 
-  const tsctl = (...words: string[]) => run(words, { env, connection: 'real' })
+  const tsctl = (...argv: string[]) => run(argv, { env, connection: 'real' })
   const keys = () => queueKeys({ name, env })
-  const untilKeys = (wanted: number) => untilQueued(wanted, { name, env })
+  const waitForKeyCount = (keyCount: number) => waitForQueueLength(keyCount, { name, env })
   const sh = (script: string): string[] => ['--', 'sh', '-c', script]
 
   test.each(['SIGINT', 'SIGTERM'] as const)('holds the lock until %s', async (signal) => {
     const lock = liveRun(['lock', name], env)
-    await lock.shows(/\n\n/)
+    await lock.waitForOutput(/\n\n/)
     const [key] = await keys()
     expect(lock.stdout()).toBe(`${key}\n\n`)
     expect(key).toMatch(new RegExp(`^${name}/[1-9a-f][0-9a-f]*$`))
@@ -135,9 +138,9 @@ function lockTests(serve: () => Promise<Served>): void {
     expect(lock.stderr()).toBe('')
   })
 
-  test('the key has the TTL of the flag, and says so as JSON', async () => {
+  test('uses the TTL from --ttl and prints the lock key as JSON', async () => {
     const lock = liveRun(['lock', name, '--ttl=33', '-w', 'json'], env)
-    await lock.shows(/\n/)
+    await lock.waitForOutput(/\n/)
     const { kvs } = JSON.parse(lock.stdout().replace(/"lease":(\d+)/, '"lease":"$1"'))
     expect(Buffer.from(kvs[0].key, 'base64').toString()).toBe(
       `${name}/${BigInt(kvs[0].lease).toString(16)}`,
@@ -148,7 +151,7 @@ function lockTests(serve: () => Promise<Served>): void {
     expect(await lock.code).toBe(0)
   })
 
-  test('a TTL that makes no sense is replaced aloud', async () => {
+  test('replaces a non-positive TTL with the default and prints a warning', async () => {
     const result = await tsctl('lock', name, '--ttl=0', ...sh('exit 0'))
     expect(result).toMatchObject({
       code: 0,
@@ -156,11 +159,11 @@ function lockTests(serve: () => Promise<Served>): void {
     })
   })
 
-  test('a signal while waiting takes the own key back', async () => {
+  test('a signal while waiting deletes the key of the waiter', async () => {
     const holder = liveRun(['lock', name], env)
-    await holder.shows(/\n\n/)
+    await holder.waitForOutput(/\n\n/)
     const waiter = liveRun(['lock', name], env)
-    await untilKeys(2)
+    await waitForKeyCount(2)
     waiter.interrupt()
     expect(await waiter.code).toBe(1)
     expect(waiter.stderr()).toBe('Error: context canceled\n')
@@ -170,66 +173,67 @@ function lockTests(serve: () => Promise<Served>): void {
     await holder.code
   })
 
-  test('who comes first gets the lock first', async () => {
+  test('waiters acquire the lock in order of arrival', async () => {
     const order = path.join(dir, name)
     const holder = liveRun(['lock', name], env)
-    await holder.shows(/\n\n/)
+    await holder.waitForOutput(/\n\n/)
     const waiting: Promise<unknown>[] = []
     for (const number of [1, 2, 3]) {
       waiting.push(tsctl('lock', name, ...sh(`echo ${number} >> ${order}`)))
-      await untilKeys(number + 1)
+      await waitForKeyCount(number + 1)
     }
     holder.interrupt()
     await Promise.all(waiting)
     expect(await readFile(order, 'utf8')).toBe('1\n2\n3\n')
   })
 
-  test('a waiter between two that gives up lets the last one wait for the first', async () => {
+  test('if the middle waiter gives up, the last one still waits for the holder', async () => {
     const holder = liveRun(['lock', name], env)
-    await holder.shows(/\n\n/)
+    await holder.waitForOutput(/\n\n/)
     const second = liveRun(['lock', name], env)
-    await untilKeys(2)
+    await waitForKeyCount(2)
     const third = liveRun(['lock', name], env)
-    await untilKeys(3)
+    await waitForKeyCount(3)
     second.interrupt()
     await second.code
     await tsctl('put', 'a later event', '1')
     expect(third.stdout()).toBe('')
     holder.interrupt()
-    await third.shows(/\n\n/)
+    await third.waitForOutput(/\n\n/)
     third.interrupt()
     expect(await third.code).toBe(0)
   })
 
-  test('a command sees key and revision, and the lock is free when it is done', async () => {
-    const seen = path.join(dir, name)
-    const script = `echo "$ETCD_LOCK_KEY $ETCD_LOCK_REV" > ${seen}; cat >> ${seen}`
+  test('passes the lock key and revision to the command, and releases the lock when it exits', async () => {
+    const outputFile = path.join(dir, name)
+    const script = `echo "$ETCD_LOCK_KEY $ETCD_LOCK_REV" > ${outputFile}; cat >> ${outputFile}`
     expect(await tsctl('lock', name, ...sh(script))).toMatchObject({ code: 0, stderr: '' })
-    const [, revision] = /^lock\d+\/[0-9a-f]+ (\d+)\n$/.exec(await readFile(seen, 'utf8')) ?? []
+    const [, revision] =
+      /^lock\d+\/[0-9a-f]+ (\d+)\n$/.exec(await readFile(outputFile, 'utf8')) ?? []
     const { stdout } = await tsctl('get', 'nothing', '-w', 'json')
-    // The lock, and its end.
+    // Acquiring the lock creates one revision, and releasing it creates the next.
     expect(JSON.parse(stdout.toString()).header.revision).toBe(Number(revision) + 1)
     expect(await keys()).toEqual([])
   })
 
-  test('a variable that is there already wins', async () => {
-    const seen = path.join(dir, name)
-    const words = ['lock', name, ...sh(`echo $ETCD_LOCK_KEY > ${seen}`)]
-    await run(words, { env: { ...env, ETCD_LOCK_KEY: 'mine' }, connection: 'real' })
-    expect(await readFile(seen, 'utf8')).toBe('mine\n')
+  test('does not overwrite an existing ETCD_LOCK_KEY', async () => {
+    const outputFile = path.join(dir, name)
+    const argv = ['lock', name, ...sh(`echo $ETCD_LOCK_KEY > ${outputFile}`)]
+    await run(argv, { env: { ...env, ETCD_LOCK_KEY: 'mine' }, connection: 'real' })
+    expect(await readFile(outputFile, 'utf8')).toBe('mine\n')
   })
 
   test.each([
     ['exit 7', 7, 'exit status 7'],
     ['kill -KILL $$', 255, 'signal: killed'],
     ['kill -TERM $$', 255, 'signal: terminated'],
-  ])('a command that ends with %s', async (script, code, message) => {
+  ])('reports a command that ends with %s and releases the lock', async (script, code, message) => {
     const result = await tsctl('lock', name, ...sh(script))
     expect(result).toMatchObject({ code, stderr: `Error: ${message}\n` })
     expect(await keys()).toEqual([])
   })
 
-  test('a command that is not there', async () => {
+  test('reports a missing command and releases the lock', async () => {
     const result = await tsctl('lock', name, 'no-such-command-zz')
     expect(result).toMatchObject({
       code: 1,
@@ -238,49 +242,49 @@ function lockTests(serve: () => Promise<Served>): void {
     expect(await keys()).toEqual([])
   })
 
-  test('SIGTERM is passed on, and the answer to it is the exit code', async () => {
-    const ready = path.join(dir, name)
-    const script = `trap 'exit 9' TERM; echo $$ > ${ready}; while :; do sleep 0.02; done`
+  test('forwards SIGTERM and exits with the exit code of the command', async () => {
+    const readyFile = path.join(dir, name)
+    const script = `trap 'exit 9' TERM; echo $$ > ${readyFile}; while :; do sleep 0.02; done`
     const lock = liveRun(['lock', name, ...sh(script)], env)
-    await pidIn(ready)
+    await waitForPid(readyFile)
     lock.interrupt('SIGTERM')
     expect(await lock.code).toBe(9)
     expect(lock.stderr()).toBe('Error: exit status 9\n')
     expect(await keys()).toEqual([])
   })
 
-  test('a command that does not mind the signal goes on, and so does the lock', async () => {
-    const ready = path.join(dir, name)
-    const script = `trap 'echo stay >> ${ready}' TERM; echo $$ > ${ready}
-      until grep -q go ${ready}; do sleep 0.02; done`
+  test('keeps the lock while the command ignores the signal', async () => {
+    const readyFile = path.join(dir, name)
+    const script = `trap 'echo stay >> ${readyFile}' TERM; echo $$ > ${readyFile}
+      until grep -q go ${readyFile}; do sleep 0.02; done`
     const lock = liveRun(['lock', name, ...sh(script)], env)
-    await pidIn(ready)
+    await waitForPid(readyFile)
     for (const times of [1, 2]) {
       lock.interrupt('SIGTERM')
       await eventually('the command knows', async () => {
-        return (await readFile(ready, 'utf8')).split('stay').length > times || undefined
+        return (await readFile(readyFile, 'utf8')).split('stay').length > times || undefined
       })
     }
     expect(await keys()).toHaveLength(1)
-    await writeFile(ready, 'go')
+    await writeFile(readyFile, 'go')
     expect(await lock.code).toBe(0)
   })
 
-  test('without a command, a lost lease ends it', async () => {
+  test('without a command, exits when the lease is lost', async () => {
     const lock = liveRun(['lock', name, '--ttl=2'], env)
-    await lock.shows(/\n\n/)
-    await tsctl('lease', 'revoke', leaseOf(await keys()))
+    await lock.waitForOutput(/\n\n/)
+    await tsctl('lease', 'revoke', leaseIdOf(await keys()))
     expect(await lock.code).toBe(1)
     expect(lock.stderr()).toBe('Error: session expired\n')
   })
 
-  test('a waiter whose lease is lost does not wait any longer', async () => {
+  test('a waiter stops waiting when its lease is lost', async () => {
     const holder = liveRun(['lock', name], env)
-    await holder.shows(/\n\n/)
+    await holder.waitForOutput(/\n\n/)
     const [held] = await keys()
     const waiter = liveRun(['lock', name, '--ttl=2'], env)
-    await untilKeys(2)
-    await tsctl('lease', 'revoke', leaseOf((await keys()).filter((key) => key !== held)))
+    await waitForKeyCount(2)
+    await tsctl('lease', 'revoke', leaseIdOf((await keys()).filter((key) => key !== held)))
     expect(await waiter.code).toBe(1)
     expect(waiter.stderr()).toBe('Error: mutex: session is expired\n')
     holder.interrupt()
@@ -289,28 +293,30 @@ function lockTests(serve: () => Promise<Served>): void {
 
   test.each([
     ['at once', ''],
-    // What the child does is the same, whatever the server is.
-    ...(serve === bundled ? [['by force when it does not listen', "trap '' TERM;"]] : []),
-  ])('a command is ended %s when the lease is lost', async (_how, trap) => {
-    const ready = path.join(dir, name)
-    const script = `${trap} echo $$ > ${ready}; while :; do sleep 0.02; done`
+    // The behavior of the child does not depend on the server, so this case runs on only one kind.
+    ...(startServer === startBundled
+      ? [['with SIGKILL if it ignores SIGTERM', "trap '' TERM;"]]
+      : []),
+  ])('terminates the command %s when the lease is lost', async (_how, trap) => {
+    const readyFile = path.join(dir, name)
+    const script = `${trap} echo $$ > ${readyFile}; while :; do sleep 0.02; done`
     const lock = liveRun(['lock', name, '--ttl=2', ...sh(script)], env)
-    const pid = await pidIn(ready)
-    await tsctl('lease', 'revoke', leaseOf(await keys()))
+    const pid = await waitForPid(readyFile)
+    await tsctl('lease', 'revoke', leaseIdOf(await keys()))
     expect(await lock.code).toBe(1)
     expect(lock.stderr()).toBe('Error: session expired\n')
     expect(isAlive(pid)).toBe(false)
   })
 
-  test('a command is ended when the server is out of reach for longer than the TTL', async () => {
+  test('terminates the command if the server is unreachable for longer than the TTL', async () => {
     await using proxy = await startCuttingProxy({
       target: { host: '127.0.0.1', port: server.port },
     })
-    const ready = path.join(dir, name)
-    const script = `echo $$ > ${ready}; while :; do sleep 0.02; done`
-    const far = { ...env, ETCDCTL_ENDPOINTS: `127.0.0.1:${proxy.port}` }
-    const lock = liveRun(['lock', name, '--ttl=2', ...sh(script)], far)
-    const pid = await pidIn(ready)
+    const readyFile = path.join(dir, name)
+    const script = `echo $$ > ${readyFile}; while :; do sleep 0.02; done`
+    const proxyEnv = { ...env, ETCDCTL_ENDPOINTS: `127.0.0.1:${proxy.port}` }
+    const lock = liveRun(['lock', name, '--ttl=2', ...sh(script)], proxyEnv)
+    const pid = await waitForPid(readyFile)
     proxy.refuse()
     expect(await lock.code).toBe(1)
     expect(lock.stderr()).toBe('Error: session expired\n')
@@ -320,42 +326,43 @@ function lockTests(serve: () => Promise<Served>): void {
   describeWithEtcd('with etcdctl', () => {
     const etcdctlEnv = () => ({ ETCDCTL_ENDPOINTS: server.endpoint })
 
-    test('etcdctl waits for us', async () => {
+    test('etcdctl waits while tsctl holds the lock', async () => {
       const ours = liveRun(['lock', name], env)
-      await ours.shows(/\n\n/)
+      await ours.waitForOutput(/\n\n/)
       const theirs = etcdctl.start(['lock', name], etcdctlEnv())
-      await untilKeys(2)
+      await waitForKeyCount(2)
       expect(theirs.stdout()).toBe('')
       ours.interrupt()
-      await theirs.shows(/\n\n/)
+      await theirs.waitForOutput(/\n\n/)
       expect(await ours.code).toBe(0)
       await theirs.end()
       expect(await keys()).toEqual([])
     })
 
-    test('we wait for etcdctl', async () => {
+    test('tsctl waits while etcdctl holds the lock', async () => {
       const theirs = etcdctl.start(['lock', name], etcdctlEnv())
-      await theirs.shows(/\n\n/)
+      await theirs.waitForOutput(/\n\n/)
       const ours = liveRun(['lock', name], env)
-      await untilKeys(2)
+      await waitForKeyCount(2)
       expect(ours.stdout()).toBe('')
       await theirs.end()
-      await ours.shows(/\n\n/)
+      await ours.waitForOutput(/\n\n/)
       ours.interrupt()
       expect(await ours.code).toBe(0)
     })
 
-    test('of twenty contenders none loses the update of another', async () => {
+    test('twenty contenders increment a counter without losing an update', async () => {
       const file = path.join(dir, name)
       await writeFile(file, '0')
-      // Whoever reads while another one is between reading and writing undoes its work.
+      // Without mutual exclusion, a read between another process's read and write would lose an
+      // update.
       const increment = sh(`n=$(cat ${file}); sleep 0.01; echo $((n+1)) > ${file}`)
       const rounds = 2
       const contender = async (index: number): Promise<void> => {
         for (let round = 0; round < rounds; round++) {
-          const words = ['lock', name, ...increment]
+          const argv = ['lock', name, ...increment]
           const isOurs = index % 2 === 0
-          const { code } = isOurs ? await tsctl(...words) : await etcdctl.run(words, etcdctlEnv())
+          const { code } = isOurs ? await tsctl(...argv) : await etcdctl.run(argv, etcdctlEnv())
           expect(code).toBe(0)
         }
       }
@@ -365,14 +372,14 @@ function lockTests(serve: () => Promise<Served>): void {
     })
   })
 
-  const pidIn = (file: string): Promise<number> =>
+  const waitForPid = (file: string): Promise<number> =>
     eventually('the command runs', async () => {
       const text = await readFile(file, 'utf8')
       return text.endsWith('\n') ? Number(text) : undefined
     })
 }
 
-const leaseOf = ([key]: readonly string[]): string => key?.split('/')[1] ?? ''
+const leaseIdOf = ([key]: readonly string[]): string => key?.split('/')[1] ?? ''
 
 function isAlive(pid: number): boolean {
   try {
@@ -382,5 +389,5 @@ function isAlive(pid: number): boolean {
   }
 }
 
-describe('lock on the bundled server', () => lockTests(bundled))
+describe('lock on the bundled server', () => lockTests(startBundled))
 describeWithEtcd('lock on a real etcd', () => lockTests(() => startRealEtcd()))

@@ -1,4 +1,5 @@
-// make-mirror: words to options, and mirrors between the bundled server and a real etcd, both ways.
+// Tests `make-mirror`: argument parsing, and mirroring between the bundled server and a real etcd
+// in both directions.
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
@@ -25,33 +26,33 @@ const defaults = {
   destUser: '',
   destPassword: '',
 }
-const b = (text: string): Buffer => Buffer.from(text)
+const bytes = (text: string): Buffer => Buffer.from(text)
 
 test.each([
-  [{}, { prefix: b(''), destinationPrefix: b(''), fromRevision: 0n, opsMax: 128 }],
-  [{ prefix: 'a/' }, { prefix: b('a/'), destinationPrefix: b('a/') }],
+  [{}, { prefix: bytes(''), destinationPrefix: bytes(''), fromRevision: 0n, opsMax: 128 }],
+  [{ prefix: 'a/' }, { prefix: bytes('a/'), destinationPrefix: bytes('a/') }],
   [
     { prefix: 'a/', destPrefix: 'b/' },
-    { prefix: b('a/'), destinationPrefix: b('b/') },
+    { prefix: bytes('a/'), destinationPrefix: bytes('b/') },
   ],
-  [{ destPrefix: 'b/' }, { prefix: b(''), destinationPrefix: b('b/') }],
+  [{ destPrefix: 'b/' }, { prefix: bytes(''), destinationPrefix: bytes('b/') }],
   [
     { prefix: 'a/', noDestPrefix: true },
-    { prefix: b('a/'), destinationPrefix: b('') },
+    { prefix: bytes('a/'), destinationPrefix: bytes('') },
   ],
   [{ rev: 1n }, { fromRevision: 0n }],
   [{ rev: -5n }, { fromRevision: 0n }],
   [{ rev: 2n }, { fromRevision: 2n }],
   [
     { rev: 2n, prefix: 'a/' },
-    { prefix: b('a/'), destinationPrefix: b('a/') },
+    { prefix: bytes('a/'), destinationPrefix: bytes('a/') },
   ],
   [{ maxTxnOps: 5n }, { opsMax: 5 }],
-])('make-mirror with %o', (flags, expected) => {
+])('parses the make-mirror flags %o', (flags, expected) => {
   expect(makeMirrorOptions({ ...defaults, ...flags }, ['d']).mirror).toMatchObject(expected)
 })
 
-test('the destination has settings of its own', () => {
+test('the destination has its own TLS settings', () => {
   const flags = { destCert: 'c', destKey: 'k', destCacert: 'a', destInsecureTransport: false }
   const { destination } = makeMirrorOptions({ ...defaults, ...flags }, ['host:1'])
   expect(destination).toEqual({
@@ -80,8 +81,8 @@ test.each([
     ['a', '--dest-prefix=x', '--no-dest-prefix'],
     '`--dest-prefix` and `--no-dest-prefix` cannot be set at the same time, choose one',
   ],
-])('make-mirror %j is refused', async (words, message) => {
-  const result = await run(['make-mirror', ...words])
+])('rejects make-mirror %j', async (args, message) => {
+  const result = await run(['make-mirror', ...args])
   expect(result).toMatchObject({ code: 128, dialled: [] })
   expect(lastLine(result)).toBe(`Error: ${message}`)
 })
@@ -91,8 +92,8 @@ test.each([
   [['--dest-user=ro:ot', '--dest-password=secret'], { name: 'ro:ot', password: 'secret' }],
   [['--dest-user=root'], { name: 'root', password: 'typed' }],
   [[], undefined],
-])('make-mirror %j logs in at the destination', async (words, user) => {
-  const argv = ['make-mirror', 'there', ...words, '--user=here:here', '--endpoints=here']
+])('make-mirror %j uses separate credentials for the destination', async (args, user) => {
+  const argv = ['make-mirror', 'there', ...args, '--user=here:here', '--endpoints=here']
   const result = await run(argv, { stdin: 'typed\n', connection: () => ({}) })
   const [destination, source] = result.dialled
   expect(destination).toMatchObject({ endpoints: ['there'], token: undefined })
@@ -103,10 +104,10 @@ test.each([
   )
 })
 
-test('the destination takes time limits and sizes from the global flags and variables', async () => {
+test('the destination takes timeouts and size limits from the global flags and variables', async () => {
   const env = { ETCDCTL_DIAL_TIMEOUT: '7s', ETCDCTL_KEEPALIVE_TIME: '11s' }
-  const words = ['make-mirror', 'there', '--max-request-bytes=5000']
-  const { dialled } = await run(words, { env, connection: () => ({}) })
+  const args = ['make-mirror', 'there', '--max-request-bytes=5000']
+  const { dialled } = await run(args, { env, connection: () => ({}) })
   const limits = { dialTimeoutMs: 7000, keepaliveTimeMs: 11_000, maxSendBytes: 5000 }
   expect(dialled).toMatchObject([limits, limits])
 })
@@ -114,31 +115,31 @@ test('the destination takes time limits and sizes from the global flags and vari
 test('the destination may be a context, with its credentials', async () => {
   const home = await mkdtemp(path.join(tmpdir(), 'mirror-'))
   onTestFinished(() => rm(home, { recursive: true }))
-  const around = { env: { HOME: home }, connection: () => ({}) }
-  await run(['context', 'set', 'staging', '--endpoints=s:1', '--user=u:p'], around)
-  const { dialled } = await run(['make-mirror', 'staging', '--endpoints=here:1'], around)
+  const environment = { env: { HOME: home }, connection: () => ({}) }
+  await run(['context', 'set', 'staging', '--endpoints=s:1', '--user=u:p'], environment)
+  const { dialled } = await run(['make-mirror', 'staging', '--endpoints=here:1'], environment)
   expect(dialled.map(({ endpoints, user }) => [endpoints, user?.name])).toEqual([
     [['s:1'], 'u'],
     [['here:1'], undefined],
   ])
-  const { dialled: typed } = await run(['make-mirror', 'staging', '--dest-user=v:p'], around)
+  const { dialled: typed } = await run(['make-mirror', 'staging', '--dest-user=v:p'], environment)
   expect(typed[0]).toMatchObject({ endpoints: ['staging'], user: { name: 'v' } })
 })
 
 test('the running total is printed every thirty seconds', async () => {
   const clock = newManualClock()
-  const kvs = ['a', 'b', 'c'].map((key) => ({ key: b(key), value: b('v') }))
-  const answer = RangeResponse.fromPartial({ kvs, header: { revision: '5', raft_term: '2' } })
+  const kvs = ['a', 'b', 'c'].map((key) => ({ key: bytes(key), value: bytes('v') }))
+  const response = RangeResponse.fromPartial({ kvs, header: { revision: '5', raft_term: '2' } })
   let end = (): void => {}
   const ended = new Promise<void>((resolve) => {
     end = resolve
   })
   const connection = () => ({
-    rangeRaw: async () => Buffer.from(RangeResponse.encode(answer).finish()),
+    rangeRaw: async () => Buffer.from(RangeResponse.encode(response).finish()),
     kv: { txn: async () => ({}) },
     watch: async function* () {
       clock.advance(29_999)
-      yield { events: [{ type: 0, kv: { key: b('a'), value: b('w'), mod_revision: '6' } }] }
+      yield { events: [{ type: 0, kv: { key: bytes('a'), value: bytes('w'), mod_revision: '6' } }] }
       clock.advance(1)
       clock.advance(30_000)
       end()
@@ -151,71 +152,76 @@ test('the running total is printed every thirty seconds', async () => {
   expect(lastLine(result)).toBe('Error: rpc error: code = FailedPrecondition desc = enough')
 })
 
-interface Served extends AsyncDisposable {
+interface RunningServer extends AsyncDisposable {
   readonly endpoint: string
   readonly port: number
 }
 
-type Serve = () => Promise<Served>
+type StartServer = () => Promise<RunningServer>
 
-/** One command line after the other on one server. */
+/**
+ * Returns a function that runs a command against the server and returns its output. It throws if
+ * the command fails.
+ */
 const client =
-  ({ endpoint }: Served) =>
-  async (...words: string[]): Promise<string> => {
+  ({ endpoint }: RunningServer) =>
+  async (...args: string[]): Promise<string> => {
     const env = { ETCDCTL_ENDPOINTS: endpoint }
-    const { code, stdout, stderr } = await run(words, { env, connection: 'real' })
-    if (code !== 0) throw new Error(`${words.join(' ')}: ${stderr}`)
+    const { code, stdout, stderr } = await run(args, { env, connection: 'real' })
+    if (code !== 0) throw new Error(`${args.join(' ')}: ${stderr}`)
     return stdout.toString()
   }
 
-const everything = ['get', '', '--prefix'] as const
+const getAllArgs = ['get', '', '--prefix'] as const
 
-/** A mirror of the one in the other, until the end of the block. */
-function mirrored(
-  [source, destination]: readonly [{ endpoint: string }, Served],
-  words: readonly string[],
+/** Starts mirroring the source to the destination. The mirror stops when the result is disposed. */
+function startMirror(
+  [source, destination]: readonly [{ endpoint: string }, RunningServer],
+  args: readonly string[],
 ): AsyncDisposable {
   const env = { ETCDCTL_ENDPOINTS: source.endpoint }
-  const running = tsctl.start(['make-mirror', destination.endpoint, ...words], env)
+  const running = tsctl.start(['make-mirror', destination.endpoint, ...args], env)
   return { [Symbol.asyncDispose]: () => running.end() }
 }
 
-const untilThere = (there: ReturnType<typeof client>, key: string): Promise<string> =>
-  there('wait', key, '--timeout=0')
+const waitForKey = (onDestination: ReturnType<typeof client>, key: string): Promise<string> =>
+  onDestination('wait', key, '--timeout=0')
 
-function mirrorTests(serveSource: Serve, serveDestination: Serve): void {
-  test('what was there and what comes is copied, below the new prefix', async () => {
-    await using source = await serveSource()
-    await using destination = await serveDestination()
-    const [here, there] = [client(source), client(destination)]
-    for (const key of ['m/1', 'm/2', 'm/m/3', 'other']) await here('put', key, `v of ${key}`)
-    await using _mirror = mirrored([source, destination], ['--prefix=m/', '--dest-prefix=copy/'])
-    await untilThere(there, 'copy/m/3')
-    await here('put', 'other', 'still not')
-    await here('put', 'm/4', 'new')
-    await here('del', 'm/1')
-    await here('put', 'm/2', 'changed')
-    await there('wait', 'copy/2', '--value=changed', '--timeout=0')
-    expect(await there(...everything)).toBe('copy/2\nchanged\ncopy/4\nnew\ncopy/m/3\nv of m/m/3\n')
+function mirrorTests(startSource: StartServer, startDestination: StartServer): void {
+  test('copies existing keys and later changes under the destination prefix', async () => {
+    await using source = await startSource()
+    await using destination = await startDestination()
+    const [onSource, onDestination] = [client(source), client(destination)]
+    for (const key of ['m/1', 'm/2', 'm/m/3', 'other']) await onSource('put', key, `v of ${key}`)
+    await using _mirror = startMirror([source, destination], ['--prefix=m/', '--dest-prefix=copy/'])
+    await waitForKey(onDestination, 'copy/m/3')
+    await onSource('put', 'other', 'still not')
+    await onSource('put', 'm/4', 'new')
+    await onSource('del', 'm/1')
+    await onSource('put', 'm/2', 'changed')
+    await onDestination('wait', 'copy/2', '--value=changed', '--timeout=0')
+    expect(await onDestination(...getAllArgs)).toBe(
+      'copy/2\nchanged\ncopy/4\nnew\ncopy/m/3\nv of m/m/3\n',
+    )
   })
 
-  test('without a prefix all keys are copied under their own names', async () => {
-    await using source = await serveSource()
-    await using destination = await serveDestination()
-    const [here, there] = [client(source), client(destination)]
-    await here('put', '\x00first', '1')
-    await here('put', 'z', '2')
-    await using _mirror = mirrored([source, destination], [])
-    await untilThere(there, 'z')
-    await here('put', 'last', '3')
-    await untilThere(there, 'last')
-    expect(await there(...everything)).toBe(await here(...everything))
+  test('copies all keys unchanged if no prefix is given', async () => {
+    await using source = await startSource()
+    await using destination = await startDestination()
+    const [onSource, onDestination] = [client(source), client(destination)]
+    await onSource('put', '\x00first', '1')
+    await onSource('put', 'z', '2')
+    await using _mirror = startMirror([source, destination], [])
+    await waitForKey(onDestination, 'z')
+    await onSource('put', 'last', '3')
+    await waitForKey(onDestination, 'last')
+    expect(await onDestination(...getAllArgs)).toBe(await onSource(...getAllArgs))
   })
 
-  test('more keys than an answer holds are all copied, and those of one revision together', async () => {
-    await using source = await serveSource()
-    await using destination = await serveDestination()
-    const [here, there] = [client(source), client(destination)]
+  test('copies more keys than one response holds, in transactions of --max-txn-ops operations', async () => {
+    await using source = await startSource()
+    await using destination = await startDestination()
+    const [onSource, onDestination] = [client(source), client(destination)]
     const txn = async (keys: readonly string[]): Promise<void> => {
       const puts = keys.map((key) => `put ${key} ${key}\n`).join('')
       const env = { ETCDCTL_ENDPOINTS: source.endpoint }
@@ -223,86 +229,89 @@ function mirrorTests(serveSource: Serve, serveDestination: Serve): void {
     }
     const numbered = Array.from({ length: 2010 }, (_, i) => `k${String(i).padStart(4, '0')}`)
     for (let at = 0; at < numbered.length; at += 100) await txn(numbered.slice(at, at + 100))
-    await using _mirror = mirrored(
+    await using _mirror = startMirror(
       [source, destination],
       ['--prefix=k', '--no-dest-prefix', '--max-txn-ops=4'],
     )
-    await untilThere(there, '2009')
+    await waitForKey(onDestination, '2009')
     await txn(Array.from({ length: 10 }, (_, i) => `knew${i}`))
-    await untilThere(there, 'new9')
-    const { kvs } = JSON.parse(await there('get', 'new', '--prefix', '-w', 'json'))
+    await waitForKey(onDestination, 'new9')
+    const { kvs } = JSON.parse(await onDestination('get', 'new', '--prefix', '-w', 'json'))
     const revisions = kvs.map((kv: { mod_revision: number }) => kv.mod_revision)
     const [first] = revisions
-    // Ten changes of one revision, four at a time.
+    // The ten changes of one revision are written in batches of four.
     const together = [0, 0, 0, 0, 1, 1, 1, 1, 2, 2]
     expect(revisions).toEqual(together.map((part) => first + part))
-    const base = JSON.parse(await there('get', '000', '--prefix', '-w', 'json')).kvs
+    const base = JSON.parse(await onDestination('get', '000', '--prefix', '-w', 'json')).kvs
     expect(base.map((kv: { mod_revision: number }) => kv.mod_revision)).toEqual([
       ...[2, 2, 2, 2, 3, 3, 3, 3, 4, 4],
     ])
-    const copy = await there(...everything)
-    const original = await here('get', 'k', '--prefix')
+    const copy = await onDestination(...getAllArgs)
+    const original = await onSource('get', 'k', '--prefix')
     expect(copy).toBe(original.replace(/^k(.*)\n(.*)\n/gm, '$1\n$2\n'))
   })
 
-  test('values that are too large for one transaction together are copied', async () => {
-    await using source = await serveSource()
-    await using destination = await serveDestination()
-    const [here, there] = [client(source), client(destination)]
-    for (const key of ['a', 'b', 'c', 'd', 'e', 'f']) await here('put', key, key.repeat(400_000))
-    await using _mirror = mirrored([source, destination], [])
-    await untilThere(there, 'f')
-    expect(await there(...everything)).toBe(await here(...everything))
+  test('copies values that together exceed the transaction size limit', async () => {
+    await using source = await startSource()
+    await using destination = await startDestination()
+    const [onSource, onDestination] = [client(source), client(destination)]
+    for (const key of ['a', 'b', 'c', 'd', 'e', 'f'])
+      await onSource('put', key, key.repeat(400_000))
+    await using _mirror = startMirror([source, destination], [])
+    await waitForKey(onDestination, 'f')
+    expect(await onDestination(...getAllArgs)).toBe(await onSource(...getAllArgs))
   })
 
-  test('a mirror resumes at a revision without copying what was before', async () => {
-    await using source = await serveSource()
-    await using destination = await serveDestination()
-    const [here, there] = [client(source), client(destination)]
-    await here('put', 'p/old', '1')
-    const at = JSON.parse(await here('put', 'p/missed', '2', '-w', 'json')).header.revision
-    await here('del', 'p/old')
-    await here('put', 'p/new', '3')
-    await using _mirror = mirrored([source, destination], ['--prefix=p/', `--rev=${at}`])
-    await untilThere(there, 'p/new')
-    expect(await there(...everything)).toBe('p/missed\n2\np/new\n3\n')
+  test('--rev resumes at a revision without copying earlier keys', async () => {
+    await using source = await startSource()
+    await using destination = await startDestination()
+    const [onSource, onDestination] = [client(source), client(destination)]
+    await onSource('put', 'p/old', '1')
+    const at = JSON.parse(await onSource('put', 'p/missed', '2', '-w', 'json')).header.revision
+    await onSource('del', 'p/old')
+    await onSource('put', 'p/new', '3')
+    await using _mirror = startMirror([source, destination], ['--prefix=p/', `--rev=${at}`])
+    await waitForKey(onDestination, 'p/new')
+    expect(await onDestination(...getAllArgs)).toBe('p/missed\n2\np/new\n3\n')
   })
 }
 
-/** What becomes of a mirror when something is in its way. */
-function trouble(serveSource: Serve, serveDestination: Serve): void {
-  test('a mirror goes on where it was when its connections break', async () => {
-    await using source = await serveSource()
-    await using destination = await serveDestination()
-    await using near = await startCuttingProxy({ target: { host: '127.0.0.1', port: source.port } })
-    const [here, there] = [client(source), client(destination)]
-    await here('put', 'a', '1')
-    await using _mirror = mirrored([{ endpoint: `127.0.0.1:${near.port}` }, destination], [])
-    await untilThere(there, 'a')
+/** Defines the tests of how a mirror handles failures. */
+function failureTests(startSource: StartServer, startDestination: StartServer): void {
+  test('resumes where it stopped after its source connection breaks', async () => {
+    await using source = await startSource()
+    await using destination = await startDestination()
+    await using proxy = await startCuttingProxy({
+      target: { host: '127.0.0.1', port: source.port },
+    })
+    const [onSource, onDestination] = [client(source), client(destination)]
+    await onSource('put', 'a', '1')
+    await using _mirror = startMirror([{ endpoint: `127.0.0.1:${proxy.port}` }, destination], [])
+    await waitForKey(onDestination, 'a')
     for (const value of ['2', '3', '4']) {
-      near.cut()
-      await here('put', value, value)
-      await untilThere(there, value)
+      proxy.cut()
+      await onSource('put', value, value)
+      await waitForKey(onDestination, value)
     }
-    expect(await there(...everything)).toBe(await here(...everything))
+    expect(await onDestination(...getAllArgs)).toBe(await onSource(...getAllArgs))
   })
 
-  test('a revision that is compacted ends it', async () => {
-    await using source = await serveSource()
-    await using destination = await serveDestination()
-    const here = client(source)
-    for (const value of ['1', '2', '3', '4']) await here('put', 'k', value)
-    await here('compaction', '4')
+  test('fails if the start revision is compacted', async () => {
+    await using source = await startSource()
+    await using destination = await startDestination()
+    const onSource = client(source)
+    for (const value of ['1', '2', '3', '4']) await onSource('put', 'k', value)
+    await onSource('compaction', '4')
     const env = { ETCDCTL_ENDPOINTS: source.endpoint }
-    const words = ['make-mirror', destination.endpoint, '--rev=2']
-    const { code, stderr } = await run(words, { env, connection: 'real' })
+    const args = ['make-mirror', destination.endpoint, '--rev=2']
+    const { code, stderr } = await run(args, { env, connection: 'real' })
     const message = 'etcdserver: mvcc: required revision has been compacted'
     expect({ code, stderr }).toEqual({ code: 1, stderr: `Error: ${message}\n` })
   })
 
-  test('a destination that refuses ends it', async () => {
-    await using source = await serveSource()
-    await using destination = await serveDestination()
+  test('fails if a write to the destination is rejected', async () => {
+    await using source = await startSource()
+    await using destination = await startDestination()
     await client(source)('put', 'k', 'v'.repeat(1_200_000))
     const small = ['make-mirror', destination.endpoint, '--max-request-bytes=1000000']
     const env = { ETCDCTL_ENDPOINTS: source.endpoint }
@@ -312,15 +321,15 @@ function trouble(serveSource: Serve, serveDestination: Serve): void {
   })
 }
 
-const bundled: Serve = () => startEmbedded({ storage: 'memory' })
+const startBundled: StartServer = () => startEmbedded({ storage: 'memory' })
 
 describe('make-mirror from one bundled server to another', () => {
-  mirrorTests(bundled, bundled)
-  trouble(bundled, bundled)
+  mirrorTests(startBundled, startBundled)
+  failureTests(startBundled, startBundled)
 })
 describeWithEtcd('make-mirror from the bundled server to a real etcd', () =>
-  mirrorTests(bundled, () => startRealEtcd()),
+  mirrorTests(startBundled, () => startRealEtcd()),
 )
 describeWithEtcd('make-mirror from a real etcd to the bundled server', () =>
-  mirrorTests(() => startRealEtcd(), bundled),
+  mirrorTests(() => startRealEtcd(), startBundled),
 )

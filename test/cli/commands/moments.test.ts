@@ -1,4 +1,5 @@
-// moments.test.ts: a backup that followed a cluster is a source like any other, at any moment.
+// Tests that a continuous backup can be read like any other source of keys, at any moment (a
+// revision or a point in time).
 import { existsSync } from 'node:fs'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -9,20 +10,23 @@ import { folderStore } from '../../../src/data/backup/store.js'
 import { createClusterSource } from '../../../src/data/keyspace/cluster-source.js'
 import { systemClock as clock } from '../../../src/platform/clock.js'
 import { systemFiles as files } from '../../../src/platform/files.js'
-import { following } from '../../data/backup/following.js'
-import { open } from '../../data/keyspace/stores.js'
-import { type Embedded, startEmbedded } from '../../support/embedded.js'
+import { startTestAgent } from '../../data/backup/test-agent.js'
+import { open } from '../../data/keyspace/sample-history.js'
+import { type EmbeddedServer, startEmbedded } from '../../support/embedded.js'
 import { run } from '../framework/run.js'
 
-let server: Embedded
+let server: EmbeddedServer
 let folder: string
-/** A time between the first change and the second, and one before the follower began. */
+/**
+ * `between` is a time between the first and the second change. `early` is a time before the backup
+ * agent started.
+ */
 let between: string
 const early = new Date(Date.now() - 3_600_000).toISOString()
 
-const cli = async (...words: string[]) => {
+const cli = async (...argv: string[]) => {
   const env = { ETCDCTL_ENDPOINTS: server.endpoint }
-  const { code, stdout, stderr } = await run(words, { env, connection: 'real' })
+  const { code, stdout, stderr } = await run(argv, { env, connection: 'real' })
   return { code, stdout: String(stdout), stderr: String(stderr) }
 }
 
@@ -33,15 +37,15 @@ beforeAll(async () => {
   const put = (value: string) =>
     connection.kv.put({ key: Buffer.from('/app/mode'), value: Buffer.from(value) })
   await put('old')
-  const follower = following(folderStore(folder, files), connection)
-  await follower.said('took a snapshot')
+  const backupAgent = startTestAgent(folderStore(folder, files), connection)
+  await backupAgent.waitForLog('took a snapshot')
   await put('live')
-  await follower.reached(3)
+  await backupAgent.waitForRevision(3)
   between = new Date().toISOString()
   await connection.kv.deleteRange({ key: Buffer.from('/app/mode') })
   await connection.kv.compact({ revision: '4' })
-  await follower.reached(4)
-  await follower.stop()
+  await backupAgent.waitForRevision(4)
+  await backupAgent.stop()
   await connection.close()
 })
 
@@ -50,7 +54,7 @@ afterAll(async () => {
   await rm(folder, { recursive: true })
 })
 
-test('ls, history and diff read a revision and a time that the cluster has forgotten', async () => {
+test('ls, history and diff read a revision and a time that the cluster has compacted', async () => {
   expect((await cli('ls', '/app/', '--from', `${folder}@${between}`)).stdout).toBe('mode\n')
   expect((await cli('ls', '/app/', '--from', folder)).stdout).toBe('')
   const { stdout } = await cli('history', '/app/mode', '--from', folder)
@@ -59,13 +63,13 @@ test('ls, history and diff read a revision and a time that the cluster has forgo
   expect((await cli('diff', '/app/', '--from', `${folder}@2`)).stdout).toContain('/app/mode')
 })
 
-test('rollback puts back what was deleted', async () => {
+test('rollback restores a deleted key from the backup', async () => {
   const { code, stderr } = await cli('rollback', '/app/', '--from', `${folder}@3`, '--yes')
   expect([code, stderr]).toEqual([0, ''])
   expect((await cli('get', '/app/mode')).stdout).toBe('/app/mode\nlive\n')
 })
 
-test('a moment that it does not have is refused with those that it has', async () => {
+test('a moment outside the backup is rejected with the available range', async () => {
   const from = async (moment: string) => (await cli('ls', '--from', `${folder}@${moment}`)).stderr
   expect(await from('99')).toContain('revision 99 does not exist yet; the newest is 4')
   expect(await from(early)).toContain('it begins at ')
@@ -74,7 +78,7 @@ test('a moment that it does not have is refused with those that it has', async (
   expect((await cli('ls', '--from', `${folder}x@20m`)).stderr).toContain('no such file')
 })
 
-test('a moment becomes a snapshot file, a data directory, and the answer of get', async () => {
+test('a moment can be saved as a snapshot file, restored to a data directory, and read by get', async () => {
   const saved = path.join(folder, '..', `${path.basename(folder)}.db`)
   const restored = `${saved}.etcd`
   try {
@@ -86,8 +90,8 @@ test('a moment becomes a snapshot file, a data directory, and the answer of get'
     const args = [`${folder}@3`, '--data-dir', restored]
     expect((await cli('snapshot', 'restore', ...args)).code).toBe(0)
     expect(existsSync(`${restored}.snapshot`)).toBe(false)
-    await using again = await startEmbedded({ dataDir: restored })
-    const connection = await open(again.endpoint)
+    await using restoredServer = await startEmbedded({ dataDir: restored })
+    const connection = await open(restoredServer.endpoint)
     const { kvs, header } = await connection.kv.range({ key: Buffer.from('/app/mode') })
     expect([String(kvs[0]?.value), header?.revision]).toEqual(['live', '3'])
     await connection.close()
@@ -97,64 +101,70 @@ test('a moment becomes a snapshot file, a data directory, and the answer of get'
   }
 })
 
-test('a context knows the backup of its cluster', async () => {
+test('a context with a backup serves compacted revisions and times from that backup', async () => {
   const home = await mkdtemp(path.join(tmpdir(), 'contexts-'))
   const env = { XDG_CONFIG_HOME: home }
-  const typed = async (...words: string[]) => {
-    const { stdout, stderr } = await run(words, { env, connection: 'real' })
+  const outputOf = async (...argv: string[]) => {
+    const { stdout, stderr } = await run(argv, { env, connection: 'real' })
     return String(stdout) + String(stderr)
   }
   try {
     const to = ['--endpoints', server.endpoint, '--backup', folder]
-    expect(await typed('context', 'set', 'here', ...to)).toContain('context here saved')
-    expect(await typed('context', 'show', 'here')).toContain(`backup: ${folder}\n`)
-    // The cluster has compacted revision 3, and knows no times.
+    expect(await outputOf('context', 'set', 'here', ...to)).toContain('context here saved')
+    expect(await outputOf('context', 'show', 'here')).toContain(`backup: ${folder}\n`)
+    // The cluster has compacted revision 3, and it does not record times.
     for (const from of ['here@3', `here@${between}`]) {
-      expect(await typed('ls', '/app/', '--from', from)).toBe('mode\n')
+      expect(await outputOf('ls', '/app/', '--from', from)).toBe('mode\n')
     }
-    await typed('context', 'use', 'here')
-    expect(await typed('get', '/app/mode', '--print-value-only')).not.toBe('')
-    expect(await typed('ls', '/app/', '--from', `@${between}`)).toBe('mode\n')
-    expect(await typed('ls', '/app/', '--from', '3')).toBe('mode\n')
-    // It has forgotten all but the last, which came when nobody followed.
+    await outputOf('context', 'use', 'here')
+    expect(await outputOf('get', '/app/mode', '--print-value-only')).not.toBe('')
+    expect(await outputOf('ls', '/app/', '--from', `@${between}`)).toBe('mode\n')
+    expect(await outputOf('ls', '/app/', '--from', '3')).toBe('mode\n')
+    // The cluster has compacted every change but the last, which was made after the backup agent
+    // had stopped.
     const time = / \d{4}-\d\d-\d\d \d\d:\d\d:\d\d /.source
     const lines = [`2 {24}PUT .* old`, `3 {3}${time}PUT .* live`, `4 {3}${time}DELETE`]
     const history = new RegExp(`^${lines.map((line) => ` +${line}\n`).join('')} +5 {24}PUT .*\n$`)
-    expect(await typed('history', '/app/mode')).toMatch(history)
-    expect(await typed('history', '/app/', '--from', 'here')).toMatch(/ old\n.* live\n/)
+    expect(await outputOf('history', '/app/mode')).toMatch(history)
+    expect(await outputOf('history', '/app/', '--from', 'here')).toMatch(/ old\n.* live\n/)
 
     await using other = await startEmbedded({ storage: 'memory' })
-    await typed('context', 'set', 'other', '--endpoints', other.endpoint, '--backup', folder)
-    const own = await typed('history', '/app/mode', '--from', 'other')
-    expect(own).toMatch(
+    await outputOf('context', 'set', 'other', '--endpoints', other.endpoint, '--backup', folder)
+    const foreignBackupOutput = await outputOf('history', '/app/mode', '--from', 'other')
+    expect(foreignBackupOutput).toMatch(
       /^the backup in .* belongs to another history, because (this is|the) cluster .*\n$/,
     )
 
-    // What cannot be read takes nothing away from what the cluster knows.
-    const begin = Buffer.from(JSON.stringify({ format: 1000 }))
-    const later = Buffer.concat(encodeFrame(frameKind.header, 0, [begin]))
-    await writeFile(path.join(home, '00000001-20261223T090000Z.changes'), later)
-    await typed('context', 'set', 'here', '--backup', home)
-    const left = await typed('history', '/app/mode', '--from', 'here')
-    expect(left).toMatch(/ PUT .*\n.* newer tsctl.*: times and compacted changes are missing\n$/)
+    // An unreadable backup must not hide the history that the cluster still has.
+    const segmentHeader = Buffer.from(JSON.stringify({ format: 1000 }))
+    const newerSegment = Buffer.concat(encodeFrame(frameKind.header, 0, [segmentHeader]))
+    await writeFile(path.join(home, '00000001-20261223T090000Z.changes'), newerSegment)
+    await outputOf('context', 'set', 'here', '--backup', home)
+    const partialHistory = await outputOf('history', '/app/mode', '--from', 'here')
+    expect(partialHistory).toMatch(
+      / PUT .*\n.* newer tsctl.*: times and compacted changes are missing\n$/,
+    )
   } finally {
     await rm(home, { recursive: true })
   }
 })
 
-test('only a cluster that has compacted is asked by a watch for its oldest revision', async () => {
+test('finding the oldest revision needs a watch only if the cluster has compacted', async () => {
   await using fresh = await startEmbedded({ storage: 'memory' })
   for (const [{ endpoint }, oldest, watches] of [[fresh, 1, 0] as const, [server, 4, 1] as const]) {
     const connection = await open(endpoint)
     const { pastEvents } = connection
     let count = 0
-    const counted = Object.assign(connection, {
+    const countingConnection = Object.assign(connection, {
       pastEvents(...args: Parameters<typeof pastEvents>) {
         count++
         return pastEvents(...args)
       },
     })
-    const source = createClusterSource({ connection: counted, clock, call: {} }, { name: endpoint })
+    const source = createClusterSource(
+      { connection: countingConnection, clock, call: {} },
+      { name: endpoint },
+    )
     expect([await source.oldestRevision?.(), count]).toEqual([oldest, watches])
     await connection.close()
   }

@@ -1,5 +1,6 @@
-// paths.test.ts: a folder where a file is wanted, a file where a folder is, and a bucket where only
-// this machine will do: the message names the path and says what is wrong, and nothing is made.
+// Tests paths of the wrong kind: a directory instead of a file, a file instead of a directory, and
+// a bucket where only a local path works. The error must name the path and the problem, and nothing
+// may be created.
 import { mkdir, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
@@ -14,8 +15,11 @@ beforeAll(async () => {
 })
 afterAll(() => rm(dir, { recursive: true }))
 
-/** No bucket has such a short name, so that none is asked even without the check. */
-const bucket = 'must be a local path, not an S3 URL'
+/**
+ * The bucket name `b` below is too short to be valid, so no bucket is contacted even if the check
+ * is missing.
+ */
+const bucketError = 'must be a local path, not an S3 URL'
 
 test.each([
   ['snapshot restore FOLDER --data-dir NEW', 'open FOLDER: is a directory'],
@@ -23,19 +27,19 @@ test.each([
   ['get a --decode --encryption-provider-config FOLDER', 'read FOLDER: is a directory'],
   ['defrag --data-dir FILE', 'stat FILE/member/snap/db: not a directory'],
   ['backup follow FILE', 'mkdir FILE: not a directory'],
-  ['server --data-dir s3://b/x', bucket],
-  ['server --wal-dir s3://b/x', bucket],
-  ['server --cert-file s3://b/x', bucket],
-  ['snapshot restore FILE --data-dir s3://b/x', bucket],
-  ['snapshot restore FILE --wal-dir s3://b/x', bucket],
-  ['user passwd root --data-dir s3://b/x', bucket],
-  ['defrag --data-dir s3://b/x', bucket],
-  ['export --to-dir s3://b/x', bucket],
-])('%s', async (line, message) => {
-  const real = (text: string): string =>
+  ['server --data-dir s3://b/x', bucketError],
+  ['server --wal-dir s3://b/x', bucketError],
+  ['server --cert-file s3://b/x', bucketError],
+  ['snapshot restore FILE --data-dir s3://b/x', bucketError],
+  ['snapshot restore FILE --wal-dir s3://b/x', bucketError],
+  ['user passwd root --data-dir s3://b/x', bucketError],
+  ['defrag --data-dir s3://b/x', bucketError],
+  ['export --to-dir s3://b/x', bucketError],
+])('rejects %s and creates nothing', async (line, message) => {
+  const withRealPaths = (text: string): string =>
     text.replace(/FOLDER|FILE|NEW/, (name) => path.join(dir, name.toLowerCase()))
-  const result = await run(line.split(' ').map(real))
+  const result = await run(line.split(' ').map(withRealPaths))
   expect(result.code).toBeGreaterThan(0)
-  expect(result.stderr).toContain(real(message))
+  expect(result.stderr).toContain(withRealPaths(message))
   expect((await readdir(dir)).sort()).toEqual(['file', 'folder'])
 })

@@ -1,13 +1,14 @@
-// rollback and copy: what they change, what they leave alone, and how it is undone.
+// Tests `rollback` and `copy`: which keys they change, which they leave alone, and how changes are
+// undone.
 import { cp, mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
-import { type Embedded, startEmbedded } from '../../support/embedded.js'
+import { type EmbeddedServer, startEmbedded } from '../../support/embedded.js'
 import { liveTsctl } from '../framework/live-tsctl.js'
 import { run } from '../framework/run.js'
 
-let server: Embedded
+let server: EmbeddedServer
 beforeAll(async () => {
   server = await startEmbedded({ storage: 'memory' })
 })
@@ -15,11 +16,11 @@ afterAll(() => server[Symbol.asyncDispose]())
 
 const tsctl = liveTsctl(() => server)
 
-/** Every key below a prefix, as `key=value`. */
-async function state(prefix: string): Promise<string> {
+/** Returns every key with the given prefix, as `key=value`. */
+async function keysWithPrefix(prefix: string): Promise<string> {
   const lines = (await tsctl('get', prefix, '--prefix')).replace(/^0( \| )?/, '').split('\n')
   return lines
-    .map((line, at) => (at % 2 === 0 ? `${line}=` : `${line} `))
+    .map((line, index) => (index % 2 === 0 ? `${line}=` : `${line} `))
     .join('')
     .trim()
 }
@@ -40,31 +41,31 @@ beforeEach(async () => {
   )
 })
 
-test('rollback --from puts back what was changed and deleted, and leaves what is new', async () => {
-  const then = String(await revision())
+test('rollback --from restores changed and deleted keys, and deletes new keys only with --prune', async () => {
+  const oldRevision = String(await revision())
   await tsctl('put', 'app/a', '9')
   await tsctl('del', 'app/b')
   await tsctl('put', 'app/c', '3')
   await tsctl('put', 'application', '9')
-  expect(await tsctl('rollback', 'app', '--from', then, '--dry-run')).toMatch(
+  expect(await tsctl('rollback', 'app', '--from', oldRevision, '--dry-run')).toMatch(
     /^0 \| ~ app\/a\n\+ app\/b \| 1 key/,
   )
-  expect(await tsctl('rollback', 'app', '--from', then)).toMatch(
+  expect(await tsctl('rollback', 'app', '--from', oldRevision)).toMatch(
     /^0 \| 2 written, 0 deleted \| 1 key/,
   )
-  expect(await state('app')).toBe('app/a=1 app/b=2 app/c=3 application=9')
-  expect(await tsctl('rollback', 'app', '--from', then)).toMatch(/^0 \| nothing to change/)
-  expect(await tsctl('rollback', 'app', '--from', then, '--prune')).toMatch(
+  expect(await keysWithPrefix('app')).toBe('app/a=1 app/b=2 app/c=3 application=9')
+  expect(await tsctl('rollback', 'app', '--from', oldRevision)).toMatch(/^0 \| nothing to change/)
+  expect(await tsctl('rollback', 'app', '--from', oldRevision, '--prune')).toMatch(
     /^7 \| Error: nothing written/,
   )
-  expect(await state('app/')).toBe('app/a=1 app/b=2 app/c=3')
-  expect(await tsctl('rollback', 'app', '--from', then, '--prune', '--yes')).toBe(
+  expect(await keysWithPrefix('app/')).toBe('app/a=1 app/b=2 app/c=3')
+  expect(await tsctl('rollback', 'app', '--from', oldRevision, '--prune', '--yes')).toBe(
     '0 | 0 written, 1 deleted',
   )
-  expect(await state('app/')).toBe('app/a=1 app/b=2')
+  expect(await keysWithPrefix('app/')).toBe('app/a=1 app/b=2')
 })
 
-test('rollback --changes takes back revisions, except for keys that changed since', async () => {
+test('rollback --changes reverts the given revisions, except for keys that changed since', async () => {
   const before = await revision()
   await tsctl('put', 'app/a', '9')
   await tsctl('del', 'app/b')
@@ -76,45 +77,45 @@ test('rollback --changes takes back revisions, except for keys that changed sinc
   expect(await tsctl('rollback', '--changes', changes, '--yes')).toBe(
     '0 | 2 written, 1 deleted | 1 key has changed since and is kept',
   )
-  expect(await state('app/')).toBe('app/a=1 app/b=2 app/d=5')
+  expect(await keysWithPrefix('app/')).toBe('app/a=1 app/b=2 app/d=5')
 })
 
-test('copy --dry-run --diff shows how values would change, and changes none', async () => {
+test('copy --dry-run --diff shows how values would change without changing them', async () => {
   await tsctl('put', 'new/a', '7')
   await tsctl('put', 'new/c', '8')
-  const words = ['copy', 'app', 'new', '--prune', '--dry-run']
-  expect(await tsctl(...words, '--diff')).toBe(
+  const args = ['copy', 'app', 'new', '--prune', '--dry-run']
+  expect(await tsctl(...args, '--diff')).toBe(
     '0 | ~ new/a\n    -7\n    +1\n+ new/b\n    +2\n- new/c\n    -8',
   )
-  expect(await tsctl(...words)).toBe('0 | ~ new/a\n+ new/b\n- new/c')
-  expect(await tsctl(...words, '--diff', '-w', 'csv')).toMatch(/^0 \| change,key,before,after\n/)
+  expect(await tsctl(...args)).toBe('0 | ~ new/a\n+ new/b\n- new/c')
+  expect(await tsctl(...args, '--diff', '-w', 'csv')).toMatch(/^0 \| change,key,before,after\n/)
   expect(await tsctl('copy', 'app', 'new', '--diff')).toMatch(
     /^128 \| Error: --diff needs --dry-run/,
   )
-  expect(await state('new')).toBe('new/a=7 new/c=8')
+  expect(await keysWithPrefix('new')).toBe('new/a=7 new/c=8')
 })
 
-test('on a terminal copy says how many values it replaces, and asks nothing', async () => {
-  const around = { connection: 'real', env: { ETCDCTL_ENDPOINTS: server.endpoint } } as const
+test('on a terminal, copy reports how many values it replaces and does not prompt', async () => {
+  const environment = { connection: 'real', env: { ETCDCTL_ENDPOINTS: server.endpoint } } as const
   await tsctl('put', 'new/a', '7')
-  const words = ['copy', 'app', 'new']
-  const { code, stderr } = await run(words, { ...around, terminal: { columns: 80 } })
+  const args = ['copy', 'app', 'new']
+  const { code, stderr } = await run(args, { ...environment, terminal: { columns: 80 } })
   expect(code).toBe(0)
   expect(stderr).toMatch(/^this changes 1 existing value\n/)
 })
 
-test('copy brings a prefix to another one, and --prune makes them equal', async () => {
+test('copy writes one prefix to another, and --prune makes them equal', async () => {
   await tsctl('put', 'new/z', '26')
   expect(await tsctl('copy', 'app', 'new')).toMatch(/^0 \| 2 written, 0 deleted \| 1 key is not in/)
-  expect(await state('new/')).toBe('new/a=1 new/b=2 new/z=26')
+  expect(await keysWithPrefix('new/')).toBe('new/a=1 new/b=2 new/z=26')
   await tsctl('put', 'app/a', '2')
   expect(await tsctl('copy', 'app', 'new', '--if-absent')).toMatch(/^0 \| nothing to change/)
   expect(await tsctl('copy', 'app', 'new', '--prune', '--yes')).toBe('0 | 1 written, 1 deleted')
-  expect(await state('new/')).toBe('new/a=2 new/b=2')
+  expect(await keysWithPrefix('new/')).toBe('new/a=2 new/b=2')
   expect(await tsctl('copy', 'app', 'app/old', '--prune')).toMatch(/^128 .*overlap/)
 })
 
-test('copy goes into another cluster, with leases as --leases says', async () => {
+test('copy --to writes to another cluster and handles leases according to --leases', async () => {
   await using other = await startEmbedded({ storage: 'memory' })
   await tsctl('put', 'app/leased', '1', '--ttl', '500s')
   const to = ['--to', `http://${other.endpoint}`]
@@ -122,27 +123,27 @@ test('copy goes into another cluster, with leases as --leases says', async () =>
     /^0 \| 2 written, 0 deleted \| 1 key has a lease/,
   )
   expect(await tsctl('copy', 'app', ...to, '--leases', 'renew')).toBe('0 | 1 written, 0 deleted')
-  const there = liveTsctl(() => other)
-  expect(await there('get', 'app/leased', '--print-value-only')).toBe('0 | 1')
-  const [id = ''] = /[0-9a-f]{16}/.exec(await there('lease', 'list')) ?? []
-  expect(await there('lease', 'timetolive', id)).toContain('TTL(500s)')
+  const runOnOther = liveTsctl(() => other)
+  expect(await runOnOther('get', 'app/leased', '--print-value-only')).toBe('0 | 1')
+  const [id = ''] = /[0-9a-f]{16}/.exec(await runOnOther('lease', 'list')) ?? []
+  expect(await runOnOther('lease', 'timetolive', id)).toContain('TTL(500s)')
 })
 
-test('--leases renew takes the time from a backup and from the log of a member', async () => {
+test('--leases renew reads the TTL from a snapshot file and from the WAL of a member', async () => {
   const dir = await mkdtemp(path.join(tmpdir(), 'leases-'))
   const [backup, member] = [path.join(dir, 'backup.db'), path.join(dir, 'member')]
   await using other = await startEmbedded()
-  await other.restart() // from now on its database says that it is alone
-  const there = liveTsctl(() => other)
-  await there('put', 'app/leased', '1', '--ttl', '500s')
-  await there('snapshot', 'save', backup)
-  // As a member leaves it that was killed: the lease is in the log alone.
+  await other.restart() // After the restart, its database records that it is the only member.
+  const runOnOther = liveTsctl(() => other)
+  await runOnOther('put', 'app/leased', '1', '--ttl', '500s')
+  await runOnOther('snapshot', 'save', backup)
+  // This copy looks like the directory of a killed member: the lease is only in the WAL.
   await cp(other.dataDir, member, { recursive: true })
   await rm(path.join(member, 'member/tsctl.lock'), { force: true })
-  for (const [at, source] of [backup, member].entries()) {
-    const to = `new${at}`
-    const words = ['copy', 'app', to, '--from', source, '--leases', 'renew']
-    expect(await tsctl(...words)).toBe('0 | 1 written, 0 deleted')
+  for (const [index, source] of [backup, member].entries()) {
+    const to = `new${index}`
+    const args = ['copy', 'app', to, '--from', source, '--leases', 'renew']
+    expect(await tsctl(...args)).toBe('0 | 1 written, 0 deleted')
     const row = JSON.parse((await tsctl('get', `${to}/leased`, '-w', 'jsonl')).slice('0 | '.length))
     expect(await tsctl('lease', 'timetolive', row.lease)).toContain('TTL(500s)')
     expect(await tsctl('export', 'app', '--from', source)).toContain('"ttl":500')

@@ -1,4 +1,5 @@
-// queue-keys.ts: who stands in the queue of a lock or an election: the keys below its name.
+// Test helpers that inspect the queue of a lock or an election. Each holder or waiter has one key
+// below the name of the lock or election.
 
 import { eventually } from '../../support/cluster.js'
 import { run } from '../framework/run.js'
@@ -8,18 +9,19 @@ interface Queue {
   env: Record<string, string>
 }
 
+/** Returns the keys in the queue, one for each holder or waiter. */
 export async function queueKeys({ name, env }: Queue): Promise<string[]> {
-  const words = ['get', `${name}/`, '--prefix', '--keys-only']
-  const { stdout } = await run(words, { env, connection: 'real' })
+  const args = ['get', `${name}/`, '--prefix', '--keys-only']
+  const { stdout } = await run(args, { env, connection: 'real' })
   return stdout
     .toString()
     .split('\n')
     .filter((line) => line !== '')
 }
 
-/** Resolves when so many stand there. */
-export async function untilQueued(wanted: number, queue: Queue): Promise<void> {
-  await eventually(`${wanted} in the queue`, async () => {
-    return (await queueKeys(queue)).length === wanted || undefined
+/** Resolves when the queue has exactly `count` keys. */
+export async function waitForQueueLength(count: number, queue: Queue): Promise<void> {
+  await eventually(`${count} in the queue`, async () => {
+    return (await queueKeys(queue)).length === count || undefined
   })
 }

@@ -1,4 +1,5 @@
-// run -- command: the command finds a server, gets our signals, and its end is ours.
+// Tests `run -- command`: the command finds a temporary server through environment variables,
+// receives forwarded signals, and determines the exit code.
 
 import { watch } from 'node:fs'
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
@@ -8,7 +9,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { runOptions } from '../../../src/cli/commands/run.js'
 import { UsageError } from '../../../src/cli/framework/command.js'
 import { startEmbedded } from '../../support/embedded.js'
-import { programWords } from '../../support/program.js'
+import { programArgv } from '../../support/program.js'
 import { runTsctl } from '../../support/server-process.js'
 import { liveRun } from '../framework/live-run.js'
 import { lastLine, run } from '../framework/run.js'
@@ -20,27 +21,27 @@ beforeAll(async () => {
 afterAll(() => rm(dir, { recursive: true, force: true }))
 
 const env = { PATH: process.env.PATH ?? '' }
-/** Words that run a program of JavaScript. */
-const node = (program: string) => ['run', '--', process.execPath, '-e', program]
-const result = (name: string) => JSON.stringify(path.join(dir, name))
+/** Returns the arguments that run a JavaScript program under `run`. */
+const nodeArgs = (program: string) => ['run', '--', process.execPath, '-e', program]
+const quotedPath = (name: string) => JSON.stringify(path.join(dir, name))
 
-describe('words', () => {
+describe('arguments', () => {
   const options = (flags: Record<string, unknown>, args: string[], env = {}) =>
     runOptions({ port: 0, ...flags }, args, { env })
 
-  test('a command is needed', () => {
+  test('a command is required', () => {
     expect(() => options({}, [])).toThrow(UsageError)
     expect(() => options({}, [])).toThrow(
       'run needs a command: tsctl run [flags] -- command args...',
     )
   })
 
-  test('settings of the server may be given, as flags or variables', () => {
-    const given = options({ maxTxnOps: '7' }, ['x'], { ETCD_MAX_REQUEST_BYTES: '1000' })
-    expect(given.config).toMatchObject({ maxTxnOps: 7, maxRequestBytes: 1000 })
+  test('server settings are accepted as flags or environment variables', () => {
+    const parsed = options({ maxTxnOps: '7' }, ['x'], { ETCD_MAX_REQUEST_BYTES: '1000' })
+    expect(parsed.config).toMatchObject({ maxTxnOps: 7, maxRequestBytes: 1000 })
   })
 
-  test('slow requests are not warned of, unless a limit is given', () => {
+  test('warnings about slow requests are off unless a limit is given', () => {
     const limit = (flags: Record<string, unknown>) =>
       options(flags, ['x']).config.warningApplyDurationMs
     expect([limit({}), limit({ warningApplyDuration: '1s' })]).toEqual([
@@ -48,22 +49,22 @@ describe('words', () => {
     ])
   })
 
-  test('where it keeps its data may not: variables that say so are for another server', () => {
-    const given = options({}, ['x'], {
+  test('variables meant for another server, such as the data directory and URLs, are ignored', () => {
+    const parsed = options({}, ['x'], {
       ETCD_DATA_DIR: '/data',
       ETCD_LISTEN_CLIENT_URLS: 'http://h:1',
       ETCD_DISCOVERY_SRV: 'example.com',
       ETCD_PEER_AUTO_TLS: 'true',
       ETCD_EXPERIMENTAL_ENABLE_LEASE_CHECKPOINT_PERSIST: 'true',
     })
-    expect(given.config).not.toHaveProperty('dataDir')
-    expect(given.config).not.toHaveProperty('listenClientUrls')
-    expect(given.config).not.toHaveProperty('leaseCheckpointPersist')
+    expect(parsed.config).not.toHaveProperty('dataDir')
+    expect(parsed.config).not.toHaveProperty('listenClientUrls')
+    expect(parsed.config).not.toHaveProperty('leaseCheckpointPersist')
   })
 })
 
 describe('a cluster', () => {
-  test('has one member or more, on ports of its own', () => {
+  test('needs at least one member, and allows --port only for a single member', () => {
     const options = (flags: Record<string, unknown>) =>
       runOptions({ port: 0, ...flags }, ['x'], { env: {} })
     expect(options({}).members).toBe(1)
@@ -74,34 +75,34 @@ describe('a cluster', () => {
     )
   })
 
-  test('is found by its variables, all members', async () => {
+  test('has all its members listed in ETCDCTL_ENDPOINTS', async () => {
     const program = `
       const urls = process.env.ETCDCTL_ENDPOINTS.split(',')
       Promise.all(urls.map((url) => fetch(url + '/health'))).then((answers) => {
         process.exitCode = answers.every(({ ok }) => ok) ? 40 + answers.length : 1
       })`
-    const words = ['run', '--members', '3', '--', process.execPath, '-e', program]
-    expect((await run(words, { env })).code).toBe(43)
+    const argv = ['run', '--members', '3', '--', process.execPath, '-e', program]
+    expect((await run(argv, { env })).code).toBe(43)
   })
 })
 
-describe('the command', () => {
-  test('finds the server by its variables, and nothing that leads elsewhere', async () => {
+describe('the child command', () => {
+  test('gets variables for the temporary server, and no inherited connection variables', async () => {
     const program = `
       const { ETCDCTL_ENDPOINTS: url, ETCDCTL_USER: user = 'nobody' } = process.env
       fetch(url + '/health').then((answer) => answer.json()).then(({ health }) => {
         const same = url === process.env.TSCTL_SERVER_URL
-        require('fs').writeFileSync(${result('found')}, [health, same, user].join(' '))
+        require('fs').writeFileSync(${quotedPath('found')}, [health, same, user].join(' '))
       })`
     const outer = { ...env, ETCDCTL_USER: 'root:x', ETCDCTL_CACERT: '/no/such/file' }
-    expect((await run(node(program), { env: outer })).code).toBe(0)
+    expect((await run(nodeArgs(program), { env: outer })).code).toBe(0)
     expect(await readFile(path.join(dir, 'found'), 'utf8')).toBe('true true nobody')
   })
 
-  test('gets its words as they are, flags included', async () => {
-    const program = `require('fs').writeFileSync(${result('argv')}, process.argv.slice(1).join('|'))`
-    const words = [...node(program), '--', '--port', 'a b', '-w', 'json']
-    expect((await run(words, { env })).code).toBe(0)
+  test('gets its arguments unchanged, including flags', async () => {
+    const program = `require('fs').writeFileSync(${quotedPath('argv')}, process.argv.slice(1).join('|'))`
+    const argv = [...nodeArgs(program), '--', '--port', 'a b', '-w', 'json']
+    expect((await run(argv, { env })).code).toBe(0)
     expect(await readFile(path.join(dir, 'argv'), 'utf8')).toBe('--port|a b|-w|json')
   })
 
@@ -109,53 +110,53 @@ describe('the command', () => {
     ['its code', 'process.exit(7)', 7],
     ['success', '', 0],
     [
-      'the signal that killed it, as a shell would say',
+      '128 plus the number of the signal that killed it',
       'process.kill(process.pid, "SIGKILL")',
       137,
     ],
-  ])('ends, and we end with %s', async (_what, program, code) => {
-    const { code: ours, stderr } = await run(node(program), { env })
+  ])('exits, and run exits with %s', async (_what, program, code) => {
+    const { code: ours, stderr } = await run(nodeArgs(program), { env })
     expect(ours).toBe(code)
     expect(stderr).toBe('')
   })
 
-  test('that is not there is said', async () => {
-    const answer = await run(['run', '--', 'no-such-command'], { env })
-    expect(answer.code).toBe(127)
-    expect(lastLine(answer)).toBe(
+  test('is reported with exit code 127 if it does not exist', async () => {
+    const outcome = await run(['run', '--', 'no-such-command'], { env })
+    expect(outcome.code).toBe(127)
+    expect(lastLine(outcome)).toBe(
       'Error: cannot run no-such-command: exec: "no-such-command": executable file not found in $PATH',
     )
   })
 
-  test('that may not be run is said', async () => {
+  test('is reported with exit code 126 if it is not executable', async () => {
     const file = path.join(dir, 'plain.txt')
     await writeFile(file, 'no program')
-    const answer = await run(['run', '--', file], { env })
-    expect(answer.code).toBe(126)
-    expect(lastLine(answer)).toContain('permission denied')
+    const outcome = await run(['run', '--', file], { env })
+    expect(outcome.code).toBe(126)
+    expect(lastLine(outcome)).toContain('permission denied')
   })
 
-  test('gets our signals, and may take its time', async () => {
+  test('receives forwarded signals and may take time to exit', async () => {
     const program = `
       process.on('SIGTERM', () => setTimeout(() => process.exit(9), 20))
-      require('fs').writeFileSync(${result('ready')}, '')
+      require('fs').writeFileSync(${quotedPath('ready')}, '')
       setInterval(() => {}, 1000)`
-    const ready = appears('ready')
-    const live = liveRun(node(program), env)
+    const ready = waitForFile('ready')
+    const live = liveRun(nodeArgs(program), env)
     await ready
     live.interrupt('SIGTERM')
     expect(await live.code).toBe(9)
   })
 
-  test('gets Ctrl-C from the terminal, not twice', async () => {
+  test('is not forwarded Ctrl-C on a terminal, which delivers the signal itself', async () => {
     const program = `
       let count = 0
       process.on('SIGINT', () => count++)
       process.on('SIGTERM', () => process.exit(count))
-      require('fs').writeFileSync(${result('listening')}, '')
+      require('fs').writeFileSync(${quotedPath('listening')}, '')
       setInterval(() => {}, 1000)`
-    const ready = appears('listening')
-    const live = liveRun(node(program), env, { isTerminal: true })
+    const ready = waitForFile('listening')
+    const live = liveRun(nodeArgs(program), env, { isTerminal: true })
     await ready
     live.interrupt('SIGINT')
     live.interrupt('SIGTERM')
@@ -163,21 +164,21 @@ describe('the command', () => {
   })
 })
 
-test('a port that is taken is said before the command runs', async () => {
+test('a port in use is reported before the command runs', async () => {
   await using other = await startEmbedded({ storage: 'memory' })
-  const answer = await run(['run', `--port=${other.port}`, '--', 'no-such-command'], { env })
-  expect(answer.code).toBe(1)
-  expect(lastLine(answer)).toContain('EADDRINUSE')
+  const outcome = await run(['run', `--port=${other.port}`, '--', 'no-such-command'], { env })
+  expect(outcome.code).toBe(1)
+  expect(lastLine(outcome)).toContain('EADDRINUSE')
 })
 
-test('as a process: input, output and the end pass through', async () => {
+test('as a real process, run passes through the output and exit code of the command', async () => {
   const script = '"$@" put k v && "$@" get k && exit 3'
-  const words = ['run', '--', 'sh', '-c', script, 'sh', ...programWords()]
-  expect(await runTsctl(words, { env })).toEqual({ code: 3, stdout: 'OK\nk\nv\n', stderr: '' })
+  const argv = ['run', '--', 'sh', '-c', script, 'sh', ...programArgv()]
+  expect(await runTsctl(argv, { env })).toEqual({ code: 3, stdout: 'OK\nk\nv\n', stderr: '' })
 })
 
-/** Resolves when a file of that name is made in the directory. */
-function appears(name: string): Promise<void> {
+/** Resolves when a file with this name is created in the test directory. */
+function waitForFile(name: string): Promise<void> {
   return new Promise((resolve) => {
     const watcher = watch(dir, (_event, file) => {
       if (file !== name) return

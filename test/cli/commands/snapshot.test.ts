@@ -1,4 +1,5 @@
-// snapshot save and restore: their words, texts and exit codes, and what is left on the disk.
+// Tests `snapshot save` and `snapshot restore`: their arguments, output and exit codes, and what
+// they leave on disk.
 import { execFileSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import {
@@ -25,7 +26,7 @@ import { EtcdError } from '../../../src/protocol/etcd/rpc-errors.js'
 import { RpcError, Status } from '../../../src/protocol/grpc/status.js'
 import { memberId } from '../../../src/storage/initial-cluster.js'
 import { connected, failure } from '../../connection/connecting.js'
-import { recordedFile } from '../../data/snapshot/files.js'
+import { recordedFile } from '../../data/snapshot/snapshot-files.js'
 import { readContents } from '../../storage/bbolt/databases.js'
 import { startCuttingProxy } from '../../support/cutting-proxy.js'
 import { startEmbedded } from '../../support/embedded.js'
@@ -45,26 +46,26 @@ afterEach(() => rm(dir, { recursive: true }))
 
 const database = Buffer.alloc(4096, 'page')
 const digest = createHash('sha256').update(database).digest()
-const pieces: DeepPartial<SnapshotResponse>[] = [
+const chunks: DeepPartial<SnapshotResponse>[] = [
   { blob: database.subarray(0, 4000), remaining_bytes: '96' },
   { blob: database.subarray(4000), remaining_bytes: '0' },
   { blob: digest },
 ]
 
-/** A connection that sends these pieces and then fails or ends. */
-function sending(answers: DeepPartial<SnapshotResponse>[], failure?: Error) {
-  const asked: unknown[] = []
+/** Returns a fake connection that streams these responses and then fails or ends. */
+function fakeSnapshotConnection(responses: DeepPartial<SnapshotResponse>[], failure?: Error) {
+  const callOptions: unknown[] = []
   const snapshot = async function* (options: unknown) {
-    asked.push(options)
-    for (const answer of answers) yield SnapshotResponse.fromPartial(answer)
+    callOptions.push(options)
+    for (const response of responses) yield SnapshotResponse.fromPartial(response)
     if (failure !== undefined) throw failure
   }
-  return { asked, connection: () => ({ snapshot }) }
+  return { asked: callOptions, connection: () => ({ snapshot }) }
 }
 
-test('a device or a pipe is not replaced by a file', async () => {
+test('save does not replace a device or a pipe with a file', async () => {
   execFileSync('mkfifo', [file])
-  const result = await run(['snapshot', 'save', file], sending(pieces))
+  const result = await run(['snapshot', 'save', file], fakeSnapshotConnection(chunks))
   const advice = `to write to it, use: snapshot save - > ${file}`
   expect(result).toMatchObject({
     code: 5,
@@ -73,13 +74,13 @@ test('a device or a pipe is not replaced by a file', async () => {
   expect((await stat(file)).isFIFO()).toBe(true)
 })
 
-test.each([[[]], [['a', 'b']]])('snapshot save %j is refused', async (args) => {
+test.each([[[]], [['a', 'b']]])('rejects snapshot save %j', async (args) => {
   const result = await run(['snapshot', 'save', ...args])
   expect(result.code).toBe(128)
   expect(lastLine(result)).toBe('Error: snapshot save expects one argument <filename>')
 })
 
-test('several endpoints are one too many', async () => {
+test('save rejects more than one endpoint', async () => {
   const result = await run(['snapshot', 'save', file, '--endpoints=a:1,b:2'])
   expect(result).toMatchObject({ code: 5, dialled: [] })
   expect(lastLine(result)).toBe(
@@ -87,9 +88,9 @@ test('several endpoints are one too many', async () => {
   )
 })
 
-test('the file is what was sent, for its owner only, in the place of the one before', async () => {
+test('save replaces the previous file with the received bytes, readable only by the owner', async () => {
   await writeFile(file, 'the one before')
-  const { connection } = sending(pieces)
+  const { connection } = fakeSnapshotConnection(chunks)
   const result = await run(['snapshot', 'save', file], { connection })
   expect(result).toMatchObject({ code: 0, stderr: '' })
   expect(result.stdout.toString()).toBe(`Snapshot saved at ${file}\n`)
@@ -98,8 +99,10 @@ test('the file is what was sent, for its owner only, in the place of the one bef
   expect(await readdir(dir)).toEqual(['snap.db'])
 })
 
-test('the version of a server that tells it is printed', async () => {
-  const { connection } = sending(pieces.map((piece) => ({ ...piece, version: '3.6.0' })))
+test('save prints the server version if the server sends it', async () => {
+  const { connection } = fakeSnapshotConnection(
+    chunks.map((chunk) => ({ ...chunk, version: '3.6.0' })),
+  )
   const result = await run(['snapshot', 'save', file], { connection })
   expect(result.stdout.toString()).toBe(`Snapshot saved at ${file}\nServer version 3.6.0\n`)
 })
@@ -107,41 +110,46 @@ test('the version of a server that tells it is printed', async () => {
 test.each([
   [[], undefined],
   [['--command-timeout=3s'], 3000],
-])('with %j the deadline is %j', async (flags, deadlineMs) => {
-  const { connection, asked } = sending(pieces)
+])('save with the flags %j uses the deadline %j', async (flags, deadlineMs) => {
+  const { connection, asked: callOptions } = fakeSnapshotConnection(chunks)
   await run(['snapshot', 'save', file, ...flags], { connection })
-  expect(asked).toMatchObject([deadlineMs === undefined ? {} : { deadlineMs }])
-  expect(Object.keys(asked[0] as object).includes('deadlineMs')).toBe(deadlineMs !== undefined)
+  expect(callOptions).toMatchObject([deadlineMs === undefined ? {} : { deadlineMs }])
+  expect(Object.keys(callOptions[0] as object).includes('deadlineMs')).toBe(
+    deadlineMs !== undefined,
+  )
 })
 
-const refusal = new RpcError(Status.permissionDenied, 'etcdserver: permission denied')
+const permissionError = new RpcError(Status.permissionDenied, 'etcdserver: permission denied')
 
 test.each([
   ['no digest', [{ blob: database }], undefined, 'sha256 checksum not found [bytes: 4096]'],
   [
     'a broken stream',
-    pieces.slice(0, 1),
+    chunks.slice(0, 1),
     new RpcError(Status.unavailable, 'connection lost'),
     'rpc error: code = Unavailable desc = connection lost',
   ],
   [
-    'a refusal, which other commands show in the short form',
+    'a permission error, which other commands print in the short form',
     [],
-    new EtcdError('permissionDenied', { cause: refusal }),
+    new EtcdError('permissionDenied', { cause: permissionError }),
     'rpc error: code = PermissionDenied desc = etcdserver: permission denied',
   ],
-])('%s: exit code 5, and the file before stays', async (_what, answers, failure, message) => {
-  await writeFile(file, 'the one before')
-  const { connection } = sending(answers, failure)
-  const result = await run(['snapshot', 'save', file], { connection })
-  expect(result.code).toBe(5)
-  expect(lastLine(result)).toBe(`Error: ${message}`)
-  expect(await readFile(file, 'utf8')).toBe('the one before')
-  expect(await readdir(dir)).toEqual(['snap.db'])
-})
+])(
+  'save exits with 5 and keeps the previous file on %s',
+  async (_what, responses, failure, message) => {
+    await writeFile(file, 'the one before')
+    const { connection } = fakeSnapshotConnection(responses, failure)
+    const result = await run(['snapshot', 'save', file], { connection })
+    expect(result.code).toBe(5)
+    expect(lastLine(result)).toBe(`Error: ${message}`)
+    expect(await readFile(file, 'utf8')).toBe('the one before')
+    expect(await readdir(dir)).toEqual(['snap.db'])
+  },
+)
 
-test('a directory that is not there is named', async () => {
-  const { connection } = sending(pieces)
+test('save names the path if its directory does not exist', async () => {
+  const { connection } = fakeSnapshotConnection(chunks)
   const missing = path.join(dir, 'no', 'snap.db')
   const result = await run(['snapshot', 'save', missing], { connection })
   expect(result.code).toBe(5)
@@ -154,20 +162,23 @@ test.each([
   ['EACCES', 'permission denied'],
   ['EROFS', 'read-only file system'],
   ['EPERM', 'operation not permitted'],
-])('a directory where nothing may be written (%s) is told as by etcdctl', async (code, why) => {
+])('save reports an unwritable directory (%s) as etcdctl does', async (code, reason) => {
   const refused = Object.assign(new Error(`${code}: refused`), { code })
   const files = { ...systemFiles, open: () => Promise.reject(refused) }
   await writeFile(file, 'the one before')
-  const { connection } = sending(pieces)
+  const { connection } = fakeSnapshotConnection(chunks)
   const result = await run(['snapshot', 'save', file], { connection, files })
   expect(result.code).toBe(5)
-  // As etcdctl 3.4 says it in a read-only mount, in one that is immutable, and without the right.
-  expect(lastLine(result)).toBe(`Error: could not open ${file}.part (open ${file}.part: ${why})`)
+  // etcdctl 3.4 prints this for a read-only mount, an immutable directory and a missing permission.
+  expect(lastLine(result)).toBe(`Error: could not open ${file}.part (open ${file}.part: ${reason})`)
   expect(await readFile(file, 'utf8')).toBe('the one before')
   expect(await readdir(dir)).toEqual(['snap.db'])
 })
 
-/** Names below a directory that holds a file and a directory, and what the system denies. */
+/**
+ * Targets that cannot be written after `makeObstacles` has run, each with its error message. `$`
+ * stands for the target path.
+ */
 const impossibleTargets: [target: string, message: string][] = [
   ['file/snap.db', 'could not open $.part (open $.part: not a directory)'],
   ['file/', 'could not open $.part (open $.part: not a directory)'],
@@ -188,18 +199,21 @@ async function makeObstacles(): Promise<void> {
 
 const obstacles = ['directory', 'file', 'full', 'loop', 'occupied.part']
 
-test.each(impossibleTargets)('%s cannot be written, and nothing is left', async (name, message) => {
-  await makeObstacles()
-  const target = `${dir}/${name}`
-  const result = await run(['snapshot', 'save', target], sending(pieces))
-  expect(result.code).toBe(5)
-  expect(lastLine(result)).toBe(`Error: ${message.replaceAll('$', target)}`)
-  expect((await readdir(dir)).sort()).toEqual(obstacles)
-  expect(await readdir(path.join(dir, 'full'))).toEqual(['part'])
-})
+test.each(impossibleTargets)(
+  'save to %s fails and leaves no file behind',
+  async (name, message) => {
+    await makeObstacles()
+    const target = `${dir}/${name}`
+    const result = await run(['snapshot', 'save', target], fakeSnapshotConnection(chunks))
+    expect(result.code).toBe(5)
+    expect(lastLine(result)).toBe(`Error: ${message.replaceAll('$', target)}`)
+    expect((await readdir(dir)).sort()).toEqual(obstacles)
+    expect(await readdir(path.join(dir, 'full'))).toEqual(['part'])
+  },
+)
 
 test.each([[], ['--from', recordedFile]])(
-  'a folder is told before anything is read',
+  'save rejects a directory as the target before reading anything',
   async (...from) => {
     const result = await run(['snapshot', 'save', `${dir}/`, ...from])
     const name = path.join(dir, 'snapshot.db')
@@ -211,45 +225,51 @@ test.each([[], ['--from', recordedFile]])(
   },
 )
 
-test('a refused password is 5 here, a bad TLS file 128 as everywhere', async () => {
+test('save exits with 5 for a rejected password, and with 128 for a bad TLS file', async () => {
   const failing = (error: Error) => () => {
     throw error
   }
-  const words = ['snapshot', 'save', file]
-  const refused = await run(words, { connection: failing(new ConnectionError('refused')) })
+  const argv = ['snapshot', 'save', file]
+  const refused = await run(argv, { connection: failing(new ConnectionError('refused')) })
   expect(refused.code).toBe(5)
   const bad = new ConnectionError('open x', { exitCode: 128 })
-  expect((await run(words, { connection: failing(bad) })).code).toBe(128)
+  expect((await run(argv, { connection: failing(bad) })).code).toBe(128)
 })
 
 test.each([
   [0, 1000, 0, '0 B of 1.0 kB'],
   [1_000_000, 3_000_000, 500, '1.0 MB of 4.0 MB, 2.0 MB/s, 2 s left'],
   [4_000_000, 0, 4000, '4.0 MB of 4.0 MB, 1.0 MB/s, 0 s left'],
-])('%i bytes and %i to come after %i ms are %j', (received, remaining, ms, text) => {
-  const amount = { doneBytes: received, totalBytes: received + remaining }
-  expect(formatByteProgress(amount, ms)).toBe(text)
-})
+])(
+  'formats the progress of %i bytes received and %i remaining after %i ms as %j',
+  (received, remaining, ms, text) => {
+    const amount = { doneBytes: received, totalBytes: received + remaining }
+    expect(formatByteProgress(amount, ms)).toBe(text)
+  },
+)
 
-test('- is standard output, and a person is told on the other one', async () => {
-  const { connection } = sending(pieces)
+test('save - writes the snapshot to stdout and its message to stderr', async () => {
+  const { connection } = fakeSnapshotConnection(chunks)
   const result = await run(['snapshot', 'save', '-'], { connection })
   expect(result).toMatchObject({ code: 0, stderr: 'Snapshot saved at -\n' })
   expect(result.stdout.equals(Buffer.concat([database, digest]))).toBe(true)
-  const torn = await run(['snapshot', 'save', '-'], sending([{ blob: database }]))
-  expect(torn.code).toBe(5)
+  const truncated = await run(
+    ['snapshot', 'save', '-'],
+    fakeSnapshotConnection([{ blob: database }]),
+  )
+  expect(truncated.code).toBe(5)
   const failure = Object.assign(new Error('write'), { code: 'ENOSPC' })
-  const stdout = new Writable({ write: (_piece, _encoding, done) => done(failure) })
+  const stdout = new Writable({ write: (_chunk, _encoding, done) => done(failure) })
   expect(await run(['snapshot', 'save', '-'], { connection, stdout })).toMatchObject({
     code: 6,
     stderr: 'Error: write to standard output: no space left on device\n',
   })
 })
 
-test('a full disk is told, and nothing of the file is left', async () => {
+test('save reports a full disk and removes the partial file', async () => {
   const files = new FakeFiles({ random: seededRandom(1) })
   files.spaceBytes = 1024
-  const { connection } = sending(pieces)
+  const { connection } = fakeSnapshotConnection(chunks)
   const result = await run(['snapshot', 'save', '/snap.db'], { connection, files })
   expect(result.code).toBe(5)
   expect(lastLine(result)).toBe(
@@ -258,16 +278,16 @@ test('a full disk is told, and nothing of the file is left', async () => {
   expect(await files.list('/')).toEqual([])
 })
 
-test('Ctrl-C leaves no file', async () => {
+test('Ctrl-C during save leaves no file', async () => {
   await using server = await startEmbedded()
   const value = 'v'.repeat(1_000_000)
   await using connection = await connected(server.endpoint)
-  for (let at = 0; at < 40; at++) {
-    await connection.kv.put({ key: Buffer.from(`k${at}`), value: Buffer.from(value) })
+  for (let index = 0; index < 40; index++) {
+    await connection.kv.put({ key: Buffer.from(`k${index}`), value: Buffer.from(value) })
   }
-  const words = ['snapshot', 'save', file, `--endpoints=${server.endpoint}`]
-  const live = liveRun(words, {}, { isTerminal: true })
-  await live.shows(/MB of/)
+  const argv = ['snapshot', 'save', file, `--endpoints=${server.endpoint}`]
+  const live = liveRun(argv, {}, { isTerminal: true })
+  await live.waitForOutput(/MB of/)
   expect(await readdir(dir)).toEqual(['snap.db.part'])
   live.interrupt()
   expect(await live.code).toBe(5)
@@ -275,23 +295,24 @@ test('Ctrl-C leaves no file', async () => {
   expect(await readdir(dir)).toEqual([])
 })
 
-test('a server that goes away half way leaves no file', async () => {
+test('save removes the partial file if the connection breaks midway', async () => {
   await using server = await startEmbedded()
   await using connection = await connected(server.endpoint)
   const value = Buffer.alloc(1_000_000, 'v')
-  for (let at = 0; at < 10; at++) await connection.kv.put({ key: Buffer.from(`k${at}`), value })
+  for (let index = 0; index < 10; index++)
+    await connection.kv.put({ key: Buffer.from(`k${index}`), value })
   const target = { host: '127.0.0.1', port: server.port }
   await using proxy = await startCuttingProxy({ target, nextLimitBytes: () => 3_000_000 })
   await writeFile(file, 'the one before')
-  const words = ['snapshot', 'save', file, `--endpoints=127.0.0.1:${proxy.port}`]
-  const result = await run(words, { connection: 'real' })
+  const argv = ['snapshot', 'save', file, `--endpoints=127.0.0.1:${proxy.port}`]
+  const result = await run(argv, { connection: 'real' })
   expect(result.code).toBe(5)
   expect(lastLine(result)).toMatch(/^Error: rpc error: code = Unavailable desc = /)
   expect(await readFile(file, 'utf8')).toBe('the one before')
   expect(await readdir(dir)).toEqual(['snap.db'])
 })
 
-const restore = (...words: string[]) => run(['snapshot', 'restore', ...words])
+const restore = (...argv: string[]) => run(['snapshot', 'restore', ...argv])
 
 test.each([
   [[], 128, 'snapshot restore requires exactly one argument'],
@@ -303,13 +324,13 @@ test.each([
   [['package.json'], 1, 'snapshot missing hash but --skip-hash-check=false'],
   [[recordedFile, '--data-dir=src'], 1, 'data-dir "src" not empty or could not be read'],
   [[recordedFile, '--wal-dir=src'], 1, 'wal-dir "src" exists'],
-])('restore %j is refused', async (words, code, message) => {
-  const result = await restore(...words)
+])('rejects restore %j', async (argv, code, message) => {
+  const result = await restore(...argv)
   expect(result).toMatchObject({ code, dialled: [] })
   expect(lastLine(result)).toBe(`Error: ${message}`)
 })
 
-test('restore takes every flag, and says nothing', async () => {
+test('restore accepts every flag and prints nothing', async () => {
   const [dataDir, walDir] = [path.join(dir, 'data'), path.join(dir, 'wal')]
   const result = await restore(
     recordedFile,
@@ -327,21 +348,21 @@ test('restore takes every flag, and says nothing', async () => {
   expect(JSON.parse(String(hash.stdout))).toMatchObject({ compactRevision: 1117 })
 })
 
-test('a copy of a database needs --skip-hash-check', async () => {
+test('restoring a database copy without a digest needs --skip-hash-check', async () => {
   const copy = path.join(dir, 'db')
   await writeFile(copy, (await readFile(recordedFile)).subarray(0, -32))
-  const words = [copy, `--data-dir=${path.join(dir, 'data')}`]
-  expect((await restore(...words)).code).toBe(1)
-  expect((await restore(...words, '--skip-hash-check')).code).toBe(0)
+  const argv = [copy, `--data-dir=${path.join(dir, 'data')}`]
+  expect((await restore(...argv)).code).toBe(1)
+  expect((await restore(...argv, '--skip-hash-check')).code).toBe(0)
 })
 
-test('a disk that is full ends a restore, and nothing of it is left', async () => {
+test('restore fails on a full disk and leaves nothing behind', async () => {
   const files = new FakeFiles({ random: seededRandom(1) })
   const handle = await files.open('/s', 'create')
   await handle.write([await readFile(recordedFile)], 0)
   files.spaceBytes = 20_000
-  const words = ['snapshot', 'restore', '/s', '--data-dir=/data']
-  const result = await run(words, { files })
+  const argv = ['snapshot', 'restore', '/s', '--data-dir=/data']
+  const result = await run(argv, { files })
   expect(result.code).toBe(1)
   expect(lastLine(result)).toBe(
     'Error: could not restore /s (write /data: no space left on device)',
@@ -349,27 +370,27 @@ test('a disk that is full ends a restore, and nothing of it is left', async () =
   expect(await files.list('/')).toEqual(['s'])
 })
 
-test('a person sees a restore go on, and Ctrl-C takes back what was made', async () => {
+test('restore shows progress on a terminal, and Ctrl-C removes what it created', async () => {
   await writeBigSnapshot(file, 30_000_000)
-  const words = ['snapshot', 'restore', file, `--data-dir=${path.join(dir, 'data')}`]
-  const stopped = liveRun(words, {}, { isTerminal: true })
-  await stopped.shows(/Restoring .* of \d+ MB/)
+  const argv = ['snapshot', 'restore', file, `--data-dir=${path.join(dir, 'data')}`]
+  const stopped = liveRun(argv, {}, { isTerminal: true })
+  await stopped.waitForOutput(/Restoring .* of \d+ MB/)
   stopped.interrupt()
   expect(await stopped.code).toBe(5)
   expect(stopped.stderr()).toMatch(/Error: interrupted, nothing was restored\n$/)
   expect(await readdir(dir)).toEqual(['snap.db'])
-  const through = liveRun(words, {}, { isTerminal: true })
-  expect(await through.code).toBe(0)
-  expect(through.stdout()).toBe('')
-  expect(through.stderr()).toMatch(
+  const completed = liveRun(argv, {}, { isTerminal: true })
+  expect(await completed.code).toBe(0)
+  expect(completed.stdout()).toBe('')
+  expect(completed.stderr()).toMatch(
     /snap.db is restored: member default in (.*data)\nstart it: tsctl server --data-dir \1\n$/,
   )
 })
 
-test('the command of the tutorials works as it stands, and a server starts on what it makes', async () => {
+test('the restore command from the tutorials creates a directory that a server starts from', async () => {
   await cp(recordedFile, path.join(dir, 'snapshot.db'))
-  const made = await runTsctl(['snapshot', 'restore', 'snapshot.db'], { cwd: dir })
-  expect(made).toEqual({ code: 0, stdout: '', stderr: '' })
+  const restored = await runTsctl(['snapshot', 'restore', 'snapshot.db'], { cwd: dir })
+  expect(restored).toEqual({ code: 0, stdout: '', stderr: '' })
   expect((await readdir(dir)).sort()).toEqual(['default.etcd', 'snapshot.db'])
   await using server = await startEmbedded({ dataDir: path.join(dir, 'default.etcd') })
   await using connection = await connected(server.endpoint)
@@ -378,7 +399,7 @@ test('the command of the tutorials works as it stands, and a server starts on wh
 })
 
 describeWithEtcd('snapshots of a real etcd', () => {
-  test('etcdctl says the same where nothing can be written', async () => {
+  test('etcdctl prints the same errors for unwritable targets', async () => {
     await using etcd = await startRealEtcd()
     for (const [name, message] of impossibleTargets) {
       await makeObstacles()
@@ -392,11 +413,11 @@ describeWithEtcd('snapshots of a real etcd', () => {
     }
   })
 
-  test('etcdctl reads what was saved, and a person at a terminal sees it come', async () => {
+  test('save shows progress on a terminal, and etcdctl can read the file', async () => {
     await using etcd = await startRealEtcd()
     await etcd.etcdctl(['put', 'k'], 'v'.repeat(1_000_000))
-    const words = ['snapshot', 'save', file, `--endpoints=${etcd.endpoint}`]
-    const live = liveRun(words, {}, { isTerminal: true })
+    const argv = ['snapshot', 'save', file, `--endpoints=${etcd.endpoint}`]
+    const live = liveRun(argv, {}, { isTerminal: true })
     expect(await live.code).toBe(0)
     expect(live.stdout()).toBe(`Snapshot saved at ${file}\n`)
     expect(live.stderr()).toContain('Saving a snapshot')

@@ -1,4 +1,5 @@
-// status: the cluster on one screen. Whom it asks, how soon, and what it makes of the answers.
+// Tests `status`, the overview of a cluster: which members it queries, with which timeouts, and how
+// it summarizes the responses.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { ContextError } from '../../../src/connection/errors.js'
 import { MemberListResponse, StatusResponse } from '../../../src/protocol/etcd/gen/rpc.js'
@@ -11,7 +12,7 @@ const members = ['1', '2', '3'].map((ID) => {
   return { ID, name: `m${ID}`, clientURLs: [`http://10.0.0.${ID}:2379`] }
 })
 
-const answer = (ID: string, more: Parameters<typeof StatusResponse.fromPartial>[0] = {}) =>
+const statusResponse = (ID: string, more: Parameters<typeof StatusResponse.fromPartial>[0] = {}) =>
   StatusResponse.fromPartial({
     header: { member_id: ID },
     version: '3.7.1',
@@ -24,12 +25,15 @@ const answer = (ID: string, more: Parameters<typeof StatusResponse.fromPartial>[
     ...more,
   })
 
-/** The cluster above, where `status` answers for the member with that ID. */
-function asked(
-  words: readonly string[],
+/**
+ * Runs `status` against a fake cluster of `members`. The `status` callback responds for the member
+ * with the given ID.
+ */
+function runStatus(
+  args: readonly string[],
   status: (ID: string, options: { deadlineMs: number }) => Promise<StatusResponse>,
 ): Promise<Run> {
-  return run(['--endpoints=http://10.0.0.1:2379,http://10.0.0.2:2379', 'status', ...words], {
+  return run(['--endpoints=http://10.0.0.1:2379,http://10.0.0.2:2379', 'status', ...args], {
     connection({ endpoints, user }) {
       if (user !== undefined) throw new Error('etcdserver: no leader')
       return {
@@ -43,30 +47,30 @@ function asked(
   })
 }
 
-test('members are asked together, each within a limit of its own', async () => {
+test('queries all members concurrently, each with its own timeout', async () => {
   const events: string[] = []
   const limits: number[] = []
-  let askedAll = (): void => undefined
-  const everybody = new Promise<void>((resolve) => {
-    askedAll = resolve
+  let onAllQueried = (): void => undefined
+  const allQueried = new Promise<void>((resolve) => {
+    onAllQueried = resolve
   })
-  const { code, stdout } = await asked([], async (ID, { deadlineMs }) => {
+  const { code, stdout } = await runStatus([], async (ID, { deadlineMs }) => {
     limits.push(deadlineMs)
     if (!events.includes(`ask ${ID}`)) events.push(`ask ${ID}`)
-    if (events.length === members.length) askedAll()
-    await everybody // nobody answers before all were asked
+    if (events.length === members.length) onAllQueried()
+    await allQueried // No member responds until all have been queried.
     if (ID === '3') throw new ContextError('deadlineExceeded')
-    return answer(ID)
+    return statusResponse(ID)
   })
   expect(events).toEqual(['ask 1', 'ask 2', 'ask 3'])
-  // Together with the start of the command: less than 1.5 seconds.
+  // Including startup, the command must take less than 1.5 seconds.
   expect(Math.max(...limits)).toBeLessThanOrEqual(800)
   expect(code).toBe(1)
   expect(`${stdout}`).toMatch(/^m3 .*no answer .*no answer within 0\.8s\n2 of 3 /m)
 })
 
-test('nobody logs in where that is not asked for: it takes a leader', async () => {
-  const { code, stderr } = await asked(['--user=root:pw'], async (ID) => answer(ID))
+test('does not log in unless the server requires it, because a login needs a leader', async () => {
+  const { code, stderr } = await runStatus(['--user=root:pw'], async (ID) => statusResponse(ID))
   expect({ code, stderr }).toEqual({ code: 0, stderr: '' })
 })
 
@@ -88,51 +92,62 @@ test.each([
     1,
     { '2': { errors: ['memberID:3  alarm:NOSPACE '] } },
   ],
-] as const)('%s', async (verdict, code, answers: Record<string, object | undefined>) => {
-  const status = async (ID: string) => {
-    if (ID in answers && answers[ID] === undefined) throw new Error('refused')
-    return answer(ID, answers[ID])
-  }
-  const people = await asked([], status)
-  expect([people.code, `${people.stdout}`.trimEnd().split('\n').at(-1)]).toEqual([code, verdict])
-  const script = await asked(['-w', 'json'], status)
-  expect([script.code, script.stderr]).toEqual([code, code === 0 ? '' : `Error: ${verdict}\n`])
-  expect(JSON.parse(`${script.stdout}`)).toHaveLength(3)
-})
+] as const)(
+  'prints the summary "%s"',
+  async (verdict, code, overrides: Record<string, object | undefined>) => {
+    const status = async (ID: string) => {
+      if (ID in overrides && overrides[ID] === undefined) throw new Error('refused')
+      return statusResponse(ID, overrides[ID])
+    }
+    const textResult = await runStatus([], status)
+    expect([textResult.code, `${textResult.stdout}`.trimEnd().split('\n').at(-1)]).toEqual([
+      code,
+      verdict,
+    ])
+    const jsonResult = await runStatus(['-w', 'json'], status)
+    expect([jsonResult.code, jsonResult.stderr]).toEqual([
+      code,
+      code === 0 ? '' : `Error: ${verdict}\n`,
+    ])
+    expect(JSON.parse(`${jsonResult.stdout}`)).toHaveLength(3)
+  },
+)
 
-test('rows in every format, with columns', async () => {
+test('prints rows in every format and honors --columns', async () => {
   const status = async (ID: string) =>
-    answer(ID, ID === '2' ? { raftAppliedIndex: '93', dbSizeQuota: '0' } : {})
-  const shown = async (...words: string[]) => `${(await asked(words, status)).stdout}`
+    statusResponse(ID, ID === '2' ? { raftAppliedIndex: '93', dbSizeQuota: '0' } : {})
+  const stdoutOf = async (...args: string[]) => `${(await runStatus(args, status)).stdout}`
   const columns = '--columns=name,role,quota,raftLag'
-  expect(await shown('-w=csv', columns)).toBe(
+  expect(await stdoutOf('-w=csv', columns)).toBe(
     'name,role,quota,raftLag\n"m1","leader",2147483648,0\n"m2","follower",,7\n"m3","follower",2147483648,0\n',
   )
-  expect(await shown('-w=markdown', columns)).toContain(
+  expect(await stdoutOf('-w=markdown', columns)).toContain(
     '| `m2` | follower | `needs 3.6` | 7 |\n| `m3` | follower | 2.1 GB | 0 |\n\n3 of 3 members',
   )
-  expect(await shown('-w=table', columns)).toContain('| m2   | follower | needs 3.6 |        7 |')
-  expect(await shown('-w=jsonl')).toMatch(/^{"name":"m1","id":"1","role":"leader","health":"hea/)
-  expect(await shown('-w=yaml', columns)).toContain('raftLag: 7')
+  expect(await stdoutOf('-w=table', columns)).toContain(
+    '| m2   | follower | needs 3.6 |        7 |',
+  )
+  expect(await stdoutOf('-w=jsonl')).toMatch(/^{"name":"m1","id":"1","role":"leader","health":"hea/)
+  expect(await stdoutOf('-w=yaml', columns)).toContain('raftLag: 7')
 })
 
-describe('a cluster of three', () => {
+describe('a three-member cluster', () => {
   let cluster: ProcessCluster
   beforeAll(async () => {
     cluster = await startProcessCluster({ programs: ['tsctl', 'tsctl', 'tsctl'] })
   })
   afterAll(() => cluster?.[Symbol.asyncDispose]())
 
-  const status = (endpoint: string | undefined, ...words: string[]) =>
-    run(['status', '--timeout=60s', `--endpoints=${endpoint}`, ...words], { connection: 'real' })
+  const status = (endpoint: string | undefined, ...args: string[]) =>
+    run(['status', '--timeout=60s', `--endpoints=${endpoint}`, ...args], { connection: 'real' })
 
-  test('is seen from any member, also when one is dead', async () => {
+  test('is reported from any member, even when one member is down', async () => {
     const [first, second, third] = cluster.members
     const whole = await status(third?.endpoint)
     expect(`${whole.stdout}`).toMatch(/^m1 .*\nm2 .*\nm3 .*\n3 of 3 members .* 1 failure\n$/m)
     expect(whole.code).toBe(0)
     await first?.stop('SIGKILL')
-    // The limit is a minute: a port that is closed is the answer.
+    // The timeout is a minute, so a prompt result shows that a closed port is reported immediately.
     const rest = await status(`${first?.endpoint},${second?.endpoint}`, '-w=jsonl')
     const rows = `${rest.stdout}`.trimEnd().split('\n')
     expect(rows.map((row) => JSON.parse(row).problem)).toEqual([
@@ -143,22 +158,22 @@ describe('a cluster of three', () => {
     expect(rest.code).toBe(1)
   })
 
-  test('is looked at again and again until Ctrl-C', async () => {
+  test('is polled by --watch until Ctrl-C', async () => {
     const [, second] = cluster.members
     const watching = liveRun(['status', '--watch', `--endpoints=${second?.endpoint}`])
-    await watching.shows(/^NAME[\s\S]*2 of 3 members healthy.*\n\nNAME[\s\S]*2 of 3/)
+    await watching.waitForOutput(/^NAME[\s\S]*2 of 3 members healthy.*\n\nNAME[\s\S]*2 of 3/)
     watching.interrupt()
     expect(await watching.code).toBe(0)
   })
 })
 
 describeWithEtcd('a real etcd', () => {
-  test('at an address that it does not advertise', async () => {
+  test('is reported healthy at an address that it does not advertise', async () => {
     const [elsewhere] = await freePorts(1)
     const flags = [`--advertise-client-urls=http://127.0.0.1:${elsewhere}`]
     await using etcd = await startRealEtcd({ flags })
-    const words = ['status', '--timeout=60s', `--endpoints=${etcd.endpoint}`]
-    const { code, stdout } = await run(words, { connection: 'real' })
+    const args = ['status', '--timeout=60s', `--endpoints=${etcd.endpoint}`]
+    const { code, stdout } = await run(args, { connection: 'real' })
     expect(`${stdout}`).toMatch(/^default +leader +healthy +3\.[\s\S]*\n1 of 1 members healthy, /m)
     expect(code).toBe(0)
   })

@@ -1,5 +1,5 @@
-// txn: the grammar of compares and operations as tables and properties, the three sections, and
-// compares of leases on real servers.
+// Tests `txn`: the grammar of comparisons and operations (by tables and property tests), the three
+// input sections, and lease comparisons on real servers.
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { parseCompare } from '../../../src/cli/commands/txn/compare.js'
@@ -12,9 +12,9 @@ import { newManualClock } from '../../support/manual-clock.js'
 import { describeWithEtcd, startRealEtcd } from '../../support/real-etcd.js'
 import { lastLine, run } from '../framework/run.js'
 
-const b = (text: string): Buffer => Buffer.from(text)
+const bytesOf = (text: string): Buffer => Buffer.from(text)
 
-describe('a compare', () => {
+describe('the comparison parser', () => {
   test.each([
     ['ver("k") = "1"', { target: 0, result: 0, version: '1' }],
     ['version("k") > "1"', { target: 0, result: 1, version: '1' }],
@@ -22,18 +22,18 @@ describe('a compare', () => {
     ['create("k") != "-1"', { target: 1, result: 3, create_revision: '-1' }],
     ['m("k") = "+7"', { target: 2, result: 0, mod_revision: '7' }],
     ['mod("k") = "9223372036854775807"', { target: 2, mod_revision: '9223372036854775807' }],
-    ['val("k") = "v"', { target: 3, value: b('v') }],
-    ['value("k") = ""', { target: 3, value: b('') }],
+    ['val("k") = "v"', { target: 3, value: bytesOf('v') }],
+    ['value("k") = ""', { target: 3, value: bytesOf('') }],
     ['lease("k") = "0"', { target: 4, lease: '0' }],
     ['lease("k") != "694d81417acd4a0b"', { target: 4, lease: '7587863065422285323' }],
-    ['val("k")   =   "v"', { value: b('v') }],
-    ['val(  "k") = "v"', { key: b('k') }],
-    ['val("k") = "v" anything', { value: b('v') }],
-    ['val("k")\t=\u00a0"v"', { value: b('v') }],
-    ['val(`a"b\\n`) = `c d`', { key: b('a"b\\n'), value: b('c d') }],
-    [String.raw`val("a\tb\"\x00\xff\u00e9") = "\\"`, { value: b('\\') }],
+    ['val("k")   =   "v"', { value: bytesOf('v') }],
+    ['val(  "k") = "v"', { key: bytesOf('k') }],
+    ['val("k") = "v" anything', { value: bytesOf('v') }],
+    ['val("k")\t=\u00a0"v"', { value: bytesOf('v') }],
+    ['val(`a"b\\n`) = `c d`', { key: bytesOf('a"b\\n'), value: bytesOf('c d') }],
+    [String.raw`val("a\tb\"\x00\xff\u00e9") = "\\"`, { value: bytesOf('\\') }],
     [String.raw`val("\xff\xfe") = "x"`, { key: Buffer.of(0xff, 0xfe) }],
-  ])('%s', (line, expected) => {
+  ])('parses %s', (line, expected) => {
     expect(parseCompare(line)).toMatchObject(expected)
   })
 
@@ -63,11 +63,11 @@ describe('a compare', () => {
       'invalid txn compare request: c("k") = "9223372036854775808"',
     ],
     ['lease("k") = "xyz"', 'invalid txn compare request: lease("k") = "xyz"'],
-  ])('%s is refused', (line, message) => {
+  ])('rejects %s', (line, message) => {
     expect(() => parseCompare(line)).toThrow(new CommandError(message, { exitCode: 3 }))
   })
 
-  test('of any bytes is what was quoted', () => {
+  test('returns the original bytes of any quoted key and value', () => {
     const bytes = fc.uint8Array({ maxLength: 20 }).map((data) => Buffer.from(data))
     fc.assert(
       fc.property(bytes, bytes, fc.constantFrom('=', '!=', '<', '>'), (key, value, operator) => {
@@ -77,11 +77,11 @@ describe('a compare', () => {
     )
   })
 
-  test('of anything at all is a compare or a CommandError', () => {
-    const pieces = fc.constantFrom('val', '(', ')', '"', '\\', '`', ' ', '=', 'k', '\u0085', 'mod')
+  test('returns a comparison or throws a CommandError for any input', () => {
+    const tokens = fc.constantFrom('val', '(', ')', '"', '\\', '`', ' ', '=', 'k', '\u0085', 'mod')
     const line = fc.oneof(
       fc.string(),
-      fc.array(pieces).map((parts) => parts.join('')),
+      fc.array(tokens).map((parts) => parts.join('')),
     )
     fc.assert(
       fc.property(line, (text) => {
@@ -95,36 +95,41 @@ describe('a compare', () => {
   })
 })
 
-/** What is said while an operation is read, and what it becomes. */
-async function read(line: string) {
-  const said: string[] = []
+/**
+ * Starts parsing an operation, and returns the pending result, the warnings and the manual clock.
+ */
+async function startParsing(line: string) {
+  const warnings: string[] = []
   const clock = newManualClock()
-  const reading = parseOperation({ warn: (text) => void said.push(text), clock }, line)
-  return { said, clock, reading }
+  const parsed = parseOperation({ warn: (text) => void warnings.push(text), clock }, line)
+  return { said: warnings, clock, reading: parsed }
 }
 
-describe('an operation', () => {
+describe('the operation parser', () => {
   test.each([
-    ['put k v', { request_put: { key: b('k'), value: b('v'), lease: '0' } }],
+    ['put k v', { request_put: { key: bytesOf('k'), value: bytesOf('v'), lease: '0' } }],
     ['p k v --prev-kv', { request_put: { prev_kv: true } }],
     ['pu --lease=1f k v', { request_put: { lease: '31' } }],
-    ['put k --ignore-value', { request_put: { ignore_value: true, value: b('') } }],
-    ['put k v w', { request_put: { value: b('v') } }],
-    ['put -- -k -v', { request_put: { key: b('-k'), value: b('-v') } }],
-    [`put "a b" 'c\\n'`, { request_put: { key: b('a b'), value: b('c\\n') } }],
-    [String.raw`put "\xff" "\n"`, { request_put: { key: Buffer.of(0xff), value: b('\n') } }],
-    ['get k', { request_range: { key: b('k'), range_end: b('') } }],
-    ['g k --prefix --limit 3', { request_range: { range_end: b('l'), limit: '3' } }],
+    ['put k --ignore-value', { request_put: { ignore_value: true, value: bytesOf('') } }],
+    ['put k v w', { request_put: { value: bytesOf('v') } }],
+    ['put -- -k -v', { request_put: { key: bytesOf('-k'), value: bytesOf('-v') } }],
+    [`put "a b" 'c\\n'`, { request_put: { key: bytesOf('a b'), value: bytesOf('c\\n') } }],
+    [String.raw`put "\xff" "\n"`, { request_put: { key: Buffer.of(0xff), value: bytesOf('\n') } }],
+    ['get k', { request_range: { key: bytesOf('k'), range_end: bytesOf('') } }],
+    ['g k --prefix --limit 3', { request_range: { range_end: bytesOf('l'), limit: '3' } }],
     ['get a c --rev=7 --consistency=s', { request_range: { revision: '7', serializable: true } }],
     ['get k --count-only', { request_range: { count_only: true } }],
-    ['get k --print-value-only', { request_range: { key: b('k') } }],
-    ['del k', { request_delete_range: { key: b('k'), range_end: b('') } }],
-    ['d k --from-key --prev-kv', { request_delete_range: { range_end: b('\0'), prev_kv: true } }],
-    ['del a c --range', { request_delete_range: { key: b('a'), range_end: b('c') } }],
-  ])('%s', async (line, expected) => {
-    const { reading, said } = await read(line)
-    expect(await reading).toMatchObject(expected)
-    expect(said).toEqual([])
+    ['get k --print-value-only', { request_range: { key: bytesOf('k') } }],
+    ['del k', { request_delete_range: { key: bytesOf('k'), range_end: bytesOf('') } }],
+    [
+      'd k --from-key --prev-kv',
+      { request_delete_range: { range_end: bytesOf('\0'), prev_kv: true } },
+    ],
+    ['del a c --range', { request_delete_range: { key: bytesOf('a'), range_end: bytesOf('c') } }],
+  ])('parses %s', async (line, expected) => {
+    const { reading: parsed, said: warnings } = await startParsing(line)
+    expect(await parsed).toMatchObject(expected)
+    expect(warnings).toEqual([])
   })
 
   test.each([
@@ -159,95 +164,100 @@ describe('an operation', () => {
       128,
       'del command needs one argument as key and an optional argument as range_end',
     ],
-  ])('%s is refused with %i', async (line, exitCode, message) => {
-    const { reading } = await read(line)
-    const error: unknown = await reading.catch((one: unknown) => one)
+  ])('rejects %s with exit code %i', async (line, exitCode, message) => {
+    const { reading: parsed } = await startParsing(line)
+    const error: unknown = await parsed.catch((one: unknown) => one)
     expect(error).toMatchObject({ message, exitCode })
     expect(error instanceof CommandError || error instanceof UsageError).toBe(true)
   })
 
-  test('a flag that is not there is named on standard error', async () => {
-    const { reading, said } = await read('get k --bad')
-    await expect(reading).rejects.toThrow('invalid txn request: get k --bad')
-    expect(said).toEqual(['unknown flag: --bad\n'])
+  test('names an unknown flag on stderr', async () => {
+    const { reading: parsed, said: warnings } = await startParsing('get k --bad')
+    await expect(parsed).rejects.toThrow('invalid txn request: get k --bad')
+    expect(warnings).toEqual(['unknown flag: --bad\n'])
   })
 
-  test('a range that may be deleted by mistake waits two seconds', async () => {
-    const { reading, said, clock } = await read('del a c')
-    await clock.awaited()
+  test('warns and waits two seconds for a range deletion without --range', async () => {
+    const { reading: parsed, said: warnings, clock } = await startParsing('del a c')
+    await clock.waitForTimer()
     expect(clock.pending()).toEqual([2000])
-    expect(said[0]).toContain('Keys between "a" and "c" will be deleted')
+    expect(warnings[0]).toContain('Keys between "a" and "c" will be deleted')
     clock.advance(2000)
-    expect(await reading).toMatchObject({ request_delete_range: { range_end: b('c') } })
+    expect(await parsed).toMatchObject({ request_delete_range: { range_end: bytesOf('c') } })
   })
 
-  test('puts the bytes that were quoted', async () => {
+  test('returns the original bytes of any quoted key and value in a put', async () => {
     const bytes = fc.uint8Array({ minLength: 1, maxLength: 20 }).map((data) => Buffer.from(data))
     await fc.assert(
       fc.asyncProperty(bytes, bytes, async (key, value) => {
-        const { reading } = await read(`put -- ${quoteGoString(key)} ${quoteGoString(value)}`)
-        expect(await reading).toMatchObject({ request_put: { key, value } })
+        const { reading: parsed } = await startParsing(
+          `put -- ${quoteGoString(key)} ${quoteGoString(value)}`,
+        )
+        expect(await parsed).toMatchObject({ request_put: { key, value } })
       }),
     )
   })
 })
 
-/** The request that the input becomes, and how the command ends. */
-async function typed(stdin: string, words: readonly string[] = []) {
+/** Runs `txn` with the given input, and returns its result with the request that it sent. */
+async function runTxn(stdin: string, args: readonly string[] = []) {
   const requests: unknown[] = []
   const txn = async (request: unknown) => {
     requests.push(request)
     return TxnResponse.fromPartial({ succeeded: true })
   }
-  const result = await run(['txn', ...words], { stdin, connection: () => ({ kv: { txn } }) })
+  const result = await run(['txn', ...args], { stdin, connection: () => ({ kv: { txn } }) })
   return { ...result, request: requests[0] }
 }
 
-const whole = 'val("a") = "1"\nmod("b") > "2"\n\nput c 3\n\nget d\ndel e\n\n'
+const fullInput = 'val("a") = "1"\nmod("b") > "2"\n\nput c 3\n\nget d\ndel e\n\n'
 
-describe('the three sections', () => {
+describe('the three input sections', () => {
   test.each([
-    whole,
-    whole.replaceAll('\n', '\r\n'),
-    whole.replaceAll('\n', ' \t\n').replaceAll(/^/gm, '  '),
-    whole.replaceAll('\n\n', '\n\u0085\u00a0\u3000\n'),
-    `${whole}left over\nand more`,
+    fullInput,
+    fullInput.replaceAll('\n', '\r\n'),
+    fullInput.replaceAll('\n', ' \t\n').replaceAll(/^/gm, '  '),
+    fullInput.replaceAll('\n\n', '\n\u0085\u00a0\u3000\n'),
+    `${fullInput}left over\nand more`,
   ])('become one request: %j', async (stdin) => {
-    const { code, stdout, request } = await typed(stdin)
+    const { code, stdout, request } = await runTxn(stdin)
     expect({ code, stdout: stdout.toString() }).toEqual({ code: 0, stdout: 'SUCCESS\n' })
     expect(request).toMatchObject({
-      compare: [{ key: b('a') }, { key: b('b') }],
-      success: [{ request_put: { key: b('c') } }],
-      failure: [{ request_range: { key: b('d') } }, { request_delete_range: { key: b('e') } }],
+      compare: [{ key: bytesOf('a') }, { key: bytesOf('b') }],
+      success: [{ request_put: { key: bytesOf('c') } }],
+      failure: [
+        { request_range: { key: bytesOf('d') } },
+        { request_delete_range: { key: bytesOf('e') } },
+      ],
     })
   })
 
   test('may all be empty', async () => {
-    const { request } = await typed('\n\n\n')
+    const { request } = await runTxn('\n\n\n')
     expect(request).toEqual({ compare: [], success: [], failure: [] })
   })
 
-  test('are asked for with -i, and not without', async () => {
+  test('are prompted for only with -i', async () => {
     const prompts =
       'compares:\nsuccess requests (get, put, del):\nfailure requests (get, put, del):\n'
     for (const flag of ['-i', '--interactive']) {
-      const { stdout } = await typed('\n\n\n', [flag])
+      const { stdout } = await runTxn('\n\n\n', [flag])
       expect(stdout.toString()).toBe(`${prompts}SUCCESS\n`)
     }
   })
 
   test.each(['', '\n\n', 'val("k") = "v"\n', '\nget k\n\nget m\n', '\n\n\t', 'val("k") = "v"'])(
-    'must all end: %j',
+    'must all be terminated: %j fails with EOF',
     async (stdin) => {
-      const result = await typed(stdin)
+      const result = await runTxn(stdin)
       expect(result.code).toBe(3)
       expect(lastLine(result)).toBe('Error: EOF')
       expect(result.request).toBeUndefined()
     },
   )
 
-  test('nothing is sent when a line is bad', async () => {
-    const result = await typed('\nput a 1\nputt b 2\n\n\n')
+  test('are not sent if a line is invalid', async () => {
+    const result = await runTxn('\nput a 1\nputt b 2\n\n\n')
     expect(result.code).toBe(3)
     expect(lastLine(result)).toBe('Error: invalid txn request: putt b 2')
     expect(result.request).toBeUndefined()
@@ -261,27 +271,27 @@ test('txn takes no arguments', async () => {
   expect(result.dialled).toEqual([])
 })
 
-async function comparesLeases({ endpoint }: { endpoint: string }): Promise<void> {
+async function checkLeaseComparisons({ endpoint }: { endpoint: string }): Promise<void> {
   const env = { ETCDCTL_ENDPOINTS: endpoint }
-  const tsctl = async (words: string[], stdin = '') =>
-    (await run(words, { env, stdin, connection: 'real' })).stdout.toString()
+  const tsctl = async (args: string[], stdin = '') =>
+    (await run(args, { env, stdin, connection: 'real' })).stdout.toString()
   const [, id] = /^lease (\w+) /.exec(await tsctl(['lease', 'grant', '60'])) ?? []
   await tsctl(['put', 'bound', 'v', `--lease=${id}`])
-  const holds = (compare: string) => tsctl(['txn'], `${compare}\n\n\n\n`)
-  expect(await holds(`lease("bound") = "${id}"`)).toBe('SUCCESS\n')
-  expect(await holds(`lease("bound") != "0"`)).toBe('SUCCESS\n')
-  expect(await holds(`lease("bound") = "0"`)).toBe('FAILURE\n')
-  expect(await holds(`lease("unbound") = "0"`)).toBe('SUCCESS\n')
+  const evaluate = (compare: string) => tsctl(['txn'], `${compare}\n\n\n\n`)
+  expect(await evaluate(`lease("bound") = "${id}"`)).toBe('SUCCESS\n')
+  expect(await evaluate(`lease("bound") != "0"`)).toBe('SUCCESS\n')
+  expect(await evaluate(`lease("bound") = "0"`)).toBe('FAILURE\n')
+  expect(await evaluate(`lease("unbound") = "0"`)).toBe('SUCCESS\n')
 }
 
-test('leases are compared, where etcdctl crashes', async () => {
+test('txn compares leases, which crashes etcdctl', async () => {
   await using server = await startEmbedded({ storage: 'memory' })
-  await comparesLeases(server)
+  await checkLeaseComparisons(server)
 })
 
 describeWithEtcd('txn on a real etcd', () => {
-  test('leases are compared there, too', async () => {
+  test('compares leases', async () => {
     await using etcd = await startRealEtcd()
-    await comparesLeases(etcd)
+    await checkLeaseComparisons(etcd)
   })
 })

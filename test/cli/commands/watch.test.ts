@@ -1,4 +1,5 @@
-// watch: its words and variables, its texts and exit codes, sessions, and a real etcd.
+// Tests `watch`: its arguments and environment variables, output and exit codes, interactive
+// sessions, and its behavior on a real etcd.
 import { once } from 'node:events'
 import { mkdtemp, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -9,15 +10,15 @@ import type { WatchCreate } from '../../../src/connection/connect.js'
 import { type DeepPartial, WatchResponse } from '../../../src/protocol/etcd/gen/rpc.js'
 import { describeWithEtcd, type RealEtcd, startRealEtcd } from '../../support/real-etcd.js'
 import { type LiveRun, liveRun } from '../framework/live-run.js'
-import { lastLine, run, type Surroundings } from '../framework/run.js'
+import { lastLine, type RunOptions, run } from '../framework/run.js'
 
-/** A connection whose watches give these answers and then end. */
-function answering(...answers: DeepPartial<WatchResponse>[]) {
+/** Returns a fake connection whose watches yield these responses and then end. */
+function fakeWatchConnection(...responses: DeepPartial<WatchResponse>[]) {
   const creates: WatchCreate[] = []
   const watch = (create: WatchCreate) => {
     creates.push(create)
     return (async function* () {
-      for (const answer of answers) yield WatchResponse.fromPartial(answer)
+      for (const response of responses) yield WatchResponse.fromPartial(response)
     })()
   }
   return { creates, connection: () => ({ watch }) }
@@ -28,15 +29,15 @@ const put = (key: string, value: string) => ({
   kv: { key: Buffer.from(key), value: Buffer.from(value), mod_revision: '6' },
 })
 
-/** What the words ask the server to watch, and the exit code. */
-async function asked(words: readonly string[], env: Record<string, string> = {}) {
-  const { creates, connection } = answering(created)
-  const { code } = await run(['watch', ...words], { connection, env })
+/** Runs `watch` and returns its exit code with the fields of the watch request that it sent. */
+async function watchRequestOf(args: readonly string[], env: Record<string, string> = {}) {
+  const { creates, connection } = fakeWatchConnection(created)
+  const { code } = await run(['watch', ...args], { connection, env })
   const [{ key, range_end, ...rest } = { key: Buffer.alloc(0) }] = creates
   return { code, key: key.toString(), end: range_end?.toString(), ...rest }
 }
 
-test('a reader that goes after the first line ends the watch, though nothing more happens', async () => {
+test('the watch ends when the reader closes stdout after the first line, without further events', async () => {
   const lines: string[] = []
   const stdout = new Writable({
     write(data: Buffer, _encoding, done) {
@@ -45,7 +46,7 @@ test('a reader that goes after the first line ends the watch, though nothing mor
       done()
     },
   })
-  // One event, and then silence until the command gives up the watch.
+  // The watch yields one event and then nothing until the command cancels it.
   const watch = async function* (_: WatchCreate, { signal }: { signal: AbortSignal }) {
     yield WatchResponse.fromPartial({ events: [put('key', 'value')] })
     if (!signal.aborted) await once(signal, 'abort')
@@ -74,8 +75,8 @@ test.each([
   [[], bothVariables, { key: 'foo', end: 'goo' }],
   [['--', 'true'], bothVariables, { key: 'foo', end: 'goo' }],
   [['--prefix'], keyVariable, { key: 'foo', end: 'fop' }],
-] as const)('watch %j with %j asks for %j', async (words, env, expected) => {
-  expect(await asked(words, env)).toMatchObject(expected)
+] as const)('watch %j with the environment %j requests %j', async (args, env, expected) => {
+  expect(await watchRequestOf(args, env)).toMatchObject(expected)
 })
 
 test.each([
@@ -95,22 +96,22 @@ test.each([
   ],
   [['--prefix', 'foo', 'goo'], {}, '`range_end` and `--prefix` are mutually exclusive'],
   [['--prefix'], bothVariables, '`range_end` and `--prefix` are mutually exclusive'],
-] as const)('watch %j with %j is refused', async (words, env, message) => {
-  const result = await run(['watch', ...words], { env })
+] as const)('rejects watch %j with the environment %j', async (args, env, message) => {
+  const result = await run(['watch', ...args], { env })
   expect(result.code).toBe(128)
   expect(lastLine(result)).toBe(`Error: ${message}`)
   expect(result.dialled).toEqual([])
 })
 
-test('events are printed, the creation of the watch is not', async () => {
-  const gone = { type: 1, kv: { key: Buffer.from('a') } } as const
-  const { connection } = answering(created, { events: [put('a', '1'), gone] })
+test('prints events, but not the creation of the watch', async () => {
+  const deleteEvent = { type: 1, kv: { key: Buffer.from('a') } } as const
+  const { connection } = fakeWatchConnection(created, { events: [put('a', '1'), deleteEvent] })
   const { stdout } = await run(['watch', 'a'], { connection })
   expect(stdout.toString()).toBe('PUT\na\n1\nDELETE\na\n\n')
 })
 
-test('progress is printed in every format', async () => {
-  const { connection } = answering(created, { header: { revision: '7' } })
+test('prints progress notifications in every format', async () => {
+  const { connection } = fakeWatchConnection(created, { header: { revision: '7' } })
   const simple = await run(['watch', 'a'], { connection })
   expect(simple.stdout.toString()).toBe('progress notify: 7\n')
   const json = await run(['watch', 'a', '-w', 'json'], { connection })
@@ -131,17 +132,20 @@ test.each([
   [{ created: true, cancel_reason: 'etcdserver: no leader' }, 'etcdserver: no leader', undefined],
   [{ cancel_reason: 'odd' }, 'rpc error: code = FailedPrecondition desc = odd', undefined],
   [{}, 'etcdserver: mvcc: required revision is a future revision', undefined],
-])('a watch cancelled with %j says why and exits with 5', async (answer, reason, json) => {
-  const { connection } = answering({ ...answer, canceled: true })
-  const result = await run(['watch', 'a', '-w', 'json'], { connection })
-  expect(result.code).toBe(5)
-  expect(result.stderr).toBe(
-    `watch was canceled (${reason})\nError: watch is canceled by the server\n`,
-  )
-  if (json !== undefined) {
-    expect(result.stdout.toString()).toBe(json)
-  }
-})
+])(
+  'a watch canceled with %j prints the reason and exits with 5',
+  async (response, reason, json) => {
+    const { connection } = fakeWatchConnection({ ...response, canceled: true })
+    const result = await run(['watch', 'a', '-w', 'json'], { connection })
+    expect(result.code).toBe(5)
+    expect(result.stderr).toBe(
+      `watch was canceled (${reason})\nError: watch is canceled by the server\n`,
+    )
+    if (json !== undefined) {
+      expect(result.stdout.toString()).toBe(json)
+    }
+  },
+)
 
 test.each([
   [['sh', '-c', 'exit 3'], 'command ["sh" "-c" "exit 3"] error (exit status 3)'],
@@ -152,21 +156,24 @@ test.each([
   ],
   [['./no-such'], 'command ["./no-such"] error (fork/exec ./no-such: no such file or directory)'],
   [['/tmp'], 'command ["/tmp"] error (fork/exec /tmp: permission denied)'],
-])('the command %j fails after its event was printed', async (command, message) => {
-  const { connection } = answering(created, { events: [put('a', '1'), put('b', '2')] })
+])('reports the failing command %j after printing the events', async (command, message) => {
+  const { connection } = fakeWatchConnection(created, { events: [put('a', '1'), put('b', '2')] })
   const env = { PATH: process.env.PATH ?? '' }
   const result = await run(['watch', 'a', '--', ...command], { connection, env })
   expect(result).toMatchObject({ code: 1, stderr: `${message}\n` })
   expect(result.stdout.toString()).toBe('PUT\na\n1\nPUT\nb\n2\n')
 })
 
-test('the command runs once for each event and sees it', async () => {
+test('runs the command once for each event, with the event in its environment', async () => {
   const dir = await mkdtemp(path.join(tmpdir(), 'watch-'))
   try {
     const file = path.join(dir, 'seen')
     const script = `read -r line && exit 9; env | grep ^ETCD_WATCH | sort >> ${file}`
     const header = { revision: '6' }
-    const { connection } = answering(created, { header, events: [put('a', '1'), put('\n', '"')] })
+    const { connection } = fakeWatchConnection(created, {
+      header,
+      events: [put('a', '1'), put('\n', '"')],
+    })
     const env = { PATH: process.env.PATH ?? '' }
     const result = await run(['watch', 'a', '--', 'sh', '-c', script], { connection, env })
     expect(result.stderr).toBe('Error: watch is canceled by the server\n')
@@ -184,10 +191,13 @@ test('the command runs once for each event and sees it', async () => {
   }
 })
 
-/** The messages of a session that is typed these lines and then no more. */
-async function session(input: string, around: Surroundings = {}): Promise<string[]> {
-  const { connection } = answering(created)
-  const result = await run(['watch', '-i'], { connection, stdin: input, ...around })
+/**
+ * Runs an interactive session with this input, and returns the exit code followed by the lines of
+ * stderr.
+ */
+async function session(input: string, environment: RunOptions = {}): Promise<string[]> {
+  const { connection } = fakeWatchConnection(created)
+  const result = await run(['watch', '-i'], { connection, stdin: input, ...environment })
   return [`${result.code}`, ...result.stderr.trimEnd().split('\n')]
 }
 
@@ -203,8 +213,8 @@ test.each([
     ['Invalid command watch --prefix a b (`range_end` and `--prefix` are mutually exclusive)'],
   ],
   ['watch a\nprogress', []],
-])('in a session %j is complained about and the session goes on', async (input, complaints) => {
-  expect(await session(input)).toEqual(['3', ...complaints, endOfInput])
+])('an interactive session continues after the invalid input %j', async (input, warnings) => {
+  expect(await session(input)).toEqual(['3', ...warnings, endOfInput])
 })
 
 test.each([
@@ -213,12 +223,12 @@ test.each([
   ['watch --nosuch a\n', '128', 'unknown flag: --nosuch'],
   ['watch -x a\n', '128', "unknown shorthand flag: 'x' in -x"],
   ['watch "\\q"\n', '3', 'invalid syntax'],
-])('in a session %j is the end', async (input, code, message) => {
+])('an interactive session exits on the input %j', async (input, code, message) => {
   expect(await session(input)).toEqual([code, `Error: ${message}`])
 })
 
-test('in a session the variables give the key, and the flags of the line count', async () => {
-  const { connection, creates } = answering(created)
+test('an interactive session takes the key from the environment and the flags from the input line', async () => {
+  const { connection, creates } = fakeWatchConnection(created)
   const env = { ETCDCTL_WATCH_KEY: 'foo' }
   await run(['watch', '-i', '--rev', '9'], { connection, env, stdin: 'watch --prefix\n' })
   expect(creates).toMatchObject([{ key: Buffer.from('foo'), start_revision: '0' }])
@@ -238,26 +248,26 @@ describeWithEtcd('watch on a real etcd', () => {
   beforeEach(() => {
     prefix = `test-${count++}/`
   })
-  const start = (...words: string[]): LiveRun =>
-    liveRun(['watch', `--endpoints=${etcd.endpoint}`, ...words], { PATH: process.env.PATH ?? '' })
+  const start = (...args: string[]): LiveRun =>
+    liveRun(['watch', `--endpoints=${etcd.endpoint}`, ...args], { PATH: process.env.PATH ?? '' })
   const putKey = (name: string, value: string) => etcd.etcdctl(['put', prefix + name, value])
 
-  test('three puts are three events', async () => {
+  test('prints one event for each put, and resumes after a server restart', async () => {
     await putKey('k', '0')
     const watch = start('--rev=1', '--prefix', prefix)
-    await watch.shows(/0\n$/)
+    await watch.waitForOutput(/0\n$/)
     for (const value of ['1', '2', '3']) await putKey('k', value)
-    await watch.shows(/3\n$/)
+    await watch.waitForOutput(/3\n$/)
     const event = (value: string) => `PUT\n${prefix}k\n${value}\n`
     expect(watch.stdout()).toBe(['0', '1', '2', '3'].map(event).join(''))
     await etcd.stop('SIGKILL')
     await etcd.start()
     await putKey('k', '4')
-    await watch.shows(/4\n$/)
+    await watch.waitForOutput(/4\n$/)
     expect(watch.stderr()).toBe('')
   })
 
-  test('what was compacted cannot be watched', async () => {
+  test('fails for a compacted revision', async () => {
     await putKey('k', '1')
     const revision = /"revision":(\d+)/.exec(await etcd.etcdctl(['get', 'x', '-w', 'json']))?.[1]
     await etcd.etcdctl(['compaction', revision ?? ''])
@@ -269,14 +279,14 @@ describeWithEtcd('watch on a real etcd', () => {
     )
   })
 
-  test('a session runs several watches and reports progress for each', async () => {
+  test('an interactive session runs several watches and reports progress for each', async () => {
     const session = start('-i')
     session.type(`watch ${prefix}a\nwatch "${prefix}b" --prev-kv\nprogress\n`)
-    await session.shows(/(progress notify: \d+\n){2}/)
+    await session.waitForOutput(/(progress notify: \d+\n){2}/)
     await putKey('b', '1')
-    await session.shows(/b\n1\n/)
+    await session.waitForOutput(/b\n1\n/)
     await putKey('a', '2')
-    await session.shows(/a\n2\n/)
+    await session.waitForOutput(/a\n2\n/)
     session.endInput()
     expect(await session.code).toBe(3)
     expect(session.stderr()).toBe(`${endOfInput}\n`)
@@ -285,13 +295,13 @@ describeWithEtcd('watch on a real etcd', () => {
     )
   })
 
-  test('in a session a command that fails ends it, and a cancelled watch does not', async () => {
+  test('an interactive session ends when a command fails, but not when a watch is canceled', async () => {
     const session = start('-i')
     session.type('watch b a\n')
-    await session.shows(/watch was canceled \(mvcc: watcher range is empty\)\n/)
+    await session.waitForOutput(/watch was canceled \(mvcc: watcher range is empty\)\n/)
     session.type(`watch ${prefix}a -- sh -c "exit 4"\n`)
     session.type('nonsense\n')
-    await session.shows(/nonsense/)
+    await session.waitForOutput(/nonsense/)
     await putKey('a', '1')
     expect(await session.code).toBe(1)
     expect(session.stderr()).toMatch(/command \["sh" "-c" "exit 4"\] error \(exit status 4\)\n$/)

@@ -1,16 +1,16 @@
-// A put whose connection breaks after any number of bytes, in the middle of a frame, too: it is
-// stored once or not at all, and only one that is stored is `OK`.
+// This test cuts the connection of a put at every byte offset, including in the middle of a frame.
+// The put must be applied at most once, and may succeed only if it was applied.
 import { expect, test } from 'vitest'
 import { startCuttingProxy } from '../../support/cutting-proxy.js'
 import { startEmbedded } from '../../support/embedded.js'
 import { run } from '../framework/run.js'
 import { runWithFastPath } from './run.js'
 
-test('a put is stored once, wherever its connection breaks', async () => {
+test('applies a put at most once, wherever its connection is cut', async () => {
   await using server = await startEmbedded({ storage: 'memory' })
   const target = { host: '127.0.0.1', port: server.port }
   let limitBytes: number | undefined
-  // The tool may dial again; that connection is a sound one.
+  // The CLI may reconnect; the second connection is not cut.
   const nextLimitBytes = () => {
     const next = limitBytes
     limitBytes = undefined
@@ -18,8 +18,8 @@ test('a put is stored once, wherever its connection breaks', async () => {
   }
   await using proxy = await startCuttingProxy({ target, nextLimitBytes })
   const versionOf = async (key: string): Promise<number> => {
-    const words = ['get', key, '-w', 'json', `--endpoints=${server.endpoint}`]
-    const { stdout } = await run(words, { connection: 'real' })
+    const args = ['get', key, '-w', 'json', `--endpoints=${server.endpoint}`]
+    const { stdout } = await run(args, { connection: 'real' })
     return JSON.parse(`${stdout}`).kvs?.[0].version ?? 0
   }
   const codes = new Set<number>()

@@ -1,13 +1,14 @@
-// Which command lines are plain ones, and that those ask the server for what the tool would ask.
+// These tests check which command lines take the fast path, which runs simple commands without
+// loading the full CLI, and that it sends the same requests as the full CLI.
 import type { IncomingHttpHeaders } from 'node:http2'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { parseFastCommand } from '../../../src/cli/fast-path/commands.js'
-import { answer, bareServer } from '../../protocol/grpc/http2-server.js'
+import { bareServer, sendResponse } from '../../protocol/grpc/http2-server.js'
 import { run } from '../framework/run.js'
 import { runWithFastPath } from './run.js'
 
-function plain(line: string, env: Record<string, string> = {}, hasContexts = false) {
+function parseLine(line: string, env: Record<string, string> = {}, hasContexts = false) {
   return parseFastCommand(line.split(' '), { env, hasContexts: () => hasContexts })
 }
 
@@ -16,8 +17,8 @@ test.each([
   ['get k', { ETCDCTL_API: '3', ETCDCTL_ENDPOINTS: 'a:1,b:2' }, { host: 'a', port: 1 }],
   ['get k --endpoints http://c.d:3', { ETCDCTL_ENDPOINTS: 'a:1' }, { host: 'c.d', port: 3 }],
   ['--endpoints=c:3 put k v', { ETCDCTL_CERT: '' }, { host: 'c', port: 3 }],
-])('`%s` with %j is plain', (line, env, address) => {
-  expect(plain(line, env)?.request.address).toEqual(address)
+])('`%s` with %j takes the fast path', (line, env, address) => {
+  expect(parseLine(line, env)?.request.address).toEqual(address)
 })
 
 test.each([
@@ -52,32 +53,34 @@ test.each([
   ['get k --command-timeout=11s', {}],
   ['lease list', {}],
   ['watch k --rev=1', {}],
-])('`%s` with %j is left to the tool', (line, env) => {
-  expect(plain(line, env)).toBeUndefined()
+])('`%s` with %j falls back to the full CLI', (line, env) => {
+  expect(parseLine(line, env)).toBeUndefined()
 })
 
-test('a file of contexts counts where nobody names a cluster', () => {
-  expect(plain('get k', {}, true)).toBeUndefined()
-  expect(plain('get k', { ETCDCTL_ENDPOINTS: 'a:1' }, true)).toBeDefined()
+test('falls back if a contexts file exists and no endpoints are given', () => {
+  expect(parseLine('get k', {}, true)).toBeUndefined()
+  expect(parseLine('get k', { ETCDCTL_ENDPOINTS: 'a:1' }, true)).toBeDefined()
 })
 
-test('the server is asked for the same, whatever the words are', async () => {
-  const seen: [headers: IncomingHttpHeaders, body: string][] = []
+test('sends the same requests as the full CLI for any arguments', async () => {
+  const requests: [headers: IncomingHttpHeaders, body: string][] = []
   const { port } = await bareServer(async (stream, _index, headers) => {
     const { 'grpc-timeout': _, ...others } = headers
-    const pieces: Buffer[] = []
-    for await (const piece of stream) pieces.push(piece)
-    seen.push([others, Buffer.concat(pieces).toString('latin1')])
-    answer(stream, '')
+    const chunks: Buffer[] = []
+    for await (const chunk of stream) chunks.push(chunk)
+    requests.push([others, Buffer.concat(chunks).toString('latin1')])
+    sendResponse(stream, '')
   })
   const endpoint = `127.0.0.1:${port}`
-  const word = fc.constantFrom(
+  const argument = fc.constantFrom(
     ...['get', 'put', 'member', 'list', 'key', 'ключ', '', '-1', '--', '--nonsense', '-w', 'json'],
     ...['--prefix', '--keys-only', '--print-value-only', '--prefix=false', '--endpoints', endpoint],
   )
   const first = fc.constantFrom('get', 'put', 'member', '-w=json')
   const line = fc.oneof(
-    fc.tuple(first, fc.array(word, { maxLength: 4 })).map(([command, more]) => [command, ...more]),
+    fc
+      .tuple(first, fc.array(argument, { maxLength: 4 }))
+      .map(([command, more]) => [command, ...more]),
     fc
       .tuple(
         fc.constantFrom(
@@ -103,18 +106,18 @@ test('the server is asked for the same, whatever the words are', async () => {
       .map((parts) => parts.flat()),
   )
   const env = fc.constantFrom({}, { ETCDCTL_WRITE_OUT: 'json' }, { ETCDCTL_API: '3' })
-  let plainCount = 0
+  let fastPathCount = 0
   await fc.assert(
-    fc.asyncProperty(line, env, async (words, own) => {
-      const around = { env: { ETCDCTL_ENDPOINTS: endpoint, ...own } }
-      const { code, stdout, stderr } = await run(words, { ...around, connection: 'real' })
-      const asked = seen.splice(0)
-      const { usedFullCli, ...result } = await runWithFastPath(words, around)
+    fc.asyncProperty(line, env, async (args, extraEnv) => {
+      const options = { env: { ETCDCTL_ENDPOINTS: endpoint, ...extraEnv } }
+      const { code, stdout, stderr } = await run(args, { ...options, connection: 'real' })
+      const fullCliRequests = requests.splice(0)
+      const { usedFullCli, ...result } = await runWithFastPath(args, options)
       expect(result).toEqual({ code, stdout: `${stdout}`, stderr })
-      expect(seen.splice(0)).toEqual(asked)
-      if (!usedFullCli) plainCount++
+      expect(requests.splice(0)).toEqual(fullCliRequests)
+      if (!usedFullCli) fastPathCount++
     }),
     { numRuns: 500 },
   )
-  expect(plainCount).toBeGreaterThan(50)
+  expect(fastPathCount).toBeGreaterThan(50)
 })

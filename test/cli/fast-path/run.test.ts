@@ -1,14 +1,14 @@
-// What a person sees of a head start: nothing. Whatever the server does, output, errors and what
-// becomes of the data are those of the tool alone.
+// These tests check that the fast path is invisible to users. However the server behaves, the
+// output, the errors and the stored data must be the same as with the full CLI alone.
 import { closeSync, openSync } from 'node:fs'
 import { constants } from 'node:http2'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { DescriptorOutput } from '../../../src/platform/descriptor-output.js'
 import { PutResponse } from '../../../src/protocol/etcd/gen/rpc.js'
 import { RpcError, Status } from '../../../src/protocol/grpc/status.js'
-import { deadPort, rawServer, serve } from '../../protocol/grpc/ends.js'
-import { answer, bareServer } from '../../protocol/grpc/http2-server.js'
-import { type Embedded, startEmbedded } from '../../support/embedded.js'
+import { deadPort, rawServer, serve } from '../../protocol/grpc/harness.js'
+import { bareServer, sendResponse } from '../../protocol/grpc/http2-server.js'
+import { type EmbeddedServer, startEmbedded } from '../../support/embedded.js'
 import { newManualClock } from '../../support/manual-clock.js'
 import { run } from '../framework/run.js'
 import { runWithFastPath } from './run.js'
@@ -19,8 +19,8 @@ const ok = PutResponse.encode(PutResponse.fromPartial({ header: { revision: '2' 
 const servePuts = (handle: () => Promise<Uint8Array>) =>
   serve({ [putPath]: { kind: 'unary', handle } })
 
-describe('on a server that has the answers', () => {
-  let server: Embedded
+describe('with a healthy server', () => {
+  let server: EmbeddedServer
   beforeAll(async () => {
     server = await startEmbedded({ storage: 'memory' })
     for (const [key, value] of [
@@ -60,15 +60,19 @@ describe('on a server that has the answers', () => {
     ['get a -w table', false],
     ['get a b', false],
     ['get --nonsense a', false],
-  ])('`%s` prints what the tool prints', async (line, isPlain) => {
-    const words = [...line.split(' '), `--endpoints=${server.endpoint}`]
-    const tool = await run(words, { connection: 'real' })
-    const { usedFullCli, ...plain } = await runWithFastPath(words)
-    expect(plain).toMatchObject({ code: tool.code, stdout: `${tool.stdout}`, stderr: tool.stderr })
-    expect(usedFullCli).toBe(!isPlain)
+  ])('`%s` prints the same as the full CLI', async (line, isFastPath) => {
+    const args = [...line.split(' '), `--endpoints=${server.endpoint}`]
+    const fullCli = await run(args, { connection: 'real' })
+    const { usedFullCli, ...fastPath } = await runWithFastPath(args)
+    expect(fastPath).toMatchObject({
+      code: fullCli.code,
+      stdout: `${fullCli.stdout}`,
+      stderr: fullCli.stderr,
+    })
+    expect(usedFullCli).toBe(!isFastPath)
   })
 
-  test('a put is stored', async () => {
+  test('stores a put', async () => {
     const env = { ETCDCTL_ENDPOINTS: server.endpoint }
     expect(await runWithFastPath(['put', 'new', 'wert ü'], { env })).toMatchObject({
       stdout: 'OK\n',
@@ -78,7 +82,7 @@ describe('on a server that has the answers', () => {
     })
   })
 
-  test('an output error is reported, and the write is not repeated', async () => {
+  test('reports an output error without repeating the write', async () => {
     const env = { ETCDCTL_ENDPOINTS: server.endpoint }
     const full = openSync('/dev/full', 'w')
     const stdout = new DescriptorOutput(full, { isTTY: false })
@@ -91,17 +95,20 @@ describe('on a server that has the answers', () => {
   })
 })
 
-describe('on a server with other things to say', () => {
-  test('an error is that of the tool, and the write was asked for once', async () => {
+describe('with a failing or unusual server', () => {
+  test('reports a server error like the full CLI and sends the write once', async () => {
     let count = 0
     const { port } = await servePuts(async () => {
       count++
       throw new RpcError(Status.permissionDenied, 'etcdserver: permission denied')
     })
-    const words = ['put', 'k', 'v', `--endpoints=127.0.0.1:${port}`]
-    const tool = await run(words, { connection: 'real' })
-    expect(await runWithFastPath(words)).toMatchObject({ code: tool.code, stderr: tool.stderr })
-    expect(tool.stderr).toContain('permission denied')
+    const args = ['put', 'k', 'v', `--endpoints=127.0.0.1:${port}`]
+    const fullCli = await run(args, { connection: 'real' })
+    expect(await runWithFastPath(args)).toMatchObject({
+      code: fullCli.code,
+      stderr: fullCli.stderr,
+    })
+    expect(fullCli.stderr).toContain('permission denied')
     expect(count).toBe(2)
   })
 
@@ -122,11 +129,11 @@ describe('on a server with other things to say', () => {
   })
 
   test.each(['get k', 'put k v'])(
-    '`%s` falls back if the first endpoint is silent',
+    '`%s` falls back if the first endpoint does not respond',
     async (line) => {
       const clock = newManualClock()
       const silent = await rawServer((socket) => socket.once('data', () => clock.advance(300)))
-      const { port } = await bareServer((stream) => answer(stream, ''))
+      const { port } = await bareServer((stream) => sendResponse(stream, ''))
       const args = [...line.split(' '), `--endpoints=127.0.0.1:${silent},127.0.0.1:${port}`]
       expect(await runWithFastPath(args, { clock })).toMatchObject({ code: 0, usedFullCli: true })
     },
@@ -141,7 +148,7 @@ describe('on a server with other things to say', () => {
       let count = 0
       const { port } = await bareServer((stream) => {
         if (++count === 1) stream.close(reset)
-        else answer(stream, '')
+        else sendResponse(stream, '')
       })
       const { code } = await runWithFastPath(['put', 'k', 'v', `--endpoints=127.0.0.1:${port}`])
       expect({ code, count }).toEqual(expected)
@@ -160,7 +167,7 @@ describe('on a server with other things to say', () => {
     expect(result).toEqual({ code: 0, stdout: 'OK\n', stderr: '', usedFullCli: false })
   })
 
-  test('a refusal without a leader is tried again', async () => {
+  test('retries a request that was rejected because there is no leader', async () => {
     let count = 0
     const { port } = await servePuts(async () => {
       if (++count < 3) throw new RpcError(Status.unavailable, 'etcdserver: no leader')
@@ -171,13 +178,13 @@ describe('on a server with other things to say', () => {
     expect(count).toBe(3)
   })
 
-  test('a server may have no table for headers', async () => {
+  test('supports a server whose HPACK table size is 0', async () => {
     const paths: unknown[] = []
-    const answerAll: Parameters<typeof bareServer>[0] = (stream, _index, headers) => {
+    const respondToAll: Parameters<typeof bareServer>[0] = (stream, _index, headers) => {
       paths.push(headers[':path'])
-      answer(stream, '')
+      sendResponse(stream, '')
     }
-    const { port } = await bareServer(answerAll, { headerTableSize: 0 })
+    const { port } = await bareServer(respondToAll, { headerTableSize: 0 })
     for (const line of ['get k', 'put k v']) {
       const { code } = await runWithFastPath([...line.split(' '), `--endpoints=127.0.0.1:${port}`])
       expect(code).toBe(0)
@@ -185,32 +192,38 @@ describe('on a server with other things to say', () => {
     expect(paths).toEqual(['/etcdserverpb.KV/Range', '/etcdserverpb.KV/Put'])
   })
 
-  test.each(['get k', 'put k v'])('`%s` where no etcd is fails as without it', async (line) => {
-    const web = await rawServer((socket) => socket.end('HTTP/1.1 400 Bad Request\r\n\r\n'))
-    const fullCliEnv = { ETCDCTL_COMMAND_TIMEOUT: '300ms' }
-    for (const port of [await deadPort(), web]) {
-      const words = [...line.split(' '), `--endpoints=127.0.0.1:${port}`]
-      const { code, stderr } = await run(words, { env: fullCliEnv, connection: 'real' })
-      expect(code).toBe(1)
-      expect(await runWithFastPath(words, { fullCliEnv })).toEqual({
-        code,
-        stdout: '',
-        stderr,
-        usedFullCli: true,
-      })
-    }
-  })
+  test.each(['get k', 'put k v'])(
+    '`%s` fails like the full CLI if the endpoint is not etcd',
+    async (line) => {
+      const web = await rawServer((socket) => socket.end('HTTP/1.1 400 Bad Request\r\n\r\n'))
+      const fullCliEnv = { ETCDCTL_COMMAND_TIMEOUT: '300ms' }
+      for (const port of [await deadPort(), web]) {
+        const args = [...line.split(' '), `--endpoints=127.0.0.1:${port}`]
+        const { code, stderr } = await run(args, { env: fullCliEnv, connection: 'real' })
+        expect(code).toBe(1)
+        expect(await runWithFastPath(args, { fullCliEnv })).toEqual({
+          code,
+          stdout: '',
+          stderr,
+          usedFullCli: true,
+        })
+      }
+    },
+  )
 
-  test('a write whose connection breaks is not sent again', async () => {
+  test('does not resend a write whose connection breaks', async () => {
     let count = 0
     const { port } = await bareServer((stream) => {
       count++
       stream.session?.destroy()
     })
-    const words = ['put', 'k', 'v', `--endpoints=127.0.0.1:${port}`]
-    const tool = await run(words, { connection: 'real' })
-    expect(await runWithFastPath(words)).toMatchObject({ code: tool.code, stderr: tool.stderr })
-    expect(tool.code).toBe(1)
+    const args = ['put', 'k', 'v', `--endpoints=127.0.0.1:${port}`]
+    const fullCli = await run(args, { connection: 'real' })
+    expect(await runWithFastPath(args)).toMatchObject({
+      code: fullCli.code,
+      stderr: fullCli.stderr,
+    })
+    expect(fullCli.code).toBe(1)
     expect(count).toBe(2)
   })
 })

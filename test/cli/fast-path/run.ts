@@ -1,5 +1,6 @@
-// Runs a command line as the entry points do: on the fast path first, and then with the full CLI if
-// that was not enough. Everything runs in this process, on streams in memory.
+// This helper runs a command line as the entry points do: on the fast path first, and then with the
+// full CLI if the fast path did not complete it. Everything runs in this process, on in-memory
+// streams.
 import { Writable } from 'node:stream'
 import { tryFastPath } from '../../../src/cli/fast-path/start.js'
 import { type Clock, systemClock } from '../../../src/platform/clock.js'

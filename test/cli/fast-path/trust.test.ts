@@ -1,106 +1,126 @@
-// Over TLS nothing is sent to a server that the files do not vouch for. As processes, because the
-// single executable has sockets of its own: TSCTL_BINARY.
+// These tests check that no request is sent over TLS to a server whose certificate is not trusted.
+// They spawn processes because the single executable (TSCTL_BINARY) has its own socket
+// implementation.
 import { execFile } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import path from 'node:path'
 import { promisify } from 'node:util'
 import { expect, test } from 'vitest'
 import { RangeResponse } from '../../../src/protocol/etcd/gen/rpc.js'
-import { serve } from '../../protocol/grpc/ends.js'
-import { programWords } from '../../support/program.js'
+import { serve } from '../../protocol/grpc/harness.js'
+import { programArgv } from '../../support/program.js'
 import { runWithFastPath } from './run.js'
 
 const tls = path.join(import.meta.dirname, '../../../fixtures/tls')
-const chain = (name: string): string => path.join(tls, 'chain', `${name}.crt`)
-const pem = (file: string): string => readFileSync(file, 'latin1')
-const key = pem(path.join(tls, 'chain/server.key'))
+const chainFile = (name: string): string => path.join(tls, 'chain', `${name}.crt`)
+const readPem = (file: string): string => readFileSync(file, 'latin1')
+const key = readPem(path.join(tls, 'chain/server.key'))
 
-const pair = { key: Buffer.from('k'), value: Buffer.from('v') }
-const found = RangeResponse.encode(RangeResponse.fromPartial({ kvs: [pair] })).finish()
+const kv = { key: Buffer.from('k'), value: Buffer.from('v') }
+const rangeResponse = RangeResponse.encode(RangeResponse.fromPartial({ kvs: [kv] })).finish()
 
-async function serverThatShows(cert: string, more: { key?: string; ca?: string } = {}) {
-  const questions: Buffer[] = []
+async function startTlsServer(cert: string, tlsOptions: { key?: string; ca?: string } = {}) {
+  const requests: Buffer[] = []
   const range = async (request: Buffer) => {
-    questions.push(request)
-    return found
+    requests.push(request)
+    return rangeResponse
   }
-  const at = { host: '127.0.0.1', port: 0, tls: { cert, key, ...more } }
+  const at = { host: '127.0.0.1', port: 0, tls: { cert, key, ...tlsOptions } }
   const handlers = { '/etcdserverpb.KV/Range': { kind: 'unary', handle: range } } as const
   const { port } = await serve(handlers, { at })
-  return { questions, port }
+  return { requests, port }
 }
 
 const run = promisify(execFile)
 
 test.each<[what: string, shown: string[], trusted: string, stderr?: string]>([
   ['a chain up to a root', ['server', 'intermediate'], 'root'],
-  ['a certificate of an authority below a root', ['server'], 'intermediate'],
+  ['a certificate issued by a trusted intermediate CA', ['server'], 'intermediate'],
   ['a certificate that is trusted itself', ['server'], 'server'],
-  ['one of an authority that is not trusted', ['server'], 'root', 'unknown authority'],
-  ['one of another authority of that name', ['server'], 'impostor', 'unknown authority'],
+  ['a certificate issued by an untrusted CA', ['server'], 'root', 'unknown authority'],
   [
-    'one that a server signed',
+    'a certificate issued by a different CA with the same name',
+    ['server'],
+    'impostor',
+    'unknown authority',
+  ],
+  [
+    'a certificate signed by a server certificate',
     ['below-server', 'server', 'intermediate'],
     'root',
     'is for clients, not for servers',
   ],
-  ['an expired one', ['server-expired', 'intermediate'], 'root', 'expired'],
+  ['an expired certificate', ['server-expired', 'intermediate'], 'root', 'expired'],
   [
-    'one for clients only',
+    'a client-only certificate',
     ['client-only', 'intermediate'],
     'root',
     'is for clients, not for servers',
   ],
-  ['one for another host', ['server-other-name', 'intermediate'], 'root', 'other.example'],
-  ['one without names', ['server-no-names', 'intermediate'], 'root', '127.0.0.1'],
-])('a server that shows %s', async (_what, shown, trusted, stderr) => {
-  const { questions, port } = await serverThatShows(shown.map((name) => pem(chain(name))).join(''))
-  const [program = '', ...words] = programWords()
-  const place = [`--endpoints=https://127.0.0.1:${port}`, `--cacert=${chain(trusted)}`]
+  [
+    'a certificate for another host',
+    ['server-other-name', 'intermediate'],
+    'root',
+    'other.example',
+  ],
+  ['a certificate without names', ['server-no-names', 'intermediate'], 'root', '127.0.0.1'],
+])('a server that shows %s', async (_what, presentedChain, trusted, stderr) => {
+  const { requests, port } = await startTlsServer(
+    presentedChain.map((name) => readPem(chainFile(name))).join(''),
+  )
+  const [program = '', ...args] = programArgv()
+  const connectionFlags = [
+    `--endpoints=https://127.0.0.1:${port}`,
+    `--cacert=${chainFile(trusted)}`,
+  ]
   const env = { PATH: process.env.PATH }
-  const running = run(program, [...words, 'get', 'k', ...place], { env })
+  const running = run(program, [...args, 'get', 'k', ...connectionFlags], { env })
   if (stderr === undefined) {
     expect(await running).toEqual({ stdout: 'k\nv\n', stderr: '' })
   } else {
     await expect(running).rejects.toMatchObject({ stderr: expect.stringContaining(stderr) })
-    expect(questions).toEqual([])
+    expect(requests).toEqual([])
   }
 })
 
-const authority = path.join(tls, 'ca.crt')
+const caFile = path.join(tls, 'ca.crt')
 
 test.each<[flags: string[], env: Record<string, string>]>([
   [['--insecure-skip-tls-verify'], {}],
-  [[], { SSL_CERT_FILE: authority, SSL_CERT_DIR: '/nowhere' }],
-  [['--cacert', authority, '--sort-by=KEY'], {}],
-])('a server that shows its certificate is taken with %j and %j', async (flags, env) => {
-  const { port } = await serverThatShows(pem(path.join(tls, 'server.crt')), {
-    key: pem(path.join(tls, 'server.key')),
+  [[], { SSL_CERT_FILE: caFile, SSL_CERT_DIR: '/nowhere' }],
+  [['--cacert', caFile, '--sort-by=KEY'], {}],
+])('a server that shows its certificate is accepted with %j and %j', async (flags, env) => {
+  const { port } = await startTlsServer(readPem(path.join(tls, 'server.crt')), {
+    key: readPem(path.join(tls, 'server.key')),
   })
-  const [program = '', ...words] = programWords()
+  const [program = '', ...args] = programArgv()
   for (const host of ['127.0.0.1', 'localhost']) {
-    const line = [...words, 'get', 'k', `--endpoints=https://${host}:${port}`, ...flags]
+    const line = [...args, 'get', 'k', `--endpoints=https://${host}:${port}`, ...flags]
     expect(await run(program, line, { env })).toEqual({ stdout: 'k\nv\n', stderr: '' })
   }
 })
 
-test('an authority that comes through a pipe is read once', async () => {
-  const { port } = await serverThatShows(pem(path.join(tls, 'server.crt')), {
-    key: pem(path.join(tls, 'server.key')),
+test('reads a CA certificate from a pipe only once', async () => {
+  const { port } = await startTlsServer(readPem(path.join(tls, 'server.crt')), {
+    key: readPem(path.join(tls, 'server.key')),
   })
-  const script = `"$@" get k --endpoints=https://127.0.0.1:${port} --cacert=<(cat ${authority})`
+  const script = `"$@" get k --endpoints=https://127.0.0.1:${port} --cacert=<(cat ${caFile})`
   const env = { PATH: process.env.PATH }
-  const { stdout } = await run('bash', ['-c', script, 'bash', ...programWords()], { env })
+  const { stdout } = await run('bash', ['-c', script, 'bash', ...programArgv()], { env })
   expect(stdout).toBe('k\nv\n')
 })
 
-test('a client with a certificate needs no tool', async () => {
+test('uses a client certificate without falling back to the full CLI', async () => {
   const file = (name: string): string => path.join(tls, name)
-  const more = { key: pem(file('server.key')), ca: pem(file('ca.crt')), requireClientCert: true }
-  const { port } = await serverThatShows(pem(file('server.crt')), more)
+  const tlsOptions = {
+    key: readPem(file('server.key')),
+    ca: readPem(file('ca.crt')),
+    requireClientCert: true,
+  }
+  const { port } = await startTlsServer(readPem(file('server.crt')), tlsOptions)
   const env = { ETCDCTL_CACERT: file('ca.crt'), ETCDCTL_ENDPOINTS: `localhost:${port}` }
-  const words = ['get', 'k', '--cert', file('client.crt'), `--key=${file('client.key')}`]
-  expect(await runWithFastPath(words, { env })).toMatchObject({
+  const args = ['get', 'k', '--cert', file('client.crt'), `--key=${file('client.key')}`]
+  expect(await runWithFastPath(args, { env })).toMatchObject({
     stdout: 'k\nv\n',
     usedFullCli: false,
   })

@@ -1,6 +1,7 @@
-// Completion: it offers what is declared, and the shells show it. A shell that is not installed is
-// skipped and says so; with INTEROP=required its absence is a failure, except that of PowerShell,
-// which neither Debian nor npm has.
+// These tests check that shell completion offers the declared commands, flags and values, and that
+// real shells show them. The test of a shell that is not installed is skipped with that reason.
+// With INTEROP=required a missing shell is a failure, except for PowerShell, which neither Debian
+// nor npm provides.
 import { execFile, spawnSync } from 'node:child_process'
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -15,31 +16,32 @@ import {
   shellNames,
 } from '../../../src/cli/framework/completion-candidates.js'
 import { globalFlags } from '../../../src/cli/framework/global-flags.js'
-import { type Embedded, startEmbedded } from '../../support/embedded.js'
+import { type EmbeddedServer, startEmbedded } from '../../support/embedded.js'
 import { run } from './run.js'
 
 test.each([
   [[], 'accepts 1 arg(s), received 0'],
   [['bash', 'x'], 'accepts 1 arg(s), received 2'],
   [['tcsh'], 'invalid argument "tcsh" for "tsctl completion"'],
-])('%j is refused with usage', async (words, message) => {
+])('rejects %j and prints the usage', async (words, message) => {
   const got = await run(['completion', ...words])
   expect(got.code).toBe(1)
   expect(got.stderr).toMatch(new RegExp(`^Error: ${message.replace(/[()]/g, '\\$&')}\nUsage:\n`))
   expect(got.stdout.toString()).toBe('')
 })
 
-test('the values of a flag are those that its help names', async () => {
+test('every completed flag value appears in the help of that flag', async () => {
   const descriptions = new Map(globalFlags.map(({ name, description }) => [name, [description]]))
   for (const { name, load } of table) {
-    const defined = await load()
-    const below = defined.kind === 'group' ? Object.values(defined.commands) : []
-    for (const { declareArgs } of [defined, ...below.map(({ command }) => command)]) {
+    const definition = await load()
+    const subcommands = definition.kind === 'group' ? Object.values(definition.commands) : []
+    for (const { declareArgs } of [definition, ...subcommands.map(({ command }) => command)]) {
       for (const { long, description } of declareArgs(new Command(name)).options) {
         const flag = (long ?? '').slice(2)
-        const own = commandFlagValues[name]?.[flag]
-        for (const value of own ?? []) expect(description).toMatch(new RegExp(`\\b${value}\\b`))
-        if (own !== undefined) continue
+        const commandValues = commandFlagValues[name]?.[flag]
+        for (const value of commandValues ?? [])
+          expect(description).toMatch(new RegExp(`\\b${value}\\b`))
+        if (commandValues !== undefined) continue
         descriptions.set(flag, [...(descriptions.get(flag) ?? []), description])
       }
     }
@@ -54,16 +56,16 @@ test('the values of a flag are those that its help names', async () => {
 })
 
 const dir = mkdtempSync(path.join(tmpdir(), 'completion-'))
-let server: Embedded
+let server: EmbeddedServer
 afterAll(async () => {
   rmSync(dir, { recursive: true })
   await server[Symbol.asyncDispose]()
 })
 
-// What the scripts start when somebody completes the name of a context.
-const programs = path.join(dir, 'bin')
-mkdirSync(programs)
-symlinkSync(path.join(import.meta.dirname, '../../../bin/tsctl.js'), path.join(programs, 'tsctl'))
+// The completion scripts run tsctl from this directory, for example to complete a context name.
+const binDir = path.join(dir, 'bin')
+mkdirSync(binDir)
+symlinkSync(path.join(import.meta.dirname, '../../../bin/tsctl.js'), path.join(binDir, 'tsctl'))
 beforeAll(async () => {
   server = await startEmbedded({ storage: 'memory' })
   const env = { ETCDCTL_ENDPOINTS: server.endpoint }
@@ -78,8 +80,10 @@ beforeAll(async () => {
 
 const commandNames = table.map(({ name }) => name).sort()
 
-/** The line up to the cursor, and what is offered for its last word. */
-const declared: readonly (readonly [line: string, offered: readonly string[]])[] = [
+/**
+ * Each case is a command line up to the cursor and the candidates expected for its last argument.
+ */
+const completionCases: readonly (readonly [line: string, offered: readonly string[]])[] = [
   ['tsctl ', commandNames],
   ['tsctl de', ['defrag', 'del']],
   ['tsctl member re', ['remove', 'replace']],
@@ -92,7 +96,7 @@ const declared: readonly (readonly [line: string, offered: readonly string[]])[]
   ['tsctl endpoint hashkv --clu', ['--cluster']],
   ['tsctl put --print', []],
   ['tsctl put mem', []],
-  // Values of flags, as a word of their own and behind `=`.
+  // Flag values are completed both as a separate argument and after `=`.
   ['tsctl --write-out ', flagValues['write-out'] ?? []],
   ['tsctl -w j', ['json', 'jsonl']],
   ['tsctl --table-style u', ['unicode']],
@@ -110,13 +114,14 @@ const declared: readonly (readonly [line: string, offered: readonly string[]])[]
   ['tsctl --context ', ['prod', 'staging']],
   ['tsctl get --context=p', ['--context=prod']],
   ['tsctl context use st', ['staging']],
-  // A value is not mistaken for a command, nor a flag for its namesake elsewhere.
+  // A flag value is not mistaken for a command, nor a flag for one of the same name in another
+  // command.
   ['tsctl --user get del', ['del']],
   ['tsctl --endpoints host:2379 member re', ['remove', 'replace']],
   ['tsctl --write-out=json --hex member re', ['remove', 'replace']],
   ['tsctl --user ', []],
-  // Keys one level at a time, without those that a shell would read something into; members; what
-  // --from takes.
+  // Keys are completed one path segment at a time, omitting those with shell metacharacters. Member
+  // names and --from values are completed too.
   ['tsctl get /ap', ['/app/']],
   ['tsctl get --prefix /app/', ['/app/mode', '/app/more/']],
   ['tsctl copy /other /app/more/', ['/app/more/a', '/app/more/b']],
@@ -124,21 +129,21 @@ const declared: readonly (readonly [line: string, offered: readonly string[]])[]
   ['tsctl ls --from st', ['staging']],
   ['tsctl make-mirror --prefix --ord', []],
   ['tsctl get --prefix --ord', ['--order']],
-  // What stands behind `--` is another program's.
+  // Arguments after `--` belong to another program.
   ['tsctl run -- --wri', []],
 ]
 
-test.each(declared)('%s', async (line, offered) => {
+test.each(completionCases)('completes `%s`', async (line, candidates) => {
   const words = line.split(' ').slice(1)
   const env = { HOME: dir, ETCDCTL_ENDPOINTS: server.endpoint, TSCTL_COMPLETION: '60s' }
-  const asked = ['completion', 'offers', '--', ...words.slice(0, -1), `${words.at(-1)}*`]
-  const got = await run(asked, { env, connection: 'real' })
+  const queries = ['completion', 'offers', '--', ...words.slice(0, -1), `${words.at(-1)}*`]
+  const got = await run(queries, { env, connection: 'real' })
   const lines = `${got.stdout}`.split('\n').map((one) => one.replace(/\t.*/, ''))
-  expect(lines.filter((word) => word !== '' && word !== '*').sort()).toEqual([...offered].sort())
+  expect(lines.filter((word) => word !== '' && word !== '*').sort()).toEqual([...candidates].sort())
 })
 
-/** Each starts the tool once in every shell. */
-const cases: typeof declared = [
+/** The cases that run in real shells. Each one starts the CLI once per shell. */
+const shellCases: typeof completionCases = [
   ['tsctl mem', ['member']],
   ['tsctl get --pr', ['--prefix', '--print-value-only']],
   ['tsctl --user "$b" --write-out=json --hex "member" re', ['remove', 'replace']],
@@ -156,57 +161,63 @@ async function scriptFile(shell: string): Promise<string> {
   return file
 }
 
-/** Runs a program of the shell in an empty directory, so that no file is offered. */
-async function shellRun(command: string, args: readonly string[]): Promise<string> {
+/** Runs a shell command in an empty directory, so that no file names are offered. */
+async function runInShell(command: string, args: readonly string[]): Promise<string> {
   const cwd = mkdtempSync(path.join(dir, 'cwd-'))
   const env = {
-    PATH: `${programs}:${process.env.PATH}`,
+    PATH: `${binDir}:${process.env.PATH}`,
     HOME: dir,
     ZDOTDIR: dir,
     TERM: 'xterm',
     LC_ALL: 'C',
     ETCDCTL_ENDPOINTS: server.endpoint,
     TSCTL_COMPLETION: '60s',
-    // PowerShell would tell its makers and ask them for a newer one.
+    // Otherwise PowerShell would send telemetry and check for updates.
     POWERSHELL_TELEMETRY_OPTOUT: '1',
     POWERSHELL_UPDATECHECK: 'Off',
   }
-  // The server is in this process, which must not wait.
+  // The server runs in this process, so the call must not block the event loop.
   const got = await promisify(execFile)(command, args, { cwd, env, timeout: 60_000 })
   expect(got.stderr).toBe('')
   return got.stdout
 }
 
-/** One block of lines for each line of input. */
-const blocks = (output: string): string[][] =>
+/** Splits the shell output into one list of candidates for each input line. */
+const parseCandidates = (output: string): string[][] =>
   [...output.matchAll(/<offers>([\s\S]*?)<\/offers>/g)].map(([, block = '']) =>
     block.split(/\s+/).filter((word) => word !== ''),
   )
 
-const lines = cases.map(([line]) => line)
-const single = (text: string): string => `'${text}'`
+const lines = shellCases.map(([line]) => line)
+const singleQuote = (text: string): string => `'${text}'`
 
-/** bash: the registered function, with the words as readline breaks them. */
-async function bashOffers(): Promise<string[][]> {
+/**
+ * Collects the candidates in bash by calling the registered function with the line split as
+ * readline splits it.
+ */
+async function bashCandidates(): Promise<string[][]> {
   const calls = lines.map((line) => {
     const words = line.split(' ').flatMap((word) => word.split(/([=:])/))
     const whole = words.filter((word, at) => word !== '' || (at === words.length - 1 && at > 0))
-    // Behind `=` nothing is typed yet: `=` itself is the word at the cursor.
+    // If nothing follows `=` yet, `=` itself is the word at the cursor.
     const atCursor = line.endsWith('=') ? whole.slice(0, -1) : whole
     const typed = line.endsWith('=') ? '' : (atCursor.at(-1) ?? '')
     return (
-      `COMP_WORDS=(${atCursor.map(single).join(' ')}); COMP_CWORD=${atCursor.length - 1}\n` +
-      `COMPREPLY=(); $function tsctl ${single(typed)}\n` +
+      `COMP_WORDS=(${atCursor.map(singleQuote).join(' ')}); COMP_CWORD=${atCursor.length - 1}\n` +
+      `COMPREPLY=(); $function tsctl ${singleQuote(typed)}\n` +
       `echo '<offers>' "\${COMPREPLY[@]}" '</offers>'\n`
     )
   })
-  const known = 'function=$(complete -p tsctl | sed -E "s/.* -F ([^ ]+) .*/\\1/")\n'
-  const source = `source ${await scriptFile('bash')}\n${known}`
-  return blocks(await shellRun('bash', ['--norc', '-c', source + calls.join('')]))
+  const findFunction = 'function=$(complete -p tsctl | sed -E "s/.* -F ([^ ]+) .*/\\1/")\n'
+  const source = `source ${await scriptFile('bash')}\n${findFunction}`
+  return parseCandidates(await runInShell('bash', ['--norc', '-c', source + calls.join('')]))
 }
 
-/** zsh: a person at a terminal who types the line and TAB; what is added is printed instead. */
-async function zshOffers(): Promise<string[][]> {
+/**
+ * Collects the candidates in zsh by typing each line and TAB in a pseudo-terminal. `compadd` is
+ * overridden to print them.
+ */
+async function zshCandidates(): Promise<string[][]> {
   writeFileSync(
     path.join(dir, '.zshrc'),
     `PS1='' PS2=''; autoload -U compinit; compinit -D -u; source ${await scriptFile('zsh')}
@@ -224,44 +235,50 @@ async function zshOffers(): Promise<string[][]> {
   const driver = `zmodload zsh/zpty; zpty z 'zsh -d -i'; zpty -r z seen '*<ready>*'
     ${typed.join('')}
     zpty -d z\n`
-  return blocks(await shellRun('zsh', ['-f', '-c', driver]))
+  return parseCandidates(await runInShell('zsh', ['-f', '-c', driver]))
 }
 
-async function fishOffers(): Promise<string[][]> {
-  const asked = lines.map(
+async function fishCandidates(): Promise<string[][]> {
+  const queries = lines.map(
     (line) =>
       `echo '<offers>'; complete -C '${line}' | string replace -r '\\t.*' ''; echo '</offers>'\n`,
   )
   const source = `source ${await scriptFile('fish')}\n`
-  return blocks(await shellRun('fish', ['--no-config', '-c', source + asked.join('')]))
+  return parseCandidates(await runInShell('fish', ['--no-config', '-c', source + queries.join('')]))
 }
 
-async function pwshOffers(): Promise<string[][]> {
+async function pwshCandidates(): Promise<string[][]> {
   const source = 'tsctl completion powershell | Out-String | Invoke-Expression\n'
-  const asked = lines.map(
+  const queries = lines.map(
     (line) =>
       `"<offers> $((TabExpansion2 '${line}').CompletionMatches.CompletionText) </offers>"\n`,
   )
-  const args = ['-NoProfile', '-NonInteractive', '-Command', source + asked.join('')]
-  return blocks(await shellRun('pwsh', args))
+  const args = ['-NoProfile', '-NonInteractive', '-Command', source + queries.join('')]
+  return parseCandidates(await runInShell('pwsh', args))
 }
 
-const shells = { bash: bashOffers, zsh: zshOffers, fish: fishOffers, pwsh: pwshOffers }
+const shells = {
+  bash: bashCandidates,
+  zsh: zshCandidates,
+  fish: fishCandidates,
+  pwsh: pwshCandidates,
+}
 
-for (const [shell, offers] of Object.entries(shells)) {
-  const isHere = spawnSync('sh', ['-c', `command -v ${shell}`]).status === 0
+for (const [shell, collectCandidates] of Object.entries(shells)) {
+  const isInstalled = spawnSync('sh', ['-c', `command -v ${shell}`]).status === 0
   const name = `${shell} offers commands, flags and values`
-  if (!isHere && (process.env.INTEROP !== 'required' || shell === 'pwsh')) {
+  if (!isInstalled && (process.env.INTEROP !== 'required' || shell === 'pwsh')) {
     test.skip(`${name} (SKIPPED: ${shell} is not installed)`, () => undefined)
     continue
   }
   describe(name, () => {
-    test('for each line', async () => {
-      const got = (await offers()).map((words) => [...words].sort())
-      // bash completes the part behind `=` alone.
-      const shown = (word: string): string => (shell === 'bash' ? word.replace(/.*=/, '') : word)
+    test('for each command line', async () => {
+      const got = (await collectCandidates()).map((words) => [...words].sort())
+      // bash completes only the part after `=`.
+      const asDisplayed = (word: string): string =>
+        shell === 'bash' ? word.replace(/.*=/, '') : word
       expect(lines.map((line, at) => [line, got[at]])).toEqual(
-        cases.map(([line, words]) => [line, words.map(shown).sort()]),
+        shellCases.map(([line, words]) => [line, words.map(asDisplayed).sort()]),
       )
     })
   })

@@ -1,19 +1,20 @@
-// What a connection is asked for: who the user is, where the password comes from, which files.
+// These tests check the connection options that the CLI derives from its flags: the user, the
+// source of the password, TLS files and discovered endpoints.
 import { describe, expect, test } from 'vitest'
 import { RangeResponse } from '../../../src/protocol/etcd/gen/rpc.js'
 import { run } from './run.js'
 
-const answer = Buffer.from(RangeResponse.encode(RangeResponse.fromPartial({})).finish())
-const connection = () => ({ rangeRaw: async () => answer })
+const emptyResponse = Buffer.from(RangeResponse.encode(RangeResponse.fromPartial({})).finish())
+const connection = () => ({ rangeRaw: async () => emptyResponse })
 
-async function asked(words: readonly string[], stdin?: string) {
-  const around = { connection, ...(stdin !== undefined && { stdin }) }
-  const got = await run(['get', 'k', ...words], around)
+async function connectOptionsFor(args: readonly string[], stdin?: string) {
+  const options = { connection, ...(stdin !== undefined && { stdin }) }
+  const got = await run(['get', 'k', ...args], options)
   expect(got.code).toBe(0)
   return { stdout: `${got.stdout}`, ...got.dialled[0] }
 }
 
-describe('the user', () => {
+describe('credentials', () => {
   test.each([
     [[], undefined],
     [['--password=x'], undefined],
@@ -22,34 +23,36 @@ describe('the user', () => {
     [['--user=ro:ot', '--password=pw'], { name: 'ro:ot', password: 'pw' }],
     [['--user=root:'], undefined],
     [['--user=root', '--auth-jwt-token=t'], undefined],
-  ])('%j', async (words, user) => {
-    const { user: got, stdout } = await asked(words)
+  ])('derives the user from %j', async (args, user) => {
+    const { user: got, stdout } = await connectOptionsFor(args)
     expect(got).toEqual(user)
     expect(stdout).toBe('')
   })
 
-  test('a token is taken as it is', async () => {
-    expect((await asked(['--auth-jwt-token=t'])).token).toBe('t')
-    expect((await asked([])).token).toBeUndefined()
+  test('passes a token through unchanged', async () => {
+    expect((await connectOptionsFor(['--auth-jwt-token=t'])).token).toBe('t')
+    expect((await connectOptionsFor([])).token).toBeUndefined()
   })
 
-  test('a name alone asks for the password, on one line of standard input', async () => {
-    const { user, stdout } = await asked(['--user=root'], '  secret \nmore')
+  test('prompts for the password and reads one line if only a user name is given', async () => {
+    const { user, stdout } = await connectOptionsFor(['--user=root'], '  secret \nmore')
     expect(user).toEqual({ name: 'root', password: 'secret' })
     expect(stdout).toBe('Password: \n')
   })
 
-  test('no answer is an empty password, which is no user', async () => {
-    expect((await asked(['--user=root'], '')).user).toBeUndefined()
-    expect((await asked(['--user=root'], '\n')).user).toBeUndefined()
+  test('connects without a user if the entered password is empty', async () => {
+    expect((await connectOptionsFor(['--user=root'], '')).user).toBeUndefined()
+    expect((await connectOptionsFor(['--user=root'], '\n')).user).toBeUndefined()
   })
 })
 
-test('limits, times and files are handed on', async () => {
+test('passes size limits, timeouts and TLS files to the connection', async () => {
   const files = ['--cert=c', '--key=k', '--cacert=']
   const limits = ['--max-request-bytes=1', '--max-recv-bytes=2', '--dial-timeout=3s']
   const times = ['--keepalive-time=4s', '--keepalive-timeout=5s', '--insecure-transport=false']
-  expect(await asked([...files, ...limits, ...times, '--insecure-skip-tls-verify'])).toMatchObject({
+  expect(
+    await connectOptionsFor([...files, ...limits, ...times, '--insecure-skip-tls-verify']),
+  ).toMatchObject({
     maxSendBytes: 1,
     maxReceiveBytes: 2,
     dialTimeoutMs: 3000,
@@ -59,7 +62,7 @@ test('limits, times and files are handed on', async () => {
   })
 })
 
-describe('endpoints from DNS', () => {
+describe('DNS SRV discovery', () => {
   const records: Record<string, { name: string; port: number; priority: number }[]> = {
     '_etcd-client-ssl._tcp.example.com': [
       { name: 'late', port: 2, priority: 20 },
@@ -70,14 +73,14 @@ describe('endpoints from DNS', () => {
     '_etcd-client-empty._tcp.example.com': [],
   }
   async function resolveSrv(name: string) {
-    const found = records[name]
-    if (found === undefined) throw new Error(`querySrv ENOTFOUND ${name}`)
-    return found
+    const serviceRecords = records[name]
+    if (serviceRecords === undefined) throw new Error(`querySrv ENOTFOUND ${name}`)
+    return serviceRecords
   }
-  const discover = (...words: string[]) =>
-    run(['get', 'k', '-d', 'example.com', ...words], { connection, resolveSrv })
+  const discover = (...args: string[]) =>
+    run(['get', 'k', '-d', 'example.com', ...args], { connection, resolveSrv })
 
-  test('secure ones come first, each by priority', async () => {
+  test('lists TLS endpoints first, each group sorted by priority', async () => {
     const got = await discover()
     expect(got.dialled[0]?.endpoints).toEqual([
       ...['https://early:1', 'https://late:2', 'http://plain:3'],
@@ -85,24 +88,24 @@ describe('endpoints from DNS', () => {
     expect(got.dialled[0]?.tls.serverName).toBeUndefined()
   })
 
-  test('insecure ones can be refused, and the name of the server is then the domain', async () => {
+  test('--insecure-discovery=false drops insecure endpoints and uses the domain as server name', async () => {
     const got = await discover('--insecure-discovery=false')
     expect(got.dialled[0]?.endpoints).toEqual(['https://early:1', 'https://late:2'])
     expect(got.dialled[0]?.tls.serverName).toBe('example.com')
     expect(got.stderr).toBe('ignoring discovered insecure endpoint "http://plain:3"\n')
   })
 
-  test('one service is enough', async () => {
+  test('succeeds if only one of the two services resolves', async () => {
     const got = await discover('--discovery-srv-name=x')
     expect(got.dialled[0]?.endpoints).toEqual(['http://other:4'])
   })
 
-  test('nothing found leaves --endpoints', async () => {
+  test('falls back to --endpoints if there are no records', async () => {
     const got = await discover('--discovery-srv-name=empty', '--endpoints=a:1')
     expect(got.dialled[0]?.endpoints).toEqual(['a:1'])
   })
 
-  test('no answer at all is an error', async () => {
+  test('fails if both lookups fail', async () => {
     const got = await discover('--discovery-srv-name=no')
     expect(got).toMatchObject({
       code: 1,

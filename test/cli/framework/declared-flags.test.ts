@@ -1,4 +1,5 @@
-// The tokenizer reads its flags from the commander Command that each command declares.
+// These tests check how the argument parser reads its flags from the commander `Command` that each
+// command declares.
 import { Command } from 'commander'
 import { expect, test } from 'vitest'
 import { etcdutlTable } from '../../../src/cli/commands/etcdutl-table.js'
@@ -10,12 +11,12 @@ import {
 } from '../../../src/cli/framework/parse.js'
 import { declareProgramFlags } from '../../../src/cli/framework/program.js'
 
-function expectDistinctKeys(words: ArgsDeclarer): void {
-  const keys = collectFlags(words).map(({ key }) => key)
+function expectDistinctKeys(declareFlags: ArgsDeclarer): void {
+  const keys = collectFlags(declareFlags).map(({ key }) => key)
   expect(keys).toEqual([...new Set(keys)])
 }
 
-test('a command is declared on a real Command', () => {
+test('reads flags that are declared on a real commander Command', () => {
   const flags = collectFlags((command) => {
     expect(command).toBeInstanceOf(Command)
     return command.option('-s, --sort-by <string>', '', 'KEY').option('--no-password', '', false)
@@ -32,34 +33,38 @@ test('a command is declared on a real Command', () => {
   ])
 })
 
-test.each([...table, ...etcdutlTable])('$name', async ({ load }) => {
-  const defined = await load()
-  expectDistinctKeys(defined.declareArgs)
-  if (defined.kind === 'command') return
-  for (const { command } of Object.values(defined.commands)) expectDistinctKeys(command.declareArgs)
-})
+test.each([...table, ...etcdutlTable])(
+  'the flags of $name have distinct keys',
+  async ({ load }) => {
+    const definition = await load()
+    expectDistinctKeys(definition.declareArgs)
+    if (definition.kind === 'command') return
+    for (const { command } of Object.values(definition.commands))
+      expectDistinctKeys(command.declareArgs)
+  },
+)
 
-test('the tool itself', () => {
+test('the top-level flags have distinct keys', () => {
   expectDistinctKeys(declareProgramFlags('tsctl'))
   expectDistinctKeys(declareProgramFlags('etcdutl'))
 })
 
-test('what is not given holds what commander says', () => {
-  const words: ArgsDeclarer = (command) => {
+test('flags that are not given have the same defaults as in commander', () => {
+  const declareFlags: ArgsDeclarer = (command) => {
     command
       .option('--dry-run', '', false)
       .option('--value <string>', '')
       .option('-l, --long', '', true)
     return command
   }
-  expect(defaultFlagValues(collectFlags(words))).toEqual(words(new Command()).opts())
+  expect(defaultFlagValues(collectFlags(declareFlags))).toEqual(declareFlags(new Command()).opts())
 })
 
-test('a value is read by the parser of its flag, or stays a text', () => {
-  const more = (text: string, before: unknown) => `${before}${text}`
-  const [plain, parsed] = collectFlags((command) =>
-    command.option('--a <string>', '').option('--b <string>', '', more, 'x'),
+test('parses a value with the parser of its flag, or keeps it as a string', () => {
+  const append = (text: string, before: unknown) => `${before}${text}`
+  const [stringFlag, parsedFlag] = collectFlags((command) =>
+    command.option('--a <string>', '').option('--b <string>', '', append, 'x'),
   )
-  expect(plain?.parse('0', undefined)).toBe('0')
-  expect(parsed?.parse('0', 'y')).toBe('y0')
+  expect(stringFlag?.parse('0', undefined)).toBe('0')
+  expect(parsedFlag?.parse('0', 'y')).toBe('y0')
 })

@@ -1,4 +1,5 @@
-// Flags, moments and the client share one duration grammar; the flags of etcd keep Go's units.
+// These tests check that flags, moments (points in time of a backup) and the client share one
+// duration grammar, while the flags of etcd accept only Go's units.
 import { expect, test } from 'vitest'
 import {
   parseGoDurationMs,
@@ -14,7 +15,7 @@ test.each([
   ['1h30m', 5_400_000],
   ['1d', 86_400_000],
   ['1w0.5d', 648_000_000],
-])('%s means the same everywhere', (text, ms) => {
+])('parses %s identically everywhere', (text, ms) => {
   expect([parseShortDurationMs(text), parseLongDurationMs(text), toMilliseconds(text)]).toEqual([
     ms,
     ms,
@@ -24,16 +25,16 @@ test.each([
   expect(parseTime(text, 1e12)).toBe(1e12 - ms)
 })
 
-test('the flags of etcd and etcdctl have no days', () => {
+test('the flags of etcd and etcdctl reject the unit "d"', () => {
   expect(() => parseGoDurationMs('1d')).toThrow('time: unknown unit "d" in duration "1d"')
 })
 
-test('a bare number counts seconds only in timeouts and TTLs', () => {
+test('a bare number means seconds only in timeouts and TTLs', () => {
   expect(parseShortDurationMs('14')).toBe(14_000)
   expect(() => parseLongDurationMs('14')).toThrow('missing unit')
   expect(() => toMilliseconds('14')).toThrow(TypeError)
 })
 
-test.each(['0', '14', '-5m', '+5m', '5y', ''])('%j is not a moment', (text) => {
+test.each(['0', '14', '-5m', '+5m', '5y', ''])('does not accept %j as a point in time', (text) => {
   expect(isTimeSpec(text)).toBe(false)
 })

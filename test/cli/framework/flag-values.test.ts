@@ -1,5 +1,5 @@
-// Values as Go reads them: the texts that are taken, and the words for those that are not. The
-// causes are what Go's strconv, time and csv packages say.
+// These tests check that flag values are parsed as in Go. The expected error messages are those of
+// Go's strconv, time and csv packages.
 import { expect, test } from 'vitest'
 import { goQuote } from '../../../src/cli/framework/command.js'
 import * as values from '../../../src/cli/framework/flag-values.js'
@@ -12,11 +12,11 @@ const outOfRange = (call: string, text: string): string =>
 test.each([
   ...['1', 't', 'T', 'true', 'TRUE', 'True'].map((text) => [text, true] as const),
   ...['0', 'f', 'F', 'false', 'FALSE', 'False'].map((text) => [text, false] as const),
-])('the boolean %s is read', (text, value) => {
+])('parses the boolean %s', (text, value) => {
   expect(values.parseBool(text)).toBe(value)
 })
 
-test.each(['', 'yes', 'tRUE', 'maybe', 'toString', '01'])('%j is no boolean', (text) => {
+test.each(['', 'yes', 'tRUE', 'maybe', 'toString', '01'])('rejects %j as a boolean', (text) => {
   expect(() => values.parseBool(text)).toThrow(invalid('ParseBool', text))
 })
 
@@ -37,35 +37,35 @@ const numbers: readonly (readonly [string, bigint])[] = [
   ['-9223372036854775808', -9223372036854775808n],
 ]
 
-test.each(numbers)('the number %s is read', (text, value) => {
+test.each(numbers)('parses the integer %s', (text, value) => {
   expect(values.parseInt64(text)).toBe(value)
 })
 
 test.each(['', '-', 'abc', '1__0', '_1', '1_', '08', '0x', '1.5', ' 1', '1 ', '--1', '0b2', '5s'])(
-  '%j is no number',
+  'rejects %j as an integer',
   (text) => {
     expect(() => values.parseInt64(text)).toThrow(invalid('ParseInt', text))
   },
 )
 
-test('a number beyond 64 bits is out of range', () => {
+test('rejects an integer that exceeds 64 bits as out of range', () => {
   for (const text of ['9223372036854775808', '-9223372036854775809', '0xffffffffffffffff']) {
     expect(() => values.parseInt64(text)).toThrow(outOfRange('ParseInt', text))
   }
 })
 
-test('an unsigned number has no sign and one more bit', () => {
+test('an unsigned integer accepts all 64 bits and rejects a sign', () => {
   expect(values.parseUint64('18446744073709551615')).toBe(18446744073709551615n)
   expect(() => values.parseUint64('18446744073709551616')).toThrow('value out of range')
   expect(() => values.parseUint64('-1')).toThrow(invalid('ParseUint', '-1'))
 })
 
-test('a count is what a double holds exactly', () => {
+test('a count must be exactly representable as a double', () => {
   expect(values.parseSafeInt('2097152')).toBe(2097152)
   expect(() => values.parseSafeInt('9007199254740993')).toThrow('value out of range')
 })
 
-test('a positional number is decimal', () => {
+test('a positional integer is always decimal', () => {
   expect(values.parseDecimalInt64('+12')).toBe(12n)
   expect(values.parseDecimalInt64('010')).toBe(10n)
   for (const text of ['0x10', '1_0', '', 'abc']) {
@@ -87,7 +87,7 @@ test.each([
   ['250us', 0.25],
   ['250\u00b5s', 0.25],
   ['250\u03bcs', 0.25],
-])('the duration %s is read', (text, ms) => {
+])('parses the duration %s', (text, ms) => {
   expect(values.parseGoDurationMs(text)).toBeCloseTo(ms, 9)
 })
 
@@ -101,7 +101,7 @@ test.each([
   ['5x', 'time: unknown unit "x" in duration "5x"'],
   ['1s 2m', 'time: unknown unit "s " in duration "1s 2m"'],
   ['9999999h', 'time: invalid duration "9999999h"'],
-])('the duration %j is refused', (text, cause) => {
+])('rejects the duration %j', (text, cause) => {
   expect(() => values.parseGoDurationMs(text)).toThrow(cause)
 })
 
@@ -115,7 +115,7 @@ test.each([
   ['"a,b",c', ['a,b', 'c']],
   ['"a""b"', ['a"b']],
   ['""', ['']],
-])('the list %j is read', (text, items) => {
+])('parses the list %j', (text, items) => {
   expect(values.parseCsvList(text)).toEqual(items)
 })
 
@@ -123,11 +123,11 @@ test.each([
   ['a"b', 'parse error on line 1, column 2: bare " in non-quoted field'],
   ['"a"b', 'parse error on line 1, column 3: extraneous or missing " in quoted-field'],
   ['"a', 'parse error on line 1, column 3: extraneous or missing " in quoted-field'],
-])('the list %j is refused', (text, cause) => {
+])('rejects the list %j', (text, cause) => {
   expect(() => values.parseCsvList(text)).toThrow(cause)
 })
 
-test('a bare number is seconds for flags that etcdctl does not have', () => {
+test('a bare number means seconds in flags that etcdctl does not have', () => {
   expect(['10', '1.5', '300ms', '0'].map(values.parseShortDurationMs)).toEqual([
     10_000, 1500, 300, 0,
   ])

@@ -1,15 +1,16 @@
-// The defaults of global flags stand in the list as values, so that no run has to read them.
+// The defaults of global flags are stored as parsed values, so that they need not be parsed on
+// every run. These tests check that they match the defaults shown in the help.
 import { expect, test } from 'vitest'
 import { globalFlags } from '../../../src/cli/framework/global-flags.js'
 
-const valued = globalFlags.filter(({ defaultText }) => defaultText !== '')
+const flagsWithDefault = globalFlags.filter(({ defaultText }) => defaultText !== '')
 
-test.each(valued)('the default of --$name is what its text says', (flag) => {
+test.each(flagsWithDefault)('the default of --$name equals its parsed default text', (flag) => {
   expect(flag.default).toEqual(flag.parse(flag.defaultText, undefined))
 })
 
-test('what has no default is empty, or absent where an empty name would be a file', () => {
-  const others = globalFlags.filter((flag) => !valued.includes(flag))
+test('flags without a default are empty, or undefined if they name a file', () => {
+  const others = globalFlags.filter((flag) => !flagsWithDefault.includes(flag))
   const initial = Object.fromEntries(others.map((flag) => [flag.key, flag.default]))
   const files = { cert: undefined, key: undefined, cacert: undefined }
   expect(initial).toEqual({

@@ -1,4 +1,5 @@
-// How a typed line falls into words, with Go's quotes and escapes.
+// These tests check how interactive input is split into lines and tokens, using Go's quoting and
+// escape rules.
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { argToBytes } from '../../../src/cli/framework/command.js'
@@ -24,8 +25,8 @@ test.each([
   ['"" \'\'', ['', '']],
   ['a\u00a0b', ['a\u00a0b']],
   ['watch foo -- sh -c "echo $X"', ['watch', 'foo', '--', 'sh', '-c', 'echo $X']],
-])('%j is %j', (line, words) => {
-  expect(tokenize(line)).toEqual(words)
+])('splits %j into %j', (line, expected) => {
+  expect(tokenize(line)).toEqual(expected)
 })
 
 test.each([
@@ -37,17 +38,17 @@ test.each([
   '"\\\'"',
   '"\\N"',
   '"\\X41"',
-])('%s has no meaning in Go', (line) => {
+])('rejects %s, which is not a valid Go literal', (line) => {
   expect(() => tokenize(line)).toThrow(expect.objectContaining({ message: 'invalid syntax' }))
 })
 
-test('bytes that are no UTF-8 are kept', () => {
+test('preserves non-UTF-8 bytes', () => {
   expect(argToBytes(tokenize('"\\xff\\x00a\\377"')[0] ?? '')).toEqual(
     Buffer.from([255, 0, 97, 255]),
   )
 })
 
-test('what Go quotes is what it was', () => {
+test('unquoting reverses Go quoting for any bytes', () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 12 }), (data) => {
       expect(argToBytes(unquoteGoString(quoteGoString(data)))).toEqual(Buffer.from(data))
@@ -56,33 +57,33 @@ test('what Go quotes is what it was', () => {
   )
 })
 
-test('a raw literal holds what it holds', () => {
+test('reads a raw literal verbatim and rejects malformed literals', () => {
   expect(unquoteGoString('`a\\n"b`')).toBe('a\\n"b')
   expect(() => unquoteGoString('`a`b`')).toThrow('invalid syntax')
   expect(() => unquoteGoString("'a'")).toThrow('invalid syntax')
   expect(() => unquoteGoString('"')).toThrow('invalid syntax')
 })
 
-async function linesOf(...pieces: readonly string[]): Promise<string[]> {
-  const found: string[] = []
+async function linesOf(...chunks: readonly string[]): Promise<string[]> {
+  const result: string[] = []
   async function* input(): AsyncGenerator<Uint8Array> {
-    for (const piece of pieces) yield Buffer.from(piece, 'latin1')
+    for (const chunk of chunks) yield Buffer.from(chunk, 'latin1')
   }
-  for await (const line of readLines(input())) found.push(line)
-  return found
+  for await (const line of readLines(input())) result.push(line)
+  return result
 }
 
-const mark = Buffer.from('\ufeff').toString('latin1')
+const byteOrderMark = Buffer.from('\ufeff').toString('latin1')
 
 test.each([
   { pieces: ['put a', ' 1\nget', ' a\nlost'], expected: ['put a 1', 'get a'] },
-  { pieces: [`${mark}get a\n`], expected: ['get a'] },
-  { pieces: [...mark, 'get a\n'], expected: ['get a'] },
-  { pieces: ['a\n', `${mark}b\n`], expected: ['a', '\ufeffb'] },
-])('$pieces', async ({ pieces, expected }) => {
+  { pieces: [`${byteOrderMark}get a\n`], expected: ['get a'] },
+  { pieces: [...byteOrderMark, 'get a\n'], expected: ['get a'] },
+  { pieces: ['a\n', `${byteOrderMark}b\n`], expected: ['a', '\ufeffb'] },
+])('splits the chunks $pieces into lines', async ({ pieces, expected }) => {
   expect(await linesOf(...pieces)).toEqual(expected)
 })
 
-test('UTF-16 is refused by name', async () => {
+test('rejects UTF-16 input with a message that names the encoding', async () => {
   await expect(linesOf('\xff\xfeg\0e\0')).rejects.toThrow('standard input is UTF-16')
 })

@@ -1,5 +1,5 @@
-// A command that writes to a pipe does not pay for the libraries that draw on a terminal, and the
-// fast path does not pay for commander.
+// These tests inspect the import graph. A command that writes to a pipe must not load the terminal
+// rendering libraries, and the fast path must not load commander.
 import path from 'node:path'
 import { build } from 'esbuild'
 import { expect, test } from 'vitest'
@@ -20,27 +20,27 @@ const { metafile } = await build({
 const filesMatching = (pattern: RegExp): string[] =>
   Object.keys(metafile.inputs).filter((file) => pattern.test(file))
 
-/** The files and packages that are evaluated when these files are imported. */
+/** Returns the files and packages that are evaluated when `files` are imported. */
 function staticImports(files: readonly string[]): string[] {
-  const found = new Set(files)
-  for (const file of found) {
+  const reachable = new Set(files)
+  for (const file of reachable) {
     for (const { path: imported, kind } of metafile.inputs[file]?.imports ?? []) {
-      if (kind !== 'dynamic-import') found.add(imported)
+      if (kind !== 'dynamic-import') reachable.add(imported)
     }
   }
-  return [...found]
+  return [...reachable]
 }
 
 const drawingLibraries = (files: readonly string[]): string[] =>
   staticImports(files).filter((name) => /^(chalk|ora|cli-table3|string-width)$/.test(name))
 
-test('no command but browse imports a drawing library statically', () => {
+test('no command except browse imports a rendering library statically', () => {
   const commands = filesMatching(/^src\/cli\/commands\/(?!browse)[^/]+$/)
   expect(commands.length).toBeGreaterThan(30)
   expect(drawingLibraries(['src/cli/main.ts', 'src/cli/output/simple.ts', ...commands])).toEqual([])
 })
 
-test('a table for a pipe needs only cli-table3', () => {
+test('the table format statically imports only cli-table3', () => {
   expect(drawingLibraries(['src/cli/output/table.ts'])).toEqual(['cli-table3'])
 })
 

@@ -1,41 +1,44 @@
-// live-run.ts: a command line that runs in this process on a real connection, for as long as the
-// test wants: its input is typed while it runs, its output is awaited, its reader goes away.
+// This helper runs a long-lived command in this process on a real connection. While the command
+// runs, a test can send it input, wait for its output and interrupt it.
 import { PassThrough, Writable } from 'node:stream'
 import type { Interrupt } from '../../../src/cli/framework/command.js'
 import { main } from '../../../src/cli/main.js'
 import { systemClock } from '../../../src/platform/clock.js'
 import { systemFiles } from '../../../src/platform/files.js'
 import { systemRandom } from '../../../src/platform/random.js'
-import { patience } from './run.js'
+import { longTimeoutEnv } from './run.js'
 
 export interface LiveRun {
   type(text: string): void
-  /** No more input. */
+  /** Closes standard input. */
   endInput(): void
-  /** Resolves when standard output and standard error so far, together, match. */
-  shows(pattern: RegExp): Promise<void>
-  /** Ctrl-C, or another signal. */
+  /**
+   * Resolves when the standard output and standard error received so far, concatenated, match
+   * `pattern`.
+   */
+  waitForOutput(pattern: RegExp): Promise<void>
+  /** Delivers SIGINT (Ctrl-C) or the given signal. */
   interrupt(signal?: Interrupt): void
-  /** The exit code, when the run has ended. */
+  /** Resolves to the exit code when the command has finished. */
   readonly code: Promise<number>
   stdout(): string
   stderr(): string
 }
 
-/** With `isTerminal` standard error takes the run for one that a person looks at. */
+/** Starts the command. With `isTerminal`, standard error behaves as an interactive terminal. */
 export function liveRun(
   argv: readonly string[],
   env: Record<string, string> = {},
   { isTerminal = false } = {},
 ): LiveRun {
-  const pieces = { stdout: '', stderr: '' }
+  const output = { stdout: '', stderr: '' }
   const waiters = new Set<() => void>()
   const stdin = new PassThrough()
   let onInterrupt = (_signal: Interrupt): void => {}
   const sink = (name: 'stdout' | 'stderr'): Writable =>
     new Writable({
-      write(piece: Buffer, _encoding, done) {
-        pieces[name] += piece.toString('latin1')
+      write(chunk: Buffer, _encoding, done) {
+        output[name] += chunk.toString('latin1')
         for (const wake of waiters) wake()
         done()
       },
@@ -44,7 +47,7 @@ export function liveRun(
     stdin,
     stdout: sink('stdout'),
     stderr: isTerminal ? asTerminal(sink('stderr')) : sink('stderr'),
-    env: { ...patience, ...env },
+    env: { ...longTimeoutEnv, ...env },
     clock: systemClock,
     random: systemRandom,
     files: systemFiles,
@@ -59,32 +62,35 @@ export function liveRun(
   return {
     type: (text) => void stdin.write(text),
     endInput: () => void stdin.end(),
-    async shows(pattern) {
+    async waitForOutput(pattern) {
       const ended = code.then((status) => {
-        if (pattern.test(pieces.stdout + pieces.stderr)) return
-        throw new Error(`ended with ${status}: ${pieces.stdout}${pieces.stderr}`)
+        if (pattern.test(output.stdout + output.stderr)) return
+        throw new Error(`ended with ${status}: ${output.stdout}${output.stderr}`)
       })
-      const shown = new Promise<void>((resolve) => {
+      const matched = new Promise<void>((resolve) => {
         const check = (): void => {
-          if (!pattern.test(pieces.stdout + pieces.stderr)) return
+          if (!pattern.test(output.stdout + output.stderr)) return
           waiters.delete(check)
           resolve()
         }
         waiters.add(check)
         check()
       })
-      await Promise.race([shown, ended])
+      await Promise.race([matched, ended])
     },
     interrupt: (signal = 'SIGINT') => onInterrupt(signal),
     code,
-    stdout: () => pieces.stdout,
-    stderr: () => pieces.stderr,
+    stdout: () => output.stdout,
+    stderr: () => output.stderr,
   }
 }
 
-/** What a spinner needs of a terminal. It moves no cursor: all that was shown stays to be read. */
+/**
+ * Adds the TTY members that a spinner needs. Cursor movements do nothing, so tests can read
+ * everything that was written.
+ */
 function asTerminal(stream: Writable): Writable & { isTTY: boolean } {
-  const still = (): boolean => true
-  const moves = { cursorTo: still, moveCursor: still, clearLine: still }
+  const noop = (): boolean => true
+  const moves = { cursorTo: noop, moveCursor: noop, clearLine: noop }
   return Object.assign(stream, { isTTY: true, columns: 80, ...moves })
 }

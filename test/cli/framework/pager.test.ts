@@ -1,13 +1,14 @@
-// The pager: who gets one, what it is given, and what becomes of what is said meanwhile.
+// These tests check which commands use a pager, what the pager receives, and what happens to
+// messages that are printed while it is open.
 import { mkdtemp, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { pagerCommand } from '../../../src/cli/framework/pager.js'
-import { type Embedded, startEmbedded } from '../../support/embedded.js'
+import { type EmbeddedServer, startEmbedded } from '../../support/embedded.js'
 import { run } from './run.js'
 
-let server: Embedded
+let server: EmbeddedServer
 let dir: string
 beforeAll(async () => {
   server = await startEmbedded({ storage: 'memory' })
@@ -20,8 +21,14 @@ afterAll(async () => {
   await rm(dir, { recursive: true })
 })
 
-/** With a pager that keeps what it gets; undefined: it was not started. */
-async function paged(words: string[], { program, pager, columns = 80, stdin }: Around = {}) {
+/**
+ * Runs a command with a pager that saves its input. `paged` in the result is that input, or empty
+ * if the pager was not started.
+ */
+async function runWithPager(
+  args: string[],
+  { program, pager, columns = 80, stdin }: PagerRunOptions = {},
+) {
   const file = path.join(dir, 'paged')
   await rm(file, { force: true })
   const PAGER = pager ?? `{ echo "$LESS"; cat; } > ${file}`
@@ -32,12 +39,12 @@ async function paged(words: string[], { program, pager, columns = 80, stdin }: A
     PAGER,
   }
   const terminal = columns === 0 ? {} : { terminal: { columns } }
-  const given = { ...(program && { program }), ...(stdin && { stdin }) }
-  const around = { env, connection: 'real' as const, ...given, ...terminal }
-  const { code, stdout, stderr } = await run(words, around)
+  const overrides = { ...(program && { program }), ...(stdin && { stdin }) }
+  const options = { env, connection: 'real' as const, ...overrides, ...terminal }
+  const { code, stdout, stderr } = await run(args, options)
   return { code, stdout: `${stdout}`, stderr, paged: await readFile(file, 'utf8').catch(() => '') }
 }
-interface Around {
+interface PagerRunOptions {
   program?: 'etcdctl'
   pager?: string
   columns?: number
@@ -51,23 +58,23 @@ test.each([
   ['help', 'get'],
   ['get', '-h'],
   [],
-])('%s %s has one', async (...words) => {
-  const got = await paged(words)
+])('%s %s uses the pager', async (...args) => {
+  const got = await runWithPager(args)
   expect(got).toMatchObject({ code: 0, stdout: '' })
   expect(got.paged).toMatch(/^FRX\n.*(a\/b|Usage:)/s)
-  const whole = await paged([...words, '--no-pager'])
-  expect(`FRX\n${whole.stdout}`).toBe(got.paged)
+  const unpaged = await runWithPager([...args, '--no-pager'])
+  expect(`FRX\n${unpaged.stdout}`).toBe(got.paged)
 })
 
-test('etcdctl, its commands, pipes and other wishes have none', async () => {
-  for (const [words, around] of [
+test('uses no pager for etcdctl, etcdctl commands, pipes, or a disabled or missing pager', async () => {
+  for (const [args, options] of [
     [['get', 'a', '--prefix'], {}],
     [['find'], { program: 'etcdctl' }],
     [['find'], { columns: 0 }],
     [['find'], { pager: 'cat' }],
     [['find'], { pager: 'no-such-program' }],
   ] as const) {
-    const got = await paged([...words], around)
+    const got = await runWithPager([...args], options)
     expect([got.code, got.paged]).toEqual([0, ''])
     expect(got.stdout).toContain('a/b\n')
   }
@@ -75,21 +82,21 @@ test('etcdctl, its commands, pipes and other wishes have none', async () => {
   expect(pagerCommand({ TERM: 'xterm' })).toBe(process.platform === 'win32' ? undefined : 'less')
 })
 
-test('whoever leaves the pager ends the command, and an exit code passes through', async () => {
-  expect(await paged(['find'], { pager: 'exit 0' })).toMatchObject({ code: 0, stderr: '' })
-  expect((await paged(['diff', '--from', '1', '--exit-code'])).code).toBe(7)
+test('ends the command when the pager quits, and preserves the exit code', async () => {
+  expect(await runWithPager(['find'], { pager: 'exit 0' })).toMatchObject({ code: 0, stderr: '' })
+  expect((await runWithPager(['diff', '--from', '1', '--exit-code'])).code).toBe(7)
 })
 
-test('what is said while the pager is open is not lost', async () => {
+test('keeps messages that are printed while the pager is open', async () => {
   const env = { ETCDCTL_ENDPOINTS: server.endpoint }
   await run(['put', 'secret', 'k8s:enc:aescbc:v1:key1:xyz'], { env, connection: 'real' })
-  const got = await paged(['find', '--decode', '--text', 'a/'])
+  const got = await runWithPager(['find', '--decode', '--text', 'a/'])
   expect(got.paged).toContain('a/b\n')
   expect(got.stderr).toMatch(/^1 value is encrypted or damaged/)
 })
 
-test('a password is asked for at the terminal, not in the pager', async () => {
-  const got = await paged(['find', '--user', 'root'], { stdin: 'pw\n' })
+test('prompts for a password on the terminal, not in the pager', async () => {
+  const got = await runWithPager(['find', '--user', 'root'], { stdin: 'pw\n' })
   expect([got.code, got.stderr]).toEqual([0, 'Password: \n'])
   expect(got.paged).toMatch(/^FRX\na\/b\n/)
 })

@@ -1,4 +1,5 @@
-// The rules of pflag, one line each, and the exact text of every refusal.
+// These tests check that the argument parser follows the rules of Go's pflag, with one case per
+// rule, and that it produces pflag's exact error messages.
 import { describe, expect, test } from 'vitest'
 import { parseBool, parseInt64 } from '../../../src/cli/framework/flag-values.js'
 import { globalFlags } from '../../../src/cli/framework/global-flags.js'
@@ -13,10 +14,10 @@ const declared = collectFlags((command) =>
 const help: Flag = { name: 'help', short: 'h', key: 'help', isBoolean: true, parse: parseBool }
 const flags: readonly Flag[] = [...globalFlags, help, ...declared]
 
-const values = (...words: string[]): unknown => parseCommandLine(words, flags).values
-const positionals = (...words: string[]): unknown => parseCommandLine(words, flags).positionals
+const values = (...args: string[]): unknown => parseCommandLine(args, flags).values
+const positionals = (...args: string[]): unknown => parseCommandLine(args, flags).positionals
 
-describe('values', () => {
+describe('flag values', () => {
   test.each([
     [['--order=ASCEND'], { order: 'ASCEND' }],
     [['--order', 'ASCEND'], { order: 'ASCEND' }],
@@ -41,12 +42,12 @@ describe('values', () => {
     [['--command-timeout=1m30s'], { commandTimeoutMs: 90_000 }],
     [['--endpoints=a,b', '--endpoints', 'c'], { endpoints: ['a', 'b', 'c'] }],
     [['--endpoints='], { endpoints: [] }],
-  ] as const)('%j', (words, expected) => {
-    expect(values(...words)).toEqual(expected)
+  ] as const)('parses %j', (args, expected) => {
+    expect(values(...args)).toEqual(expected)
   })
 })
 
-describe('positionals', () => {
+describe('positional arguments', () => {
   test.each([
     [
       ['k', '--prefix', 'false'],
@@ -69,23 +70,23 @@ describe('positionals', () => {
       ['--', '--prefix', '--', '-w'],
       ['--prefix', '--', '-w'],
     ],
-  ] as const)('%j', (words, expected) => {
-    expect(positionals(...words)).toEqual(expected)
+  ] as const)('parses %j', (args, expected) => {
+    expect(positionals(...args)).toEqual(expected)
   })
 
-  test('the place of the separator is told', () => {
+  test('reports the position of the -- separator', () => {
     expect(parseCommandLine(['a', 'b', '--', 'c'], flags).positionalsBeforeSeparator).toBe(2)
     expect(parseCommandLine(['--', 'c'], flags).positionalsBeforeSeparator).toBe(0)
     expect(parseCommandLine(['a', 'b'], flags).positionalsBeforeSeparator).toBeUndefined()
   })
 
-  test('the flags that were given are told by name', () => {
+  test('reports the names of the flags that were given', () => {
     const { explicitFlags } = parseCommandLine(['--prefix=false', '-w', 'json', 'k'], flags)
     expect([...explicitFlags]).toEqual(['prefix', 'write-out'])
   })
 })
 
-describe('refusals', () => {
+describe('errors', () => {
   const syntax = (text: string) => `strconv.ParseInt: parsing "${text}": invalid syntax`
   test.each([
     [['--x'], 'unknown flag: --x'],
@@ -123,12 +124,12 @@ describe('refusals', () => {
       ['--color', 'red'],
       'invalid argument "red" for "--color" flag: must be one of auto, always, never',
     ],
-  ] as const)('%j', (words, message) => {
-    const refusal = { name: 'ParseError', message, exitCode: 1 }
-    expect(() => parseCommandLine(words, flags)).toThrow(expect.objectContaining(refusal))
+  ] as const)('rejects %j', (args, message) => {
+    const expectedError = { name: 'ParseError', message, exitCode: 1 }
+    expect(() => parseCommandLine(args, flags)).toThrow(expect.objectContaining(expectedError))
   })
 
-  test('the first word that is wrong is the one that is told about', () => {
+  test('reports the first invalid argument', () => {
     expect(() => parseCommandLine(['--rev=a', '--x'], flags)).toThrow('invalid argument "a"')
     expect(() => parseCommandLine(['--x', '--rev=a'], flags)).toThrow('unknown flag: --x')
   })

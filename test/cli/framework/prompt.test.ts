@@ -1,20 +1,20 @@
-// A password typed at a terminal: nothing is shown, keys are acted on, and what follows the line
-// stays for the next reader.
+// These tests cover the password prompt: input is not echoed, editing keys work, and input after
+// the line remains available to the next reader.
 import { PassThrough } from 'node:stream'
 import { describe, expect, test } from 'vitest'
 import { argToBytes } from '../../../src/cli/framework/command.js'
 import { promptPassword, promptYesNo } from '../../../src/cli/framework/prompt.js'
 
-const never = () => () => undefined
+const neverInterrupt = () => () => undefined
 
-interface Typed {
+interface PromptResult {
   answer: string
   shown: string
   isRaw: boolean[]
   rest: string
 }
 
-async function typed(keys: string, { isTTY }: { isTTY: boolean }): Promise<Typed> {
+async function typeAtPrompt(keys: string, { isTTY }: { isTTY: boolean }): Promise<PromptResult> {
   const isRaw: boolean[] = []
   const stdin = Object.assign(new PassThrough(), {
     isTTY,
@@ -24,9 +24,9 @@ async function typed(keys: string, { isTTY }: { isTTY: boolean }): Promise<Typed
   const write = async (text: string): Promise<void> => {
     shown += text
   }
-  const asked = promptPassword('Password: ', { stdin, write, onInterrupt: never })
+  const pending = promptPassword('Password: ', { stdin, write, onInterrupt: neverInterrupt })
   stdin.end(keys)
-  const answer = await asked
+  const answer = await pending
   return { answer, shown, isRaw, rest: `${stdin.read() ?? ''}` }
 }
 
@@ -37,49 +37,49 @@ test.each([
   ['sex\bcret\r', 'secret'],
   ['\u007f\u007fab\u0004', 'ab'],
   [' a b \r', 'a b'],
-])('the keys %j on a terminal', async (keys, answer) => {
-  const got = await typed(keys, { isTTY: true })
+])('handles the keystrokes %j on a terminal', async (keys, answer) => {
+  const got = await typeAtPrompt(keys, { isTTY: true })
   expect(got).toMatchObject({ answer, shown: 'Password: \n', isRaw: [true, false] })
 })
 
-test('elsewhere the line is taken as it is, and what follows stays', async () => {
-  const got = await typed('a\u007fb\nrest', { isTTY: false })
+test('reads the line verbatim from a pipe and leaves the remaining input unread', async () => {
+  const got = await typeAtPrompt('a\u007fb\nrest', { isTTY: false })
   expect(got).toMatchObject({ answer: 'a\u007fb', rest: 'rest', isRaw: [] })
 })
 
-test('without a prompt nothing is written', async () => {
+test('writes nothing if there is no prompt text', async () => {
   const stdin = new PassThrough()
   const write = async (): Promise<void> => {
     throw new Error('wrote')
   }
   stdin.end('pw\n')
-  expect(await promptPassword(undefined, { stdin, write, onInterrupt: never })).toBe('pw')
+  expect(await promptPassword(undefined, { stdin, write, onInterrupt: neverInterrupt })).toBe('pw')
 })
 
-test('the end of the input is an empty answer, also to the next question', async () => {
+test('returns an empty string for every prompt after the end of input', async () => {
   const stdin = new PassThrough()
-  const prompting = { stdin, write: async () => undefined, onInterrupt: never }
+  const promptDeps = { stdin, write: async () => undefined, onInterrupt: neverInterrupt }
   stdin.end('only line')
-  expect(await promptPassword('1', prompting)).toBe('only line')
-  expect(await promptPassword('2', prompting)).toBe('')
-  expect(await promptPassword('3', prompting)).toBe('')
+  expect(await promptPassword('1', promptDeps)).toBe('only line')
+  expect(await promptPassword('2', promptDeps)).toBe('')
+  expect(await promptPassword('3', promptDeps)).toBe('')
 })
 
-test('bytes that are no text stay what they are', async () => {
+test('preserves non-UTF-8 bytes', async () => {
   const stdin = new PassThrough()
   stdin.end(Buffer.from('p\xff\n', 'latin1'))
   const answer = await promptPassword('', {
     stdin,
     write: async () => undefined,
-    onInterrupt: never,
+    onInterrupt: neverInterrupt,
   })
   expect(argToBytes(answer)).toEqual(Buffer.from('p\xff', 'latin1'))
 })
 
-test('Ctrl-C at a question ends its line, and the command with 5', async () => {
+test('Ctrl-C at a confirmation prompt ends the line and exits with 5', async () => {
   const stdin = Object.assign(new PassThrough(), { isTTY: true })
   const written: string[] = []
-  const prompting = {
+  const promptDeps = {
     stdin,
     write: async (text: string) => void written.push(text),
     onInterrupt(callback: () => void) {
@@ -87,12 +87,15 @@ test('Ctrl-C at a question ends its line, and the command with 5', async () => {
       return () => undefined
     },
   }
-  await expect(promptYesNo('Go on?', prompting)).rejects.toMatchObject({ message: '', exitCode: 5 })
+  await expect(promptYesNo('Go on?', promptDeps)).rejects.toMatchObject({
+    message: '',
+    exitCode: 5,
+  })
   expect(written).toEqual(['Go on? [y/N] ', '\n'])
 })
 
-describe('the terminal is given back and the command ends with 255', () => {
-  const asking = () => {
+describe('restores the terminal mode and exits with 255', () => {
+  const startPrompt = () => {
     const isRaw: boolean[] = []
     const stdin = Object.assign(new PassThrough(), {
       isTTY: true,
@@ -103,22 +106,22 @@ describe('the terminal is given back and the command ends with 255', () => {
       interrupt = callback
       return () => undefined
     }
-    const asked = promptPassword('', { stdin, write: async () => undefined, onInterrupt })
-    return { asked, isRaw, stdin, interrupt: () => interrupt() }
+    const pending = promptPassword('', { stdin, write: async () => undefined, onInterrupt })
+    return { pending, isRaw, stdin, interrupt: () => interrupt() }
   }
 
-  test('by Ctrl-C', async () => {
-    const { asked, stdin, isRaw } = asking()
+  test('on Ctrl-C', async () => {
+    const { pending, stdin, isRaw } = startPrompt()
     stdin.write('ab\u0003')
-    await expect(asked).rejects.toMatchObject({ message: '', exitCode: 255 })
+    await expect(pending).rejects.toMatchObject({ message: '', exitCode: 255 })
     expect(isRaw).toEqual([true, false])
   })
 
-  test('by a signal', async () => {
-    const { asked, isRaw, interrupt } = asking()
-    await Promise.resolve() // until the prompt is written
+  test('on a signal', async () => {
+    const { pending, isRaw, interrupt } = startPrompt()
+    await Promise.resolve() // Wait until the prompt has been written.
     interrupt()
-    await expect(asked).rejects.toMatchObject({ message: '', exitCode: 255 })
+    await expect(pending).rejects.toMatchObject({ message: '', exitCode: 255 })
     expect(isRaw).toEqual([true, false])
   })
 })

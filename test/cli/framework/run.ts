@@ -1,5 +1,5 @@
-// run.ts: one command line in this process, on streams in memory. Without a connection given,
-// a command that tries to connect fails the test.
+// This helper runs one command line in this process, on in-memory streams. Unless a `connection` is
+// given, a command that tries to connect fails.
 import { PassThrough, Readable, Writable } from 'node:stream'
 import type { Io } from '../../../src/cli/framework/command-run.js'
 import type { ProgramName } from '../../../src/cli/framework/program.js'
@@ -18,22 +18,25 @@ export interface Run {
   readonly code: number
   readonly stdout: Buffer
   readonly stderr: string
-  /** Both, in the order in which they came. */
+  /** Standard output and standard error, interleaved in the order of writing. */
   readonly shown: string
-  /** What each connection was asked for with. */
+  /** The options of each connection that the command opened. */
   readonly dialled: readonly ConnectOptions[]
-  /** How many of them were closed. */
+  /** The number of stub connections that the command closed. */
   readonly closedCount: number
 }
 
-export interface Surroundings {
+export interface RunOptions {
   stdin?: string | Buffer
-  /** All streams are a terminal, so wide, where `stdin` is typed. */
+  /** Makes all streams a terminal of this width, at which `stdin` is typed. */
   terminal?: { columns: number }
   env?: Record<string, string>
   clock?: Clock
-  /** Stands in for the real one: by options, so that endpoints can differ. 'real' dials. */
-  connection?: 'real' | ((options: ConnectOptions, parts: ConnectDeps) => Stand)
+  /**
+   * Creates a stub connection from the options, so that it can differ by endpoint. 'real' opens a
+   * real connection.
+   */
+  connection?: 'real' | ((options: ConnectOptions, deps: ConnectDeps) => ConnectionStub)
   stdout?: Io['stdout']
   files?: Files
   resolveSrv?: Io['resolveSrv']
@@ -42,42 +45,49 @@ export interface Surroundings {
   fastPathResult?: Io['fastPathResult']
 }
 
-/** Instead of 5 and 2 seconds, for a command that a server answers, however busy the machine is. */
-export const patience = { ETCDCTL_COMMAND_TIMEOUT: '60s', ETCDCTL_DIAL_TIMEOUT: '60s' }
+/**
+ * Replaces the default timeouts of 5 and 2 seconds, so that commands against a real server succeed
+ * on a busy machine.
+ */
+export const longTimeoutEnv = { ETCDCTL_COMMAND_TIMEOUT: '60s', ETCDCTL_DIAL_TIMEOUT: '60s' }
 
-/** As much of a connection as the command at hand uses. */
-export type Stand = { [K in keyof Connection]?: unknown }
+/** The part of a `Connection` that the command under test uses. */
+export type ConnectionStub = { [K in keyof Connection]?: unknown }
 
-export async function run(argv: readonly string[], around: Surroundings = {}): Promise<Run> {
+export async function run(argv: readonly string[], runOptions: RunOptions = {}): Promise<Run> {
   const out: Buffer[] = []
   const err: Buffer[] = []
   const all: Buffer[] = []
   const dialled: ConnectOptions[] = []
   let closedCount = 0
-  const asTerminal = around.terminal && { ...around.terminal, ...terminal }
+  const asTerminal = runOptions.terminal && { ...runOptions.terminal, ...terminal }
   const io: Io = {
-    stdin: stdinOf(around),
-    stdout: around.stdout ?? Object.assign(sink(out, all), asTerminal),
+    stdin: stdinOf(runOptions),
+    stdout: runOptions.stdout ?? Object.assign(sink(out, all), asTerminal),
     stderr: Object.assign(sink(err, all), asTerminal),
-    env: around.connection === 'real' ? { ...patience, ...around.env } : (around.env ?? {}),
-    clock: around.clock ?? systemClock,
+    env:
+      runOptions.connection === 'real'
+        ? { ...longTimeoutEnv, ...runOptions.env }
+        : (runOptions.env ?? {}),
+    clock: runOptions.clock ?? systemClock,
     random: systemRandom,
-    files: around.files ?? systemFiles,
-    program: around.program ?? 'tsctl',
-    fastPathResult: around.fastPathResult,
+    files: runOptions.files ?? systemFiles,
+    program: runOptions.program ?? 'tsctl',
+    fastPathResult: runOptions.fastPathResult,
     onInterrupt: () => () => undefined,
     stayAwake: () => () => undefined,
-    resolveSrv: around.resolveSrv ?? (async () => []),
-    ...(around.lookup !== undefined && { lookup: around.lookup }),
-    async connect(options, parts) {
+    resolveSrv: runOptions.resolveSrv ?? (async () => []),
+    ...(runOptions.lookup !== undefined && { lookup: runOptions.lookup }),
+    async connect(options, deps) {
       dialled.push(options)
-      if (around.connection === 'real') return connect(options, parts)
-      if (around.connection === undefined) throw new Error('connected')
+      if (runOptions.connection === 'real') return connect(options, deps)
+      if (runOptions.connection === undefined) throw new Error('connected')
       const close = async (): Promise<void> => {
         closedCount++
       }
-      // A stand-in has what the command uses; anything else fails as undefined.
-      return { close, ...around.connection(options, parts) } as Connection
+      // The stub has only the members that the command uses; any other member is undefined and
+      // fails.
+      return { close, ...runOptions.connection(options, deps) } as Connection
     },
   }
   const code = await main(argv, io)
@@ -94,35 +104,38 @@ export async function run(argv: readonly string[], around: Surroundings = {}): P
   }
 }
 
-const still = (): boolean => true
+const noop = (): boolean => true
 
-/** What a spinner needs, too. It moves no cursor: all that was shown stays to be read. */
-const terminal = { isTTY: true, cursorTo: still, moveCursor: still, clearLine: still }
+/**
+ * The TTY members, including those that a spinner needs. Cursor movements do nothing, so tests can
+ * read everything that was written.
+ */
+const terminal = { isTTY: true, cursorTo: noop, moveCursor: noop, clearLine: noop }
 
-function stdinOf({ stdin, terminal }: Surroundings): Io['stdin'] {
+function stdinOf({ stdin, terminal }: RunOptions): Io['stdin'] {
   if (terminal === undefined) {
     return Readable.from(stdin === undefined ? [] : [Buffer.from(stdin)], { objectMode: false })
   }
-  const typed = Object.assign(new PassThrough(), { isTTY: true })
-  typed.write(stdin ?? '')
-  return typed
+  const tty = Object.assign(new PassThrough(), { isTTY: true })
+  tty.write(stdin ?? '')
+  return tty
 }
 
-function sink(pieces: Buffer[], all: Buffer[]): Writable {
+function sink(chunks: Buffer[], all: Buffer[]): Writable {
   return new Writable({
-    write(piece, _encoding, done) {
-      const copy = Buffer.from(piece) // the writer may use its memory again
-      pieces.push(copy)
+    write(chunk, _encoding, done) {
+      const copy = Buffer.from(chunk) // The writer may reuse its buffer.
+      chunks.push(copy)
       all.push(copy)
       done()
     },
   })
 }
 
-/** The last line of standard error, which scripts look at. */
+/** Returns the last line of standard error, which is the one that scripts inspect. */
 export const lastLine = ({ stderr }: Run): string => stderr.trimEnd().split('\n').at(-1) ?? ''
 
-/** A method that fails like the real one would. */
+/** Returns a stub method that rejects with `error`. */
 export const failing = (error: Error) => async (): Promise<never> => {
   throw error
 }

@@ -1,5 +1,5 @@
-// Which context counts, what comes before it, and that no credentials reach a cluster that they
-// were not given for.
+// These tests check which context is selected, which flags and variables take precedence over it,
+// and that credentials are never sent to a cluster that they were not given for.
 import { afterAll, describe, expect, test } from 'vitest'
 import {
   envVariableName,
@@ -9,7 +9,7 @@ import {
 import { parseCommandLine } from '../../../src/cli/framework/parse.js'
 import { resolveSettings } from '../../../src/cli/framework/settings.js'
 import { RangeResponse } from '../../../src/protocol/etcd/gen/rpc.js'
-import { dialled, withContexts } from './contexts/with-contexts.js'
+import { connectOptionsFor, withContexts } from './contexts/with-contexts.js'
 import { run } from './run.js'
 
 const contexts = await withContexts(`current: dev
@@ -38,43 +38,59 @@ type Expected = [
 ]
 
 const cases: [string, string[], Record<string, string>, Expected][] = [
-  ['the chosen one', [], {}, [['dev:1'], user('ann', 'of-ann')]],
+  ['the current context', [], {}, [['dev:1'], user('ann', 'of-ann')]],
   [
     'a named one',
     ['--context=prod'],
     {},
     [['https://prod:1', 'https://prod:2'], user('root', 'of-root')],
   ],
-  ['one named by its variable', [], { TSCTL_CONTEXT: 'bare' }, [['bare:1']]],
-  ['the flag before the variable', ['--context=bare'], { TSCTL_CONTEXT: 'prod' }, [['bare:1']]],
-  ['an empty variable names none', [], { TSCTL_CONTEXT: '' }, [['dev:1'], user('ann', 'of-ann')]],
-  // Off as a whole.
-  ['--endpoints', ['--endpoints=x:1'], {}, [['x:1']]],
-  ['--endpoints beside a name', ['--endpoints=x:1', '--context=prod'], {}, [['x:1']]],
-  ['ETCDCTL_ENDPOINTS', [], { ETCDCTL_ENDPOINTS: 'x:1' }, [['x:1']]],
-  // A named one comes before variables, a chosen one behind them.
+  ['a context named by TSCTL_CONTEXT', [], { TSCTL_CONTEXT: 'bare' }, [['bare:1']]],
   [
-    'a name before ETCDCTL_ENDPOINTS',
+    '--context overrides TSCTL_CONTEXT',
+    ['--context=bare'],
+    { TSCTL_CONTEXT: 'prod' },
+    [['bare:1']],
+  ],
+  [
+    'an empty TSCTL_CONTEXT is ignored',
+    [],
+    { TSCTL_CONTEXT: '' },
+    [['dev:1'], user('ann', 'of-ann')],
+  ],
+  // Explicit endpoints disable the context entirely.
+  ['--endpoints', ['--endpoints=x:1'], {}, [['x:1']]],
+  ['--endpoints overrides a named context', ['--endpoints=x:1', '--context=prod'], {}, [['x:1']]],
+  ['ETCDCTL_ENDPOINTS', [], { ETCDCTL_ENDPOINTS: 'x:1' }, [['x:1']]],
+  // An explicitly named context takes precedence over variables, and variables over the current
+  // context.
+  [
+    'a named context overrides ETCDCTL_ENDPOINTS',
     ['--context=bare'],
     { ETCDCTL_ENDPOINTS: 'x:1' },
     [['bare:1']],
   ],
   [
-    'ETCDCTL_USER beside a name',
+    'a named context overrides ETCDCTL_USER',
     ['--context=prod'],
     { ETCDCTL_USER: 'u:p' },
     [['https://prod:1', 'https://prod:2'], user('root', 'of-root')],
   ],
   [
-    'ETCDCTL_USER where the name has none',
+    'ETCDCTL_USER applies if the named context has no user',
     ['--context=bare'],
     { ETCDCTL_USER: 'u:p' },
     [['bare:1'], user('u', 'p')],
   ],
-  ['ETCDCTL_USER beside the chosen one', [], { ETCDCTL_USER: 'u:p' }, [['dev:1'], user('u', 'p')]],
-  // Credentials stay where they belong.
   [
-    'a user of ETCDCTL_ENDPOINTS',
+    'ETCDCTL_USER overrides the current context',
+    [],
+    { ETCDCTL_USER: 'u:p' },
+    [['dev:1'], user('u', 'p')],
+  ],
+  // Credentials are used only for the cluster and the user that they were given for.
+  [
+    'a user set for ETCDCTL_ENDPOINTS is not sent to a named context',
     ['--context=bare'],
     { ETCDCTL_ENDPOINTS: 'x:1', ETCDCTL_USER: 'u:p' },
     [['bare:1']],
@@ -96,46 +112,46 @@ const cases: [string, string[], Record<string, string>, Expected][] = [
   ['a token', ['--context=token'], { ETCDCTL_USER: 'u:p' }, [['token:1'], undefined, 't']],
 ]
 
-test.each(cases)('%s', async (_what, words, env, [endpoints, asUser, token]) => {
-  const around = {
-    env,
-    stdin: 'typed\n',
-    connection: () => ({ rangeRaw: async () => Buffer.of() }),
-  }
-  const { code, dialled: all } = await contexts.run(['get', 'k', ...words], around)
-  expect(code).toBe(0)
-  expect(all[0]).toMatchObject({ endpoints })
-  expect(all[0]?.user).toEqual(asUser)
-  expect(all[0]?.token).toBe(token)
-})
+test.each(cases)(
+  'resolves endpoints and credentials: %s',
+  async (_what, args, env, [endpoints, expectedUser, token]) => {
+    const runOptions = {
+      env,
+      stdin: 'typed\n',
+      connection: () => ({ rangeRaw: async () => Buffer.of() }),
+    }
+    const { code, dialled: all } = await contexts.run(['get', 'k', ...args], runOptions)
+    expect(code).toBe(0)
+    expect(all[0]).toMatchObject({ endpoints })
+    expect(all[0]?.user).toEqual(expectedUser)
+    expect(all[0]?.token).toBe(token)
+  },
+)
 
-describe('under the name etcdctl', () => {
-  test('the chosen one does not count, a named one does', async () => {
-    expect(await dialled(contexts, [], {}, 'etcdctl')).toMatchObject({
+describe('when invoked as etcdctl', () => {
+  test('ignores the current context but uses an explicitly named one', async () => {
+    expect(await connectOptionsFor(contexts, [], {}, 'etcdctl')).toMatchObject({
       endpoints: ['127.0.0.1:2379'],
     })
-    const named = await dialled(contexts, ['--context=bare'], {}, 'etcdctl')
+    const named = await connectOptionsFor(contexts, ['--context=bare'], {}, 'etcdctl')
     expect(named).toMatchObject({ endpoints: ['bare:1'] })
   })
 })
 
-test('files stand beside the file of contexts', async () => {
-  const { tls } = await dialled(contexts, ['--context=prod'])
+test('resolves relative paths against the directory of the contexts file', async () => {
+  const { tls } = await connectOptionsFor(contexts, ['--context=prod'])
   expect(tls?.cacert).toBe(`${contexts.folder}/tsctl/ca.crt`)
 })
 
-test(
-  'a name that is not there is an error that lists the others, and nothing is ' + 'dialled',
-  async () => {
-    const error = `Error: no context prdo in ${contexts.file}; it has dev, prod, bare, token`
-    expect(await dialled(contexts, ['--context=prdo'])).toEqual({ error })
-    expect(await dialled(contexts, ['--context='])).toEqual({
-      error: 'Error: --context needs the name of a context',
-    })
-  },
-)
+test('rejects an unknown context without connecting, and lists the existing ones', async () => {
+  const error = `Error: no context prdo in ${contexts.file}; it has dev, prod, bare, token`
+  expect(await connectOptionsFor(contexts, ['--context=prdo'])).toEqual({ error })
+  expect(await connectOptionsFor(contexts, ['--context='])).toEqual({
+    error: 'Error: --context needs the name of a context',
+  })
+})
 
-test('show --effective says where each value comes from', async () => {
+test('show --effective prints the origin of each value', async () => {
   const env = { ETCDCTL_HEX: 'true' }
   const { stdout } = await contexts.run(['context', 'show', '--effective', '--debug'], { env })
   const lines = stdout.toString().split('\n')
@@ -147,7 +163,7 @@ test('show --effective says where each value comes from', async () => {
   expect(lines).toContain('dial-timeout: 2s (default)')
 })
 
-test('--debug names the context and tells no secret', async () => {
+test('--debug names the context and masks secrets', async () => {
   const { stderr } = await contexts.run(['get', 'k', '--debug'], {
     connection: () => ({ rangeRaw: async () => Buffer.of() }),
   })
@@ -156,7 +172,7 @@ test('--debug names the context and tells no secret', async () => {
   expect(stderr).not.toContain('of-ann')
 })
 
-test('without a home directory there are no contexts, and no harm', async () => {
+test('runs without contexts if there is no home directory', async () => {
   const connection = () => ({ rangeRaw: async () => Buffer.of() })
   expect((await run(['get', 'k'], { connection, env: {} })).code).toBe(0)
   const named = await run(['get', 'k', '--context=a'], { env: {} })
@@ -167,10 +183,10 @@ test('without a home directory there are no contexts, and no harm', async () => 
   expect(set.stderr).toBe('Error: cannot save contexts: neither HOME nor XDG_CONFIG_HOME is set\n')
 })
 
-const options = (words: readonly string[], env: Record<string, string> = {}): GlobalOptions =>
-  resolveSettings({ parsed: parseCommandLine(words, globalFlags), env }).options
+const options = (args: readonly string[], env: Record<string, string> = {}): GlobalOptions =>
+  resolveSettings({ parsed: parseCommandLine(args, globalFlags), env }).options
 
-test('without words and variables everything has etcdctl’s default', () => {
+test('uses etcdctl’s defaults if no flags or variables are set', () => {
   expect(options([])).toEqual({
     endpoints: ['127.0.0.1:2379'],
     writeOut: 'simple',
@@ -202,7 +218,7 @@ test('without words and variables everything has etcdctl’s default', () => {
   })
 })
 
-/** A value of each kind that is not a default, and what it is read as. */
+/** A non-default value of each flag type, and the result of parsing it. */
 const samples: Readonly<Record<string, readonly [string, unknown]>> = {
   strings: ['a,"b,c"', ['a', 'b,c']],
   duration: ['1m1s', 61_000],
@@ -211,7 +227,7 @@ const samples: Readonly<Record<string, readonly [string, unknown]>> = {
 }
 
 test.each(globalFlags.map((flag) => [flag.name, flag] as const))(
-  '--%s can be given by its variable, and the flag beats it',
+  '--%s can be set by its variable, and the flag takes precedence',
   (name, flag) => {
     const choices: Record<string, string> = { 'table-style': 'unicode', color: 'never' }
     const choice = choices[name]
@@ -222,52 +238,49 @@ test.each(globalFlags.map((flag) => [flag.name, flag] as const))(
         : (samples[flag.placeholder ?? ''] ?? ['', ''])
     expect(options([], { [envVariableName(name)]: text })[flag.key]).toEqual(value)
     expect(options([], { [envVariableName(name)]: '' })[flag.key]).toEqual(flag.default)
-    const words = [`--${name}=${flag.defaultText}`]
-    const given = options(words, { [envVariableName(name)]: text })[flag.key]
-    expect(given).toEqual(flag.defaultText === '' ? (flag.default ?? '') : flag.default)
+    const args = [`--${name}=${flag.defaultText}`]
+    const flagValue = options(args, { [envVariableName(name)]: text })[flag.key]
+    expect(flagValue).toEqual(flag.defaultText === '' ? (flag.default ?? '') : flag.default)
   },
 )
 
-test('a time limit that was given is told from the default', () => {
+test('distinguishes an explicit command timeout from the default', () => {
   expect(options(['--command-timeout=5s']).isCommandTimeoutSet).toBe(true)
   expect(options([], { ETCDCTL_COMMAND_TIMEOUT: '5s' }).isCommandTimeoutSet).toBe(true)
   expect(options([], { ETCDCTL_COMMAND_TIMEOUT: '' }).isCommandTimeoutSet).toBe(false)
 })
 
-describe('through a command', () => {
-  const answer = Buffer.from(RangeResponse.encode(RangeResponse.fromPartial({})).finish())
-  const connection = () => ({ rangeRaw: async () => answer })
+describe('when running a command', () => {
+  const emptyResponse = Buffer.from(RangeResponse.encode(RangeResponse.fromPartial({})).finish())
+  const connection = () => ({ rangeRaw: async () => emptyResponse })
 
-  test(
-    'a variable that cannot be read is an error that names it, before anything is ' + 'dialled',
-    async () => {
-      const got = await run(['get', 'k'], { connection, env: { ETCDCTL_DIAL_TIMEOUT: 'soon' } })
-      expect(got).toMatchObject({
-        code: 1,
-        stderr:
-          'Error: invalid value "soon" of environment variable ETCDCTL_DIAL_TIMEOUT: ' +
-          'time: invalid duration "soon"\n',
-        dialled: [],
-      })
-    },
-  )
+  test('rejects an invalid variable by name before connecting', async () => {
+    const got = await run(['get', 'k'], { connection, env: { ETCDCTL_DIAL_TIMEOUT: 'soon' } })
+    expect(got).toMatchObject({
+      code: 1,
+      stderr:
+        'Error: invalid value "soon" of environment variable ETCDCTL_DIAL_TIMEOUT: ' +
+        'time: invalid duration "soon"\n',
+      dialled: [],
+    })
+  })
 
-  test('commands without a connection do not look at variables', async () => {
+  test('commands that do not connect ignore the variables', async () => {
     const env = { ETCDCTL_DIAL_TIMEOUT: 'soon', ETCDCTL_WRITE_OUT: 'nope' }
     expect(await run(['version'], { env })).toMatchObject({ code: 0, stderr: '' })
   })
 
-  test('variables that are nobody’s are let be', async () => {
+  test('ignores unknown ETCDCTL_ variables', async () => {
     const env = { ETCDCTL_API: '3', ETCDCTL_FOO: '1', ETCDCTL_ENDPOINTS: 'a:1, b:2' }
     const got = await run(['get', 'k'], { connection, env })
     expect(got).toMatchObject({ code: 0, stderr: '' })
     expect(got.dialled[0]?.endpoints).toEqual(['a:1', ' b:2'])
   })
 
-  test('--debug tells every setting, but no secret', async () => {
-    const words = ['get', 'k', '--debug', '--user=me:pw', '--hex', '--endpoints=a,b']
+  test('--debug prints every setting and masks secrets', async () => {
+    const args = ['get', 'k', '--debug', '--user=me:pw', '--hex', '--endpoints=a,b']
     const env = { ETCDCTL_API: '3', ETCDCTL_FOO: '1', ETCDCTL_HEX: 'false', ETCDCTL_PASSWORD: 'pw' }
-    const { stderr } = await run(words, { connection, env })
+    const { stderr } = await run(args, { connection, env })
     const lines = stderr.split('\n')
     expect(lines.filter((line) => line.includes('='))).toHaveLength(globalFlags.length)
     expect(lines).toContain('ETCDCTL_ENDPOINTS=[a,b]')

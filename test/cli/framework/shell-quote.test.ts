@@ -1,4 +1,5 @@
-// Quoting of arguments in the commands that tsctl prints and that its UIs show.
+// These tests check how arguments are quoted in the commands that tsctl prints and that its UIs
+// show.
 import { expect, test } from 'vitest'
 import { shellQuote } from '../../../src/cli/framework/shell-quote.js'
 
@@ -7,6 +8,6 @@ test.each([
   ['', "''", '""'],
   ['=ls', "'=ls'", '"=ls"'],
   ["it's $HOME", "'it'\\''s $HOME'", '"it\'s $HOME"'],
-])('%j', (argument, posix, windows) => {
+])('quotes %j for POSIX shells and for Windows', (argument, posix, windows) => {
   expect([shellQuote(argument), shellQuote(argument, 'windows')]).toEqual([posix, windows])
 })

@@ -1,5 +1,6 @@
-// A command that tsctl prints reaches the cluster that it is about, with the same user and the same
-// TLS, in a shell where other variables are set and another context counts.
+// These tests check that a command that tsctl prints for the user to paste reaches the intended
+// cluster with the same user and TLS settings, even in a shell with other variables and another
+// current context.
 import { execFileSync } from 'node:child_process'
 import { readdirSync, readFileSync } from 'node:fs'
 import path from 'node:path'
@@ -25,33 +26,40 @@ contexts:
 `)
 afterAll(() => contexts[Symbol.dispose]())
 
-async function printed(words: string[], variables: Record<string, string>, place?: OtherCluster) {
+async function printedCommandFor(
+  args: string[],
+  variables: Record<string, string>,
+  otherCluster?: OtherCluster,
+) {
   const env = { ...contexts.env, ...variables }
-  const { remainingArgs, flags } = await resolveCommand(['get', 'k', ...words], table)
+  const { remainingArgs, flags } = await resolveCommand(['get', 'k', ...args], table)
   const parsed = parseCommandLine(remainingArgs, flags)
   const context = (await loadCurrentContext({ parsed, env, program: 'tsctl' }))()
   return formatSuggestedCommand(
     ['get', 'k'],
     { settings: resolveSettings({ parsed, env }, context), env },
-    place,
+    otherCluster,
   )
 }
 
-/** As a shell would hand them to tsctl. */
-const shellWords = (line: string): string[] =>
+/** Splits `line` into the arguments that a shell would pass to tsctl. */
+const splitWithShell = (line: string): string[] =>
   execFileSync('sh', ['-c', `tsctl() { printf '%s\\0' "$@"; }; ${line}`], { encoding: 'utf8' })
     .split('\0')
     .slice(0, -1)
 
-async function dialled(words: string[], env: Record<string, string>) {
+async function connectOptionsFor(args: string[], env: Record<string, string>) {
   const connection = () => ({ rangeRaw: async () => Buffer.of() })
-  const got = await contexts.run(words, { env, connection, stdin: 'typed\n' })
+  const got = await contexts.run(args, { env, connection, stdin: 'typed\n' })
   expect(got.stderr).toBe('')
   const { endpoints, tls, user, guard }: Partial<ConnectOptions> = got.dialled[0] ?? {}
   return { endpoints, tls, user: user?.name, guard }
 }
 
-/** Flags, variables, and how the line begins. */
+/**
+ * Each case has the flags, the environment variables and the connection flags expected in the
+ * printed command.
+ */
 const cases: [string[], Record<string, string>, string][] = [
   [[], {}, '--context dev'],
   [['--context=prod'], {}, '--context prod'],
@@ -73,52 +81,55 @@ const cases: [string[], Record<string, string>, string][] = [
   ],
 ]
 
-test.each(cases)('%j with %j: %s', async (words, env, cluster) => {
-  const line = await printed(words, env)
+test.each(cases)('%j with %j prints %s', async (args, env, cluster) => {
+  const line = await printedCommandFor(args, env)
   expect(line).toBe(`tsctl ${cluster} get k`)
-  const meant = await dialled(['get', 'k', ...words], env)
-  const got = await dialled(shellWords(line), { TSCTL_CONTEXT: 'other' })
-  // A relative name of a file is a whole one by then.
-  const isNamed = words.includes('--cert=c.pem')
-  expect(got).toEqual(isNamed ? { ...meant, tls: got.tls } : meant)
+  const expected = await connectOptionsFor(['get', 'k', ...args], env)
+  const got = await connectOptionsFor(splitWithShell(line), { TSCTL_CONTEXT: 'other' })
+  // The printed command has absolute paths in place of the relative ones.
+  const hasRelativePaths = args.includes('--cert=c.pem')
+  expect(got).toEqual(hasRelativePaths ? { ...expected, tls: got.tls } : expected)
 })
 
-test('another cluster that a command works with has its own line', async () => {
+test('a command for a second cluster has the connection flags of that cluster', async () => {
   const flags = ['--context=prod', '--user=bob:secret']
-  expect(await printed(flags, {}, { context: 'dev' })).toBe('tsctl --context dev get k')
-  const place = { endpoints: ['https://y:1', 'https://y:2'] }
+  expect(await printedCommandFor(flags, {}, { context: 'dev' })).toBe('tsctl --context dev get k')
+  const otherCluster = { endpoints: ['https://y:1', 'https://y:2'] }
   const env = { ETCDCTL_CACERT: '/ca.crt' }
-  expect(await printed(flags, env, place)).toBe(
+  expect(await printedCommandFor(flags, env, otherCluster)).toBe(
     'tsctl --endpoints https://y:1,https://y:2 --cacert /ca.crt --user bob get k',
   )
 })
 
-/** Names of commands, with nothing that would act on a cluster when it is pasted as it stands. */
-const named = [
+/**
+ * Commands that the source may mention literally, because they do not act on a cluster when pasted
+ * unchanged.
+ */
+const allowedCommands = [
   ...['tsctl del', 'tsctl doctor', 'tsctl export', 'tsctl export --to-dir', 'tsctl put'],
   ...['tsctl help context', 'tsctl put KEY < FILE', 'tsctl run -- ', 'tsctl ui'],
 ]
 
-test('no text of the source holds a command that names no cluster', () => {
+test('no string in the source suggests a command without connection flags', () => {
   const source = path.join(import.meta.dirname, '../../../src')
   const files = readdirSync(source, { recursive: true, encoding: 'utf8' })
     .filter((name) => /\.tsx?$/.test(name) && !/^(command-line\/manual|page)\//.test(name))
     .map((name) => [name, readFileSync(path.join(source, name), 'utf8')] as const)
-  const found = files.flatMap(([name, text]) =>
+  const violations = files.flatMap(([name, text]) =>
     text
       .split('\n')
       .filter((line) => !/^\s*(\/\/|\/?\*)/.test(line))
       .flatMap((line) => [...line.matchAll(/\\?`(tsctl (?!version:)[^`\\]*)/g)])
-      .filter(([, command = '']) => !named.includes(command))
+      .filter(([, command = '']) => !allowedCommands.includes(command))
       .map(([, command]) => `${name}: ${command}`),
   )
-  expect(found).toEqual([])
+  expect(violations).toEqual([])
 })
 
-test('any text is one word', () => {
+test('quotes any string as a single shell argument', () => {
   const texts = ['plain/file-1.db', '', 'a b', "it's", '$HOME', '`x`', 'a\nb', '"', '*', '~', '\\']
   const script = `printf '%s\\0' ${texts.map(quoteForLocalShell).join(' ')}`
-  const seen = execFileSync('sh', ['-c', script], { encoding: 'utf8' }).split('\0')
-  expect(seen).toEqual([...texts, ''])
+  const received = execFileSync('sh', ['-c', script], { encoding: 'utf8' }).split('\0')
+  expect(received).toEqual([...texts, ''])
   expect(quoteForLocalShell('plain/file-1.db')).toBe('plain/file-1.db')
 })

@@ -1,11 +1,12 @@
-// What a person at a terminal is told where there is nothing to see, and nobody else.
+// These tests check the notices that a command prints when it has no result or is waiting. Only
+// interactive users may see them.
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { type Embedded, startEmbedded } from '../../support/embedded.js'
+import { type EmbeddedServer, startEmbedded } from '../../support/embedded.js'
 import { runWithFastPath } from '../fast-path/run.js'
 import { liveRun } from './live-run.js'
 import { run } from './run.js'
 
-let server: Embedded
+let server: EmbeddedServer
 let env: Record<string, string>
 beforeAll(async () => {
   server = await startEmbedded({ storage: 'memory' })
@@ -13,49 +14,49 @@ beforeAll(async () => {
 })
 afterAll(() => server[Symbol.asyncDispose]())
 
-test('a get that finds nothing says so to a person alone', async () => {
+test('get reports an empty result only to an interactive user', async () => {
   const terminal = { columns: 80 }
-  const get = (words: string[], around: object) =>
-    run(['get', ...words], { env, connection: 'real', ...around })
+  const get = (args: string[], options: object) =>
+    run(['get', ...args], { env, connection: 'real', ...options })
   const [one, range] = ['there is no key "none"\n', 'no keys in the range from "none/"\n']
   expect(await get(['none'], { terminal })).toMatchObject({ code: 0, stderr: one })
   expect((await get(['none/', '--prefix'], { terminal })).stderr).toBe(range)
   expect((await get(['none'], {})).stderr).toBe('')
   expect((await get(['none'], { terminal, program: 'etcdctl' })).stderr).toBe('')
   expect((await get(['none', '-w', 'json'], { terminal })).stderr).toBe('')
-  // Without the tool nobody could say it.
+  // Only the full CLI can print the notice, so the fast path falls back.
   expect((await runWithFastPath(['get', 'none'], { env })).usedFullCli).toBe(false)
   expect((await runWithFastPath(['get', 'none'], { env, isInteractive: true })).usedFullCli).toBe(
     true,
   )
 })
 
-test('watch, lock and elect say that they wait', async () => {
+test('watch, lock and elect report that they are waiting', async () => {
   const isTerminal = { isTerminal: true }
   const watching = liveRun(['watch', 'w', '--time', '--count', '1'], env, isTerminal)
-  await watching.shows(/^waiting for changes; press Ctrl-C to cancel\n$/)
+  await watching.waitForOutput(/^waiting for changes; press Ctrl-C to cancel\n$/)
   await run(['put', 'w', '1'], { env, connection: 'real' })
   expect(await watching.code).toBe(0)
   expect(watching.stdout()).toMatch(/^\d{4}-\d\d-\d\d \d\d:\d\d:\d\d PUT\nw\n1\n$/)
-  for (const words of [
+  for (const args of [
     ['lock', 'l'],
     ['elect', 'e', 'me'],
   ]) {
-    const first = liveRun(words, env)
-    await first.shows(/\//)
-    const second = liveRun(words, env, isTerminal)
-    await second.shows(/waiting.*; press Ctrl-C to cancel\n/)
+    const first = liveRun(args, env)
+    await first.waitForOutput(/\//)
+    const second = liveRun(args, env, isTerminal)
+    await second.waitForOutput(/waiting.*; press Ctrl-C to cancel\n/)
     first.interrupt()
-    await second.shows(/\//)
+    await second.waitForOutput(/\//)
     second.interrupt()
     await Promise.all([first.code, second.code])
   }
 })
 
-test('times of a watch are in the formats of rows, and in no message of etcd', async () => {
-  const words = ['watch', 'w', '--rev=1', '--count=1', '--time', '-w']
-  const { stdout } = await run([...words, 'jsonl'], { env, connection: 'real' })
+test('watch --time works in row formats and is rejected in formats that print etcd messages', async () => {
+  const args = ['watch', 'w', '--rev=1', '--count=1', '--time', '-w']
+  const { stdout } = await run([...args, 'jsonl'], { env, connection: 'real' })
   expect(JSON.parse(`${stdout}`)).toMatchObject({ event: 'PUT', time: expect.stringMatching(/Z$/) })
-  const refused = await run([...words, 'json'], { env, connection: 'real' })
-  expect([refused.code, refused.stderr]).toEqual([128, expect.stringContaining('-w jsonl has')])
+  const rejected = await run([...args, 'json'], { env, connection: 'real' })
+  expect([rejected.code, rejected.stderr]).toEqual([128, expect.stringContaining('-w jsonl has')])
 })

@@ -1,4 +1,5 @@
-// cli-table3 and the streaming drawer give the same bytes, so a table looks the same at any size.
+// These tests check that cli-table3 and the streaming table renderer produce the same bytes, so
+// that a table looks the same at any size.
 import CliTable3 from 'cli-table3'
 import fc from 'fast-check'
 import { expect, test, vi } from 'vitest'
@@ -19,13 +20,16 @@ test.each([
   ['ascii', true],
   ['unicode', false],
   ['unicode', true],
-] as const)('both drawers give the same bytes: %s, colour %s', async (tableStyle, isColored) => {
-  const look = { tableStyle, paint: await loadPaint(isColored) }
-  const property = fc.property(box, (one) => {
-    expect([...drawStreaming(one, look)].join('')).toBe(drawWithLibrary(one, look))
-  })
-  fc.assert(property, { examples: [[{ titles, rows: [], isLeftAligned: [true, false, false] }]] })
-})
+] as const)(
+  'both renderers produce the same bytes: %s, color %s',
+  async (tableStyle, isColored) => {
+    const look = { tableStyle, paint: await loadPaint(isColored) }
+    const property = fc.property(box, (one) => {
+      expect([...drawStreaming(one, look)].join('')).toBe(drawWithLibrary(one, look))
+    })
+    fc.assert(property, { examples: [[{ titles, rows: [], isLeftAligned: [true, false, false] }]] })
+  },
+)
 
 test.each([
   [50, 1],

@@ -1,22 +1,22 @@
-// Colours: on a terminal, off with NO_COLOR, with --color never and for etcdctl, and never the only
-// sign.
+// These tests check that output is colored on a terminal, but not with NO_COLOR, with --color never
+// or when invoked as etcdctl. Color is never the only carrier of information.
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { type Embedded, startEmbedded } from '../../support/embedded.js'
+import { type EmbeddedServer, startEmbedded } from '../../support/embedded.js'
 import { run } from '../framework/run.js'
 
-let server: Embedded
+let server: EmbeddedServer
 beforeAll(async () => {
   server = await startEmbedded({ storage: 'memory' })
-  await shown(['put', '/app/db/host', '1'])
-  await shown(['put', '/app/mode', 'live'])
-  await shown(['put', '/app/mode', 'test'])
+  await terminalOutput(['put', '/app/db/host', '1'])
+  await terminalOutput(['put', '/app/mode', 'live'])
+  await terminalOutput(['put', '/app/mode', 'test'])
 })
 afterAll(() => server[Symbol.asyncDispose]())
 
-async function shown(words: string[], env = {}, program: 'tsctl' | 'etcdctl' = 'tsctl') {
-  const around = { ETCDCTL_ENDPOINTS: server.endpoint, ...env }
+async function terminalOutput(args: string[], env = {}, program: 'tsctl' | 'etcdctl' = 'tsctl') {
+  const fullEnv = { ETCDCTL_ENDPOINTS: server.endpoint, ...env }
   const terminal = { columns: 100 }
-  const got = await run(words, { env: around, connection: 'real', terminal, program })
+  const got = await run(args, { env: fullEnv, connection: 'real', terminal, program })
   return `${got.stdout}`
 }
 
@@ -37,28 +37,34 @@ test.each<[string[], string[]]>([
   [['doctor'], ['\x1b[32mok      \x1b[39m leader']],
   [['status'], ['\x1b[32mhealthy\x1b[39m ', '\x1b[32m1 of 1 members healthy']],
   [['endpoint', 'health'], ['is \x1b[32mhealthy\x1b[39m: ']],
-])('%j', async (words, parts) => {
-  const colored = await shown(words)
+])('%j is colored unless color is disabled', async (args, parts) => {
+  const colored = await terminalOutput(args)
   for (const part of parts) expect(colored).toContain(part)
   for (const env of [{ NO_COLOR: '1' }, { ETCDCTL_COLOR: 'never' }]) {
-    expect(await shown(words, env)).not.toContain('\x1b')
+    expect(await terminalOutput(args, env)).not.toContain('\x1b')
   }
 })
 
-test('an error begins in red, for a person alone', async () => {
-  const failed = async (words: string[], more = {}, program: 'tsctl' | 'etcdctl' = 'tsctl') => {
-    const env = { ETCDCTL_ENDPOINTS: server.endpoint, TERM: 'xterm', ...more }
-    const around = { env, connection: 'real' as const, terminal: { columns: 80 }, program }
-    return (await run(['get', 'a', ...words], around)).stderr
+test('the error prefix is red only for an interactive tsctl user with color enabled', async () => {
+  const errorOutput = async (
+    args: string[],
+    extraEnv = {},
+    program: 'tsctl' | 'etcdctl' = 'tsctl',
+  ) => {
+    const env = { ETCDCTL_ENDPOINTS: server.endpoint, TERM: 'xterm', ...extraEnv }
+    const options = { env, connection: 'real' as const, terminal: { columns: 80 }, program }
+    return (await run(['get', 'a', ...args], options)).stderr
   }
   const red = '\x1b[31mError:\x1b[39m '
-  expect(await failed(['--nonsense'])).toContain(red)
-  expect(await failed(['--rev=99'])).toContain(red)
-  expect(await failed(['--rev=99', '--color=never'])).toMatch(/^Error: /m)
-  expect(await failed(['--rev=99'], { NO_COLOR: '1' })).toMatch(/^Error: /m)
-  expect(await failed(['--rev=99'], {}, 'etcdctl')).toMatch(/^Error: /m)
+  expect(await errorOutput(['--nonsense'])).toContain(red)
+  expect(await errorOutput(['--rev=99'])).toContain(red)
+  expect(await errorOutput(['--rev=99', '--color=never'])).toMatch(/^Error: /m)
+  expect(await errorOutput(['--rev=99'], { NO_COLOR: '1' })).toMatch(/^Error: /m)
+  expect(await errorOutput(['--rev=99'], {}, 'etcdctl')).toMatch(/^Error: /m)
 })
 
-test('what etcdctl prints has none', async () => {
-  expect(await shown(['endpoint', 'health'], {}, 'etcdctl')).toMatch(/^127.* is healthy: success/)
+test('output is not colored when invoked as etcdctl', async () => {
+  expect(await terminalOutput(['endpoint', 'health'], {}, 'etcdctl')).toMatch(
+    /^127.* is healthy: success/,
+  )
 })

@@ -1,4 +1,5 @@
-// --decode: what values say, as rows and as lines; and a whole cluster's objects out of a backup.
+// These tests check how --decode renders values as rows and as text, and that it decodes every
+// Kubernetes object in the snapshot of a real cluster.
 import { readFileSync } from 'node:fs'
 import path from 'node:path'
 import { describe, expect, test } from 'vitest'
@@ -13,8 +14,8 @@ const fixtures = path.join(import.meta.dirname, '../../../fixtures/kubernetes')
 
 test.each([
   ['JSON', '{"a":[1,12345678901234567890,{}]}', { a: [1, 12345678901234567890n, {}] }],
-  ['a number is a text', '80', undefined],
-  ['broken JSON is a text', '{"a":', undefined],
+  ['a number stays text', '80', undefined],
+  ['invalid JSON stays text', '{"a":', undefined],
   ['text', 'a: 1\n', undefined],
   ['bytes', '\0\xff', undefined],
   [
@@ -27,20 +28,20 @@ test.each([
     'k8s\0\n\x0b\n\x02v9\x12\x05Gizmo',
     { apiVersion: 'v9', kind: 'Gizmo' },
   ],
-])('%s', (_what, value, expected) => {
+])('decodes a value: %s', (_what, value, expected) => {
   expect(decodeValue(bytes(value))).toEqual(expected)
 })
 
-test('keys that are not printable are escaped on a terminal, with --decode alone', async () => {
+test('escapes unprintable keys only on a terminal and only with --decode', async () => {
   const kvs = [{ key: bytes('/a\x1b[2J'), value: bytes('text') }]
   const response = RangeResponse.fromPartial({ kvs })
   const message = Buffer.from(RangeResponse.encode(response).finish())
   const printed = async (settings: Partial<FormatSettings>): Promise<string[]> => {
     const all = { hex: false, tableStyle: 'ascii', color: false, isTerminal: true } as const
     const format = await loadFormat('simple', { ...all, ...settings })
-    const pieces = [...format.range({ valuesOnly: false }).add(message)]
+    const chunks = [...format.range({ valuesOnly: false }).add(message)]
     const { stdout } = format.print({ kind: 'get', response })
-    return [Buffer.concat(pieces).toString(), Buffer.from(stdout).toString()]
+    return [Buffer.concat(chunks).toString(), Buffer.from(stdout).toString()]
   }
   const raw = '/a\x1b[2J\ntext\n'
   const escaped = '"/a\\x1b[2J"\ntext\n'
@@ -52,7 +53,7 @@ test('keys that are not printable are escaped on a terminal, with --decode alone
   expect(await printed({})).toEqual([raw, raw])
 })
 
-describe('for a person', () => {
+describe('human-readable output', () => {
   test.each([
     [
       '{"a":[1,12345678901234567890],"b":{}}',
@@ -66,14 +67,14 @@ describe('for a person', () => {
       '00000000  61 62 63 00 ff 1b 5b 33  31 6d 72 65 64 2c 20 61  |abc...[31mred, a|\n' +
         '00000010  6e 64 20 6d 6f 72 65                              |nd more|\n',
     ],
-  ])('%j', (value, expected) => {
+  ])('renders %j', (value, expected) => {
     expect(renderDecodedValue(bytes(value))).toBe(expected)
   })
 })
 
 const snapshot = ['--snapshot', path.join(fixtures, 'cluster.db')]
 
-test('all objects of a cluster, out of its backup', async () => {
+test('decodes every object in the snapshot of a Kubernetes cluster', async () => {
   const recorded = readFileSync(path.join(fixtures, 'cluster.jsonl'), 'utf8').trimEnd().split('\n')
   const { stdout } = await run([
     'get',
@@ -96,7 +97,7 @@ test('all objects of a cluster, out of its backup', async () => {
   }
 })
 
-test('an object as kubectl prints it; json keeps the shape of etcdctl', async () => {
+test('prints an object as kubectl does, and leaves -w json in the etcdctl format', async () => {
   const key = '/registry/configmaps/default/hello'
   const { stdout } = await run(['get', key, '--decode', ...snapshot])
   expect(stdout.toString()).toMatch(

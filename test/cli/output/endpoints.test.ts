@@ -1,20 +1,20 @@
-// Endpoint commands answer with a list of their own making, which no single message holds: the
-// recorded JSON is read into rows and printed as JSON and fields again. What 3.7 adds to the
-// fields of 3.4 is taken out before they are compared.
+// The endpoint commands print a list that they assemble themselves, rather than a single etcd
+// message. These tests parse the recorded JSON into rows and print it again as JSON and as fields.
+// The fields that 3.7 adds to those of 3.4 are removed before comparing.
 import { expect, test } from 'vitest'
 import { loadFormat } from '../../../src/cli/output/format.js'
 import type { Result } from '../../../src/cli/output/result.js'
 import { HashKVResponse, StatusResponse } from '../../../src/protocol/etcd/gen/rpc.js'
-import { exactNumbers, messageFrom, nanoseconds, recordedCases, stdoutOf } from './recorded.js'
+import { messageFrom, nanoseconds, parseJsonExact, recordedCases, stdoutOf } from './recorded.js'
 
-function recorded(name: string): string {
+function recordedOutput(name: string): string {
   const one = recordedCases.find((candidate) => candidate.name === name)
   if (one === undefined) throw new Error(`no recorded case ${name}`)
   return stdoutOf(one).toString()
 }
 
 function resultOf(json: string): Result {
-  const all = exactNumbers(json) as Record<string, unknown>[]
+  const all = parseJsonExact(json) as Record<string, unknown>[]
   if (all.every((one) => 'endpoint' in one)) {
     const rows = all.map(({ endpoint, health, took, error = '' }) => ({
       endpoint: String(endpoint),
@@ -38,7 +38,7 @@ function resultOf(json: string): Result {
   return { kind: 'endpointHashKv', rows }
 }
 
-async function printed(result: Result, name: 'json' | 'fields'): Promise<string> {
+async function formatResult(result: Result, name: 'json' | 'fields'): Promise<string> {
   const format = await loadFormat(name, { hex: false, tableStyle: 'ascii', color: false })
   return String(format.print(result).stdout)
 }
@@ -50,31 +50,34 @@ test.each([
   'endpoint/status/json',
   'endpoint/status-three/json',
   'endpoint/hashkv/json',
-])('%s is printed again byte for byte', async (name) => {
-  expect(await printed(resultOf(recorded(name)), 'json')).toBe(recorded(name))
+])('reproduces %s byte for byte', async (name) => {
+  expect(await formatResult(resultOf(recordedOutput(name)), 'json')).toBe(recordedOutput(name))
 })
 
 const addedLines =
   /^"(StorageVersion|DBSizeInUse|DBSizeQuota|DowngradeTargetVersion|DowngradeEnabled|HashRevision)" : .*\n/gm
 
 test.each(['endpoint/status', 'endpoint/status-three', 'endpoint/hashkv'])(
-  '%s: the fields of 3.4 are among those of 3.7, in the same order',
+  '%s: the 3.7 output contains the 3.4 fields in the same order',
   async (name) => {
-    const text = await printed(resultOf(recorded(`${name}/json`)), 'fields')
-    // Since 3.7.4 the term is told once, in front.
-    const once = recorded(`${name}/fields`).replace(/("RaftIndex" .*\n)"RaftTerm" .*\n/g, '$1')
-    expect(text.replace(addedLines, '')).toBe(once)
-    expect(text).not.toBe(recorded(`${name}/fields`))
+    const text = await formatResult(resultOf(recordedOutput(`${name}/json`)), 'fields')
+    // Since 3.7.4, the Raft term is printed only once, at the beginning.
+    const expected = recordedOutput(`${name}/fields`).replace(
+      /("RaftIndex" .*\n)"RaftTerm" .*\n/g,
+      '$1',
+    )
+    expect(text.replace(addedLines, '')).toBe(expected)
+    expect(text).not.toBe(recordedOutput(`${name}/fields`))
   },
 )
 
-test('the fields of health stand as recorded, but for the time it took', async () => {
+test('the health fields match the recording, except for the duration', async () => {
   const masked = (text: string): string => text.replace(/"Took" : .*/g, '"Took" : masked')
   for (const [json, fields] of [
     ['endpoint/health-three/json', 'endpoint/health-three/fields'],
     ['endpoint/one-down/health-json', 'endpoint/one-down/health-fields'],
   ] as const) {
-    const text = await printed(resultOf(recorded(json)), 'fields')
-    expect(masked(text)).toBe(masked(recorded(fields)))
+    const text = await formatResult(resultOf(recordedOutput(json)), 'fields')
+    expect(masked(text)).toBe(masked(recordedOutput(fields)))
   }
 })

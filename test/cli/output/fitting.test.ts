@@ -1,23 +1,23 @@
-// Tables on a terminal: no line is longer than it is, and nothing of the answer is missing. Into a
-// pipe, and for etcdctl, they are as wide as they get.
+// These tests check that tables fit the width of the terminal without losing data. In a pipe, or
+// when invoked as etcdctl, tables have their full width.
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { noPaint } from '../../../src/cli/output/colors.js'
 import { newStreamingTable } from '../../../src/cli/output/streaming-table.js'
 import { textWidth, truncateText, wrapText } from '../../../src/cli/output/text-width.js'
-import { type Embedded, startEmbedded } from '../../support/embedded.js'
+import { type EmbeddedServer, startEmbedded } from '../../support/embedded.js'
 import { run } from '../framework/run.js'
 
-let server: Embedded
-const long = 'a long value with 漢字 in it '.repeat(9).trim()
+let server: EmbeddedServer
+const longValue = 'a long value with 漢字 in it '.repeat(9).trim()
 beforeAll(async () => {
   server = await startEmbedded({ storage: 'memory' })
-  await tsctl(['put', '/app/name', long])
+  await tsctl(['put', '/app/name', longValue])
   await tsctl(['put', '/app/port', '8080'])
 })
 afterAll(() => server[Symbol.asyncDispose]())
 
-const tsctl = (words: string[], around: Partial<Parameters<typeof run>[1]> = {}) =>
-  run(words, { env: { ETCDCTL_ENDPOINTS: server.endpoint }, connection: 'real', ...around })
+const tsctl = (args: string[], options: Partial<Parameters<typeof run>[1]> = {}) =>
+  run(args, { env: { ETCDCTL_ENDPOINTS: server.endpoint }, connection: 'real', ...options })
 
 const commands = [
   ['endpoint', 'status'],
@@ -34,55 +34,55 @@ const commands = [
   ['alarm', 'list'],
 ]
 
-test.each(commands)('%s %s fits', async (...words) => {
-  const piped = `${(await tsctl([...words, '-w', 'table'])).stdout}`
+test.each(commands)('%s %s fits the terminal width', async (...args) => {
+  const piped = `${(await tsctl([...args, '-w', 'table'])).stdout}`
   for (const columns of [60, 80, 120, 200]) {
-    const got = await tsctl([...words, '-w', 'table'], { terminal: { columns } })
-    const lines = plain(`${got.stdout}`).split('\n')
+    const got = await tsctl([...args, '-w', 'table'], { terminal: { columns } })
+    const lines = stripColors(`${got.stdout}`).split('\n')
     expect(lines.filter((line) => textWidth(line) > columns)).toEqual([])
     const isWide = piped.split('\n').some((line) => textWidth(line) > columns)
     expect(lines[0]?.startsWith('+')).toBe(!isWide)
   }
   const terminal = { columns: 60 }
-  const etcdctl = await tsctl([...words, '-w', 'table'], { terminal, program: 'etcdctl' })
-  if (etcdctl.code === 0) expect(plain(`${etcdctl.stdout}`).split('\n')[0]).toMatch(/^\+|^$/)
+  const etcdctl = await tsctl([...args, '-w', 'table'], { terminal, program: 'etcdctl' })
+  if (etcdctl.code === 0) expect(stripColors(`${etcdctl.stdout}`).split('\n')[0]).toMatch(/^\+|^$/)
 })
 
 // biome-ignore lint/suspicious/noControlCharactersInRegex: colours are what is sought.
-const plain = (text: string): string => text.replace(/\x1b\[\d+m/g, '')
+const stripColors = (text: string): string => text.replace(/\x1b\[\d+m/g, '')
 
-test('history uses the width that is there', async () => {
+test('history uses the available width', async () => {
   const lineOf = async (columns?: number) => {
-    const around = columns === undefined ? {} : { terminal: { columns } }
-    return `${(await tsctl(['history', '/app/name'], around)).stdout}`.trimEnd()
+    const options = columns === undefined ? {} : { terminal: { columns } }
+    return `${(await tsctl(['history', '/app/name'], options)).stdout}`.trimEnd()
   }
   expect(textWidth(await lineOf(60))).toBeGreaterThan(56)
   expect(textWidth(await lineOf(60))).toBeLessThanOrEqual(60)
   expect(textWidth(await lineOf(200))).toBeGreaterThan(196)
-  // As it always was in a pipe: 60 bytes of the value.
+  // In a pipe, the released behavior remains: 60 bytes of the value are printed.
   expect(await lineOf()).toMatch(/ {2}a long value with 漢字 in it .*…$/)
   expect((await lineOf()).length).toBeLessThan(90)
 })
 
-test('a value that has no room goes on below itself, whole', async () => {
+test('wraps a value that is too wide without truncating it', async () => {
   const { stdout } = await tsctl(['get', '/app/name', '-w', 'table'], { terminal: { columns: 60 } })
-  const value = /VALUE {2,}([\s\S]*?)\n[A-Z]/.exec(plain(`${stdout}`))?.[1] ?? ''
-  expect(value.replace(/\n {2,}/g, '').replaceAll(' ', '')).toBe(long.replaceAll(' ', ''))
+  const value = /VALUE {2,}([\s\S]*?)\n[A-Z]/.exec(stripColors(`${stdout}`))?.[1] ?? ''
+  expect(value.replace(/\n {2,}/g, '').replaceAll(' ', '')).toBe(longValue.replaceAll(' ', ''))
 })
 
-test('status on a narrow terminal says what is left out', async () => {
+test('status reports the columns that it omits on a narrow terminal', async () => {
   const { stdout, stderr } = await tsctl(['status'], { terminal: { columns: 60 } })
-  const lines = plain(`${stdout}`).split('\n')
+  const lines = stripColors(`${stdout}`).split('\n')
   expect(lines.filter((line) => textWidth(line) > 60)).toEqual([])
   expect(stderr).toMatch(/^columns hidden: ROUND TRIP.*; use -w table$/m)
 })
 
-test('a table that grows keeps its widths', () => {
+test('a streaming table keeps its initial column widths', () => {
   const columns = [
     { name: 'key', isLeftAligned: true, value: ({ key }: { key: string }) => key },
     { name: 'revision', value: ({ revision }: { revision: number }) => revision },
   ]
-  // The rows are made for these columns.
+  // The cast is safe because the rows below match these columns.
   const table = newStreamingTable(columns as never, {
     hex: false,
     appearance: { tableStyle: 'ascii', paint: noPaint },
@@ -95,7 +95,7 @@ test('a table that grows keeps its widths', () => {
   expect(table.isTruncated).toBe(true)
 })
 
-test('texts are folded and cut by the columns that they take', () => {
+test('wraps and truncates text by display width', () => {
   expect(textWidth('漢字e\u0301')).toBe(5)
   expect(wrapText('漢字漢字', 5)).toEqual(['漢字', '漢字'])
   expect(truncateText('漢字漢字', 5)).toBe('漢字…')
@@ -114,8 +114,8 @@ test('an emoji sequence takes two columns and is never split', () => {
 test.each([
   ['ascii', /^\+-+\+.*\n\| .*\n\+-.*\n\| +PUT \|/],
   ['unicode', /^┌─+┬.*\n│ .*\n├─.*\n│ +PUT │/],
-])('watch on a terminal draws its table in %s', async (style, start) => {
+])('watch on a terminal draws its table in the %s style', async (style, start) => {
   const args = ['watch', '/app/port', '--rev=1', '--count=1', '-w', 'table', '--table-style', style]
   const { stdout } = await tsctl(args, { terminal: { columns: 120 } })
-  expect(plain(`${stdout}`).replace(/PUT +/, 'PUT ')).toMatch(start)
+  expect(stripColors(`${stdout}`).replace(/PUT +/, 'PUT ')).toMatch(start)
 })

@@ -1,5 +1,6 @@
-// Every kind of result in every format, as text files to be read: fixtures/golden/output/KIND.txt.
-// UPDATE_GOLDEN=1 rewrites them; read each changed line before it is committed.
+// These tests compare every kind of result in every format with the golden files
+// fixtures/golden/output/KIND.txt. UPDATE_GOLDEN=1 rewrites the files; review each changed line
+// before committing it.
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import path from 'node:path'
@@ -22,10 +23,12 @@ function builtFormatFor(): LoadFormat {
   )
   const load = chooseLoader(chunks)
   const names = readdirSync(chunks).filter((name) => name.startsWith('format-'))
-  return names.map((name) => load(`./${name}`).formatFor).find((found) => found !== undefined)
+  return names
+    .map((name) => load(`./${name}`).formatFor)
+    .find((candidate) => candidate !== undefined)
 }
 
-async function textOf(
+async function renderFormat(
   load: LoadFormat,
   result: Result,
   name: FormatName,
@@ -47,13 +50,16 @@ async function textOf(
 const hexLines = (bytes: Buffer): string =>
   bytes.toString('hex').replace(/.{64}|.+$/g, (line) => `${line.replace(/..(?!$)/g, '$& ')}\n`)
 
-/** The forms of one result, each under a heading; --hex only where it changes something. */
-async function pageOf(load: LoadFormat, title: string, result: Result): Promise<string> {
+/**
+ * Renders one result in every format, each under a heading. The --hex variant is included only if
+ * it differs.
+ */
+async function renderAllFormats(load: LoadFormat, title: string, result: Result): Promise<string> {
   const sections: string[] = []
   for (const name of formatNames) {
-    const text = await textOf(load, result, name, false)
+    const text = await renderFormat(load, result, name, false)
     sections.push(`--- ${title}, ${name}\n${text}`)
-    const hex = await textOf(load, result, name, true)
+    const hex = await renderFormat(load, result, name, true)
     if (hex !== text) sections.push(`--- ${title}, ${name} --hex\n${hex}`)
   }
   return sections.join('')
@@ -62,24 +68,24 @@ async function pageOf(load: LoadFormat, title: string, result: Result): Promise<
 async function goldenText(load: LoadFormat, kind: string): Promise<string> {
   const pages: string[] = []
   for (const [title, result] of Object.entries(samples[kind as keyof typeof samples])) {
-    pages.push(await pageOf(load, title, result as Result))
+    pages.push(await renderAllFormats(load, title, result as Result))
   }
   return pages.join('')
 }
 
-test.each(Object.keys(samples))('%s prints what its golden file holds', async (kind) => {
+test.each(Object.keys(samples))('%s matches its golden file', async (kind) => {
   const file = new URL(`${kind}.txt`, folder)
   const text = await goldenText(loadFormat, kind)
   if (isUpdate) writeFileSync(file, text)
   expect(existsSync(file) ? readFileSync(file, 'utf8') : '').toBe(text)
 })
 
-test.each(Object.keys(samples))('%s prints the same in the build', async (kind) => {
+test.each(Object.keys(samples))('%s matches its golden file in the build', async (kind) => {
   const expected = readFileSync(new URL(`${kind}.txt`, folder), 'utf8')
   expect(await goldenText(builtFormatFor(), kind)).toBe(expected)
 })
 
-test('an unknown name is refused, and names are exact', async () => {
+test('rejects an unknown format name, and matches names exactly', async () => {
   for (const name of ['', 'JSON', 'yml', 'tables', 'Simple']) {
     const formatting = loadFormat(name, { hex: false, tableStyle: 'ascii', color: false })
     await expect(formatting).rejects.toMatchObject({

@@ -1,4 +1,5 @@
-// Durations, sizes and ids: tables of Go's and etcdctl's texts.
+// These tests check that durations, sizes and IDs are formatted exactly as Go and etcdctl format
+// them.
 import { expect, test } from 'vitest'
 import {
   hexId,
@@ -30,7 +31,7 @@ test.each([
   [3_600_000_000_000n, '1h0m0s'],
   [90_061_000_000_001n, '25h1m1.000000001s'],
   [-1_500_000n, '-1.5ms'],
-])('%d ns is %s', (ns, expected) => {
+])('formats %d ns as %s', (ns, expected) => {
   expect(formatGoDuration(ns)).toBe(expected)
 })
 
@@ -61,7 +62,7 @@ test.each([
   ['1000000000000000', '1.0 PB'],
   ['1000000000000000000', '1.0 EB'],
   ['18446744073709551615', '18 EB'],
-])('%s bytes are %s', (bytes, expected) => {
+])('formats %s bytes as %s', (bytes, expected) => {
   expect(humanSize(bytes)).toBe(expected)
 })
 
@@ -72,7 +73,7 @@ test.each([
   ['1', '3', '67%'],
   ['0', '0', '0%'],
   ['9007199254740993', '9007199254740993', '0%'],
-])('%s of %s in use leaves %s', (inUse, size, expected) => {
+])('%s of %s bytes in use leaves %s unused', (inUse, size, expected) => {
   expect(notInUsePercent(inUse, size)).toBe(expected)
 })
 
@@ -83,6 +84,6 @@ test.each([
   ['18446744073709551615', 'ffffffffffffffff', 'ffffffffffffffff', 'ffffffffffffffff'],
   ['-1', '-1', '-000000000000001', '              -1'],
   ['-9223372036854775808', '-8000000000000000', '-8000000000000000', '-8000000000000000'],
-])('id %s is %s, padded %s and %s', (id, hex, zeros, spaces) => {
+])('formats the ID %s as %s, padded as %s and %s', (id, hex, zeros, spaces) => {
   expect([hexId(id), zeroPaddedId(id), spacePaddedId(id)]).toEqual([hex, zeros, spaces])
 })

@@ -1,4 +1,5 @@
-// The walk over undecoded answers must print what the decoded ones print, and survive any bytes.
+// Range responses are printed directly from their protobuf bytes. These tests check that the output
+// equals that of the decoded message, and that arbitrary bytes are handled safely.
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { loadFormat } from '../../../src/cli/output/format.js'
@@ -34,16 +35,16 @@ const response: fc.Arbitrary<RangeResponse> = fc.record({
   count: int64,
 })
 
-const encoded = (message: RangeResponse): Buffer =>
+const encode = (message: RangeResponse): Buffer =>
   Buffer.from(RangeResponse.encode(message).finish())
 
-interface Way {
+interface FormatVariant {
   name: FormatName
   hex?: boolean
   valuesOnly?: boolean
 }
 
-const ways: readonly Way[] = [
+const variants: readonly FormatVariant[] = [
   { name: 'simple' },
   { name: 'simple', valuesOnly: true },
   { name: 'simple', hex: true },
@@ -55,12 +56,13 @@ const ways: readonly Way[] = [
   { name: 'protobuf' },
 ]
 
-const settingsOf = ({ hex = false }: Way) => ({ hex, tableStyle: 'ascii', color: false }) as const
+const settingsOf = ({ hex = false }: FormatVariant) =>
+  ({ hex, tableStyle: 'ascii', color: false }) as const
 
-async function pieces(message: Buffer, way: Way): Promise<Buffer[]> {
-  const { name, valuesOnly = false } = way
-  const format = await loadFormat(name, settingsOf(way))
-  // A piece is only good until the next one, so each is copied at once.
+async function printRaw(message: Buffer, variant: FormatVariant): Promise<Buffer[]> {
+  const { name, valuesOnly = false } = variant
+  const format = await loadFormat(name, settingsOf(variant))
+  // A chunk is valid only until the next one is produced, so each is copied immediately.
   const printer = format.range({ valuesOnly })
   const printed: Buffer[] = []
   for (const one of printer.add(message)) printed.push(Buffer.from(one))
@@ -68,27 +70,29 @@ async function pieces(message: Buffer, way: Way): Promise<Buffer[]> {
   return printed
 }
 
-async function decoded(message: Buffer, way: Way): Promise<Buffer> {
-  const { name, valuesOnly = false } = way
-  const format = await loadFormat(name, settingsOf(way))
+async function printDecoded(message: Buffer, variant: FormatVariant): Promise<Buffer> {
+  const { name, valuesOnly = false } = variant
+  const format = await loadFormat(name, settingsOf(variant))
   const result = { kind: 'get', response: RangeResponse.decode(message), valuesOnly } as const
   return Buffer.from(format.print(result).stdout)
 }
 
-describe.each(ways)('in $name (hex $hex, valuesOnly $valuesOnly)', (way) => {
-  test('bytes print like the message decoded from them', async () => {
+describe.each(variants)('format $name (hex $hex, valuesOnly $valuesOnly)', (variant) => {
+  test('prints encoded bytes the same as the decoded message', async () => {
     const property = fc.asyncProperty(response, async (message) => {
-      const bytes = encoded(message)
-      expect(Buffer.concat(await pieces(bytes, way)).equals(await decoded(bytes, way))).toBe(true)
+      const bytes = encode(message)
+      expect(
+        Buffer.concat(await printRaw(bytes, variant)).equals(await printDecoded(bytes, variant)),
+      ).toBe(true)
     })
     await fc.assert(property, { numRuns: 300 })
   })
 
-  test('a range in several messages prints like the same range in one', async () => {
+  test('prints a range that is split across messages the same as a single message', async () => {
     const property = fc.asyncProperty(response, fc.array(fc.nat(12)), async (message, cuts) => {
       const { header, more, count, kvs } = message
-      const { range } = await loadFormat(way.name, settingsOf(way))
-      const printer = range({ valuesOnly: way.valuesOnly === true })
+      const { range } = await loadFormat(variant.name, settingsOf(variant))
+      const printer = range({ valuesOnly: variant.valuesOnly === true })
       const parts = [0, ...cuts.sort((a, b) => a - b), kvs.length].map((from, at, all) => ({
         header: undefined,
         more: false,
@@ -98,16 +102,16 @@ describe.each(ways)('in $name (hex $hex, valuesOnly $valuesOnly)', (way) => {
       const rest = { header: undefined, kvs: [], more, count }
       const printed: Buffer[] = []
       for (const part of [{ header, kvs: [], more: false, count: '0' }, ...parts, rest]) {
-        for (const one of printer.add(encoded(part))) printed.push(Buffer.from(one))
+        for (const one of printer.add(encode(part))) printed.push(Buffer.from(one))
       }
       for (const one of printer.end()) printed.push(Buffer.from(one))
-      const whole = await decoded(encoded(message), way)
+      const whole = await printDecoded(encode(message), variant)
       expect(Buffer.concat(printed).toString('hex')).toBe(whole.toString('hex'))
     })
     await fc.assert(property, { numRuns: 100 })
   })
 
-  test('answers larger than a piece are cut between pairs and lose nothing', async () => {
+  test('splits a response larger than one chunk between key-values without losing data', async () => {
     const sizes = [0, 1, 127, 128, 300_000, 5, 262_144, 262_143, 1_000_000, 0, 7, 90_000, 90_001]
     const kvs = sizes.map((size, index) => ({
       key: Buffer.from(`k${index}`),
@@ -117,13 +121,13 @@ describe.each(ways)('in $name (hex $hex, valuesOnly $valuesOnly)', (way) => {
       value: Buffer.alloc(size, index),
       lease: '0',
     }))
-    const bytes = encoded({ header: undefined, kvs, more: false, count: String(kvs.length) })
-    const got = await pieces(bytes, way)
-    expect(Buffer.concat(got).equals(await decoded(bytes, way))).toBe(true)
+    const bytes = encode({ header: undefined, kvs, more: false, count: String(kvs.length) })
+    const got = await printRaw(bytes, variant)
+    expect(Buffer.concat(got).equals(await printDecoded(bytes, variant))).toBe(true)
   })
 })
 
-/** Fields in any order, unknown ones among them, the same one twice. */
+/** Generates fields in any order, including unknown and repeated ones. */
 const field = fc.oneof(
   data.map((bytes) => Buffer.concat([Buffer.of(0x0a, bytes.length), bytes])),
   data.map((bytes) => Buffer.concat([Buffer.of(0x2a, bytes.length), bytes])),
@@ -135,27 +139,31 @@ function hexBytes(hex: string): Buffer {
   return Buffer.from(hex, 'hex')
 }
 
-const pair = fc
+const encodedKeyValue = fc
   .array(field, { maxLength: 6 })
   .map((fields) => Buffer.concat(fields))
   .filter((body) => body.length < 128)
   .map((body) => Buffer.concat([Buffer.of(0x12, body.length), body]))
 
 const message = fc
-  .array(fc.oneof(pair, fc.constantFrom('1801', '2005', '0a021803', '7a0161').map(hexBytes)))
+  .array(
+    fc.oneof(encodedKeyValue, fc.constantFrom('1801', '2005', '0a021803', '7a0161').map(hexBytes)),
+  )
   .map((parts) => Buffer.concat(parts))
 
-test.each(ways.filter(({ name }) => name !== 'protobuf'))(
-  'fields out of order, repeated and unknown print like the message decoded ($name $hex $valuesOnly)',
-  async (way) => {
+test.each(variants.filter(({ name }) => name !== 'protobuf'))(
+  'prints reordered, repeated and unknown fields like the decoded message ($name $hex $valuesOnly)',
+  async (variant) => {
     const property = fc.asyncProperty(message, async (bytes) => {
-      expect(Buffer.concat(await pieces(bytes, way)).equals(await decoded(bytes, way))).toBe(true)
+      expect(
+        Buffer.concat(await printRaw(bytes, variant)).equals(await printDecoded(bytes, variant)),
+      ).toBe(true)
     })
     await fc.assert(property, { numRuns: 300 })
   },
 )
 
-test('a message cut anywhere is reported or ends between fields', async () => {
+test('rejects a truncated message unless it ends on a field boundary', async () => {
   const kv = { key: Buffer.from('key'), value: Buffer.from('value') }
   const numbers = { create_revision: '300', mod_revision: '301', version: '1', lease: '7' }
   const header = { cluster_id: '1', member_id: '2', revision: '3', raft_term: '4' }
@@ -163,32 +171,32 @@ test('a message cut anywhere is reported or ends between fields', async () => {
     { ...kv, ...numbers },
     { ...kv, ...numbers },
   ]
-  const whole = encoded({ header, kvs, more: true, count: '2' })
+  const whole = encode({ header, kvs, more: true, count: '2' })
   const boundaries = new Set<number>()
   for (let at = 0; at <= whole.length; at++) {
     try {
-      await pieces(whole.subarray(0, at), { name: 'simple' })
+      await printRaw(whole.subarray(0, at), { name: 'simple' })
       boundaries.add(at)
     } catch (error) {
       expect(error).toBeInstanceOf(RangeError)
     }
   }
-  const pairSize = 2 + (whole[11] ?? 0)
+  const kvSize = 2 + (whole[11] ?? 0)
   expect([...boundaries]).toEqual([
     0,
     10,
-    10 + pairSize,
-    10 + 2 * pairSize,
-    12 + 2 * pairSize,
-    14 + 2 * pairSize,
+    10 + kvSize,
+    10 + 2 * kvSize,
+    12 + 2 * kvSize,
+    14 + 2 * kvSize,
   ])
 })
 
-test('random bytes are printed or reported, never waited for', async () => {
+test('prints or rejects random bytes without hanging', async () => {
   const property = fc.asyncProperty(fc.uint8Array({ maxLength: 60 }), async (bytes) => {
-    for (const way of ways) {
+    for (const variant of variants) {
       try {
-        await pieces(Buffer.from(bytes), way)
+        await printRaw(Buffer.from(bytes), variant)
       } catch (error) {
         expect(error).toBeInstanceOf(Error)
       }
@@ -197,20 +205,20 @@ test('random bytes are printed or reported, never waited for', async () => {
   await fc.assert(property, { numRuns: 500 })
 })
 
-test.each(['table', 'csv', 'jsonl'])('%s has the rows of all messages', async (name) => {
+test.each(['table', 'csv', 'jsonl'])('%s prints the rows of all messages', async (name) => {
   const settings = { hex: false, tableStyle: 'ascii', color: false } as const
   const kv = { create_revision: '2', mod_revision: '3', version: '1', lease: '0' }
   const kvs = ['a', 'b', 'c'].map((text) => {
     return { ...kv, key: Buffer.from(text), value: Buffer.from(text.repeat(9)) }
   })
-  const answer = { header: undefined, kvs, more: false, count: '3' }
+  const rangeResponse = { header: undefined, kvs, more: false, count: '3' }
   const { print } = await loadFormat(name, settings)
-  const whole = String(print({ kind: 'get', response: answer }).stdout)
+  const whole = String(print({ kind: 'get', response: rangeResponse }).stdout)
   const printer = (await loadFormat(name, settings)).range({ valuesOnly: false })
   let text = ''
   for (const one of kvs) {
-    for (const piece of printer.add(encoded({ ...answer, kvs: [one] }))) text += String(piece)
+    for (const chunk of printer.add(encode({ ...rangeResponse, kvs: [one] }))) text += String(chunk)
   }
-  for (const piece of printer.end()) text += String(piece)
+  for (const chunk of printer.end()) text += String(chunk)
   expect(text).toBe(whole)
 })

@@ -1,15 +1,16 @@
-// recorded.ts: the transcripts of a real etcdctl, and the results that must have been behind them.
+// This helper loads the recorded transcripts of a real etcdctl and reconstructs the results that it
+// printed.
 //
-// A recorded protobuf answer is the message itself. A recorded JSON answer holds the same facts
-// under the same names, so the message can be made from it as well: integers are kept as digits,
-// bytes are base64, and what is missing has its zero value.
+// Recorded protobuf output is the response message itself. Recorded JSON output has the same data
+// under the same names, so the message can be rebuilt from it too: integers are kept as decimal
+// strings, bytes are base64, and missing fields have their zero value.
 import { readdirSync, readFileSync } from 'node:fs'
 import type { Result } from '../../../src/cli/output/result.js'
 import { Permission } from '../../../src/protocol/etcd/gen/auth.js'
 import { Event, KeyValue } from '../../../src/protocol/etcd/gen/kv.js'
 import * as rpc from '../../../src/protocol/etcd/gen/rpc.js'
 
-export interface Case {
+export interface RecordedCase {
   file: string
   name: string
   family?: string
@@ -25,41 +26,41 @@ export interface Case {
 
 const folder = new URL('../../../fixtures/golden/etcdctl-3.4/', import.meta.url)
 
-/** Every case that has an expectation, in the order of the files. */
-export const recordedCases: readonly Case[] = readdirSync(folder)
+/** All recorded cases that have an expected output, in file order. */
+export const recordedCases: readonly RecordedCase[] = readdirSync(folder)
   .filter((file) => file.endsWith('.json'))
   .flatMap((file) =>
-    (JSON.parse(readFileSync(new URL(file, folder), 'utf8')) as Omit<Case, 'file'>[]).map(
+    (JSON.parse(readFileSync(new URL(file, folder), 'utf8')) as Omit<RecordedCase, 'file'>[]).map(
       (one) => ({ ...one, file }),
     ),
   )
   .filter((one) => one.stdout_b64 !== undefined)
 
-export const stdoutOf = (one: Case): Buffer => Buffer.from(one.stdout_b64 ?? '', 'base64')
+export const stdoutOf = (one: RecordedCase): Buffer => Buffer.from(one.stdout_b64 ?? '', 'base64')
 
-/** The result that a command printed, from the bytes or the JSON that it printed. */
-export function resultOf(one: Case, source: Case): Result | undefined {
-  const words = one.argv
-  const entry = commands[words.slice(0, 2).join(' ')] ?? commands[words[0] ?? '']
+/** Reconstructs the result of the command in `one` from the protobuf or JSON output of `source`. */
+export function resultOf(one: RecordedCase, source: RecordedCase): Result | undefined {
+  const args = one.argv
+  const entry = commands[args.slice(0, 2).join(' ')] ?? commands[args[0] ?? '']
   if (entry === undefined) return undefined
   const [codec, result] = entry
   const output = stdoutOf(source)
   const response =
     source.format === 'protobuf'
       ? codec.decode(output)
-      : messageFrom(codec, exactNumbers(output.toString()))
-  return result(response as never, words)
+      : messageFrom(codec, parseJsonExact(output.toString()))
+  return result(response as never, args)
 }
 
 interface Codec {
   decode(bytes: Buffer): object
 }
 
-type Entry = readonly [Codec, (response: never, words: string[]) => Result]
+type Entry = readonly [Codec, (response: never, args: string[]) => Result]
 
 const entry = <T extends object>(
   codec: { decode(bytes: Buffer): T },
-  result: (response: T, words: string[]) => Result,
+  result: (response: T, args: string[]) => Result,
 ): Entry => [codec, result]
 
 const commands: Readonly<Record<string, Entry>> = {
@@ -80,10 +81,10 @@ const commands: Readonly<Record<string, Entry>> = {
     kind: 'leaseKeepAlive',
     response,
   })),
-  'lease timetolive': entry(rpc.LeaseTimeToLiveResponse, (response, words) => ({
+  'lease timetolive': entry(rpc.LeaseTimeToLiveResponse, (response, args) => ({
     kind: 'leaseTimeToLive',
     response,
-    withKeys: words.includes('--keys'),
+    withKeys: args.includes('--keys'),
   })),
   'lease list': entry(rpc.LeaseLeasesResponse, (response) => ({ kind: 'leaseList', response })),
   'member list': entry(rpc.MemberListResponse, (response) => ({ kind: 'memberList', response })),
@@ -120,10 +121,10 @@ const commands: Readonly<Record<string, Entry>> = {
     response,
     role: '',
   })),
-  'role get': entry(rpc.AuthRoleGetResponse, (response, words) => ({
+  'role get': entry(rpc.AuthRoleGetResponse, (response, args) => ({
     kind: 'roleGet',
     response,
-    role: words[2] ?? '',
+    role: args[2] ?? '',
   })),
   'role list': entry(rpc.AuthRoleListResponse, (response) => ({ kind: 'roleList', response })),
   'role revoke-permission': entry(rpc.AuthRoleRevokePermissionResponse, (response) => ({
@@ -143,10 +144,10 @@ const commands: Readonly<Record<string, Entry>> = {
     response,
     user: '',
   })),
-  'user get': entry(rpc.AuthUserGetResponse, (response, words) => ({
+  'user get': entry(rpc.AuthUserGetResponse, (response, args) => ({
     kind: 'userGet',
     response,
-    user: words[2] ?? '',
+    user: args[2] ?? '',
   })),
   'user list': entry(rpc.AuthUserListResponse, (response) => ({ kind: 'userList', response })),
   'user passwd': entry(rpc.AuthUserChangePasswordResponse, (response) => ({
@@ -167,18 +168,21 @@ const commands: Readonly<Record<string, Entry>> = {
   })),
 }
 
-/** Nanoseconds of a recorded duration, which are all given in ms or s. */
+/** Converts a recorded duration to nanoseconds. All recorded durations are in ms or s. */
 export function nanoseconds(took: string): bigint {
   const [, whole = '0', fraction = '', unit] = /^(\d+)\.?(\d*)(ms|s)$/.exec(took) ?? []
   return BigInt(whole + fraction.padEnd(unit === 's' ? 9 : 6, '0'))
 }
 
-/** Parses JSON with every integer as its digits, since some exceed what a double holds. */
-export function exactNumbers(text: string): unknown {
+/**
+ * Parses JSON with every integer as a decimal string, because some exceed the precision of a
+ * double.
+ */
+export function parseJsonExact(text: string): unknown {
   return JSON.parse(text.replace(/(?<=[:[,])-?\d+(?=[,}\]])/g, '"$&"'))
 }
 
-const nested: Readonly<Record<string, Codec>> = {
+const nestedCodecs: Readonly<Record<string, Codec>> = {
   header: rpc.ResponseHeader,
   kvs: KeyValue,
   kv: KeyValue,
@@ -198,8 +202,11 @@ const nested: Readonly<Record<string, Codec>> = {
   downgradeInfo: rpc.DowngradeInfo,
 }
 
-/** Names that differ between the JSON of a client struct and the message behind it. */
-const renamed: Readonly<Record<string, string>> = {
+/**
+ * Maps the JSON field names of etcd's Go client structs to the protobuf field names, where they
+ * differ.
+ */
+const protobufFieldNames: Readonly<Record<string, string>> = {
   Header: 'header',
   Events: 'events',
   CompactRevision: 'compact_revision',
@@ -218,12 +225,13 @@ const renamed: Readonly<Record<string, string>> = {
 
 const headerFields = ['cluster_id', 'member_id', 'revision', 'raft_term']
 
+/** Builds the message of type `codec` from the JSON that etcdctl printed for it. */
 export function messageFrom(codec: Codec, json: unknown): object {
   const message = codec.decode(Buffer.alloc(0)) as Record<string, unknown>
   for (const [key, value] of Object.entries(json as object)) {
-    const name = renamed[key] ?? key
+    const name = protobufFieldNames[key] ?? key
     if (value === null) continue
-    // Lease answers carry the fields of their header flattened into themselves.
+    // In lease responses, the header fields are flattened into the response itself.
     if (headerFields.includes(name) && 'header' in message) {
       message.header ??= rpc.ResponseHeader.decode(Buffer.alloc(0))
       Object.assign(message.header as object, { [name]: value })
@@ -238,12 +246,12 @@ function valueFrom(name: string, value: unknown, zero: unknown): unknown {
   if (Array.isArray(value)) {
     return value.map((item) => {
       if (name === 'keys') return Buffer.from(item, 'base64')
-      const codec = nested[name]
-      // An operation of a transaction is one level deeper in JSON.
+      const codec = nestedCodecs[name]
+      // In JSON, each operation of a transaction is wrapped in a `Response` object.
       return codec ? messageFrom(codec, name === 'responses' ? item.Response : item) : item
     })
   }
-  const codec = nested[name]
+  const codec = nestedCodecs[name]
   if (codec) return messageFrom(codec, value)
   if (Buffer.isBuffer(zero)) return Buffer.from(String(value), 'base64')
   return typeof zero === 'number' ? Number(value) : value

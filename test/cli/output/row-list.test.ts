@@ -1,4 +1,5 @@
-// Lists of rows, as new commands print them: what each format makes of them, and when.
+// These tests check how each format prints a list of rows, the output model of the commands that
+// etcdctl lacks, and that rows are streamed.
 import { expect, test } from 'vitest'
 import type { Column } from '../../../src/cli/output/column.js'
 import type { FormatSettings } from '../../../src/cli/output/result.js'
@@ -20,35 +21,43 @@ const row = (key: string | Buffer, size = 1): Row => ({ key: Buffer.from(key), s
 
 const settings: FormatSettings = { hex: false, tableStyle: 'ascii', color: false }
 
-async function* pieces(batches: Batches<Row>, name: string, more: Partial<FormatSettings> = {}) {
+async function* printChunks(
+  batches: Batches<Row>,
+  name: string,
+  overrides: Partial<FormatSettings> = {},
+) {
   const list: RowList<Row> = { columns, batches, simple: (out, { key }) => out.line(key) }
-  for await (const piece of formatRowList(list, name, { ...settings, ...more })) {
-    yield piece.toString('latin1')
+  for await (const chunk of formatRowList(list, name, { ...settings, ...overrides })) {
+    yield chunk.toString('latin1')
   }
 }
 
-async function printed(rows: readonly Row[], name: string, more: Partial<FormatSettings> = {}) {
+async function printRows(
+  rows: readonly Row[],
+  name: string,
+  overrides: Partial<FormatSettings> = {},
+) {
   let text = ''
-  for await (const piece of pieces([rows], name, more)) text += piece
+  for await (const chunk of printChunks([rows], name, overrides)) text += chunk
   return Buffer.from(text, 'latin1').toString()
 }
 
-test('jsonl has an object a line: text as text, other bytes under a name that says so', async () => {
+test('jsonl prints one object per line, with non-UTF-8 bytes in a Base64 field', async () => {
   const rows = [{ ...row('käse\n'), lease: '1f' }, row(Buffer.of(0x61, 0xff))]
-  expect(await printed(rows, 'jsonl')).toBe(
+  expect(await printRows(rows, 'jsonl')).toBe(
     '{"key":"käse\\n","totalSize":1,"lease":"1f"}\n{"keyBase64":"Yf8=","totalSize":1}\n',
   )
 })
 
-test('json has the same objects in a list', async () => {
-  expect(await printed([row('a'), row('b')], 'json')).toBe(
+test('json prints the same objects as an array', async () => {
+  expect(await printRows([row('a'), row('b')], 'json')).toBe(
     '[{"key":"a","totalSize":1},{"key":"b","totalSize":1}]\n',
   )
-  expect(await printed([], 'json')).toBe('[]\n')
+  expect(await printRows([], 'json')).toBe('[]\n')
 })
 
-test('a table has cells for people, and titles', async () => {
-  expect(await printed([row('a'), row('\u001b[2J', 20)], 'table')).toBe(
+test('table prints column titles and human-readable cells', async () => {
+  expect(await printRows([row('a'), row('\u001b[2J', 20)], 'table')).toBe(
     [
       '+-----------+------------+---------+',
       '|    KEY    | TOTAL SIZE | HELD BY |',
@@ -61,14 +70,14 @@ test('a table has cells for people, and titles', async () => {
   )
 })
 
-test('simple has the bytes as they are, but escapes on a terminal', async () => {
+test('simple prints raw bytes, but escapes them on a terminal', async () => {
   const rows = [row('a'), row('\u001b[2J')]
-  expect(await printed(rows, 'simple')).toBe('a\n\u001b[2J\n')
-  expect(await printed(rows, 'simple', { isTerminal: true })).toBe('a\n"\\x1b[2J"\n')
+  expect(await printRows(rows, 'simple')).toBe('a\n\u001b[2J\n')
+  expect(await printRows(rows, 'simple', { isTerminal: true })).toBe('a\n"\\x1b[2J"\n')
 })
 
 test.each(['simple', 'jsonl', 'json'])(
-  '%s writes a batch before the next is there',
+  '%s writes a batch before the next one is produced',
   async (name) => {
     const written: string[] = []
     async function* batches() {
@@ -76,29 +85,29 @@ test.each(['simple', 'jsonl', 'json'])(
       expect(written.join('')).toContain('first')
       yield [row('second')]
     }
-    for await (const piece of pieces(batches(), name)) written.push(piece)
+    for await (const chunk of printChunks(batches(), name)) written.push(chunk)
     expect(written.join('')).toContain('second')
   },
 )
 
-test('--columns chooses and orders, in any spelling; an unknown name lists the known', async () => {
-  const chosen = { columns: ['held-by', ' Total Size', 'KEY', 'key', ''] }
+test('--columns selects and orders columns in any spelling, and rejects unknown names', async () => {
+  const selection = { columns: ['held-by', ' Total Size', 'KEY', 'key', ''] }
   const rows = [{ ...row('a'), lease: '1f' }]
-  expect(await printed(rows, 'jsonl', chosen)).toBe('{"lease":"1f","totalSize":1,"key":"a"}\n')
-  await expect(printed(rows, 'jsonl', { columns: ['value'] })).rejects.toThrow(
+  expect(await printRows(rows, 'jsonl', selection)).toBe('{"lease":"1f","totalSize":1,"key":"a"}\n')
+  await expect(printRows(rows, 'jsonl', { columns: ['value'] })).rejects.toThrow(
     'unknown column "value"; there are key, totalSize, lease',
   )
 })
 
-test('fields and protobuf have no form for rows', async () => {
+test('fields and protobuf do not support row lists', async () => {
   for (const name of ['fields', 'protobuf']) {
-    await expect(printed([], name)).rejects.toThrow(`${name} not supported as output format`)
+    await expect(printRows([], name)).rejects.toThrow(`${name} not supported as output format`)
   }
 })
 
-test('a table refuses what nobody can read', async () => {
+test('table rejects output that is too large', async () => {
   const many = Array.from({ length: 20_000 }, () => row('a'.repeat(7000)))
-  await expect(printed(many, 'table')).rejects.toThrow(
+  await expect(printRows(many, 'table')).rejects.toThrow(
     /^too large for a table after \d+ rows: use --write-out=jsonl/,
   )
 })

@@ -1,5 +1,6 @@
-// samples.ts: results to print, at least one of every kind; the mapped type sees to it. They hold
-// what is awkward: ids above 2^53, keys with control characters, empty values, absent headers.
+// This module holds sample results for the output tests. The mapped type `Samples` requires an
+// entry for every result kind. The samples include edge cases: IDs above 2^53, keys with control
+// characters, empty values and missing headers.
 
 import type { ResultKind, ResultOf } from '../../../src/cli/output/result.js'
 import { KeyValue } from '../../../src/protocol/etcd/gen/kv.js'
@@ -12,35 +13,40 @@ const header: ResponseHeader = {
   raft_term: '2',
 }
 
-/** As member and auth commands answer: without a revision. */
-const bare: ResponseHeader = { ...header, revision: '0' }
+/** The header of member and auth responses, which has no revision. */
+const headerWithoutRevision: ResponseHeader = { ...header, revision: '0' }
 
-/** As answers inside a transaction have it. */
-const inner: ResponseHeader = { cluster_id: '0', member_id: '0', revision: '12', raft_term: '0' }
+/** The header of responses that are nested in a transaction. */
+const nestedHeader: ResponseHeader = {
+  cluster_id: '0',
+  member_id: '0',
+  revision: '12',
+  raft_term: '0',
+}
 
-const none = Buffer.alloc(0)
+const emptyBytes = Buffer.alloc(0)
 const openEnd = Buffer.of(0)
 
-function pair(
+function keyValue(
   key: string | Buffer,
   value: string | Buffer,
-  more: Partial<KeyValue> = {},
+  overrides: Partial<KeyValue> = {},
 ): KeyValue {
   const revisions = { create_revision: '3', mod_revision: '4', version: '2', lease: '0' }
-  const fields = { key: Buffer.from(key), value: Buffer.from(value), ...revisions, ...more }
+  const fields = { key: Buffer.from(key), value: Buffer.from(value), ...revisions, ...overrides }
   return KeyValue.fromPartial(fields)
 }
 
-const deleted = (key: string): KeyValue =>
-  pair(key, '', { create_revision: '0', mod_revision: '14', version: '0' })
+const deletedKeyValue = (key: string): KeyValue =>
+  keyValue(key, '', { create_revision: '0', mod_revision: '14', version: '0' })
 
-const member = (more: Partial<Member>): Member => ({
+const member = (overrides: Partial<Member>): Member => ({
   ID: '9372538179322589801',
   name: 'infra1',
   peerURLs: ['http://127.0.0.1:12380'],
   clientURLs: ['http://127.0.0.1:2379'],
   isLearner: false,
-  ...more,
+  ...overrides,
 })
 
 const members: Member[] = [
@@ -54,7 +60,7 @@ const members: Member[] = [
   }),
 ]
 
-const watchAnswer = {
+const watchResponse = {
   header,
   watch_id: '0',
   created: false,
@@ -92,12 +98,12 @@ type Samples = { readonly [K in ResultKind]: Readonly<Record<string, ResultOf<K>
 export const samples: Samples = {
   put: {
     'first time': { kind: 'put', response: { header, prev_kv: undefined } },
-    'previous pair': { kind: 'put', response: { header, prev_kv: pair('foo', 'bar') } },
+    'previous pair': { kind: 'put', response: { header, prev_kv: keyValue('foo', 'bar') } },
   },
   get: {
     'one pair': {
       kind: 'get',
-      response: { header, kvs: [pair('b', '2b')], more: false, count: '1' },
+      response: { header, kvs: [keyValue('b', '2b')], more: false, count: '1' },
     },
     none: { kind: 'get', response: { header, kvs: [], more: false, count: '0' } },
     'awkward pairs, more to come': {
@@ -105,10 +111,10 @@ export const samples: Samples = {
       response: {
         header,
         kvs: [
-          pair('a\tb', 'quote " back \\ <&>', { lease: leaseId }),
-          pair(' led by space', 'дом 日本 😀'),
-          pair(Buffer.of(0x6b, 0xff, 0xc3), Buffer.of(0x1b, 0x5b, 0x31, 0x6d)),
-          pair('"', '', { lease: '-1' }),
+          keyValue('a\tb', 'quote " back \\ <&>', { lease: leaseId }),
+          keyValue(' led by space', 'дом 日本 😀'),
+          keyValue(Buffer.of(0x6b, 0xff, 0xc3), Buffer.of(0x1b, 0x5b, 0x31, 0x6d)),
+          keyValue('"', '', { lease: '-1' }),
         ],
         more: true,
         count: '9007199254740993',
@@ -116,7 +122,7 @@ export const samples: Samples = {
     },
     'values only': {
       kind: 'get',
-      response: { header, kvs: [pair('a', '1'), pair('b', '2')], more: false, count: '2' },
+      response: { header, kvs: [keyValue('a', '1'), keyValue('b', '2')], more: false, count: '2' },
       valuesOnly: true,
     },
   },
@@ -124,7 +130,7 @@ export const samples: Samples = {
     missing: { kind: 'del', response: { header, deleted: '0', prev_kvs: [] } },
     'previous pairs': {
       kind: 'del',
-      response: { header, deleted: '2', prev_kvs: [pair('a', '1'), pair('b', '')] },
+      response: { header, deleted: '2', prev_kvs: [keyValue('a', '1'), keyValue('b', '')] },
     },
   },
   txn: {
@@ -134,10 +140,17 @@ export const samples: Samples = {
         header: { ...header, revision: '12' },
         succeeded: true,
         responses: [
-          { response_put: { header: inner, prev_kv: undefined } },
-          { response_delete_range: { header: inner, deleted: '0', prev_kvs: [] } },
-          { response_range: { header: inner, kvs: [pair('k', 'v')], more: false, count: '1' } },
-          { response_range: { header: inner, kvs: [], more: false, count: '0' } },
+          { response_put: { header: nestedHeader, prev_kv: undefined } },
+          { response_delete_range: { header: nestedHeader, deleted: '0', prev_kvs: [] } },
+          {
+            response_range: {
+              header: nestedHeader,
+              kvs: [keyValue('k', 'v')],
+              more: false,
+              count: '1',
+            },
+          },
+          { response_range: { header: nestedHeader, kvs: [], more: false, count: '0' } },
         ],
       },
     },
@@ -149,9 +162,11 @@ export const samples: Samples = {
         responses: [
           {
             response_txn: {
-              header: { ...inner, revision: '0' },
+              header: { ...nestedHeader, revision: '0' },
               succeeded: true,
-              responses: [{ response_put: { header: inner, prev_kv: pair('k', 'old') } }],
+              responses: [
+                { response_put: { header: nestedHeader, prev_kv: keyValue('k', 'old') } },
+              ],
             },
           },
         ],
@@ -162,26 +177,26 @@ export const samples: Samples = {
     'put and delete': {
       kind: 'watch',
       response: {
-        ...watchAnswer,
+        ...watchResponse,
         events: [
-          { type: 0, kv: pair('foo', 'new'), prev_kv: pair('foo', 'old') },
-          { type: 1, kv: deleted('foo'), prev_kv: undefined },
+          { type: 0, kv: keyValue('foo', 'new'), prev_kv: keyValue('foo', 'old') },
+          { type: 1, kv: deletedKeyValue('foo'), prev_kv: undefined },
         ],
       },
     },
     'delete alone': {
       kind: 'watch',
       response: {
-        ...watchAnswer,
+        ...watchResponse,
         header: { ...header, revision: '14' },
-        events: [{ type: 1, kv: deleted('lv'), prev_kv: undefined }],
+        events: [{ type: 1, kv: deletedKeyValue('lv'), prev_kv: undefined }],
       },
     },
-    progress: { kind: 'watch', response: watchAnswer },
+    progress: { kind: 'watch', response: watchResponse },
     'refused at once': {
       kind: 'watch',
       response: {
-        ...watchAnswer,
+        ...watchResponse,
         header: { cluster_id: '0', member_id: '0', revision: '0', raft_term: '0' },
         canceled: true,
       },
@@ -189,8 +204,8 @@ export const samples: Samples = {
     compacted: {
       kind: 'watch',
       response: {
-        ...watchAnswer,
-        header: bare,
+        ...watchResponse,
+        header: headerWithoutRevision,
         watch_id: '7',
         canceled: true,
         compact_revision: '9',
@@ -244,31 +259,43 @@ export const samples: Samples = {
     none: { kind: 'leaseList', response: { header, leases: [] } },
   },
   memberList: {
-    'started and not': { kind: 'memberList', response: { header: bare, members } },
+    'started and not': { kind: 'memberList', response: { header: headerWithoutRevision, members } },
     'nothing at all': { kind: 'memberList', response: { header: undefined, members: [] } },
   },
   memberAdd: {
     voter: {
       kind: 'memberAdd',
-      response: { header: bare, member: member({ ID: '31', name: '' }), members },
+      response: { header: headerWithoutRevision, member: member({ ID: '31', name: '' }), members },
       name: 'infra2',
       peerUrls: 'http://127.0.0.1:12380',
     },
     learner: {
       kind: 'memberAdd',
-      response: { header: bare, member: members[1], members },
+      response: { header: headerWithoutRevision, member: members[1], members },
       name: 'say "hi"',
       peerUrls: 'http://127.0.0.1:22380,http://127.0.0.1:22381',
     },
   },
   memberRemove: {
-    removed: { kind: 'memberRemove', response: { header: bare, members }, memberId: '31' },
+    removed: {
+      kind: 'memberRemove',
+      response: { header: headerWithoutRevision, members },
+      memberId: '31',
+    },
   },
   memberUpdate: {
-    updated: { kind: 'memberUpdate', response: { header: bare, members }, memberId: '31' },
+    updated: {
+      kind: 'memberUpdate',
+      response: { header: headerWithoutRevision, members },
+      memberId: '31',
+    },
   },
   memberPromote: {
-    promoted: { kind: 'memberPromote', response: { header: bare, members: [] }, memberId: '31' },
+    promoted: {
+      kind: 'memberPromote',
+      response: { header: headerWithoutRevision, members: [] },
+      memberId: '31',
+    },
   },
   endpointHealth: {
     'good and bad': {
@@ -347,13 +374,17 @@ export const samples: Samples = {
     },
   },
   downgrade: {
-    enabled: { kind: 'downgrade', response: { header: bare, version: '3.7' }, action: 'enable' },
+    enabled: {
+      kind: 'downgrade',
+      response: { header: headerWithoutRevision, version: '3.7' },
+      action: 'enable',
+    },
   },
   alarm: {
     several: {
       kind: 'alarm',
       response: {
-        header: bare,
+        header: headerWithoutRevision,
         alarms: [
           { memberID: '10276657743932975437', alarm: 1 },
           { memberID: '0', alarm: 2 },
@@ -372,12 +403,12 @@ export const samples: Samples = {
       response: {
         header,
         perm: [
-          { permType: READ, key: Buffer.from('foo'), range_end: none },
+          { permType: READ, key: Buffer.from('foo'), range_end: emptyBytes },
           { permType: WRITE, key: Buffer.from('a'), range_end: Buffer.from('c') },
           { permType: READWRITE, key: Buffer.from('dir/'), range_end: Buffer.from('dir0') },
           { permType: READ, key: Buffer.from('m'), range_end: openEnd },
           { permType: READ, key: Buffer.of(0xff, 0xff), range_end: openEnd },
-          { permType: WRITE, key: none, range_end: openEnd },
+          { permType: WRITE, key: emptyBytes, range_end: openEnd },
         ],
       },
     },
@@ -397,7 +428,7 @@ export const samples: Samples = {
       response: { header },
       role: 'ops',
       key: Buffer.from('foo'),
-      rangeEnd: none,
+      rangeEnd: emptyBytes,
     },
     range: {
       kind: 'roleRevokePermission',
@@ -410,7 +441,7 @@ export const samples: Samples = {
       kind: 'roleRevokePermission',
       response: { header },
       role: 'ops',
-      key: none,
+      key: emptyBytes,
       rangeEnd: openEnd,
     },
   },
@@ -429,7 +460,7 @@ export const samples: Samples = {
           role: 'ops',
           response: {
             header,
-            perm: [{ permType: READ, key: Buffer.from('foo'), range_end: none }],
+            perm: [{ permType: READ, key: Buffer.from('foo'), range_end: emptyBytes }],
           },
         },
       ],
@@ -449,7 +480,7 @@ export const samples: Samples = {
   authStatus: {
     enabled: {
       kind: 'authStatus',
-      response: { header: bare, enabled: true, authRevision: '7' },
+      response: { header: headerWithoutRevision, enabled: true, authRevision: '7' },
     },
   },
   snapshotStatus: {

@@ -1,33 +1,33 @@
-// Boxes: compared with those that a real etcdctl 3.4 drew, cell by cell where 3.7 has more columns,
-// and with the look of 3.7.
+// These tests compare tables with those recorded from etcdctl 3.4 (cell by cell where 3.7 has more
+// columns) and with the table style of 3.7.
 import { describe, expect, test } from 'vitest'
 import { loadFormat } from '../../../src/cli/output/format.js'
 import type { FormatSettings, Result } from '../../../src/cli/output/result.js'
 import { HashKVResponse, StatusResponse } from '../../../src/protocol/etcd/gen/rpc.js'
 import {
-  exactNumbers,
   messageFrom,
   nanoseconds,
+  parseJsonExact,
   recordedCases,
   resultOf,
   stdoutOf,
 } from './recorded.js'
 import { samples } from './samples.js'
 
-async function drawn(result: Result, more: Partial<FormatSettings> = {}): Promise<string> {
-  const settings = { hex: false, tableStyle: 'ascii', color: false, ...more } as const
+async function drawTable(result: Result, overrides: Partial<FormatSettings> = {}): Promise<string> {
+  const settings = { hex: false, tableStyle: 'ascii', color: false, ...overrides } as const
   const format = await loadFormat('table', settings)
   return String(format.print(result).stdout)
 }
 
-function recorded(name: string): string {
+function recordedOutput(name: string): string {
   const one = recordedCases.find((candidate) => candidate.name === name)
   if (one === undefined) throw new Error(`no recorded case ${name}`)
   return stdoutOf(one).toString()
 }
 
-/** A box as a list of rows, each from column to cell; lines that continue a cell are joined. */
-function rowsOf(box: string): Record<string, string>[] {
+/** Parses a drawn table into one record per line, which maps column titles to cells. */
+function parseTable(box: string): Record<string, string>[] {
   const lines = box.split('\n').filter((line) => line.startsWith('|'))
   const cells = lines.map((line) =>
     line
@@ -39,66 +39,69 @@ function rowsOf(box: string): Record<string, string>[] {
   return rows.map((row) => Object.fromEntries(row.map((cell, i) => [columns[i] ?? '', cell])))
 }
 
-describe('recorded from etcdctl 3.4', () => {
+describe('tables recorded from etcdctl 3.4', () => {
   test.each(['endpoint/health-dead/table', 'endpoint/one-down/health-table'])(
-    '%s is drawn byte for byte',
+    'reproduces %s byte for byte',
     async (name) => {
-      const rows = rowsOf(recorded(name)).map((row) => ({
+      const rows = parseTable(recordedOutput(name)).map((row) => ({
         endpoint: row.ENDPOINT ?? '',
         health: row.HEALTH === 'true',
         tookNs: nanoseconds(row.TOOK ?? ''),
         error: row.ERROR ?? '',
       }))
       expect(rows.length).toBeGreaterThan(0)
-      expect(await drawn({ kind: 'endpointHealth', rows })).toBe(recorded(name))
+      expect(await drawTable({ kind: 'endpointHealth', rows })).toBe(recordedOutput(name))
     },
   )
 
-  test.each(['unstarted', 'learner'])('member list (%s) is drawn byte for byte', async (what) => {
+  test.each(['unstarted', 'learner'])('reproduces member list (%s) byte for byte', async (what) => {
     const json = recordedCases.find(({ name }) => name === `member/list-${what}/json`)
     const result = json && resultOf(json, json)
     if (result === undefined) throw new Error('the case is gone')
-    expect(await drawn(result)).toBe(recorded(`member/list-${what}/table`))
+    expect(await drawTable(result)).toBe(recordedOutput(`member/list-${what}/table`))
   })
 
-  test('endpoint status has the cells of 3.4 among those of 3.7', async () => {
-    const answers = exactNumbers(recorded('endpoint/status/json')) as Record<string, unknown>[]
-    const rows = answers.map(({ Endpoint, Status }) => ({
+  test('endpoint status includes all cells of 3.4', async () => {
+    const responses = parseJsonExact(recordedOutput('endpoint/status/json')) as Record<
+      string,
+      unknown
+    >[]
+    const rows = responses.map(({ Endpoint, Status }) => ({
       endpoint: String(Endpoint),
       response: messageFrom(StatusResponse, Status) as StatusResponse,
     }))
-    expect(rowsOf(await drawn({ kind: 'endpointStatus', rows }))).toMatchObject(
-      rowsOf(recorded('endpoint/status/table')),
+    expect(parseTable(await drawTable({ kind: 'endpointStatus', rows }))).toMatchObject(
+      parseTable(recordedOutput('endpoint/status/table')),
     )
   })
 
-  test('endpoint hashkv has the cells of 3.4 among those of 3.7', async () => {
-    const rows = rowsOf(recorded('endpoint/hashkv/table')).map((row) => ({
+  test('endpoint hashkv includes all cells of 3.4', async () => {
+    const rows = parseTable(recordedOutput('endpoint/hashkv/table')).map((row) => ({
       endpoint: row.ENDPOINT ?? '',
       response: { ...HashKVResponse.decode(Buffer.alloc(0)), hash: Number(row.HASH) },
     }))
-    expect(rowsOf(await drawn({ kind: 'endpointHashKv', rows }))).toMatchObject(
-      rowsOf(recorded('endpoint/hashkv/table')),
+    expect(parseTable(await drawTable({ kind: 'endpointHashKv', rows }))).toMatchObject(
+      parseTable(recordedOutput('endpoint/hashkv/table')),
     )
   })
 
-  test('snapshot status has the cells of 3.4 among those of 3.7', async () => {
-    const status = { ...JSON.parse(recorded('snapshot/status/json')), version: '' }
-    expect(rowsOf(await drawn({ kind: 'snapshotStatus', status }))).toMatchObject(
-      rowsOf(recorded('snapshot/status/table')),
+  test('snapshot status includes all cells of 3.4', async () => {
+    const status = { ...JSON.parse(recordedOutput('snapshot/status/json')), version: '' }
+    expect(parseTable(await drawTable({ kind: 'snapshotStatus', status }))).toMatchObject(
+      parseTable(recordedOutput('snapshot/status/table')),
     )
   })
 })
 
 const lines = (...all: string[]): string => `${all.join('\n')}\n`
 
-describe('the look of 3.7', () => {
-  test('a table with rows', async () => {
+describe('the table style of 3.7', () => {
+  test('draws a table with several rows', async () => {
     const { response } = samples.memberList['started and not'] ?? {}
     if (response === undefined) throw new Error('the sample is gone')
     const members = response.members.map((one) => ({ ...one, peerURLs: one.peerURLs.slice(0, 1) }))
     const result = { kind: 'memberList', response: { ...response, members } } as const
-    expect(await drawn(result, { tableStyle: 'unicode' })).toBe(
+    expect(await drawTable(result, { tableStyle: 'unicode' })).toBe(
       lines(
         '┌──────────────────┬───────────┬────────┬────────────────────────┬───────────────────────┬────────────┐',
         '│        ID        │  STATUS   │  NAME  │       PEER ADDRS       │     CLIENT ADDRS      │ IS LEARNER │',
@@ -110,10 +113,10 @@ describe('the look of 3.7', () => {
     )
   })
 
-  test('a table of one row', async () => {
+  test('draws a table with one row', async () => {
     const result = samples.snapshotStatus['of 3.7']
     if (result === undefined) throw new Error('the sample is gone')
-    expect(await drawn(result, { tableStyle: 'unicode' })).toBe(
+    expect(await drawTable(result, { tableStyle: 'unicode' })).toBe(
       lines(
         '┌─────────┬──────────┬────────────┬────────────┬─────────┐',
         '│  HASH   │ REVISION │ TOTAL KEYS │ TOTAL SIZE │ VERSION │',
@@ -124,8 +127,8 @@ describe('the look of 3.7', () => {
     )
   })
 
-  test('without rows there is no line under the header', async () => {
-    expect(await drawn({ kind: 'endpointHashKv', rows: [] }, { tableStyle: 'unicode' })).toBe(
+  test('omits the header separator in an empty Unicode table', async () => {
+    expect(await drawTable({ kind: 'endpointHashKv', rows: [] }, { tableStyle: 'unicode' })).toBe(
       lines(
         '┌──────────┬──────┬───────────────┐',
         '│ ENDPOINT │ HASH │ HASH REVISION │',
@@ -134,8 +137,8 @@ describe('the look of 3.7', () => {
     )
   })
 
-  test('without rows ASCII has it, as etcdctl 3.4', async () => {
-    expect(await drawn({ kind: 'endpointHashKv', rows: [] })).toBe(
+  test('keeps the header separator in an empty ASCII table, as etcdctl 3.4 does', async () => {
+    expect(await drawTable({ kind: 'endpointHashKv', rows: [] })).toBe(
       lines(
         '+----------+------+---------------+',
         '| ENDPOINT | HASH | HASH REVISION |',
@@ -151,8 +154,8 @@ const health = (endpoint: string, error: string): Result => ({
   rows: [{ endpoint, health: false, tookNs: undefined, error }],
 })
 
-test('wide characters count two, combining marks none', async () => {
-  expect(await drawn(health('日本', 'e\u0301'))).toBe(
+test('counts wide characters as two columns and combining marks as zero', async () => {
+  expect(await drawTable(health('日本', 'e\u0301'))).toBe(
     lines(
       '+----------+--------+------+-------+',
       '| ENDPOINT | HEALTH | TOOK | ERROR |',
@@ -161,11 +164,11 @@ test('wide characters count two, combining marks none', async () => {
       '+----------+--------+------+-------+',
     ),
   )
-  expect(await drawn(health('日本語日本語', 'x'))).toContain('| 日本語日本語 |')
+  expect(await drawTable(health('日本語日本語', 'x'))).toContain('| 日本語日本語 |')
 })
 
-test('a line feed makes another line of the row, each cut and aligned by itself', async () => {
-  expect(await drawn(health('host', ' first \nsecond one '))).toBe(
+test('splits a cell at line feeds, and trims and aligns each line', async () => {
+  expect(await drawTable(health('host', ' first \nsecond one '))).toBe(
     lines(
       '+----------+--------+------+------------+',
       '| ENDPOINT | HEALTH | TOOK |   ERROR    |',
@@ -177,17 +180,17 @@ test('a line feed makes another line of the row, each cut and aligned by itself'
   )
 })
 
-test('a long cell with spaces is neither wrapped nor shortened', async () => {
+test('neither wraps nor truncates a long cell with spaces', async () => {
   const error = 'one two three '.repeat(20).trim()
   expect(error.length).toBe(279)
-  expect(await drawn(health('host', error))).toContain(`| ${error} |`)
+  expect(await drawTable(health('host', error))).toContain(`| ${error} |`)
 })
 
-test('a table drawn in batches is one table', async () => {
+test('keeps column widths consistent in a table that is drawn in batches', async () => {
   const users = Array.from({ length: 450 }, (_, i) => (i === 449 ? 'the longest name' : `u${i}`))
   const response = { header: undefined, users }
   for (const tableStyle of ['ascii', 'unicode'] as const) {
-    const box = await drawn({ kind: 'userList', response }, { tableStyle })
+    const box = await drawTable({ kind: 'userList', response }, { tableStyle })
     const bar = tableStyle === 'ascii' ? '|' : '│'
     const rows = box.trimEnd().split('\n')
     expect(new Set(rows.map((row) => row.length))).toEqual(new Set(['the longest name'.length + 4]))
@@ -197,11 +200,11 @@ test('a table drawn in batches is one table', async () => {
   }
 })
 
-test('colour changes nothing but the colour', async () => {
+test('color does not change the layout', async () => {
   for (const kind of ['memberList', 'endpointHealth', 'watch', 'alarm'] as const) {
     for (const result of Object.values(samples[kind])) {
-      const plain = await drawn(result)
-      const colored = await drawn(result, { color: true })
+      const plain = await drawTable(result)
+      const colored = await drawTable(result, { color: true })
       // biome-ignore lint/suspicious/noControlCharactersInRegex: the escapes are what is removed.
       expect(colored.replace(/\u001b\[\d+m/g, '')).toBe(plain)
       if (plain.includes('|')) expect(colored).not.toBe(plain)
@@ -209,12 +212,12 @@ test('colour changes nothing but the colour', async () => {
   }
 })
 
-test('keys and values cannot break the box', async () => {
+test('escapes keys and values that would break the table', async () => {
   const key = Buffer.from('a\n|\u001b[2J')
   const kv = { key, create_revision: '2', mod_revision: '2', version: '1', lease: '0' }
   const kvs = [{ ...kv, value: Buffer.of(0xff, 0x20) }]
   const response = { header: undefined, kvs, more: false, count: '1' }
-  expect(await drawn({ kind: 'get', response })).toBe(
+  expect(await drawTable({ kind: 'get', response })).toBe(
     lines(
       '+---------------+---------+-----------------+--------------+---------+-------+',
       '|      KEY      |  VALUE  | CREATE REVISION | MOD REVISION | VERSION | LEASE |',

@@ -1,4 +1,5 @@
-// How two values differ, for a person: text by lines, objects by fields, other bytes by their size.
+// These tests check the human-readable diff of two values: text is compared by line, objects by
+// field, and binary data by size.
 import { expect, test } from 'vitest'
 import { newValueDiff } from '../../../src/cli/output/value-diff.js'
 
@@ -11,10 +12,10 @@ const lines = (from: number, to: number): string =>
 test.each([
   ['a word', 'a', 'b', ['-a', '+b']],
   ['a new value', undefined, 'a\nb', ['+a', '+b']],
-  ['a value that is gone', 'a\n', undefined, ['-a']],
+  ['a deleted value', 'a\n', undefined, ['-a']],
   ['a line feed at the end', 'a', 'a\n', ['-a', '\\ No newline at end of file', '+a']],
-  ['ends of lines', 'a\r\nb\r\n', 'a\nb\r\n', ['-a\\r', '+a', ' b\\r']],
-  ['a text for the terminal', '', '\u001b[2J', ['+\\x1b[2J']],
+  ['line endings', 'a\r\nb\r\n', 'a\nb\r\n', ['-a\\r', '+a', ' b\\r']],
+  ['a terminal escape sequence', '', '\u001b[2J', ['+\\x1b[2J']],
   [
     'a line in the middle',
     lines(0, 20),
@@ -22,12 +23,12 @@ test.each([
     ['@@ -7,7 +7,7 @@', ' 6', ' 7', ' 8', '-9', '+x', ' 10', ' 11', ' 12'],
   ],
   ['binary data', 'a\0b', 'c', ['-3 B of binary data', '+1 B of binary data']],
-])('%s', async (_what, before, after, expected) => {
+])('shows the diff for %s', async (_what, before, after, expected) => {
   const diff = await newValueDiff()
   expect(diff({ key, before: bytes(before), after: bytes(after) })).toEqual(expected)
 })
 
-test('what a value holds is compared field by field', async () => {
+test('compares decoded values field by field', async () => {
   const diff = await newValueDiff({ decode: (value) => JSON.parse(String(value)) })
   const before = { a: 1, list: [{ b: 'x' }, 2], gone: null, same: { c: [] } }
   const after = { a: 2, list: [{ b: 'y' }, 2, 3], same: { c: [] }, added: { d: true } }
@@ -41,17 +42,19 @@ test('what a value holds is compared field by field', async () => {
   ])
 })
 
-test('of a long line the beginning is shown, and how long it is', async () => {
+test('truncates a long line and reports its length', async () => {
   const diff = await newValueDiff()
   const [before, after] = ['😀ä'.repeat(30_000), '\t']
-  const shown = `-${before.slice(0, 9999)}… (${1 + before.length} characters)`
-  expect(diff({ key, before: bytes(before), after: bytes(after) })).toEqual([shown, '+\\t'])
-  expect(diff({ key, before: bytes(`${before}\n`), after: bytes(after) })[0]).toBe(shown)
-  expect(diff({ key, before: undefined, after: bytes(before) })).toEqual([shown.replace('-', '+')])
+  const expectedLine = `-${before.slice(0, 9999)}… (${1 + before.length} characters)`
+  expect(diff({ key, before: bytes(before), after: bytes(after) })).toEqual([expectedLine, '+\\t'])
+  expect(diff({ key, before: bytes(`${before}\n`), after: bytes(after) })[0]).toBe(expectedLine)
+  expect(diff({ key, before: undefined, after: bytes(before) })).toEqual([
+    expectedLine.replace('-', '+'),
+  ])
 })
 
-test('texts that have nothing in common are not compared for long', async () => {
+test('falls back to replacing all lines if long texts have nothing in common', async () => {
   const diff = await newValueDiff()
-  const found = diff({ key, before: bytes(lines(0, 3000)), after: bytes(lines(5000, 8000)) })
-  expect([found.length, found[0], found.at(-1)]).toEqual([6000, '-0', '+7999'])
+  const diffLines = diff({ key, before: bytes(lines(0, 3000)), after: bytes(lines(5000, 8000)) })
+  expect([diffLines.length, diffLines[0], diffLines.at(-1)]).toEqual([6000, '-0', '+7999'])
 })

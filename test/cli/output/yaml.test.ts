@@ -1,30 +1,33 @@
-// YAML: what is written reads back as the same values, by the rules of YAML 1.2 and of 1.1, where
-// more texts look like something else.
+// These tests check that YAML output parses back to the same values under both YAML 1.2 and YAML
+// 1.1, which reads more plain strings as other types.
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { parse } from 'yaml'
 import type { Value } from '../../../src/cli/output/value.js'
-import { bytes, rowsOf } from './rows.js'
+import { bytes, formatAsRows } from './rows.js'
 
 async function readBack(values: readonly Value[]): Promise<unknown[][]> {
-  const text = await rowsOf('yaml', values)
+  const text = await formatAsRows('yaml', values)
   return (['1.1', '1.2'] as const).map((version) => parse(text, { version, merge: false }))
 }
 
-const awkward = [
+const ambiguousStrings = [
   ...['yes', 'NO', 'y', '~', 'null', '.inf', '=', '<<', '0o7', '010', '1_000', '12:30', '1e5'],
   ...['2001-01-01', '0x1F', '-', '- a', 'a: b', 'a #b', '---', '...', '!a', '&a', '*a', '|', '%a'],
   ...['', ' ', 'a ', 'a:', 'a\n', 'a\n\n', '\na', ' a\nb', 'a\n ', 'a\n---\nb\n', 'a\r\nb', 'a\tb'],
   ...['a\n\tb', '\ufeffa', 'a\u0085b', 'a\u2028b', '\u007f', '\u0000', '\u{1f600}', '"', '\\'],
 ]
 
-test('texts that look like something else stay texts', async () => {
-  const expected = awkward.map((a) => ({ a }))
-  expect(await readBack(awkward)).toEqual([expected, expected])
+test('strings that look like other types remain strings', async () => {
+  const expected = ambiguousStrings.map((a) => ({ a }))
+  expect(await readBack(ambiguousStrings)).toEqual([expected, expected])
 })
 
-test('values of any shape read back', async () => {
-  const text = fc.oneof(fc.constantFrom(...awkward), fc.string({ unit: 'binary', maxLength: 8 }))
+test('values of any shape round-trip', async () => {
+  const text = fc.oneof(
+    fc.constantFrom(...ambiguousStrings),
+    fc.string({ unit: 'binary', maxLength: 8 }),
+  )
   const leaf = fc.oneof(text, fc.integer(), fc.boolean(), fc.constant(null))
   const { value } = fc.letrec<{ value: Value }>((tie) => ({
     value: fc.oneof(
@@ -41,8 +44,10 @@ test('values of any shape read back', async () => {
   await fc.assert(property, { numRuns: 60 })
 })
 
-test('text of several lines can be read', async () => {
-  expect(await rowsOf('yaml', [bytes('a: 1\n\nb: 2\n'), { list: ['x', { n1: 1, z: [] }] }])).toBe(
+test('writes multi-line text as a readable block scalar', async () => {
+  expect(
+    await formatAsRows('yaml', [bytes('a: 1\n\nb: 2\n'), { list: ['x', { n1: 1, z: [] }] }]),
+  ).toBe(
     [
       '- a: |',
       '    a: 1',

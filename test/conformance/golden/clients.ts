@@ -1,6 +1,6 @@
-// clients.ts: the two clients that are compared, behind one face: tsctl in this process, on streams
-// in memory, and programs: etcdctl, or tsctl where only a process will do (a terminal, a command
-// that it runs for an event and that writes where it writes).
+// This module gives the two clients of the golden tests one interface. etcdctl runs as a process.
+// tsctl runs in this process on in-memory streams, unless a case needs a process: for a terminal,
+// or to run a child command that shares its output.
 import { spawn } from 'node:child_process'
 import { PassThrough, Writable } from 'node:stream'
 import { argToBytes } from '../../../src/cli/framework/command.js'
@@ -8,23 +8,23 @@ import { main } from '../../../src/cli/main.js'
 import { type Clock, systemClock } from '../../../src/platform/clock.js'
 import { systemFiles } from '../../../src/platform/files.js'
 import { systemRandom } from '../../../src/platform/random.js'
-import { binary, programWords } from '../../support/program.js'
+import { binary, programArgv } from '../../support/program.js'
 import type { Outcome } from './recording.js'
 
-export interface Launch {
-  /** Words in the form of bytes(). */
+export interface LaunchOptions {
+  /** The arguments, encoded as `bytes()` expects them. */
   argv: readonly string[]
   env: Readonly<Record<string, string>>
-  /** Where relative file names are looked up; also the working directory of this process. */
+  /** The directory for relative file names. It is also the working directory of this process. */
   cwd: string
   isTerminal: boolean
-  /** It starts other programs, which write where it writes. */
+  /** True if the command starts child processes that share its output streams. */
   runsCommands: boolean
 }
 
-/** A command line that runs. */
-export interface Running {
-  /** So far. */
+/** A running command. */
+export interface RunningClient {
+  /** Returns the output so far. */
   stdout(): Buffer
   stderr(): string
   type(text: string): void
@@ -35,53 +35,53 @@ export interface Running {
   readonly outcome: Promise<Outcome>
 }
 
-export interface Client {
+export interface GoldenClient {
   readonly name: 'tsctl' | 'etcdctl'
-  start(launch: Launch): Running
+  start(launch: LaunchOptions): RunningClient
 }
 
-export const etcdctl: Client = {
+export const etcdctl: GoldenClient = {
   name: 'etcdctl',
   start: (launch) => startProcess(['etcdctl'], launch),
 }
 
-export const tsctl: Client = {
+export const tsctl: GoldenClient = {
   name: 'tsctl',
   start(launch) {
     const needsProcess = binary !== undefined || launch.isTerminal || launch.runsCommands
-    return needsProcess ? startProcess(programWords(), launch) : startHere(launch)
+    return needsProcess ? startProcess(programArgv(), launch) : startInProcess(launch)
   },
 }
 
 const signalCodes = { SIGINT: 130, SIGTERM: 143 } as const
 
-/** The machine's clock, without the two seconds to think that del gives. */
-const impatient: Clock = {
+/** The system clock, except that it skips the two-second warning delay of `del`. */
+const clockWithoutDelDelay: Clock = {
   ...systemClock,
   after: (delayMs, callback) => systemClock.after(delayMs === 2000 ? 0 : delayMs, callback),
 }
 
-function startHere({ argv, env }: Launch): Running {
+function startInProcess({ argv, env }: LaunchOptions): RunningClient {
   const out: Buffer[] = []
   const err: Buffer[] = []
   const stdin = new PassThrough()
   let interrupt: ((signal: 'SIGINT' | 'SIGTERM') => void) | undefined
-  const sink = (pieces: Buffer[]): Writable =>
+  const sink = (chunks: Buffer[]): Writable =>
     new Writable({
-      write(piece, _encoding, done) {
-        pieces.push(Buffer.from(piece))
+      write(chunk, _encoding, done) {
+        chunks.push(Buffer.from(chunk))
         running.onOutput()
         done()
       },
     })
   const stdout = sink(out)
-  let killed: number | undefined
+  let signalExitCode: number | undefined
   const ended = main(argv, {
     stdin,
     stdout,
     stderr: sink(err),
     env,
-    clock: impatient,
+    clock: clockWithoutDelDelay,
     random: systemRandom,
     files: systemFiles,
     onInterrupt(callback) {
@@ -92,20 +92,21 @@ function startHere({ argv, env }: Launch): Running {
     },
     stayAwake: () => () => undefined,
   })
-  const running: Running = {
+  const running: RunningClient = {
     stdout: () => Buffer.concat(out),
     stderr: () => Buffer.concat(err).toString(),
     type: (text) => void stdin.write(text),
     endInput: () => void stdin.end(),
     signal(name) {
       if (interrupt !== undefined) return interrupt(name)
-      // Nobody catches it: a process would be gone. Here the reader goes, which ends the command.
-      killed = signalCodes[name]
+      // Without a signal handler a process would die. Simulate that by closing standard output,
+      // which ends the command.
+      signalExitCode = signalCodes[name]
       stdout.destroy(Object.assign(new Error('killed'), { code: 'EPIPE' }))
     },
     onOutput: () => undefined,
     outcome: ended.then((code) => ({
-      exit: killed ?? code,
+      exit: signalExitCode ?? code,
       stdout: Buffer.concat(out),
       stderr: Buffer.concat(err).toString(),
     })),
@@ -113,14 +114,14 @@ function startHere({ argv, env }: Launch): Running {
   return running
 }
 
-function startProcess(program: readonly string[], launch: Launch): Running {
+function startProcess(program: readonly string[], launch: LaunchOptions): RunningClient {
   const { argv, env, cwd, isTerminal } = launch
-  const words = [...program, ...argv]
+  const commandLine = [...program, ...argv]
   const [file = '', ...args] = isTerminal
-    ? onTerminal(words)
+    ? onTerminal(commandLine)
     : isText(argv)
-      ? words
-      : inShell(words)
+      ? commandLine
+      : inShell(commandLine)
   const { PATH = '', HOME = '' } = process.env
   const child = spawn(file, args, {
     cwd,
@@ -128,24 +129,24 @@ function startProcess(program: readonly string[], launch: Launch): Running {
   })
   const out: Buffer[] = []
   const err: Buffer[] = []
-  child.stdout.on('data', (piece: Buffer) => {
-    out.push(piece)
+  child.stdout.on('data', (chunk: Buffer) => {
+    out.push(chunk)
     running.onOutput()
   })
-  child.stderr.on('data', (piece: Buffer) => {
-    err.push(piece)
+  child.stderr.on('data', (chunk: Buffer) => {
+    err.push(chunk)
     running.onOutput()
   })
-  child.stdin.on('error', () => undefined) // it ended without reading all
+  child.stdin.on('error', () => undefined) // The process may exit without reading all input.
   const outcome = new Promise<Outcome>((resolve, reject) => {
     child.on('error', reject)
     child.on('close', (code, signal) => {
-      const killed = signal === 'SIGINT' || signal === 'SIGTERM' ? signalCodes[signal] : -1
+      const signalExitCode = signal === 'SIGINT' || signal === 'SIGTERM' ? signalCodes[signal] : -1
       const stderr = Buffer.concat(err).toString()
-      resolve({ exit: code ?? killed, stdout: Buffer.concat(out), stderr })
+      resolve({ exit: code ?? signalExitCode, stdout: Buffer.concat(out), stderr })
     })
   })
-  const running: Running = {
+  const running: RunningClient = {
     stdout: () => Buffer.concat(out),
     stderr: () => Buffer.concat(err).toString(),
     type: (text) => void child.stdin.write(text),
@@ -157,28 +158,28 @@ function startProcess(program: readonly string[], launch: Launch): Running {
   return running
 }
 
-const isText = (words: readonly string[]): boolean =>
-  words.every((word) => !/[\ud800-\udfff]/u.test(word))
+const isText = (commandLine: readonly string[]): boolean =>
+  commandLine.every((arg) => !/[\ud800-\udfff]/u.test(arg))
 
-/** script(1) gives the command a terminal. */
-const onTerminal = (words: readonly string[]): string[] => [
+/** Wraps the command in script(1), which gives it a terminal. */
+const onTerminal = (commandLine: readonly string[]): string[] => [
   'script',
   '-qec',
-  words.map(shellWord).join(' '),
+  commandLine.map(shellQuote).join(' '),
   '/dev/null',
 ]
 
-/** A shell can pass on words that are no text. */
-const inShell = (words: readonly string[]): string[] => [
+/** Wraps the command in a shell, which can pass arguments that are not valid UTF-8. */
+const inShell = (commandLine: readonly string[]): string[] => [
   'bash',
   '-c',
-  `exec ${words.map(shellWord).join(' ')}`,
+  `exec ${commandLine.map(shellQuote).join(' ')}`,
 ]
 
-/** In the shell's quotes, every byte as it is. */
-function shellWord(word: string): string {
-  const data = argToBytes(word)
-  if (isText([word])) return `'${word.replaceAll("'", "'\\''")}'`
+/** Quotes an argument for the shell, preserving every byte. */
+function shellQuote(arg: string): string {
+  const data = argToBytes(arg)
+  if (isText([arg])) return `'${arg.replaceAll("'", "'\\''")}'`
   const escaped = [...data].map((byte) => `\\x${byte.toString(16).padStart(2, '0')}`)
   return `$'${escaped.join('')}'`
 }

@@ -1,23 +1,25 @@
-// deviations.ts: where the replay does not give what was recorded, and why; each is in
-// docs/compatibility.md too. A row that is not needed any more fails its test.
+// This module lists the golden cases whose replay deliberately differs from the recording, with the
+// reason. Each is also listed in docs/compatibility.md. An entry that is no longer needed fails its
+// test.
 
-export type Pair = `${'tsctl' | 'etcdctl'} with ${'bundled' | 'etcd'}`
+export type ClientServerPair = `${'tsctl' | 'etcdctl'} with ${'bundled' | 'etcd'}`
 
 type Table = Readonly<Record<string, string>>
 
-/** tsctl does otherwise on purpose, whatever the server. */
-const ofTsctl: Table = {
+/** Deliberate differences of tsctl, with any server. */
+const tsctlDeviations: Table = {
   'misc: misc/bad-env-value': 'a variable that cannot be read is an error',
-  'misc: misc/alarm-unknown-sub': 'an unknown word below a group is an error',
-  'snapshot: snapshot/restore-no-hash': 'a line above the error says what the file is',
+  'misc: misc/alarm-unknown-sub': 'an unknown subcommand is an error',
+  'snapshot: snapshot/restore-no-hash': 'a line above the error describes the file',
   'txn: txn/compare-lease': 'compares of leases work',
-  'snapshot: snapshot/status-garbage': 'a damaged file is told with place, found and expected',
+  'snapshot: snapshot/status-garbage':
+    'a damaged file is reported with the offset and the actual and expected values',
 }
 
-/** `group: case` and the reason. */
-export const deviations: Readonly<Record<Pair, Table>> = {
-  'tsctl with bundled': ofTsctl,
-  'tsctl with etcd': ofTsctl,
+/** Maps `group: case` to the reason, for each combination of client and server. */
+export const deviations: Readonly<Record<ClientServerPair, Table>> = {
+  'tsctl with bundled': tsctlDeviations,
+  'tsctl with etcd': tsctlDeviations,
   'etcdctl with bundled': {},
   'etcdctl with etcd': {},
 }

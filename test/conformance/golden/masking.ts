@@ -1,28 +1,28 @@
-// masking.ts: brings an output into a form in which two runs can be compared: what a case marks as
-// volatile becomes #, what may come in another order is sorted, and tables are taken apart into
-// cells where a masked cell may have changed their width.
+// This module normalizes output so that two runs can be compared. Parts that a case marks as
+// volatile become #, unordered parts are sorted, and tables are split into cells where masking may
+// have changed their width.
 import { asText, replaceGroups } from './text.js'
 
-export function canonical(output: Buffer, volatile: readonly string[]): string {
+export function normalizeOutput(output: Buffer, volatile: readonly string[]): string {
   const isUnordered = volatile.includes('unordered')
   const fields = withPrefix(volatile, 'pb:')
-  if (fields.length > 0) return messageText(output, fields, { isUnordered })
+  if (fields.length > 0) return maskProtobuf(output, fields, { isUnordered })
   const paths = withPrefix(volatile, 'json:')
   let text = asText(output)
   if (paths.length > 0) {
     text = eachLine(text, (line) =>
-      /^[[{]/.test(line) ? jsonText(line, paths, isUnordered) : line,
+      /^[[{]/.test(line) ? maskJson(line, paths, isUnordered) : line,
     )
   }
   for (const pattern of withPrefix(volatile, 're:')) text = replaceGroups(text, pattern)
-  text = text.replace(/ +#/g, ' #') // an id that was right aligned
+  text = text.replace(/ +#/g, ' #') // Remove the padding of a right-aligned ID.
   if (text.startsWith('+-') && volatile.length > 0) text = eachLine(text, cells)
   if (isUnordered && paths.length === 0) text = text.split('\n').sort().join('\n')
   return text
 }
 
 export const withPrefix = (volatile: readonly string[], prefix: string): string[] =>
-  volatile.filter((one) => one.startsWith(prefix)).map((one) => one.slice(prefix.length))
+  volatile.filter((entry) => entry.startsWith(prefix)).map((entry) => entry.slice(prefix.length))
 
 const eachLine = (text: string, change: (line: string) => string): string =>
   text.split('\n').map(change).join('\n')
@@ -36,10 +36,10 @@ function cells(line: string): string {
 }
 
 /**
- * The JSON text with the values at the paths replaced: `$` root, `.key`, `[*]` any element. The
- * rest stays byte for byte, as the writer wrote it.
+ * Returns the JSON text with the values at `paths` masked. In a path, `$` is the root, `.key` a
+ * field and `[*]` any element. Everything else is preserved byte for byte.
  */
-export function jsonText(text: string, paths: readonly string[], isUnordered: boolean): string {
+export function maskJson(text: string, paths: readonly string[], isUnordered: boolean): string {
   const masked = new Set(paths)
   let at = 0
 
@@ -49,15 +49,15 @@ export function jsonText(text: string, paths: readonly string[], isUnordered: bo
     at++
     return text.slice(start, at)
   }
-  /** Members between brackets, each written by `member`. */
+  /** Parses the items up to the closing bracket, each with `member`. */
   const members = (close: string, member: () => string): string[] => {
-    const found: string[] = []
+    const items: string[] = []
     for (at++; text[at] !== close && at < text.length; ) {
-      found.push(member())
+      items.push(member())
       if (text[at] === ',') at++
     }
     at++
-    return found
+    return items
   }
   const value = (path: string): string => {
     const written = plainValue(path)
@@ -65,16 +65,16 @@ export function jsonText(text: string, paths: readonly string[], isUnordered: bo
   }
   const plainValue = (path: string): string => {
     if (text[at] === '{') {
-      const found = members('}', () => {
+      const items = members('}', () => {
         const key = skipString()
-        at++ // the colon
+        at++ // Skip the colon.
         return `${key}:${value(`${path}.${JSON.parse(key)}`)}`
       })
-      return `{${found.join(',')}}`
+      return `{${items.join(',')}}`
     }
     if (text[at] === '[') {
-      const found = members(']', () => value(`${path}[*]`))
-      return `[${(isUnordered ? found.sort() : found).join(',')}]`
+      const items = members(']', () => value(`${path}[*]`))
+      return `[${(isUnordered ? items.sort() : items).join(',')}]`
     }
     if (text[at] === '"') return skipString()
     const start = at
@@ -85,10 +85,10 @@ export function jsonText(text: string, paths: readonly string[], isUnordered: bo
 }
 
 /**
- * A protobuf message, field by field: 1{1:#,3:7},2:"bytes in hexadecimal". A field is opened when a
- * masked one lies in it.
+ * Formats a protobuf message field by field, as in 1{1:#,3:7},2:"bytes in hexadecimal". A nested
+ * message is expanded if it contains a masked field.
  */
-export function messageText(
+export function maskProtobuf(
   message: Buffer,
   masked: readonly string[],
   { isUnordered }: { isUnordered: boolean },
@@ -109,19 +109,21 @@ export function messageText(
     const field = String(key >> 3)
     const isBytes = (key & 7) === 2
     const length = isBytes ? Number(varint()) : 0
-    const shown = isBytes
-      ? bytesText(message.subarray(at, at + length), inside(masked, field), isUnordered)
+    const formatted = isBytes
+      ? bytesText(message.subarray(at, at + length), nestedPaths(masked, field), isUnordered)
       : `:${varint()}`
     if (isBytes) at += length
-    fields.push(masked.includes(field) ? `${field}:#` : field + shown)
+    fields.push(masked.includes(field) ? `${field}:#` : field + formatted)
   }
   return (isUnordered ? fields.sort() : fields).join(',')
 }
 
-const inside = (masked: readonly string[], field: string): string[] =>
-  masked.filter((one) => one.startsWith(`${field}.`)).map((one) => one.slice(field.length + 1))
+const nestedPaths = (masked: readonly string[], field: string): string[] =>
+  masked
+    .filter((entry) => entry.startsWith(`${field}.`))
+    .map((entry) => entry.slice(field.length + 1))
 
 function bytesText(bytes: Buffer, masked: readonly string[], isUnordered: boolean): string {
   if (masked.length === 0) return `:"${bytes.toString('hex')}"`
-  return `{${messageText(bytes, masked, { isUnordered })}}`
+  return `{${maskProtobuf(bytes, masked, { isUnordered })}}`
 }

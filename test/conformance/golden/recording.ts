@@ -1,8 +1,8 @@
-// recording.ts: the transcripts of a real etcdctl, as fixtures/golden/etcdctl-3.4/README.md
-// describes them, and what each case expects.
+// This module loads the recorded transcripts of a real etcdctl and the expected outcome of each
+// case. fixtures/golden/etcdctl-3.4/README.md describes the format.
 import { readdirSync, readFileSync } from 'node:fs'
 
-/** A command that prepares a case, or that runs while the case does. */
+/** A command that prepares a case or runs concurrently with it. */
 export interface Command {
   argv: readonly string[]
   stdin?: string
@@ -20,8 +20,8 @@ export type Step =
   | { signal: 'SIGINT' | 'SIGTERM' }
   | Command
 
-export interface Case {
-  /** Name of the group: `put`. */
+export interface GoldenCase {
+  /** The name of the group, such as `put`. */
   file: string
   name: string
   format: string
@@ -35,7 +35,7 @@ export interface Case {
   stdin_repeat?: { text: string; count: number }
   steps?: readonly Step[]
   tty?: boolean
-  /** Run to carry state; nothing is expected. */
+  /** True if the case only sets up state and has no expectations. */
   state_only?: boolean
   stdout_b64?: string
   stderr_text?: string
@@ -45,7 +45,7 @@ export interface Case {
   volatile: readonly string[]
 }
 
-/** What a run came to, or should come to. */
+/** The actual or expected result of a run. */
 export interface Outcome {
   exit: number
   stdout: Buffer
@@ -58,34 +58,34 @@ export const groups: readonly string[] = readdirSync(folder)
   .filter((file) => file.endsWith('.json'))
   .map((file) => file.replace(/\.json$/, ''))
 
-export function casesOf(group: string): readonly Case[] {
+export function casesOf(group: string): readonly GoldenCase[] {
   const text = readFileSync(new URL(`${group}.json`, folder), 'utf8')
-  return (JSON.parse(text) as Case[]).map((one) => ({ ...one, file: group }))
+  return (JSON.parse(text) as GoldenCase[]).map((testCase) => ({ ...testCase, file: group }))
 }
 
-/** A case that has something to compare, after those that only carry state for it. */
-export interface Scene {
-  before: readonly Case[]
-  expecting: Case
+/** A case with expectations, together with the preceding cases that only set up its state. */
+export interface CaseWithSetup {
+  before: readonly GoldenCase[]
+  expecting: GoldenCase
 }
 
-export function scenesOf(group: string): readonly Scene[] {
-  const scenes: Scene[] = []
-  let before: Case[] = []
-  for (const one of casesOf(group)) {
-    if (one.state_only) before.push(one)
+export function casesWithSetup(group: string): readonly CaseWithSetup[] {
+  const cases: CaseWithSetup[] = []
+  let before: GoldenCase[] = []
+  for (const testCase of casesOf(group)) {
+    if (testCase.state_only) before.push(testCase)
     else {
-      scenes.push({ before, expecting: one })
+      cases.push({ before, expecting: testCase })
       before = []
     }
   }
-  return scenes
+  return cases
 }
 
-export function expectedOutcome(one: Case): Outcome {
+export function expectedOutcome(testCase: GoldenCase): Outcome {
   return {
-    exit: one.exit ?? 0,
-    stdout: Buffer.from(one.stdout_b64 ?? '', 'base64'),
-    stderr: one.stderr_text ?? '',
+    exit: testCase.exit ?? 0,
+    stdout: Buffer.from(testCase.stdout_b64 ?? '', 'base64'),
+    stderr: testCase.stderr_text ?? '',
   }
 }

@@ -1,51 +1,58 @@
-// replay.ts: runs recorded cases again, each with what was done before it and while it ran.
+// This module replays a recorded case, including its setup and the steps performed while it ran.
 //
-// Where the recording slept, the replay waits for what the sleep was for: the first answer of the
-// server to a client that shows nothing, the output of what was just done, all of the expected
+// Where the recording slept, the replay waits for the condition behind the sleep: the server's
+// first response to a client that prints nothing, the output of the previous step, or all expected
 // lines before a signal.
 import { bytesToArg } from '../../../src/cli/framework/command.js'
-import { startAnswerCountingProxy } from '../../support/answer-counting-proxy.js'
-import type { Client, Running } from './clients.js'
-import type { Case, Command, Outcome, Step } from './recording.js'
-import { expression } from './text.js'
+import { startResponseCountingProxy } from '../../support/response-counting-proxy.js'
+import type { GoldenClient, RunningClient } from './clients.js'
+import type { Command, GoldenCase, Outcome, Step } from './recording.js'
+import { fromPythonPattern } from './text.js'
 
-/** What the cases of one group share while they run. */
-export interface Stage {
-  client: Client
-  /** Runs what only prepares. */
-  hands: Client
+/** The state that the cases of one group share. */
+export interface ReplayContext {
+  client: GoldenClient
+  /** The client that runs setup commands. */
+  hands: GoldenClient
   server: 'etcd' | 'bundled'
-  /** Recorded address to the one that is there instead. */
+  /** Maps each recorded address to the address used in this run. */
   addresses: ReadonlyMap<string, string>
-  /** Values of {{NAME}}. */
+  /** The values of the {{NAME}} placeholders. */
   captured: Map<string, string>
   cwd: string
-  /** Waits for the effect of a case, in place of what it only shows after half a minute. */
+  /** Waits for the effect of a case that would print its output only after half a minute. */
   effect?: () => Promise<void>
 }
 
-/** Longest wait for something that has to come. */
-const patienceMs = 60_000
+/** The longest wait for an expected event. */
+const timeoutMs = 60_000
 
-export async function runCase(one: Case, stage: Stage): Promise<Outcome> {
-  const behind = { ...stage, client: stage.hands }
-  for (const command of one.setup) {
-    await runCommand(Array.isArray(command) ? { argv: command } : (command as Command), one, behind)
+export async function runCase(testCase: GoldenCase, context: ReplayContext): Promise<Outcome> {
+  const setupContext = { ...context, client: context.hands }
+  for (const command of testCase.setup) {
+    await runCommand(
+      Array.isArray(command) ? { argv: command } : (command as Command),
+      testCase,
+      setupContext,
+    )
   }
-  const words = one.argv_b64?.map((word) => bytesToArg(Buffer.from(word, 'base64'))) ?? one.argv
-  const steps = one.steps ?? (stage.client.name === 'tsctl' ? endless[one.name] : undefined)
-  const played = { ...one, argv: words }
-  if (steps === undefined) return runCommand(played, one, stage)
-  return perform({ ...played, steps }, stage)
+  const args =
+    testCase.argv_b64?.map((arg) => bytesToArg(Buffer.from(arg, 'base64'))) ?? testCase.argv
+  const steps =
+    testCase.steps ??
+    (context.client.name === 'tsctl' ? stepsForEndlessCommands[testCase.name] : undefined)
+  const decodedCase = { ...testCase, argv: args }
+  if (steps === undefined) return runCommand(decodedCase, testCase, context)
+  return runWithSteps({ ...decodedCase, steps }, context)
 }
 
-/** What etcdctl refuses, and tsctl does until it is told to stop. */
-const endless: Readonly<Record<string, readonly Step[]>> = {
+/** Steps for commands that etcdctl rejects but that tsctl runs until it is interrupted. */
+const stepsForEndlessCommands: Readonly<Record<string, readonly Step[]>> = {
   'watch/table': [{ await_stdout: '.' }, { signal: 'SIGINT' }],
 }
 
-/** Recorded text with the addresses of this run and the values captured in it. */
-export function filled(text: string, { addresses, captured }: Stage): string {
+/** Substitutes this run's addresses and captured values into recorded text. */
+export function fillPlaceholders(text: string, { addresses, captured }: ReplayContext): string {
   return text
     .replace(/127\.0\.0\.1:\d+/g, (address) => addresses.get(address) ?? address)
     .replace(/\{\{(\w+)\}\}/g, (_, name) => captured.get(name) ?? '')
@@ -53,13 +60,13 @@ export function filled(text: string, { addresses, captured }: Stage): string {
 
 export async function runCommand(
   command: Omit<Command, 'stdin'> & { stdin?: string | null },
-  { env, tty }: Pick<Case, 'env' | 'tty'>,
-  stage: Stage,
+  { env, tty }: Pick<GoldenCase, 'env' | 'tty'>,
+  context: ReplayContext,
 ): Promise<Outcome> {
-  const running = stage.client.start({
-    argv: command.argv.map((word) => filled(word, stage)),
-    env: environment(env, stage),
-    cwd: stage.cwd,
+  const running = context.client.start({
+    argv: command.argv.map((arg) => fillPlaceholders(arg, context)),
+    env: environment(env, context),
+    cwd: context.cwd,
     isTerminal: tty === true,
     runsCommands: runsCommands(command.argv),
   })
@@ -67,156 +74,170 @@ export async function runCommand(
   if (text !== '') running.type(text.repeat(count))
   running.endInput()
   const outcome = await running.outcome
-  capture(outcome.stdout, command.capture, stage)
+  capture(outcome.stdout, command.capture, context)
   return outcome
 }
 
-const environment = (env: Case['env'], stage: Stage): Record<string, string> =>
-  Object.fromEntries(Object.entries(env).map(([name, value]) => [name, filled(value, stage)]))
+const environment = (env: GoldenCase['env'], context: ReplayContext): Record<string, string> =>
+  Object.fromEntries(
+    Object.entries(env).map(([name, value]) => [name, fillPlaceholders(value, context)]),
+  )
 
-function capture(output: Buffer, patterns: Command['capture'] = {}, { captured }: Stage): void {
+function capture(
+  output: Buffer,
+  patterns: Command['capture'] = {},
+  { captured }: ReplayContext,
+): void {
   for (const [name, pattern] of Object.entries(patterns)) {
-    captured.set(name, expression(pattern).exec(output.toString())?.[1] ?? '')
+    captured.set(name, fromPythonPattern(pattern).exec(output.toString())?.[1] ?? '')
   }
 }
 
-/** A command that stays in the foreground, and what is done while it runs. */
-async function perform(one: Case, stage: Stage): Promise<Outcome> {
-  const env = environment(one.env, stage)
+/** Runs a long-running command and performs the case's steps while it runs. */
+async function runWithSteps(testCase: GoldenCase, context: ReplayContext): Promise<Outcome> {
+  const env = environment(testCase.env, context)
   const [host = '', port = ''] = (env.ETCDCTL_ENDPOINTS ?? '').split(':')
-  await using proxy = await startAnswerCountingProxy(Number(port))
-  const running = stage.client.start({
-    argv: one.argv.map((word) => filled(word, stage)),
+  await using proxy = await startResponseCountingProxy(Number(port))
+  const running = context.client.start({
+    argv: testCase.argv.map((arg) => fillPlaceholders(arg, context)),
     env: { ...env, ETCDCTL_ENDPOINTS: `${host}:${proxy.port}` },
-    cwd: stage.cwd,
-    isTerminal: one.tty === true,
-    runsCommands: runsCommands(one.argv) || typesCommands(one),
+    cwd: context.cwd,
+    isTerminal: testCase.tty === true,
+    runsCommands: runsCommands(testCase.argv) || typesCommands(testCase),
   })
-  const isTyping = (one.steps ?? []).some((step) => 'send_stdin' in step)
+  const isTyping = (testCase.steps ?? []).some((step) => 'send_stdin' in step)
   if (!isTyping) running.endInput()
-  const watched = watching(running, proxy)
-  for (const [at, step] of (one.steps ?? []).entries()) {
-    const next = one.steps?.[at + 1]
-    await runStep(step, { one, stage, running, watched, next })
+  const watched = monitorActivity(running, proxy)
+  for (const [at, step] of (testCase.steps ?? []).entries()) {
+    const next = testCase.steps?.[at + 1]
+    await runStep(step, { one: testCase, stage: context, running, watched, next })
   }
-  const outcome = await within(running.outcome, one)
-  capture(outcome.stdout, one.capture, stage)
+  const outcome = await withTimeout(running.outcome, testCase)
+  capture(outcome.stdout, testCase.capture, context)
   return outcome
 }
 
-/** Whether the tool starts other programs, which write where it writes. */
+/** Returns whether the command starts child processes that share its output streams. */
 function runsCommands(argv: readonly string[]): boolean {
-  const [word] = argv
-  return (word === 'watch' && argv.includes('--')) || (word === 'lock' && argv.length > 2)
+  const [arg] = argv
+  return (arg === 'watch' && argv.includes('--')) || (arg === 'lock' && argv.length > 2)
 }
 
-const typesCommands = ({ steps = [] }: Case): boolean =>
+const typesCommands = ({ steps = [] }: GoldenCase): boolean =>
   steps.some((step) => 'send_stdin' in step && step.send_stdin.includes(' -- '))
 
-interface Performance {
-  one: Case
-  stage: Stage
-  running: Running
-  watched: Watched
+interface StepContext {
+  one: GoldenCase
+  stage: ReplayContext
+  running: RunningClient
+  watched: ActivityMonitor
   next: Step | undefined
 }
 
-async function runStep(step: Step, performance: Performance): Promise<void> {
-  const { one, stage, running, watched, next } = performance
+async function runStep(step: Step, stepContext: StepContext): Promise<void> {
+  const { one: testCase, stage: context, running, watched, next } = stepContext
   if ('sleep_ms' in step) {
-    if (one.tty) {
-      await watched.until(() => false, step.sleep_ms) // the echo goes off meanwhile
+    if (testCase.tty) {
+      // Terminal echo is turned off during this time.
+      await watched.until(() => false, step.sleep_ms)
       return
     }
-    await watched.until(() => isSettled(performance), patienceMs)
-    // What shows nothing may be about to catch the signal: its messages end when it waits.
-    if (isSilent(performance)) await watched.rest()
-  } else if ('timeout' in step) await stage.effect?.()
+    await watched.until(() => isSettled(stepContext), timeoutMs)
+    // A silent command may not have installed its signal handler yet. It is ready once its traffic
+    // stops.
+    if (isSilent(stepContext)) await watched.waitForIdle()
+  } else if ('timeout' in step) await context.effect?.()
   else if ('await_stdout' in step) {
-    const pattern = expression(step.await_stdout, 's')
-    const isShown = await watched.until(() => pattern.test(running.stdout().toString()), patienceMs)
-    if (!isShown) throw new Error(`${one.name} shows no ${step.await_stdout}: ${said(running)}`)
-  } else if ('capture_stdout' in step) capture(running.stdout(), step.capture_stdout, stage)
+    const pattern = fromPythonPattern(step.await_stdout, 's')
+    const isShown = await watched.until(() => pattern.test(running.stdout().toString()), timeoutMs)
+    if (!isShown)
+      throw new Error(`${testCase.name} shows no ${step.await_stdout}: ${combinedOutput(running)}`)
+  } else if ('capture_stdout' in step) capture(running.stdout(), step.capture_stdout, context)
   else if ('send_stdin' in step) {
     watched.mark()
     running.type(step.send_stdin)
   } else if ('close_stdin' in step) running.endInput()
   else if ('signal' in step) running.signal(step.signal)
   else {
-    // What a command does while nothing else happens in between is one thing to wait for.
+    // Consecutive commands with no wait between them are waited for as one.
     if (next === undefined || 'sleep_ms' in next || 'await_stdout' in next) watched.mark()
-    await runCommand(step, one, { ...stage, client: stage.hands })
+    await runCommand(step, testCase, { ...context, client: context.hands })
   }
 }
 
-/** Whether that has come for which the recording slept. */
-function isSettled({ one, running, watched, next }: Performance): boolean {
+/** Returns whether the condition for which the recording slept has been met. */
+function isSettled({ one: testCase, running, watched, next }: StepContext): boolean {
   const isLast = next !== undefined && ('signal' in next || 'close_stdin' in next)
-  if (!isLast || one.stdout_b64 === undefined) return watched.hasMoved()
-  const expected = Buffer.from(one.stdout_b64, 'base64')
-  if (expected.length === 0) return watched.hasMoved()
-  // Numbers in a message may be a byte or two shorter than they were.
-  if (one.format === 'protobuf') return running.stdout().length > expected.length * 0.95 - 4
+  if (!isLast || testCase.stdout_b64 === undefined) return watched.hasActivity()
+  const expected = Buffer.from(testCase.stdout_b64, 'base64')
+  if (expected.length === 0) return watched.hasActivity()
+  // Varints in a message may be a byte or two shorter than in the recording.
+  if (testCase.format === 'protobuf') return running.stdout().length > expected.length * 0.95 - 4
   return lineCount(running.stdout()) >= lineCount(expected)
 }
 
-const isSilent = ({ one, next }: Performance): boolean =>
-  one.stdout_b64 === '' && next !== undefined && 'signal' in next
+const isSilent = ({ one: testCase, next }: StepContext): boolean =>
+  testCase.stdout_b64 === '' && next !== undefined && 'signal' in next
 
 const lineCount = (output: Buffer): number => output.toString('latin1').split('\n').length
 
-interface Watched {
-  /** What counts as movement counts from now on. */
+interface ActivityMonitor {
+  /** Resets the baseline for `hasActivity`. */
   mark(): void
-  /** Whether there was output or an answer of the server since the last mark. */
-  hasMoved(): boolean
-  /** Waits for the condition, looked at whenever something moves; whether it came true. */
+  /** Returns whether there was output or a server response since the last `mark()`. */
+  hasActivity(): boolean
+  /**
+   * Evaluates the condition after each activity, and resolves with whether it became true in time.
+   */
   until(condition: () => boolean, limitMs: number): Promise<boolean>
-  /** Waits until nothing has moved for a while. */
-  rest(): Promise<void>
+  /** Waits until there has been no activity for a while. */
+  waitForIdle(): Promise<void>
 }
 
-function watching(running: Running, proxy: { answerCount: number; onAnswer: () => void }): Watched {
+function monitorActivity(
+  running: RunningClient,
+  proxy: { responseCount: number; onAnswer: () => void },
+): ActivityMonitor {
   const position = (): number =>
-    running.stdout().length + running.stderr().length + proxy.answerCount
+    running.stdout().length + running.stderr().length + proxy.responseCount
   let marked = 0
-  let look = (): void => undefined
-  running.onOutput = () => look()
-  proxy.onAnswer = () => look()
-  const watched: Watched = {
+  let recheck = (): void => undefined
+  running.onOutput = () => recheck()
+  proxy.onAnswer = () => recheck()
+  const watched: ActivityMonitor = {
     mark() {
       marked = position()
     },
-    hasMoved: () => position() > marked,
-    async rest() {
+    hasActivity: () => position() > marked,
+    async waitForIdle() {
       do watched.mark()
-      while (await watched.until(watched.hasMoved, restMs))
+      while (await watched.until(watched.hasActivity, idleMs))
     },
     until: (condition, limitMs) =>
       new Promise((resolve) => {
         const settle = (isTrue: boolean): void => {
           clearTimeout(timer)
-          look = () => undefined
+          recheck = () => undefined
           resolve(isTrue)
         }
         const timer = setTimeout(() => settle(condition()), limitMs)
-        look = () => {
+        recheck = () => {
           if (condition()) settle(true)
         }
-        look()
+        recheck()
       }),
   }
   return watched
 }
 
-const restMs = 250
+const idleMs = 250
 
-async function within(outcome: Promise<Outcome>, { name }: Case): Promise<Outcome> {
+async function withTimeout(outcome: Promise<Outcome>, { name }: GoldenCase): Promise<Outcome> {
   let timer: NodeJS.Timeout | undefined
   const limit = new Promise<never>((_, reject) => {
-    timer = setTimeout(() => reject(new Error(`${name} does not end`)), patienceMs)
+    timer = setTimeout(() => reject(new Error(`${name} does not end`)), timeoutMs)
   })
   return Promise.race([outcome, limit]).finally(() => clearTimeout(timer))
 }
 
-const said = (running: Running): string => `${running.stdout()}${running.stderr()}`
+const combinedOutput = (running: RunningClient): string => `${running.stdout()}${running.stderr()}`

@@ -1,13 +1,16 @@
-// servers.ts: the servers of a recorded group, arranged as they were when it was recorded: one
-// member, one with a small quota, two that know nothing of each other, or a cluster of three. Each
-// is a real etcd or the bundled server. Ports are free ones; `addresses` says what became of which.
+// This module starts the servers of a golden group in the recorded topology: one member, one with a
+// small quota, two independent members, or a cluster of three. Each is a real etcd or the bundled
+// server. They use free ports, and `addresses` maps the recorded addresses to them.
 import { startEmbedded } from '../../support/embedded.js'
 import { freePorts, startRealEtcd } from '../../support/real-etcd.js'
 
 export type ServerKind = 'etcd' | 'bundled'
 
 export interface Servers extends AsyncDisposable {
-  /** Recorded address to real one, for clients and peers, and for the one where nobody listens. */
+  /**
+   * Maps recorded addresses to actual ones: client URLs, peer URLs and the address that has no
+   * listener.
+   */
   readonly addresses: ReadonlyMap<string, string>
   start(name: string): Promise<void>
   stop(name: string): Promise<void>
@@ -20,7 +23,7 @@ interface Member extends AsyncDisposable {
 
 interface MemberPlan {
   name: string
-  /** As recorded: 24200 and 24220. */
+  /** The ports in the recording, starting at 24200 and 24220. */
   clientPort: number
   peerPort: number
   token: string
@@ -36,8 +39,8 @@ const plan = (name: string, at: number): MemberPlan => ({
   token: clusterToken,
 })
 
-/** Members that stand alone; the first is the one that most cases talk to. */
-const lonely: Readonly<Record<string, readonly MemberPlan[]>> = {
+/** The topologies of standalone members. Most cases use the first member. */
+const standalonePlans: Readonly<Record<string, readonly MemberPlan[]>> = {
   single: [plan('golden0', 0)],
   'single, --quota-backend-bytes=49152': [{ ...plan('golden0', 0), quotaBytes: 49152 }],
   'single, and a second one at 127.0.0.1:24201': [
@@ -46,13 +49,13 @@ const lonely: Readonly<Record<string, readonly MemberPlan[]>> = {
   ],
 }
 
-/** The first three make the cluster, the fourth joins it later. */
-const clustered = [plan('m1', 0), plan('m2', 1), plan('m3', 2), plan('m4', 3)]
+/** The first three form the cluster, and the fourth joins later. */
+const clusterPlans = [plan('m1', 0), plan('m2', 1), plan('m3', 2), plan('m4', 3)]
 
-const isCluster = (arrangement: string): boolean => arrangement === 'cluster'
+const isCluster = (topology: string): boolean => topology === 'cluster'
 
-export async function startServers(kind: ServerKind, arrangement: string): Promise<Servers> {
-  const plans = isCluster(arrangement) ? clustered : (lonely[arrangement] ?? [])
+export async function startServers(kind: ServerKind, topology: string): Promise<Servers> {
+  const plans = isCluster(topology) ? clusterPlans : (standalonePlans[topology] ?? [])
   const [deadPort = 0, ...peerPorts] = await freePorts(plans.length + 1)
   const addresses = new Map([['127.0.0.1:24299', `127.0.0.1:${deadPort}`]])
   plans.forEach(({ peerPort }, at) => {
@@ -63,14 +66,14 @@ export async function startServers(kind: ServerKind, arrangement: string): Promi
   const running = new Map<string, Member>()
   const starters = { etcd: startEtcd, bundled: startBundled }
 
-  async function start(one: MemberPlan, peers: readonly MemberPlan[]): Promise<void> {
-    const member = await starters[kind](one, {
-      peerUrl: peerUrl(one),
+  async function start(memberPlan: MemberPlan, peers: readonly MemberPlan[]): Promise<void> {
+    const member = await starters[kind](memberPlan, {
+      peerUrl: peerUrl(memberPlan),
       cluster: peers.map((peer) => `${peer.name}=${peerUrl(peer)}`).join(','),
       state: peers.length > 3 ? 'existing' : 'new',
     })
-    running.set(one.name, member)
-    addresses.set(`127.0.0.1:${one.clientPort}`, member.endpoint)
+    running.set(memberPlan.name, member)
+    addresses.set(`127.0.0.1:${memberPlan.clientPort}`, member.endpoint)
   }
   async function dispose(): Promise<void> {
     await Promise.all([...running.values()].map((member) => member[Symbol.asyncDispose]()))
@@ -78,7 +81,9 @@ export async function startServers(kind: ServerKind, arrangement: string): Promi
 
   try {
     const first = plans.slice(0, 3)
-    await Promise.all(first.map((one) => start(one, isCluster(arrangement) ? first : [one])))
+    await Promise.all(
+      first.map((memberPlan) => start(memberPlan, isCluster(topology) ? first : [memberPlan])),
+    )
   } catch (error) {
     await dispose()
     throw error
@@ -86,7 +91,7 @@ export async function startServers(kind: ServerKind, arrangement: string): Promi
   return {
     addresses,
     async start(name) {
-      const joining = plans.find((one) => one.name === name)
+      const joining = plans.find((memberPlan) => memberPlan.name === name)
       if (joining !== undefined) await start(joining, plans)
     },
     stop: async (name) => running.get(name)?.stop(),
@@ -94,37 +99,44 @@ export async function startServers(kind: ServerKind, arrangement: string): Promi
   }
 }
 
-interface Place {
+interface PeerConfig {
   peerUrl: string
   cluster: string
   state: 'new' | 'existing'
 }
 
-const startEtcd = ({ name, token, quotaBytes }: MemberPlan, place: Place): Promise<Member> =>
+const startEtcd = (
+  { name, token, quotaBytes }: MemberPlan,
+  peerConfig: PeerConfig,
+): Promise<Member> =>
   startRealEtcd({
     flags: [
       `--name=${name}`,
-      `--initial-cluster=${place.cluster}`,
-      `--initial-cluster-state=${place.state}`,
+      `--initial-cluster=${peerConfig.cluster}`,
+      `--initial-cluster-state=${peerConfig.state}`,
       `--initial-cluster-token=${token}`,
-      `--listen-peer-urls=${place.peerUrl}`,
-      `--initial-advertise-peer-urls=${place.peerUrl}`,
+      `--listen-peer-urls=${peerConfig.peerUrl}`,
+      `--initial-advertise-peer-urls=${peerConfig.peerUrl}`,
       '--bcrypt-cost=4',
       ...(quotaBytes === undefined ? [] : [`--quota-backend-bytes=${quotaBytes}`]),
     ],
   })
 
-const startBundled = ({ name, token, quotaBytes }: MemberPlan, place: Place): Promise<Member> =>
+const startBundled = (
+  { name, token, quotaBytes }: MemberPlan,
+  peerConfig: PeerConfig,
+): Promise<Member> =>
   startEmbedded({
     config: {
       name,
-      initialCluster: place.cluster,
-      initialClusterState: place.state,
+      initialCluster: peerConfig.cluster,
+      initialClusterState: peerConfig.state,
       initialClusterToken: token,
-      listenPeerUrls: [place.peerUrl],
-      initialAdvertisePeerUrls: [place.peerUrl],
+      listenPeerUrls: [peerConfig.peerUrl],
+      initialAdvertisePeerUrls: [peerConfig.peerUrl],
       bcryptCost: 4,
-      unsafeNoFsync: true, // as etcd here: recorded time limits leave none for a slow disk
+      // As for etcd here, because the recorded timeouts leave no time for a slow disk.
+      unsafeNoFsync: true,
       ...(quotaBytes !== undefined && { quotaBackendBytes: quotaBytes }),
     },
   })

@@ -1,9 +1,9 @@
-// status-differences.ts: the differences of 3.7 in `endpoint` and in what is asked of one member:
-// columns and keys that 3.4 did not have are taken out, each format in its way.
-import { inText, isCommand, type Row } from './row.js'
+// This module lists how the `endpoint` commands of etcdctl 3.7 differ from the recorded 3.4.
+// Columns and keys that 3.4 did not have are removed from each output format.
+import { type DifferenceRule, isCommand, mapStdout } from './difference-rule.js'
 import { asText } from './text.js'
 
-/** Columns of `endpoint status` that are new, counted from zero. */
+/** The zero-based indexes of the `endpoint status` columns that 3.4 did not have. */
 const newStatusColumns = [3, 5, 6, 7, 14, 15]
 
 const newStatusFields = [
@@ -14,7 +14,7 @@ const newStatusFields = [
   'DowngradeEnabled',
 ]
 
-export const statusRows: readonly Row[] = [
+export const statusRules: readonly DifferenceRule[] = [
   {
     reason: 'endpoint status has more columns',
     applies: isCommand('endpoint', 'status'),
@@ -25,12 +25,13 @@ export const statusRows: readonly Row[] = [
     },
   },
   {
-    reason: 'fields tells the term of an endpoint once',
-    applies: (one) => isCommand('endpoint', 'status')(one) && one.format === 'fields',
-    recorded: inText((text) => text.replace(/("RaftIndex" : .*\n)"RaftTerm" : .*\n/g, '$1')),
+    reason: 'fields prints the term of an endpoint once',
+    applies: (testCase) =>
+      isCommand('endpoint', 'status')(testCase) && testCase.format === 'fields',
+    recorded: mapStdout((text) => text.replace(/("RaftIndex" : .*\n)"RaftTerm" : .*\n/g, '$1')),
   },
   {
-    reason: 'endpoint hashkv tells the revision',
+    reason: 'endpoint hashkv prints the revision',
     applies: isCommand('endpoint', 'hashkv'),
     now: (outcome, { format }) => {
       if (format === 'fields') return withoutFields(['HashRevision'])(outcome)
@@ -41,10 +42,10 @@ export const statusRows: readonly Row[] = [
   {
     reason: 'nothing to print is null',
     applies: ({ argv, format }) => argv[0] === 'endpoint' && format === 'json',
-    recorded: inText((text) => (text === '[]\n' ? 'null\n' : text)),
+    recorded: mapStdout((text) => (text === '[]\n' ? 'null\n' : text)),
   },
   {
-    reason: 'healthy endpoints are told on standard output',
+    reason: 'healthy endpoints are printed on standard output',
     applies: ({ argv, format }) => argv[1] === 'health' && format === 'simple',
     recorded: ({ exit, stderr }) => {
       const lines = stderr.split('\n')
@@ -53,7 +54,7 @@ export const statusRows: readonly Row[] = [
       const rest = lines.filter((line) => !isHealthy(line)).join('\n')
       return { exit, stdout: Buffer.from(maskTook(healthy.join(''))), stderr: rest }
     },
-    now: inText(maskTook),
+    now: mapStdout(maskTook),
   },
   {
     reason: 'an alarm makes an endpoint unhealthy',
@@ -62,14 +63,14 @@ export const statusRows: readonly Row[] = [
       const error = 'Error: unhealthy cluster\n'
       const text = asText(stdout)
       if (format !== 'simple') {
-        const sick = text
+        const unhealthy = text
           .replace('"Health" : true', '"Health" : false')
           .replace('"Error" : ', '"Error" : Active Alarm(s): NOSPACE ')
-        return { exit: 1, stdout: Buffer.from(sick), stderr: error }
+        return { exit: 1, stdout: Buffer.from(unhealthy), stderr: error }
       }
       const endpoint = /^\S+/.exec(text)?.[0] ?? ''
-      const sick = `${endpoint} is unhealthy: failed to commit proposal: Active Alarm(s): NOSPACE \n`
-      return { exit: 1, stdout: Buffer.alloc(0), stderr: sick + error + stderr }
+      const unhealthy = `${endpoint} is unhealthy: failed to commit proposal: Active Alarm(s): NOSPACE \n`
+      return { exit: 1, stdout: Buffer.alloc(0), stderr: unhealthy + error + stderr }
     },
   },
 ]
@@ -79,30 +80,33 @@ function maskTook(text: string): string {
 }
 
 function withoutFields(names: readonly string[]) {
-  return inText((text) => text.replace(new RegExp(`^"(${names.join('|')})" : .*\n`, 'gm'), ''))
+  return mapStdout((text) => text.replace(new RegExp(`^"(${names.join('|')})" : .*\n`, 'gm'), ''))
 }
 
 function withoutKeys(names: readonly string[]) {
-  return inText((text) => {
+  return mapStdout((text) => {
     return text.replace(new RegExp(`,"(${names.join('|')})":("[^"]*"|\\d+)`, 'g'), '')
   })
 }
 
-/** Of a table, or of the lines that hold the same cells; a table must be one. */
+/**
+ * Removes columns from a table or from comma-separated lines. Throws if the lines of a table differ
+ * in width.
+ */
 function withoutColumns(columns: readonly number[]) {
   const without = (cells: readonly string[]): string[] =>
     cells.filter((_, at) => !columns.includes(at))
-  return inText((text) => {
+  return mapStdout((text) => {
     if (!text.startsWith('+-')) {
       return text.replace(/^.+$/gm, (line) => without(line.split(', ')).join(', '))
     }
     const lines = text.trimEnd().split('\n')
     const widths = new Set(lines.map((line) => line.length))
     if (widths.size !== 1) throw new Error(`lines of ${[...widths].join(', ')} characters`)
-    const kept = lines.map((line) => {
+    const trimmed = lines.map((line) => {
       const bar = line.startsWith('+') ? '+' : '|'
       return `${bar}${without(line.slice(1, -1).split(bar)).join(bar)}${bar}`
     })
-    return `${kept.join('\n')}\n`
+    return `${trimmed.join('\n')}\n`
   })
 }

@@ -1,19 +1,26 @@
-// text.ts: outputs as text, and the patterns of the recordings, which are Python's.
+// This module converts outputs to text and applies the patterns of the golden recordings, which use
+// Python's regular expression syntax.
 
-/** Text where the bytes are text, else one character a byte, so that nothing is lost. */
+/**
+ * Decodes valid UTF-8 as such, and anything else as one character per byte, so that nothing is
+ * lost.
+ */
 export function asText(bytes: Buffer): string {
   const text = bytes.toString()
   return Buffer.from(text).equals(bytes) ? text : bytes.toString('latin1')
 }
 
-/** Puts # in place of what the groups of each match hold; of all of it when there are none. */
+/**
+ * Replaces the capture groups of each match with #, or the whole match if the pattern has no
+ * groups.
+ */
 export function replaceGroups(text: string, pattern: string): string {
   let result = ''
   let done = 0
-  for (const match of text.matchAll(expression(pattern, 'gd'))) {
+  for (const match of text.matchAll(fromPythonPattern(pattern, 'gd'))) {
     const spans = match.indices?.slice(match.length > 1 ? 1 : 0) ?? []
     for (const span of spans) {
-      if (span === undefined) continue // a group of the other alternative
+      if (span === undefined) continue // This group belongs to an alternative that did not match.
       result += `${text.slice(done, span[0])}#`
       done = span[1]
     }
@@ -21,10 +28,13 @@ export function replaceGroups(text: string, pattern: string): string {
   return result + text.slice(done)
 }
 
-/** The pattern in our dialect: flags stand in front, and $ also comes before a last line feed. */
-export function expression(pattern: string, flags = ''): RegExp {
-  const [, own = '', body = ''] = /^(?:\(\?([ms]+)\))?(.*)$/s.exec(pattern) ?? []
-  const isMultiline = own.includes('m')
+/**
+ * Converts a Python pattern, in which flags are a prefix and $ also matches before a final line
+ * feed.
+ */
+export function fromPythonPattern(pattern: string, flags = ''): RegExp {
+  const [, inlineFlags = '', body = ''] = /^(?:\(\?([ms]+)\))?(.*)$/s.exec(pattern) ?? []
+  const isMultiline = inlineFlags.includes('m')
   const ended = isMultiline ? body : body.replace(/(?<!\\)\$$/, '(?=\\n?$)')
-  return new RegExp(ended, flags + own)
+  return new RegExp(ended, flags + inlineFlags)
 }

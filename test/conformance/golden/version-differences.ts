@@ -1,52 +1,58 @@
-// version-differences.ts: what 3.7.4 does otherwise than the recorded 3.4.23. A row turns the
-// recorded outcome into what 3.7 would have given, or takes out of the present one what 3.4 did
-// not have: columns and keys whose text the tests of src/cli/output hold. Where 3.7 is tsctl, rows
-// of its own ways (tables where etcdctl refuses them) stand among them.
-import { differences, drawnHere } from '../../support/etcdctl-differences.js'
-import type { Case, Outcome } from './recording.js'
-import type { Stage } from './replay.js'
-import { inError, instead, inText, isCommand, type Row } from './row.js'
-import { statusRows } from './status-differences.js'
+// This module lists how 3.7.4 differs from the recorded 3.4.23. A rule either turns the recorded
+// outcome into that of 3.7, or removes from the replayed outcome the columns and keys that 3.4 did
+// not have; the tests of the output formats cover those. The client rules also include tsctl's own
+// extensions, such as tables that etcdctl does not support.
+import { differences, extraTableCommands } from '../../support/etcdctl-differences.js'
+import {
+  type DifferenceRule,
+  isCommand,
+  mapStderr,
+  mapStdout,
+  replaceOutcome,
+} from './difference-rule.js'
+import type { GoldenCase, Outcome } from './recording.js'
+import type { ReplayContext } from './replay.js'
+import { statusRules } from './status-differences.js'
 
-/** The outcome of either side with all rows applied that are about this client and server. */
-export function versionDifferences(
+/** Applies all rules for this client and server to the recorded or the replayed outcome. */
+export function applyVersionDifferences(
   outcome: Outcome,
-  one: Case,
-  { client, server }: Stage,
+  testCase: GoldenCase,
+  { client, server }: ReplayContext,
   side: 'recorded' | 'now',
 ): Outcome {
-  const rows = [
-    ...(client.name === 'tsctl' ? clientRows : []),
-    ...(server === 'bundled' ? serverRows : []),
+  const rules = [
+    ...(client.name === 'tsctl' ? clientRules : []),
+    ...(server === 'bundled' ? serverRules : []),
   ]
-  return rows.reduce((changed, row) => {
-    return row.applies(one) ? (row[side]?.(changed, one) ?? changed) : changed
+  return rules.reduce((changed, rule) => {
+    return rule.applies(testCase) ? (rule[side]?.(changed, testCase) ?? changed) : changed
   }, outcome)
 }
 
 const isNamed =
   (...names: string[]) =>
-  ({ file, name }: Case): boolean =>
+  ({ file, name }: GoldenCase): boolean =>
     names.includes(`${file}: ${name}`)
 
-const isHexFields = ({ argv, format }: Case): boolean =>
+const isHexFields = ({ argv, format }: GoldenCase): boolean =>
   format === 'fields' && argv.includes('--hex')
 
 const zeroHeader = '"ClusterID" : 0\n"MemberID" : 0\n"RaftTerm" : 0\n'
 
-/** The size depends on how the writes before it fell into batches. */
-const withoutSize = inText((text) => text.replace(/\d+ kB/, '# kB'))
+/** The size depends on how the preceding writes were batched. */
+const withoutSize = mapStdout((text) => text.replace(/\d+ kB/, '# kB'))
 
 const badName = Buffer.from('bad\xff\xc3name', 'latin1')
 
 const withoutBadName =
   (what: string) =>
-  ({ exit, stdout, stderr }: Outcome, { argv, format }: Case): Outcome => {
+  ({ exit, stdout, stderr }: Outcome, { argv, format }: GoldenCase): Outcome => {
     if (argv[1] === 'add') {
       if (!stdout.includes(badName)) return { exit, stdout, stderr }
       const problem = `grpc: ${what} string field contains invalid UTF-8`
       const error = `Error: rpc error: code = Internal desc = ${problem}\n`
-      return instead({ exit: 1, stderr: error })()
+      return replaceOutcome({ exit: 1, stderr: error })()
     }
     const field = Buffer.concat([Buffer.of(0x12, badName.length), badName]).toString('latin1')
     const text = stdout.toString('latin1')
@@ -57,16 +63,19 @@ const withoutBadName =
     return { exit, stdout: Buffer.from(kept, 'latin1'), stderr }
   }
 
-/** A 3.4 client dies of the header that a 3.4 server does not send; with any other it is shown. */
-const alarmFields: Row = {
+/**
+ * A 3.4 client crashes because a 3.4 server sends no header. Any other combination prints the
+ * header.
+ */
+const alarmFields: DifferenceRule = {
   reason: 'alarm list in fields shows the header, or zeros where there is none',
   applies: ({ argv, format }) => isAlarm({ argv }) && format === 'fields',
   recorded: (outcome, { argv }) => {
     if (outcome.exit !== 2) return outcome
     const alarm = '"MemberID" : #\n"AlarmType" : NOSPACE\n\n'
-    return instead({ stdout: zeroHeader + (argv.includes('--hex') ? alarm : '') })()
+    return replaceOutcome({ stdout: zeroHeader + (argv.includes('--hex') ? alarm : '') })()
   },
-  now: inText((text) =>
+  now: mapStdout((text) =>
     text
       .replace(
         /^"ClusterID" : .*\n"MemberID" : .*\n("Revision" : .*\n)?"RaftTerm" : .*\n/,
@@ -76,29 +85,29 @@ const alarmFields: Row = {
   ),
 }
 
-const isAlarm = ({ argv }: Pick<Case, 'argv'>): boolean => argv[0] === 'alarm'
+const isAlarm = ({ argv }: Pick<GoldenCase, 'argv'>): boolean => argv[0] === 'alarm'
 
-const clientRows: readonly Row[] = [
+const clientRules: readonly DifferenceRule[] = [
   ...differences.map(({ reason, applies, change }) => ({
     reason,
-    applies: (one: Case) => applies({ ...one, file: `${one.file}.json` }),
-    recorded: inText(change),
+    applies: (testCase: GoldenCase) => applies({ ...testCase, file: `${testCase.file}.json` }),
+    recorded: mapStdout(change),
   })),
-  ...statusRows,
+  ...statusRules,
   {
     reason: 'tsctl draws tables that etcdctl refuses',
-    applies: ({ argv, format }) => format === 'table' && drawnHere.test(argv.join(' ')),
+    applies: ({ argv, format }) => format === 'table' && extraTableCommands.test(argv.join(' ')),
     recorded: (outcome, { argv }) => {
       if (!outcome.stderr.includes('table not supported')) return outcome
-      return instead({ exit: argv[0] === 'watch' ? 130 : 0, stdout: '(a table)\n' })()
+      return replaceOutcome({ exit: argv[0] === 'watch' ? 130 : 0, stdout: '(a table)\n' })()
     },
-    now: inText((text) => (/^\+-/.test(text) ? '(a table)\n' : text)),
+    now: mapStdout((text) => (/^\+-/.test(text) ? '(a table)\n' : text)),
   },
   alarmFields,
   {
     reason: 'fields with --hex prints leases in hexadecimal',
     applies: isHexFields,
-    recorded: inText((text) =>
+    recorded: mapStdout((text) =>
       text.replace(/^("Lease" : )(\d+)$/gm, (_, name: string, id: string) => {
         return name + BigInt(id).toString(16).padStart(16, '0')
       }),
@@ -107,7 +116,7 @@ const clientRows: readonly Row[] = [
   {
     reason: 'the root role has open ended ranges',
     applies: isNamed('auth: auth/root-role-get'),
-    recorded: instead({
+    recorded: replaceOutcome({
       stdout: 'Role root\nKV Read:\n\t[, <open ended>\nKV Write:\n\t[, <open ended>\n',
     }),
   },
@@ -118,11 +127,13 @@ const clientRows: readonly Row[] = [
     now: ({ stdout, stderr }) => {
       const isKnown = /^Authentication Status: false\nAuthRevision: \d+\n$/.test(stdout.toString())
       const isUnknown = /Unimplemented desc = unknown method AuthStatus/.test(stderr)
-      return instead({ stdout: isKnown || isUnknown ? '(a status)' : `${stdout}${stderr}` })()
+      return replaceOutcome({
+        stdout: isKnown || isUnknown ? '(a status)' : `${stdout}${stderr}`,
+      })()
     },
   },
   {
-    reason: 'defrag tells how long it took',
+    reason: 'defrag prints how long it took',
     applies: isCommand('defrag'),
     now: ({ exit, stdout, stderr }) => ({
       exit,
@@ -133,39 +144,39 @@ const clientRows: readonly Row[] = [
   {
     reason: 'a range is deleted with a warning',
     applies: isCommand('del'),
-    now: inError((text) => text.replace(/^Warning: Keys between .*\n/, '')),
+    now: mapStderr((text) => text.replace(/^Warning: Keys between .*\n/, '')),
   },
   {
     reason: 'get has filters by revision',
     applies: isNamed('get: get/min-mod-rev-unknown'),
-    recorded: instead({}),
+    recorded: replaceOutcome({}),
   },
   {
     reason: 'the type in the message has another name',
     applies: isNamed('lease: lease/revoke/protobuf'),
-    recorded: inError((text) => text.replace('clientv3.LeaseRevokeResponse', 'T')),
-    now: inError((text) => text.replace(/\*clientv3.LeaseRevokeResponse/, 'T')),
+    recorded: mapStderr((text) => text.replace('clientv3.LeaseRevokeResponse', 'T')),
+    now: mapStderr((text) => text.replace(/\*clientv3.LeaseRevokeResponse/, 'T')),
   },
   {
-    reason: 'the version is another',
+    reason: 'the version differs',
     applies: isCommand('version'),
-    recorded: instead({ stdout: 'etcdctl version: 3.7.4\nAPI version: 3.7\n' }),
+    recorded: replaceOutcome({ stdout: 'etcdctl version: 3.7.4\nAPI version: 3.7\n' }),
   },
   {
-    reason: 'the end of the input is told in lower case',
+    reason: 'the end of the input is reported in lower case',
     applies: isCommand('watch', '-i'),
-    recorded: inError((text) => text.replace('Error reading watch', 'error reading watch')),
+    recorded: mapStderr((text) => text.replace('Error reading watch', 'error reading watch')),
   },
   {
-    reason: 'a learner is told from a member',
+    reason: 'the message distinguishes a learner from a voter',
     applies: isNamed('member: member/add-learner/simple'),
-    recorded: inText(learnerAdded),
-    now: inText(learnerAdded),
+    recorded: mapStdout(learnerAdded),
+    now: mapStdout(learnerAdded),
   },
   {
-    reason: '3.4 cuts words in single quotes short',
+    reason: '3.4 truncates arguments in single quotes',
     applies: ({ file }) => file === 'binary',
-    recorded: inText((text) =>
+    recorded: mapStdout((text) =>
       text
         .replace('\n\\x73\n', '\n\\x73\\x71\\x20\\x6b\\x65\\x79\n')
         .replace(/("(Prev)?Key" : )"s"/, '$1"sq key"')
@@ -175,23 +186,23 @@ const clientRows: readonly Row[] = [
     ),
   },
   {
-    reason: 'snapshot save tells the version of the server, and what its argument is',
+    reason: 'snapshot save prints the server version and names its argument',
     applies: isCommand('snapshot', 'save'),
-    recorded: inError((text) =>
+    recorded: mapStderr((text) =>
       text.replace('save expects one argument\n', 'save expects one argument <filename>\n'),
     ),
-    now: inText((text) => text.replace(/^Server version [\d.]+\n/m, '')),
+    now: mapStdout((text) => text.replace(/^Server version [\d.]+\n/m, '')),
   },
   {
-    reason: 'snapshot status counts keys that live and tells the storage version',
+    reason: 'snapshot status counts live keys and prints the storage version',
     applies: isCommand('snapshot', 'status'),
-    recorded: (outcome) => withoutSize(inText((text) => text.replace(/\b10\b/, '4'))(outcome)),
-    now: (outcome, { format }) => withoutSize(inText(withoutVersion(format))(outcome)),
+    recorded: (outcome) => withoutSize(mapStdout((text) => text.replace(/\b10\b/, '4'))(outcome)),
+    now: (outcome, { format }) => withoutSize(mapStdout(withoutVersion(format))(outcome)),
   },
   {
-    reason: 'a directory that cannot be read is no empty one either',
+    reason: 'an unreadable directory does not count as empty',
     applies: isNamed('snapshot: snapshot/restore-existing-dir'),
-    recorded: inError((text) => text.replace(/exists$/m, 'not empty or could not be read')),
+    recorded: mapStderr((text) => text.replace(/exists$/m, 'not empty or could not be read')),
   },
   {
     reason: 'a name that is not UTF-8 is refused',
@@ -200,28 +211,31 @@ const clientRows: readonly Row[] = [
   },
 ]
 
-const permissionDenied = instead({ exit: 1, stderr: 'Error: etcdserver: permission denied\n' })
+const permissionDenied = replaceOutcome({
+  exit: 1,
+  stderr: 'Error: etcdserver: permission denied\n',
+})
 
-/** Each has its line in the reference of the server's API. */
-const serverRows: readonly Row[] = [
+/** Each of these is documented in the reference of the server's API. */
+const serverRules: readonly DifferenceRule[] = [
   alarmFields,
   {
-    reason: 'alarm answers have a header since 3.5',
-    applies: (one) => isAlarm(one) && one.format === 'protobuf',
+    reason: 'alarm responses have a header since 3.5',
+    applies: (testCase) => isAlarm(testCase) && testCase.format === 'protobuf',
     now: ({ stdout, ...rest }) => {
       const headerSize = stdout[0] === 0x0a ? 2 + (stdout[1] ?? 0) : 0
       return { ...rest, stdout: stdout.subarray(headerSize) }
     },
   },
   {
-    reason: 'alarm answers have a header since 3.5',
-    applies: (one) => isAlarm(one) && one.format === 'json',
-    now: inText((text) => text.replace(/"header":\{[^}]*\},?/, '')),
+    reason: 'alarm responses have a header since 3.5',
+    applies: (testCase) => isAlarm(testCase) && testCase.format === 'json',
+    now: mapStdout((text) => text.replace(/"header":\{[^}]*\},?/, '')),
   },
   {
     reason: 'the list of members is for users since 3.4.42',
     applies: isNamed('auth: auth/no-credentials-member-list'),
-    recorded: instead({ exit: 1, stderr: 'Error: etcdserver: user name is empty\n' }),
+    recorded: replaceOutcome({ exit: 1, stderr: 'Error: etcdserver: user name is empty\n' }),
   },
   {
     reason: 'compaction is for root since 3.4.42',
@@ -231,7 +245,7 @@ const serverRows: readonly Row[] = [
   {
     reason: 'all services refuse with the registered errors since 3.6',
     applies: isNamed('auth: auth/not-root-hashkv'),
-    recorded: inError((text) =>
+    recorded: mapStderr((text) =>
       text.replaceAll(
         'rpc error: code = Unknown desc = auth: permission denied',
         'etcdserver: permission denied',
@@ -244,16 +258,16 @@ const serverRows: readonly Row[] = [
     recorded: withoutBadName('error unmarshalling request:'),
   },
   {
-    reason: 'the root role tells what it allows since 3.6',
+    reason: 'the root role lists its permissions since 3.6',
     applies: isNamed('auth: auth/root-role-get-json'),
-    recorded: inText((text) =>
+    recorded: mapStdout((text) =>
       text.replace(/}}$/m, '},"perm":[{"permType":2,"range_end":"AA=="}]}'),
     ),
   },
   {
-    reason: 'the root role tells what it allows since 3.6, which 3.4 takes for a prefix',
+    reason: 'the root role lists its permissions since 3.6, which 3.4 takes for a prefix',
     applies: isNamed('auth: auth/root-role-get'),
-    recorded: inText((text) =>
+    recorded: mapStdout((text) =>
       text.replace(/(Read|Write):$(?!\n\t)/gm, '$1:\n\t[, <open ended> (prefix )'),
     ),
   },
@@ -266,20 +280,20 @@ const serverRows: readonly Row[] = [
   {
     reason: 'the server is 3.7',
     applies: isCommand('endpoint', 'status'),
-    recorded: inText((text) => text.replaceAll('3.4.23', '3.7.4')),
-    now: inText((text) => text.replaceAll(',"downgradeInfo":{}', '')),
+    recorded: mapStdout((text) => text.replaceAll('3.4.23', '3.7.4')),
+    now: mapStdout((text) => text.replaceAll(',"downgradeInfo":{}', '')),
   },
   {
     reason: 'a hash at the revision of the compaction is given since 3.4.27',
     applies: isNamed('endpoint: endpoint/hashkv-rev/simple'),
-    recorded: instead({ stdout: '(an endpoint), #\n' }),
-    now: inText((text) => text.replace(/^127\.\S+, \d+(, 2)?$/m, '(an endpoint), #')),
+    recorded: replaceOutcome({ stdout: '(an endpoint), #\n' }),
+    now: mapStdout((text) => text.replace(/^127\.\S+, \d+(, 2)?$/m, '(an endpoint), #')),
   },
   {
     reason: 'a member may be added while a majority of the new cluster is connected',
     applies: isNamed('member: member/add-unhealthy'),
-    recorded: instead({ stdout: '(added)' }),
-    now: inText((text) => (/^Member +\w+ added to cluster/.test(text) ? '(added)' : text)),
+    recorded: replaceOutcome({ stdout: '(added)' }),
+    now: mapStdout((text) => (/^Member +\w+ added to cluster/.test(text) ? '(added)' : text)),
   },
 ]
 

@@ -1,57 +1,66 @@
-// What client libraries depend on and imitations get wrong: keys, revisions and transactions. The
-// numbers are those of the whole list of thirty; the other items are in the files beside this one.
+// These tests cover behavior that client libraries depend on and that etcd reimplementations often
+// get wrong: keys, revisions and transactions. The numbers refer to a list of thirty items, the
+// rest of which are in the neighboring files.
 import { beforeAll, expect, it } from 'vitest'
 import * as rpc from '../../../src/protocol/etcd/gen/rpc.js'
 import { versionDifferences } from '../../server/version-differences.js'
 import {
   bytes,
   del,
+  describeOnBothServers,
   events,
-  type Ground,
   get,
-  onBoth,
   put,
+  type ServerUnderTest,
   serverStream,
-  Watching,
-} from './ground.js'
+  WatchTestStream,
+} from './harness.js'
 
 const { EQUAL, GREATER, LESS, NOT_EQUAL } = rpc.Compare_CompareResult
 const { VERSION, CREATE, MOD, VALUE, LEASE } = rpc.Compare_CompareTarget
 const Order = rpc.RangeRequest_SortOrder
 const Target = rpc.RangeRequest_SortTarget
 
-onBoth({}, (ground) => {
-  let client: Ground['client']
+describeOnBothServers({}, (server) => {
+  let client: ServerUnderTest['client']
   let revisionAtStart: string | undefined
   beforeAll(async () => {
-    client = ground().client
+    client = server().client
     const { header } = await client.call('Range', { key: bytes('nothing') })
     revisionAtStart = header?.revision
   })
 
   const write = async (key: string, value = 'v', more = {}) => {
-    const answer = await client.call('Put', { key: bytes(key), value: bytes(value), ...more })
-    return Number(answer.header?.revision)
+    const response = await client.call('Put', { key: bytes(key), value: bytes(value), ...more })
+    return Number(response.header?.revision)
   }
   const range = (key: string, end = '', more: rpc.DeepPartial<rpc.RangeRequest> = {}) =>
     client.call('Range', { key: bytes(key), range_end: bytes(end), ...more })
   const revision = async () => Number((await range('nothing')).header?.revision)
   const names = ({ kvs }: rpc.RangeResponse) => kvs.map(({ key }) => key.toString('latin1'))
 
-  it('2: a fresh store is at revision 1 and the first write at 2; a life starts anew after a delete', async () => {
+  it('2: a new store is at revision 1, the first write is at 2, and a key restarts at version 1 after a delete', async () => {
     expect(revisionAtStart).toBe('1')
     const first = await write('life')
     expect(first).toBe(2)
     await write('life')
-    const of = async () => (await range('life')).kvs[0]
-    expect(await of()).toMatchObject({ version: '2', create_revision: '2', mod_revision: '3' })
+    const currentKv = async () => (await range('life')).kvs[0]
+    expect(await currentKv()).toMatchObject({
+      version: '2',
+      create_revision: '2',
+      mod_revision: '3',
+    })
     await client.call('DeleteRange', { key: bytes('life') })
-    expect(await of()).toBeUndefined()
+    expect(await currentKv()).toBeUndefined()
     await write('life')
-    expect(await of()).toMatchObject({ version: '1', create_revision: '5', mod_revision: '5' })
+    expect(await currentKv()).toMatchObject({
+      version: '1',
+      create_revision: '5',
+      mod_revision: '5',
+    })
   })
 
-  it('1: a header in every answer of KV, Lease, Auth and Status; no revision in Cluster; none in Defragment, MoveLeader and Snapshot', async () => {
+  it('1: KV, Lease, Auth and Status responses have a header, Cluster headers have no revision, and Defragment, MoveLeader and Snapshot have no header', async () => {
     await write('header')
     const { ID } = await client.call('LeaseGrant', { TTL: '100' })
     const { header: status } = await client.call('Status', {})
@@ -81,18 +90,18 @@ onBoth({}, (ground) => {
       expect(header, method).toEqual(whole)
     }
     const alarms = await client.call('Alarm', {})
-    expect(alarms.header !== undefined).toBe(ground().by(versionDifferences.alarmHeader))
+    expect(alarms.header !== undefined).toBe(server().forVersion(versionDifferences.alarmHeader))
     const members = await client.call('MemberList', {})
     expect(members.header).toEqual({ ...whole, revision: '0' })
     expect(await client.call('Defragment', {})).toEqual({ header: undefined })
     const targetID = member_id
     expect(await client.call('MoveLeader', { targetID })).toEqual({ header: undefined })
-    for await (const piece of serverStream(ground(), '/etcdserverpb.Maintenance/Snapshot')) {
-      expect(rpc.SnapshotResponse.decode(piece).header).toBeUndefined()
+    for await (const chunk of serverStream(server(), '/etcdserverpb.Maintenance/Snapshot')) {
+      expect(rpc.SnapshotResponse.decode(chunk).header).toBeUndefined()
     }
   })
 
-  it('3: the header of a range has the current revision, even for one of the past; a watch from the next has no gap', async () => {
+  it('3: a range at a past revision has the current revision in its header, and a watch from the next one has no gap', async () => {
     const past = await write('gap', 'old')
     await write('gap', 'new')
     const now = await revision()
@@ -100,7 +109,7 @@ onBoth({}, (ground) => {
     expect(kvs[0]?.value.toString()).toBe('old')
     expect(header?.revision).toBe(String(now))
     await write('gap', 'between')
-    using watch = new Watching(ground())
+    using watch = new WatchTestStream(server())
     await watch.create({ key: bytes('gap'), start_revision: String(now + 1) })
     await write('gap', 'after')
     const seen: string[] = []
@@ -108,7 +117,7 @@ onBoth({}, (ground) => {
     expect(seen).toEqual(['put gap=between', 'put gap=after'])
   })
 
-  it('4: count ignores limit and filters, more comes with a limit only, and pages go on from the last key and NUL', async () => {
+  it('4: count ignores limit and filters, more is set only with a limit, and pagination resumes from the last key plus NUL', async () => {
     for (const at of [1, 2, 3, 4, 5]) await write(`page${at}`)
     const last = await write('page6')
     const filtered = await range('page', 'pagf', { min_mod_revision: String(last) })
@@ -133,7 +142,7 @@ onBoth({}, (ground) => {
     expect(page.more).toBe(false)
   })
 
-  it('5: range_end of NUL, of the key itself and absent; order of unsigned bytes; keys of any bytes', async () => {
+  it('5: range_end may be NUL, the key itself or absent, and keys are arbitrary bytes in unsigned order', async () => {
     const odd = ['\xf0', '\xf0\0', '\xf0\x7f', '\xf0\x80', '\xf0\xc3\x28', '\xf0\xff', '\xff\xff']
     for (const key of odd.toReversed()) await write(key)
     expect(names(await range('\xf0'))).toEqual(['\xf0'])
@@ -145,7 +154,7 @@ onBoth({}, (ground) => {
     expect(names(await range('\0', '\0')).slice(-odd.length)).toEqual(odd)
   })
 
-  it('6: filters come before sort and limit, as locks and elections need: oldest of a prefix, newest up to a revision', async () => {
+  it('6: filters apply before sort and limit, so locks and elections find the oldest key and the newest up to a revision', async () => {
     const second = await write('queue/b')
     const third = await write('queue/a')
     await write('queue/c')
@@ -159,7 +168,7 @@ onBoth({}, (ground) => {
     expect(names(await range('queue/', 'queue0', max(second - 1)))).toEqual([])
   })
 
-  it('7: an absent key compares as 0 by version, create, mod and lease; by value it never does', async () => {
+  it('7: an absent key compares as 0 by version, create, mod and lease, and fails every value comparison', async () => {
     const holds = async (compare: rpc.DeepPartial<rpc.Compare>) => {
       const key = bytes('absent')
       return (await client.call('Txn', { compare: [{ key, ...compare }] })).succeeded
@@ -180,8 +189,8 @@ onBoth({}, (ground) => {
     expect((await create()).succeeded).toBe(false)
   })
 
-  it('8: a transaction has one revision, keeps its order in events, reads its own writes, and is refused as a whole', async () => {
-    using watch = new Watching(ground())
+  it('8: a transaction has one revision, emits events in order, reads its own writes, and is rejected as a whole', async () => {
+    using watch = new WatchTestStream(server())
     const now = await write('tx0')
     const from = { start_revision: String(now + 1) }
     await watch.create({ key: bytes('tx'), range_end: bytes('ty'), ...from })
@@ -213,7 +222,7 @@ onBoth({}, (ground) => {
     expect(await revision()).toBe(now + 1)
   })
 
-  it('9: a put with lease 0 detaches; an unknown lease is not found; ignore_lease and ignore_value keep what is there', async () => {
+  it('9: a put with lease 0 detaches the key, an unknown lease is rejected, and ignore_lease and ignore_value keep the current ones', async () => {
     const { ID } = await client.call('LeaseGrant', { TTL: '1000' })
     const kv = async () => (await range('leased')).kvs[0]
     const attached = async () =>
@@ -241,7 +250,7 @@ onBoth({}, (ground) => {
     expect(await outcome('no such', { ignore_lease: true })).toBe(absent)
   })
 
-  it('26: large answers come whole, requests up to 2 MiB pass gRPC, and over 1.5 MiB are too large', async () => {
+  it('26: large responses arrive whole, requests over 1.5 MiB are rejected by etcd, and those over 2 MiB by gRPC', async () => {
     const size = 1_400_000
     for (const at of [1, 2, 3, 4]) await write(`large${at}`, String(at).repeat(size))
     const { kvs } = await range('large', 'largf')
@@ -249,38 +258,41 @@ onBoth({}, (ground) => {
     const outcome = (valueBytes: number) =>
       client.outcome('Put', { key: bytes('k'), value: Buffer.alloc(valueBytes) })
     expect(await outcome(1_600_000)).toBe('InvalidArgument: etcdserver: request is too large')
-    const most = 2 ** 21
-    expect(await outcome(most - 100)).toBe('InvalidArgument: etcdserver: request is too large')
+    const grpcLimitBytes = 2 ** 21
+    expect(await outcome(grpcLimitBytes - 100)).toBe(
+      'InvalidArgument: etcdserver: request is too large',
+    )
     const { length } = rpc.PutRequest.encode(
-      rpc.PutRequest.fromPartial({ key: bytes('k'), value: Buffer.alloc(most) }),
+      rpc.PutRequest.fromPartial({ key: bytes('k'), value: Buffer.alloc(grpcLimitBytes) }),
     ).finish()
-    expect(await outcome(most)).toBe(
-      `ResourceExhausted: grpc: received message larger than max (${length} vs. ${most})`,
+    expect(await outcome(grpcLimitBytes)).toBe(
+      `ResourceExhausted: grpc: received message larger than max (${length} vs. ${grpcLimitBytes})`,
     )
   })
 
   it('30: unknown fields are skipped, and enums out of range are handled', async () => {
     await write('newer', 'v')
-    // Fields 1000 (a number), 1001 (a text) and 1002 (a double), as of a client of the future.
+    // Fields 1000 (a varint), 1001 (a string) and 1002 (a double), as a newer client might send
+    // them.
     const unknown = Buffer.from('c03e01ca3e0161d13e0000000000000000', 'hex')
     const call = (path: string, message: Uint8Array) =>
-      ground().channel.unary(path, Buffer.concat([message, unknown]))
+      server().channel.unary(path, Buffer.concat([message, unknown]))
     const key = bytes('newer')
-    const asked = rpc.RangeRequest.encode(rpc.RangeRequest.fromPartial({ key })).finish()
-    const answer = rpc.RangeResponse.decode(await call('/etcdserverpb.KV/Range', asked))
-    expect(answer.kvs[0]?.value.toString()).toBe('v')
-    const given = { key, value: bytes('w') }
-    const stored = rpc.PutRequest.encode(rpc.PutRequest.fromPartial(given)).finish()
+    const request = rpc.RangeRequest.encode(rpc.RangeRequest.fromPartial({ key })).finish()
+    const response = rpc.RangeResponse.decode(await call('/etcdserverpb.KV/Range', request))
+    expect(response.kvs[0]?.value.toString()).toBe('v')
+    const putFields = { key, value: bytes('w') }
+    const stored = rpc.PutRequest.encode(rpc.PutRequest.fromPartial(putFields)).finish()
     await call('/etcdserverpb.KV/Put', stored)
     expect((await range('newer')).kvs[0]?.value.toString()).toBe('w')
     const order = { sort_order: 7 as rpc.RangeRequest_SortOrder }
-    const byOrder = ground().by(versionDifferences.unknownSortOrder)
+    const byOrder = server().forVersion(versionDifferences.unknownSortOrder)
     expect(await client.outcome('Range', { key, ...order })).toBe(byOrder)
     const target = {
       sort_order: Order.ASCEND,
       sort_target: 9 as rpc.RangeRequest_SortTarget,
     }
-    const byTarget = ground().by(versionDifferences.unknownSortTarget)
+    const byTarget = server().forVersion(versionDifferences.unknownSortTarget)
     if (byTarget !== undefined)
       expect(await client.outcome('Range', { key, ...target })).toBe(byTarget)
   })

@@ -1,5 +1,5 @@
-// What client libraries depend on and imitations get wrong: watches, leases, and calls that are
-// broken off. The numbers are those of the whole list of thirty.
+// These tests cover behavior that client libraries depend on and that etcd reimplementations often
+// get wrong: watches, leases and canceled calls. The numbers refer to a list of thirty items.
 import { beforeAll, expect, it } from 'vitest'
 import { LockRequest, LockResponse } from '../../../src/protocol/etcd/gen/lock.js'
 import * as rpc from '../../../src/protocol/etcd/gen/rpc.js'
@@ -9,34 +9,34 @@ import { newManualClock } from '../../support/manual-clock.js'
 import { openPlainChannel } from '../../support/open-plain-channel.js'
 import {
   bytes,
+  deadlineExceededPattern,
   del,
+  describeOnBothServers,
   events,
   fieldsOnWire,
-  type Ground,
   keepAlives,
-  onBoth,
   put,
-  timeIsOver,
-  Watching,
-} from './ground.js'
+  type ServerUnderTest,
+  WatchTestStream,
+} from './harness.js'
 
-onBoth({}, (ground) => {
-  let client: Ground['client']
+describeOnBothServers({}, (server) => {
+  let client: ServerUnderTest['client']
   beforeAll(() => {
-    client = ground().client
+    client = server().client
   })
 
   const write = async (key: string, value = 'v', more = {}) => {
-    const answer = await client.call('Put', { key: bytes(key), value: bytes(value), ...more })
-    return Number(answer.header?.revision)
+    const response = await client.call('Put', { key: bytes(key), value: bytes(value), ...more })
+    return Number(response.header?.revision)
   }
   const remove = async (key: string) => {
     const { header } = await client.call('DeleteRange', { key: bytes(key) })
     return Number(header?.revision)
   }
 
-  it('10: created comes first, ids begin at 0 and 0 is absent; given ids, failed creates, unknown and own cancels', async () => {
-    using watch = new Watching(ground())
+  it('10: a watch is confirmed first, IDs start at 0 (omitted on the wire), and explicit IDs, failed creates and cancels are handled', async () => {
+    using watch = new WatchTestStream(server())
     const key = bytes('ids')
     const first = { watch_id: '0', created: true, canceled: false, events: [] }
     expect(await watch.create({ key })).toMatchObject(first)
@@ -54,7 +54,7 @@ onBoth({}, (ground) => {
     })
     await watch.send({ cancel_request: { watch_id: '404' } })
     await watch.send({ cancel_request: { watch_id: '42' } })
-    // The first answer is to the second request: the other one has none.
+    // The first response belongs to the second request, because canceling an unknown ID gets none.
     expect(await watch.next()).toMatchObject({
       watch_id: '42',
       created: false,
@@ -65,13 +65,13 @@ onBoth({}, (ground) => {
     expect(await watch.create({ key, watch_id: '42' })).toMatchObject({ watch_id: '42' })
   })
 
-  it('11: a watch of what was compacted is created, then canceled with a revision from which it can begin anew', async () => {
+  it('11: a watch of a compacted revision is created, then canceled with the revision from which it can restart', async () => {
     const key = bytes('compacted')
     const first = await write('compacted', '1')
     await write('compacted', '2')
     const last = await write('compacted', '3')
     await client.call('Compact', { revision: String(last) })
-    using watch = new Watching(ground())
+    using watch = new WatchTestStream(server())
     const created = await watch.create({ key, start_revision: String(first) })
     expect(created).toMatchObject({ created: true, canceled: false })
     const canceled = await watch.next()
@@ -85,7 +85,7 @@ onBoth({}, (ground) => {
     expect(events(await watch.next())).toEqual(['put compacted=3'])
   })
 
-  it('12: all events of a revision are in one answer, and from the last revision and one on none comes twice or out of order', async () => {
+  it('12: the events of a revision arrive in one response, and resuming at the next revision repeats and reorders nothing', async () => {
     const from = await write('one/0')
     const range = { key: bytes('one/'), range_end: bytes('one0') }
     for (const round of [1, 2, 3]) {
@@ -95,22 +95,24 @@ onBoth({}, (ground) => {
     const names: string[] = []
     let last = from - 1
     while (names.length < 10) {
-      using watch = new Watching(ground())
+      using watch = new WatchTestStream(server())
       await watch.create({ ...range, start_revision: String(last + 1) })
-      const answer = await watch.next()
-      const revisions = answer.events.map(({ kv }) => Number(kv?.mod_revision))
+      const response = await watch.next()
+      const revisions = response.events.map(({ kv }) => Number(kv?.mod_revision))
       expect(revisions).toEqual(revisions.toSorted((a, b) => a - b))
-      names.push(...events(answer))
+      names.push(...events(response))
       last = revisions.at(-1) ?? 0
-      // Never cut within a revision: the first put, then threes.
+      // A response never splits a revision: the first put is followed by groups of three.
       expect((names.length - 1) % 3).toBe(0)
     }
-    const told = [1, 2, 3].flatMap((round) => ['c', 'a', 'b'].map((at) => `put one/${at}=${round}`))
-    expect(names).toEqual(['put one/0=v', ...told])
+    const expectedEvents = [1, 2, 3].flatMap((round) =>
+      ['c', 'a', 'b'].map((at) => `put one/${at}=${round}`),
+    )
+    expect(names).toEqual(['put one/0=v', ...expectedEvents])
   })
 
-  it('13: a delete has key and mod_revision alone, prev_kv for who asked; a lease that ends deletes its keys, sorted, in one revision', async () => {
-    using watch = new Watching(ground())
+  it('13: a delete event has only key and mod_revision, plus prev_kv on request, and an expired lease deletes its keys in order in one revision', async () => {
+    using watch = new WatchTestStream(server())
     const range = { key: bytes('gone/'), range_end: bytes('gone0') }
     await watch.create({ ...range, watch_id: '1' })
     await watch.create({ ...range, watch_id: '2', prev_kv: true })
@@ -123,11 +125,11 @@ onBoth({}, (ground) => {
     const revision = await remove('gone/a')
     const bare = { key: bytes('gone/a'), mod_revision: String(revision) }
     const zero = { create_revision: '0', version: '0', lease: '0', value: bytes('') }
-    const [plain, asked] = await next()
+    const [plain, withPrevKv] = await next()
     expect(plain?.events).toMatchObject([{ type: 1, kv: { ...bare, ...zero } }])
     expect(plain?.events[0]?.prev_kv).toBeUndefined()
-    expect(asked?.events).toMatchObject([{ kv: bare, prev_kv: { value: bytes('before') } }])
-    // So long that the machine may be busy between here and the keys.
+    expect(withPrevKv?.events).toMatchObject([{ kv: bare, prev_kv: { value: bytes('before') } }])
+    // The TTL is long enough for a busy machine to attach the keys in time.
     const { ID } = await client.call('LeaseGrant', { TTL: '5' })
     const success = ['c', 'a', 'b'].map((name) => ({
       request_put: { key: bytes(`gone/${name}`), value: bytes('v'), lease: ID },
@@ -142,8 +144,8 @@ onBoth({}, (ground) => {
     expect([...at]).toEqual([String(Number(header?.revision) + 1)])
   })
 
-  it('14: a request for progress is answered with id -1 and the current revision, when all before is told', async () => {
-    using watch = new Watching(ground())
+  it('14: a progress request returns ID -1 and the current revision after all earlier events', async () => {
+    using watch = new WatchTestStream(server())
     await watch.create({ key: bytes('progress') })
     await write('progress')
     const now = await write('progress elsewhere')
@@ -158,13 +160,13 @@ onBoth({}, (ground) => {
     })
   })
 
-  it('15: half-closed, a watch goes on and keep-alives end well', async () => {
-    using watch = new Watching(ground())
+  it('15: after a half-close, a watch continues and a keep-alive stream ends with OK', async () => {
+    using watch = new WatchTestStream(server())
     await watch.create({ key: bytes('half') })
     watch.endRequests()
     await write('half')
     expect(events(await watch.next())).toEqual(['put half=v'])
-    using alive = keepAlives(ground())
+    using alive = keepAlives(server())
     const { ID } = await client.call('LeaseGrant', { TTL: '100' })
     await alive.send({ ID })
     expect(await alive.next()).toMatchObject({ ID, TTL: '100' })
@@ -172,8 +174,8 @@ onBoth({}, (ground) => {
     await alive.ended()
   })
 
-  it('16: each keep-alive has one answer; for a lease that is gone TTL is absent and the stream goes on; its time to live is -1', async () => {
-    using alive = keepAlives(ground())
+  it('16: each keep-alive gets one response, and an unknown lease has no TTL there, leaves the stream open and has a time to live of -1', async () => {
+    using alive = keepAlives(server())
     const { ID } = await client.call('LeaseGrant', { TTL: '100' })
     for (const id of [ID, '404', ID]) await alive.send({ ID: id })
     expect(await alive.next()).toMatchObject({ ID, TTL: '100' })
@@ -187,7 +189,7 @@ onBoth({}, (ground) => {
     )
   })
 
-  it('17: a lease shorter than the minimum is raised to it, and the answer says so', async () => {
+  it('17: a TTL below the minimum is raised to it, and the response reports the raised value', async () => {
     for (const TTL of ['0', '1', '-5']) {
       const { ID, TTL: granted } = await client.call('LeaseGrant', { TTL })
       expect(granted).toBe('2')
@@ -199,9 +201,9 @@ onBoth({}, (ground) => {
     )
   })
 
-  it('21: a call that is cancelled, or whose time is over, stops waiting; what it had done before stands or is taken back', async () => {
+  it('21: a canceled or expired lock call stops waiting and deletes its key, without affecting the holder', async () => {
     const clock = newManualClock()
-    const channel = openPlainChannel(ground().port, { clock })
+    const channel = openPlainChannel(server().port, { clock })
     const lock = async (lease: string, options: object) => {
       const request = LockRequest.encode({ name: bytes('waited for'), lease }).finish()
       return LockResponse.decode(await channel.unary('/v3lockpb.Lock/Lock', request, options))
@@ -210,31 +212,32 @@ onBoth({}, (ground) => {
       [1, 2].map(async () => (await client.call('LeaseGrant', { TTL: '1000' })).ID),
     )
     const { key } = await lock(holder ?? '', {})
-    using watch = new Watching(ground())
+    using watch = new WatchTestStream(server())
     await watch.create({ key: bytes('waited for/'), range_end: bytes('waited for0') })
-    // One whose call ends before it waits leaves its key to the lease. It waits by a watch.
+    // A call that ends before it starts waiting leaves its key until the lease expires. It waits
+    // with a watch, so count the watchers.
     const watchers = (count: number) =>
       eventually(`${count} watchers`, async () => {
-        const metrics = await (await fetch(`http://127.0.0.1:${ground().port}/metrics`)).text()
+        const metrics = await (await fetch(`http://127.0.0.1:${server().port}/metrics`)).text()
         return metrics.includes(`\netcd_debugging_mvcc_watcher_total ${count}\n`) || undefined
       })
     await watchers(1)
-    const own = `waited for/${BigInt(waiter ?? 0).toString(16)}`
+    const waiterKey = `waited for/${BigInt(waiter ?? 0).toString(16)}`
     const controller = new AbortController()
     const cancelled = outcomeOf(lock(waiter ?? '', { signal: controller.signal }))
-    expect(events(await watch.next())).toEqual([`put ${own}=`])
+    expect(events(await watch.next())).toEqual([`put ${waiterKey}=`])
     await watchers(2)
     controller.abort()
     expect(await cancelled).toMatch(/^Canceled: /)
-    expect(events(await watch.next())).toEqual([`delete ${own}`])
+    expect(events(await watch.next())).toEqual([`delete ${waiterKey}`])
     await watchers(1)
     const late = outcomeOf(lock(waiter ?? '', { deadlineMs: 60_000 }))
-    expect(events(await watch.next())).toEqual([`put ${own}=`])
+    expect(events(await watch.next())).toEqual([`put ${waiterKey}=`])
     await watchers(2)
     clock.advance(60_000)
-    expect(await late).toMatch(timeIsOver)
-    expect(events(await watch.next())).toEqual([`delete ${own}`])
-    // The one that holds it noticed nothing.
+    expect(await late).toMatch(deadlineExceededPattern)
+    expect(events(await watch.next())).toEqual([`delete ${waiterKey}`])
+    // The lock holder is unaffected.
     expect((await client.call('Range', { key })).count).toBe('1')
     await client.call('Txn', { success: [del(key.toString())] })
     await channel.close()

@@ -1,5 +1,5 @@
-// The queue below locks and elections: its keys, its order, sessions that end, and what a client
-// that was out of reach makes of it.
+// Tests the queue of leased keys that locks and elections are built on: key names, ordering,
+// sessions that end, and clients that were temporarily disconnected.
 import { describe, expect, test } from 'vitest'
 import { observeLeaders } from '../../../src/connection/concurrency/election.js'
 import {
@@ -36,23 +36,25 @@ test.each([
   expect(queueKey(name, sessionOf(leaseId)).toString()).toBe(key)
 })
 
-test('a name of any bytes stays what it is', () => {
+test('a binary queue name is preserved in the prefix', () => {
   expect(queuePrefix(Buffer.of(0xff, 0x00)).toString('hex')).toBe('ff002f')
 })
 
-/** A connection that grants lease 7 and renews it as often as there are answers. */
-function keptConnection(answers: readonly string[], ending: () => Promise<void>) {
-  const asked: unknown[] = []
+/**
+ * Returns a stub connection that grants lease 7 and yields one renewal for each entry of `ttls`.
+ */
+function stubConnection(ttls: readonly string[], ending: () => Promise<void>) {
+  const grantRequests: unknown[] = []
   const connection = {
     clock: systemClock,
     lease: {
       leaseGrant: async (request: unknown) => {
-        asked.push(request)
+        grantRequests.push(request)
         return { ID: '7', TTL: '5' }
       },
     },
     async *keepAlive(_leaseId: string, { signal }: { signal: AbortSignal }) {
-      for (const TTL of answers) yield LeaseKeepAliveResponse.fromPartial({ ID: '7', TTL })
+      for (const TTL of ttls) yield LeaseKeepAliveResponse.fromPartial({ ID: '7', TTL })
       const closed = new Promise<void>((resolve) => {
         if (signal.aborted) resolve()
         else signal.addEventListener('abort', () => resolve())
@@ -60,26 +62,26 @@ function keptConnection(answers: readonly string[], ending: () => Promise<void>)
       await Promise.race([ending(), closed])
     },
   }
-  // As much of a connection as a session uses.
-  return { asked, connection: connection as unknown as Connection }
+  // The stub implements only the members of `Connection` that a session uses.
+  return { grantRequests, connection: connection as unknown as Connection }
 }
 
 describe('a session', () => {
   const forever = (): Promise<void> => new Promise(() => {})
 
-  test('grants the lease that it is asked for', async () => {
-    const { asked, connection } = keptConnection(['5'], forever)
+  test('grants a lease with the requested TTL', async () => {
+    const { grantRequests, connection } = stubConnection(['5'], forever)
     const session = await openSession(connection, 5)
     expect(session.leaseId).toBe('7')
-    expect(asked).toEqual([{ TTL: '5' }])
+    expect(grantRequests).toEqual([{ TTL: '5' }])
     await session.close()
   })
 
   test.each([
     ['ends', async () => {}],
     ['fails', () => Promise.reject(new Error('etcdserver: permission denied'))],
-  ])('is lost when keeping it alive %s', async (_how, ending) => {
-    const { connection } = keptConnection(['5', '5'], ending)
+  ])('is lost when its keepalive stream %s', async (_how, ending) => {
+    const { connection } = stubConnection(['5', '5'], ending)
     const { lost } = await openSession(connection, 5)
     await new Promise<void>((resolve) => {
       if (lost.aborted) resolve()
@@ -87,21 +89,21 @@ describe('a session', () => {
     })
   })
 
-  test('is not lost by being closed', async () => {
-    const { connection } = keptConnection(['5'], forever)
+  test('is not reported as lost when it is closed', async () => {
+    const { connection } = stubConnection(['5'], forever)
     const session = await openSession(connection, 5)
     await session.close()
     expect(session.lost.aborted).toBe(false)
   })
 })
 
-interface Served extends AsyncDisposable {
+interface RunningServer extends AsyncDisposable {
   readonly endpoint: string
   readonly port: number
 }
 
-function queueTests(serve: () => Promise<Served>): void {
-  test('a session that asks twice keeps its place and its value', async () => {
+function queueTests(serve: () => Promise<RunningServer>): void {
+  test('a session that enqueues twice keeps its position and its value', async () => {
     await using server = await serve()
     await using connection = await connected(server.endpoint)
     const session = await openSession(connection, 60)
@@ -114,7 +116,7 @@ function queueTests(serve: () => Promise<Served>): void {
     await session.close()
   })
 
-  test('names that begin alike have nothing to do with each other', async () => {
+  test('locks are independent even if one name is a prefix of the other', async () => {
     await using server = await serve()
     await using connection = await connected(server.endpoint)
     const sessions = [await openSession(connection, 60), await openSession(connection, 60)]
@@ -126,33 +128,33 @@ function queueTests(serve: () => Promise<Served>): void {
     for (const session of sessions) await session.close()
   })
 
-  test('who waits is not thrown off by a compaction while out of reach', async () => {
+  test('a waiter keeps waiting correctly after a compaction during a disconnect', async () => {
     await using server = await serve()
     await using proxy = await startCuttingProxy({
       target: { host: '127.0.0.1', port: server.port },
     })
-    await using near = await connected(server.endpoint)
-    await using far = await connected(`127.0.0.1:${proxy.port}`)
-    const session = await openSession(near, 60)
-    const first = await joinQueue(near, { name, session, value: Buffer.alloc(0) }, {})
+    await using direct = await connected(server.endpoint)
+    await using proxied = await connected(`127.0.0.1:${proxy.port}`)
+    const session = await openSession(direct, 60)
+    const first = await joinQueue(direct, { name, session, value: Buffer.alloc(0) }, {})
     let isFirst = false
     const revision = first.revision + 1n
-    const waiting = waitUntilFirst(far, { name, revision }, never).then(() => {
+    const waiting = waitUntilFirst(proxied, { name, revision }, never).then(() => {
       isFirst = true
     })
-    const watched = observeLeaders(far, name, never)
+    const watched = observeLeaders(proxied, name, never)
     expect((await watched.next()).value?.kvs[0]?.key).toEqual(first.key)
     proxy.refuse()
-    for (let i = 0; i < 3; i++) await near.kv.put({ key: first.key, ignore_lease: true })
-    const { header } = await near.kv.put({ key: first.key, value: name, ignore_lease: true })
-    await near.kv.compact({ revision: header?.revision ?? '0', physical: true })
+    for (let i = 0; i < 3; i++) await direct.kv.put({ key: first.key, ignore_lease: true })
+    const { header } = await direct.kv.put({ key: first.key, value: name, ignore_lease: true })
+    await direct.kv.compact({ revision: header?.revision ?? '0', physical: true })
     proxy.resume()
-    // The second answer shows that the connection is back and the lost history was noticed.
+    // The new value shows that the client has reconnected and has detected the compaction.
     for (let value = ''; value !== name.toString(); ) {
       value = (await watched.next()).value?.kvs[0]?.value.toString() ?? ''
     }
     expect(isFirst).toBe(false)
-    await near.kv.deleteRange({ key: first.key })
+    await direct.kv.deleteRange({ key: first.key })
     await waiting
     await watched.return()
     await session.close()

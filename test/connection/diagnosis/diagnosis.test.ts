@@ -1,6 +1,7 @@
-// Every broken situation as a user meets it: the line above the error, the exit code, whether it
-// came at once or when the time was over; what `doctor` finds; and the remedy, which is carried out
-// as it was printed. Then the command has to work, and `doctor` to find nothing of it.
+// Tests every failure scenario as a user experiences it: the explanation above the error, the exit
+// code, whether the command fails immediately or at its timeout, and what `doctor` finds. The
+// remedy is then applied as printed, after which the command must succeed and `doctor` must no
+// longer report the problem.
 import { describe, expect, test } from 'vitest'
 import { quoteForLocalShell } from '../../../src/cli/framework/suggested-command.js'
 import {
@@ -9,13 +10,13 @@ import {
   explanationLine,
   type Symptom,
 } from '../../../src/connection/diagnosis/diagnosis.js'
-import { type Run, run, type Surroundings } from '../../cli/framework/run.js'
+import { type Run, type RunOptions, run } from '../../cli/framework/run.js'
 import { etcdSkipReason, skipsEtcd } from '../../support/real-etcd.js'
 import { allowSlowTests } from '../../support/timeouts.js'
-import { cured } from './cure.js'
-import { explanationForm } from './explanation-forms.js'
-import { runIn, Scene, type Scenery, type Situation } from './scene.js'
-import { situations } from './situations.js'
+import { scenarios } from './all-scenarios.js'
+import { applyRemedy } from './apply-remedy.js'
+import { explanationPattern } from './explanation-patterns.js'
+import { runIn, type Scenario, ScenarioResources, type ScenarioSetup } from './scenario.js'
 
 allowSlowTests()
 
@@ -28,51 +29,54 @@ interface Finding {
   readonly remedy?: string
 }
 
-/** Where nobody is silent. */
-const patientDoctor = ['doctor', '-w', 'json', '--timeout=5s']
+/**
+ * The `doctor` arguments for scenarios in which nothing hangs, so that a long timeout costs no
+ * time.
+ */
+const doctorWithLongTimeout = ['doctor', '-w', 'json', '--timeout=5s']
 
-describe('is told, found and cured', () => {
+describe('a failure is explained, found by doctor and fixed by its remedy', () => {
   const lines = new Map<string, Set<Symptom>>()
 
-  for (const situation of situations) {
-    const { name, words = ['get', 'k'], get, isEtcds, isNobody = false } = situation
-    // One after the other: side by side they made each other look like slow servers.
+  for (const scenario of scenarios) {
+    const { name, args = ['get', 'k'], get, needsEtcd, isUnprivileged = false } = scenario
+    // The scenarios run sequentially, because in parallel they made each other's servers look slow.
     test(name, async ({ skip }) => {
-      skip(Boolean(isEtcds) && skipsEtcd, etcdSkipReason)
-      await using scene = new Scene()
-      const scenery = { isNobody, ...(await situation.setUp(scene)) }
-      const line = await told(situation, scenery)
+      skip(Boolean(needsEtcd) && skipsEtcd, etcdSkipReason)
+      await using resources = new ScenarioResources()
+      const setup = { isUnprivileged, ...(await scenario.setUp(resources)) }
+      const line = await checkExplanation(scenario, setup)
       if (get !== undefined) lines.set(line, (lines.get(line) ?? new Set()).add(get))
-      const found = await foundByDoctor(situation, scenery)
-      if (scenery.untried !== undefined) return
-      // A line is the cause, a semicolon, the remedy.
-      const remedy = get === undefined ? (found.remedy ?? '') : line.slice(line.indexOf('; ') + 2)
-      const after = await cured(remedy, scenery)
-      const again = await runIn([...words, '--command-timeout=30s'], after)
+      const finding = await checkDoctorFinding(scenario, setup)
+      if (setup.skipRemedyReason !== undefined) return
+      // An explanation consists of the cause, a semicolon and the remedy.
+      const remedy = get === undefined ? (finding.remedy ?? '') : line.slice(line.indexOf('; ') + 2)
+      const after = await applyRemedy(remedy, setup)
+      const again = await runIn([...args, '--command-timeout=30s'], after)
       expect({ code: again.code, stderr: again.stderr }, remedy).toEqual({ code: 0, stderr: '' })
-      const left = findingsOf(await runIn(patientDoctor, after))
-      const sign = get ?? found.problem
-      expect(left.filter(({ problem }) => problem === sign)).toEqual([])
+      const remainingFindings = findingsOf(await runIn(doctorWithLongTimeout, after))
+      const sign = get ?? finding.problem
+      expect(remainingFindings.filter(({ problem }) => problem === sign)).toEqual([])
     })
   }
 
-  test('with one thing only for one cause', () => {
+  test('no two causes share an explanation', () => {
     expect([...lines.values()].filter((causes) => causes.size > 1)).toEqual([])
   })
 })
 
-test('a person reads the cause as the error; scripts, and whoever calls etcdctl, as before', async () => {
+test('a terminal shows the cause as the error, while scripts and etcdctl mode keep the etcdctl error line', async () => {
   const flags = ['--endpoints=127.0.0.1:1', '--command-timeout=1ms']
-  const said = async (around: Surroundings): Promise<readonly string[]> => {
-    const { stderr } = await run(['get', 'k', ...flags], { connection: 'real', ...around })
+  const stderrLines = async (environment: RunOptions): Promise<readonly string[]> => {
+    const { stderr } = await run(['get', 'k', ...flags], { connection: 'real', ...environment })
     return stderr.trimEnd().split('\n')
   }
   const terminal = { columns: 200 }
-  const cause = explanationForm('refused').source.slice(1)
-  const [person, ...more] = await said({ terminal })
-  expect([person, more]).toEqual([expect.stringMatching(`^Error: ${cause}`), []])
-  for (const around of [{}, { terminal, program: 'etcdctl' } as const]) {
-    const [above, last] = await said(around)
+  const cause = explanationPattern('refused').source.slice(1)
+  const [interactiveLine, ...more] = await stderrLines({ terminal })
+  expect([interactiveLine, more]).toEqual([expect.stringMatching(`^Error: ${cause}`), []])
+  for (const environment of [{}, { terminal, program: 'etcdctl' } as const]) {
+    const [above, last] = await stderrLines(environment)
     expect([above, last]).toEqual([
       expect.stringMatching(`^${cause}`),
       'Error: context deadline exceeded',
@@ -80,25 +84,31 @@ test('a person reads the cause as the error; scripts, and whoever calls etcdctl,
   }
 })
 
-const unfilled = /\{\w+\}|undefined/
+const unfilledPlaceholder = /\{\w+\}|undefined/
 
-/** The line above the error; empty where there is none. */
-async function told(situation: Situation, scenery: Scenery): Promise<string> {
-  const { words = ['get', 'k'], get, code = 1, waits } = situation
-  // What ends at once does so long before the time that it is given.
+/**
+ * Runs the command of a scenario, checks its result, and returns the explanation above the error,
+ * or an empty string if it succeeds.
+ */
+async function checkExplanation(scenario: Scenario, setup: ScenarioSetup): Promise<string> {
+  const { args = ['get', 'k'], get, code = 1, waits } = scenario
+  // A command that fails immediately finishes long before this timeout.
   const limitMs = waits ? 100 : 60_000
   const start = performance.now()
-  const got = await runIn([...words, `--command-timeout=${limitMs}ms`], scenery)
+  const result = await runIn([...args, `--command-timeout=${limitMs}ms`], setup)
   const tookMs = performance.now() - start
   if (get === undefined) {
-    expect({ code: got.code, stderr: got.stderr }, `${got.stdout}`).toEqual({ code: 0, stderr: '' })
+    expect({ code: result.code, stderr: result.stderr }, `${result.stdout}`).toEqual({
+      code: 0,
+      stderr: '',
+    })
     return ''
   }
-  const [line = '', last, ...more] = got.stderr.split('\n')
-  expect(line).toMatch(explanationForm(get))
-  expect(line).not.toMatch(unfilled)
+  const [line = '', last, ...more] = result.stderr.split('\n')
+  expect(line).toMatch(explanationPattern(get))
+  expect(line).not.toMatch(unfilledPlaceholder)
   expect(last).toMatch(/^Error: /)
-  expect({ code: got.code, more, stdout: `${got.stdout}` }).toEqual({
+  expect({ code: result.code, more, stdout: `${result.stdout}` }).toEqual({
     code,
     more: [''],
     stdout: '',
@@ -109,31 +119,31 @@ async function told(situation: Situation, scenery: Scenery): Promise<string> {
 
 const findingsOf = ({ stdout }: Run): readonly Finding[] => JSON.parse(`${stdout}`)
 
-async function foundByDoctor(situation: Situation, scenery: Scenery): Promise<Finding> {
-  const { doctor, isWarning, waits } = situation
-  const got = await runIn(waits ? ['doctor', '-w', 'json'] : patientDoctor, scenery)
-  const found = findingsOf(got).find(({ problem }) => problem === doctor)
-  expect(found, `${got.stdout}${got.stderr}`).toMatchObject({
+async function checkDoctorFinding(scenario: Scenario, setup: ScenarioSetup): Promise<Finding> {
+  const { doctor, isWarning, waits } = scenario
+  const result = await runIn(waits ? ['doctor', '-w', 'json'] : doctorWithLongTimeout, setup)
+  const finding = findingsOf(result).find(({ problem }) => problem === doctor)
+  expect(finding, `${result.stdout}${result.stderr}`).toMatchObject({
     result: isWarning ? 'warning' : 'failure',
     remedy: expect.stringMatching(/./),
   })
-  expect(`${found?.seen} ${found?.remedy}`).not.toMatch(unfilled)
-  expect({ code: got.code, stderr: got.stderr }, `${got.stdout}`).toEqual({
+  expect(`${finding?.seen} ${finding?.remedy}`).not.toMatch(unfilledPlaceholder)
+  expect({ code: result.code, stderr: result.stderr }, `${result.stdout}`).toEqual({
     code: isWarning ? 0 : 1,
     stderr: isWarning ? '' : expect.stringMatching(/^Error: \d+ failures?(, \d+ warnings?)?\n$/),
   })
-  return found ?? { result: '', seen: '' }
+  return finding ?? { result: '', seen: '' }
 }
 
-describe('the table', () => {
-  test('has no text twice', () => {
+describe('the diagnosis table', () => {
+  test('has no duplicate cause or remedy', () => {
     for (const part of ['cause', 'remedy'] as const) {
       const texts = signs.map((sign) => diagnosisTable[sign][part])
       expect(texts.filter((text, index) => texts.indexOf(text) !== index)).toEqual([])
     }
   })
 
-  test('fills in what was seen, quoted where it is part of a command', () => {
+  test('substitutes the observed facts, and shell-quotes them inside commands', () => {
     const facts = { file: "it's" }
     expect(diagnose({ symptom: 'keyEncrypted', facts }, quoteForLocalShell)).toMatchObject({
       cause: "the private key it's is encrypted",
@@ -144,7 +154,7 @@ describe('the table', () => {
     )
   })
 
-  test('says of each command that changes more than one thing what it does to others', () => {
+  test('describes the side effects of a disruptive command before suggesting it', () => {
     const announced: readonly (readonly [RegExp, RegExp])[] = [
       [/ compaction /, /remove/],
       [/ defrag /, /make room|members do not answer meanwhile|remove/],
@@ -153,18 +163,22 @@ describe('the table', () => {
       [/ passwd /, /set a new one/],
       [/ check /, /writes for a minute/],
     ]
-    for (const [command, words] of announced) {
+    for (const [command, args] of announced) {
       const remedies = signs
         .map((sign) => diagnosisTable[sign].remedy)
         .filter((text) => command.test(text))
       expect(remedies).not.toEqual([])
-      for (const text of remedies) expect(text.slice(0, text.search(command))).toMatch(words)
+      for (const text of remedies) expect(text.slice(0, text.search(command))).toMatch(args)
     }
   })
 
-  test('has a situation for nearly every sign', () => {
-    const met = new Set(situations.flatMap(({ get, doctor }) => [get, doctor]))
-    // Two need a network, and the last one is for what nobody has thought of.
-    expect(signs.filter((sign) => !met.has(sign))).toEqual(['noRoute', 'noAnswer', 'other'])
+  test('has a test scenario for nearly every problem', () => {
+    const coveredProblems = new Set(scenarios.flatMap(({ get, doctor }) => [get, doctor]))
+    // The first two need a real network, and the last is the fallback for unknown errors.
+    expect(signs.filter((sign) => !coveredProblems.has(sign))).toEqual([
+      'noRoute',
+      'noAnswer',
+      'other',
+    ])
   })
 })

@@ -1,5 +1,6 @@
-// bucket.test.ts: what a backup in a bucket promises beyond that in a folder, which chain.test.ts
-// has for both: one writer, however many there are, and readers that never lack a byte.
+// Tests the guarantees that are specific to a backup in an S3 bucket: only one backup agent writes,
+// however many are started, and readers never miss data. The chain tests cover what buckets and
+// folders have in common.
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import { expect, test } from 'vitest'
@@ -15,63 +16,63 @@ import { changesFrom } from './changes.js'
 
 const [history, cluster] = ['h1', 'c1']
 const { signal } = new AbortController()
-/** Waits of seconds are over at once. */
+/** A clock whose timers run 100 times faster, so that waits of several seconds end quickly. */
 const clock = {
   ...systemClock,
   after: (ms: number, callback: () => void) => systemClock.after(ms / 100, callback),
 }
-const uploading = { clock, intervalMs: 5000, signal, log: () => {} }
+const uploadOptions = { clock, intervalMs: 5000, signal, log: () => {} }
 const newBucket = () => new FakeBucket({ random: seededRandom(1) })
 const storeIn = (bucket: FakeBucket): BucketStore =>
-  new BucketStore(bucket.user(), 'prod', uploading)
+  new BucketStore(bucket.newClient(), 'prod', uploadOptions)
 const writerOf = async (store: Store): Promise<ChainWriter> =>
   new ChainWriter(store, await readChain(store), () => 1_000)
-const lastIn = async (bucket: FakeBucket): Promise<number> =>
+const lastRevisionIn = async (bucket: FakeBucket): Promise<number> =>
   lastSegment(await readChain(storeIn(bucket)))?.last ?? 0
 
-test('of twenty followers that begin at once one goes on', async () => {
+test('of twenty backup agents that start at the same time, exactly one continues', async () => {
   const bucket = newBucket()
   for (const after of [1, 2]) {
     const writers = await Promise.all(Array.from({ length: 20 }, () => writerOf(storeIn(bucket))))
-    const begun = await Promise.allSettled(
+    const results = await Promise.allSettled(
       writers.map((writer, at) =>
         writer.startSegment({ history, cluster, after, appliedIndexOffset: at }),
       ),
     )
-    const refused = begun.flatMap((one) => (one.status === 'rejected' ? [one.reason] : []))
-    expect(refused).toHaveLength(19)
-    for (const error of refused) expect(error).toBeInstanceOf(SecondWriterError)
-    const winner = writers[begun.findIndex(({ status }) => status === 'fulfilled')]
+    const errors = results.flatMap((one) => (one.status === 'rejected' ? [one.reason] : []))
+    expect(errors).toHaveLength(19)
+    for (const error of errors) expect(error).toBeInstanceOf(SecondWriterError)
+    const winner = writers[results.findIndex(({ status }) => status === 'fulfilled')]
     await winner?.append(changesFrom(after + 1, `k=${after}`), { isComplete: true })
     await winner?.sync()
     expect(await readChain(storeIn(bucket))).toMatchObject({ problems: [], runs: [{}] })
-    expect(await lastIn(bucket)).toBe(after + 1)
+    expect(await lastRevisionIn(bucket)).toBe(after + 1)
   }
 })
 
 test.each(['sync', 'begin'] as const)(
-  'a follower that slept stops at its next %s',
+  'a backup agent that was superseded while suspended fails at its next %s',
   async (next) => {
     const bucket = newBucket()
-    const asleep = await writerOf(storeIn(bucket))
-    await asleep.startSegment({ history, cluster, after: 1 })
-    await asleep.append(changesFrom(2, 'k=2'), { isComplete: true })
-    await asleep.sync()
-    if (next === 'sync') await asleep.append(changesFrom(3, 'k=3'), { isComplete: true })
+    const suspended = await writerOf(storeIn(bucket))
+    await suspended.startSegment({ history, cluster, after: 1 })
+    await suspended.append(changesFrom(2, 'k=2'), { isComplete: true })
+    await suspended.sync()
+    if (next === 'sync') await suspended.append(changesFrom(3, 'k=3'), { isComplete: true })
     const other = await writerOf(storeIn(bucket))
     await other.startSegment({ history, cluster, after: 2 })
-    const woken =
-      next === 'sync' ? asleep.sync() : asleep.startSegment({ history, cluster, after: 2 })
-    await expect(woken).rejects.toThrow('only one follower may write')
+    const resumed =
+      next === 'sync' ? suspended.sync() : suspended.startSegment({ history, cluster, after: 2 })
+    await expect(resumed).rejects.toThrow('only one follower may write')
     await other.append(changesFrom(3, 'k=other'), { isComplete: true })
     await other.close()
     expect(await readChain(storeIn(bucket))).toMatchObject({ problems: [], runs: [{}] })
   },
 )
 
-test('a second follower is refused while the first one writes, and not when it has stopped', async () => {
+test('a second backup agent is rejected while the first is writing, and accepted after it has stopped', async () => {
   const bucket = newBucket()
-  const lock = () => lockBucket(bucket.user(), 'prod', uploading)
+  const lock = () => lockBucket(bucket.newClient(), 'prod', uploadOptions)
   const first = await lock()
   const writer = await writerOf(first.store)
   await writer.startSegment({ history, cluster, after: 1 })
@@ -84,15 +85,15 @@ test('a second follower is refused while the first one writes, and not when it h
   await second
   await writer.close()
   await first.unlock()
-  const told: string[] = []
-  const tell = (text: string): void => void told.push(text)
-  const third = await lockBucket(bucket.user(), 'prod', { ...uploading, log: tell })
-  expect(told).toEqual([])
+  const logLines: string[] = []
+  const tell = (text: string): void => void logLines.push(text)
+  const third = await lockBucket(bucket.newClient(), 'prod', { ...uploadOptions, log: tell })
+  expect(logLines).toEqual([])
   await (await writerOf(third.store)).startSegment({ history, cluster, after: 11 })
   expect(await readChain(storeIn(bucket))).toMatchObject({ problems: [], runs: [{}] })
 })
 
-test('what a killed follower has left is put in order, and others’ objects stay', async () => {
+test('consolidates the parts that a killed agent left, and keeps unrelated objects', async () => {
   const bucket = newBucket()
   for (const name of ['prod', 'prod.db', 'prod/sub/x', 'other/y']) {
     bucket.objects.set(name, Buffer.from('theirs'))
@@ -103,26 +104,28 @@ test('what a killed follower has left is put in order, and others’ objects sta
     await writer.append(changesFrom(revision, `k=${revision}`), { isComplete: true })
     await writer.sync()
   }
-  const { store } = await lockBucket(bucket.user(), 'prod', uploading)
+  const { store } = await lockBucket(bucket.newClient(), 'prod', uploadOptions)
   const [{ name } = { name: '' }] = await store.list()
-  const own = () => [...bucket.objects.keys()].filter((one) => one.startsWith('prod/0'))
-  expect(own()).toEqual([`prod/${name}`])
-  expect(await lastIn(bucket)).toBe(29)
+  const backupObjects = () => [...bucket.objects.keys()].filter((one) => one.startsWith('prod/0'))
+  expect(backupObjects()).toEqual([`prod/${name}`])
+  expect(await lastRevisionIn(bucket)).toBe(29)
   await store.remove(name)
   expect([...bucket.objects.keys()].filter((one) => !one.startsWith('prod/follow'))).toEqual([
     ...['prod', 'prod.db', 'prod/sub/x', 'other/y'],
   ])
   bucket.objects.set('mine/notes.txt', Buffer.from('theirs'))
-  await expect(lockBucket(bucket.user(), 'mine', uploading)).rejects.toThrow('such as notes.txt')
+  await expect(lockBucket(bucket.newClient(), 'mine', uploadOptions)).rejects.toThrow(
+    'such as notes.txt',
+  )
 })
 
-test('a reader has every byte while parts are merged', async () => {
+test('a reader sees all synced data while parts are being merged', async () => {
   const bucket = newBucket()
   const writer = await writerOf(storeIn(bucket))
   await writer.startSegment({ history, cluster, after: 1 })
-  let [synced, isOver] = [1, false]
+  let [synced, isDone] = [1, false]
   const reading = (async () => {
-    for (let reads = 0; !isOver || reads === 0; reads++) {
+    for (let reads = 0; !isDone || reads === 0; reads++) {
       const atLeast = synced
       const store = storeIn(bucket)
       const { problems, runs } = await readChain(store)
@@ -136,13 +139,13 @@ test('a reader has every byte while parts are merged', async () => {
     await writer.sync()
     synced = revision
   }
-  isOver = true
+  isDone = true
   await reading
   const parts = [...bucket.objects.keys()].filter((name) => /\.\d{12}$/.test(name))
   expect(parts.length).toBeLessThan(40)
 })
 
-test('a file whose removal was cut short is no damage', async () => {
+test('an interrupted file removal does not corrupt the backup', async () => {
   const bucket = newBucket()
   const writer = await writerOf(storeIn(bucket))
   for (const after of [1, 2]) await writer.startSegment({ history, cluster, after })
@@ -153,23 +156,23 @@ test('a file whose removal was cut short is no damage', async () => {
   expect(await readChain(storeIn(bucket))).toMatchObject({ problems: [] })
 })
 
-test('a server that lets everybody overwrite everything is refused', async () => {
+test('rejects an S3 server that does not support conditional writes', async () => {
   const bucket = newBucket()
-  const user = bucket.user()
-  const careless = {
+  const user = bucket.newClient()
+  const unconditional = {
     ...user,
     write: (name: string, content: Uint8Array) => user.write(name, content),
   }
-  const writer = await writerOf(new BucketStore(careless, 'prod', uploading))
+  const writer = await writerOf(new BucketStore(unconditional, 'prod', uploadOptions))
   await expect(writer.startSegment({ history, cluster, after: 1 })).rejects.toThrow(
     'conditional writes',
   )
-  // A newer version of the server can go on here.
+  // The bucket is left empty, so it can be used once the server has been upgraded.
   expect([...bucket.objects.keys()]).toEqual([])
 })
 
-test('a follower forgets the files that it has finished', async () => {
-  const user = newBucket().user()
+test('a backup agent releases the memory of the files that it has finished', async () => {
+  const user = newBucket().newClient()
   const written: WeakRef<Uint8Array>[] = []
   const watched: typeof user = {
     ...user,
@@ -178,7 +181,7 @@ test('a follower forgets the files that it has finished', async () => {
       return user.write(name, content, options)
     },
   }
-  const writer = await writerOf(new BucketStore(watched, 'prod', uploading))
+  const writer = await writerOf(new BucketStore(watched, 'prod', uploadOptions))
   for (let after = 1; after < 20; after++) await writer.startSegment({ history, cluster, after })
   setFlagsFromString('--expose-gc')
   await new Promise(setImmediate)

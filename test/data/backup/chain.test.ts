@@ -1,4 +1,6 @@
-// chain.test.ts: what was written to a backup is read again, whatever happened in between.
+// Tests that what is written to a backup chain (its snapshots and segments of changes) can be read
+// back, including after crashes, gaps and corruption. A moment is the state of the backup at one
+// revision, and a run is a sequence of segments without a gap.
 import { readFileSync } from 'node:fs'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
@@ -14,7 +16,7 @@ import { KeyReader } from '../../../src/data/snapshot/key-reader.js'
 import { systemClock } from '../../../src/platform/clock.js'
 import { FakeBucket } from '../../support/fake-bucket.js'
 import { FakeFiles, PowerFailure, seededRandom } from '../../support/fake-files.js'
-import { addSnapshot, change, changesFrom, textsOf } from './changes.js'
+import { addSnapshot, change, changesFrom, formatRecords } from './changes.js'
 import '../../support/seed.js'
 
 const history = 'h1'
@@ -35,23 +37,23 @@ async function contentAt(store: Store, revision: number): Promise<string[] | und
   if (moment === undefined) return undefined
   const records = await openMomentRecords(store, moment)
   try {
-    return await textsOf(records)
+    return await formatRecords(records)
   } finally {
     await records.close()
   }
 }
 
-test('a frame is what the manual says', () => {
+test('a frame is encoded as the manual documents it', () => {
   const time = Date.parse('2026-12-23T14:05:00Z')
   const [put] = changesFrom(2, 'a=b')
   const frame = put && encodeFrame(frameKind.changes, time, encodeRecord(put, 0))
   const manual = readFileSync('docs/formats.md', 'utf8')
-  const shown = /^(28000000 6d640553 [\s\S]*?)```/m.exec(manual)?.[1] ?? ''
-  const bytes = [...shown.matchAll(/^(?:[0-9a-f]+ )+/gm)].join('').replaceAll(' ', '')
+  const documented = /^(28000000 6d640553 [\s\S]*?)```/m.exec(manual)?.[1] ?? ''
+  const bytes = [...documented.matchAll(/^(?:[0-9a-f]+ )+/gm)].join('').replaceAll(' ', '')
   expect(Buffer.concat(frame ?? []).toString('hex')).toBe(bytes)
 })
 
-test('a moment is the last snapshot before it and the changes since', async () => {
+test('a moment consists of the last snapshot before it and the changes since then', async () => {
   const { store } = await newStore()
   const writer = await writerOf(store)
   await writer.startSegment({ history, cluster, after: 3 })
@@ -77,7 +79,7 @@ test('a moment is the last snapshot before it and the changes since', async () =
   expect((await readChain(store)).problems).toHaveLength(1)
 })
 
-test('values are read from the file that has them, however near others seem to be', async () => {
+test('each value is read from the file that contains it, even if offsets in other files are close', async () => {
   const { store } = await newStore()
   const writer = await writerOf(store)
   const snapshot = await addSnapshot(writer, { 2: 'a=2', 3: 'b=3' })
@@ -91,31 +93,31 @@ test('values are read from the file that has them, however near others seem to b
   const all = { from: Buffer.alloc(0), end: undefined }
   const texts: string[] = []
   if (records !== undefined) {
-    for await (const pairs of new KeyReader(records, 5).pairs(all, { withValues: true })) {
-      texts.push(...pairs.map(({ key, value }) => `${key}=${value}`))
+    for await (const kvs of new KeyReader(records, 5).pairs(all, { withValues: true })) {
+      texts.push(...kvs.map(({ key, value }) => `${key}=${value}`))
     }
     await records.close()
   }
   expect(texts).toEqual(['a=2', 'b=3', 'c=4', 'd=5'])
 })
 
-test('a moment is compacted as the cluster was by then', async () => {
+test('a moment has the compact revision that the cluster had at that time', async () => {
   const { store } = await newStore()
   const writer = await writerOf(store)
-  const hear = async (revision: number, compacted: number) => {
-    const heard = { time: 1_000 * revision, revision, compacted }
-    await writer.appendSample(heard)
-    return heard
+  const recordSample = async (revision: number, compacted: number) => {
+    const sample = { time: 1_000 * revision, revision, compacted }
+    await writer.appendSample(sample)
+    return sample
   }
   const snapshot = await addSnapshot(writer, {})
   await writer.startSegment({ history, cluster, after: 1, snapshot })
   await writer.append(changesFrom(2, 'a=1', 'b=1', 'c=1'), { isComplete: true })
-  await hear(3, 2)
-  const heard = await hear(5, 4)
+  await recordSample(3, 2)
+  const sample = await recordSample(5, 4)
   await writer.append(changesFrom(5, 'a=2'), { isComplete: true })
-  await writer.startSegment({ history, cluster, after: 5, sample: heard })
+  await writer.startSegment({ history, cluster, after: 5, sample })
   await writer.append(changesFrom(6, 'b=2', 'c=2'), { isComplete: true })
-  await hear(7, 6)
+  await recordSample(7, 6)
   await writer.close()
   const chain = await readChain(store)
   const compacted = [2, 3, 4, 5, 6, 7].map((revision) => {
@@ -125,11 +127,11 @@ test('a moment is compacted as the cluster was by then', async () => {
   expect(await Promise.all(compacted)).toEqual([-1, 2, 2, 4, 4, 6])
 })
 
-test('the last changes are read without earlier ones, also if a revision is a large one', async () => {
+test('reads the last changes without reading earlier ones, even if a revision is large', async () => {
   const { files, store } = await newStore()
   const writer = await writerOf(store)
   await writer.startSegment({ history, cluster, after: 1 })
-  // The fourth revision is longer than what is read at a time.
+  // The fourth revision is larger than one read.
   const counts = [3, 1, 2, 9, 1, 1, 4, 1]
   for (const [at, count] of counts.entries()) {
     const changes = Array.from({ length: count }, () => change(at + 2, 'a', 'x'.repeat(300_000)))
@@ -153,7 +155,7 @@ test('the last changes are read without earlier ones, also if a revision is a la
   expect(files.counts.reads).toBeLessThan(3)
 })
 
-test('changes that nobody has part two runs', async () => {
+test('missing revisions split the backup into two runs', async () => {
   const { store } = await newStore()
   const writer = await writerOf(store)
   const first = await addSnapshot(writer, { 2: 'a=2' })
@@ -166,12 +168,12 @@ test('changes that nobody has part two runs', async () => {
 
   const { runs, problems } = await readChain(store)
   expect([runs.length, problems]).toEqual([2, []])
-  const found = await Promise.all([3, 4, 7, 8, 9].map((revision) => contentAt(store, revision)))
+  const contents = await Promise.all([3, 4, 7, 8, 9].map((revision) => contentAt(store, revision)))
   const third = ['2 a=2', '3 a=3']
-  expect(found).toEqual([third, undefined, undefined, ['8 b=8'], ['8 b=8', '9 a=9']])
+  expect(contents).toEqual([third, undefined, undefined, ['8 b=8'], ['8 b=8', '9 a=9']])
 })
 
-test('a missing file is a hole, and told', async () => {
+test('a missing file is reported and leaves a gap', async () => {
   const { store } = await newStore()
   const writer = await writerOf(store)
   const snapshot = await addSnapshot(writer, { 2: 'a=2' })
@@ -189,7 +191,7 @@ test('a missing file is a hole, and told', async () => {
   expect(await contentAt(store, 4)).toBeUndefined()
 })
 
-test('two writers notice each other before they write to the same file', async () => {
+test('a second writer is detected before it writes to the same file', async () => {
   const { store } = await newStore()
   const [one, other] = [await writerOf(store), await writerOf(store)]
   await one.startSegment({ history, cluster, after: 1 })
@@ -198,12 +200,12 @@ test('two writers notice each other before they write to the same file', async (
   )
 })
 
-test('what a lifecycle rule has deleted is named', async () => {
+test('reports the objects that a lifecycle rule has deleted', async () => {
   const bucket = new FakeBucket({ random: seededRandom(1) })
   const { signal } = new AbortController()
-  const uploading = { clock: systemClock, intervalMs: 60_000, signal, log: () => {} }
-  const opened = () => new BucketStore(bucket.user(), 'prod', uploading)
-  const writer = await writerOf(opened())
+  const uploadOptions = { clock: systemClock, intervalMs: 60_000, signal, log: () => {} }
+  const openStore = () => new BucketStore(bucket.newClient(), 'prod', uploadOptions)
+  const writer = await writerOf(openStore())
   const snapshot = await addSnapshot(writer, { 2: 'a=2' })
   await writer.startSegment({ history, cluster, after: 2, snapshot })
   for (const revision of [3, 4, 5]) {
@@ -215,24 +217,24 @@ test('what a lifecycle rule has deleted is named', async () => {
   const reason = 'is missing (a lifecycle rule of the bucket may have deleted it)'
   bucket.objects.delete(part)
   const missing = `${part.replace('prod/', '')} ${reason}`
-  expect((await readChain(opened())).problems).toEqual([missing])
+  expect((await readChain(openStore())).problems).toEqual([missing])
 
   bucket.objects.set(part, content)
-  await (await writerOf(opened())).startSegment({ history, cluster, after: 5 })
+  await (await writerOf(openStore())).startSegment({ history, cluster, after: 5 })
   bucket.objects.delete(part)
-  expect((await readChain(opened())).problems[0]).toBe(missing)
-  await expect(contentAt(opened(), 5)).rejects.toThrow(`the rest ${reason}`)
+  expect((await readChain(openStore())).problems[0]).toBe(missing)
+  await expect(contentAt(openStore(), 5)).rejects.toThrow(`the rest ${reason}`)
 
   bucket.objects.delete(`prod/${snapshot.file}`)
   const machine = { files: new FakeFiles({ random: seededRandom(1) }), clock: systemClock }
   const reading = openBackupSource(
-    { ...machine, bucket: async () => bucket.user() },
+    { ...machine, bucket: async () => bucket.newClient() },
     { path: 's3://fake/prod' },
   )
   await expect(reading).rejects.toThrow(new RegExp(`${snapshot.file}, which .* names, is missing`))
 })
 
-test('a byte that has changed is damage, and no other changes', async () => {
+test('a changed byte is reported as corruption instead of being read as data', async () => {
   const { files, store } = await newStore()
   const writer = await writerOf(store)
   const snapshot = await addSnapshot(writer, { 2: 'a=2' })
@@ -247,7 +249,7 @@ test('a byte that has changed is damage, and no other changes', async () => {
   await expect(contentAt(store, 4)).rejects.toThrow(`backup /backup/${name} at`)
 })
 
-test('a file that was cut, and one of a later format, are told', async () => {
+test('reports a truncated file and a file in a newer format', async () => {
   const { files, store } = await newStore()
   const writer = await writerOf(store)
   const snapshot = await addSnapshot(writer, { 2: 'a=2' })
@@ -271,10 +273,10 @@ test('a file that was cut, and one of a later format, are told', async () => {
 const newBucket = async (seed: number) => {
   const files = new FakeBucket({ random: seededRandom(seed) })
   const signal = new AbortController().signal
-  const uploading = { clock: systemClock, intervalMs: 1, signal, log: () => {} }
+  const uploadOptions = { clock: systemClock, intervalMs: 1, signal, log: () => {} }
   const store = (): Store => {
     files.kill()
-    return new BucketStore(files.user(), 'backup', uploading)
+    return new BucketStore(files.newClient(), 'backup', uploadOptions)
   }
   return { files, store }
 }
@@ -284,56 +286,60 @@ const newFolder = async (seed: number) => {
   return { files, store: () => store }
 }
 
-const places = [
-  { what: 'a folder', newPlace: newFolder },
-  { what: 'a bucket', newPlace: newBucket },
+const backends = [
+  { what: 'a folder', createBackend: newFolder },
+  { what: 'a bucket', createBackend: newBucket },
 ]
 
-test.each(places)('what was synced to $what outlasts a kill, once and in order', async (place) => {
-  const kinds = ['append', 'part', 'sync', 'syncs', 'begin', 'snapshot', 'reopen']
-  const steps = fc.array(fc.constantFrom(...kinds), { minLength: 5, maxLength: 40 })
-  await fc.assert(
-    fc.asyncProperty(steps, fc.nat(120), fc.nat(), async (names, changesLeft, seed) => {
-      const { files, store: reopened } = await place.newPlace(seed)
-      const model = await written(reopened, ['snapshot', 'begin'])
-      files.powerFailsAfter(changesLeft)
-      const { revision, synced } = await written(reopened, names, model)
-      files.crash()
-      const store = reopened()
-      const chain = await readChain(store)
-      expect(chain.problems).toEqual([])
-      const last = chain.runs.at(-1)?.segments.at(-1)?.last ?? 0
-      expect(last).toBeGreaterThanOrEqual(synced)
-      expect(last).toBeLessThanOrEqual(revision)
-      const expected = Array.from({ length: last - 1 }, (_, at) => `${at + 2} k=${at + 2}`)
-      const texts = (await contentAt(store, last)) ?? []
-      expect([...new Set(texts)]).toEqual(expected)
-      // It goes on from there.
-      await written(() => store, ['append', 'sync'], { revision: last, synced: last })
-      expect((await contentAt(store, last + 1))?.at(-1)).toBe(`${last + 1} k=${last + 1}`)
-    }),
-    { numRuns: 60 },
-  )
-})
+test.each(backends)(
+  'changes synced to $what survive a crash, exactly once and in order',
+  async (backend) => {
+    const kinds = ['append', 'part', 'sync', 'syncs', 'begin', 'snapshot', 'reopen']
+    const steps = fc.array(fc.constantFrom(...kinds), { minLength: 5, maxLength: 40 })
+    await fc.assert(
+      fc.asyncProperty(steps, fc.nat(120), fc.nat(), async (names, changesLeft, seed) => {
+        const { files, store: reopen } = await backend.createBackend(seed)
+        const model = await runSteps(reopen, ['snapshot', 'begin'])
+        files.powerFailsAfter(changesLeft)
+        const { revision, synced } = await runSteps(reopen, names, model)
+        files.crash()
+        const store = reopen()
+        const chain = await readChain(store)
+        expect(chain.problems).toEqual([])
+        const last = chain.runs.at(-1)?.segments.at(-1)?.last ?? 0
+        expect(last).toBeGreaterThanOrEqual(synced)
+        expect(last).toBeLessThanOrEqual(revision)
+        const expected = Array.from({ length: last - 1 }, (_, at) => `${at + 2} k=${at + 2}`)
+        const texts = (await contentAt(store, last)) ?? []
+        expect([...new Set(texts)]).toEqual(expected)
+        // Writing can resume from the recovered state.
+        await runSteps(() => store, ['append', 'sync'], { revision: last, synced: last })
+        expect((await contentAt(store, last + 1))?.at(-1)).toBe(`${last + 1} k=${last + 1}`)
+      }),
+      { numRuns: 60 },
+    )
+  },
+)
 
 interface Model {
-  /** The last that was written. */
+  /** The last revision that was written. */
   revision: number
-  /** The last that has to be there. */
+  /** The last revision that must survive a crash. */
   synced: number
 }
 
-/** Does what a follower does, in any order, until there is no power. */
-async function written(
-  reopened: () => Store,
+/** Performs the operations of a backup agent that `steps` lists, until the power fails. */
+async function runSteps(
+  reopen: () => Store,
   steps: readonly string[],
   { revision, synced }: Model = { revision: 1, synced: 1 },
 ): Promise<Model> {
   const values = (): Record<number, string> =>
     Object.fromEntries(Array.from({ length: revision - 1 }, (_, at) => [at + 2, `k=${at + 2}`]))
   try {
-    let writer = await writerOf(reopened())
-    const begin = (more = {}) => writer.startSegment({ history, cluster, after: revision, ...more })
+    let writer = await writerOf(reopen())
+    const begin = (extraFields = {}) =>
+      writer.startSegment({ history, cluster, after: revision, ...extraFields })
     const append = () => {
       revision++
       return writer.append(changesFrom(revision, `k=${revision}`), { isComplete: true })
@@ -342,7 +348,7 @@ async function written(
     for (const step of steps) {
       if (step === 'append') await append()
       else if (step === 'syncs') {
-        // Enough to be merged.
+        // Write enough parts to trigger a merge.
         for (let count = 0; count < 20; count++) {
           await append()
           await writer.sync()
@@ -359,9 +365,9 @@ async function written(
       } else if (step === 'begin') await begin()
       else if (step === 'sync') await writer.sync()
       else {
-        const store = reopened()
+        const store = reopen()
         writer = await writerOf(store)
-        // What was not synced may be gone, and would come again.
+        // Unsynced changes may be lost, and the cluster would send them again.
         revision = lastSegment(await readChain(store))?.last ?? 1
         await begin()
       }

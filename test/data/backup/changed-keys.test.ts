@@ -1,4 +1,5 @@
-// The keys that were changed between any two revisions of a backup, in however many files they are.
+// Tests finding the keys that changed between any two revisions of a backup, however many segments
+// the changes span.
 import { expect, test } from 'vitest'
 import { finishedFiles, readChain } from '../../../src/data/backup/chain.js'
 import { ChainWriter } from '../../../src/data/backup/chain-writer.js'
@@ -12,24 +13,24 @@ import { folderStore } from '../../../src/data/backup/store.js'
 import { FakeFiles, seededRandom } from '../../support/fake-files.js'
 import { changesFrom } from './changes.js'
 
-test.each([1, 2, 3])('all changed keys are told, and no others, by seed %i', async (seed) => {
+test.each([1, 2, 3])('reports exactly the keys that changed (seed %i)', async (seed) => {
   const random = seededRandom(seed)
   const files = new FakeFiles({ random })
   await files.makeDir('/backup')
   const store = folderStore('/backup', files)
   const writer = new ChainWriter(store, await readChain(store), () => 1000)
-  const about = { history: 'h', cluster: 'c' }
-  await writer.startSegment({ ...about, after: 1 })
-  const [lost, last] = [15, 40]
+  const identity = { history: 'h', cluster: 'c' }
+  await writer.startSegment({ ...identity, after: 1 })
+  const [lostRevision, last] = [15, 40]
   const keys = new Map<number, string>()
   for (let revision = 2; revision <= last; revision++) {
-    if (revision === lost) await writer.startSegment({ ...about, after: lost })
-    if (revision === lost) continue
+    if (revision === lostRevision) await writer.startSegment({ ...identity, after: lostRevision })
+    if (revision === lostRevision) continue
     const key = 'abcdefgh'[random(8)] as string
     keys.set(revision, key)
     const text = random(3) === 0 ? key : `${key}=${revision}`
     await writer.append(changesFrom(revision, text), { isComplete: true })
-    if (random(4) === 0) await writer.startSegment({ ...about, after: revision })
+    if (random(4) === 0) await writer.startSegment({ ...identity, after: revision })
   }
   await writer.close()
   const { runs } = await readChain(store)
@@ -42,14 +43,14 @@ test.each([1, 2, 3])('all changed keys are told, and no others, by seed %i', asy
     for (let to = after; to <= last; to++) {
       const between = [...keys].filter(([revision]) => revision > after && revision <= to)
       const expected = new Set(between.map(([, key]) => key).filter((key) => /[b-f]/.test(key)))
-      const found = await changedKeys(store, runs, { interval, after, to, maxKeys: 5 })
-      expect(found).toEqual(after < lost && to >= lost ? undefined : expected)
+      const actual = await changedKeys(store, runs, { interval, after, to, maxKeys: 5 })
+      expect(actual).toEqual(after < lostRevision && to >= lostRevision ? undefined : expected)
       const files = segmentsBetween(runs, { after, to }) ?? []
-      const told: [number, string][] = []
+      const reported: [number, string][] = []
       for await (const changes of changesBetween(store, files, { interval, after, to })) {
-        for (const { revision, pair } of changes) told.push([revision, `${pair.key}`])
+        for (const { revision, pair } of changes) reported.push([revision, `${pair.key}`])
       }
-      expect(told).toEqual(found ? between.filter(([, key]) => expected.has(key)) : [])
+      expect(reported).toEqual(actual ? between.filter(([, key]) => expected.has(key)) : [])
     }
   }
 })

@@ -1,4 +1,5 @@
-// changes.ts: changes as a watch brings them, and snapshot files that go with them.
+// Test helpers that build changes as a watch delivers them, and matching snapshot files for a
+// backup.
 
 import type { ChainWriter } from '../../../src/data/backup/chain-writer.js'
 import type { SnapshotInfo } from '../../../src/data/backup/segment-header.js'
@@ -6,9 +7,9 @@ import type { Records } from '../../../src/data/snapshot/records.js'
 import { KeyValue } from '../../../src/protocol/etcd/gen/kv.js'
 import { type Change, KeyValueView } from '../../../src/protocol/etcd/key-value-view.js'
 import { encodeRevision, metaKey } from '../../../src/storage/schema.js'
-import { database, record, snapshotOf } from '../snapshot/files.js'
+import { database, record, snapshotOf } from '../snapshot/snapshot-files.js'
 
-/** A put of `value`, or a deletion. */
+/** Returns a put of `value`, or a deletion if `value` is undefined. */
 export function change(revision: number, key: string, value?: string): Change {
   const fields =
     value === undefined
@@ -28,14 +29,20 @@ export function change(revision: number, key: string, value?: string): Change {
   }
 }
 
-/** `a=1`, or `a` for a deletion, one for each revision from `from` on. */
+/**
+ * Returns one change for each text, at consecutive revisions starting at `from`. `a=1` is a put and
+ * `a` is a deletion.
+ */
 export const changesFrom = (from: number, ...texts: string[]): Change[] =>
   texts.map((text, at) => {
     const [key = '', value] = text.split('=')
     return change(from + at, key, value)
   })
 
-/** Writes a snapshot file that has these changes and all before `compacted` forgotten. */
+/**
+ * Writes a snapshot file that contains the changes in `texts`, keyed by revision, and is compacted
+ * at `compacted`.
+ */
 export async function addSnapshot(
   writer: ChainWriter,
   texts: Record<number, string>,
@@ -64,8 +71,8 @@ export async function addSnapshot(
   }
 }
 
-/** `2 a=1`, `3 a` for a deletion, in order. */
-export async function textsOf(records: Records): Promise<string[]> {
+/** Formats the records in order, as `2 a=1` for a put and `3 a` for a deletion. */
+export async function formatRecords(records: Records): Promise<string[]> {
   const texts: string[] = []
   for await (const block of records.blocks()) {
     for (let at = 0; at < block.count; at++) {

@@ -1,11 +1,16 @@
-// When a follower takes a cluster for another one than it knows.
+// Tests how a backup agent detects that a cluster has a different history from the one that it has
+// backed up.
 import { expect, test } from 'vitest'
 import { historyMismatch } from '../../../src/data/backup/cluster-queries.js'
 
-const known = { cluster: 'a1', last: 100, appliedIndexOffset: 20 }
+const backedUp = { cluster: 'a1', last: 100, appliedIndexOffset: 20 }
 
 test.each([
-  ['the same, further on', { cluster: 'a1', revision: 180, appliedIndexOffset: 25 }, undefined],
+  [
+    'the same, at a later revision',
+    { cluster: 'a1', revision: 180, appliedIndexOffset: 25 },
+    undefined,
+  ],
   [
     'another one',
     { cluster: 'b2', revision: 100, appliedIndexOffset: 20 },
@@ -22,7 +27,7 @@ test.each([
     { cluster: 'a1', revision: 1e9, appliedIndexOffset: 5 - 1e9 },
     'was restored',
   ],
-])('%s', (_what, position, reason) => {
-  const found = historyMismatch(known, position)
-  expect(found).toEqual(reason === undefined ? undefined : expect.stringContaining(reason))
+])('compares the history of a cluster that is %s', (_what, position, reason) => {
+  const actualReason = historyMismatch(backedUp, position)
+  expect(actualReason).toEqual(reason === undefined ? undefined : expect.stringContaining(reason))
 })

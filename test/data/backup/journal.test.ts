@@ -1,4 +1,5 @@
-// What comes in pieces is on disk as far as it is complete.
+// Tests the journal of a backup: when changes arrive in fragments, only complete revisions count as
+// written.
 import { expect, test } from 'vitest'
 import { BucketStore } from '../../../src/data/backup/bucket-store.js'
 import { readChain } from '../../../src/data/backup/chain.js'
@@ -11,13 +12,13 @@ import { FakeBucket } from '../../support/fake-bucket.js'
 import { FakeFiles, seededRandom } from '../../support/fake-files.js'
 import { changesFrom } from './changes.js'
 
-test('parts of a revision count when the next one comes, and a hole is noticed', async () => {
+test('a fragmented revision counts once it is complete or the next one arrives, and a gap is detected', async () => {
   const files = new FakeFiles({ random: seededRandom(1) })
   await files.makeDir('/backup')
   const store = folderStore('/backup', files)
   const { signal } = new AbortController()
-  const parts = { store, signal, clock: systemClock, random: systemRandom, log: () => {} }
-  const journal = await Journal.open(parts)
+  const deps = { store, signal, clock: systemClock, random: systemRandom, log: () => {} }
+  const journal = await Journal.open(deps)
   await journal.resume(
     { cluster: 'c', revision: 4, appliedIndexOffset: 0 },
     { isSameHistory: false, hasAllRevisions: false },
@@ -32,26 +33,26 @@ test('parts of a revision count when the next one comes, and a hole is noticed',
   expect(await lastAfter(six, false)).toEqual([5, 5])
   expect(await lastAfter(six, true)).toEqual([6, 6])
   expect(await lastAfter(seven, false)).toEqual([6, 6])
-  // Nothing more came of the seventh.
+  // No further fragment of revision 7 arrived, so revision 8 completes it.
   expect(await lastAfter(eight, true)).toEqual([8, 8])
   const [later] = changesFrom(10, 'f=10')
   await expect(lastAfter(later, true)).rejects.toThrow('revision 9 did not come, but 10')
   await journal.close()
 })
 
-test('a backup in a bucket reaches as far as has gone up', async () => {
-  let send = (): void => {}
+test('the position of a backup in a bucket advances only after the upload', async () => {
+  let triggerUpload = (): void => {}
   const clock: typeof systemClock = {
     ...systemClock,
     after(_delayMs, callback) {
-      send = callback
+      triggerUpload = callback
       return { cancel: () => {} }
     },
   }
-  const parts = { clock, signal: new AbortController().signal, log: () => {} }
-  const bucket = new FakeBucket({ random: seededRandom(1) }).user()
-  const store = new BucketStore(bucket, 'prod', { ...parts, intervalMs: 5000 })
-  const journal = await Journal.open({ ...parts, store, random: systemRandom })
+  const deps = { clock, signal: new AbortController().signal, log: () => {} }
+  const bucket = new FakeBucket({ random: seededRandom(1) }).newClient()
+  const store = new BucketStore(bucket, 'prod', { ...deps, intervalMs: 5000 })
+  const journal = await Journal.open({ ...deps, store, random: systemRandom })
   await journal.resume(
     { cluster: 'c', revision: 4, appliedIndexOffset: 0 },
     { isSameHistory: false, hasAllRevisions: false },
@@ -60,7 +61,7 @@ test('a backup in a bucket reaches as far as has gone up', async () => {
     await journal.write({ changes: changesFrom(revision, 'a=1'), isComplete: true })
     await journal.writeSample({ time: at, revision, compacted: 0 })
     expect(journal.progress?.last).toBe([undefined, 5][at])
-    send()
+    triggerUpload()
     while (journal.progress?.last !== revision) await new Promise(setImmediate)
     expect(journal.progress.reached?.time).toBe(at)
   }

@@ -1,5 +1,5 @@
-// key-index.test.ts: what a backup says by its indexes is what its files say, whichever indexes are
-// missing, cut or damaged.
+// Tests that reading a backup through its key indexes gives the same results as reading its files,
+// even if indexes are missing, truncated or corrupt.
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { finishedFiles, lastSegment, readChain } from '../../../src/data/backup/chain.js'
@@ -17,20 +17,23 @@ import { type Change, KeyValueView } from '../../../src/protocol/etcd/key-value-
 import { pageFlag, readPageHeader } from '../../../src/storage/bbolt/page.js'
 import { encodeRevision } from '../../../src/storage/schema.js'
 import { FakeFiles, seededRandom } from '../../support/fake-files.js'
-import { database, snapshotOf, withDigest } from '../snapshot/files.js'
+import { database, snapshotOf, withDigest } from '../snapshot/snapshot-files.js'
 import '../../support/seed.js'
 
-const about = { history: 'h', cluster: 'c' }
+const identity = { history: 'h', cluster: 'c' }
 
-/** Changes of one revision after the other, in several files, with snapshots in between. */
+/**
+ * Writes the changes of consecutive revisions to several segments, with snapshots in between.
+ * Returns the last revision.
+ */
 async function writeHistory(store: Store, random: (limit: number) => number): Promise<number> {
   let time = 0
   const writer = new ChainWriter(store, await readChain(store), () => (time += 1000))
   const created = new Map<string, number>()
   const all: Change[] = []
   let revision = 1
-  let heard = { time, revision, compacted: 0 }
-  await writer.startSegment({ ...about, after: 1, sample: heard })
+  let sample = { time, revision, compacted: 0 }
+  await writer.startSegment({ ...identity, after: 1, sample })
   while (revision < 40) {
     revision++
     const keys = new Set(Array.from({ length: 1 + random(4) }, () => `/${random(5)}/${random(7)}`))
@@ -38,16 +41,16 @@ async function writeHistory(store: Store, random: (limit: number) => number): Pr
     all.push(...changes)
     await writer.append(changes, { isComplete: true })
     if (random(2) === 0) {
-      // The changes may be behind.
-      heard = { time, revision: Math.max(heard.revision, revision + random(9)), compacted: 0 }
-      await writer.appendSample(heard)
+      // The changes may lag behind the sampled revision.
+      sample = { time, revision: Math.max(sample.revision, revision + random(9)), compacted: 0 }
+      await writer.appendSample(sample)
     }
-    if (random(8) === 0) await writer.startSegment({ ...about, after: revision, sample: heard })
+    if (random(8) === 0) await writer.startSegment({ ...identity, after: revision, sample })
     if (random(10) !== 0) continue
-    // It may be older than what was written meanwhile.
+    // A snapshot may be older than the changes that were written while it was being taken.
     const last = revision - random(Math.min(revision - 1, 4))
     const snapshot = await addSnapshot(writer, all, last)
-    await writer.startSegment({ ...about, after: revision, sample: heard, snapshot })
+    await writer.startSegment({ ...identity, after: revision, sample, snapshot })
   }
   await writer.close()
   return revision
@@ -86,7 +89,7 @@ async function addSnapshot(writer: ChainWriter, all: readonly Change[], revision
     const key = encodeRevision(change.revision, sub, change.isDeletion)
     return { key, value: storedKeyValue(change) }
   })
-  const bytes = backwards(await snapshotOf(database(items), { pageSizeBytes: pageSize }))
+  const bytes = reverseLeaves(await snapshotOf(database(items), { pageSizeBytes: pageSize }))
   const file = await writer.create('db')
   await file.append([bytes])
   await file.sync()
@@ -97,8 +100,11 @@ async function addSnapshot(writer: ChainWriter, all: readonly Change[], revision
 
 const pageSize = 1024
 
-/** The last leaf comes first: etcd, too, uses pages again that have become free. */
-function backwards(snapshot: Buffer): Buffer {
+/**
+ * Reverses the order of the leaf pages in the file. etcd reuses freed pages, so its leaves are not
+ * in file order either.
+ */
+function reverseLeaves(snapshot: Buffer): Buffer {
   const bytes = Buffer.from(snapshot.subarray(0, -32))
   const links: { at: number; place: number; leaf: Buffer }[] = []
   for (let page = 0; page < bytes.length; page += pageSize) {
@@ -107,23 +113,23 @@ function backwards(snapshot: Buffer): Buffer {
         ? bytes.readUInt16LE(page + 10)
         : 0
     for (let at = page + 24; at < page + 24 + 16 * count; at += 16) {
-      const place = Number(bytes.readBigUInt64LE(at)) * pageSize
-      const { flags, overflow } = readPageHeader(bytes.subarray(place))
-      const leaf = Buffer.from(bytes.subarray(place, place + pageSize))
-      if (flags === pageFlag.leaf && overflow === 0) links.push({ at, place, leaf })
+      const offset = Number(bytes.readBigUInt64LE(at)) * pageSize
+      const { flags, overflow } = readPageHeader(bytes.subarray(offset))
+      const leaf = Buffer.from(bytes.subarray(offset, offset + pageSize))
+      if (flags === pageFlag.leaf && overflow === 0) links.push({ at, place: offset, leaf })
     }
   }
-  const places = links.map(({ place }) => place).reverse()
+  const offsets = links.map(({ place: offset }) => offset).reverse()
   for (const [at, link] of links.entries()) {
-    const place = places[at] ?? 0
-    link.leaf.copy(bytes, place)
-    for (const id of [place, link.at]) bytes.writeBigUInt64LE(BigInt(place / pageSize), id)
+    const offset = offsets[at] ?? 0
+    link.leaf.copy(bytes, offset)
+    for (const id of [offset, link.at]) bytes.writeBigUInt64LE(BigInt(offset / pageSize), id)
   }
   return withDigest(bytes)
 }
 
-/** Everything that can be asked about some keys. */
-async function answersOf(store: Store, moment: Moment, keys: readonly string[]) {
+/** Returns the results of every kind of query for the given keys. */
+async function queryAll(store: Store, moment: Moment, keys: readonly string[]) {
   const [from = '', end = '', only = ''] = keys
   const interval = { from: Buffer.from(from), end: Buffer.from(end) }
   const single = { from: Buffer.from(only), end: Buffer.from(`${only}\0`) }
@@ -132,22 +138,22 @@ async function answersOf(store: Store, moment: Moment, keys: readonly string[]) 
   const reader = new KeyReader(records, revision)
   const text = (pair: KeyValueView | undefined): unknown =>
     pair && [`${pair.key}`, `${pair.value}`, pair.valueSize, pair.numbers()]
-  const found: unknown[] = [await reader.get(single.from).then(text)]
+  const results: unknown[] = [await reader.get(single.from).then(text)]
   const isWanted = ({ valueSize }: KeyValueView): boolean => valueSize % 2 === 0
   for (const options of [{ withValues: true }, { withValues: false, isWanted }]) {
-    for await (const pairs of reader.pairs(interval, options)) found.push(...pairs.map(text))
-    found.push('and')
+    for await (const kvs of reader.pairs(interval, options)) results.push(...kvs.map(text))
+    results.push('and')
   }
   const { runs } = await readChain(store)
-  for (const asked of [interval, single]) {
-    for await (const changes of readKeyHistory(store, runs, { interval: asked, revision })) {
-      found.push(...changes.map(({ pair, ...change }) => [change, text(pair)]))
+  for (const range of [interval, single]) {
+    for await (const changes of readKeyHistory(store, runs, { interval: range, revision })) {
+      results.push(...changes.map(({ pair, ...change }) => [change, text(pair)]))
     }
   }
-  return [...found, await reader.count(interval)]
+  return [...results, await reader.count(interval)]
 }
 
-/** The same backup for who has no indexes. */
+/** Returns a view of the same backup in which no index can be opened. */
 const withoutIndexes = (store: Store): Store => ({
   ...store,
   open: (name) => (fileKindOf(name) === 'keys' ? Promise.reject(new Error()) : store.open(name)),
@@ -168,38 +174,38 @@ async function newBackup(seed: number) {
 const key = fc.tuple(fc.nat(5), fc.nat(7)).map(([a, b]) => `/${a}/${b}`)
 const keys = fc.array(key, { minLength: 3, maxLength: 3 })
 
-test('an answer by index is the one without, also if indexes are missing or damaged', async () => {
-  let byIndex = 0
-  const property = fc.asyncProperty(fc.nat(), keys, async (seed, asked) => {
+test('results with indexes equal those without, even if indexes are missing or corrupt', async () => {
+  let indexedCount = 0
+  const property = fc.asyncProperty(fc.nat(), keys, async (seed, queryKeys) => {
     const { random, files, store, last, chain, finished } = await newBackup(seed)
     for (const one of finished) {
       if (random(6) === 0) continue
       await writeIndex(store, one, { readStore: store, signal, tableRecords: 1 + random(40) })
       if (random(8) !== 0) continue
       await using index = await files.open(`/backup/${indexFileName(one.name)}`, 'write')
-      const place = random(await index.size())
-      if (random(2) === 0) await index.truncate(place)
-      else await index.write([Buffer.of(random(256))], place)
+      const offset = random(await index.size())
+      if (random(2) === 0) await index.truncate(offset)
+      else await index.write([Buffer.of(random(256))], offset)
     }
     for (let count = 0; count < 4; count++) {
       const moment = momentAt(chain, { history: 'h', revision: last - random(20) })
       if (moment === undefined) continue
       await using records = await openMomentRecords(store, moment)
-      if ((await records.sorted?.()) !== undefined) byIndex++
-      const expected = await answersOf(withoutIndexes(store), moment, asked)
-      expect(await answersOf(store, moment, asked)).toEqual(expected)
+      if ((await records.sorted?.()) !== undefined) indexedCount++
+      const expected = await queryAll(withoutIndexes(store), moment, queryKeys)
+      expect(await queryAll(store, moment, queryKeys)).toEqual(expected)
     }
   })
   await fc.assert(property, { numRuns: 25 })
-  expect(byIndex).toBeGreaterThan(25)
+  expect(indexedCount).toBeGreaterThan(25)
 })
 
-test('damage is found by who reads it: a value, or an index by verify', async () => {
+test('a corrupt value is detected when it is read, and a corrupt index by verify', async () => {
   const { files, store, chain, finished } = await newBackup(5)
   for (const one of finished) await writeIndex(store, one, { readStore: store, signal })
-  const damage = async (name: string, place: number) => {
+  const damage = async (name: string, offset: number) => {
     await using handle = await files.open(`/backup/${name}`, 'write')
-    await handle.write([Buffer.of(0xff)], place)
+    await handle.write([Buffer.of(0xff)], offset)
   }
   const problems = async () => (await verifyBackup({ store, files, onStep: () => {} })).problems
   expect(await problems()).toEqual([])
@@ -210,19 +216,19 @@ test('damage is found by who reads it: a value, or an index by verify', async ()
   const moment = momentAt(chain, { history: 'h', revision: lastSegment(chain)?.header.after ?? 0 })
   if (moment === undefined) throw new Error('there is no snapshot')
   const all = { from: Buffer.alloc(0), end: undefined }
-  const listed = async (withValues: boolean): Promise<KeyValueView[]> => {
+  const listKeys = async (withValues: boolean): Promise<KeyValueView[]> => {
     await using records = await openMomentRecords(store, moment)
     const reader = new KeyReader(records, moment.revision)
-    const pairs: KeyValueView[] = []
-    for await (const some of reader.pairs(all, { withValues })) pairs.push(...some)
-    return pairs
+    const kvs: KeyValueView[] = []
+    for await (const batch of reader.pairs(all, { withValues })) kvs.push(...batch)
+    return kvs
   }
-  const changed = (await listed(true)).find(
+  const changed = (await listKeys(true)).find(
     ({ modRevision, valueSize }) => modRevision > moment.snapshot.revision && valueSize > 100,
   )
   const file = moment.segments.find(({ last }) => last >= (changed?.modRevision ?? 0))?.name ?? ''
   const content = await files.readFile(`/backup/${file}`)
   await damage(file, content.indexOf(changed?.value ?? '') + 50)
-  expect(await listed(false)).not.toHaveLength(0)
-  await expect(listed(true)).rejects.toThrow(`backup /backup/${file} at `)
+  expect(await listKeys(false)).not.toHaveLength(0)
+  await expect(listKeys(true)).rejects.toThrow(`backup /backup/${file} at `)
 })

@@ -1,5 +1,6 @@
-// killed.test.ts: what a reader has seen in a bucket stays there, whoever is killed: the follower,
-// its connection, or the S3 server. The long form is `npx tsx scripts/prove-backup.ts --bucket`.
+// Tests that data which a reader has seen in a bucket stays there when the backup agent, its
+// connection or the S3 server is killed. `npx tsx scripts/prove-backup.ts --bucket` runs a longer
+// version.
 import { expect, test } from 'vitest'
 import { BucketStore } from '../../../src/data/backup/bucket-store.js'
 import { lastSegment, readChain } from '../../../src/data/backup/chain.js'
@@ -15,14 +16,16 @@ import { seededRandom } from '../../support/fake-files.js'
 import { type FaultyS3, startFaultyS3 } from '../../support/faulty-s3.js'
 import { describeWithS3, type S3Server, startS3Server } from '../../support/s3-server.js'
 import { allowSlowTests } from '../../support/timeouts.js'
-import { open } from '../keyspace/stores.js'
-import { textsOf } from './changes.js'
-import { following } from './following.js'
-import { toldChanges, write } from './writing.js'
+import { open } from '../keyspace/sample-history.js'
+import { formatRecords } from './changes.js'
+import { clusterChanges, writeRandom } from './random-writes.js'
+import { startTestAgent } from './test-agent.js'
 
 allowSlowTests()
 
-/** What a bucket is waited for is over at once, above all the 12 s after a follower was killed. */
+/**
+ * A clock that shortens all waits for the bucket, especially the 12 s after an agent was killed.
+ */
 const clock: Clock = {
   ...systemClock,
   after: (ms, callback) => systemClock.after(ms / 100, callback),
@@ -44,10 +47,10 @@ function faultsFrom(random: (limit: number) => number): FaultyS3['fault'] {
 }
 
 describeWithS3('a backup in a bucket', () => {
-  test('keeps what a reader has seen, whoever is killed', async () => {
+  test('keeps the data that a reader has seen when the agent or the S3 server is killed', async () => {
     await using server = await startS3Server()
     await server.createBucket('proving')
-    await using between = await startFaultyS3(server.endpoint)
+    await using proxy = await startFaultyS3(server.endpoint)
     await using cluster = await startEmbedded({ storage: 'memory' })
     const connection = await open(cluster.endpoint)
     const direct = await bucketAt(server.endpoint, server)
@@ -55,47 +58,49 @@ describeWithS3('a backup in a bucket', () => {
     const random = seededRandom(1)
     const fault = faultsFrom(seededRandom(2))
     const writeMany = async (count: number): Promise<number> => {
-      for (let left = count; left > 1; left--) await write(connection, random)
-      return write(connection, random)
+      for (let left = count; left > 1; left--) await writeRandom(connection, random)
+      return writeRandom(connection, random)
     }
-    const told: string[] = []
-    let seen = 1
+    const expectedChanges: string[] = []
+    let seenRevision = 1
     for (const victim of ['follower', 'server', 'follower']) {
       const stopping = new AbortController()
       const { signal } = stopping
-      between.fault = undefined
-      const uploading = { clock, intervalMs: 1000, signal, log: () => {} }
-      const locked = await lockBucket(await bucketAt(between.endpoint, server), 'prod', uploading)
-      const follower = following(locked.store, connection, { signal })
-      if (seen === 1) await follower.said('took a snapshot')
-      await follower.reached(await writeMany(1))
-      between.fault = fault
+      proxy.fault = undefined
+      const uploadOptions = { clock, intervalMs: 1000, signal, log: () => {} }
+      const locked = await lockBucket(await bucketAt(proxy.endpoint, server), 'prod', uploadOptions)
+      const agent = startTestAgent(locked.store, connection, { signal })
+      if (seenRevision === 1) await agent.waitForLog('took a snapshot')
+      await agent.waitForRevision(await writeMany(1))
+      proxy.fault = fault
       if (victim === 'server') {
         const killed = server.kill()
         await writeMany(50)
         await killed
         await server.start()
       }
-      const wanted = (await writeMany(60)) - random(30)
-      await follower.reached(wanted)
-      // Nothing that it still tries gets through, as if it was killed.
-      between.fault = () => 503
+      const targetRevision = (await writeMany(60)) - random(30)
+      await agent.waitForRevision(targetRevision)
+      // Fail all further requests of the agent, as if it had been killed.
+      proxy.fault = () => 503
       stopping.abort()
-      await follower.ended
+      await agent.ended
       await expect(locked.unlock()).rejects.toThrow('SlowDown')
       const last = lastSegment(await readChain(reader()))?.last ?? 0
-      expect(last).toBeGreaterThanOrEqual(wanted)
-      told.push(...(await toldChanges(connection, { from: seen + 1, to: last })))
-      // The next follower cannot fetch again what the bucket has lost.
+      expect(last).toBeGreaterThanOrEqual(targetRevision)
+      expectedChanges.push(
+        ...(await clusterChanges(connection, { from: seenRevision + 1, to: last })),
+      )
+      // Compact, so that the next agent cannot fetch again anything that the bucket has lost.
       await connection.kv.compact({ revision: `${last}` })
-      seen = last
+      seenRevision = last
     }
     const chain = await readChain(reader())
     expect(chain).toMatchObject({ problems: [], runs: [{}] })
     const history = lastSegment(chain)?.header.history ?? ''
-    const moment = momentAt(chain, { history, revision: seen })
-    if (moment === undefined) throw new Error(`nothing at revision ${seen}`)
+    const moment = momentAt(chain, { history, revision: seenRevision })
+    if (moment === undefined) throw new Error(`nothing at revision ${seenRevision}`)
     await using records = await openMomentRecords(reader(), moment)
-    expect(await textsOf(records)).toEqual(told)
+    expect(await formatRecords(records)).toEqual(expectedChanges)
   })
 })

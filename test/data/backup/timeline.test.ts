@@ -1,4 +1,4 @@
-// timeline.test.ts: a time becomes a revision, or a reason why nobody can know it.
+// Tests mapping a time to a revision of a backup, or to the reason why that revision is unknown.
 import { expect, test } from 'vitest'
 import { readChain } from '../../../src/data/backup/chain.js'
 import { ChainWriter } from '../../../src/data/backup/chain-writer.js'
@@ -11,17 +11,23 @@ import { changesFrom } from './changes.js'
 const [history, cluster] = ['h1', 'c1']
 const compacted = -1
 
-/** So long that the file is read in several pieces. */
+/** A value so large that the file is read in several chunks. */
 const large = `k=${'v'.repeat(600_000)}`
 
-/** Each step is what the follower did at that second. */
-async function foundAt(steps: readonly [number, string, number?][], seconds: readonly number[]) {
+/**
+ * Replays `steps`, each an action of the backup agent at a given second, and looks up the revision
+ * at each of `seconds`.
+ */
+async function revisionsAt(
+  steps: readonly [number, string, number?][],
+  seconds: readonly number[],
+) {
   const files = new FakeFiles({ random: seededRandom(1) })
   await files.makeDir('/backup')
   const store = folderStore('/backup', files)
   let now = 0
   const writer = new ChainWriter(store, await readChain(store), () => now * 1000)
-  let heard: RevisionSample | undefined
+  let sample: RevisionSample | undefined
   for (const [second, step, revision = 0] of steps) {
     now = second
     if (step === 'change') await writer.append(changesFrom(revision, large), { isComplete: true })
@@ -30,22 +36,22 @@ async function foundAt(steps: readonly [number, string, number?][], seconds: rea
         history,
         cluster,
         after: revision,
-        ...(heard && { sample: heard }),
+        ...(sample && { sample }),
       })
     } else {
-      heard = { time: now * 1000, revision, compacted }
-      await writer.appendSample(heard)
+      sample = { time: now * 1000, revision, compacted }
+      await writer.appendSample(sample)
     }
   }
   await writer.close()
   const chain = await readChain(store)
-  const found = await Promise.all(
+  const results = await Promise.all(
     seconds.map((second) => revisionAtTime(store, chain, second * 1000)),
   )
-  return found.map((one) => (one.kind === 'found' ? one.revision : one.kind))
+  return results.map((one) => (one.kind === 'found' ? one.revision : one.kind))
 }
 
-test('what had arrived by then counts, as far as the cluster was there', async () => {
+test('a time maps to the newest revision that was received or sampled by then', async () => {
   const steps: [number, string, number][] = [
     [100, 'begin', 5],
     [101, 'heard', 5],
@@ -55,11 +61,11 @@ test('what had arrived by then counts, as far as the cluster was there', async (
     [105, 'change', 8],
     [106, 'heard', 8],
   ]
-  const found = await foundAt(steps, [99, 100, 101, 102, 103, 104, 105, 106, 115, 117])
-  expect(found).toEqual(['tooEarly', 5, 5, 6, 7, 7, 8, 8, 8, 'tooLate'])
+  const results = await revisionsAt(steps, [99, 100, 101, 102, 103, 104, 105, 106, 115, 117])
+  expect(results).toEqual(['tooEarly', 5, 5, 6, 7, 7, 8, 8, 8, 'tooLate'])
 })
 
-test('while nobody listened a time is known only if nothing changed', async () => {
+test('a time at which no agent was running is known only if nothing changed', async () => {
   const steps: [number, string, number][] = [
     [100, 'begin', 5],
     [101, 'heard', 5],
@@ -70,10 +76,10 @@ test('while nobody listened a time is known only if nothing changed', async () =
     [303, 'change', 7],
     [304, 'heard', 7],
   ]
-  expect(await foundAt(steps, [150, 250, 302, 304])).toEqual([5, 'unknown', 'unknown', 7])
+  expect(await revisionsAt(steps, [150, 250, 302, 304])).toEqual([5, 'unknown', 'unknown', 7])
 })
 
-test('a time that a clock told twice is the later one', async () => {
+test('a time that occurred twice because the clock was set back maps to the later revision', async () => {
   const steps: [number, string, number][] = [
     [100, 'begin', 5],
     [101, 'heard', 5],
@@ -85,6 +91,6 @@ test('a time that a clock told twice is the later one', async () => {
     [105, 'change', 8],
     [106, 'heard', 8],
   ]
-  const found = await foundAt(steps, [101, 102, 104, 105, 106, 4000])
-  expect(found).toEqual([5, 6, 7, 8, 8, 'tooLate'])
+  const results = await revisionsAt(steps, [101, 102, 104, 105, 106, 4000])
+  expect(results).toEqual([5, 6, 7, 8, 8, 'tooLate'])
 })

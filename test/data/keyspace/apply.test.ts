@@ -1,4 +1,5 @@
-// Whether a user may write a plan is asked in many transactions at once, and still told in order.
+// Tests the permission check for a plan of writes. It runs many transactions concurrently, but must
+// still report the first denied key in plan order.
 import { expect, test } from 'vitest'
 import type { Connection } from '../../../src/connection/connect.js'
 import { findDeniedKey } from '../../../src/data/keyspace/apply.js'
@@ -11,7 +12,7 @@ async function* plan() {
 }
 
 test.each([[[]], [['0']], [['300', '700']], [['1100', '2999']], [['2999']]])(
-  'the first of the denied keys %j is named',
+  'reports the first of the denied keys %j',
   async (denied: string[]) => {
     const txn: Connection['kv']['txn'] = async ({ success = [] }) => {
       const isDenied = success.some(({ request_put: put }) => denied.includes(`${put?.key}`))

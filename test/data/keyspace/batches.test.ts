@@ -1,4 +1,5 @@
-// Batches of pairs: as many as are worth it, and few where values are large.
+// Tests how the key-values of a range response are split into batches: large batches for small
+// values, and small batches for large values.
 import { expect, test } from 'vitest'
 import { decodeKeyValues } from '../../../src/data/keyspace/key-values.js'
 import { RangeResponse } from '../../../src/protocol/etcd/gen/rpc.js'
@@ -6,10 +7,10 @@ import { RangeResponse } from '../../../src/protocol/etcd/gen/rpc.js'
 test.each([
   ['small', 10, [1024, 1024, 452]],
   ['large', 400_000, [3, 3, 1]],
-])('of %s values', (_name, valueBytes, sizes) => {
+])('splits %s values into batches of the expected sizes', (_name, valueBytes, sizes) => {
   const count = sizes.reduce((sum, size) => sum + size)
   const value = Buffer.alloc(valueBytes)
   const kvs = Array.from({ length: count }, (_, at) => ({ key: Buffer.from(`${at}`), value }))
-  const answer = RangeResponse.encode(RangeResponse.fromPartial({ kvs })).finish()
-  expect([...decodeKeyValues(Buffer.from(answer))].map(({ length }) => length)).toEqual(sizes)
+  const response = RangeResponse.encode(RangeResponse.fromPartial({ kvs })).finish()
+  expect([...decodeKeyValues(Buffer.from(response))].map(({ length }) => length)).toEqual(sizes)
 })

@@ -1,5 +1,5 @@
-// Exports of many keys: whatever range is asked for, reading begins near it, and what was written
-// in either format comes back.
+// Tests reading export files with many keys: a read starts near the requested range, and both
+// formats (JSON lines and YAML) return what was written.
 import { mkdtemp, rm, truncate, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
@@ -13,7 +13,7 @@ import { systemFiles as files } from '../../../src/platform/files.js'
 
 const count = 4000
 const keyOf = (at: number): string => `k/${String(at).padStart(5, '0')}`
-/** Some take several lines in YAML, and look like what stands around them. */
+/** Some values span several lines in YAML and resemble the structure around them. */
 const longValue = (at: number): string =>
   at % 7 === 0 ? `- key: ${at}\nkeys:\nend: 1\n` : `${at}`.repeat(20)
 
@@ -26,10 +26,10 @@ const yaml = `${formatYaml(header)}keys:\n${items}${formatYaml({ end: count })}`
 const texts: Readonly<Record<string, string>> = {
   lines,
   yaml,
-  'YAML that a program has laid out anew': `# saved\n---\n${yaml
+  'YAML that another program has reformatted': `# saved\n---\n${yaml
     .replace(items, items.replace(/^(?=.)/gm, '  '))
     .replace('keys:', 'keys: # all')}`,
-  'lines from Windows': `\ufeff${lines.replaceAll('\n', '\r\n')}`,
+  'JSON lines with a BOM and CRLF': `\ufeff${lines.replaceAll('\n', '\r\n')}`,
 }
 
 let dir = ''
@@ -38,7 +38,7 @@ beforeAll(async () => {
 })
 afterAll(() => rm(dir, { recursive: true }))
 
-async function opened(content: string): Promise<ExportSource> {
+async function openContent(content: string): Promise<ExportSource> {
   const file = path.join(dir, 'export')
   await writeFile(file, content)
   const found = await openExport(file, { files, mayLackFiles: false })
@@ -46,27 +46,28 @@ async function opened(content: string): Promise<ExportSource> {
   return found
 }
 
-const allOf = async (source: ExportSource, from: string, end: string): Promise<string[][]> => {
+const readRange = async (source: ExportSource, from: string, end: string): Promise<string[][]> => {
   const range = { key: Buffer.from(from), range_end: Buffer.from(end) }
   const found: string[][] = []
-  for await (const pairs of source.pairs(range, { detail: 'values' })) {
-    found.push(...pairs.map(({ key, value }) => [`${key}`, `${value}`]))
+  for await (const kvs of source.pairs(range, { detail: 'values' })) {
+    found.push(...kvs.map(({ key, value }) => [`${key}`, `${value}`]))
   }
   return found
 }
 
 describe.each(Object.keys(texts))('%s', (kind) => {
-  test('gives any range of keys', async () => {
-    const source = await opened(texts[kind] ?? '')
+  test('returns any range of keys', async () => {
+    const source = await openContent(texts[kind] ?? '')
     expect([source.count, await source.revision()]).toEqual([count, 9])
-    const place = fc.integer({ min: -1, max: count })
+    const position = fc.integer({ min: -1, max: count })
     await fc.assert(
-      fc.asyncProperty(place, fc.nat({ max: 700 }), async (from, size) => {
-        const wanted = rows.slice(Math.max(0, from), Math.max(0, from + size))
+      fc.asyncProperty(position, fc.nat({ max: 700 }), async (from, size) => {
+        const inRange = rows.slice(Math.max(0, from), Math.max(0, from + size))
         const start = from < 0 ? '\0' : keyOf(from)
         const end = from + size >= count ? '\0' : keyOf(from + size)
-        const expected = end === '\0' ? rows.slice(Math.max(0, from)) : wanted
-        const found = size === 0 ? await allOf(source, start, '') : await allOf(source, start, end)
+        const expected = end === '\0' ? rows.slice(Math.max(0, from)) : inRange
+        const found =
+          size === 0 ? await readRange(source, start, '') : await readRange(source, start, end)
         const one = rows.filter((row) => row.key === start)
         expect(found).toEqual((size === 0 ? one : expected).map(({ key, value }) => [key, value]))
       }),
@@ -76,30 +77,26 @@ describe.each(Object.keys(texts))('%s', (kind) => {
   })
 })
 
-test('a file that becomes shorter meanwhile is an error, not fewer keys', async () => {
-  const source = await opened(lines)
+test('a file that is truncated while it is open causes an error instead of missing keys', async () => {
+  const source = await openContent(lines)
   await truncate(path.join(dir, 'export'), lines.length - 5000)
-  await expect(allOf(source, '\0', '\0')).rejects.toThrow(/was changed while|not a JSON object/)
+  await expect(readRange(source, '\0', '\0')).rejects.toThrow(/was changed while|not a JSON object/)
   await source.close()
 })
 
 test.each([
   ['a value without quotes', yaml.replace(/value: "?1{20}"?\n/, 'value: 5432\n'), /lack quotes/],
-  [
-    'a field that is there twice',
-    yaml.replace('\n  value', '\n  key: x\n  value'),
-    /line 8: .*unique/,
-  ],
+  ['a duplicate field', yaml.replace('\n  value', '\n  key: x\n  value'), /line 8: .*unique/],
   ['bytes of another code page', lines.replace('"1111', '"\xe4'), /line 3: it is not UTF-8/],
-])('%s is refused with its line', async (_what, content, why) => {
+])('rejects %s and reports its line', async (_what, content, message) => {
   const encoding = content.includes('\xe4') ? 'latin1' : 'utf8'
-  await expect(openExportFromBuffer('x', Buffer.from(content, encoding))).rejects.toThrow(why)
+  await expect(openExportFromBuffer('x', Buffer.from(content, encoding))).rejects.toThrow(message)
 })
 
-test('the keys of any ranges are counted in one reading', async () => {
+test('counts the keys of many ranges in one pass', async () => {
   const source = await openExportFromBuffer('x', Buffer.from(lines))
   if (source === undefined) throw new Error('it is no export')
-  let readings = 0
+  let passCount = 0
   const { name, directory, close } = source
   const counting = createExportSource({
     name,
@@ -109,12 +106,12 @@ test('the keys of any ranges are counted in one reading', async () => {
     revision: 9,
     ttls: new Map(),
     pairs(range, options) {
-      readings++
+      passCount++
       return source.pairs(range, options)
     },
   })
-  const place = fc.nat({ max: count })
-  const span = fc.tuple(place, fc.option(place, { nil: undefined }))
+  const position = fc.nat({ max: count })
+  const span = fc.tuple(position, fc.option(position, { nil: undefined }))
   await fc.assert(
     fc.asyncProperty(fc.array(span, { minLength: 1, maxLength: 40 }), async (spans) => {
       const ranges = spans.map(([from, to]) => ({
@@ -122,9 +119,9 @@ test('the keys of any ranges are counted in one reading', async () => {
         range_end: Buffer.from(to === undefined ? '' : keyOf(to)),
       }))
       const counts = spans.map(([from, to = Math.min(from + 1, count)]) => Math.max(0, to - from))
-      readings = 0
+      passCount = 0
       expect(await counting.counts(ranges)).toEqual(counts)
-      expect(readings).toBe(1)
+      expect(passCount).toBe(1)
     }),
     { numRuns: 15, seed: 14 },
   )
@@ -139,8 +136,8 @@ test.each([
     lines.replace(/:\d+}\n$/, ':7}\n'),
     `it has ${count} keys, and its last line counts 7;`,
   ],
-])('an export that lacks %s is not complete', async (_what, content, why) => {
+])('an export that lacks %s is reported as incomplete', async (_what, content, message) => {
   await expect(openExportFromBuffer('x', Buffer.from(content))).rejects.toThrow(
-    `x is not complete: ${why}`,
+    `x is not complete: ${message}`,
   )
 })

@@ -1,4 +1,5 @@
-// Keys as names of files: every key comes back, and no name is one that a system refuses.
+// Tests the mapping of keys to file names: every key round-trips, and every name is valid on all
+// operating systems.
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import {
@@ -25,11 +26,11 @@ test.each([
   ['Größe/Ä', 'Grö%C3%9Fe/%C3%84'],
   ['a\u0308', 'a%CC%88'],
   ['%value', '%25value'],
-])('%s is at %s', (key, names) => {
+])('the key %s maps to the path %s', (key, names) => {
   expect(keyToFileNames(Buffer.from(key), separator).join('/')).toBe(names)
 })
 
-test('the key that is named like the level has a name of its own', () => {
+test('the key that equals the directory prefix has a reserved file name', () => {
   expect(keyToFileNames(undefined, separator)).toEqual(['%value'])
   expect(fileNamesToKey(['%value'], level)).toEqual(Buffer.from('app'))
   expect(fileNamesToKey(['a', '%value'], level)).toEqual(Buffer.from('app/a'))
@@ -45,18 +46,18 @@ const anyKey = fc
   .array(part, { minLength: 1, maxLength: 4 })
   .map((parts) => Buffer.concat(parts.flatMap((one) => [separator, Buffer.from(one)]).slice(1)))
 
-test('every key comes back, also from a disk that takes letters apart', () => {
+test('every key round-trips, even on a file system that decomposes Unicode (NFD)', () => {
   fc.assert(
     fc.property(anyKey, (key) => {
       const names = keyToFileNames(key, separator)
-      const whole = Buffer.concat([level.basis, key])
-      expect(fileNamesToKey(names, level)).toEqual(whole)
+      const fullKey = Buffer.concat([level.basis, key])
+      expect(fileNamesToKey(names, level)).toEqual(fullKey)
       expect(
         fileNamesToKey(
           names.map((one) => one.normalize('NFD')),
           level,
         ),
-      ).toEqual(whole)
+      ).toEqual(fullKey)
       for (const name of names) {
         expect(name).toMatch(/^[^/<>:"\\|?*\p{Cc}]*[^/<>:"\\|?*\p{Cc}. ~]$/u)
         expect(isIgnoredName(name)).toBe(false)
@@ -67,12 +68,12 @@ test('every key comes back, also from a disk that takes letters apart', () => {
   )
 })
 
-describe('a name that differs from another one in case alone', () => {
+describe('a name that differs from another only in case', () => {
   test.each([
     ['app', 'App', '%61pp'],
     ['aPP', 'aPp', 'aP%50'],
     ['%2Ea', '%2EA', '%2E%61'],
-  ])('%s beside %s is %s', (name, other, expected) => {
+  ])('%s next to %s is escaped as %s', (name, other, expected) => {
     expect(distinctName(name, other)).toBe(expected)
     expect(fileNamesToKey([expected], level)).toEqual(fileNamesToKey([name], level))
   })

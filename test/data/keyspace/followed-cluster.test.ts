@@ -1,5 +1,5 @@
-// A moment of a backup is compared with the cluster by the keys that were changed in between. What
-// comes of it is what a comparison of all values finds, whatever has happened to either of them.
+// Tests comparing a moment of a backup with its cluster by reading only the keys that changed in
+// between. The result must equal a comparison of all values, whatever has happened to either side.
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type { Connection } from '../../../src/connection/connect.js'
@@ -16,17 +16,17 @@ import type { ComparableSource, Source } from '../../../src/data/keyspace/source
 import { systemClock as clock } from '../../../src/platform/clock.js'
 import { startEmbedded } from '../../support/embedded.js'
 import { FakeFiles, seededRandom } from '../../support/fake-files.js'
-import { write } from '../backup/writing.js'
-import { counting } from './counting.js'
-import { open } from './stores.js'
+import { writeRandom } from '../backup/random-writes.js'
+import { countingConnection } from './counting-connection.js'
+import { open } from './sample-history.js'
 
 const all = { key: openEnd, range_end: openEnd }
 const { signal } = new AbortController()
 
-/** Writes what a follower would write, when it is told to. */
+/** Writes what a backup agent would write, but only on demand. */
 class Recorder {
   readonly #files = new FakeFiles({ random: () => 0 })
-  /** Revisions that the backup has. */
+  /** The revisions that the backup contains. */
   readonly covered: number[] = []
   readonly #store = folderStore('/backup', this.#files)
   readonly #connection: Connection
@@ -37,15 +37,20 @@ class Recorder {
     this.#connection = connection
   }
 
-  /** Begins a run: what was not recorded is lost. */
+  /** Starts a new run with a snapshot. Changes that were not recorded are lost. */
   async begin(): Promise<void> {
     await this.#files.makeDir('/backup')
     this.#writer ??= new ChainWriter(this.#store, await readChain(this.#store), clock.wall)
-    const taking = { store: this.#store, connection: this.#connection, signal, wall: clock.wall }
-    const snapshot = await takeSnapshot(await this.#writer.create('db'), taking)
+    const snapshotDeps = {
+      store: this.#store,
+      connection: this.#connection,
+      signal,
+      wall: clock.wall,
+    }
+    const snapshot = await takeSnapshot(await this.#writer.create('db'), snapshotDeps)
     this.#last = snapshot.revision
     this.covered.push(this.#last)
-    await this.#file({ snapshot })
+    await this.#startSegment({ snapshot })
   }
 
   async record(): Promise<void> {
@@ -59,38 +64,41 @@ class Recorder {
     while (this.#last < to) this.covered.push(++this.#last)
   }
 
-  /** Goes on in another file, and puts the keys of the last one in order. */
+  /** Starts a new segment and writes the key index of the previous one. */
   async nextFile(): Promise<void> {
-    await this.#file({})
+    await this.#startSegment({})
     const finished = finishedFiles((await readChain(this.#store)).runs).at(-1)
     if (finished) await writeIndex(this.#store, finished, { readStore: this.#store, signal })
   }
 
   at(revision: number | undefined): Promise<Source> {
-    const parts = { files: this.#files, clock, bucket: () => Promise.reject(new Error()) }
-    return openBackupSource(parts, { path: '/backup', revision })
+    const deps = { files: this.#files, clock, bucket: () => Promise.reject(new Error()) }
+    return openBackupSource(deps, { path: '/backup', revision })
   }
 
-  async #file(more: object): Promise<void> {
+  async #startSegment(extraFields: object): Promise<void> {
     const { header } = await this.#connection.maintenance.status({})
     const cluster = BigInt(header?.cluster_id ?? 0).toString(16)
-    await this.#writer?.startSegment({ history: 'h', cluster, after: this.#last, ...more })
+    await this.#writer?.startSegment({ history: 'h', cluster, after: this.#last, ...extraFields })
   }
 }
 
-async function found(sides: { before: ComparableSource; after: ComparableSource }, range = all) {
+async function listDifferences(
+  sides: { before: ComparableSource; after: ComparableSource },
+  range = all,
+) {
   const texts: string[] = []
-  for await (const some of compareSources(sides, range)) {
-    texts.push(...some.map(({ key, before, after }) => `${key}: ${text(before)}, ${text(after)}`))
+  for await (const batch of compareSources(sides, range)) {
+    texts.push(...batch.map(({ key, before, after }) => `${key}: ${text(before)}, ${text(after)}`))
   }
   return texts
 }
 
-const text = (pair: { value: Buffer; modRevision: number } | undefined): string =>
-  pair === undefined ? '-' : `${pair.value}@${pair.modRevision}`
+const text = (kv: { value: Buffer; modRevision: number } | undefined): string =>
+  kv === undefined ? '-' : `${kv.value}@${kv.modRevision}`
 
-/** The same source, with nothing to go by but its values. */
-const plain = (source: ComparableSource): ComparableSource => ({
+/** Wraps a source to hide its history, which forces a comparison of all values. */
+const withoutHistory = (source: ComparableSource): ComparableSource => ({
   timeline: {},
   pairs: (range, options) => source.pairs(range, options),
   get: (keys) => source.get(keys),
@@ -103,10 +111,10 @@ async function fill({ kv }: Connection): Promise<void> {
   }
 }
 
-test('a moment of a backup and its cluster differ in what all their values say', async () => {
+test('comparing a moment of a backup with its cluster gives the same result as comparing all values', async () => {
   await using server = await startEmbedded({ storage: 'memory' })
   const connection = await open(server.endpoint)
-  const counted = counting(connection)
+  const counted = countingConnection(connection)
   await fill(connection)
   const step = fc.constantFrom(
     'write',
@@ -121,14 +129,14 @@ test('a moment of a backup and its cluster differ in what all their values say',
   const steps = fc.array(step, { minLength: 5, maxLength: 20 })
   const keysRead: number[] = []
   await fc.assert(
-    fc.asyncProperty(steps, fc.nat(), async (happened, seed) => {
+    fc.asyncProperty(steps, fc.nat(), async (stepNames, seed) => {
       const random = seededRandom(seed)
       const recorder = new Recorder(connection)
       await recorder.begin()
       let compacted = 0
       const doStep = {
         write: async () => {
-          for (let left = random(8); left > 0; left--) await write(connection, random)
+          for (let left = random(8); left > 0; left--) await writeRandom(connection, random)
         },
         record: () => recorder.record(),
         file: () => recorder.nextFile(),
@@ -138,7 +146,7 @@ test('a moment of a backup and its cluster differ in what all their values say',
           if (random(2) === 0) await connection.lease.leaseRevoke({ ID })
         },
         gap: async () => {
-          await write(connection, random)
+          await writeRandom(connection, random)
           await recorder.begin()
         },
         compact: async () => {
@@ -146,7 +154,7 @@ test('a moment of a backup and its cluster differ in what all their values say',
           await connection.kv.compact({ revision: `${compacted}` }).catch(() => {})
         },
       }
-      for (const one of happened) await doStep[one]()
+      for (const one of stepNames) await doStep[one]()
       const pick = (): number => recorder.covered[random(recorder.covered.length)] ?? 0
       const cluster = (to: Connection, revision?: number) =>
         createClusterSource({ connection: to, clock, call: {} }, { name: 'c', revision })
@@ -160,20 +168,24 @@ test('a moment of a backup and its cluster differ in what all their values say',
       ]
       for (const one of later) {
         const [before, after] = random(2) === 0 ? [older, one] : [one, older]
-        const expected = await found({ before: plain(before), after: plain(after) }, range)
+        const expected = await listDifferences(
+          { before: withoutHistory(before), after: withoutHistory(after) },
+          range,
+        )
         const read = counted.keysRead()
-        expect(await found({ before, after }, range)).toEqual(expected)
+        expect(await listDifferences({ before, after }, range)).toEqual(expected)
         if (one === later[0]) keysRead.push(counted.keysRead() - read)
       }
     }),
     { seed: 24, numRuns: 8 },
   )
-  // Others had a gap, or a compaction behind the backup.
+  // The other runs had a gap, or a compaction after the end of the backup, and had to read all
+  // keys.
   expect(keysRead.filter((count) => count < 100).length).toBeGreaterThan(2)
   await connection.close()
 })
 
-test('a cluster that was restored has the same ID, and another history', async () => {
+test('a restored cluster with the same ID but another history is compared correctly', async () => {
   await using followed = await startEmbedded({ storage: 'memory' })
   await using restored = await startEmbedded({ storage: 'memory' })
   const connections = await Promise.all([followed, restored].map(({ endpoint }) => open(endpoint)))
@@ -187,6 +199,10 @@ test('a cluster that was restored has the same ID, and another history', async (
   await recorder.record()
   const before = await recorder.at(recorder.covered[0])
   const after = createClusterSource({ connection: other, clock, call: {} }, { name: 'c' })
-  expect(await found({ before, after })).toEqual(['k/c: -, @12', 'k/d: -, @13', 'k/e: -, @14'])
+  expect(await listDifferences({ before, after })).toEqual([
+    'k/c: -, @12',
+    'k/d: -, @13',
+    'k/e: -, @14',
+  ])
   for (const one of connections) await one.close()
 })

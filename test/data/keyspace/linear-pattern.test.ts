@@ -1,12 +1,12 @@
-// Expressions that are followed in all ways at once: they match what the engine's own way matches,
-// and end where that one does not.
+// Tests the linear-time regular expression matcher. It must match the same texts as the JavaScript
+// engine, and finish on inputs that make the engine backtrack excessively.
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { compileLinearPattern } from '../../../src/data/keyspace/linear-pattern.js'
 import { globPattern, regexPattern } from '../../../src/data/keyspace/pattern.js'
 import { SourceError } from '../../../src/data/keyspace/source.js'
 
-const singles = [
+const atoms = [
   'a',
   'B',
   '.',
@@ -20,16 +20,16 @@ const singles = [
   'é',
   '\\.',
 ]
-const edges = ['^', '$', '\\b', '\\B']
+const anchors = ['^', '$', '\\b', '\\B']
 const { source } = fc.letrec<{ source: string }>((tie) => ({
   source: fc.oneof(
     { depthSize: 'small', withCrossShrink: true },
-    fc.constantFrom(...singles, ...edges, ''),
+    fc.constantFrom(...atoms, ...anchors, ''),
     fc.tuple(tie('source'), tie('source')).map((parts) => parts.join('')),
     fc.tuple(tie('source'), tie('source')).map((parts) => `(?:${parts.join('|')})`),
     fc
       .tuple(tie('source'), fc.constantFrom('*', '+', '?', '*?', '{2}', '{1,}', '{0,2}'))
-      .map(([part, repeated]) => `(${part})${repeated}`),
+      .map(([part, quantifier]) => `(${part})${quantifier}`),
   ),
 }))
 const flags = fc.subarray(['i', 'm', 's', 'u']).map((some) => some.join(''))
@@ -37,7 +37,7 @@ const text = fc
   .array(fc.constantFrom('a', 'b', 'c', '1', '\n', ' ', 'é', 'É', '😀', ']', '.'), { maxLength: 7 })
   .map((some) => some.join(''))
 
-test('any expression finds what the engine finds with it', () => {
+test('any expression matches the same texts as the JavaScript engine', () => {
   fc.assert(
     fc.property(source, flags, fc.array(text, { minLength: 1 }), (source, flags, texts) => {
       const expression = new RegExp(source, flags)
@@ -53,15 +53,15 @@ test('any expression finds what the engine finds with it', () => {
 test.each([
   ['a glob', globPattern('*1*1*1*1*1*1*1*x'), 100_000],
   ['a repetition of repetitions', regexPattern('([0-9]+)+x'), 100_000],
-  ['one that begins anywhere', regexPattern('1.*1.*x'), 100_000],
-  ['many ways that are all different', regexPattern('(1|2).{12}x'), 100_000],
-  ['one that looks ahead', regexPattern('([0-9]+)+(?=x)'), 16],
-])('%s ends on many digits', (_name, pattern, length) => {
+  ['an unanchored expression', regexPattern('1.*1.*x'), 100_000],
+  ['an expression with many distinct states', regexPattern('(1|2).{12}x'), 100_000],
+  ['an expression with a lookahead', regexPattern('([0-9]+)+(?=x)'), 16],
+])('%s finishes on a long string of digits', (_name, pattern, length) => {
   expect(pattern.test('12'.repeat(length / 2))).toBe(false)
   expect(pattern.test(`${'1'.repeat(length)}x`)).toBe(true)
 })
 
-test('an expression that looks around or back says which texts are too long for it', () => {
+test('an expression that needs backtracking reports a text that is too long for it', () => {
   const pattern = regexPattern('([0-9]+)+(?=x)')
   expect(() => pattern.test('1'.repeat(45))).toThrow(SourceError)
   expect(() => pattern.test('1'.repeat(45))).toThrow('on a text of 45 characters')

@@ -1,4 +1,5 @@
-// Names on a level, and what they take: against keys split the simple way, and with few readings.
+// Tests listing the path segments under a prefix and their usage. The results are compared with
+// naive splitting of each key, and must need few reads.
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { measureDirectory } from '../../../src/data/keyspace/directory-usage.js'
@@ -34,7 +35,7 @@ const keys = [
   'c/d',
 ]
 
-describe('names', () => {
+describe('listing path segments', () => {
   test.each([
     ['', ['/app', '/app-x', '/app/', '/application', 'b', 'c/']],
     ['/', ['app', 'app-x', 'app/', 'application']],
@@ -47,7 +48,7 @@ describe('names', () => {
     expect(await names(keys, levelAt(prefix))).toEqual(expected)
   })
 
-  test('of several levels', async () => {
+  test('to a depth of several levels', async () => {
     const expected = ['app', 'app-x', 'app/', 'app/db/', 'app/db/host', 'app/db/port', 'app/log']
     expect(await names(keys, levelAt('/'), 3)).toEqual([...expected, 'application'])
     expect(await names(keys, levelAt('/'), 2)).toEqual(
@@ -57,12 +58,12 @@ describe('names', () => {
     )
   })
 
-  test('with another separator, of several characters too', async () => {
+  test('with a custom separator, including a multi-character one', async () => {
     expect(await names(['a:b:c', 'a:d'], levelAt('a', ':'))).toEqual(['b:', 'd'])
     expect(await names(['a::b::c', 'a:d'], levelAt('', '::'))).toEqual(['a:d', 'a::'].sort())
   })
 
-  test('that begin with the separator, or are nothing but it', async () => {
+  test('that begin with the separator or consist only of it', async () => {
     expect(await names(['/a//b/c', '/a//b/d', '/a/'], levelAt('/a'))).toEqual(['', '/b/'])
   })
 })
@@ -73,7 +74,7 @@ const key = fc
   .map((parts) => parts.join('/'))
   .filter((one) => !/^$|\/$/.test(one))
 
-test('random keys have the names that splitting each of them gives, and their sums', async () => {
+test('random keys give the same names and counts as splitting each key', async () => {
   await fc.assert(
     fc.asyncProperty(
       fc.uniqueArray(key, { maxLength: 300 }),
@@ -103,8 +104,8 @@ test('random keys have the names that splitting each of them gives, and their su
   )
 })
 
-/** Names with very different numbers of keys below them, so that some are jumped over. */
-const crowded = fc.record({
+/** Names with very different numbers of keys under them, so that the listing skips over some. */
+const unevenName = fc.record({
   name: fc.oneof(
     fc.constantFrom('a', 'a-', 'pods', 'podtemplates', '', '\u00ff', '\u00ff\u00ff', '\u0000'),
     fc.nat(120).map((number) => `name${String(number).padStart(2, '0')}`),
@@ -114,10 +115,10 @@ const crowded = fc.record({
   keyCount: fc.constantFrom(0, 1, 3, 40, 150),
 })
 
-test('questions about many places at once find the names that reading all keys finds', async () => {
+test('querying many ranges at once finds the same names as reading all keys', async () => {
   await fc.assert(
     fc.asyncProperty(
-      fc.array(crowded, { maxLength: 25 }),
+      fc.array(unevenName, { maxLength: 25 }),
       fc.constantFrom('/', '::', '0', 'a'),
       fc.constantFrom('', 'p', '\u00ff'),
       fc.integer({ min: 1, max: 2 }),
@@ -132,7 +133,7 @@ test('questions about many places at once find the names that reading all keys f
           prefix: Buffer.from(prefix, 'latin1'),
           separator: Buffer.from(separator),
         }
-        const told = async (source: ListedKeys): Promise<string[]> => {
+        const listNames = async (source: ListedKeys): Promise<string[]> => {
           const names: string[] = []
           for await (const batch of listDirectory(source, level, { depthMax })) {
             for (const { path, depth } of batch) names.push(`${depth} ${path.toString('latin1')}`)
@@ -141,10 +142,10 @@ test('questions about many places at once find the names that reading all keys f
         }
         const expected = new Set<string>()
         for (const one of [...unique].sort()) {
-          for (const name of await told(listedKeys([one]))) expected.add(name)
+          for (const name of await listNames(listedKeys([one]))) expected.add(name)
         }
-        expect(await told(listedKeys(unique, { isFar: true }))).toEqual([...expected])
-        expect(await told(listedKeys(unique))).toEqual([...expected])
+        expect(await listNames(listedKeys(unique, { isFar: true }))).toEqual([...expected])
+        expect(await listNames(listedKeys(unique))).toEqual([...expected])
       },
     ),
     { numRuns: 200 },
@@ -162,37 +163,37 @@ test.each([
   ['numbers without zeros', numbered(50, 0), 4],
   ['words', kinds.split(' '), 4],
   ['many names', numbered(600, 3), 25],
-])('%s: few questions from far away', async (_what, names, callsMax) => {
+])('%s: a remote source needs few calls', async (_what, names, callsMax) => {
   const source = listedKeys(
     names.flatMap((name) => numbered(100, 2).map((key) => `/${name}/${key}`)),
     { isFar: true },
   )
-  const found: string[] = []
+  const actual: string[] = []
   for await (const batch of listDirectory(source, levelAt('/'), { depthMax: 1 })) {
-    found.push(...batch.map(({ path }) => path.toString()))
+    actual.push(...batch.map(({ path }) => path.toString()))
   }
-  expect(found).toEqual(names.map((name) => `${name}/`).sort())
+  expect(actual).toEqual(names.map((name) => `${name}/`).sort())
   expect(source.calls).toBeLessThanOrEqual(callsMax)
 })
 
-test('a name with many keys costs one reading, names with few keys cost less', async () => {
+test('a name with many keys costs one read, and names with few keys share reads', async () => {
   const large = Array.from({ length: 20 * 3000 }, (_, at) => `/${at % 20}/${at}`)
   const source = listedKeys(large)
-  const found = []
+  const actual = []
   for await (const batch of listDirectory(source, levelAt('/'), { depthMax: 1 }))
-    found.push(...batch)
-  expect(found).toHaveLength(20)
+    actual.push(...batch)
+  expect(actual).toHaveLength(20)
   expect(source.calls).toBeLessThanOrEqual(21)
   expect(source.pairsRead).toBeLessThanOrEqual(21 * 64)
 
   const small = listedKeys(Array.from({ length: 9000 }, (_, at) => `/${at >> 1}/${at}`))
   for await (const batch of listDirectory(small, levelAt('/'), { depthMax: 1 }))
-    found.push(...batch)
-  expect(found).toHaveLength(20 + 4500)
+    actual.push(...batch)
+  expect(actual).toHaveLength(20 + 4500)
   expect(small.calls).toBeLessThan(15)
 })
 
-test('only the largest names are kept where there are too many', async () => {
+test('only the largest names are kept if there are too many', async () => {
   const source = listedKeys(['a/1', 'a/2', 'b', 'c/1', 'c/2', 'c/3', 'd', 'e', 'f'])
   const usage = await measureDirectory(source, levelAt(''), { depthMax: 1, namesMax: 2 })
   expect(usage.names.map(({ path }) => path.toString())).toEqual(['c/', 'a/'])

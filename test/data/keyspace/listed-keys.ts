@@ -1,4 +1,4 @@
-// listed-keys.ts: a source that is a list of keys in memory, and counts how often it is read from.
+// A fake source that serves a list of keys from memory and counts how much is read from it.
 
 import { type KeyRange, openEnd } from '../../../src/connection/key-range.js'
 import type { Source } from '../../../src/data/keyspace/source.js'
@@ -11,8 +11,9 @@ export interface ListedKeys extends Pick<Source, 'pairs' | 'usage' | 'firstKeys'
 }
 
 /**
- * Each key has its own bytes for a value. Pages double from the first one on. One that is far away
- * says what many ranges begin with.
+ * Returns a source in which the value of each key is the key itself. Each page is twice the size of
+ * the previous one. With `isFar`, it acts as a remote source and offers `firstKeys`, which returns
+ * the first keys of many ranges in one call.
  */
 export function listedKeys(names: readonly string[], { isFar = false } = {}): ListedKeys {
   const pairs = [...names].sort().map((name) => {
@@ -22,7 +23,7 @@ export function listedKeys(names: readonly string[], { isFar = false } = {}): Li
   })
   let calls = 0
   let pairsRead = 0
-  /** How many keys lie before this one. */
+  /** Returns the number of keys that sort before `key`. */
   const countBefore = (key: Buffer): number => {
     let [low, high] = [0, pairs.length]
     while (low < high) {

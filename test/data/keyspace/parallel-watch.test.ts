@@ -1,5 +1,5 @@
-// The past of a key with more changes than a server tells in one go: all of them, in order, however
-// many watches it takes.
+// Tests reading the history of a key with more changes than a server sends in one batch. All
+// changes must arrive in order, however many watches that takes.
 import fc from 'fast-check'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { createClusterSource } from '../../../src/data/keyspace/cluster-source.js'
@@ -12,7 +12,7 @@ import { systemClock } from '../../../src/platform/clock.js'
 import type { Change } from '../../../src/protocol/etcd/key-value-view.js'
 import { newManualClock } from '../../support/manual-clock.js'
 import { describeWithEtcd, startRealEtcd } from '../../support/real-etcd.js'
-import { open } from './stores.js'
+import { open } from './sample-history.js'
 
 const range = { key: Buffer.from('hot'), range_end: Buffer.alloc(0) }
 
@@ -22,27 +22,29 @@ const change = (revision: number, valueBytes: number): Change => ({
   pair: createKeyValue({ key: range.key, value: Buffer.alloc(valueBytes) }),
 })
 
-/** A server that tells so many changes of a span, and is busy before it tells more. */
+/**
+ * Returns a fake server that sends 1000 changes at a time and pauses for `pauseMs` between batches.
+ */
 function slowServer(revisions: readonly number[], { valueBytes = 10, pauseMs = 100 } = {}) {
   const clock = newManualClock()
   const open = new Set<number>()
-  const asked: number[] = []
+  const watchStarts: number[] = []
   let mostOpen = 0
   const past: ReadChanges = async function* ({ from, to }) {
     open.add(from)
-    asked.push(from)
+    watchStarts.push(from)
     mostOpen = Math.max(mostOpen, open.size)
     try {
-      const found = revisions.filter((one) => one >= from && one <= to)
-      for (let at = 0; at < found.length; at += 1000) {
+      const inSpan = revisions.filter((one) => one >= from && one <= to)
+      for (let at = 0; at < inSpan.length; at += 1000) {
         if (at > 0) clock.advance(pauseMs)
-        yield found.slice(at, at + 1000).map((revision) => change(revision, valueBytes))
+        yield inSpan.slice(at, at + 1000).map((revision) => change(revision, valueBytes))
       }
     } finally {
       open.delete(from)
     }
   }
-  return { clock, past, open, asked, mostOpen: () => mostOpen }
+  return { clock, past, open, watchStarts, mostOpen: () => mostOpen }
 }
 
 const everyThird = Array.from({ length: 50_000 }, (_, at) => 5 + 3 * at)
@@ -53,16 +55,16 @@ const spanOf = (revisions: readonly number[]) => ({
   isLastKnown: true,
 })
 
-async function told(server: ReturnType<typeof slowServer>, revisions: readonly number[]) {
-  const found: number[] = []
+async function readRevisions(server: ReturnType<typeof slowServer>, revisions: readonly number[]) {
+  const received: number[] = []
   for await (const changes of readChangesAdaptively(server.past, spanOf(revisions), server.clock)) {
-    found.push(...changes.map(({ revision }) => revision))
+    received.push(...changes.map(({ revision }) => revision))
   }
-  return found
+  return received
 }
 
-describe('of a server that pauses', () => {
-  test('all changes come in order, wherever they are', async () => {
+describe('with a server that pauses between batches', () => {
+  test('all changes arrive in order, however they are distributed', async () => {
     const gaps = fc.array(fc.nat({ max: 3 }), { minLength: 1, maxLength: 5 })
     await fc.assert(
       fc.asyncProperty(gaps, fc.integer({ min: 1, max: 9000 }), async (steps, count) => {
@@ -73,7 +75,7 @@ describe('of a server that pauses', () => {
           return revision
         })
         const server = slowServer(revisions)
-        expect(await told(server, revisions)).toEqual(revisions)
+        expect(await readRevisions(server, revisions)).toEqual(revisions)
         expect(server.open.size).toBe(0)
       }),
       { numRuns: 30, seed: 13 },
@@ -83,7 +85,7 @@ describe('of a server that pauses', () => {
   test.each([
     ['at once', 1, 1],
     ['while many watches read', 5000, 49],
-  ])('no watch is left when the reader leaves %s', async (_when, enough, mostOpen) => {
+  ])('no watch stays open when the reader stops %s', async (_when, stopAfter, mostOpen) => {
     const server = slowServer(everyThird)
     let count = 0
     for await (const changes of readChangesAdaptively(
@@ -92,40 +94,40 @@ describe('of a server that pauses', () => {
       server.clock,
     )) {
       count += changes.length
-      if (count > enough) break
+      if (count > stopAfter) break
     }
     expect([server.mostOpen(), server.open.size]).toEqual([mostOpen, 0])
   })
 
-  test('there are fewer watches where each takes long', async () => {
+  test('fewer watches are used if each pause is long', async () => {
     const server = slowServer(everyThird, { pauseMs: 1000 })
-    expect(await told(server, everyThird)).toEqual(everyThird)
+    expect(await readRevisions(server, everyThird)).toEqual(everyThird)
     expect(server.mostOpen()).toBe(14)
   })
 
-  test('nothing is asked for behind the last change', async () => {
+  test('no watch is opened beyond the last change', async () => {
     const two = everyThird.slice(0, 2000)
     const server = slowServer(two)
-    expect(await told(server, two)).toEqual(two)
-    expect(server.asked).toEqual([1])
+    expect(await readRevisions(server, two)).toEqual(two)
+    expect(server.watchStarts).toEqual([1])
   })
 
   test('large values are read by one watch', async () => {
     const few = everyThird.slice(0, 5000)
     const server = slowServer(few, { valueBytes: 20_000 })
-    expect(await told(server, few)).toEqual(few)
+    expect(await readRevisions(server, few)).toEqual(few)
     expect(server.mostOpen()).toBe(1)
   })
 })
 
-test('a server that does not pause has one watch', async () => {
+test('a server that does not pause is read with one watch', async () => {
   const server = slowServer(everyThird, { pauseMs: 1 })
-  expect(await told(server, everyThird)).toEqual(everyThird)
+  expect(await readRevisions(server, everyThird)).toEqual(everyThird)
   expect(server.mostOpen()).toBe(1)
 })
 
 describeWithEtcd('a real etcd', () => {
-  test('tells every change of a key that was changed 6,000 times', async () => {
+  test('returns every change of a key that was changed 6,000 times', async () => {
     await using etcd = await startRealEtcd()
     const connection = await open(etcd.endpoint)
     onTestFinished(() => connection.close())

@@ -1,4 +1,4 @@
-// Globs and regular expressions as people type them.
+// Tests the globs and regular expressions that users type on the command line.
 import { expect, test } from 'vitest'
 import { globPattern, regexPattern } from '../../../src/data/keyspace/pattern.js'
 
@@ -13,8 +13,11 @@ test.each([
   ['a.b+(c)', 'a.b+(c)', 'aabbc'],
   ['käse*', 'käse\n1', 'kaese'],
   ['😀?', '😀😀', '😀'],
-])('the glob %s matches %s and not %s', (glob, yes, no) => {
-  expect([globPattern(glob).test(yes), globPattern(glob).test(no)]).toEqual([true, false])
+])('the glob %s matches %s and not %s', (glob, matching, nonMatching) => {
+  expect([globPattern(glob).test(matching), globPattern(glob).test(nonMatching)]).toEqual([
+    true,
+    false,
+  ])
 })
 
 test.each([
@@ -22,11 +25,14 @@ test.each([
   ['(?i)ERROR', 'an error', 'a warning'],
   ['a\\-b', 'a-b', 'ab'],
   ['^b$', 'a\nb', 'ab'],
-])('the expression %s matches %s and not %s', (text, yes, no) => {
-  expect([regexPattern(text).test(yes), regexPattern(text).test(no)]).toEqual([true, false])
+])('the expression %s matches %s and not %s', (text, matching, nonMatching) => {
+  expect([regexPattern(text).test(matching), regexPattern(text).test(nonMatching)]).toEqual([
+    true,
+    false,
+  ])
 })
 
-test('what is no pattern is refused', () => {
+test('rejects an invalid pattern', () => {
   expect(() => regexPattern('a(')).toThrow(SyntaxError)
   expect(() => globPattern('[z-a]')).toThrow(SyntaxError)
 })

@@ -1,17 +1,18 @@
-// What every plan promises, on random stores: going back restores exactly what was there, a plan
-// that was interrupted ends in the same state when it is run again, and no other write is lost.
+// Property tests of plans (the writes that a command such as `rollback` computes and then executes)
+// on random stores. A rollback restores exactly the earlier state, an interrupted plan reaches the
+// same state when it is run again, and no concurrent write is lost.
 import fc from 'fast-check'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { Connection } from '../../../src/connection/connect.js'
 import { EtcdError } from '../../../src/protocol/etcd/rpc-errors.js'
 import { run } from '../../cli/framework/run.js'
-import { type Embedded, startEmbedded } from '../../support/embedded.js'
-import { open } from './stores.js'
+import { type EmbeddedServer, startEmbedded } from '../../support/embedded.js'
+import { open } from './sample-history.js'
 
-/** Small enough that a plan for a handful of keys takes several transactions. */
+/** This limit is so small that a plan for a handful of keys needs several transactions. */
 const operationsMax = 2
 
-let server: Embedded
+let server: EmbeddedServer
 let real: Connection
 beforeAll(async () => {
   server = await startEmbedded({ storage: 'memory', config: { maxTxnOps: operationsMax } })
@@ -22,30 +23,30 @@ afterAll(async () => {
   await server[Symbol.asyncDispose]()
 })
 
-/** Keys by their values, the bytes of both as latin1. */
+/** Maps keys to values, both as Latin-1 strings. */
 type Store = Record<string, string>
 
-async function state(prefix = ''): Promise<Store> {
+async function readState(prefix = ''): Promise<Store> {
   const all = { key: Buffer.of(0), range_end: Buffer.of(0) }
   const { kvs } = await real.kv.range(all)
-  const pairs = kvs.map(({ key, value }) => [key.toString('latin1'), value.toString('latin1')])
-  return below(Object.fromEntries(pairs), prefix)
+  const entries = kvs.map(({ key, value }) => [key.toString('latin1'), value.toString('latin1')])
+  return underPrefix(Object.fromEntries(entries), prefix)
 }
 
-/** As commands read a prefix: the key itself and what is below it. */
-const below = (store: Store, prefix: string): Store => {
+/** Filters by a prefix as the commands interpret it: the key itself and all keys under it. */
+const underPrefix = (store: Store, prefix: string): Store => {
   const isWithin = (key: string): boolean => key === prefix || key.startsWith(`${prefix}/`)
   return Object.fromEntries(Object.entries(store).filter(([key]) => prefix === '' || isWithin(key)))
 }
 
 interface Write {
   key: string
-  /** Undefined: the key is deleted. */
+  /** The value to put, or undefined to delete the key. */
   value: string | undefined
 }
 
-/** Returns the revision after it. */
-async function carryOut({ key: text, value }: Write): Promise<number> {
+/** Executes a write and returns the revision after it. */
+async function executeWrite({ key: text, value }: Write): Promise<number> {
   const key = Buffer.from(text, 'latin1')
   const { header } =
     value === undefined
@@ -54,14 +55,14 @@ async function carryOut({ key: text, value }: Write): Promise<number> {
   return Number(header?.revision)
 }
 
-async function history(writes: readonly Write[]): Promise<number> {
+async function executeWrites(writes: readonly Write[]): Promise<number> {
   let revision = 0
-  for (const write of writes) revision = await carryOut(write)
+  for (const write of writes) revision = await executeWrite(write)
   return revision
 }
 
-/** An empty store, and its revision. */
-async function emptied(): Promise<number> {
+/** Deletes all keys and returns the revision after that. */
+async function clearStore(): Promise<number> {
   const { header } = await real.kv.deleteRange({ key: Buffer.of(0), range_end: Buffer.of(0) })
   return Number(header?.revision)
 }
@@ -69,8 +70,8 @@ async function emptied(): Promise<number> {
 type Txn = Connection['kv']['txn']
 
 /** Runs a command on a connection whose transactions go through `txn`. */
-async function tsctl(words: readonly string[], txn: Txn = (...call) => real.kv.txn(...call)) {
-  const { code, stdout, stderr } = await run([...words, '--yes'], {
+async function tsctl(args: readonly string[], txn: Txn = (...call) => real.kv.txn(...call)) {
+  const { code, stdout, stderr } = await run([...args, '--yes'], {
     connection: () => ({
       rangeRaw: real.rangeRaw.bind(real),
       manyRanges: real.manyRanges.bind(real),
@@ -80,7 +81,7 @@ async function tsctl(words: readonly string[], txn: Txn = (...call) => real.kv.t
       auth: real.auth,
     }),
   })
-  return { code, said: stdout.toString().trimEnd(), stderr }
+  return { code, output: stdout.toString().trimEnd(), stderr }
 }
 
 const keys = ['app', 'app/a', 'app/b', 'app/b/c', 'app/\xff\x00', 'application', 'b', '\xff\xff']
@@ -91,68 +92,79 @@ const writes = fc.array(write, { minLength: 1, maxLength: 12 })
 const prefix = fc.constantFrom('', 'app', 'app/b')
 const settings = { seed: 14, numRuns: 25 }
 
-test('rollback --prune restores a prefix, and then has nothing left to do', async () => {
+test('rollback --prune restores a prefix, and a second run has nothing to change', async () => {
   await fc.assert(
-    fc.asyncProperty(writes, writes, prefix, async (first, later, chosen) => {
-      await emptied()
-      const then = await history(first)
-      const before = await state(chosen)
-      await history(later)
-      const rest = await state()
-      const words = ['rollback', chosen, '--from', String(then), '--prune']
-      expect((await tsctl(words)).code).toBe(0)
-      expect(await state(chosen)).toEqual(before)
-      const others = Object.entries(rest).filter(([one]) => !(one in below({ [one]: '' }, chosen)))
-      expect(await state()).toEqual({ ...Object.fromEntries(others), ...before })
-      expect((await tsctl(words)).said).toBe('nothing to change')
+    fc.asyncProperty(writes, writes, prefix, async (first, later, chosenPrefix) => {
+      await clearStore()
+      const targetRevision = await executeWrites(first)
+      const before = await readState(chosenPrefix)
+      await executeWrites(later)
+      const rest = await readState()
+      const args = ['rollback', chosenPrefix, '--from', String(targetRevision), '--prune']
+      expect((await tsctl(args)).code).toBe(0)
+      expect(await readState(chosenPrefix)).toEqual(before)
+      const others = Object.entries(rest).filter(
+        ([one]) => !(one in underPrefix({ [one]: '' }, chosenPrefix)),
+      )
+      expect(await readState()).toEqual({ ...Object.fromEntries(others), ...before })
+      expect((await tsctl(args)).output).toBe('nothing to change')
     }),
     settings,
   )
 })
 
-test('rollback --changes restores every key that nobody touched since', async () => {
+test('rollback --changes restores every key that has not been changed since', async () => {
   await fc.assert(
-    fc.asyncProperty(writes, writes, writes, async (first, taken, later) => {
-      await emptied()
-      const from = await history(first)
-      const before = await state()
-      const to = await history(taken)
+    fc.asyncProperty(writes, writes, writes, async (first, undone, later) => {
+      await clearStore()
+      const from = await executeWrites(first)
+      const before = await readState()
+      const to = await executeWrites(undone)
       fc.pre(to > from)
-      const end = await history(later)
-      const now = await state()
+      const end = await executeWrites(later)
+      const now = await readState()
       const touched = end > to ? await changedSince(to) : new Set<string>()
       expect((await tsctl(['rollback', '--changes', `${from + 1}-${to}`])).code).toBe(0)
       const expected = keys.flatMap((one) => {
-        const kept = (touched.has(one) ? now : before)[one]
-        return kept === undefined ? [] : [[one, kept] as const]
+        const expectedValue = (touched.has(one) ? now : before)[one]
+        return expectedValue === undefined ? [] : [[one, expectedValue] as const]
       })
-      expect(await state()).toEqual(Object.fromEntries(expected))
+      expect(await readState()).toEqual(Object.fromEntries(expected))
     }),
     settings,
   )
 })
 
-test('rollback --changes of several spans does what each of them does alone', async () => {
-  const plan = async (chosen: string, spans: string): Promise<string[]> => {
-    const words = ['rollback', chosen, '--changes', spans, '--dry-run', '--diff', '-w', 'jsonl']
-    const { code, said } = await tsctl(words)
+test('rollback --changes with several ranges equals the union of the individual rollbacks', async () => {
+  const plan = async (chosenPrefix: string, spans: string): Promise<string[]> => {
+    const args = [
+      'rollback',
+      chosenPrefix,
+      '--changes',
+      spans,
+      '--dry-run',
+      '--diff',
+      '-w',
+      'jsonl',
+    ]
+    const { code, output } = await tsctl(args)
     expect(code).toBe(0)
-    return said.split('\n').filter((line) => line.startsWith('{'))
+    return output.split('\n').filter((line) => line.startsWith('{'))
   }
   const turns = fc.array(fc.tuple(writes, fc.boolean()), { minLength: 3, maxLength: 7 })
   let changeCount = 0
   await fc.assert(
-    fc.asyncProperty(turns, prefix, async (all, chosen) => {
-      let revision = await emptied()
+    fc.asyncProperty(turns, prefix, async (all, chosenPrefix) => {
+      let revision = await clearStore()
       const spans: string[] = []
-      for (const [some, isTaken] of all) {
-        const last = await history(some.slice(0, 3))
-        if (isTaken && last > revision) spans.push(`${revision + 1}-${last}`)
+      for (const [some, isUndone] of all) {
+        const last = await executeWrites(some.slice(0, 3))
+        if (isUndone && last > revision) spans.push(`${revision + 1}-${last}`)
         revision = Math.max(revision, last)
       }
       fc.pre(spans.length > 1)
-      const expected = (await Promise.all(spans.map((span) => plan(chosen, span)))).flat()
-      expect((await plan(chosen, spans.join())).sort()).toEqual(expected.sort())
+      const expected = (await Promise.all(spans.map((span) => plan(chosenPrefix, span)))).flat()
+      expect((await plan(chosenPrefix, spans.join())).sort()).toEqual(expected.sort())
       changeCount += expected.length
     }),
     { ...settings, numRuns: 40 },
@@ -160,7 +172,7 @@ test('rollback --changes of several spans does what each of them does alone', as
   expect(changeCount).toBeGreaterThan(0)
 })
 
-/** Keys that were put or deleted after a revision. */
+/** Returns the keys that were put or deleted after `revision`. */
 async function changedSince(revision: number): Promise<Set<string>> {
   const all = { key: Buffer.of(0), range_end: Buffer.of(0) }
   const older = await real.kv.range({ ...all, revision: String(revision) })
@@ -175,63 +187,63 @@ test('a plan interrupted at any transaction ends in the same state when run agai
   const stop = fc.record({ at: fc.nat({ max: 12 }), isDone: fc.boolean() })
   await fc.assert(
     fc.asyncProperty(writes, writes, stop, async (first, later, { at, isDone }) => {
-      await emptied()
-      const then = await history(first)
-      const before = await state()
-      await history(later)
-      const words = ['rollback', '', '--from', String(then), '--prune']
+      await clearStore()
+      const targetRevision = await executeWrites(first)
+      const before = await readState()
+      await executeWrites(later)
+      const args = ['rollback', '', '--from', String(targetRevision), '--prune']
       let count = 0
-      const broken = await tsctl(words, async (...call) => {
-        // The last answer may be lost after the work was done.
+      const interrupted = await tsctl(args, async (...call) => {
+        // The last transaction may be applied even though its response is lost.
         if (count++ < at) return real.kv.txn(...call)
         if (isDone && count === at + 1) await real.kv.txn(...call)
         throw new EtcdError('noLeader')
       })
-      if (count > at) expect(broken.code).toBe(1)
-      expect((await tsctl(words)).code).toBe(0)
-      expect(await state()).toEqual(before)
+      if (count > at) expect(interrupted.code).toBe(1)
+      expect((await tsctl(args)).code).toBe(0)
+      expect(await readState()).toEqual(before)
     }),
     settings,
   )
 })
 
-test('an answer that is lost does not stop a plan, nor does it write twice', async () => {
+test('a lost response neither stops a plan nor causes a duplicate write', async () => {
   await fc.assert(
-    fc.asyncProperty(writes, writes, fc.nat({ max: 8 }), async (first, later, lost) => {
-      await emptied()
-      const then = await history(first)
-      const before = await state()
-      await history(later)
+    fc.asyncProperty(writes, writes, fc.nat({ max: 8 }), async (first, later, lostIndex) => {
+      await clearStore()
+      const targetRevision = await executeWrites(first)
+      const before = await readState()
+      await executeWrites(later)
       let count = 0
-      const words = ['rollback', '', '--from', String(then), '--prune']
-      const { code } = await tsctl(words, async (...call) => {
-        const answer = await real.kv.txn(...call)
-        if (count++ === lost) throw new EtcdError('timeout')
-        return answer
+      const args = ['rollback', '', '--from', String(targetRevision), '--prune']
+      const { code } = await tsctl(args, async (...call) => {
+        const response = await real.kv.txn(...call)
+        if (count++ === lostIndex) throw new EtcdError('timeout')
+        return response
       })
       expect(code).toBe(0)
-      expect(await state()).toEqual(before)
+      expect(await readState()).toEqual(before)
     }),
     settings,
   )
 })
 
-test('a writer that changes keys meanwhile loses none of its writes', async () => {
-  const meanwhile = fc.array(fc.record({ key, value }), { minLength: 1, maxLength: 6 })
+test('a concurrent writer loses none of its writes', async () => {
+  const concurrentWrites = fc.array(fc.record({ key, value }), { minLength: 1, maxLength: 6 })
   await fc.assert(
-    fc.asyncProperty(writes, writes, meanwhile, async (first, later, theirs) => {
-      await emptied()
-      const then = await history(first)
-      const before = await state()
-      await history(later)
+    fc.asyncProperty(writes, writes, concurrentWrites, async (first, later, otherWrites) => {
+      await clearStore()
+      const targetRevision = await executeWrites(first)
+      const before = await readState()
+      await executeWrites(later)
       const written: Store = {}
-      const left = [...theirs]
-      const { code, said, stderr } = await tsctl(
-        ['rollback', '', '--from', String(then), '--prune'],
+      const pending = [...otherWrites]
+      const { code, output, stderr } = await tsctl(
+        ['rollback', '', '--from', String(targetRevision), '--prune'],
         async (...call) => {
-          const next = left.shift()
+          const next = pending.shift()
           if (next !== undefined) {
-            await carryOut(next)
+            await executeWrite(next)
             written[next.key] = next.value
           }
           return real.kv.txn(...call)
@@ -239,8 +251,8 @@ test('a writer that changes keys meanwhile loses none of its writes', async () =
       )
       expect([0, 7]).toContain(code)
       if (code === 7) expect(stderr).toMatch(/changed meanwhile/)
-      if (said === 'nothing to change') expect(written).toEqual({})
-      expect(await state()).toEqual({ ...before, ...written })
+      if (output === 'nothing to change') expect(written).toEqual({})
+      expect(await readState()).toEqual({ ...before, ...written })
     }),
     settings,
   )

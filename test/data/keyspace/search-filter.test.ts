@@ -1,5 +1,5 @@
-// What a search finds in an answer: the same as a look at each pair by itself, whatever bytes there
-// are and wherever a text stands.
+// Tests searching an encoded range response. The result must equal that of checking each key-value
+// separately, for any bytes and any position of the text.
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { decodeKeyValues } from '../../../src/data/keyspace/key-values.js'
@@ -8,21 +8,22 @@ import { createMatcher, type Search } from '../../../src/data/keyspace/search-fi
 import { KeyValue } from '../../../src/protocol/etcd/gen/kv.js'
 import { RangeResponse } from '../../../src/protocol/etcd/gen/rpc.js'
 
-interface Stored {
+interface KeyAndValue {
   key: Buffer
   value: Buffer
 }
 
-function answer(stored: readonly Stored[]): Buffer {
+function encodeResponse(stored: readonly KeyAndValue[]): Buffer {
   const kvs = stored.map((one, at) => KeyValue.fromPartial({ ...one, mod_revision: String(at) }))
   return Buffer.from(RangeResponse.encode(RangeResponse.fromPartial({ kvs })).finish())
 }
 
-function found(stored: readonly Stored[], search: Partial<Search>): string[] {
+function runSearch(stored: readonly KeyAndValue[], search: Partial<Search>): string[] {
   const isWanted = createMatcher({ separator: Buffer.from('/'), regexes: [], ...search })
-  const pairs = [...decodeKeyValues(answer(stored), isWanted)].flat()
-  // Read when all of them are there, as whoever keeps pairs does.
-  return pairs.map(({ modRevision, key }) => `${modRevision} ${key.toString('latin1')}`)
+  const matches = [...decodeKeyValues(encodeResponse(stored), isWanted)].flat()
+  // Read the fields only after all key-values have been collected, as a caller that retains them
+  // does.
+  return matches.map(({ modRevision, key }) => `${modRevision} ${key.toString('latin1')}`)
 }
 
 const part = fc.constantFrom('a', 'b', 'ab', '/', '//', 'é', '\u212a', '\n', '%', '\xff')
@@ -35,7 +36,7 @@ const stored = fc.array(fc.record({ key: text, value: text }), { maxLength: 30 }
 
 const lastName = (key: Buffer): string => key.subarray(key.lastIndexOf('/') + 1).toString()
 
-const searches: readonly [what: string, Partial<Search>, (one: Stored) => boolean][] = [
+const searches: readonly [what: string, Partial<Search>, (one: KeyAndValue) => boolean][] = [
   ['a glob', { name: globPattern('a?') }, ({ key }) => /^a.$/su.test(lastName(key))],
   ['an expression', { regexes: [regexPattern('b.a')] }, ({ key }) => /b.a/mu.test(key.toString())],
   [
@@ -58,35 +59,37 @@ const searches: readonly [what: string, Partial<Search>, (one: Stored) => boolea
   ],
 ]
 
-test.each(searches)('%s is found where it is, and nowhere else', (_what, search, isIn) => {
+test.each(searches)('a search for %s finds exactly the matching keys', (_what, search, isMatch) => {
   fc.assert(
     fc.property(stored, (all) => {
       const expected = all.flatMap((one, at) =>
-        isIn(one) ? [`${at} ${one.key.toString('latin1')}`] : [],
+        isMatch(one) ? [`${at} ${one.key.toString('latin1')}`] : [],
       )
-      expect(found(all, search)).toEqual(expected)
+      expect(runSearch(all, search)).toEqual(expected)
     }),
     { numRuns: 200 },
   )
 })
 
-test('a separator of several bytes ends names, and half of it does not', () => {
+test('a multi-byte separator ends a path segment, but part of it does not', () => {
   const all = ['a::b', 'a:b', 'b', '::b', 'b::'].map((key) => Buffer.from(key))
   const search = { name: globPattern('b'), separator: Buffer.from('::') }
-  const names = found(
+  const names = runSearch(
     all.map((key) => ({ key, value: Buffer.alloc(0) })),
     search,
   )
   expect(names).toEqual(['0 a::b', '2 b', '3 ::b'])
 })
 
-test('a search goes on behind the stretch that it reads at once', () => {
+test('a search continues beyond the first chunk that it scans', () => {
   const all = Array.from({ length: 5000 }, (_, at) => ({
     key: Buffer.from(`/many/${at}`),
     value: Buffer.alloc(40, at % 1000 === 7 ? 'x' : 'y'),
   }))
   const expected = [7, 1007, 2007, 3007, 4007].map((at) => `${at} /many/${at}`)
-  expect(found(all, { value: Buffer.from('x') })).toEqual(expected)
-  expect(found(all, { valueRegex: /x$/mu })).toEqual(expected)
-  expect(found(all, { regexes: [/0?07$/mu], value: Buffer.from('x') })).toEqual(expected.slice(1))
+  expect(runSearch(all, { value: Buffer.from('x') })).toEqual(expected)
+  expect(runSearch(all, { valueRegex: /x$/mu })).toEqual(expected)
+  expect(runSearch(all, { regexes: [/0?07$/mu], value: Buffer.from('x') })).toEqual(
+    expected.slice(1),
+  )
 })

@@ -1,8 +1,8 @@
-// What --from and --to can name.
+// Tests parsing the source specifications that --from and --to accept.
 import { expect, test } from 'vitest'
 import { parseSourceSpec, type SourceSpec } from '../../../src/data/keyspace/source-spec.js'
 
-const words: readonly [string, SourceSpec][] = [
+const validSpecs: readonly [string, SourceSpec][] = [
   ['1800', { kind: 'cluster', revision: 1800 }],
   ['backup.db', { kind: 'path', path: 'backup.db' }],
   ['backup.db@1800', { kind: 'path', path: 'backup.db', revision: 1800 }],
@@ -30,15 +30,15 @@ const words: readonly [string, SourceSpec][] = [
   ['unix:///run/etcd.sock', { kind: 'cluster', endpoints: ['unix:///run/etcd.sock'] }],
 ]
 
-test.each(words)('%s', (word, expected) => {
-  expect(parseSourceSpec(word)).toEqual(expected)
+test.each(validSpecs)('parses %s', (spec, expected) => {
+  expect(parseSourceSpec(spec)).toEqual(expected)
 })
 
-const nothing = [
+const invalidSpecs = [
   ...['', '0', '-5', 'backup.db@0', '99999999999999999999', 's3://', 's3://@14:05', 's3://b?x/y'],
   'https://b1.s3.eu-west-1.amazonaws.com/prod',
 ]
 
-test.each(nothing)('%j names nothing', (word) => {
-  expect(() => parseSourceSpec(word)).toThrow(RangeError)
+test.each(invalidSpecs)('rejects %j', (spec) => {
+  expect(() => parseSourceSpec(spec)).toThrow(RangeError)
 })

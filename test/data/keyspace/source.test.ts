@@ -1,5 +1,6 @@
-// One suite for every kind of source: a running bundled server and a real etcd, now and at an older
-// revision, a snapshot file that etcdctl saved, the directory of a member, and exports.
+// Runs one test suite against every kind of source of keys: a running bundled server and a real
+// etcd (at the newest and at older revisions), a backup, a snapshot file saved by etcdctl, the data
+// directory of a member, and exports.
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
@@ -18,42 +19,60 @@ import { run } from '../../cli/framework/run.js'
 import { startEmbedded } from '../../support/embedded.js'
 import { noBucket } from '../../support/fake-bucket.js'
 import { describeWithEtcd, startRealEtcd } from '../../support/real-etcd.js'
-import { following } from '../backup/following.js'
-import { type Known, open, type Story, type Told, tell } from './stores.js'
+import { startTestAgent } from '../backup/test-agent.js'
+import {
+  type KeyChange,
+  type KeyState,
+  open,
+  type SampleHistory,
+  writeSampleHistory,
+} from './sample-history.js'
 
-/** A server with the history in it, and the words that name sources with it. */
-interface Stage {
-  story: Story
+/**
+ * A server that contains the sample history, and the specifications of the sources that contain it.
+ */
+interface Fixture {
+  history: SampleHistory
   connection: Connection
-  /** By kind; each may be followed by `@REV`. */
-  words: Readonly<Record<string, string>>
+  /** The source specification for each kind of source. Each may be followed by `@REV`. */
+  specs: Readonly<Record<string, string>>
 }
 
-const closing: (() => Promise<unknown>)[] = []
+const cleanups: (() => Promise<unknown>)[] = []
 afterAll(async () => {
-  for (const close of closing.reverse()) await close()
+  for (const close of cleanups.reverse()) await close()
 })
 
-async function staged(server: { endpoint: string } & AsyncDisposable): Promise<Stage> {
-  closing.push(async () => server[Symbol.asyncDispose]())
+async function createFixture(server: { endpoint: string } & AsyncDisposable): Promise<Fixture> {
+  cleanups.push(async () => server[Symbol.asyncDispose]())
   const connection = await open(server.endpoint)
-  closing.push(() => connection.close())
-  return { connection, story: await tell(connection), words: { live: server.endpoint } }
+  cleanups.push(() => connection.close())
+  return {
+    connection,
+    history: await writeSampleHistory(connection),
+    specs: { live: server.endpoint },
+  }
 }
 
 const everything: KeyRange = { key: openEnd, range_end: openEnd }
 
-async function listed(
+async function listKeyValues(
   source: Source,
   range: KeyRange,
   detail?: ReadDetail,
 ): Promise<KeyValueView[]> {
-  const pairs: KeyValueView[] = []
-  for await (const batch of source.pairs(range, detail && { detail })) pairs.push(...batch)
-  return pairs
+  const kvs: KeyValueView[] = []
+  for await (const batch of source.pairs(range, detail && { detail })) kvs.push(...batch)
+  return kvs
 }
 
-const known = ({ key, value, createRevision, modRevision, version }: KeyValueView): Known => ({
+const toKeyState = ({
+  key,
+  value,
+  createRevision,
+  modRevision,
+  version,
+}: KeyValueView): KeyState => ({
   key: key.toString('latin1'),
   value: value.toString('latin1'),
   createRevision,
@@ -61,8 +80,8 @@ const known = ({ key, value, createRevision, modRevision, version }: KeyValueVie
   version,
 })
 
-async function told(source: Source, range: KeyRange): Promise<Told[]> {
-  const all: Told[] = []
+async function listChanges(source: Source, range: KeyRange): Promise<KeyChange[]> {
+  const all: KeyChange[] = []
   for await (const changes of source.changes(range)) {
     for (const { revision, isDeletion, pair } of changes) {
       const value = isDeletion ? undefined : pair.value.toString('latin1')
@@ -73,25 +92,28 @@ async function told(source: Source, range: KeyRange): Promise<Told[]> {
 }
 
 interface Traits {
-  /** Older revisions, what changed between them, and which revision changed a key last. */
+  /**
+   * True if the source has older revisions, the changes between them, and the mod revision of each
+   * key.
+   */
   hasHistory: boolean
 }
 
-/** What a kind of source does not have is no test of it, not a skipped one. */
-const testIf = (isSo: boolean): ((name: string, run: () => Promise<void>) => void) =>
-  isSo ? test : () => undefined
+/** A test that does not apply to a kind of source is omitted rather than reported as skipped. */
+const testIf = (applies: boolean): ((name: string, run: () => Promise<void>) => void) =>
+  applies ? test : () => undefined
 
-function suite(kind: string, stage: () => Stage, { hasHistory }: Traits = whole): void {
-  /** What the source can know of the state at a revision. */
-  const stateAt = (revision: number): Known[] => {
+function suite(kind: string, fixture: () => Fixture, { hasHistory }: Traits = fullTraits): void {
+  /** Returns the state at a revision, without the fields that this kind of source lacks. */
+  const stateAt = (revision: number): KeyState[] => {
     const none = hasHistory ? {} : { createRevision: 0, modRevision: 0, version: 0 }
-    return stage()
-      .story.at(revision)
+    return fixture()
+      .history.at(revision)
       .map((one) => ({ ...one, ...none }))
   }
   const source = (at: string): Promise<Source> => {
-    const { connection, words } = stage()
-    const parts: OpenSourceDeps = {
+    const { connection, specs: sourceSpecs } = fixture()
+    const deps: OpenSourceDeps = {
       connect: async () => connection,
       endpoints: async () => ['here'],
       call: {},
@@ -99,205 +121,210 @@ function suite(kind: string, stage: () => Stage, { hasHistory }: Traits = whole)
       files,
       bucket: noBucket,
     }
-    return openSource(parseSourceSpec(`${words[kind]}${at}`), parts)
+    return openSource(parseSourceSpec(`${sourceSpecs[kind]}${at}`), deps)
   }
 
-  test('says every key of the newest revision, in order, with all that is known of it', async () => {
-    const { story } = stage()
-    await using there = closed(await source(''))
-    expect((await listed(there.source, everything, 'values')).map(known)).toEqual(
-      stateAt(story.last),
+  test('returns every key of the newest revision, in order, with all its fields', async () => {
+    const { history } = fixture()
+    await using opened = disposable(await source(''))
+    expect((await listKeyValues(opened.source, everything, 'values')).map(toKeyState)).toEqual(
+      stateAt(history.last),
     )
-    expect(await there.source.revision()).toBe(story.last)
+    expect(await opened.source.revision()).toBe(history.last)
   })
 
-  testIf(hasHistory)('says the same of any older revision', async () => {
-    const { story } = stage()
-    for (const revision of [2, story.middle]) {
-      await using there = closed(await source(`@${revision}`))
-      const pairs = await listed(there.source, everything, 'values')
-      expect(pairs.map(known)).toEqual(story.at(revision))
-      expect(await there.source.revision()).toBe(revision)
+  testIf(hasHistory)('returns every key of an older revision', async () => {
+    const { history } = fixture()
+    for (const revision of [2, history.middle]) {
+      await using opened = disposable(await source(`@${revision}`))
+      const kvs = await listKeyValues(opened.source, everything, 'values')
+      expect(kvs.map(toKeyState)).toEqual(history.at(revision))
+      expect(await opened.source.revision()).toBe(revision)
     }
   })
 
-  test('leaves out values, and tells their size, when asked to', async () => {
-    const { story } = stage()
-    await using there = closed(await source(''))
+  test('omits values, and reports their sizes on request', async () => {
+    const { history } = fixture()
+    await using opened = disposable(await source(''))
     const range = prefixRange(Buffer.from('/'))
-    const expected = stateAt(story.last).filter(({ key }) => key.startsWith('/'))
-    const keys = await listed(there.source, range)
-    expect(keys.map(known)).toEqual(expected.map((one) => ({ ...one, value: '' })))
-    const sizes = await listed(there.source, range, 'sizes')
+    const expected = stateAt(history.last).filter(({ key }) => key.startsWith('/'))
+    const keys = await listKeyValues(opened.source, range)
+    expect(keys.map(toKeyState)).toEqual(expected.map((one) => ({ ...one, value: '' })))
+    const sizes = await listKeyValues(opened.source, range, 'sizes')
     expect(sizes.map(({ valueSize }) => valueSize)).toEqual(expected.map((one) => one.value.length))
   })
 
-  test('leaves out pairs that are not wanted', async () => {
-    const { story } = stage()
-    await using there = closed(await source(''))
+  test('omits key-values that the filter rejects', async () => {
+    const { history } = fixture()
+    await using opened = disposable(await source(''))
     const isWanted = ({ valueSize }: KeyValueView): boolean => valueSize % 2 === 1
     const options = { detail: 'values', isWanted } as const
-    const found: KeyValueView[] = []
-    for await (const batch of there.source.pairs(everything, options)) found.push(...batch)
-    const expected = stateAt(story.last).filter(({ value }) => value.length % 2 === 1)
-    expect(found.map(known)).toEqual(expected)
-    expect(found).not.toHaveLength(0)
-    const passing: Known[] = []
-    const batches = there.source.transientPairs?.(everything, options) ?? [found]
-    for await (const batch of batches) for (const pair of batch) passing.push(known(pair))
-    expect(passing).toEqual(expected)
+    const actual: KeyValueView[] = []
+    for await (const batch of opened.source.pairs(everything, options)) actual.push(...batch)
+    const expected = stateAt(history.last).filter(({ value }) => value.length % 2 === 1)
+    expect(actual.map(toKeyState)).toEqual(expected)
+    expect(actual).not.toHaveLength(0)
+    const transient: KeyState[] = []
+    const batches = opened.source.transientPairs?.(everything, options) ?? [actual]
+    for await (const batch of batches) for (const pair of batch) transient.push(toKeyState(pair))
+    expect(transient).toEqual(expected)
   })
 
-  test('reads, counts and finds keys from anywhere to anywhere', async () => {
-    const { story } = stage()
-    const all = stateAt(hasHistory ? story.middle : story.last)
-    await using there = closed(await source(hasHistory ? `@${story.middle}` : ''))
+  test('reads, counts and gets keys for any range', async () => {
+    const { history } = fixture()
+    const all = stateAt(hasHistory ? history.middle : history.last)
+    await using opened = disposable(await source(hasHistory ? `@${history.middle}` : ''))
     const bounds = fc.constantFrom('\0', '/app', '/app/', '/many/1', '/many/1/4', 'x', '\u00ff')
     await fc.assert(
       fc.asyncProperty(bounds, fc.oneof(bounds, fc.constant('')), async (from, end) => {
         const range = { key: Buffer.from(from, 'latin1'), range_end: Buffer.from(end, 'latin1') }
-        const isInside = ({ key }: Known): boolean => {
+        const isInside = ({ key }: KeyState): boolean => {
           if (end === '') return key === from
           return key >= from && (end === '\0' || key < end)
         }
         const expected = all.filter(isInside)
-        const found = await listed(there.source, range)
-        expect(found.map(({ key }) => key.toString('latin1'))).toEqual(expected.map((k) => k.key))
-        expect(await there.source.counts([range, everything])).toEqual([
+        const actual = await listKeyValues(opened.source, range)
+        expect(actual.map(({ key }) => key.toString('latin1'))).toEqual(expected.map((k) => k.key))
+        expect(await opened.source.counts([range, everything])).toEqual([
           expected.length,
           all.length,
         ])
-        const [one] = await there.source.get([range.key])
-        expect(one && known(one)).toEqual(all.find(({ key }) => key === from))
+        const [one] = await opened.source.get([range.key])
+        expect(one && toKeyState(one)).toEqual(all.find(({ key }) => key === from))
       }),
       { numRuns: 25 },
     )
   })
 
-  test('tells what every key takes', async () => {
-    const { story } = stage()
-    await using there = closed(await source(''))
+  test('reports the size of every key', async () => {
+    const { history } = fixture()
+    await using opened = disposable(await source(''))
     const usage: unknown[] = []
-    for await (const keys of there.source.usage(everything)) {
+    for await (const keys of opened.source.usage(everything)) {
       const live = keys.filter(({ isDeleted }) => isDeleted !== true)
       usage.push(...live.map(({ key, sizeBytes }) => [key.toString('latin1'), sizeBytes]))
     }
-    const sizeOf = ({ key, value }: Known) => [key, key.length + value.length]
-    expect(usage).toEqual(stateAt(story.last).map(sizeOf))
-  })
-
-  testIf(hasHistory)('tells every change of all keys and of one, up to its revision', async () => {
-    const { story } = stage()
-    await using there = closed(await source(''))
-    expect(await told(there.source, everything)).toEqual(story.changes)
-    for (const key of ['/app/db/host', '/app/db/port', '/app/gone', '/none']) {
-      const range = { key: Buffer.from(key), range_end: Buffer.alloc(0) }
-      expect(await told(there.source, range)).toEqual(
-        story.changes.filter((one) => one.key === key),
-      )
-    }
-    await using before = closed(await source(`@${story.middle}`))
-    expect(await told(before.source, everything)).toEqual(
-      story.changes.filter(({ revision }) => revision <= story.middle),
-    )
+    const sizeOf = ({ key, value }: KeyState) => [key, key.length + value.length]
+    expect(usage).toEqual(stateAt(history.last).map(sizeOf))
   })
 
   testIf(hasHistory)(
-    'refuses a revision that lies ahead, and says which is the newest',
+    'returns every change of all keys or of one key, up to its revision',
     async () => {
-      const { story } = stage()
-      const reading = async (): Promise<unknown> => {
-        await using there = closed(await source('@99999'))
-        return await listed(there.source, everything)
+      const { history } = fixture()
+      await using opened = disposable(await source(''))
+      expect(await listChanges(opened.source, everything)).toEqual(history.changes)
+      for (const key of ['/app/db/host', '/app/db/port', '/app/gone', '/none']) {
+        const range = { key: Buffer.from(key), range_end: Buffer.alloc(0) }
+        expect(await listChanges(opened.source, range)).toEqual(
+          history.changes.filter((one) => one.key === key),
+        )
       }
-      await expect(reading()).rejects.toThrow(
-        `revision 99999 does not exist yet; the newest is ${story.last}`,
+      await using before = disposable(await source(`@${history.middle}`))
+      expect(await listChanges(before.source, everything)).toEqual(
+        history.changes.filter(({ revision }) => revision <= history.middle),
       )
     },
   )
 
-  testIf(!hasHistory)('refuses other revisions and history, and says why', async () => {
-    const { story } = stage()
-    await expect(source(`@${story.middle}`)).rejects.toThrow(
-      `is an export, which has one revision (${story.last}): leave out @${story.middle}`,
+  testIf(hasHistory)('rejects a future revision and reports the newest one', async () => {
+    const { history } = fixture()
+    const reading = async (): Promise<unknown> => {
+      await using opened = disposable(await source('@99999'))
+      return await listKeyValues(opened.source, everything)
+    }
+    await expect(reading()).rejects.toThrow(
+      `revision 99999 does not exist yet; the newest is ${history.last}`,
     )
-    await using there = closed(await source(''))
-    await expect(told(there.source, everything)).rejects.toThrow('is an export: it has no history')
   })
+
+  testIf(!hasHistory)(
+    'rejects requests for other revisions or history, with the reason',
+    async () => {
+      const { history } = fixture()
+      await expect(source(`@${history.middle}`)).rejects.toThrow(
+        `is an export, which has one revision (${history.last}): leave out @${history.middle}`,
+      )
+      await using opened = disposable(await source(''))
+      await expect(listChanges(opened.source, everything)).rejects.toThrow(
+        'is an export: it has no history',
+      )
+    },
+  )
 }
 
-const whole: Traits = { hasHistory: true }
+const fullTraits: Traits = { hasHistory: true }
 
-const closed = (source: Source) => ({
+const disposable = (source: Source) => ({
   source,
   [Symbol.asyncDispose]: () => source.close(),
 })
 
 describe('the bundled server', () => {
-  let stage: Stage
+  let fixture: Fixture
   beforeAll(async () => {
-    stage = await staged(await startEmbedded({ storage: 'memory' }))
+    fixture = await createFixture(await startEmbedded({ storage: 'memory' }))
   })
-  suite('live', () => stage)
+  suite('live', () => fixture)
 
-  describe('followed by a backup', () => {
-    let followed: Stage
+  describe('backed up by a backup agent', () => {
+    let backupFixture: Fixture
     beforeAll(async () => {
       const server = await startEmbedded({ storage: 'memory' })
       const folder = await mkdtemp(path.join(tmpdir(), 'backup-'))
-      closing.push(() => rm(folder, { recursive: true }))
+      cleanups.push(() => rm(folder, { recursive: true }))
       const connection = await open(server.endpoint)
-      closing.push(() => connection.close())
-      const follower = following(folderStore(folder, files), connection)
-      await follower.said('took a snapshot')
-      followed = { ...(await staged(server)), words: { backup: folder } }
-      await follower.reached(followed.story.last)
-      await follower.stop()
+      cleanups.push(() => connection.close())
+      const agent = startTestAgent(folderStore(folder, files), connection)
+      await agent.waitForLog('took a snapshot')
+      backupFixture = { ...(await createFixture(server)), specs: { backup: folder } }
+      await agent.waitForRevision(backupFixture.history.last)
+      await agent.stop()
     })
-    suite('backup', () => followed)
+    suite('backup', () => backupFixture)
   })
 
   describe('exported', () => {
-    const words: readonly [string, readonly string[]][] = [
+    const formats: readonly [string, readonly string[]][] = [
       ['lines', ['--format', 'jsonl']],
       ['yaml', ['--format', 'yaml']],
       ['folder', ['--to-dir']],
     ]
     beforeAll(async () => {
       const dir = await mkdtemp(path.join(tmpdir(), 'exported-'))
-      closing.push(() => rm(dir, { recursive: true }))
-      const env = { ETCDCTL_ENDPOINTS: stage.words.live ?? '' }
-      for (const [kind, flags] of words) {
+      cleanups.push(() => rm(dir, { recursive: true }))
+      const env = { ETCDCTL_ENDPOINTS: fixture.specs.live ?? '' }
+      for (const [kind, flags] of formats) {
         const file = path.join(dir, kind)
         const isFolder = kind === 'folder'
-        const line = ['export', ...flags, ...(isFolder ? [file] : [])]
-        const { code, stdout } = await run(line, { env, connection: 'real' })
+        const args = ['export', ...flags, ...(isFolder ? [file] : [])]
+        const { code, stdout } = await run(args, { env, connection: 'real' })
         expect(code).toBe(0)
         if (!isFolder) await writeFile(file, stdout)
-        stage.words = { ...stage.words, [kind]: file }
+        fixture.specs = { ...fixture.specs, [kind]: file }
       }
     })
-    describe.each(words)('as %s', (kind) => suite(kind, () => stage, { hasHistory: false }))
+    describe.each(formats)('as %s', (kind) => suite(kind, () => fixture, { hasHistory: false }))
   })
 })
 
 describeWithEtcd('a real etcd', () => {
-  let killed: Stage
-  let stage: Stage
+  let killed: Fixture
+  let fixture: Fixture
   beforeAll(async () => {
     const etcd = await startRealEtcd()
     const saved = path.join(etcd.dir, 'saved.db')
-    stage = await staged(etcd)
+    fixture = await createFixture(etcd)
     await etcd.etcdctl(['snapshot', 'save', saved])
-    stage.words = { ...stage.words, saved }
-    // All that this one was told is in its log and in no database.
+    fixture.specs = { ...fixture.specs, saved }
+    // With these flags, all writes are only in the WAL and not yet in the database.
     const flags = ['--backend-batch-interval=1h', '--backend-batch-limit=1000000']
-    const hasty = await startRealEtcd({ flags })
-    killed = await staged(hasty)
-    await hasty.stop('SIGKILL')
-    killed.words = { directory: path.join(hasty.dir, 'data') }
+    const uncommittedEtcd = await startRealEtcd({ flags })
+    killed = await createFixture(uncommittedEtcd)
+    await uncommittedEtcd.stop('SIGKILL')
+    killed.specs = { directory: path.join(uncommittedEtcd.dir, 'data') }
   })
-  describe('running', () => suite('live', () => stage))
-  describe('saved by etcdctl', () => suite('saved', () => stage))
+  describe('running', () => suite('live', () => fixture))
+  describe('saved by etcdctl', () => suite('saved', () => fixture))
   describe('killed', () => suite('directory', () => killed))
 })

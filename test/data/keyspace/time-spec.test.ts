@@ -16,8 +16,8 @@ afterAll(() => {
   else process.env.TZ = TZ
 })
 
-const at = (word: string, now: string): string =>
-  new Date(parseTime(word, Date.parse(now))).toISOString().replace(':00.000Z', 'Z')
+const resolveTime = (text: string, now: string): string =>
+  new Date(parseTime(text, Date.parse(now))).toISOString().replace(':00.000Z', 'Z')
 
 test.each([
   ['20m', '2026-12-23T13:05Z'],
@@ -29,16 +29,16 @@ test.each([
   ['2026-12-22T14:05:00Z', '2026-12-22T14:05Z'],
   ['2026-12-22 14:05+05:30', '2026-12-22T08:35Z'],
   ['2026-12-22', '2026-12-21T23:00Z'],
-])('%s is %s', (word, expected) => {
-  expect(isTimeSpec(word)).toBe(true)
-  expect(at(word, '2026-12-23T13:25:00Z')).toBe(expected)
+])('%s resolves to %s', (text, expected) => {
+  expect(isTimeSpec(text)).toBe(true)
+  expect(resolveTime(text, '2026-12-23T13:25:00Z')).toBe(expected)
 })
 
-test('a time of yesterday, on the first of a month', () => {
-  expect(at('23:30', '2026-12-01T12:00:00Z')).toBe('2026-11-30T22:30Z')
+test('a time of day resolves to yesterday across a month boundary', () => {
+  expect(resolveTime('23:30', '2026-12-01T12:00:00Z')).toBe('2026-11-30T22:30Z')
 })
 
-test('a time that summer time skips or repeats is refused, with those that can be meant', () => {
+test('rejects a time that daylight saving skips or repeats, and lists the candidates', () => {
   const now = Date.parse('2026-12-23T00:00:00Z')
   expect(() => parseTime('2026-03-29 02:30', now)).toThrow(
     'the time 2026-03-29 02:30 does not exist',
@@ -52,10 +52,16 @@ test('a time that summer time skips or repeats is refused, with those that can b
   )
 })
 
-test.each(['2026-06-31', '2026-13-01', '2026-12-01 25:00', '24:30'])('there is no %s', (word) => {
-  expect(() => parseTime(word, 0)).toThrow('there is no time')
-})
+test.each(['2026-06-31', '2026-13-01', '2026-12-01 25:00', '24:30'])(
+  'rejects the nonexistent time %s',
+  (text) => {
+    expect(() => parseTime(text, 0)).toThrow('there is no time')
+  },
+)
 
-test.each(['1800', 'home.db', '10.0.0.7:2379', '20', 'm', '5x'])('%s is no time', (word) => {
-  expect(isTimeSpec(word)).toBe(false)
-})
+test.each(['1800', 'home.db', '10.0.0.7:2379', '20', 'm', '5x'])(
+  '%s is not recognized as a time',
+  (text) => {
+    expect(isTimeSpec(text)).toBe(false)
+  },
+)

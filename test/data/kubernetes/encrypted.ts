@@ -1,27 +1,30 @@
-// encrypted.ts: values as an API server encrypts them.
+// A test helper that encrypts values as the Kubernetes API server does.
 import { createCipheriv } from 'node:crypto'
 
 interface EncryptionKey {
   provider: 'aescbc' | 'aesgcm'
   name: string
-  /** Of 32 bytes. */
+  /** The secret, which is 32 bytes long. */
   secret: Buffer
 }
 
-/** `key`: where etcd gets the value; one of the providers mixes that in. */
-export function encryptedBy(
+/**
+ * Encrypts `plain`. `key` is the etcd key of the value, which the aesgcm provider uses as
+ * authenticated data.
+ */
+export function encryptValue(
   { provider, name, secret }: EncryptionKey,
   { key, plain }: { key: Buffer; plain: Buffer },
 ): Buffer {
-  const head = Buffer.from(`k8s:enc:${provider}:v1:${name}:`)
+  const prefix = Buffer.from(`k8s:enc:${provider}:v1:${name}:`)
   const isGcm = provider === 'aesgcm'
   const nonce = Buffer.alloc(isGcm ? 12 : 16, 3)
   if (!isGcm) {
     const cipher = createCipheriv('aes-256-cbc', secret, nonce)
-    return Buffer.concat([head, nonce, cipher.update(plain), cipher.final()])
+    return Buffer.concat([prefix, nonce, cipher.update(plain), cipher.final()])
   }
   const cipher = createCipheriv('aes-256-gcm', secret, nonce)
   cipher.setAAD(key)
-  const text = Buffer.concat([cipher.update(plain), cipher.final()])
-  return Buffer.concat([head, nonce, text, cipher.getAuthTag()])
+  const ciphertext = Buffer.concat([cipher.update(plain), cipher.final()])
+  return Buffer.concat([prefix, nonce, ciphertext, cipher.getAuthTag()])
 }

@@ -1,11 +1,12 @@
-// Values as an API server encrypts them, read with its own configuration; and why not.
+// Tests decrypting values that the Kubernetes API server has encrypted, using its
+// EncryptionConfiguration, and the errors when that is not possible.
 import { expect, test } from 'vitest'
 import { decryptValue, parseEncryptionKeys } from '../../../src/data/kubernetes/encryption.js'
 import { openSecretbox } from '../../../src/data/kubernetes/secretbox.js'
-import { encryptedBy } from './encrypted.js'
+import { encryptValue } from './encrypted.js'
 
 const secret = Buffer.from('0123456789abcdef0123456789abcdef')
-const other = Buffer.alloc(32, 7)
+const otherSecret = Buffer.alloc(32, 7)
 const plain = Buffer.from('k8s\0 an object')
 const key = Buffer.from('/registry/secrets/default/a')
 
@@ -18,7 +19,7 @@ const configuration = {
         ...['aescbc', 'aesgcm', 'secretbox'].map((provider) => ({
           [provider]: {
             keys: [
-              { name: 'new', secret: other.toString('base64') },
+              { name: 'new', secret: otherSecret.toString('base64') },
               { name: 'old', secret: secret.toString('base64') },
             ],
           },
@@ -26,33 +27,34 @@ const configuration = {
         { identity: {} },
       ],
     },
-    // Of the same name, with another secret.
+    // This key has the same name as one above, but a different secret.
     { providers: [{ aesgcm: { keys: [{ name: 'new', secret: secret.toString('base64') }] } }] },
   ],
 }
 const keys = parseEncryptionKeys(configuration)
 
 const encrypted = (provider: 'aescbc' | 'aesgcm', name: string): Buffer =>
-  encryptedBy({ provider, name, secret }, { key, plain })
+  encryptValue({ provider, name, secret }, { key, plain })
 
-test('each provider is read, by the name of the key', () => {
+test('decrypts each provider, selecting the key by name', () => {
   expect(decryptValue(encrypted('aescbc', 'old'), key, keys)).toEqual(plain)
   expect(decryptValue(encrypted('aesgcm', 'old'), key, keys)).toEqual(plain)
   expect(decryptValue(encrypted('aesgcm', 'new'), key, keys)).toEqual(plain)
 })
 
-test('secretbox is that of NaCl', () => {
-  // The example of NaCl's own tests (secretbox.c), with the nonce in front as Kubernetes has it.
+test('secretbox matches the NaCl test vector', () => {
+  // This is the example from NaCl's own tests (secretbox.c), with the nonce prepended as in
+  // Kubernetes.
   const boxKey = '1b27556473e985d462cd51197a9a46c76009549eac6474f206c4ee0844f68389'
   const nonce = '69696ee955b62b73cd62bda875fc73d68219e0036b7a0b37'
   const box =
     'f3ffc7703f9400e52a7dfb4b3d3305d98e993b9f48681273c29650ba32fc76ce48332ea7164d96a4476fb8c531a1186ac0dfc17c98dce87b4da7f011ec48c97271d2c20f9b928fe2270d6fb863d51738b48eeee314a7cc8ab932164548e526ae90224368517acfeabd6bb3732bc0e9da99832b61ca01b6de56244a9e88d5f9b37973f622a43d14a6599b1f654cb45a74e355a5'
   const message =
     'be075fc53c81f2d5cf141316ebeb0c7b5228c52a4c62cbd44b66849b64244ffce5ecbaaf33bd751a1ac728d45e6c61296cdc3c01233561f41db66cce314adb310e3be8250c46f06dceea3a7fa1348057e2f6556ad6b1318a024a838f21af1fde048977eb48f59ffd4924ca1c60902e52f0a089bc76897040e082f937763848645e0705'
-  const closed = Buffer.from(nonce + box, 'hex')
-  expect(openSecretbox(closed, Buffer.from(boxKey, 'hex'))?.toString('hex')).toBe(message)
-  closed.fill(1, 60, 61)
-  expect(openSecretbox(closed, Buffer.from(boxKey, 'hex'))).toBeUndefined()
+  const sealed = Buffer.from(nonce + box, 'hex')
+  expect(openSecretbox(sealed, Buffer.from(boxKey, 'hex'))?.toString('hex')).toBe(message)
+  sealed.fill(1, 60, 61)
+  expect(openSecretbox(sealed, Buffer.from(boxKey, 'hex'))).toBeUndefined()
 })
 
 test.each([
@@ -60,11 +62,11 @@ test.each([
   ['k8s:enc:aescbc:v1:gone:x', 'by aescbc with the key gone, which the configuration does not'],
   ['k8s:enc:aesgcm:v1:old:x', 'the one of that name in the configuration is another'],
   ['k8s:enc:secretbox:v1:old:x', 'is another'],
-])('%s is not read, and it says why', (value, why) => {
-  expect(() => decryptValue(Buffer.from(value), key, keys)).toThrow(why)
+])('%s cannot be decrypted, and the error gives the reason', (value, reason) => {
+  expect(() => decryptValue(Buffer.from(value), key, keys)).toThrow(reason)
 })
 
-test('a configuration that is none is refused', () => {
+test('rejects an invalid configuration', () => {
   expect(() => parseEncryptionKeys({ kind: 'Pod' })).toThrow('it is not an EncryptionConfiguration')
   const short = { name: 'a', secret: 'YQ==' }
   const resources = [{ providers: [{ aescbc: { keys: [short] } }] }]

@@ -1,5 +1,5 @@
-// Stored objects of Kubernetes: one of each kind, read as Kubernetes' own code reads it; and values
-// that are damaged or of a kind that nobody knows.
+// Tests decoding stored Kubernetes objects: one of each kind, compared with the result of
+// Kubernetes' own decoder, plus corrupt values and unknown kinds.
 import { readFileSync } from 'node:fs'
 import path from 'node:path'
 import fc from 'fast-check'
@@ -17,11 +17,11 @@ interface Recorded {
 const fixture = path.join(import.meta.dirname, '../../../fixtures/kubernetes/objects.jsonl')
 const lines = readFileSync(fixture, 'utf8').trimEnd().split('\n')
 
-test('every kind that Kubernetes can store', () => {
+test('decodes every kind that Kubernetes can store', () => {
   expect(lines.length).toBe(175)
   for (const line of lines) {
     const { key, value } = JSON.parse(line) as Recorded
-    // Read exactly, so that a number that JSON.parse would round cannot pass for another.
+    // Parse losslessly, so that a number that JSON.parse would round cannot match a different one.
     const { object: expected } = parseExactJson(line) as unknown as Recorded
     const bytes = Buffer.from(value, 'base64')
     expect(isKubernetesObject(bytes), key).toBe(true)
@@ -30,44 +30,51 @@ test('every kind that Kubernetes can store', () => {
   }
 })
 
-/** Where the second lacks something of the first, or has it otherwise. */
-function lost(whole: unknown, part: unknown, at: string): string[] {
+/** Returns the paths at which `part` lacks a value of `whole` or has a different one. */
+function missingPaths(whole: unknown, part: unknown, at: string): string[] {
   if (typeof whole !== 'object' || whole === null) return whole === part ? [] : [at]
   if (typeof part !== 'object' || part === null) return [at]
   return Object.entries(whole).flatMap(([name, value]) =>
-    lost(value, Reflect.get(part, name), Array.isArray(whole) ? at : `${at}.${name}`),
+    missingPaths(value, Reflect.get(part, name), Array.isArray(whole) ? at : `${at}.${name}`),
   )
 }
 
-test('a manifest loses nothing but what the server writes', () => {
-  const found = lines.flatMap((line) => {
+test('a manifest omits only the fields that the API server writes', () => {
+  const omitted = lines.flatMap((line) => {
     const { object } = decodeKubernetesObject(
       Buffer.from((JSON.parse(line) as Recorded).value, 'base64'),
     )
     if (!isJsonObject(object)) throw new Error(line)
-    return lost(object, toManifest(object), '')
+    return missingPaths(object, toManifest(object), '')
   })
   const metadata = ['creationTimestamp', 'deletionGracePeriodSeconds']
     .concat('generation', 'managedFields', 'ownerReferences', 'resourceVersion', 'selfLink', 'uid')
     .map((name) => `.metadata.${name}`)
   const claim = ['.spec.claimRef.resourceVersion', '.spec.claimRef.uid']
-  expect([...new Set(found)].toSorted()).toEqual([...metadata, ...claim, '.status'])
+  expect([...new Set(omitted)].toSorted()).toEqual([...metadata, ...claim, '.status'])
 })
 
-/** A message of fields with texts or messages. */
-const message = (...fields: [number, string | Buffer][]): Buffer =>
+/** Encodes a protobuf message whose fields are strings or nested messages. */
+const encodeMessage = (...fields: [number, string | Buffer][]): Buffer =>
   Buffer.concat(
     fields.flatMap(([number, content]) => {
       const bytes = Buffer.from(content)
       return [Buffer.of((number << 3) | 2, bytes.length), bytes]
     }),
   )
-const stored = (apiVersion: string, kind: string, raw: Buffer): Buffer =>
-  Buffer.concat([Buffer.from('k8s\0'), message([1, message([1, apiVersion], [2, kind])], [2, raw])])
+const encodeStored = (apiVersion: string, kind: string, raw: Buffer): Buffer =>
+  Buffer.concat([
+    Buffer.from('k8s\0'),
+    encodeMessage([1, encodeMessage([1, apiVersion], [2, kind])], [2, raw]),
+  ])
 
-test('a kind that the table lacks shows its metadata, and all else by number', () => {
-  const raw = message([1, message([1, 'a'], [3, 'default'])], [7, 'new'], [9, Buffer.of(8, 1)])
-  expect(decodeKubernetesObject(stored('v9', 'Gizmo', raw))).toEqual({
+test('an unknown kind shows its metadata, and all other fields by number', () => {
+  const raw = encodeMessage(
+    [1, encodeMessage([1, 'a'], [3, 'default'])],
+    [7, 'new'],
+    [9, Buffer.of(8, 1)],
+  )
+  expect(decodeKubernetesObject(encodeStored('v9', 'Gizmo', raw))).toEqual({
     apiVersion: 'v9',
     kind: 'Gizmo',
     hasUnknown: true,
@@ -80,9 +87,9 @@ test('a kind that the table lacks shows its metadata, and all else by number', (
   })
 })
 
-test('a field that the table lacks is there by its number, so that a change shows', () => {
-  const raw = message([1, message([1, 'a'], [15, 'x'])], [14, 'y'], [14, 'z'])
-  const { object, hasUnknown } = decodeKubernetesObject(stored('v1', 'ConfigMap', raw))
+test('an unknown field is shown by its number, so that changes to it are visible', () => {
+  const raw = encodeMessage([1, encodeMessage([1, 'a'], [15, 'x'])], [14, 'y'], [14, 'z'])
+  const { object, hasUnknown } = decodeKubernetesObject(encodeStored('v1', 'ConfigMap', raw))
   expect(hasUnknown).toBe(true)
   expect(object).toMatchObject({
     metadata: { name: 'a', unknownFields: { 15: 'x' } },
@@ -90,9 +97,9 @@ test('a field that the table lacks is there by its number, so that a change show
   })
 })
 
-test('a custom resource in CBOR', () => {
-  // {"kind": "Gizmo", "spec": {"n": [1, -2, 1.5, true, null, 2^60], "b": bytes}}, as Kubernetes
-  // writes it: texts as byte strings.
+test('decodes a custom resource in CBOR', () => {
+  // This encodes {"kind": "Gizmo", "spec": {"n": [1, -2, 1.5, true, null, 2^60], "b": bytes}} as
+  // Kubernetes does, with strings as byte strings.
   const hex =
     'd9d9f7a2446b696e644547697a6d6f4473706563a2416e860121f93e00f5f61b10000000000000004162d6420001'
   const object = { kind: 'Gizmo', spec: { b: 'AAE=', n: [1, -2, 1.5, true, null, 2n ** 60n] } }
@@ -104,7 +111,7 @@ test('a custom resource in CBOR', () => {
   }
 })
 
-test('damaged bytes end in a RangeError or an object, and never hang', () => {
+test('corrupt bytes produce an object or a RangeError, and never hang', () => {
   const whole = lines.map((line) => Buffer.from((JSON.parse(line) as Recorded).value, 'base64'))
   const damaged = fc.record({
     value: fc.constantFrom(...whole),

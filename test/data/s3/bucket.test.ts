@@ -1,4 +1,4 @@
-// bucket.test.ts: the objects of a real S3 server, whatever the network does to the requests.
+// Tests the S3 client against a real S3 server, through a proxy that injects network faults.
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { type Bucket, openBucket } from '../../../src/data/s3/bucket.js'
 import type { BucketSettings } from '../../../src/data/s3/request.js'
@@ -10,37 +10,38 @@ import { describeWithS3, isMinio, type S3Server, startS3Server } from '../../sup
 
 describeWithS3('a bucket', () => {
   let server: S3Server
-  let between: FaultyS3
+  let proxy: FaultyS3
 
   beforeAll(async () => {
     server = await startS3Server()
     await server.createBucket('objects')
-    between = await startFaultyS3(server.endpoint)
+    proxy = await startFaultyS3(server.endpoint)
   })
 
   afterAll(async () => {
-    await between[Symbol.asyncDispose]()
+    await proxy[Symbol.asyncDispose]()
     await server[Symbol.asyncDispose]()
   })
 
-  /** Its pauses are a hundred times shorter. */
-  const settings = (more: Partial<BucketSettings> = {}): BucketSettings => ({
-    endpoint: between.endpoint,
+  /** Returns settings whose retry delays are 100 times shorter. */
+  const settings = (overrides: Partial<BucketSettings> = {}): BucketSettings => ({
+    endpoint: proxy.endpoint,
     region: 'us-east-1',
     credentials: async () => keysOf(server.keys),
     clock: { ...clock, after: (ms, callback) => clock.after(ms / 100, callback) },
     random,
-    ...more,
+    ...overrides,
   })
   const keysOf = ({ accessKey: accessKeyId, secretKey: secretAccessKey }: S3Server['keys']) => ({
     accessKeyId,
     secretAccessKey,
   })
-  const bucket = (more?: Partial<BucketSettings>): Bucket => openBucket('objects', settings(more))
+  const bucket = (overrides?: Partial<BucketSettings>): Bucket =>
+    openBucket('objects', settings(overrides))
 
-  test('keeps objects under any name', async () => {
+  test('stores objects under any name', async () => {
     const names = ['a b', 'a+b', 'a%20b', "ü'(日本)!*~&=?#;", 'x'].map((name) => `n/${name}`)
-    // MinIO refuses such a name.
+    // MinIO rejects a name with a double slash.
     if (!isMinio) names.push('n/a//b')
     for (const name of names) await bucket().write(name, Buffer.from(name))
     for (const name of names) {
@@ -58,36 +59,36 @@ describeWithS3('a bucket', () => {
     await expect(bucket().read('n/x', 0, 1)).rejects.toMatchObject({ code: 'ENOENT' })
   })
 
-  test('lists them in as many answers as the server takes', async () => {
+  test('lists objects across several pages', async () => {
     const names = Array.from({ length: 10 }, (_, at) => `pages/${at}`)
     for (const name of [...names, 'pages/sub/x']) await bucket().write(name, Buffer.alloc(0))
     const { fetch } = globalThis
     const signing = { region: 'us-east-1', credentials: keysOf(server.keys), time: Date.now() }
-    // Answers of three instead of a thousand.
-    const asked = vi.spyOn(globalThis, 'fetch').mockImplementation((address) => {
+    // Request pages of three objects instead of 1000.
+    const fetchSpy = vi.spyOn(globalThis, 'fetch').mockImplementation((address) => {
       const url = new URL(String(address).replace('&prefix=', '&max-keys=3&prefix='))
       const request = { method: 'GET', url, headers: {}, body: Buffer.alloc(0) }
       return fetch(url, { headers: signedHeaders(request, signing) })
     })
     try {
       expect((await bucket().list('pages/')).map(({ name }) => name)).toEqual(names)
-      expect(asked.mock.calls.length).toBeGreaterThan(3)
+      expect(fetchSpy.mock.calls.length).toBeGreaterThan(3)
     } finally {
-      asked.mockRestore()
+      fetchSpy.mockRestore()
     }
   })
 
-  test('takes large ones in parts, and shows them as a whole', async () => {
+  test('uploads a large object in parts and makes it visible atomically', async () => {
     const upload = bucket().upload('large')
     const parts = [3, 6].map((size, at) => Buffer.alloc(size * 1_000_000, `${at}`))
     for (const part of parts) await upload.append([part])
     expect(await bucket().stat('large')).toBeUndefined()
-    between.fault = losing('POST', 1)
+    proxy.fault = loseResponses('POST', 1)
     await upload.finish()
     expect(Buffer.concat(parts).equals(await bucket().read('large', 0, 1e9))).toBe(true)
     const left = bucket().upload('left')
     await left.append([Buffer.alloc(2 ** 23)])
-    // Of the same size, as a database often has from one night to the next.
+    // The existing object has the same size, as is common for nightly copies of a database.
     await bucket().write('left', Buffer.alloc(2 ** 23, 'old'))
     const below = bucket().upload('less/below')
     await below.append([Buffer.alloc(8_400_000)])
@@ -96,13 +97,16 @@ describeWithS3('a bucket', () => {
     await below.finish()
     const failing = bucket().upload('failing')
     await failing.append([Buffer.alloc(8_400_000)])
-    between.fault = ({ method }) => (method === 'POST' ? 200 : 'none')
+    proxy.fault = ({ method }) => (method === 'POST' ? 200 : 'none')
     await expect(failing.finish()).rejects.toMatchObject({ isPassing: true })
-    between.fault = undefined
+    proxy.fault = undefined
   })
 
-  /** The first so many requests of a kind are carried out without an answer that says so. */
-  const losing = (method: string, count: number): FaultyS3['fault'] => {
+  /**
+   * Returns a fault that executes the first `count` requests with `method` but loses or truncates
+   * their responses.
+   */
+  const loseResponses = (method: string, count: number): FaultyS3['fault'] => {
     let left = count
     return (request) => {
       if (request.method !== method || left-- <= 0) return 'none'
@@ -110,10 +114,13 @@ describeWithS3('a bucket', () => {
     }
   }
 
-  /** One after the other: before 4.18, SeaweedFS lets those in that come at the same moment. */
-  test('lets one of many writers make an object, also if its answer is lost', async () => {
+  /**
+   * The writes are sequential, because SeaweedFS before 4.18 accepts conditional writes that arrive
+   * simultaneously.
+   */
+  test('lets only one of many writers create an object, even if its response is lost', async () => {
     for (const name of ['one/0', 'one/1', 'one/2']) {
-      between.fault = losing('PUT', 5)
+      proxy.fault = loseResponses('PUT', 5)
       const write = () => bucket().write(name, Buffer.from('same'), { ifAbsent: true })
       await write()
       for (let others = 0; others < 4; others++) {
@@ -122,52 +129,53 @@ describeWithS3('a bucket', () => {
     }
   })
 
-  test('is tried again while it is busy, and no longer than that helps', async () => {
-    let busy = 4
-    between.fault = () => (busy-- > 0 ? 503 : 'none')
+  test('retries while the server is busy, and gives up when retrying does not help', async () => {
+    let busyCount = 4
+    proxy.fault = () => (busyCount-- > 0 ? 503 : 'none')
     await bucket().write('busy', Buffer.from('x'))
-    between.fault = () => 503
+    proxy.fault = () => 503
     const error = { code: 'EAGAIN', isPassing: true, message: expect.stringContaining('SlowDown') }
     await expect(bucket().read('busy', 0, 1)).rejects.toMatchObject(error)
-    between.fault = () => 507
+    proxy.fault = () => 507
     await expect(bucket().write('busy', Buffer.from('x'))).rejects.toMatchObject({
       code: 'ENOSPC',
       message: 's3://objects is full',
     })
-    between.fault = undefined
+    proxy.fault = undefined
   })
 
-  test('lets a follower wait for a new session, where somebody renews it', async () => {
+  test('an expired session is a transient error only if the credentials are renewed', async () => {
     const upload = bucket({ hasRenewableCredentials: true }).upload('session')
     await upload.append([Buffer.alloc(2 ** 23)])
-    between.fault = () => 400
-    const ended = { code: 'ExpiredToken', message: expect.stringContaining('session') }
-    await expect(upload.finish()).rejects.toMatchObject({ ...ended, isPassing: true })
+    proxy.fault = () => 400
+    const expired = { code: 'ExpiredToken', message: expect.stringContaining('session') }
+    await expect(upload.finish()).rejects.toMatchObject({ ...expired, isPassing: true })
     const once = bucket().write('session', Buffer.from('x'))
-    await expect(once).rejects.toMatchObject({ ...ended, isPassing: false })
-    between.fault = undefined
+    await expect(once).rejects.toMatchObject({ ...expired, isPassing: false })
+    proxy.fault = undefined
     await upload.finish()
     expect(await bucket().stat('session')).toMatchObject({ size: 2 ** 23 })
-    // As MinIO says it.
-    between.fault = () => 403
+    // MinIO reports an expired session with status 403.
+    proxy.fault = () => 403
     const credentials = async () => ({ ...keysOf(server.keys), sessionToken: 'ended' })
-    const asked = bucket({ hasRenewableCredentials: true, credentials }).list('')
-    await expect(asked).rejects.toMatchObject({ ...ended, isPassing: true })
-    // It ends between a PUT whose answer is lost and the HEAD that asks whose object is there.
+    const listing = bucket({ hasRenewableCredentials: true, credentials }).list('')
+    await expect(listing).rejects.toMatchObject({ ...expired, isPassing: true })
+    // The session expires between a PUT whose response is lost and the HEAD that checks which
+    // writer created the object.
     const writer = bucket({ hasRenewableCredentials: true })
     const write = () => writer.write('new', Buffer.from('x'), { ifAbsent: true })
-    const lost = losing('PUT', 1)
-    between.fault = (request) => (request.method === 'PUT' ? lost?.(request) : 400) ?? 'none'
-    await expect(write()).rejects.toMatchObject({ ...ended, isPassing: true })
-    let refusals = 1
-    between.fault = ({ method }) => (method === 'HEAD' && refusals-- > 0 ? 400 : 'none')
+    const lost = loseResponses('PUT', 1)
+    proxy.fault = (request) => (request.method === 'PUT' ? lost?.(request) : 400) ?? 'none'
+    await expect(write()).rejects.toMatchObject({ ...expired, isPassing: true })
+    let rejectionsLeft = 1
+    proxy.fault = ({ method }) => (method === 'HEAD' && rejectionsLeft-- > 0 ? 400 : 'none')
     await write()
-    between.fault = undefined
+    proxy.fault = undefined
   })
 
-  test('says what is wrong to whoever set it up', async () => {
-    const write = (more: Partial<BucketSettings>, name = 'objects') =>
-      openBucket(name, settings(more)).write('x', Buffer.from('x'))
+  test('explains configuration errors', async () => {
+    const write = (overrides: Partial<BucketSettings>, name = 'objects') =>
+      openBucket(name, settings(overrides)).write('x', Buffer.from('x'))
     const asUser = (accessKeyId: string, secretAccessKey: string) => ({
       credentials: async () => ({ accessKeyId, secretAccessKey }),
     })
@@ -184,6 +192,6 @@ describeWithS3('a bucket', () => {
         /^127.0.0.1:9 is unavailable for s3:\/\/objects: /,
       ],
     ]
-    await Promise.all(cases.map(([refused, message]) => expect(refused).rejects.toThrow(message)))
+    await Promise.all(cases.map(([request, message]) => expect(request).rejects.toThrow(message)))
   })
 })

@@ -1,5 +1,5 @@
-// object-file.test.ts: whatever is read of an object, and in whatever order, is what it holds, and
-// each block is fetched once.
+// Tests `ObjectFile`, which reads an S3 object as a file: reads in any order return the right
+// bytes, and each block is fetched only once.
 import { expect, test } from 'vitest'
 import { blockSizeBytes, ObjectFile } from '../../../src/data/s3/object-file.js'
 import { FakeFiles, seededRandom } from '../../support/fake-files.js'
@@ -9,7 +9,7 @@ const content = Buffer.from(Array.from({ length: 997 }, () => random(256)))
 const sizeBytes = 12 * blockSizeBytes + 5
 const object = Buffer.alloc(sizeBytes, content)
 
-async function opened(isBroken: (at: number) => boolean = () => false) {
+async function openObjectFile(isBroken: (at: number) => boolean = () => false) {
   const fetched: number[] = []
   const read = async (from: number, to: number): Promise<Buffer> => {
     fetched.push(from / blockSizeBytes)
@@ -21,14 +21,14 @@ async function opened(isBroken: (at: number) => boolean = () => false) {
   return { file: new ObjectFile({ sizeBytes, read, cache }), fetched }
 }
 
-test('reads in any order, some at the same time, are right and fetch nothing twice', async () => {
-  const { file, fetched } = await opened()
+test('random and concurrent reads return the right bytes and fetch no block twice', async () => {
+  const { file, fetched } = await openObjectFile()
   for (let round = 0; round < 30; round++) {
     const reads = Array.from({ length: 3 }, async () => {
       const from = random(sizeBytes)
-      const piece = Buffer.alloc(random(blockSizeBytes))
-      const size = await file.read(piece, from)
-      expect(piece.subarray(0, size).equals(object.subarray(from, from + piece.length))).toBe(true)
+      const chunk = Buffer.alloc(random(blockSizeBytes))
+      const size = await file.read(chunk, from)
+      expect(chunk.subarray(0, size).equals(object.subarray(from, from + chunk.length))).toBe(true)
     })
     await Promise.all(reads)
   }
@@ -37,8 +37,8 @@ test('reads in any order, some at the same time, are right and fetch nothing twi
   await file.close()
 })
 
-test('one look takes one block, and reading in order has the next ones on their way', async () => {
-  const { file, fetched } = await opened()
+test('a single read fetches one block, and sequential reads prefetch the following ones', async () => {
+  const { file, fetched } = await openObjectFile()
   await file.read(Buffer.alloc(64), 7 * blockSizeBytes)
   expect(fetched).toEqual([7])
   await file.read(Buffer.alloc(64), 8 * blockSizeBytes)
@@ -46,9 +46,9 @@ test('one look takes one block, and reading in order has the next ones on their 
   expect(fetched).toEqual([7, 8, 9, 10, 11])
 })
 
-test('what failed is fetched again by whoever needs it next', async () => {
+test('a block whose fetch failed is fetched again by the next read', async () => {
   let isBroken = true
-  const { file } = await opened(() => isBroken)
+  const { file } = await openObjectFile(() => isBroken)
   await expect(file.read(Buffer.alloc(64), 0)).rejects.toThrow('no answer')
   isBroken = false
   expect(await file.read(Buffer.alloc(64), 0)).toBe(64)

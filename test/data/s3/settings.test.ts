@@ -1,4 +1,5 @@
-// settings.test.ts: a bucket is found where the variables and files of AWS's tools say.
+// Tests that the endpoint, region and credentials of a bucket are read from the same environment
+// variables and files as in the AWS tools.
 import { describe, expect, test } from 'vitest'
 import { bucketBaseUrl } from '../../../src/data/s3/request.js'
 import { loadBucketSettings } from '../../../src/data/s3/settings.js'
@@ -21,7 +22,7 @@ function settingsOf(env: Record<string, string>, texts: Record<string, string> =
   })
 }
 
-test('an address has the bucket where the server looks for it', () => {
+test('builds a virtual-hosted or path-style URL, as the server requires', () => {
   const addresses = [
     bucketBaseUrl('b', { endpoint: undefined, region: 'eu-west-1' }),
     bucketBaseUrl('b.example.com', { endpoint: undefined, region: 'eu-west-1' }),
@@ -38,12 +39,12 @@ test('an address has the bucket where the server looks for it', () => {
   ])
 })
 
-test('variables come before the profile', async () => {
+test('environment variables take precedence over the profile', async () => {
   const config =
     '[default]\nregion=eu-west-1\nendpoint_url=http://file\ns3 =\n  endpoint_url = http://s3file\n'
   const files = { '/home/me/.aws/config': config }
-  const endpointOf = async (...given: Parameters<typeof settingsOf>) =>
-    (await settingsOf(...given)).endpoint
+  const endpointOf = async (...args: Parameters<typeof settingsOf>) =>
+    (await settingsOf(...args)).endpoint
   const env = { AWS_ENDPOINT_URL: 'http://all' }
   expect(await endpointOf({})).toBeUndefined()
   expect(await endpointOf({}, files)).toBe('http://s3file')
@@ -61,19 +62,19 @@ test('variables come before the profile', async () => {
 describe('credentials', () => {
   const keys = { AWS_ACCESS_KEY_ID: accessKeyId, AWS_SECRET_ACCESS_KEY: secretAccessKey }
 
-  test('are those of the variables', async () => {
+  test('are read from environment variables', async () => {
     const { credentials } = await settingsOf({ ...keys, AWS_SESSION_TOKEN: 't', AWS_PROFILE: 'p' })
     expect(await credentials()).toEqual({ accessKeyId, secretAccessKey, sessionToken: 't' })
   })
 
-  const own = `aws_access_key_id=${accessKeyId}\naws_secret_access_key=${secretAccessKey}\n`
-  const others = '[other]\naws_access_key_id=no\naws_secret_access_key=no\n'
+  const profileKeys = `aws_access_key_id=${accessKeyId}\naws_secret_access_key=${secretAccessKey}\n`
+  const otherProfile = '[other]\naws_access_key_id=no\naws_secret_access_key=no\n'
   const cases: Record<string, string> = {
-    'plainly written': `${others}[backup]\n${own}`,
-    'with Windows line ends and a byte order mark': `\uFEFF[backup]\r\n${own.replaceAll('\n', '\r\n')}`,
-    'with blanks and comments': `# [x]\n ; y\n[ backup ] # mine\n\n${own.replaceAll('=', ' = ').replace('et = ', 'et=')}`,
-    'with indented lines': `[backup]\n${own.replaceAll(/^(?=.)/gm, '  ')}${others}`,
-    'with capitals and a comment behind': `[backup]\n${own.replace('aws_access', 'AWS_ACCESS').replace('\n', '  # since May\n')}`,
+    'in the standard format': `${otherProfile}[backup]\n${profileKeys}`,
+    'with Windows line ends and a byte order mark': `\uFEFF[backup]\r\n${profileKeys.replaceAll('\n', '\r\n')}`,
+    'with blanks and comments': `# [x]\n ; y\n[ backup ] # mine\n\n${profileKeys.replaceAll('=', ' = ').replace('et = ', 'et=')}`,
+    'with indented lines': `[backup]\n${profileKeys.replaceAll(/^(?=.)/gm, '  ')}${otherProfile}`,
+    'with uppercase names and a trailing comment': `[backup]\n${profileKeys.replace('aws_access', 'AWS_ACCESS').replace('\n', '  # since May\n')}`,
   }
   for (const [what, text] of Object.entries(cases)) {
     test(`are read from a profile ${what}`, async () => {
@@ -86,17 +87,19 @@ describe('credentials', () => {
   }
 
   test('are read again when another tool has renewed them', async () => {
-    const files: Record<string, string> = { '/home/me/.aws/config': `[profile my backup]\n${own}` }
+    const files: Record<string, string> = {
+      '/home/me/.aws/config': `[profile my backup]\n${profileKeys}`,
+    }
     const { credentials } = await settingsOf({ AWS_PROFILE: 'my backup' }, files)
     expect(await credentials()).toEqual({ accessKeyId, secretAccessKey })
-    files['/home/me/.aws/credentials'] = `[my backup]\n${own}aws_session_token = new\n`
+    files['/home/me/.aws/credentials'] = `[my backup]\n${profileKeys}aws_session_token = new\n`
     const renewed = { accessKeyId, secretAccessKey, sessionToken: 'new' }
     expect(await credentials()).toEqual(renewed)
     for (const file of Object.keys(files)) files[file] = ''
     expect(await credentials()).toEqual(renewed)
   })
 
-  test('that are nowhere are asked for', async () => {
+  test('that are missing cause an error that names the profile', async () => {
     const { credentials } = await settingsOf({ AWS_PROFILE: 'p' })
     await expect(credentials()).rejects.toThrow('the profile "p" has no access key')
   })

@@ -1,5 +1,5 @@
-// signature.test.ts: a request is signed as the manual of AWS shows it, under "Signature
-// Calculations for the Authorization Header". Its keys are those of the examples.
+// Tests request signing against the examples in the AWS manual, under "Signature Calculations for
+// the Authorization Header". The credentials are the ones from those examples.
 import { expect, test } from 'vitest'
 import { signedHeaders } from '../../../src/data/s3/signature.js'
 
@@ -36,7 +36,7 @@ const examples = [
   },
 ]
 
-test('the examples of AWS have the signatures that it gives', () => {
+test('produces the documented signatures for the AWS examples', () => {
   for (const { method, place, headers, text, signature } of examples) {
     const url = new URL(`https://examplebucket.s3.amazonaws.com/${place}`)
     const request = { method, url, headers, body: Buffer.from(text) }

@@ -1,5 +1,5 @@
-// A file that is no snapshot: the message says what it is and what to do. Each remedy is carried
-// out as it stands there, and then the file can be restored.
+// Tests the errors for files that are not valid snapshots: the message says what the file is and
+// what to do. Each suggested remedy is applied as written, after which the file can be restored.
 import { execFile } from 'node:child_process'
 import { copyFile, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -10,29 +10,29 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { systemFiles } from '../../../src/platform/files.js'
 import { createDatabase } from '../../../src/storage/bbolt/writer.js'
 import { run } from '../../cli/framework/run.js'
-import { recordedFile } from './files.js'
+import { recordedFile } from './snapshot-files.js'
 
 let dir: string
-let whole: Buffer
+let snapshotBytes: Buffer
 beforeAll(async () => {
   dir = await mkdtemp(path.join(tmpdir(), 'unfit-'))
-  whole = await readFile(recordedFile)
+  snapshotBytes = await readFile(recordedFile)
 })
 afterAll(() => rm(dir, { recursive: true }))
 
-const restore = (file: string, ...more: readonly string[]) =>
+const restore = (file: string, ...extraArgs: readonly string[]) =>
   run([
     'snapshot',
     'restore',
     file,
     '--data-dir',
     path.join(dir, `of-${path.basename(file)}`),
-    ...more,
+    ...extraArgs,
   ])
 
-test('a compressed backup is unpacked', async () => {
+test('a compressed snapshot can be restored after unpacking it with the suggested tool', async () => {
   const file = path.join(dir, 'packed.db.gz')
-  await writeFile(file, gzipSync(whole))
+  await writeFile(file, gzipSync(snapshotBytes))
   const { code, stderr } = await restore(file)
   expect([code, stderr]).toEqual([1, expect.stringContaining('is compressed; unpack it first')])
   const [, tool = ''] = /with (\w+)/.exec(stderr) ?? []
@@ -40,53 +40,47 @@ test('a compressed backup is unpacked', async () => {
   expect((await restore(file.replace('.gz', ''))).code).toBe(0)
 })
 
-test('the copy of a database is taken as it is', async () => {
+test('a copy of a database can be restored with the suggested flag', async () => {
   const file = path.join(dir, 'copy.db')
-  await writeFile(file, whole.subarray(0, -32))
+  await writeFile(file, snapshotBytes.subarray(0, -32))
   const { code, stderr } = await restore(file)
   expect([code, stderr]).toEqual([1, expect.stringContaining('has no digest')])
   const [flag = ''] = /--skip\S+/.exec(stderr) ?? []
   expect((await restore(file, flag)).code).toBe(0)
 })
 
-test(
-  'a file that was cut off, or is something else, cannot be mended, and is not said to ' + 'be',
-  async () => {
-    const cut = path.join(dir, 'cut.db')
-    await writeFile(cut, whole.subarray(0, whole.length / 2))
-    const other = path.join(dir, 'package.json')
-    await copyFile('package.json', other)
-    for (const [file, why] of [
-      [cut, 'is cut off: .* take another backup'],
-      [other, 'is not a snapshot of etcd'],
-    ] as const) {
-      const { code, stderr } = await restore(file)
-      expect([code, stderr]).toEqual([1, expect.stringMatching(why)])
-      expect(stderr.split('\n')[0]).not.toContain('--skip-hash-check')
-    }
-  },
-)
+test('the error for a truncated or unrelated file does not suggest --skip-hash-check', async () => {
+  const cut = path.join(dir, 'cut.db')
+  await writeFile(cut, snapshotBytes.subarray(0, snapshotBytes.length / 2))
+  const other = path.join(dir, 'package.json')
+  await copyFile('package.json', other)
+  for (const [file, reason] of [
+    [cut, 'is cut off: .* take another backup'],
+    [other, 'is not a snapshot of etcd'],
+  ] as const) {
+    const { code, stderr } = await restore(file)
+    expect([code, stderr]).toEqual([1, expect.stringMatching(reason)])
+    expect(stderr.split('\n')[0]).not.toContain('--skip-hash-check')
+  }
+})
 
-test(
-  'what reads the keys of a file says so, too, and takes no other database for an empty ' + 'one',
-  async () => {
-    const cut = path.join(dir, 'half.db')
-    await writeFile(cut, whole.subarray(0, whole.length / 2))
-    const foreign = path.join(dir, 'containers.db')
-    const buckets = [{ name: 'v1', items: [{ key: Buffer.from('a'), value: Buffer.from('b') }] }]
-    await createDatabase(foreign, buckets, { files: systemFiles })
-    for (const [file, why] of [
-      [cut, 'is cut off: .* take another backup'],
-      [foreign, 'is a database of another program, not of etcd'],
-    ] as const) {
-      for (const words of [
-        ['export', '--manifest', '--from'],
-        ['ls', '--from'],
-        ['get', 'a', '--snapshot'],
-      ]) {
-        const { code, stdout, stderr } = await run([...words, file])
-        expect([code, `${stdout}`, stderr], words[0]).toEqual([1, '', expect.stringMatching(why)])
-      }
+test('commands that read keys reject a truncated file and a database of another program', async () => {
+  const cut = path.join(dir, 'half.db')
+  await writeFile(cut, snapshotBytes.subarray(0, snapshotBytes.length / 2))
+  const foreign = path.join(dir, 'containers.db')
+  const buckets = [{ name: 'v1', items: [{ key: Buffer.from('a'), value: Buffer.from('b') }] }]
+  await createDatabase(foreign, buckets, { files: systemFiles })
+  for (const [file, reason] of [
+    [cut, 'is cut off: .* take another backup'],
+    [foreign, 'is a database of another program, not of etcd'],
+  ] as const) {
+    for (const args of [
+      ['export', '--manifest', '--from'],
+      ['ls', '--from'],
+      ['get', 'a', '--snapshot'],
+    ]) {
+      const { code, stdout, stderr } = await run([...args, file])
+      expect([code, `${stdout}`, stderr], args[0]).toEqual([1, '', expect.stringMatching(reason)])
     }
-  },
-)
+  }
+})

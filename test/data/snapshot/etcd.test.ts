@@ -1,5 +1,5 @@
-// etcd.test.ts: a real etcd lives on a directory that was restored here, with everything that its
-// predecessor had, and its own snapshots are understood.
+// Tests thon a real etcd runs on a data directory that tsctl restored, with all the data of the
+// original server, and that tsctl reads etcd's snapshots.
 import path from 'node:path'
 import { expect, test } from 'vitest'
 import { snapshotHashKv } from '../../../src/data/snapshot/hashkv.js'
@@ -10,16 +10,18 @@ import { systemFiles } from '../../../src/platform/files.js'
 import { silentLog } from '../../../src/platform/log.js'
 import { describeWithEtcd, type RealEtcd, startRealEtcd } from '../../support/real-etcd.js'
 
-const parts = { files: systemFiles, log: silentLog }
+const deps = { files: systemFiles, log: silentLog }
 
-/** Everything of a server that a restore must keep, as its own client tells it. */
+/** Returns everything that a restore must preserve, as etcdctl reports it. */
 async function stateOf(etcd: RealEtcd) {
-  const words = (text: string): string[] => text.trim().split('\n').sort()
-  const leases = words(await etcd.etcdctl(['lease', 'list'])).filter((id) => /^[0-9a-f]+$/.test(id))
+  const sortedLines = (text: string): string[] => text.trim().split('\n').sort()
+  const leases = sortedLines(await etcd.etcdctl(['lease', 'list'])).filter((id) =>
+    /^[0-9a-f]+$/.test(id),
+  )
   const attached: string[] = []
   for (const id of leases) {
-    const told = await etcd.etcdctl(['lease', 'timetolive', id, '--keys'])
-    attached.push(told.replace(/remaining\(\d+s\)/, ''))
+    const output = await etcd.etcdctl(['lease', 'timetolive', id, '--keys'])
+    attached.push(output.replace(/remaining\(\d+s\)/, ''))
   }
   const kvs = await etcd.etcdctl(['get', '', '--from-key', '-w', 'json'])
   const hash = await etcd.etcdctl(['endpoint', 'hashkv', '-w', 'json'])
@@ -28,13 +30,13 @@ async function stateOf(etcd: RealEtcd) {
     revision: /"revision":(\d+)/.exec(kvs)?.[1],
     hash: /"hash":\d+,"compact_revision":-?\d+/.exec(hash)?.[0],
     attached,
-    users: words(await etcd.etcdctl(['user', 'list'])),
+    users: sortedLines(await etcd.etcdctl(['user', 'list'])),
     role: await etcd.etcdctl(['role', 'get', 'reader']),
   }
 }
 
 async function fill(etcd: RealEtcd): Promise<void> {
-  // A txn from standard input makes many keys with one process.
+  // A txn read from standard input creates many keys with one process.
   for (let turn = 0; turn < 8; turn++) {
     const puts = Array.from({ length: 100 }, (_, at) => {
       const filler = 'x'.repeat((at * 37) % 1500)
@@ -54,7 +56,7 @@ async function fill(etcd: RealEtcd): Promise<void> {
 }
 
 describeWithEtcd('etcd and snapshots', () => {
-  test('a restored directory has everything, also after the next start', async () => {
+  test('a restored directory has all the data, and survives a restart', async () => {
     await using etcd = await startRealEtcd()
     await fill(etcd)
     const state = await stateOf(etcd)
@@ -62,19 +64,21 @@ describeWithEtcd('etcd and snapshots', () => {
     await etcd.etcdctl(['snapshot', 'save', snapshot])
     await etcd.stop()
 
-    const told = JSON.parse(await etcd.etcdctl(['snapshot', 'status', snapshot, '-w', 'json']))
-    const { hash, revision, totalSize } = await snapshotStatus(snapshot, parts)
+    const etcdStatus = JSON.parse(
+      await etcd.etcdctl(['snapshot', 'status', snapshot, '-w', 'json']),
+    )
+    const { hash, revision, totalSize } = await snapshotStatus(snapshot, deps)
     expect({ hash, revision, totalSize }).toEqual({
-      hash: told.hash,
-      revision: told.revision,
-      totalSize: told.totalSize,
+      hash: etcdStatus.hash,
+      revision: etcdStatus.revision,
+      totalSize: etcdStatus.totalSize,
     })
-    expect((await verifySnapshot(snapshot, parts)).findings).toEqual([])
-    const offline = await snapshotHashKv(snapshot, parts)
+    expect((await verifySnapshot(snapshot, deps)).findings).toEqual([])
+    const offline = await snapshotHashKv(snapshot, deps)
     expect(state.hash).toBe(`"hash":${offline.hash},"compact_revision":${offline.compactRevision}`)
 
     const dataDir = path.join(etcd.dir, 'restored')
-    await restoreSnapshot(snapshot, { ...restoreDefaults, dataDir }, parts)
+    await restoreSnapshot(snapshot, { ...restoreDefaults, dataDir }, deps)
     await using successor = await startRealEtcd({ flags: [`--data-dir=${dataDir}`] })
     expect(await stateOf(successor)).toEqual(state)
     expect(await successor.etcdctl(['member', 'list'])).toContain('8e9e05c52164694d')
@@ -84,7 +88,7 @@ describeWithEtcd('etcd and snapshots', () => {
     expect(await successor.etcdctl(['get', 'new'])).toBe('new\nvalue\n')
   })
 
-  test('the new cluster goes on at a bumped revision, and history reads as compacted', async () => {
+  test('the restored cluster continues at a bumped revision, and older revisions are compacted', async () => {
     await using etcd = await startRealEtcd()
     for (let at = 0; at < 5; at++) await etcd.etcdctl(['put', `k${at}`, `${at}`])
     const snapshot = path.join(etcd.dir, 'snapshot.db')
@@ -92,11 +96,11 @@ describeWithEtcd('etcd and snapshots', () => {
     await etcd.stop()
     const dataDir = path.join(etcd.dir, 'restored')
     const bump = { bumpRevision: 1_000_000, markCompacted: true }
-    await restoreSnapshot(snapshot, { ...restoreDefaults, dataDir, ...bump }, parts)
+    await restoreSnapshot(snapshot, { ...restoreDefaults, dataDir, ...bump }, deps)
     await using successor = await startRealEtcd({ flags: [`--data-dir=${dataDir}`] })
-    const got = JSON.parse(await successor.etcdctl(['get', 'k', '--prefix', '-w', 'json']))
-    expect(got.header.revision).toBe(1_000_006)
-    expect(got.kvs.map(({ mod_revision }: { mod_revision: number }) => mod_revision)).toEqual([
+    const response = JSON.parse(await successor.etcdctl(['get', 'k', '--prefix', '-w', 'json']))
+    expect(response.header.revision).toBe(1_000_006)
+    expect(response.kvs.map(({ mod_revision }: { mod_revision: number }) => mod_revision)).toEqual([
       2, 3, 4, 5, 6,
     ])
     await expect(successor.etcdctl(['get', 'k1', '--rev=6'])).rejects.toThrow('has been compacted')

@@ -1,9 +1,9 @@
-// key-table.test.ts: the table agrees with a Map of the same keys, also while it grows.
+// Tests that `KeyTable` behaves like a Map with the same keys, including while it grows.
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { KeyTable } from '../../../src/data/snapshot/key-table.js'
 
-test('it keeps the last number of each key, as a Map does', () => {
+test('keeps the last number set for each key, as a Map does', () => {
   const entry = fc.tuple(fc.uint8Array({ maxLength: 6 }), fc.nat(255))
   fc.assert(
     fc.property(fc.array(entry, { maxLength: 300 }), fc.uint8Array(), (entries, other) => {
@@ -23,7 +23,7 @@ test('it keeps the last number of each key, as a Map does', () => {
   )
 })
 
-test('keys that differ little are told apart', () => {
+test('distinguishes many similar keys', () => {
   const table = new KeyTable((length) => new Uint32Array(length))
   const key = Buffer.from('prefix/0000000')
   for (let at = 1; at <= 200_000; at++) {

@@ -1,5 +1,5 @@
-// The keys of a history in order, whatever fits into memory at a time: the answer is that of a
-// window that has room for all.
+// Tests reading the keys of a history in order through a window of limited memory. The result must
+// not depend on the size of the window.
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { KeyReader } from '../../../src/data/snapshot/key-reader.js'
@@ -8,8 +8,8 @@ import { openRecords } from '../../../src/data/snapshot/records.js'
 import { KeyValue } from '../../../src/protocol/etcd/gen/kv.js'
 import type { Item } from '../../../src/storage/bbolt/writer.js'
 import { encodeRevision } from '../../../src/storage/schema.js'
-import { inMemory } from '../../storage/bbolt/databases.js'
-import { database, record, snapshotOf } from './files.js'
+import { inMemoryFiles } from '../../storage/bbolt/databases.js'
+import { database, record, snapshotOf } from './snapshot-files.js'
 
 const key = fc.oneof(
   fc.string({ minLength: 1, maxLength: 4 }),
@@ -22,58 +22,59 @@ const limits = fc.record({
   recordsMax: fc.integer({ min: 3, max: 100 }),
 })
 
-test('a window of any size gives every key that is left, in order', async () => {
+test('a window of any size returns every live key, in order', async () => {
   await fc.assert(
     fc.asyncProperty(changes, limits, key, async (all, limit, from) => {
-      const left = new Map<string, { created: number; value: string }>()
+      const live = new Map<string, { created: number; value: string }>()
       const sizes = new Map<string, number[]>()
       const records = all.map((one, at): Item => {
         const revision = at + 2
-        // Three changes are a transaction, unless two are of one key, which etcd refuses.
+        // Every three changes form a transaction, unless two of them have the same key, which etcd
+        // rejects.
         const first = at - (at % 3)
-        const isOne = new Set(all.slice(first, first + 3).map((other) => other.key)).size === 3
-        const main = isOne ? first + 2 : revision
-        const created = left.get(one.key)?.created ?? main
-        if (one.isDeletion) left.delete(one.key)
-        else left.set(one.key, { created, value: `value ${at}` })
-        const value = recordOf(one.key, { main, ...left.get(one.key) })
+        const isOneTxn = new Set(all.slice(first, first + 3).map((other) => other.key)).size === 3
+        const main = isOneTxn ? first + 2 : revision
+        const created = live.get(one.key)?.created ?? main
+        if (one.isDeletion) live.delete(one.key)
+        else live.set(one.key, { created, value: `value ${at}` })
+        const value = recordOf(one.key, { main, ...live.get(one.key) })
         sizes.set(one.key, [...(sizes.get(one.key) ?? []), value.length])
         return { key: encodeRevision(main, revision - main, one.isDeletion), value }
       })
-      const files = inMemory(await snapshotOf(database(records)))
+      const files = inMemoryFiles(await snapshotOf(database(records)))
       const reader = new KeyReader(await openRecords('s', { files }), all.length + 1, limit)
       const interval = { from: Buffer.from(from), end: undefined }
-      const isAsked = ([name]: readonly [string, unknown]) =>
+      const isInRange = ([name]: readonly [string, unknown]) =>
         Buffer.compare(Buffer.from(name), interval.from) >= 0
       const inOrder = ([a]: readonly [string, unknown], [b]: readonly [string, unknown]) =>
         Buffer.compare(Buffer.from(a), Buffer.from(b))
-      const found: unknown[] = []
-      for await (const pairs of reader.pairs(interval, { withValues: true })) {
-        found.push(...pairs.map((pair) => [`${pair.key}`, `${pair.value}`]))
+      const actual: unknown[] = []
+      for await (const kvs of reader.pairs(interval, { withValues: true })) {
+        actual.push(...kvs.map((kv) => [`${kv.key}`, `${kv.value}`]))
       }
-      const expected = [...left].filter(isAsked).sort(inOrder)
-      expect(found).toEqual(expected.map(([name, { value }]) => [name, value]))
+      const expected = [...live].filter(isInRange).sort(inOrder)
+      expect(actual).toEqual(expected.map(([name, { value }]) => [name, value]))
       expect(await reader.count(interval)).toBe(expected.length)
 
       const past: unknown[] = []
       for await (const usages of reader.usage(interval)) {
         past.push(...usages.map((usage) => [`${usage.key}`, usage.pastBytes]))
       }
-      const sum = (name: string, of: readonly number[]) =>
-        of.slice(0, left.has(name) ? -1 : undefined).reduce((a, b) => a + b, 0)
-      const everything = [...sizes].filter(isAsked).sort(inOrder)
-      expect(past).toEqual(everything.map(([name, of]) => [name, sum(name, of)]))
+      const sum = (name: string, recordSizes: readonly number[]) =>
+        recordSizes.slice(0, live.has(name) ? -1 : undefined).reduce((a, b) => a + b, 0)
+      const everything = [...sizes].filter(isInRange).sort(inOrder)
+      expect(past).toEqual(everything.map(([name, recordSizes]) => [name, sum(name, recordSizes)]))
     }),
     { numRuns: 150 },
   )
 })
 
 async function readerOf(records: Item[], options?: WindowOptions): Promise<KeyReader> {
-  const files = inMemory(await snapshotOf(database(records)))
+  const files = inMemoryFiles(await snapshotOf(database(records)))
   return new KeyReader(await openRecords('s', { files }), 10_000, options)
 }
 
-test('a key that was deleted and made again a thousand times is found', async () => {
+test('finds a key that was deleted and recreated a thousand times', async () => {
   const records = Array.from({ length: 2001 }, (_, at) => {
     return record(at + 2, 'lock', at % 2 === 0 ? `${at}` : undefined)
   })
@@ -81,27 +82,29 @@ test('a key that was deleted and made again a thousand times is found', async ()
   expect(`${(await reader.get(Buffer.from('lock')))?.value}`).toBe('2000')
 })
 
-test('single keys take two readings, however many they are', async () => {
+test('any number of single-key lookups needs only two passes', async () => {
   const names = Array.from({ length: 100 }, (_, at) => `key ${100 + at}`)
-  const files = inMemory(await snapshotOf(database(names.map((n, at) => record(at + 2, n, n)))))
+  const files = inMemoryFiles(
+    await snapshotOf(database(names.map((n, at) => record(at + 2, n, n)))),
+  )
   const records = await openRecords('s', { files })
-  let readings = 0
+  let passCount = 0
   const blocks = () => {
-    readings++
+    passCount++
     return records.blocks()
   }
   const reader = new KeyReader({ ...records, blocks }, 10_000)
   for (const name of names) expect(`${(await reader.get(Buffer.from(name)))?.value}`).toBe(name)
-  expect(readings).toBe(2)
+  expect(passCount).toBe(2)
 })
 
-test('a value may be larger than the memory for keys', async () => {
+test('a value may be larger than the memory limit of the window', async () => {
   const records = ['a', 'b', 'c'].map((name, at) => record(at + 2, name, name.repeat(1000)))
   const reader = await readerOf(records, { bytesMax: 500, recordsMax: 10 })
   expect(await reader.count({ from: Buffer.of(0), end: undefined })).toBe(3)
 })
 
-/** Without a value: of a deletion. */
+/** Encodes a KeyValue, or a tombstone if `value` is undefined. */
 function recordOf(
   key: string,
   { main, created, value }: { main: number; created?: number; value?: string },

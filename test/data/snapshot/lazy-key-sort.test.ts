@@ -1,16 +1,17 @@
-// The order of keys in one buffer is that of the keys by themselves, wherever one begins to ask.
+// Tests `LazySortedKeys`, which sorts keys stored in one buffer. Any slice of the result must match
+// a plain sort, whichever slice is requested first.
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { LazySortedKeys } from '../../../src/data/snapshot/lazy-key-sort.js'
 import '../../support/seed.js'
 
-/** Few letters, so that many keys are equal or begin alike. */
+/** A small alphabet, so that many keys are equal or share a prefix. */
 const key = fc.string({ unit: fc.constantFrom('a', 'b', '\u0000', '\u00ff'), maxLength: 8 })
-const asked = fc.array(fc.tuple(fc.nat(300), fc.nat(30)), { maxLength: 5 })
+const sliceRequests = fc.array(fc.tuple(fc.nat(300), fc.nat(30)), { maxLength: 5 })
 
-test('numbers come in the order of their keys, equal ones in their own', () => {
+test('sorts indexes by key, and keeps equal keys in their original order', () => {
   fc.assert(
-    fc.property(fc.array(key, { maxLength: 300 }), asked, (keys, places) => {
+    fc.property(fc.array(key, { maxLength: 300 }), sliceRequests, (keys, slices) => {
       const bytes = Buffer.from(keys.join(''), 'latin1')
       const ends = new Uint32Array(keys.length)
       let end = 0
@@ -24,7 +25,7 @@ test('numbers come in the order of their keys, equal ones in their own', () => {
         const [one = '', other = ''] = [keys[a], keys[b]]
         return one < other ? -1 : one > other ? 1 : a - b
       })
-      for (const [from, count] of places) {
+      for (const [from, count] of slices) {
         const to = Math.min(from + count, keys.length)
         expect([...sorted.slice(from, to)]).toEqual(byKey.slice(from, Math.max(from, to)))
       }

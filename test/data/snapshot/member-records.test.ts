@@ -1,5 +1,5 @@
-// The directory of a member that was killed says what the member would say after its next start:
-// all that it answered before, also where the requests are in its log alone.
+// Tests reading the data directory of a killed member. It must show what the member would serve
+// after its next start: every acknowledged request, including those that are only in its WAL.
 import path from 'node:path'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
@@ -14,30 +14,30 @@ import { Permission_Type } from '../../../src/protocol/etcd/gen/auth.js'
 import type { DeepPartial, TxnRequest } from '../../../src/protocol/etcd/gen/rpc.js'
 import { TokenClient } from '../../server/token-client.js'
 import { bytes } from '../../support/bytes.js'
-import { copyInUse, type Embedded, startEmbedded } from '../../support/embedded.js'
-import { open } from '../keyspace/stores.js'
+import { copyLiveDataDir, type EmbeddedServer, startEmbedded } from '../../support/embedded.js'
+import { open } from '../keyspace/sample-history.js'
 
-/** The last one is never granted. */
+/** The last lease is never granted. */
 const leases = ['1', '2', '9']
 const everything = { key: openEnd, range_end: openEnd }
 
-/** All that a source says, as text. */
-async function told(source: Source): Promise<string[]> {
+/** Returns the whole contents and history of a source as lines of text. */
+async function describeSource(source: Source): Promise<string[]> {
   const all = [`revision ${await source.revision()}`]
-  for await (const pairs of source.pairs(everything, { detail: 'values' })) {
-    for (const pair of pairs) {
+  for await (const kvs of source.pairs(everything, { detail: 'values' })) {
+    for (const pair of kvs) {
       const { createRevision, modRevision, version, lease } = pair
       const numbers = [createRevision, modRevision, version, lease].join(' ')
       all.push(`${pair.key}=${pair.value} ${numbers}`)
     }
   }
-  const happened: string[] = []
+  const changeLines: string[] = []
   for await (const changes of source.changes(everything)) {
-    happened.push(...changes.map((one) => `${one.revision} ${one.isDeletion} ${one.pair.key}`))
+    changeLines.push(...changes.map((one) => `${one.revision} ${one.isDeletion} ${one.pair.key}`))
   }
   const ttls = await Promise.all(leases.map((id) => source.ttlOf(BigInt(id))))
-  // A cluster does not tell in which order the oldest changes of one revision were made.
-  return [...all, `leases ${ttls}`, ...happened.sort()]
+  // A cluster does not report the order of the oldest changes within one revision.
+  return [...all, `leases ${ttls}`, ...changeLines.sort()]
 }
 
 const name = fc.constantFrom('a', 'b', 'c', 'ca', 'd')
@@ -87,55 +87,58 @@ const nested = fc
   .tuple(flat, flat)
   .map(([outer, request_txn]) => ({ ...outer, success: [...outer.success, { request_txn }] }))
 
-/** Many are refused, on the way in or when they are applied. */
+/** Sends one random request. Many are rejected, either on arrival or when they are applied. */
 type Request = (connection: Connection) => Promise<unknown>
 
-function requests<T>(of: fc.Arbitrary<T>, send: (to: Connection, one: T) => Promise<unknown>) {
-  return of.map(
+function requests<T>(
+  arbitrary: fc.Arbitrary<T>,
+  send: (client: Connection, one: T) => Promise<unknown>,
+) {
+  return arbitrary.map(
     (one): Request =>
-      (to) =>
-        send(to, one),
+      (client) =>
+        send(client, one),
   )
 }
 
 const txn = fc.oneof(flat, nested).map((one) => one as DeepPartial<TxnRequest>)
-/** None ends while the test runs. */
+/** The TTLs are long enough that no lease expires during the test. */
 const grant = fc.record({ ID: fc.constantFrom('1', '2'), TTL: fc.constantFrom('600', '900') })
 const revision = fc.nat(40).map(String)
 const request: fc.Arbitrary<Request> = fc.oneof(
   { weight: 2, arbitrary: requests(put, ({ kv }, one) => kv.put(one)) },
   { weight: 8, arbitrary: requests(txn, ({ kv }, one) => kv.txn(one)) },
   requests(deletion, ({ kv }, one) => kv.deleteRange(one)),
-  requests(grant, (to, one) => to.lease.leaseGrant(one)),
-  requests(lease, (to, ID) => to.lease.leaseRevoke({ ID })),
+  requests(grant, (client, one) => client.lease.leaseGrant(one)),
+  requests(lease, (client, ID) => client.lease.leaseRevoke({ ID })),
   requests(revision, ({ kv }, one) => kv.compact({ revision: one })),
 )
 
-/** The directory as a crash at this moment would leave it. */
-async function copyOf(server: Embedded): Promise<Source> {
+/** Opens a copy of the directory as a crash at this moment would leave it. */
+async function openCopy(server: EmbeddedServer): Promise<Source> {
   const copy = path.join(server.dataDir, '../copy')
-  await copyInUse(server.dataDir, copy)
+  await copyLiveDataDir(server.dataDir, copy)
   return openSnapshotSource({ files }, { path: copy })
 }
 
-test('a copy made while the member runs says the same as the member', async () => {
+test('a copy made while the member runs has the same contents as the member', async () => {
   await fc.assert(
     fc.asyncProperty(
       fc.array(request, { minLength: 60, maxLength: 60 }),
       fc.array(request, { minLength: 60, maxLength: 60 }),
       async (before, after) => {
         await using server = await startEmbedded()
-        const ask = async (all: readonly Request[]): Promise<Connection> => {
+        const sendAll = async (all: readonly Request[]): Promise<Connection> => {
           const connection = await open(server.endpoint)
           for (const one of all) await one(connection).catch(() => {})
           return connection
         }
-        await (await ask(before)).close()
-        await server.restart() // what came before is in the database now
-        const connection = await ask(after)
+        await (await sendAll(before)).close()
+        await server.restart() // All earlier requests are now in the database.
+        const connection = await sendAll(after)
         const live = createClusterSource({ connection, clock, call: {} }, { name: 'live' })
-        const file = await copyOf(server)
-        expect(await told(file)).toEqual(await told(live))
+        const file = await openCopy(server)
+        expect(await describeSource(file)).toEqual(await describeSource(live))
         await file.close()
         await connection.close()
       },
@@ -144,7 +147,7 @@ test('a copy made while the member runs says the same as the member', async () =
   )
 })
 
-test('a directory in use, and one that is none, are refused', async () => {
+test('rejects a directory that is in use, and one that is not a data directory', async () => {
   await using server = await startEmbedded()
   const reading = openSnapshotSource({ files }, { path: server.dataDir })
   await expect(reading).rejects.toThrow(/is in use by process \d+: stop it, or read from its end/)
@@ -152,20 +155,20 @@ test('a directory in use, and one that is none, are refused', async () => {
   await expect(none).rejects.toThrow('src is not a data directory of etcd: it has no ' + '"member"')
 })
 
-test('a member that was never restarted has its last write, too', async () => {
+test('the directory of a member that was never restarted includes its last write', async () => {
   await using server = await startEmbedded()
   const connection = await open(server.endpoint)
   await connection.kv.put({ key: Buffer.from('last'), value: Buffer.from('x') })
   await connection.lease.leaseGrant({ ID: '1', TTL: '1' })
-  const source = await copyOf(server)
-  expect(await told(source)).toContain('last=x 2 2 1 0')
-  // No lease is shorter.
+  const source = await openCopy(server)
+  expect(await describeSource(source)).toContain('last=x 2 2 1 0')
+  // This is the minimum TTL.
   expect(await source.ttlOf(1n)).toBe(2)
   await source.close()
   await connection.close()
 })
 
-test('a write that the log has, and that its user might no longer do, is not there', async () => {
+test('a logged write whose user no longer had permission is not applied', async () => {
   await using server = await startEmbedded({ config: { bcryptCost: 4 } })
   await using client = new TokenClient(server.port)
   const perm = { permType: Permission_Type.READWRITE, key: bytes('a'), range_end: bytes('c') }
@@ -175,17 +178,21 @@ test('a write that the log has, and that its user might no longer do, is not the
     await client.call('UserGrantRole', { user: name, role: name })
   }
   await client.call('RoleGrantPermission', { name: 'ann', perm })
-  await server.restart() // what follows is in the log alone
+  await server.restart() // All later requests are only in the WAL.
   await client.call('AuthEnable', {})
   const root = await client.logIn('root', 'root')
   const ann = await client.logIn('ann', 'ann')
   await client.call('Put', { key: bytes('a'), value: bytes('allowed') }, ann)
   await client.call('RoleRevokePermission', { role: 'ann', ...perm }, root)
-  const again = await client.logIn('ann', 'ann')
-  const refused = await client.outcome('Put', { key: bytes('b'), value: bytes('refused') }, again)
-  expect(refused).toMatch('permission denied')
-  const source = await copyOf(server)
-  const [revision, ...keys] = await told(source)
+  const newToken = await client.logIn('ann', 'ann')
+  const outcome = await client.outcome(
+    'Put',
+    { key: bytes('b'), value: bytes('refused') },
+    newToken,
+  )
+  expect(outcome).toMatch('permission denied')
+  const source = await openCopy(server)
+  const [revision, ...keys] = await describeSource(source)
   expect([revision, keys[0]]).toEqual(['revision 2', 'a=allowed 2 2 1 0'])
   await source.close()
 })

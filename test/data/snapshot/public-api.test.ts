@@ -12,9 +12,9 @@ import { connected } from '../../connection/connecting.js'
 import { temporaryDir } from '../../storage/bbolt/databases.js'
 import { startEmbedded } from '../../support/embedded.js'
 
-test('a program saves, looks into, checks and restores a snapshot', async () => {
-  await using place = await temporaryDir()
-  const [file, dataDir] = [place.file('s.db'), place.file('data')]
+test('a program can save, inspect, verify and restore a snapshot', async () => {
+  await using tempDir = await temporaryDir()
+  const [file, dataDir] = [tempDir.file('s.db'), tempDir.file('data')]
   const key = Buffer.from('k')
   {
     await using server = await startEmbedded()

@@ -1,34 +1,34 @@
-// range.test.ts: what a snapshot file answers is what the history in it says, at every revision and
-// for every interval, and damage is told.
+// Tests range requests on a snapshot file: the response matches the history in the file for every
+// revision and range, and corruption is reported.
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { snapshotRange, snapshotRangeChunks } from '../../../src/data/snapshot/range.js'
 import { KeyValue } from '../../../src/protocol/etcd/gen/kv.js'
 import type { Item } from '../../../src/storage/bbolt/writer.js'
 import { encodeRevision, metaKey } from '../../../src/storage/schema.js'
-import { inMemory } from '../../storage/bbolt/databases.js'
-import { database, record, snapshotOf } from './files.js'
+import { inMemoryFiles } from '../../storage/bbolt/databases.js'
+import { database, record, snapshotOf } from './snapshot-files.js'
 
 interface Change {
   readonly key: string
   readonly isDeletion: boolean
 }
 
-type Pairs = Map<string, KeyValue>
+type KeyValueMap = Map<string, KeyValue>
 
-/** The records of a history, and what lives after each revision: the index is the revision. */
-function historyOf(changes: readonly Change[]): { records: Item[]; states: Pairs[] } {
+/** Returns the records of a history, and the live keys after each revision, indexed by revision. */
+function historyOf(changes: readonly Change[]): { records: Item[]; states: KeyValueMap[] } {
   const records: Item[] = []
-  let pairs: Pairs = new Map()
-  const states: Pairs[] = [pairs, pairs]
+  let live: KeyValueMap = new Map()
+  const states: KeyValueMap[] = [live, live]
   for (const { key, isDeletion } of changes) {
-    const before = pairs.get(key)
+    const before = live.get(key)
     if (isDeletion && before === undefined) continue
     const main = states.length
-    pairs = new Map(pairs)
+    live = new Map(live)
     if (isDeletion) {
       records.push(record(main, key))
-      pairs.delete(key)
+      live.delete(key)
     } else {
       const kv = KeyValue.fromPartial({
         key: Buffer.from(key),
@@ -38,9 +38,9 @@ function historyOf(changes: readonly Change[]): { records: Item[]; states: Pairs
         version: `${Number(before?.version ?? '0') + 1}`,
       })
       records.push({ key: encodeRevision(main, 0), value: KeyValue.encode(kv).finish() })
-      pairs.set(key, kv)
+      live.set(key, kv)
     }
-    states.push(pairs)
+    states.push(live)
   }
   return { records, states }
 }
@@ -48,14 +48,14 @@ function historyOf(changes: readonly Change[]): { records: Item[]; states: Pairs
 const keys = fc.constantFrom('a', 'aa', 'ab', 'b', '\u0001', 'é')
 const change = fc.record({ key: keys, isDeletion: fc.boolean() })
 
-test('each revision has the pairs that its history left', async () => {
+test('returns the key-values that exist at each revision', async () => {
   const cases = fc.asyncProperty(
     fc.array(change, { maxLength: 30 }),
     keys,
     fc.option(fc.oneof(keys, fc.constant('\0')), { nil: '' }),
     async (changes, from, to) => {
       const { records, states } = historyOf(changes)
-      const files = inMemory(await snapshotOf(database(records)))
+      const files = inMemoryFiles(await snapshotOf(database(records)))
       const last = states.length - 1
       const [key, range_end] = [Buffer.from(from), Buffer.from(to)]
       const isInside = ({ key: one }: KeyValue): boolean => {
@@ -80,39 +80,39 @@ test('each revision has the pairs that its history left', async () => {
   await fc.assert(cases, { numRuns: 40 })
 })
 
-test('what was compacted is refused, what the compaction kept is there', async () => {
+test('rejects a compacted revision and returns what the compaction kept', async () => {
   const records = [record(3, 'a', '1'), record(7, 'b', '1')]
   const compacted = { key: metaKey.scheduledCompactRevision, value: encodeRevision(5, 0) }
-  const files = inMemory(await snapshotOf(database(records, [compacted])))
+  const files = inMemoryFiles(await snapshotOf(database(records, [compacted])))
   const at = (revision: number) =>
     snapshotRange('s', { key: Buffer.from('a'), revision: `${revision}` }, { files })
   await expect(at(4)).rejects.toThrow('required revision has been compacted')
   expect((await at(5)).kvs.map(({ value }) => String(value))).toEqual(['1'])
 })
 
-test('a large answer comes in small pieces', async () => {
+test('a large response is produced in small chunks', async () => {
   const value = 'v'.repeat(1_000_000)
   const records = Array.from({ length: 20 }, (_, at) => record(at + 2, `k${at % 15}`, value))
-  const files = inMemory(await snapshotOf(database(records)))
+  const files = inMemoryFiles(await snapshotOf(database(records)))
   const sizes: number[] = []
   const request = { key: Buffer.from('k'), range_end: Buffer.from('l') }
-  for await (const piece of snapshotRangeChunks('s', request, { files })) sizes.push(piece.length)
+  for await (const chunk of snapshotRangeChunks('s', request, { files })) sizes.push(chunk.length)
   expect(sizes.reduce((sum, size) => sum + size)).toBeGreaterThan(15_000_000)
   expect(Math.max(...sizes)).toBeLessThan(2_500_000)
 })
 
-test('the marker of a raised revision is no key, and counts as a revision', async () => {
+test('a revision bump marker counts as a revision but not as a key', async () => {
   const marker = { key: encodeRevision(1000, 0), value: Buffer.alloc(0) }
-  const files = inMemory(await snapshotOf(database([record(2, 'a', '1'), marker])))
+  const files = inMemoryFiles(await snapshotOf(database([record(2, 'a', '1'), marker])))
   const everything = { key: Buffer.from([0]), range_end: Buffer.from([0]) }
   const { kvs, header } = await snapshotRange('s', everything, { files })
   expect(kvs.map(({ key }) => String(key))).toEqual(['a'])
   expect(header?.revision).toBe('1000')
 })
 
-test('a record that does not decode is named with its place', async () => {
+test('a record that cannot be decoded is reported with its offset', async () => {
   const broken = { key: encodeRevision(3, 0), value: Buffer.from('0a01', 'hex') }
-  const files = inMemory(await snapshotOf(database([record(2, 'a', '1'), broken])))
+  const files = inMemoryFiles(await snapshotOf(database([record(2, 'a', '1'), broken])))
   await expect(snapshotRange('s', { key: Buffer.from('a') }, { files })).rejects.toThrow(
     /^cannot read s at \d+: the record does not decode$/,
   )

@@ -1,4 +1,4 @@
-// save.test.ts: a stream becomes a whole snapshot file or no file at all.
+// Tests saving a snapshot stream: the result is either a complete snapshot file or no file at all.
 import { mkdir, readdir, readFile, stat, writeFile } from 'node:fs/promises'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
@@ -10,25 +10,30 @@ import {
 } from '../../../src/data/snapshot/save.js'
 import { type FileHandle, type Files, systemFiles } from '../../../src/platform/files.js'
 import { temporaryDir } from '../../storage/bbolt/databases.js'
-import { blobsOf, recordedFile, withDigest } from './files.js'
+import { blobsOf, recordedFile, withDigest } from './snapshot-files.js'
 
 const files = systemFiles
-/** Different wherever a write begins. */
+/** The content repeats with an odd period, so that a write at the wrong offset changes it. */
 const snapshot = withDigest(Buffer.alloc(3_000_832, 'abcdefghijk'))
 
-test('the stream becomes a file of mode 0600 that replaces the one before', async () => {
-  await using place = await temporaryDir()
-  const file = place.file('s.db')
+test('saves the stream to a file with mode 0600 that replaces the previous one', async () => {
+  await using tempDir = await temporaryDir()
+  const file = tempDir.file('s.db')
   await writeFile(file, 'older')
-  const saved = await saveSnapshot(lent(blobsOf(snapshot)), file, { files })
+  const saved = await saveSnapshot(withReusedBuffers(blobsOf(snapshot)), file, { files })
   expect(saved).toEqual({ sizeBytes: snapshot.length, version: '3.7.0' })
   expect((await readFile(file)).equals(snapshot)).toBe(true)
   expect((await stat(file)).mode & 0o777).toBe(0o600)
-  expect(await readdir(place.dir)).toEqual(['s.db'])
+  expect(await readdir(tempDir.dir)).toEqual(['s.db'])
 })
 
-/** As a connection gives them that was told so. */
-async function* lent(blobs: AsyncIterable<SnapshotBlob>): AsyncGenerator<SnapshotBlob> {
+/**
+ * Yields each blob in a buffer that is overwritten afterwards, as a connection that reuses its
+ * buffers does.
+ */
+async function* withReusedBuffers(
+  blobs: AsyncIterable<SnapshotBlob>,
+): AsyncGenerator<SnapshotBlob> {
   for await (const { blob, ...rest } of blobs) {
     const copy = Buffer.from(blob)
     yield { ...rest, blob: copy }
@@ -36,20 +41,20 @@ async function* lent(blobs: AsyncIterable<SnapshotBlob>): AsyncGenerator<Snapsho
   }
 }
 
-test('a .part of a broken run before is written over', async () => {
-  await using place = await temporaryDir()
-  await writeFile(place.file('s.db.part'), Buffer.alloc(9_000_000, 'y'))
-  await saveSnapshot(blobsOf(snapshot), place.file('s.db'), { files })
-  expect((await readFile(place.file('s.db'))).equals(snapshot)).toBe(true)
-  expect(await readdir(place.dir)).toEqual(['s.db'])
+test('overwrites a .part file left by an interrupted run', async () => {
+  await using tempDir = await temporaryDir()
+  await writeFile(tempDir.file('s.db.part'), Buffer.alloc(9_000_000, 'y'))
+  await saveSnapshot(blobsOf(snapshot), tempDir.file('s.db'), { files })
+  expect((await readFile(tempDir.file('s.db'))).equals(snapshot)).toBe(true)
+  expect(await readdir(tempDir.dir)).toEqual(['s.db'])
 })
 
-test('progress tells what came and what is to come', async () => {
-  await using place = await temporaryDir()
-  const seen: SaveProgress[] = []
-  const progress = (done: SaveProgress): void => void seen.push(done)
-  await saveSnapshot(blobsOf(snapshot, 1_000_000), place.file('s.db'), { files, progress })
-  expect(seen).toEqual([
+test('reports the received and remaining bytes as progress', async () => {
+  await using tempDir = await temporaryDir()
+  const reports: SaveProgress[] = []
+  const progress = (done: SaveProgress): void => void reports.push(done)
+  await saveSnapshot(blobsOf(snapshot, 1_000_000), tempDir.file('s.db'), { files, progress })
+  expect(reports).toEqual([
     { receivedBytes: 1_000_000, remainingBytes: 2_000_832 },
     { receivedBytes: 2_000_000, remainingBytes: 1_000_832 },
     { receivedBytes: 3_000_000, remainingBytes: 832 },
@@ -58,21 +63,21 @@ test('progress tells what came and what is to come', async () => {
   ])
 })
 
-test('a target that is not a file gets every byte in order', async () => {
+test('a target that is not a file receives every byte in order', async () => {
   const parts: Uint8Array[] = []
   const write = async (data: Uint8Array): Promise<void> => void parts.push(data)
   await saveSnapshot(blobsOf(snapshot), { write }, { files })
   expect(Buffer.concat(parts).equals(snapshot)).toBe(true)
 })
 
-test('blobs of any size make the same file', async () => {
-  await using place = await temporaryDir()
+test('the result does not depend on the blob size', async () => {
+  await using tempDir = await temporaryDir()
   const real = await readFile(recordedFile)
   for (const size of [1, 31, 32, 33, 511, 100_000]) {
-    await saveSnapshot(blobsOf(real.subarray(0, 2048 + 32).fill(1), size), place.file('s'), {
+    await saveSnapshot(blobsOf(real.subarray(0, 2048 + 32).fill(1), size), tempDir.file('s'), {
       files,
     }).catch((error) => expect(error.message).toContain('expected sha256'))
-    await saveSnapshot(blobsOf(real.subarray(4096), size * 50), place.file('s'), { files }).catch(
+    await saveSnapshot(blobsOf(real.subarray(4096), size * 50), tempDir.file('s'), { files }).catch(
       (error) => expect(error.message).toContain('expected sha256'),
     )
   }
@@ -93,7 +98,7 @@ test('blobs of any size make the same file', async () => {
   )
 })
 
-async function* failing(after: number, error: Error): AsyncGenerator<SnapshotBlob> {
+async function* failingStream(after: number, error: Error): AsyncGenerator<SnapshotBlob> {
   let count = 0
   for await (const blob of blobsOf(snapshot)) {
     if (count++ === after) throw error
@@ -101,64 +106,64 @@ async function* failing(after: number, error: Error): AsyncGenerator<SnapshotBlo
   }
 }
 
-const wrong = Buffer.from(snapshot)
-wrong.writeUInt8(0, 77)
+const corrupted = Buffer.from(snapshot)
+corrupted.writeUInt8(0, 77)
 
-const refused: [what: string, blobs: () => AsyncIterable<SnapshotBlob>, message: string][] = [
+const failureCases: [what: string, blobs: () => AsyncIterable<SnapshotBlob>, message: string][] = [
   [
     'a stream that ends too early',
     () => blobsOf(snapshot.subarray(0, 1_000_000)),
     'sha256 checksum not found [bytes: 1000000]',
   ],
   ['an empty stream', async function* () {}, 'sha256 checksum not found [bytes: 0]'],
-  ['a wrong byte', () => blobsOf(wrong), 'expected sha256 ['],
-  ['a stream that breaks', () => failing(40, new Error('rpc error')), 'rpc error'],
+  ['a wrong byte', () => blobsOf(corrupted), 'expected sha256 ['],
+  ['a stream that breaks', () => failingStream(40, new Error('rpc error')), 'rpc error'],
 ]
 
-for (const [what, blobs, message] of refused) {
-  test(`${what} leaves the older file and nothing else`, async () => {
-    await using place = await temporaryDir()
-    await writeFile(place.file('s.db'), 'older')
-    await expect(saveSnapshot(blobs(), place.file('s.db'), { files })).rejects.toThrow(message)
-    expect(await readdir(place.dir)).toEqual(['s.db'])
-    expect(await readFile(place.file('s.db'), 'utf8')).toBe('older')
+for (const [what, blobs, message] of failureCases) {
+  test(`${what} keeps the previous file and leaves nothing else behind`, async () => {
+    await using tempDir = await temporaryDir()
+    await writeFile(tempDir.file('s.db'), 'older')
+    await expect(saveSnapshot(blobs(), tempDir.file('s.db'), { files })).rejects.toThrow(message)
+    expect(await readdir(tempDir.dir)).toEqual(['s.db'])
+    expect(await readFile(tempDir.file('s.db'), 'utf8')).toBe('older')
   })
 }
 
-test('a digest that does not fit is shown as etcd shows it', async () => {
+test('reports a digest mismatch in the same format as etcd', async () => {
   const target = { write: async (): Promise<void> => {} }
   const list = '\\[\\d+( \\d+){31}\\]'
-  await expect(saveSnapshot(blobsOf(wrong), target, { files })).rejects.toThrow(
+  await expect(saveSnapshot(blobsOf(corrupted), target, { files })).rejects.toThrow(
     new RegExp(`^expected sha256 ${list}, got ${list}$`),
   )
 })
 
-test('a target in a directory that is not there is an error of opening', async () => {
-  await using place = await temporaryDir()
-  const file = place.file('no/s.db')
+test('a target in a missing directory fails with an open error', async () => {
+  await using tempDir = await temporaryDir()
+  const file = tempDir.file('no/s.db')
   await expect(saveSnapshot(blobsOf(snapshot), file, { files })).rejects.toThrow(
     `could not open ${file}.part (open ${file}.part: no such file or directory)`,
   )
 })
 
-test('a directory in the place of .part is left alone', async () => {
-  await using place = await temporaryDir()
-  await mkdir(place.file('s.db.part'))
-  await writeFile(place.file('s.db.part/precious'), '')
-  await expect(saveSnapshot(blobsOf(snapshot), place.file('s.db'), { files })).rejects.toThrow(
+test('a directory at the path of the .part file is left unchanged', async () => {
+  await using tempDir = await temporaryDir()
+  await mkdir(tempDir.file('s.db.part'))
+  await writeFile(tempDir.file('s.db.part/precious'), '')
+  await expect(saveSnapshot(blobsOf(snapshot), tempDir.file('s.db'), { files })).rejects.toThrow(
     'is a directory',
   )
-  expect(await readdir(place.file('s.db.part'))).toEqual(['precious'])
+  expect(await readdir(tempDir.file('s.db.part'))).toEqual(['precious'])
 })
 
-test('a directory in the place of the target is an error of renaming', async () => {
-  await using place = await temporaryDir()
-  const file = place.file('s.db')
+test('a directory at the target path fails with a rename error', async () => {
+  await using tempDir = await temporaryDir()
+  const file = tempDir.file('s.db')
   await mkdir(file)
   await expect(saveSnapshot(blobsOf(snapshot), file, { files })).rejects.toThrow(
     `could not rename ${file}.part to ${file} (rename`,
   )
-  expect(await readdir(place.dir)).toEqual(['s.db'])
+  expect(await readdir(tempDir.dir)).toEqual(['s.db'])
 })
 
 for (const [call, message] of [
@@ -166,17 +171,17 @@ for (const [call, message] of [
   ['sync', 'could not fsync snapshot: sync FILE.part: no space left on device'],
 ] as const) {
   test(`a disk that is full at ${call} leaves nothing`, async () => {
-    await using place = await temporaryDir()
-    const file = place.file('s.db')
-    const full = failsAt(call)
+    await using tempDir = await temporaryDir()
+    const file = tempDir.file('s.db')
+    const full = filesFullAt(call)
     await expect(saveSnapshot(blobsOf(snapshot), file, { files: full })).rejects.toThrow(
       message.replace('FILE', file),
     )
-    expect(await readdir(place.dir)).toEqual([])
+    expect(await readdir(tempDir.dir)).toEqual([])
   })
 }
 
-function failsAt(call: 'write' | 'sync'): Files {
+function filesFullAt(call: 'write' | 'sync'): Files {
   const noSpace = async (): Promise<never> => {
     throw Object.assign(new Error('ENOSPC: no space'), { code: 'ENOSPC' })
   }

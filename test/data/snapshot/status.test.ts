@@ -1,5 +1,5 @@
-// status.test.ts: figures, offline hash and verification, against what a real server said of the
-// same data, and against files that are wrong.
+// Tests snapshot status, offline HashKV and verification, against what a real server reported for
+// the same data and against corrupt files.
 import { readFile } from 'node:fs/promises'
 import { expect, test } from 'vitest'
 import { snapshotHashKv } from '../../../src/data/snapshot/hashkv.js'
@@ -9,13 +9,19 @@ import { systemFiles } from '../../../src/platform/files.js'
 import type { Bucket, Item } from '../../../src/storage/bbolt/writer.js'
 import { crc32c } from '../../../src/storage/crc32c.js'
 import { bucketNames, encodeRevision, metaKey } from '../../../src/storage/schema.js'
-import { inMemory } from '../../storage/bbolt/databases.js'
-import { database, record, recorded, recordedFile, snapshotOf } from './files.js'
+import { inMemoryFiles } from '../../storage/bbolt/databases.js'
+import {
+  database,
+  readRecordedResults,
+  record,
+  recordedFile,
+  snapshotOf,
+} from './snapshot-files.js'
 
 const files = systemFiles
 
-test('status of a file that etcd made is what etcdctl says, with live keys counted', async () => {
-  const { status, kvs } = await recorded()
+test('the status of a file from etcd matches that of etcdctl, except that only live keys are counted', async () => {
+  const { status, kvs } = await readRecordedResults()
   expect(await snapshotStatus(recordedFile, { files })).toEqual({
     hash: status.hash,
     revision: status.revision,
@@ -25,7 +31,7 @@ test('status of a file that etcd made is what etcdctl says, with live keys count
   })
 })
 
-test('a key counts while its last record is a put, a bumped revision counts as one', async () => {
+test('counts a key if its last record is a put, and counts a revision bump marker as a key', async () => {
   const records = [record(2, 'a', '1'), record(3, 'b', '1'), record(4, 'a'), record(5, 'c', '')]
   const bytes = await snapshotOf(
     database(
@@ -33,14 +39,14 @@ test('a key counts while its last record is a put, a bumped revision counts as o
       [{ key: metaKey.storageVersion, value: Buffer.from('3.6.0') }],
     ),
   )
-  const status = await snapshotStatus('s', { files: inMemory(bytes) })
+  const status = await snapshotStatus('s', { files: inMemoryFiles(bytes) })
   expect(status).toMatchObject({ revision: 9, totalKey: 3, version: '3.6.0', totalSize: 12288 })
 })
 
-test('an empty database has revision 0 and no key', async () => {
+test('an empty database has revision 0 and no keys', async () => {
   const bytes = await snapshotOf(database([]))
   const names = crc32c(Buffer.from(bucketNames.join('')))
-  expect(await snapshotStatus('s', { files: inMemory(bytes) })).toEqual({
+  expect(await snapshotStatus('s', { files: inMemoryFiles(bytes) })).toEqual({
     hash: names,
     revision: 0,
     totalKey: 0,
@@ -49,15 +55,15 @@ test('an empty database has revision 0 and no key', async () => {
   })
 })
 
-test('keys of every length are told apart', async () => {
+test('distinguishes keys of every length', async () => {
   const lengths = [1, 126, 127, 128, 129, 300, 20_000]
   const records = lengths.map((length, at) => record(2 + at, 'k'.repeat(length), 'v'))
   const deletions = lengths.slice(3).map((length, at) => record(20 + at, 'k'.repeat(length)))
   const bytes = await snapshotOf(database([...records, ...deletions]))
-  expect((await snapshotStatus('s', { files: inMemory(bytes) })).totalKey).toBe(3)
+  expect((await snapshotStatus('s', { files: inMemoryFiles(bytes) })).totalKey).toBe(3)
 })
 
-test('a file of many reads, large and small, is hashed as a whole', async () => {
+test('hashes a file that needs many reads of large and small records', async () => {
   const records = Array.from({ length: 20_000 }, (_, at) => {
     const isLarge = at > 12_000 && at % 500 === 0
     const size = isLarge ? 70_000 : (at * 37) % 400
@@ -69,34 +75,34 @@ test('a file of many reads, large and small, is hashed as a whole', async () => 
     hash = crc32c(Buffer.from(name), hash)
     for (const { key, value } of items) hash = crc32c(value, crc32c(key, hash))
   }
-  const options = { files: inMemory(await snapshotOf(buckets)) }
+  const options = { files: inMemoryFiles(await snapshotOf(buckets)) }
   const status = await snapshotStatus('s', options)
   expect(status).toMatchObject({ hash, totalKey: 20_000, revision: 20_001 })
   expect(status.totalSize).toBeGreaterThan(6_000_000)
 })
 
-test('a missing file and a directory are errors in words', async () => {
+test('a missing file and a directory give readable errors', async () => {
   await expect(snapshotStatus('/nosuch/s.db', { files })).rejects.toThrow(
     'stat /nosuch/s.db: no such file or directory',
   )
   await expect(snapshotStatus('/', { files })).rejects.toThrow('directory')
 })
 
-test('a damaged page fails the integrity check, with each finding on a line', async () => {
+test('a corrupt page fails the integrity check, with one line for each finding', async () => {
   const bytes = await snapshotOf(
     database(Array.from({ length: 200 }, (_, at) => record(2 + at, `${at}`, 'v'))),
   )
   bytes.writeUInt8(99, 2 * 4096)
   bytes.writeUInt8(99, 3 * 4096)
-  await expect(snapshotStatus('s', { files: inMemory(bytes) })).rejects.toThrow(
+  await expect(snapshotStatus('s', { files: inMemoryFiles(bytes) })).rejects.toThrow(
     'snapshot file integrity check failed. 2 errors found.\n' +
       'database s at 8192: page 99, expected page 2\n' +
       'database s at 12288: page 99, expected page 3',
   )
 })
 
-test('HashKV of a file that etcd made is what its server says, at each revision', async () => {
-  const { hashKv, hashKvAt90, revision } = await recorded()
+test('HashKV of a file from etcd matches that of its server at each revision', async () => {
+  const { hashKv, hashKvAt90, revision } = await readRecordedResults()
   expect(await snapshotHashKv(recordedFile, { files })).toEqual({
     ...hashKv,
     hashRevision: revision,
@@ -108,12 +114,12 @@ test('HashKV of a file that etcd made is what its server says, at each revision'
   })
 })
 
-test('HashKV of a compacted or a future revision is refused', async () => {
+test('HashKV of a compacted or future revision is rejected', async () => {
   await expect(snapshotHashKv(recordedFile, { files, revision: 79 })).rejects.toThrow('compacted')
   await expect(snapshotHashKv(recordedFile, { files, revision: 118 })).rejects.toThrow('future')
 })
 
-test('HashKV does not depend on how far an accepted compaction has come', async () => {
+test('HashKV does not depend on the progress of a scheduled compaction', async () => {
   const scheduled = { key: metaKey.scheduledCompactRevision, value: encodeRevision(5, 0) }
   const finished = { key: metaKey.finishedCompactRevision, value: encodeRevision(5, 0) }
   const [a, b, c, d, e] = [
@@ -122,27 +128,27 @@ test('HashKV does not depend on how far an accepted compaction has come', async 
   ]
   const before = await snapshotOf(database([a, b, c, d, e].filter(isItem), [scheduled]))
   const after = await snapshotOf(database([c, e].filter(isItem), [finished, scheduled]))
-  const options = { files: inMemory(before) }
+  const options = { files: inMemoryFiles(before) }
   const hash = await snapshotHashKv('s', options)
   expect(hash).toMatchObject({ hashRevision: 6, compactRevision: 5 })
-  expect(await snapshotHashKv('s', { files: inMemory(after) })).toEqual(hash)
+  expect(await snapshotHashKv('s', { files: inMemoryFiles(after) })).toEqual(hash)
 })
 
-test('HashKV of an emptied store does not depend on it either', async () => {
+test('HashKV of an emptied store does not depend on the progress of a compaction', async () => {
   const scheduled = { key: metaKey.scheduledCompactRevision, value: encodeRevision(3, 0) }
   const finished = { key: metaKey.finishedCompactRevision, value: encodeRevision(3, 0) }
   const [first, kept, end] = [record(2, 'a', '1'), record(3, 'a', '2'), record(4, 'a')]
   const before = await snapshotOf(database([first, kept, end], [scheduled]))
   const after = await snapshotOf(database([kept, end], [finished, scheduled]))
-  const hash = await snapshotHashKv('s', { files: inMemory(before) })
-  expect(await snapshotHashKv('s', { files: inMemory(after) })).toEqual(hash)
+  const hash = await snapshotHashKv('s', { files: inMemoryFiles(before) })
+  expect(await snapshotHashKv('s', { files: inMemoryFiles(after) })).toEqual(hash)
 })
 
 function isItem(item: Item | undefined): item is Item {
   return item !== undefined
 }
 
-test('nothing is found wrong with a file that etcd made', async () => {
+test('verification finds no problems in a file from etcd', async () => {
   expect(await verifySnapshot(recordedFile, { files })).toEqual({
     digest: 'valid',
     findings: [],
@@ -150,16 +156,16 @@ test('nothing is found wrong with a file that etcd made', async () => {
   })
 })
 
-test('a copy of a database is sound without a digest', async () => {
+test('a copy of a database without a digest has no findings', async () => {
   const bytes = await snapshotOf(database([]))
-  const report = await verifySnapshot('s', { files: inMemory(bytes.subarray(0, -32)) })
+  const report = await verifySnapshot('s', { files: inMemoryFiles(bytes.subarray(0, -32)) })
   expect(report).toMatchObject({ digest: 'missing', findingCount: 0 })
 })
 
-test('a change of any byte and a cut at any length is found', async () => {
+test('verification detects a change of any byte and truncation at any length', async () => {
   const bytes = await snapshotOf(database([record(2, 'a', '1')]), { pageSizeBytes: 1024 })
-  const isClean = async (of: Uint8Array): Promise<boolean> => {
-    const { digest, findingCount } = await verifySnapshot('s', { files: inMemory(of) })
+  const isClean = async (content: Uint8Array): Promise<boolean> => {
+    const { digest, findingCount } = await verifySnapshot('s', { files: inMemoryFiles(content) })
     return digest === 'valid' && findingCount === 0
   }
   expect(await isClean(bytes)).toBe(true)
@@ -174,9 +180,9 @@ test('a change of any byte and a cut at any length is found', async () => {
   }
 })
 
-const contents: [what: string, buckets: Bucket[], finding: string][] = [
+const invalidCases: [what: string, buckets: Bucket[], finding: string][] = [
   [
-    'a key that is no revision',
+    'a key that is not a revision',
     database([{ key: Buffer.from('abc'), value: Buffer.alloc(0) }]),
     'key 616263 is no revision',
   ],
@@ -203,18 +209,20 @@ const contents: [what: string, buckets: Bucket[], finding: string][] = [
   ['a missing bucket', database([]).slice(0, 9), 'no bucket "meta"'],
 ]
 
-for (const [what, buckets, finding] of contents) {
-  test(`${what} is found`, async () => {
-    const { findings } = await verifySnapshot('s', { files: inMemory(await snapshotOf(buckets)) })
+for (const [what, buckets, finding] of invalidCases) {
+  test(`verification reports ${what}`, async () => {
+    const { findings } = await verifySnapshot('s', {
+      files: inMemoryFiles(await snapshotOf(buckets)),
+    })
     expect(findings.map(({ what: found }) => found)).toEqual([finding])
   })
 }
 
-test('one damaged meta is found, though the file can be used', async () => {
+test('verification reports one corrupt meta page, although the file is still usable', async () => {
   const bytes = await readFile(recordedFile)
   bytes.writeUInt8(1, 4096 + 16)
-  const { digest, findings } = await verifySnapshot('s', { files: inMemory(bytes) })
+  const { digest, findings } = await verifySnapshot('s', { files: inMemoryFiles(bytes) })
   expect(digest).toBe('wrong')
   expect(findings.map(({ offset }) => offset)).toEqual([4112, 102400])
-  expect((await snapshotStatus('s', { files: inMemory(bytes) })).revision).toBe(117)
+  expect((await snapshotStatus('s', { files: inMemoryFiles(bytes) })).revision).toBe(117)
 })

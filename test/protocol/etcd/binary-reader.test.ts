@@ -1,4 +1,5 @@
-// The reader of the generated codecs, beside that of the library that writes their messages.
+// Tests `BinaryReader`, which the generated protobuf codecs use, against the reader and writer of
+// the protobuf library.
 import { BinaryWriter, BinaryReader as LibraryReader } from '@bufbuild/protobuf/wire'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
@@ -7,7 +8,7 @@ import { BinaryReader } from '../../../src/protocol/etcd/binary-reader.js'
 const unsigned = fc.bigInt({ min: 0n, max: 2n ** 64n - 1n })
 const signed = fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n })
 
-test('reads every kind of field that is written', () => {
+test('reads every field type that the library writes', () => {
   const fields = fc.record({
     small: fc.nat(),
     negative: fc.integer(),
@@ -19,8 +20,8 @@ test('reads every kind of field that is written', () => {
     name: fc.string({ unit: 'grapheme' }),
   })
   fc.assert(
-    fc.property(fields, (given) => {
-      const { small, negative, flag, id, lease, revision, value, name } = given
+    fc.property(fields, (input) => {
+      const { small, negative, flag, id, lease, revision, value, name } = input
       const writer = new BinaryWriter().uint32(small).int32(negative).bool(flag).uint64(id)
       writer.uint64(id).int64(lease).int64(lease).uint64(revision).bytes(value).string(name)
       const reader = new BinaryReader(writer.finish())
@@ -35,7 +36,7 @@ test('reads every kind of field that is written', () => {
   )
 })
 
-test('takes and refuses the same bytes as the library', () => {
+test('accepts and rejects the same bytes as the reader of the library', () => {
   const reads = [
     (reader: LibraryReader | BinaryReader) => reader.uint32(),
     (reader: LibraryReader | BinaryReader) => reader.bool(),
@@ -52,9 +53,9 @@ test('takes and refuses the same bytes as the library', () => {
   }
   const bytes = fc.uint8Array({ maxLength: 24 })
   fc.assert(
-    fc.property(bytes, fc.constantFrom(...reads), (given, read) => {
-      expect(outcome(new BinaryReader(given), read)).toEqual(
-        outcome(new LibraryReader(given), read),
+    fc.property(bytes, fc.constantFrom(...reads), (input, read) => {
+      expect(outcome(new BinaryReader(input), read)).toEqual(
+        outcome(new LibraryReader(input), read),
       )
     }),
     { numRuns: 2000 },

@@ -1,4 +1,4 @@
-// exact-json.test.ts: strings as Go's JSON encoder writes them.
+// Tests that `jsonString` encodes strings exactly as Go's JSON encoder does.
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { encodeJsonString } from '../../../src/protocol/etcd/exact-json.js'
@@ -20,7 +20,7 @@ test.each([
 const codePoint = fc.integer({ min: 0, max: 0x10ffff }).filter((c) => c < 0xd800 || c > 0xdfff)
 const text = fc.array(codePoint).map((codes) => String.fromCodePoint(...codes))
 
-test('what is written parses back to the text', () => {
+test('an encoded string parses back to the original text', () => {
   fc.assert(
     fc.property(fc.string(), text, (one, two) => {
       expect(JSON.parse(encodeJsonString(one))).toBe(one)

@@ -1,4 +1,5 @@
-// Every URL that we send or store must be one that Go parses: compared with Go's own verdicts.
+// Tests member URL parsing against results recorded from Go. Every URL that tsctl sends or stores
+// must be one that Go can parse.
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { MemberUrlError, parseMemberUrl } from '../../../src/protocol/etcd/member-url.js'
@@ -11,7 +12,7 @@ const verdicts = readFileSync(file, 'utf8')
   .split('\n')
   .map((line) => JSON.parse(line) as Verdict)
 
-/** How etcd's own messages begin, by their names in the table. */
+/** The prefixes of etcd's error messages, keyed by the problem name in the fixture. */
 const etcdTexts: Readonly<Record<string, string>> = {
   scheme: 'URL scheme must be http, https, unix, or unixs: ',
   'host:port': 'URL address does not have the form "host:port": ',
@@ -27,11 +28,11 @@ function outcome(text: string): string {
   }
 }
 
-/** Go says more about a malformed address than that it is malformed. */
+/** Removes the explanation that Go appends to the error for a malformed IP address. */
 const withoutDetail = (message: string): string =>
   message.replace(/(invalid host: ParseAddr\(.*"\)): .*/s, '$1')
 
-test('URLs are taken, written and refused as Go and etcd do it', () => {
+test('accepts, formats and rejects URLs as Go and etcd do', () => {
   const expected = verdicts.map(([text, written, problem]) => {
     if (problem === undefined) return written
     const start = etcdTexts[problem]

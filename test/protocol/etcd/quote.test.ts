@@ -1,9 +1,9 @@
-// quote.test.ts: bytes as Go's %q writes them.
+// Tests that bytes are quoted exactly as Go's %q verb quotes them.
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { isPrintable, quoteGoString, quoteGoStringList } from '../../../src/protocol/etcd/quote.js'
 
-/** Bytes in hexadecimal, or text. */
+/** Each input is either text or raw bytes. */
 const cases: readonly (readonly [input: string | Buffer, expected: string])[] = [
   ['', '""'],
   ['plain text', '"plain text"'],
@@ -19,13 +19,15 @@ const cases: readonly (readonly [input: string | Buffer, expected: string])[] = 
   ['\ue000\u{f0000}', '"\\ue000\\U000f0000"'],
   ['\u0378\u{e0001}', '"\\u0378\\U000e0001"'],
   ['\ufffd', '"\ufffd"'],
-  // Assigned by Unicode 15.0, and only by 15.1, 16.0 and 17.0.
+  // The first row has characters that Unicode 15.0 assigns; the second has ones that were added in
+  // 15.1, 16.0 and 17.0.
   ['\u{1fae8}\u{31350}', '"\u{1fae8}\u{31350}"'],
   ['\u2ffc\u{1fae9}\u{323b0}', '"\\u2ffc\\U0001fae9\\U000323b0"'],
   [Buffer.from('ff', 'hex'), '"\\xff"'],
   [Buffer.from('61c3', 'hex'), '"a\\xc3"'],
   [Buffer.from('c328', 'hex'), '"\\xc3("'],
-  // Overlong forms, an encoded surrogate, above the last code point, a cut sequence.
+  // These rows have overlong encodings, an encoded surrogate, a value above the last code point and
+  // a truncated sequence.
   [Buffer.from('c080', 'hex'), '"\\xc0\\x80"'],
   [Buffer.from('e08080', 'hex'), '"\\xe0\\x80\\x80"'],
   [Buffer.from('eda080', 'hex'), '"\\xed\\xa0\\x80"'],
@@ -38,12 +40,12 @@ test.each(cases)('%j is quoted as %s', (input, expected) => {
   expect(quoteGoString(input)).toBe(expected)
 })
 
-test('a list has its texts between brackets', () => {
+test('quotes a list as space-separated strings in brackets', () => {
   expect(quoteGoStringList([])).toBe('[]')
   expect(quoteGoStringList(['a', 'b c'])).toBe('["a" "b c"]')
 })
 
-test('validity is that of a strict UTF-8 decoder, byte by byte', () => {
+test('escapes non-ASCII bytes exactly when a strict UTF-8 decoder rejects the input', () => {
   const strict = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
   const isValid = (bytes: Uint8Array): boolean => {
     try {
@@ -69,14 +71,14 @@ test('validity is that of a strict UTF-8 decoder, byte by byte', () => {
   )
 })
 
-test('quoted text is printable itself, and only printable text stays as it is', () => {
+test('quoted text is always printable, and only printable input is left unchanged', () => {
   const bytes = fc.uint8Array({ maxLength: 12 }).map((input) => Buffer.from(input))
   fc.assert(
     fc.property(bytes, (input) => {
       const text = quoteGoString(input)
       expect(isPrintable(Buffer.from(text))).toBe(true)
-      const staysAsItIs = text === `"${input.toString()}"`
-      expect(staysAsItIs).toBe(isPrintable(input) && !/["\\]/.test(input.toString()))
+      const isUnchanged = text === `"${input.toString()}"`
+      expect(isUnchanged).toBe(isPrintable(input) && !/["\\]/.test(input.toString()))
     }),
   )
 })

@@ -1,4 +1,4 @@
-// Numbers of the wire: their bytes, their sizes, and where one ends.
+// Tests protobuf varints: their encoding, their size, and finding where one ends.
 import { expect, test } from 'vitest'
 import {
   encodeVarint64,
@@ -38,14 +38,14 @@ test.each([
   [-1n, 'ffffffffffffffffff01'],
   [-(2n ** 63n), '80808080808080808001'],
   [2n ** 63n - 1n, 'ffffffffffffffff7f'],
-])('%i takes 64 bits and keeps its sign', (value, hex) => {
+])('%i round-trips as a signed 64-bit varint', (value, hex) => {
   const bytes = encodeVarint64(value)
   expect(bytes.toString('hex')).toBe(hex)
   expect(varintSize64(value)).toBe(bytes.length)
   expect(readVarint64(bytes, 0, bytes.length)).toBe(value)
 })
 
-test('a number that does not end in time has no end', () => {
+test('finds no end for a varint that is truncated or longer than 10 bytes', () => {
   const bytes = Buffer.alloc(12, 0x80)
   expect(varintEnd(bytes, 0, 12)).toBe(-1)
   bytes[10] = 1

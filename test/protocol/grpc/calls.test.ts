@@ -1,36 +1,37 @@
-// Both of our own ends against each other: the kinds of calls, how they end, what limits them.
+// Tests tsctl's gRPC client against its gRPC server: unary and streaming calls, size limits,
+// back-pressure, deadlines and cancellation.
 import { describe, expect, test } from 'vitest'
 import { systemClock } from '../../../src/platform/clock.js'
 import { frameMessages } from '../../../src/protocol/grpc/message-framing.js'
 import type { ServerCall, ServerStream } from '../../../src/protocol/grpc/server/server.js'
 import { RpcError, Status } from '../../../src/protocol/grpc/status.js'
-import { chat, collect, deadPort, echo, failure, gate, open, serve } from './ends.js'
+import { collect, deadPort, echo, echoStream, failure, gate, open, serve } from './harness.js'
 import { ManualClock } from './manual-clock.js'
 
 const hello = Buffer.from('hello')
 
-describe('unary', () => {
-  test('bytes go in and come out, empty and large ones too', async () => {
+describe('unary calls', () => {
+  test('echo messages of any size, from empty to 20 MB', async () => {
     const { address } = await serve({ '/t.S/Echo': echo }, { receiveMaxBytes: 64 * 1024 * 1024 })
     const channel = open(address)
     for (const size of [0, 1, 16_383, 16_384, 1_000_000, 20_000_000]) {
       const request = Buffer.alloc(size, size % 251)
-      const answer = await channel.unary('/t.S/Echo', request)
-      expect(answer.equals(request), `${size} bytes`).toBe(true)
+      const response = await channel.unary('/t.S/Echo', request)
+      expect(response.equals(request), `${size} bytes`).toBe(true)
     }
   })
 
-  test('many at once each get their own answer', async () => {
+  test('concurrent calls each receive their own response', async () => {
     const { address } = await serve({ '/t.S/Echo': echo })
     const channel = open(address)
     const calls = Array.from({ length: 1000 }, (_, i) =>
       channel.unary('/t.S/Echo', Buffer.from(`n${i}`)),
     )
-    const answers = await Promise.all(calls)
-    expect(answers.map(String)).toEqual(calls.map((_, i) => `n${i}`))
+    const responses = await Promise.all(calls)
+    expect(responses.map(String)).toEqual(calls.map((_, i) => `n${i}`))
   })
 
-  test('metadata reaches the handler, and so does who calls', async () => {
+  test('the handler receives the metadata, the path and the peer address', async () => {
     let seen: ServerCall | undefined
     const handle = (request: Buffer, call: ServerCall) => {
       seen = call
@@ -44,7 +45,7 @@ describe('unary', () => {
     expect(seen?.peer.address).toMatch(/^127\.0\.0\.1:\d+$/)
   })
 
-  test('metadata that HTTP does not allow fails its call, and no other', async () => {
+  test('metadata that is invalid in HTTP fails only its own call', async () => {
     const { address } = await serve({ '/t.S/Echo': echo })
     const channel = open(address)
     for (const metadata of [{ token: 'two\nlines' }, { 'not a name': 'x' }, { token: 'ł' }]) {
@@ -57,7 +58,7 @@ describe('unary', () => {
     }
   })
 
-  test('what a handler throws is the status: an RpcError, anything with a status, or Unknown', async () => {
+  test('a thrown error becomes the status of the call: its own code if valid, otherwise Unknown', async () => {
     const errors = [
       new RpcError(Status.notFound, 'größer als 100 %\n'),
       Object.assign(new Error('etcdserver: mvcc: required revision has been compacted'), {
@@ -86,7 +87,7 @@ describe('unary', () => {
     ])
   })
 
-  test('an unknown service, an unknown method and a path that is none are Unimplemented', async () => {
+  test('an unknown service, an unknown method and a malformed path fail with Unimplemented', async () => {
     const { address } = await serve({ '/t.S/Echo': echo })
     const channel = open(address)
     const cases = {
@@ -99,16 +100,17 @@ describe('unary', () => {
     }
   })
 
-  test('a request over the receive limit is refused by the server, with the figures', async () => {
+  test('the server rejects a request over its receive limit and reports both sizes', async () => {
     const { address } = await serve({ '/t.S/Echo': echo }, { receiveMaxBytes: 100_000 })
     const channel = open(address)
     const details = 'grpc: received message larger than max (5000000 vs. 100000)'
     const refused = failure(channel.unary('/t.S/Echo', Buffer.alloc(5_000_000)))
     expect(await refused).toMatchObject({ code: 8, details, unprocessed: false })
-    expect(await channel.unary('/t.S/Echo', hello)).toEqual(hello) // the connection lives on
+    // The connection is still usable.
+    expect(await channel.unary('/t.S/Echo', hello)).toEqual(hello)
   })
 
-  test('an answer over the receive limit is refused by the client', async () => {
+  test('the client rejects a response over its receive limit', async () => {
     const { address } = await serve({ '/t.S/Echo': echo })
     const channel = open(address, { receiveMaxBytes: 1000 })
     const details = 'grpc: received message larger than max (1001 vs. 1000)'
@@ -119,7 +121,7 @@ describe('unary', () => {
     expect((await channel.unary('/t.S/Echo', Buffer.alloc(1000))).length).toBe(1000)
   })
 
-  test('a request over the send limit never leaves', async () => {
+  test('a request over the send limit is not sent', async () => {
     let count = 0
     const handle = (request: Buffer) => {
       count++
@@ -138,20 +140,20 @@ describe('unary', () => {
   })
 })
 
-describe('streams', () => {
-  test('both sides talk in turn, and the half-close ends the talk', async () => {
-    const { address } = await serve({ '/t.S/Chat': chat })
+describe('streaming calls', () => {
+  test('client and server exchange messages in turn until the client half-closes', async () => {
+    const { address } = await serve({ '/t.S/Chat': echoStream })
     const stream = open(address).stream('/t.S/Chat')
-    const answers = stream[Symbol.asyncIterator]()
+    const responses = stream[Symbol.asyncIterator]()
     for (const text of ['one', 'two', 'three']) {
       await stream.write(Buffer.from(text))
-      expect(String((await answers.next()).value)).toBe(text)
+      expect(String((await responses.next()).value)).toBe(text)
     }
     stream.end()
-    expect(await answers.next()).toEqual({ value: undefined, done: true })
+    expect(await responses.next()).toEqual({ value: undefined, done: true })
   })
 
-  test('many answers to one request, in order', async () => {
+  test('many responses to one request arrive in order', async () => {
     const handle = async (stream: ServerStream) => {
       for await (const message of stream) {
         for (let i = 0; i < Number(message.toString()); i++) await stream.write(Buffer.from(`${i}`))
@@ -164,7 +166,7 @@ describe('streams', () => {
     expect(await collect(stream)).toEqual(Array.from({ length: 20_000 }, (_, i) => `${i}`))
   })
 
-  test('several answers in one write', async () => {
+  test('one write can send several responses', async () => {
     const handle = async (stream: ServerStream) => {
       await stream.write(Buffer.from('a'), Buffer.alloc(0), Buffer.from('ccc'))
       await stream.write(Buffer.from('d'))
@@ -175,7 +177,7 @@ describe('streams', () => {
     expect(await collect(stream)).toEqual(['a', '', 'ccc', 'd'])
   })
 
-  test('many requests, one answer', async () => {
+  test('many requests can produce a single response', async () => {
     const handle = async (stream: ServerStream) => {
       let bytes = 0
       for await (const message of stream) bytes += message.length
@@ -188,7 +190,7 @@ describe('streams', () => {
     expect(await collect(stream)).toEqual(['10000000'])
   })
 
-  test('an error after some messages comes after them', async () => {
+  test('an error is delivered after the messages that preceded it', async () => {
     const handle = async (stream: ServerStream) => {
       await stream.write(Buffer.from('a'))
       await stream.write(Buffer.from('b'))
@@ -207,14 +209,14 @@ describe('streams', () => {
     await expect(stream.write(hello)).rejects.toBe(end)
   })
 
-  test('a handler that returns at once ends the stream although the client goes on', async () => {
+  test('the stream ends when the handler returns, even if the client has not half-closed', async () => {
     const { address } = await serve({ '/t.S/Bye': { kind: 'stream', handle: async () => {} } })
     const stream = open(address).stream('/t.S/Bye')
     expect(await collect(stream)).toEqual([])
     await expect(stream.write(hello)).rejects.toThrow('the server has ended the call')
   })
 
-  test('breaking off the loop cancels the call at the server', async () => {
+  test('breaking out of the read loop cancels the call on the server', async () => {
     const aborted = gate<unknown>()
     const handle = async (stream: ServerStream) => {
       stream.signal.addEventListener('abort', () => aborted.open(stream.signal.reason))
@@ -239,33 +241,33 @@ describe('streams', () => {
 })
 
 describe('back-pressure', () => {
-  test('a client that does not read stops the server, and loses nothing', async () => {
+  test('a client that does not read blocks the writes of the server and loses no messages', async () => {
     const message = Buffer.alloc(64 * 1024)
-    const total = 1000 // 64 MB, far more than the windows and queues hold
+    const total = 1000 // This is 64 MB, far more than the flow-control windows and queues hold.
     let written = 0
     const stalled = gate()
     const handle = async (stream: ServerStream) => {
       for (; written < total; written++) {
-        const room = stream.write(message)
-        const first = await Promise.race([room, new Promise((r) => setImmediate(r, 'later'))])
+        const writable = stream.write(message)
+        const first = await Promise.race([writable, new Promise((r) => setImmediate(r, 'later'))])
         if (first === 'later' && written > 50) stalled.open()
-        await room
+        await writable
       }
     }
     const { address } = await serve({ '/t.S/Flood': { kind: 'stream', handle } })
     const stream = open(address).stream('/t.S/Flood')
-    const answers = stream[Symbol.asyncIterator]()
-    await answers.next()
+    const responses = stream[Symbol.asyncIterator]()
+    await responses.next()
     await stalled.opened
-    // A second call on the same connection still gets through, so it is not the connection.
+    // The server must stall long before it has written everything.
     expect(written * message.length).toBeLessThan(16 * 1024 * 1024)
     let count = 1
-    while (!(await answers.next()).done) count++
+    while (!(await responses.next()).done) count++
     expect(count).toBe(total)
   })
 
-  test('nor does one for which messages are framed in bytes that are used again', async () => {
-    const total = 1000 // of 64 KiB each
+  test('back-pressure also applies to pre-framed messages whose buffer is reused', async () => {
+    const total = 1000 // Each message has 64 KiB.
     const message = Buffer.alloc(64 * 1024)
     let written = 0
     const stalled = gate()
@@ -273,32 +275,32 @@ describe('back-pressure', () => {
       for (; written < total; written++) {
         message.fill(written)
         const bytes = frameMessages([message, Buffer.from(`${written}`)])
-        const room = stream.writeFramed?.({ bytes, count: 2 })
+        const writable = stream.writeFramed?.({ bytes, count: 2 })
         bytes.fill(255)
-        if (room === undefined) continue
-        const first = await Promise.race([room, new Promise((r) => setImmediate(r, 'later'))])
+        if (writable === undefined) continue
+        const first = await Promise.race([writable, new Promise((r) => setImmediate(r, 'later'))])
         if (first === 'later' && written > 50) stalled.open()
-        await room
+        await writable
       }
       expect(stream.writeFramed?.({ bytes: frameMessages([hello]), count: 1 })).toBeUndefined()
     }
     const { address } = await serve({ '/t.S/Flood': { kind: 'stream', handle } })
-    const answers = open(address).stream('/t.S/Flood')[Symbol.asyncIterator]()
-    const first = await answers.next()
+    const responses = open(address).stream('/t.S/Flood')[Symbol.asyncIterator]()
+    const first = await responses.next()
     await stalled.opened
     expect(written * message.length).toBeLessThan(16 * 1024 * 1024)
-    const faults: number[] = []
+    const mismatches: number[] = []
     let { value } = first
     for (let number = 0; number < total; number++) {
-      if (!value?.equals(Buffer.alloc(64 * 1024, number))) faults.push(number)
-      if (String((await answers.next()).value) !== `${number}`) faults.push(number)
-      value = (await answers.next()).value
+      if (!value?.equals(Buffer.alloc(64 * 1024, number))) mismatches.push(number)
+      if (String((await responses.next()).value) !== `${number}`) mismatches.push(number)
+      value = (await responses.next()).value
     }
-    expect(faults).toEqual([])
-    expect([value, (await answers.next()).done]).toEqual([hello, true])
+    expect(mismatches).toEqual([])
+    expect([value, (await responses.next()).done]).toEqual([hello, true])
   })
 
-  test('a stalled stream does not hold up other calls of the connection', async () => {
+  test('a stalled stream does not block other calls on the connection', async () => {
     const message = Buffer.alloc(64 * 1024)
     const handle = async (stream: ServerStream) => {
       for (let i = 0; i < 1000; i++) await stream.write(message)
@@ -313,11 +315,11 @@ describe('back-pressure', () => {
     for (let i = 0; i < 50; i++) expect(await channel.unary('/t.S/Echo', hello)).toEqual(hello)
   })
 
-  test('a server that does not read stops the client', async () => {
-    const go = gate()
+  test('a server that does not read blocks the writes of the client', async () => {
+    const startReading = gate()
     let received = 0
     const handle = async (stream: ServerStream) => {
-      await go.opened
+      await startReading.opened
       for await (const message of stream) received += message.length
     }
     const { address } = await serve({ '/t.S/Sink': { kind: 'stream', handle } })
@@ -326,17 +328,17 @@ describe('back-pressure', () => {
     let sent = 0
     let blocked: Promise<void> | undefined
     while (blocked === undefined) {
-      const room = stream.write(message)
+      const writable = stream.write(message)
       sent++
       let isDone = false
-      room.then(() => {
+      writable.then(() => {
         isDone = true
       })
       for (let i = 0; i < 200 && !isDone; i++) await new Promise((r) => setImmediate(r))
-      if (!isDone) blocked = room
+      if (!isDone) blocked = writable
       if (sent > 200) throw new Error('12 MB went nowhere')
     }
-    go.open()
+    startReading.open()
     await blocked
     stream.end()
     expect(await collect(stream)).toEqual([])
@@ -345,7 +347,7 @@ describe('back-pressure', () => {
 })
 
 describe('deadlines and cancellation', () => {
-  test('the deadline ends a call that the server keeps, on both sides', async () => {
+  test('the deadline ends a hanging call on both the client and the server', async () => {
     const clock = new ManualClock()
     const arrived = gate<ServerCall>()
     const aborted = gate<unknown>()
@@ -364,13 +366,13 @@ describe('deadlines and cancellation', () => {
       details: 'context deadline exceeded',
       unprocessed: false,
     })
-    expect(await aborted.opened).toMatchObject({ code: 1 }) // the server heard of it
+    expect(await aborted.opened).toMatchObject({ code: 1 }) // The server observed the cancellation.
   })
 
-  test('an answer that is here at the deadline counts, though it is still to be read', async () => {
+  test('a response that arrived by the deadline is returned even if it was not read yet', async () => {
     const clock = new ManualClock()
     const handle = (request: Buffer) => {
-      // As in a program that was busy until then: timers come first.
+      // This simulates a process that was busy until the deadline, in which timers run before I/O.
       setImmediate(() => clock.advance(5000))
       return Promise.resolve(request)
     }
@@ -379,7 +381,7 @@ describe('deadlines and cancellation', () => {
     expect(await channel.unary('/t.S/Echo', hello, { deadlineMs: 5000 })).toEqual(hello)
   })
 
-  test('the server keeps the deadline by itself, from the grpc-timeout header', async () => {
+  test('the server enforces the deadline from the grpc-timeout header', async () => {
     const clock = new ManualClock()
     const arrived = gate()
     const reason = gate<unknown>()
@@ -389,7 +391,8 @@ describe('deadlines and cancellation', () => {
       return new Promise<Buffer>(() => {})
     }
     const { address } = await serve({ '/t.S/Hang': { kind: 'unary', handle } }, { clock })
-    const slowClock = new ManualClock() // the client's own deadline never comes
+    // This clock never advances, so the client's own deadline never expires.
+    const slowClock = new ManualClock()
     const channel = open(address, { clock: slowClock })
     const call = failure(channel.unary('/t.S/Hang', hello, { deadlineMs: 5000 }))
     await arrived.opened
@@ -398,7 +401,7 @@ describe('deadlines and cancellation', () => {
     expect(await reason.opened).toMatchObject({ code: 4 })
   })
 
-  test('a deadline further away than timers can be set is left to the client', async () => {
+  test('the server sets no timer for a deadline beyond the maximum timer delay', async () => {
     const delays: number[] = []
     const after = (delayMs: number, callback: () => void) => {
       delays.push(delayMs)
@@ -409,18 +412,18 @@ describe('deadlines and cancellation', () => {
     for (const deadlineMs of [2 ** 31 - 1000, 2 ** 31 + 1000]) {
       expect(await channel.unary('/t.S/Echo', hello, { deadlineMs })).toEqual(hello)
     }
-    expect(Math.max(...delays)).toBe(2_147_483_000) // sent as whole seconds
+    expect(Math.max(...delays)).toBe(2_147_483_000) // The timeout is sent in whole seconds.
   })
 
-  test('a deadline further away than timers can be set is waited for in parts', async () => {
+  test('the client splits a deadline beyond the maximum timer delay into several timers', async () => {
     const delays: number[] = []
-    class NotedClock extends ManualClock {
+    class RecordingClock extends ManualClock {
       override after(delayMs: number, callback: () => void) {
         delays.push(delayMs)
         return super.after(delayMs, callback)
       }
     }
-    const clock = new NotedClock()
+    const clock = new RecordingClock()
     const call = failure(
       open([{ host: '127.0.0.1', port: await deadPort() }], { clock }).unary('/t.S/Echo', hello, {
         deadlineMs: 2 ** 32,
@@ -428,26 +431,26 @@ describe('deadlines and cancellation', () => {
     )
     const timerMax = 2 ** 31 - 1
     expect(Math.max(...delays)).toBe(timerMax)
-    let isOver = false
+    let isSettled = false
     void call.then(() => {
-      isOver = true
+      isSettled = true
     })
     clock.advance(timerMax)
     clock.advance(timerMax)
     await new Promise((resolve) => setImmediate(resolve))
-    expect(isOver).toBe(false)
+    expect(isSettled).toBe(false)
     clock.advance(2)
     expect(await call).toMatchObject({ code: 4 })
     expect(Math.max(...delays)).toBe(timerMax)
   })
 
-  test('a deadline that has passed fails without a call', async () => {
+  test('a call whose deadline has already passed fails without being sent', async () => {
     const { address } = await serve({ '/t.S/Echo': echo })
     const call = open(address).unary('/t.S/Echo', hello, { deadlineMs: 0 })
     expect(await failure(call)).toMatchObject({ code: 4, unprocessed: true })
   })
 
-  test('the signal cancels a unary call, and the handler hears of it', async () => {
+  test('aborting the signal cancels a unary call and notifies the handler', async () => {
     const controller = new AbortController()
     const aborted = gate<unknown>()
     const handle = (_request: Buffer, call: ServerCall) => {
@@ -462,34 +465,34 @@ describe('deadlines and cancellation', () => {
     expect(await aborted.opened).toMatchObject({ code: 1 })
   })
 
-  test('a signal that was aborted before sends nothing', async () => {
+  test('a call whose signal is already aborted is not sent', async () => {
     const { address } = await serve({ '/t.S/Echo': echo })
     const call = open(address).unary('/t.S/Echo', hello, { signal: AbortSignal.abort() })
     expect(await failure(call)).toMatchObject({ code: 1, unprocessed: true })
   })
 
-  test('cancel() drops what was received and wakes the reader', async () => {
+  test('cancel() discards received messages and rejects the pending read', async () => {
     const handle = async (stream: ServerStream) => {
       await stream.write(hello)
       await new Promise<void>((resolve) => stream.signal.addEventListener('abort', () => resolve()))
     }
     const { address } = await serve({ '/t.S/Wait': { kind: 'stream', handle } })
     const stream = open(address).stream('/t.S/Wait')
-    const answers = stream[Symbol.asyncIterator]()
-    await answers.next()
-    const waiting = answers.next()
+    const responses = stream[Symbol.asyncIterator]()
+    await responses.next()
+    const waiting = responses.next()
     stream.cancel()
     await expect(waiting).rejects.toMatchObject({ code: 1 })
     await expect(stream.write(hello)).rejects.toMatchObject({ code: 1 })
   })
 
-  test('an answered call leaves no timer behind', async () => {
+  test('a completed call leaves no timer behind', async () => {
     const clock = new ManualClock()
     const serverClock = new ManualClock()
     const { address, server } = await serve({ '/t.S/Echo': echo }, { clock: serverClock })
     const channel = open(address, { clock, keepaliveTimeMs: 30_000, keepaliveTimeoutMs: 6000 })
     await channel.unary('/t.S/Echo', hello, { deadlineMs: 5000 })
-    expect(clock.pendingCount).toBe(1) // keep-alive
+    expect(clock.pendingCount).toBe(1) // Only the keepalive timer remains.
     await channel.close()
     expect(clock.pendingCount).toBe(0)
     await server.close(1000)

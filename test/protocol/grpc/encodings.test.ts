@@ -1,5 +1,5 @@
-// encodings.test.ts: the small texts of the protocol: deadlines, percent-encoded messages,
-// metadata.
+// Tests the small encodings and mappings of gRPC: timeouts, percent-encoded status messages,
+// protocol detection, backoff and status codes.
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { backoffMs } from '../../../src/protocol/grpc/client/backoff.js'
@@ -12,7 +12,7 @@ import {
 import { detectProtocol } from '../../../src/protocol/grpc/server/listener.js'
 import { RpcError, Status, statusFromHttp, statusName } from '../../../src/protocol/grpc/status.js'
 
-test('a timeout is written in the finest unit that fits eight digits, rounded up', () => {
+test('encodes a timeout in the finest unit that fits eight digits, rounded up', () => {
   const cases: [number, string][] = [
     [5000, '5000m'],
     [0.2, '1m'],
@@ -26,7 +26,7 @@ test('a timeout is written in the finest unit that fits eight digits, rounded up
   for (const [ms, text] of cases) expect(encodeTimeout(ms)).toBe(text)
 })
 
-test('every unit of a timeout is read, and nothing else', () => {
+test('parses every timeout unit and rejects malformed timeouts', () => {
   const cases: [string, number | undefined][] = [
     ['1H', 3_600_000],
     ['2M', 120_000],
@@ -46,7 +46,7 @@ test('every unit of a timeout is read, and nothing else', () => {
   for (const [text, ms] of cases) expect(parseTimeout(text), text).toEqual(ms)
 })
 
-test('a status message survives the header, whatever is in it', () => {
+test('any status message round-trips through percent-encoding', () => {
   expect(percentEncode('etcdserver: key not found')).toBe('etcdserver: key not found')
   expect(percentEncode('100 % größer\n')).toBe('100 %25 gr%C3%B6%C3%9Fer%0A')
   fc.assert(
@@ -58,14 +58,14 @@ test('a status message survives the header, whatever is in it', () => {
   )
 })
 
-test('an escape that is none is left as it is', () => {
+test('leaves an invalid percent escape unchanged', () => {
   for (const text of ['%', '%4', 'a%zz', '100% of it', '%%']) {
     expect(percentDecode(text)).toBe(text)
   }
   expect(percentDecode('%41%4')).toBe('A%4')
 })
 
-test('three bytes tell the protocol', () => {
+test('detects the protocol from the first three bytes', () => {
   const cases: [string | number[], string | undefined][] = [
     ['', undefined],
     ['P', undefined],
@@ -84,15 +84,15 @@ test('three bytes tell the protocol', () => {
   }
 })
 
-test('pauses between rounds grow, jitter, and have an end', () => {
+test('reconnect backoff grows, has jitter and is capped', () => {
   const middle = { below: () => 500, bytes: (count: number) => Buffer.alloc(count) }
   const low = { ...middle, below: () => 0 }
-  const pauses = [1, 2, 3, 9, 10, 1000].map((failures) => Math.round(backoffMs(failures, middle)))
-  expect(pauses).toEqual([100, 160, 256, 4295, 5000, 5000])
+  const delaysMs = [1, 2, 3, 9, 10, 1000].map((failures) => Math.round(backoffMs(failures, middle)))
+  expect(delaysMs).toEqual([100, 160, 256, 4295, 5000, 5000])
   expect(backoffMs(1, low)).toBe(80)
 })
 
-test('an error names its code as Go does', () => {
+test('an RpcError message names its code as grpc-go does', () => {
   const error = new RpcError(Status.invalidArgument, 'etcdserver: key is not provided')
   expect(error.message).toBe(
     'rpc error: code = InvalidArgument desc = etcdserver: key is not provided',
@@ -101,7 +101,7 @@ test('an error names its code as Go does', () => {
   expect(statusName(Status.unauthenticated)).toBe('Unauthenticated')
 })
 
-test('an HTTP status stands for the gRPC status of the specification', () => {
+test('maps HTTP statuses to gRPC statuses as the specification requires', () => {
   const cases = { 400: 13, 401: 16, 403: 7, 404: 12, 429: 14, 502: 14, 503: 14, 504: 14, 500: 2 }
   for (const [http, code] of Object.entries(cases)) expect(statusFromHttp(Number(http))).toBe(code)
 })

@@ -1,21 +1,24 @@
-// Our client against a real etcd, with requests written by hand: grpc-go is the peer that counts.
+// Tests the gRPC client against a real etcd, with hand-encoded requests, because grpc-go is the
+// peer that matters most.
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { deadPort, failure, open } from './ends.js'
+import { deadPort, failure, open } from './harness.js'
 
-const missing =
+const isEtcdMissing =
   process.env.INTEROP !== 'required' && spawnSync('etcd', ['--version']).error !== undefined
-const title = missing ? 'a real etcd (skipped: there is no etcd on this machine)' : 'a real etcd'
+const title = isEtcdMissing
+  ? 'a real etcd (skipped: there is no etcd on this machine)'
+  : 'a real etcd'
 
 const range = '/etcdserverpb.KV/Range'
 const put = '/etcdserverpb.KV/Put'
 const watch = '/etcdserverpb.Watch/Watch'
 
-/** A length-delimited field of a protobuf message. */
+/** Encodes a length-delimited protobuf field. */
 function field(number: number, value: Buffer | string): Buffer {
   const bytes = Buffer.from(value)
   const length: number[] = []
@@ -24,7 +27,7 @@ function field(number: number, value: Buffer | string): Buffer {
   return Buffer.concat([Buffer.from([(number << 3) | 2, ...length, rest]), bytes])
 }
 
-describe.skipIf(missing)(title, () => {
+describe.skipIf(isEtcdMissing)(title, () => {
   let etcd: ChildProcess | undefined
   let dir = ''
   let address = { host: '127.0.0.1', port: 0 }
@@ -48,23 +51,23 @@ describe.skipIf(missing)(title, () => {
     await rm(dir, { recursive: true, force: true })
   })
 
-  test('a call made before it listens waits for it', async () => {
+  test('a call made before etcd listens waits for the connection', async () => {
     const channel = open(address)
-    const answer = await channel.unary(range, field(1, 'nothing'), { idempotent: true })
-    expect(answer.length).toBeGreaterThan(0)
+    const response = await channel.unary(range, field(1, 'nothing'), { idempotent: true })
+    expect(response.length).toBeGreaterThan(0)
   })
 
-  test('what is put is read, at every size up to the limit of etcd', async () => {
+  test('values of sizes up to the limit of etcd can be put and read back', async () => {
     const channel = open(address)
     for (const size of [0, 1, 20_000, 1_500_000]) {
       const value = Buffer.alloc(size, 120)
       await channel.unary(put, Buffer.concat([field(1, 'k'), field(2, value)]))
-      const answer = await channel.unary(range, field(1, 'k'), { deadlineMs: 60_000 })
-      expect(answer.includes(value)).toBe(true)
+      const response = await channel.unary(range, field(1, 'k'), { deadlineMs: 60_000 })
+      expect(response.includes(value)).toBe(true)
     }
   })
 
-  test('its errors arrive with code and text', async () => {
+  test('errors arrive with their code and message', async () => {
     const channel = open(address)
     expect(await failure(channel.unary(put, Buffer.alloc(0)))).toMatchObject({
       code: 3,
@@ -84,39 +87,39 @@ describe.skipIf(missing)(title, () => {
     })
   })
 
-  test('a watch sees what is put, and its cancel leaves the connection alone', async () => {
+  test('a watch receives puts, and canceling it leaves the connection usable', async () => {
     const channel = open(address)
     const stream = channel.stream(watch)
-    const answers = stream[Symbol.asyncIterator]()
+    const responses = stream[Symbol.asyncIterator]()
     await stream.write(field(1, field(1, 'w')))
-    await answers.next() // created
+    await responses.next() // This is the response that confirms the creation of the watch.
     for (let i = 0; i < 20; i++) {
       await channel.unary(put, Buffer.concat([field(1, 'w'), field(2, `value ${i}`)]))
-      const { value } = await answers.next()
+      const { value } = await responses.next()
       expect(value.includes(`value ${i}`)).toBe(true)
     }
     stream.cancel()
-    await expect(answers.next()).rejects.toMatchObject({ code: 1 })
+    await expect(responses.next()).rejects.toMatchObject({ code: 1 })
     expect((await channel.unary(range, field(1, 'w'))).includes('value 19')).toBe(true)
   })
 
-  test('an answer of many megabytes comes whole', async () => {
+  test('a 20 MB response arrives complete unless it exceeds the receive limit', async () => {
     const channel = open(address)
     for (let i = 0; i < 20; i++) {
       const value = Buffer.alloc(1_000_000, i)
       await channel.unary(put, Buffer.concat([field(1, `big/${i}`), field(2, value)]))
     }
     const all = Buffer.concat([field(1, 'big/'), field(2, 'big0')])
-    const answer = await channel.unary(range, all)
-    expect(answer.length).toBeGreaterThan(20_000_000)
+    const response = await channel.unary(range, all)
+    expect(response.length).toBeGreaterThan(20_000_000)
     const limited = open(address, { receiveMaxBytes: 4 * 1024 * 1024 })
     const error = await failure(limited.unary(range, all))
     expect(error.details).toBe(
-      `grpc: received message larger than max (${answer.length} vs. 4194304)`,
+      `grpc: received message larger than max (${response.length} vs. 4194304)`,
     )
   })
 
-  test('a thousand calls at once', async () => {
+  test('a thousand concurrent calls succeed', async () => {
     const channel = open(address)
     const calls = Array.from({ length: 1000 }, () => channel.unary(range, field(1, 'nothing')))
     expect((await Promise.all(calls)).length).toBe(1000)

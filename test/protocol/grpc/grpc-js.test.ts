@@ -1,28 +1,29 @@
-// Other people's ends: @grpc/grpc-js as the client of our server and as the server of our client.
+// Tests interoperability with @grpc/grpc-js, both as a client of tsctl's server and as a server for
+// tsctl's client.
 import * as grpc from '@grpc/grpc-js'
 import { describe, expect, test } from 'vitest'
 import type { Handler, ServerStream } from '../../../src/protocol/grpc/server/server.js'
 import { RpcError, Status } from '../../../src/protocol/grpc/status.js'
 import {
-  chat,
   clientTls,
   collect,
   echo,
+  echoStream,
   failure,
   gate,
   onTestEnd,
   open,
   serve,
   serverTls,
-} from './ends.js'
+} from './harness.js'
 
 const hello = Buffer.from('hello')
-const same = (bytes: Buffer): Buffer => bytes
+const identity = (bytes: Buffer): Buffer => bytes
 
 function client(port: number, credentials = grpc.credentials.createInsecure()): grpc.Client {
-  const made = new grpc.Client(`localhost:${port}`, credentials)
-  onTestEnd(() => made.close())
-  return made
+  const grpcClient = new grpc.Client(`localhost:${port}`, credentials)
+  onTestEnd(() => grpcClient.close())
+  return grpcClient
 }
 
 interface Outcome {
@@ -33,24 +34,32 @@ interface Outcome {
 }
 
 function unary(
-  from: grpc.Client,
+  caller: grpc.Client,
   path: string,
   request: Buffer,
   options: grpc.CallOptions = {},
   metadata = new grpc.Metadata(),
 ): Promise<Outcome> {
   return new Promise((resolve) => {
-    from.makeUnaryRequest(path, same, same, request, metadata, options, (error, answer) => {
-      if (error === null) resolve({ code: 0, details: '', answer })
-      else resolve({ code: error.code, details: error.details })
-    })
+    caller.makeUnaryRequest(
+      path,
+      identity,
+      identity,
+      request,
+      metadata,
+      options,
+      (error, answer) => {
+        if (error === null) resolve({ code: 0, details: '', answer })
+        else resolve({ code: error.code, details: error.details })
+      },
+    )
   })
 }
 
 describe('grpc-js as client', () => {
   const handlers: Record<string, Handler> = {
     '/t.S/Echo': echo,
-    '/t.S/Chat': chat,
+    '/t.S/Chat': echoStream,
     '/t.S/Fail': {
       kind: 'unary',
       handle: () => {
@@ -60,44 +69,44 @@ describe('grpc-js as client', () => {
     '/t.S/Token': { kind: 'unary', handle: (_, call) => Buffer.from(call.metadata.token ?? '') },
   }
 
-  test('unary calls, small, empty and large', async () => {
+  test('makes unary calls with empty, small and large messages', async () => {
     const { port } = await serve(handlers)
-    const from = client(port)
+    const caller = client(port)
     for (const size of [0, 5, 100_000, 2_000_000]) {
-      const { answer } = await unary(from, '/t.S/Echo', Buffer.alloc(size, 7))
+      const { answer } = await unary(caller, '/t.S/Echo', Buffer.alloc(size, 7))
       expect(answer?.length).toBe(size)
     }
     const many = Array.from({ length: 300 }, (_, i) =>
-      unary(from, '/t.S/Echo', Buffer.from(`${i}`)),
+      unary(caller, '/t.S/Echo', Buffer.from(`${i}`)),
     )
-    const answers = await Promise.all(many)
-    expect(answers.map(({ answer }) => String(answer))).toEqual(many.map((_, i) => `${i}`))
+    const responses = await Promise.all(many)
+    expect(responses.map(({ answer }) => String(answer))).toEqual(many.map((_, i) => `${i}`))
   })
 
-  test('errors, their texts, and metadata', async () => {
+  test('receives error codes and messages, and sends metadata', async () => {
     const { port } = await serve(handlers)
-    const from = client(port)
-    expect(await unary(from, '/t.S/Fail', hello)).toMatchObject({
+    const caller = client(port)
+    expect(await unary(caller, '/t.S/Fail', hello)).toMatchObject({
       code: 9,
       details: 'größer als 100 %',
     })
-    expect(await unary(from, '/t.S/Nope', hello)).toMatchObject({
+    expect(await unary(caller, '/t.S/Nope', hello)).toMatchObject({
       code: 12,
       details: 'unknown method Nope for service t.S',
     })
-    expect(await unary(from, '/t.S/Echo', Buffer.alloc(3_000_000))).toMatchObject({
+    expect(await unary(caller, '/t.S/Echo', Buffer.alloc(3_000_000))).toMatchObject({
       code: 8,
       details: 'grpc: received message larger than max (3000000 vs. 2097152)',
     })
     const metadata = new grpc.Metadata()
     metadata.set('token', 'abc.1')
-    const { answer } = await unary(from, '/t.S/Token', hello, {}, metadata)
+    const { answer } = await unary(caller, '/t.S/Token', hello, {}, metadata)
     expect(String(answer)).toBe('abc.1')
   })
 
-  test('bidi streams talk in turn and end after the half-close', async () => {
+  test('exchanges messages on a bidirectional stream until the half-close', async () => {
     const { port } = await serve(handlers)
-    const call = client(port).makeBidiStreamRequest('/t.S/Chat', same, same)
+    const call = client(port).makeBidiStreamRequest('/t.S/Chat', identity, identity)
     const seen: string[] = []
     const ended = gate<grpc.StatusObject>()
     call.on('status', (status: grpc.StatusObject) => ended.open(status))
@@ -111,7 +120,7 @@ describe('grpc-js as client', () => {
     expect(seen).toEqual(Array.from({ length: 100 }, (_, i) => `${i}`))
   })
 
-  test('its deadline and its cancel reach the handler', async () => {
+  test('propagates its deadline and its cancellation to the handler', async () => {
     const reasons: unknown[] = []
     const arrived = [gate(), gate()]
     const aborted = [gate(), gate()]
@@ -129,21 +138,21 @@ describe('grpc-js as client', () => {
       },
     }
     const { port } = await serve({ '/t.S/Hang': hang })
-    const from = client(port)
-    const one = from.makeBidiStreamRequest('/t.S/Hang', same, same)
+    const caller = client(port)
+    const one = caller.makeBidiStreamRequest('/t.S/Hang', identity, identity)
     one.on('error', () => {})
     await arrived[0]?.opened
     one.cancel()
     await aborted[0]?.opened
-    const outcome = await unary(from, '/t.S/Hang', hello, { deadline: Date.now() + 1000 })
+    const outcome = await unary(caller, '/t.S/Hang', hello, { deadline: Date.now() + 1000 })
     expect(outcome.code).toBe(4)
     await aborted[1]?.opened
     expect(reasons.length).toBe(2)
   })
 
-  test('TLS with a client certificate', async () => {
+  test('connects over TLS with a client certificate', async () => {
     let name: string | undefined
-    const who: Handler = {
+    const recordCommonName: Handler = {
       kind: 'unary',
       handle: (request, call) => {
         name = call.peer.commonName
@@ -151,7 +160,7 @@ describe('grpc-js as client', () => {
       },
     }
     const at = { host: 'localhost', port: 0, tls: { ...serverTls, requireClientCert: true } }
-    const { port } = await serve({ '/t.S/Who': who }, { at })
+    const { port } = await serve({ '/t.S/Who': recordCommonName }, { at })
     const { ca, key, cert } = clientTls
     const pem = [ca, key, cert].map((text) => Buffer.from(text))
     const credentials = grpc.credentials.createSsl(pem[0], pem[1], pem[2])
@@ -159,14 +168,14 @@ describe('grpc-js as client', () => {
     expect(name).toBe('root')
   })
 
-  test('a graceful stop lets its call finish', async () => {
+  test('finishes its call during a graceful server shutdown', async () => {
     const arrived = gate()
-    const go = gate()
+    const release = gate()
     const slow: Handler = {
       kind: 'unary',
       handle: async (request) => {
         arrived.open()
-        await go.opened
+        await release.opened
         return request
       },
     }
@@ -174,7 +183,7 @@ describe('grpc-js as client', () => {
     const call = unary(client(port), '/t.S/Slow', hello)
     await arrived.opened
     const closed = server.close(60_000)
-    go.open()
+    release.open()
     expect(await call).toMatchObject({ code: 0 })
     await closed
   })
@@ -187,10 +196,10 @@ describe('grpc-js as server', () => {
       path: `/t.S/${name}`,
       requestStream,
       responseStream,
-      requestSerialize: same,
-      requestDeserialize: same,
-      responseSerialize: same,
-      responseDeserialize: same,
+      requestSerialize: identity,
+      requestDeserialize: identity,
+      responseSerialize: identity,
+      responseDeserialize: identity,
     })
     const cancelled = gate()
     server.addService(
@@ -219,15 +228,15 @@ describe('grpc-js as server', () => {
       },
     )
     const port = await new Promise<number>((resolve, reject) =>
-      server.bindAsync('localhost:0', credentials, (error, taken) =>
-        error === null ? resolve(taken) : reject(error),
+      server.bindAsync('localhost:0', credentials, (error, boundPort) =>
+        error === null ? resolve(boundPort) : reject(error),
       ),
     )
     onTestEnd(() => server.forceShutdown())
     return { port, server, cancelled, address: { host: 'localhost', port } }
   }
 
-  test('unary calls and errors', async () => {
+  test('returns unary responses and errors', async () => {
     const { address } = await start()
     const channel = open(address)
     for (const size of [0, 5, 900_000]) {
@@ -240,7 +249,7 @@ describe('grpc-js as server', () => {
     expect(await failure(large)).toMatchObject({ code: 8 })
   })
 
-  test('streams', async () => {
+  test('serves bidirectional and server-streaming calls', async () => {
     const { address } = await start()
     const channel = open(address)
     const stream = channel.stream('/t.S/Chat')
@@ -255,7 +264,7 @@ describe('grpc-js as server', () => {
     expect(bytes).toBe(10_000_000)
   })
 
-  test('cancel and deadline', async () => {
+  test('calls end on cancellation and at their deadline', async () => {
     const { address, cancelled } = await start()
     const channel = open(address)
     const controller = new AbortController()
@@ -264,11 +273,11 @@ describe('grpc-js as server', () => {
     controller.abort()
     expect(await call).toMatchObject({ code: 1 })
     await cancelled.opened
-    const late = channel.unary('/t.S/Hang', hello, { deadlineMs: 30 })
-    expect(await failure(late)).toMatchObject({ code: 4 })
+    const expiringCall = channel.unary('/t.S/Hang', hello, { deadlineMs: 30 })
+    expect(await failure(expiringCall)).toMatchObject({ code: 4 })
   })
 
-  test('TLS', async () => {
+  test('accepts a TLS connection with a client certificate', async () => {
     const { ca, cert, key } = serverTls
     const pair = { cert_chain: Buffer.from(cert), private_key: Buffer.from(key) }
     const { address } = await start(grpc.ServerCredentials.createSsl(Buffer.from(ca), [pair], true))
@@ -276,22 +285,22 @@ describe('grpc-js as server', () => {
     expect(await channel.unary('/t.S/Echo', hello)).toEqual(hello)
   })
 
-  test('a server that shuts down gracefully sends new calls elsewhere', async () => {
+  test('during a graceful shutdown, new calls go to another server and open streams continue', async () => {
     const first = await start()
     const second = await start()
     const channel = open([first.address, second.address])
     const stream = channel.stream('/t.S/Chat')
     await stream.write(hello)
-    const answers = stream[Symbol.asyncIterator]()
-    await answers.next()
+    const responses = stream[Symbol.asyncIterator]()
+    await responses.next()
     const down = new Promise<void>((resolve) => first.server.tryShutdown(() => resolve()))
     while (channel.peer !== undefined) await new Promise((resolve) => setImmediate(resolve))
     await channel.unary('/t.S/Echo', hello)
     expect(channel.peer).toBe(`localhost:${second.port}`)
     await stream.write(Buffer.from('more'))
-    expect(String((await answers.next()).value)).toBe('more')
+    expect(String((await responses.next()).value)).toBe('more')
     stream.end()
-    expect((await answers.next()).done).toBe(true)
+    expect((await responses.next()).done).toBe(true)
     await down
   })
 })

@@ -1,5 +1,5 @@
-// Clients that compress: other people's as they come, and messages that are no gzip, or hold more
-// than they may. The refusals are those of grpc-go.
+// Tests gzip support in the gRPC server with third-party clients, and with messages that are
+// invalid gzip or that decompress to more than the limit. The error messages are those of grpc-go.
 import http2 from 'node:http2'
 import zlib from 'node:zlib'
 import * as grpc from '@grpc/grpc-js'
@@ -8,7 +8,7 @@ import {
   messagePrefixBytes,
   writeMessagePrefix,
 } from '../../../src/protocol/grpc/message-framing.js'
-import { chat, collect, echo, gate, onTestEnd, serve } from './ends.js'
+import { collect, echo, echoStream, gate, onTestEnd, serve } from './harness.js'
 
 const maxBytes = 100_000
 
@@ -19,10 +19,17 @@ function framed(message: Buffer, flag: 0 | 1): Buffer {
   return Buffer.concat([head, message])
 }
 
-const packed = (text: string | Buffer) => framed(zlib.gzipSync(text), 1)
+const gzipFrame = (text: string | Buffer) => framed(zlib.gzipSync(text), 1)
 
-/** What a client reads: its messages unpacked, and the status. */
-async function ask(port: number, path: string, body: Buffer, head: http2.OutgoingHttpHeaders = {}) {
+/**
+ * Makes a call with a raw `body`, and returns the decompressed response messages and the status.
+ */
+async function rawCall(
+  port: number,
+  path: string,
+  body: Buffer,
+  head: http2.OutgoingHttpHeaders = {},
+) {
   const session = http2.connect(`http://127.0.0.1:${port}`)
   onTestEnd(() => session.destroy())
   const stream = session.request({
@@ -36,9 +43,9 @@ async function ask(port: number, path: string, body: Buffer, head: http2.Outgoin
   stream.on('response', (headers) => Object.assign(fields, headers))
   stream.on('trailers', (trailers) => Object.assign(fields, trailers))
   stream.end(body)
-  const pieces: Buffer[] = []
-  for await (const piece of stream) pieces.push(piece)
-  const bytes = Buffer.concat(pieces)
+  const chunks: Buffer[] = []
+  for await (const chunk of stream) chunks.push(chunk)
+  const bytes = Buffer.concat(chunks)
   const messages: string[] = []
   for (let at = 0; at < bytes.length; ) {
     const end = at + messagePrefixBytes + bytes.readUInt32BE(at + 1)
@@ -50,78 +57,85 @@ async function ask(port: number, path: string, body: Buffer, head: http2.Outgoin
   return { messages, status, encoding: fields['grpc-encoding'], bytes: bytes.length }
 }
 
-test('a client that compresses is answered in kind, whatever it asks', async () => {
-  const { port } = await serve({ '/t.S/Echo': echo, '/t.S/Chat': chat })
+test('serves unary and streaming calls of a grpc-js client that uses gzip', async () => {
+  const { port } = await serve({ '/t.S/Echo': echo, '/t.S/Chat': echoStream })
   const client = new grpc.Client(`localhost:${port}`, grpc.credentials.createInsecure(), {
     'grpc.default_compression_algorithm': grpc.compressionAlgorithms.gzip,
   })
   onTestEnd(() => client.close())
-  const same = (bytes: Buffer): Buffer => bytes
+  const identity = (bytes: Buffer): Buffer => bytes
   for (const size of [0, 1, 70_000, 1_000_000]) {
     const request = Buffer.alloc(size, 'etcd')
-    const answer = await new Promise<Buffer | undefined>((resolve, reject) => {
-      client.makeUnaryRequest('/t.S/Echo', same, same, request, (error, message) => {
+    const response = await new Promise<Buffer | undefined>((resolve, reject) => {
+      client.makeUnaryRequest('/t.S/Echo', identity, identity, request, (error, message) => {
         if (error === null) resolve(message)
         else reject(error)
       })
     })
-    expect(answer?.equals(request)).toBe(true)
+    expect(response?.equals(request)).toBe(true)
   }
-  const stream = client.makeBidiStreamRequest('/t.S/Chat', same, same)
+  const stream = client.makeBidiStreamRequest('/t.S/Chat', identity, identity)
   for (const text of ['one', '', 'three']) stream.write(Buffer.from(text))
   stream.end()
   expect(await collect(stream)).toEqual(['one', '', 'three'])
 })
 
-test('an answer is compressed where the request was announced as such, and only there', async () => {
-  const { port } = await serve({ '/t.S/Echo': echo, '/t.S/Chat': chat })
+test('compresses the response only if the request declares gzip encoding', async () => {
+  const { port } = await serve({ '/t.S/Echo': echo, '/t.S/Chat': echoStream })
   const text = 'a'.repeat(1000)
   const plain = framed(Buffer.from(text), 0)
   for (const path of ['/t.S/Echo', '/t.S/Chat']) {
-    for (const body of [packed(text), plain]) {
-      const answer = await ask(port, path, body)
-      expect(answer).toMatchObject({ messages: [text], status: '0', encoding: 'gzip' })
-      expect(answer.bytes).toBeLessThan(100)
+    for (const body of [gzipFrame(text), plain]) {
+      const response = await rawCall(port, path, body)
+      expect(response).toMatchObject({ messages: [text], status: '0', encoding: 'gzip' })
+      expect(response.bytes).toBeLessThan(100)
     }
     const none = { 'grpc-encoding': 'identity', 'grpc-accept-encoding': 'gzip' }
-    const answer = await ask(port, path, plain, none)
-    expect(answer).toMatchObject({ messages: [text], status: '0', encoding: undefined })
+    const response = await rawCall(port, path, plain, none)
+    expect(response).toMatchObject({ messages: [text], status: '0', encoding: undefined })
   }
-  expect(await ask(port, '/t.S/Echo', packed(''))).toMatchObject({ messages: [''], bytes: 5 })
+  expect(await rawCall(port, '/t.S/Echo', gzipFrame(''))).toMatchObject({
+    messages: [''],
+    bytes: 5,
+  })
 })
 
-const whole = zlib.gzipSync('hello')
-const changed = (at: number): Buffer => {
-  const bytes = Buffer.from(whole)
+const validGzip = zlib.gzipSync('hello')
+const withFlippedBit = (at: number): Buffer => {
+  const bytes = Buffer.from(validGzip)
   bytes.writeUInt8(bytes.readUInt8(bytes.length + at) ^ 1, bytes.length + at)
   return bytes
 }
-const data = '13 grpc: failed to read decompressed data:'
+const dataErrorPrefix = '13 grpc: failed to read decompressed data:'
 const head = '13 grpc: failed to decompress the message:'
 
 test.each([
-  ['nothing', Buffer.alloc(0), `${head} EOF`],
-  ['a part of a header', whole.subarray(0, 5), `${head} unexpected EOF`],
+  ['an empty payload', Buffer.alloc(0), `${head} EOF`],
+  ['a part of a header', validGzip.subarray(0, 5), `${head} unexpected EOF`],
   ['plain text', Buffer.from('hello, this is no gzip'), `${head} gzip: invalid header`],
-  ['a part of a message', whole.subarray(0, -4), `${data} unexpected EOF`],
-  ['a wrong checksum', changed(-6), `${data} gzip: invalid checksum`],
-  ['a wrong length', changed(-2), `${data} gzip: invalid checksum`],
-  ['more behind the end', Buffer.concat([whole, Buffer.alloc(9)]), `${data} gzip: invalid header`],
+  ['a part of a message', validGzip.subarray(0, -4), `${dataErrorPrefix} unexpected EOF`],
+  ['a wrong checksum', withFlippedBit(-6), `${dataErrorPrefix} gzip: invalid checksum`],
+  ['a wrong length', withFlippedBit(-2), `${dataErrorPrefix} gzip: invalid checksum`],
   [
-    '50 megabytes in 50 kilobytes',
+    'trailing bytes',
+    Buffer.concat([validGzip, Buffer.alloc(9)]),
+    `${dataErrorPrefix} gzip: invalid header`,
+  ],
+  [
+    '50 kB that decompress to 50 MB',
     zlib.gzipSync(Buffer.alloc(50_000_000)),
     `8 grpc: received message after decompression larger than max ${maxBytes}`,
   ],
-])('%s is refused, and the server serves on', async (_what, bytes, status) => {
-  const handlers = { '/t.S/Echo': echo, '/t.S/Chat': chat }
+])('rejects %s and keeps serving', async (_what, bytes, status) => {
+  const handlers = { '/t.S/Echo': echo, '/t.S/Chat': echoStream }
   const { port } = await serve(handlers, { receiveMaxBytes: maxBytes })
   for (const path of Object.keys(handlers)) {
-    expect(await ask(port, path, framed(bytes, 1))).toMatchObject({ messages: [], status })
+    expect(await rawCall(port, path, framed(bytes, 1))).toMatchObject({ messages: [], status })
   }
-  expect(await ask(port, '/t.S/Echo', packed('still here'))).toMatchObject({ status: '0' })
+  expect(await rawCall(port, '/t.S/Echo', gzipFrame('still here'))).toMatchObject({ status: '0' })
 })
 
-test('messages of a stream are unpacked one by one, as the handler takes them', async () => {
+test('decompresses the messages of a stream one at a time, as the handler reads them', async () => {
   const { open, opened } = gate()
   const { port } = await serve({
     '/t.S/Slow': {
@@ -134,10 +148,14 @@ test('messages of a stream are unpacked one by one, as the handler takes them', 
       },
     },
   })
-  const asked = ask(port, '/t.S/Slow', Buffer.concat([packed('fine'), framed(changed(-6), 1)]))
+  const pendingCall = rawCall(
+    port,
+    '/t.S/Slow',
+    Buffer.concat([gzipFrame('fine'), framed(withFlippedBit(-6), 1)]),
+  )
   open()
-  expect(await asked).toMatchObject({
+  expect(await pendingCall).toMatchObject({
     messages: ['fine'],
-    status: `${data} gzip: invalid checksum`,
+    status: `${dataErrorPrefix} gzip: invalid checksum`,
   })
 })

@@ -1,11 +1,12 @@
-// http2-server.ts: a bare HTTP/2 server for tests that need answers which no sane server gives.
+// This module provides a bare HTTP/2 server for tests that need responses which a correct gRPC
+// server never sends.
 import http2, {
   type IncomingHttpHeaders,
   type ServerHttp2Session,
   type ServerHttp2Stream,
 } from 'node:http2'
 import { frameMessage } from '../../../src/protocol/grpc/message-framing.js'
-import { onTestEnd, portOf } from './ends.js'
+import { onTestEnd, portOf } from './harness.js'
 
 export interface BareServer {
   readonly port: number
@@ -34,8 +35,8 @@ export async function bareServer(
   return { port, address: { host: '127.0.0.1', port }, sessions }
 }
 
-/** A proper answer of one message. */
-export function answer(stream: ServerHttp2Stream, text: string): void {
+/** Sends a valid gRPC response with one message and the status OK. */
+export function sendResponse(stream: ServerHttp2Stream, text: string): void {
   stream.respond({ ':status': 200, 'content-type': 'application/grpc' }, { waitForTrailers: true })
   stream.on('wantTrailers', () => stream.sendTrailers({ 'grpc-status': '0' }))
   stream.end(frameMessage(Buffer.from(text)))

@@ -1,28 +1,38 @@
-// Pings of both ends, on a clock that the tests move: who pings when, who is given up, and what
-// the server does about a client that pings too often.
+// Tests keepalive pings of the client and the server with a manual clock: when each side pings,
+// when it closes a dead connection, and how the server handles a client that pings too often.
 import { once } from 'node:events'
 import http2 from 'node:http2'
 import net from 'node:net'
 import { describe, expect, test } from 'vitest'
 import { KeepAlive } from '../../../src/protocol/grpc/keepalive.js'
-import { chat, echo, failure, gate, keepalive, onTestEnd, open, rawServer, serve } from './ends.js'
 import { frameBytes, settingsBytes } from './h2/raw-peer.js'
-import { answer, bareServer } from './http2-server.js'
+import {
+  echo,
+  echoStream,
+  failure,
+  gate,
+  keepalive,
+  onTestEnd,
+  open,
+  rawServer,
+  serve,
+} from './harness.js'
+import { bareServer, sendResponse } from './http2-server.js'
 import { ManualClock } from './manual-clock.js'
 
 const hello = Buffer.from('hello')
 const windowUpdate = 8
-const turn = () => new Promise((resolve) => setImmediate(resolve))
+const nextTurn = () => new Promise((resolve) => setImmediate(resolve))
 const hang = { kind: 'unary', handle: () => new Promise<Buffer>(() => {}) } as const
 
-/** A link between client and server that a test can freeze in both directions. */
-async function link(port: number) {
+/** Starts a TCP proxy to `port` that a test can freeze in both directions. */
+async function startFreezableProxy(port: number) {
   const sockets: net.Socket[] = []
-  const server = net.createServer((near) => {
-    const far = net.connect(port, '127.0.0.1')
-    for (const socket of [near, far]) socket.on('error', () => {})
-    near.pipe(far).pipe(near)
-    sockets.push(near, far)
+  const server = net.createServer((clientSocket) => {
+    const serverSocket = net.connect(port, '127.0.0.1')
+    for (const socket of [clientSocket, serverSocket]) socket.on('error', () => {})
+    clientSocket.pipe(serverSocket).pipe(clientSocket)
+    sockets.push(clientSocket, serverSocket)
   })
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
   onTestEnd(() => {
@@ -45,33 +55,33 @@ async function client(port: number): Promise<http2.ClientHttp2Session> {
   return session
 }
 
-const pinged = (session: http2.ClientHttp2Session): Promise<void> =>
+const sendPing = (session: http2.ClientHttp2Session): Promise<void> =>
   new Promise((resolve, reject) => {
     session.ping((error) => (error === null ? resolve() : reject(error)))
   })
 
 describe('the client', () => {
-  test('gives up a connection that does not answer a ping, and its calls fail', async () => {
+  test('closes a connection whose ping is not acknowledged, and fails its calls', async () => {
     const clock = new ManualClock()
     const arrived = gate()
     const server = await bareServer(() => arrived.open())
-    const { address, freeze } = await link(server.port)
+    const { address, freeze } = await startFreezableProxy(server.port)
     const channel = open(address, { clock, keepaliveTimeMs: 10_000, keepaliveTimeoutMs: 3000 })
     const call = failure(channel.unary('/t.S/M', hello))
     await arrived.opened
     freeze()
-    clock.advance(10_000) // maybe traffic was seen in this span
-    clock.advance(10_000) // the ping
+    clock.advance(10_000) // Traffic may have been received during this interval.
+    clock.advance(10_000) // This triggers the ping.
     clock.advance(3000)
     const error = await call
     expect(error).toMatchObject({ code: 14, unprocessed: false })
     expect(error.details).toContain('keepalive ping failed to receive ACK within timeout')
   })
 
-  test('keeps a connection that answers pings', async () => {
+  test('keeps a connection whose pings are acknowledged', async () => {
     const clock = new ManualClock()
     const server = await bareServer((stream, index) => {
-      if (index > 0) answer(stream, 'x')
+      if (index > 0) sendResponse(stream, 'x')
     })
     const channel = open(server.address, {
       clock,
@@ -81,28 +91,28 @@ describe('the client', () => {
     const call = failure(channel.unary('/t.S/M', hello))
     await channel.unary('/t.S/M', hello)
     const session = server.sessions[0] ?? new net.Server()
-    clock.advance(10_000) // traffic was seen in this span
+    clock.advance(10_000) // Traffic was received during this interval.
     for (let i = 0; i < 5; i++) {
       const ping = once(session, 'ping')
       clock.advance(10_000)
       await ping
-      await channel.unary('/t.S/M', hello) // its answer comes after the one to the ping
+      await channel.unary('/t.S/M', hello) // This response arrives after the ping acknowledgment.
       clock.advance(3000)
-      await turn() // judged when the socket has been read
+      await nextTurn() // The timeout is evaluated only after the socket has been read.
     }
     expect(server.sessions.length).toBe(1)
     await channel.close()
     expect(await call).toMatchObject({ code: 1 })
   })
 
-  test('gives up a server that reads nothing, although no call is left under way', async () => {
+  test('disconnects from a server that does not read, even with no call in flight', async () => {
     const clock = new ManualClock()
     let connections = 0
-    const front = await serve({ '/t.S/Echo': echo })
+    const backend = await serve({ '/t.S/Echo': echo })
     const port = await rawServer((socket) => {
       if (connections++ > 0) {
-        const onward = net.connect(front.port, '127.0.0.1')
-        socket.pipe(onward).pipe(socket)
+        const upstream = net.connect(backend.port, '127.0.0.1')
+        socket.pipe(upstream).pipe(socket)
         return
       }
       socket.write(settingsBytes({ 4: 2 ** 31 - 1 }))
@@ -110,25 +120,25 @@ describe('the client', () => {
     })
     const options = { clock, keepaliveTimeMs: 10_000, keepaliveTimeoutMs: 3000 }
     const channel = open({ host: '127.0.0.1', port }, options)
-    // More than both ends' kernels take.
+    // This is more than the kernel buffers of both sides hold.
     const large = failure(channel.unary('/t.S/M', Buffer.alloc(64_000_000), { deadlineMs: 5000 }))
     for (;;) {
       const small = failure(channel.unary('/t.S/M', hello, { deadlineMs: 0.001 }))
-      await turn()
+      await nextTurn()
       clock.advance(0.001)
-      // One that waits for room, not for the connection.
+      // Stop once a call is waiting for send capacity rather than for the connection.
       if ((await small).unprocessed && channel.peer !== undefined) break
     }
     clock.advance(5000)
     expect(await large).toMatchObject({ code: 4, unprocessed: false })
     const waiting = channel.unary('/t.S/Echo', hello)
-    clock.advance(5000) // the ping
+    clock.advance(5000) // This triggers the ping.
     clock.advance(3000)
     expect(await waiting).toEqual(hello)
     expect(connections).toBe(2)
   })
 
-  test('does not give up a server whose answer it had no time to read', async () => {
+  test('does not time out while the acknowledgment is still unread in the socket', async () => {
     const clock = new ManualClock()
     let [bytes, isDead] = [0, false]
     const options = { clock, timeMs: 10_000, timeoutMs: 3000, bytesRead: () => bytes }
@@ -138,27 +148,27 @@ describe('the client', () => {
     const keepAlive = new KeepAlive({ ...options, ping() {}, isInUse: () => true, onDead })
     keepAlive.wake()
     clock.advance(10_000)
-    clock.advance(3000) // called late, before the socket is read
+    clock.advance(3000) // The timer fires late, before the socket is read.
     bytes = 17
-    await turn()
+    await nextTurn()
     expect(isDead).toBe(false)
     clock.advance(10_000)
     clock.advance(3000)
-    await turn()
+    await nextTurn()
     expect(isDead).toBe(true)
     expect(clock.pendingCount).toBe(0)
   })
 
-  test('does not ping while no call is under way', async () => {
+  test('does not ping while no call is in flight', async () => {
     const clock = new ManualClock()
-    const server = await bareServer((stream) => answer(stream, 'x'))
+    const server = await bareServer((stream) => sendResponse(stream, 'x'))
     const channel = open(server.address, {
       clock,
       keepaliveTimeMs: 10_000,
       keepaliveTimeoutMs: 3000,
     })
     await channel.unary('/t.S/M', hello)
-    // The answer is here a moment before the stream is closed.
+    // The response arrives shortly before the stream is closed.
     for (let i = 0; i < 5; i++) await new Promise((resolve) => setImmediate(resolve))
     let pings = 0
     server.sessions[0]?.on('ping', () => pings++)
@@ -168,53 +178,54 @@ describe('the client', () => {
   })
 })
 
-/** A call whose messages the test writes itself; how it ends does not matter. */
-function callOn(session: http2.ClientHttp2Session, path: string): http2.ClientHttp2Stream {
+/** Starts a call whose messages the test writes itself, and ignores its errors. */
+function startCall(session: http2.ClientHttp2Session, path: string): http2.ClientHttp2Stream {
   const head = { ':method': 'POST', ':path': path, 'content-type': 'application/grpc' }
   return session.request(head).on('error', () => {})
 }
 
 describe('the server', () => {
-  test('parts from a client that pings too often', async () => {
+  test('disconnects a client that pings too often', async () => {
     const clock = new ManualClock()
     const { port } = await serve({ '/t.S/Hang': hang }, { clock })
     const session = await client(port)
     const goaway = gate<[number, string]>()
     session.on('goaway', (code, _last, data) => goaway.open([code, String(data)]))
     const closed = new Promise((resolve) => session.once('close', resolve))
-    const stream = callOn(session, '/t.S/Hang')
+    const stream = startCall(session, '/t.S/Hang')
     stream.write(Buffer.from([0, 0, 0, 0, 0]))
-    for (let i = 0; i < 3; i++) await pinged(session) // the first is fine, two strikes
+    // The first ping is allowed, and the next two count as strikes.
+    for (let i = 0; i < 3; i++) await sendPing(session)
     expect(session.closed).toBe(false)
     session.ping(() => {})
     expect(await goaway.opened).toEqual([11, 'too_many_pings'])
     await closed
   })
 
-  test('does not mind pings at a decent distance', async () => {
+  test('accepts pings at the minimum interval', async () => {
     const clock = new ManualClock()
     const { port } = await serve({ '/t.S/Hang': hang }, { clock })
     const session = await client(port)
-    const stream = callOn(session, '/t.S/Hang')
+    const stream = startCall(session, '/t.S/Hang')
     stream.write(Buffer.from([0, 0, 0, 0, 0]))
     for (let i = 0; i < 10; i++) {
-      await pinged(session)
+      await sendPing(session)
       clock.advance(5000)
     }
     expect(session.closed).toBe(false)
   })
 
-  test('minds them when no call is under way, unless that is permitted', async () => {
+  test('disconnects a client that pings with no call in flight, unless that is permitted', async () => {
     for (const permitWithoutStream of [false, true]) {
       const clock = new ManualClock()
-      const manners = { ...keepalive, permitWithoutStream }
-      const { port } = await serve({ '/t.S/Echo': echo }, { clock, keepalive: manners })
+      const policy = { ...keepalive, permitWithoutStream }
+      const { port } = await serve({ '/t.S/Echo': echo }, { clock, keepalive: policy })
       const session = await client(port)
       const closed = new Promise((resolve) => session.once('close', resolve))
       let goaways = 0
       session.on('goaway', () => goaways++)
       for (let i = 0; i < 4; i++) {
-        await pinged(session).catch(() => {})
+        await sendPing(session).catch(() => {})
         clock.advance(60_000)
       }
       if (!permitWithoutStream) await closed
@@ -222,21 +233,21 @@ describe('the server', () => {
     }
   })
 
-  test('forgets strikes when it sends something', async () => {
+  test('resets the ping strikes when it sends data', async () => {
     const clock = new ManualClock()
-    const { port } = await serve({ '/t.S/Chat': chat }, { clock })
+    const { port } = await serve({ '/t.S/Chat': echoStream }, { clock })
     const session = await client(port)
-    const stream = callOn(session, '/t.S/Chat')
+    const stream = startCall(session, '/t.S/Chat')
     for (let i = 0; i < 10; i++) {
-      await pinged(session)
-      await pinged(session)
+      await sendPing(session)
+      await sendPing(session)
       stream.write(Buffer.from([0, 0, 0, 0, 1, 65]))
       await once(stream, 'data')
     }
     expect(session.closed).toBe(false)
   })
 
-  test('gives up a client that does not answer its pings', async () => {
+  test('disconnects a client that does not acknowledge pings', async () => {
     const clock = new ManualClock()
     const arrived = gate()
     const aborted = gate()
@@ -253,7 +264,7 @@ describe('the server', () => {
       },
       { clock, keepalive: { ...keepalive, timeMs: 60_000, timeoutMs: 20_000 } },
     )
-    const { address, freeze } = await link(port)
+    const { address, freeze } = await startFreezableProxy(port)
     const call = failure(open(address).unary('/t.S/Hang', hello))
     await arrived.opened
     freeze()

@@ -1,9 +1,9 @@
-// manual-clock.ts: a clock that stands still until a test moves it.
+// `ManualClock` is a fake clock that advances only when a test calls `advance`.
 import type { Clock, Timer } from '../../../src/platform/clock.js'
 
 export class ManualClock implements Clock {
   #now = 0
-  readonly #due = new Set<{ at: number; callback: () => void }>()
+  readonly #timers = new Set<{ at: number; callback: () => void }>()
 
   now(): number {
     return this.#now
@@ -15,35 +15,35 @@ export class ManualClock implements Clock {
 
   after(delayMs: number, callback: () => void): Timer {
     const entry = { at: this.#now + delayMs, callback }
-    this.#due.add(entry)
-    return { cancel: () => this.#due.delete(entry) }
+    this.#timers.add(entry)
+    return { cancel: () => this.#timers.delete(entry) }
   }
 
   every(intervalMs: number, callback: () => void): Timer {
     let timer: Timer
-    const again = () => {
-      timer = this.after(intervalMs, again)
+    const tick = () => {
+      timer = this.after(intervalMs, tick)
       callback()
     }
-    timer = this.after(intervalMs, again)
+    timer = this.after(intervalMs, tick)
     return { cancel: () => timer.cancel() }
   }
 
-  /** Moves on, calling what falls due in its order. */
+  /** Advances the time by `ms` and runs the timers that become due, in order. */
   advance(ms: number): void {
     const until = this.#now + ms
     for (;;) {
-      const next = [...this.#due].sort((a, b) => a.at - b.at)[0]
+      const next = [...this.#timers].sort((a, b) => a.at - b.at)[0]
       if (next === undefined || next.at > until) break
-      this.#due.delete(next)
+      this.#timers.delete(next)
       this.#now = next.at
       next.callback()
     }
     this.#now = until
   }
 
-  /** Timers that are set: none must be left when everything is closed. */
+  /** The number of pending timers, which must be 0 once everything is closed. */
   get pendingCount(): number {
-    return this.#due.size
+    return this.#timers.size
   }
 }

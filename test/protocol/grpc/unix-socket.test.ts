@@ -1,11 +1,11 @@
-// The file of a unix socket: a killed server leaves it behind, which must not keep the next one
-// from starting; one that is in use, or is no socket at all, is left alone.
+// Tests listening on a unix socket whose path exists. A stale socket file from a killed server must
+// not prevent the next start, but a socket in use or a file of another type must be left alone.
 import { once } from 'node:events'
 import { link, readFile, writeFile } from 'node:fs/promises'
 import net from 'node:net'
 import { expect, test } from 'vitest'
 import { openPort } from '../../../src/protocol/grpc/server/listener.js'
-import { onTestEnd, tempDir } from './ends.js'
+import { onTestEnd, tempDir } from './harness.js'
 
 function newServer(): net.Server {
   const server = net.createServer((socket) => socket.destroy())
@@ -13,11 +13,12 @@ function newServer(): net.Server {
   return server
 }
 
-test('the file that a killed server left behind is replaced', async () => {
+test('replaces the stale socket file of a killed server', async () => {
   const path = `${await tempDir()}/etcd.sock`
   const killed = newServer()
   await openPort(killed, { path: `${path}.first` })
-  // Closing removes the file by its own name alone, as if there had been no time for it.
+  // Closing removes only the original path, so the hard link remains as if the server had been
+  // killed.
   await link(`${path}.first`, path)
   killed.close()
   await once(killed, 'close')
@@ -25,7 +26,7 @@ test('the file that a killed server left behind is replaced', async () => {
   await once(net.connect(path), 'connect')
 })
 
-test('a socket in use and a file of another kind stay', async () => {
+test('does not replace a socket in use or a regular file', async () => {
   const path = `${await tempDir()}/etcd.sock`
   await openPort(newServer(), { path })
   await expect(openPort(newServer(), { path })).rejects.toThrow('EADDRINUSE')

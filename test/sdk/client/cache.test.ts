@@ -1,29 +1,30 @@
-// A live copy of a prefix, on the bundled server and on a real etcd: equal to the store after
-// thousands of changes, whatever happens to connections, to history and to the cluster.
+// These tests check the client's live cache of a prefix, on the bundled server and on a real etcd.
+// It must equal the store after thousands of changes, despite broken connections, compactions and a
+// restored cluster.
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import { expect, test } from 'vitest'
 import { type CacheChange, ValueError } from '../../../src/sdk/client/client.js'
 import { seededRandom } from '../../support/cutting-proxy.js'
-import { proveCache } from './cache-proof.js'
 import { onBothServers } from './on-both-servers.js'
+import { verifyCache } from './verify-cache.js'
 
 onBothServers((on) => {
-  test('it equals the store after many changes, cuts, compactions and a restore', async () => {
-    const proof = await proveCache({
+  test('the cache equals the store after many changes, disconnects, compactions and a restore', async () => {
+    const verification = await verifyCache({
       start: on.start,
       changeCount: 20_000,
       random: seededRandom(1),
     })
-    expect(proof).toMatchObject({ restores: 1, wrongKeys: 0, gaps: 0 })
+    expect(verification).toMatchObject({ restores: 1, wrongKeys: 0, gaps: 0 })
   })
 
-  test('a program reads its own writes, typed, and the changes', async () => {
+  test('the cache returns the client’s own writes as typed values and reports the changes', async () => {
     const app = on.etcd.prefix('typed/')
     await app.putJson('a', 1)
     const errors: unknown[] = []
     await using cache = await app.cache<number>('', {
-      schema: numbers,
+      schema: numberSchema,
       onError: (error) => errors.push(error),
     })
     const changes = cache.changes()
@@ -40,12 +41,12 @@ onBothServers((on) => {
       seen.push(one)
       if (one.value === undefined) break
     }
-    // Nobody read them meanwhile: what the key is now, and was then.
+    // Unread changes are merged into one, with the current value and the original value.
     expect(seen).toEqual([{ key: 'a', value: undefined, previous: 1 }])
     expect(errors).toMatchObject([{ constructor: ValueError, problems: ['it is no JSON'] }])
   })
 
-  test('it takes at most twice the memory of its keys and values', async () => {
+  test('the cache uses at most twice the size of its keys and values in memory', async () => {
     const value = 'v'.repeat(100)
     const names = Array.from({ length: 20_000 }, (_, at) => `large/${at}`)
     for (let at = 0; at < names.length; at += 100) {
@@ -53,26 +54,28 @@ onBothServers((on) => {
       txn.then((t) => names.slice(at, at + 100).map((name) => t.put(name, value)))
       await txn.commit()
     }
-    const before = used()
+    const before = usedMemoryBytes()
     await using cache = await on.etcd.cache('large/')
     expect(cache.size).toBe(names.length)
-    expect(used() - before).toBeLessThan(2 * names.length * ('large/12345'.length + value.length))
+    expect(usedMemoryBytes() - before).toBeLessThan(
+      2 * names.length * ('large/12345'.length + value.length),
+    )
   })
 })
 
 setFlagsFromString('--expose-gc')
-const collect: () => void = runInNewContext('gc')
+const collectGarbage: () => void = runInNewContext('gc')
 
-function used(): number {
-  // What the first round gives free may hold more.
-  collect()
-  collect()
+function usedMemoryBytes(): number {
+  // Objects that the first collection frees may still hold other memory.
+  collectGarbage()
+  collectGarbage()
   const { heapUsed, arrayBuffers } = process.memoryUsage()
   return heapUsed + arrayBuffers
 }
 
-/** What zod and its like give. */
-const numbers = {
+/** A Standard Schema for numbers, as zod and similar libraries provide. */
+const numberSchema = {
   '~standard': {
     version: 1,
     vendor: 'test',

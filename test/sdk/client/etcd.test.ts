@@ -1,4 +1,4 @@
-// The client for programs, on the bundled server and on a real etcd.
+// These tests cover the `Etcd` client class, on the bundled server and on a real etcd.
 import { inspect } from 'node:util'
 import { describe, expect, test } from 'vitest'
 import {
@@ -15,11 +15,11 @@ import { onBothServers } from './on-both-servers.js'
 
 onBothServers((on) => {
   let at = 0
-  /** A client whose keys no other test has. */
-  const own = (): Etcd => on.etcd.prefix(`${at++}/`)
+  /** Returns a client with a prefix that no other test uses. */
+  const isolatedClient = (): Etcd => on.etcd.prefix(`${at++}/`)
 
-  test('keys and values as text, bytes and JSON', async () => {
-    const etcd = own()
+  test('reads and writes keys and values as text, bytes and JSON', async () => {
+    const etcd = isolatedClient()
     expect(await etcd.get('name')).toBeUndefined()
     expect(await etcd.put('name', 'shop')).toBe(true)
     expect(await etcd.get('name')).toBe('shop')
@@ -39,8 +39,8 @@ onBothServers((on) => {
     expect(await etcd.deletePrefix('')).toBe(2)
   })
 
-  test('an entry is a plain object to whoever prints, copies or compares it', async () => {
-    const etcd = own()
+  test('an entry behaves as a plain object when printed, copied or compared', async () => {
+    const etcd = isolatedClient()
     await etcd.put('a', '1')
     const entry = await etcd.entry('a')
     const revision = entry?.modRevision
@@ -56,8 +56,8 @@ onBothServers((on) => {
     expect(inspect(entry)).toMatch(/^Entry \{\n? *key: 'a',\s+value: '1',/)
   })
 
-  test('an update is made on what is there, however many make one at once', async () => {
-    const etcd = own()
+  test('concurrent update() calls lose no update', async () => {
+    const etcd = isolatedClient()
     const next = (value = '0'): string => String(Number(value) + 1)
     await Promise.all(Array.from({ length: 10 }, () => etcd.update('counter', next)))
     expect(await etcd.get('counter')).toBe('10')
@@ -65,8 +65,8 @@ onBothServers((on) => {
     expect((await etcd.entry('counter'))?.version).toBe(10)
   })
 
-  test('a put with a condition writes only when it holds', async () => {
-    const etcd = own()
+  test('a conditional put writes only if its condition holds', async () => {
+    const etcd = isolatedClient()
     expect(await etcd.put('a', '1', { ifAbsent: true, ttl: '30s' })).toBe(true)
     expect(await etcd.put('a', '2', { ifAbsent: true, ttl: '30s' })).toBe(false)
     expect(await etcd.put('a', '2', { ifValue: '0' })).toBe(false)
@@ -78,8 +78,8 @@ onBothServers((on) => {
     expect(await etcd.get('a', { revision: modRevision })).toBe('1')
   })
 
-  test('a list is of one revision, and begins at the prefix', async () => {
-    const etcd = own()
+  test('list() reads only its prefix, at a single revision', async () => {
+    const etcd = isolatedClient()
     const keys = Array.from({ length: 1500 }, (_, i) => `k/${String(i).padStart(4, '0')}`)
     for (let from = 0; from < keys.length; from += 100) {
       const part = keys.slice(from, from + 100)
@@ -99,12 +99,12 @@ onBothServers((on) => {
     expect(await etcd.count()).toBe(1)
   })
 
-  test('a watch begins with what is there and misses nothing', async () => {
-    const etcd = own()
+  test('a watch can start with the existing keys and misses no later change', async () => {
+    const etcd = isolatedClient()
     await etcd.put('a', '1')
     const seen: string[] = []
     for await (const change of etcd.watch('', { initial: true, previous: true })) {
-      seen.push(text(change))
+      seen.push(formatChange(change))
       if (seen.length === 1) {
         await etcd.put('a', '2')
         await etcd.put('b', '1')
@@ -115,15 +115,15 @@ onBothServers((on) => {
     expect(seen).toEqual(['initial a=1', 'put a=2 (1)', 'put b=1', 'delete a= (2)'])
   })
 
-  test('a watch that is ready misses nothing, though nobody iterates yet', async () => {
-    const etcd = own()
+  test('a watch buffers changes after ready(), before iteration starts', async () => {
+    const etcd = isolatedClient()
     const changes = etcd.watch()
     await changes.ready()
     await etcd.put('a', '1')
     await etcd.put('b', '1')
     const seen: string[] = []
     for await (const change of changes) {
-      seen.push(text(change))
+      seen.push(formatChange(change))
       if (seen.length === 2) break
     }
     expect(seen).toEqual(['put a=1', 'put b=1'])
@@ -134,23 +134,23 @@ onBothServers((on) => {
     expect(await next).toEqual({ done: true, value: undefined })
   })
 
-  test('a watch that is ended from outside gives no more, though more has come', async () => {
-    const etcd = own()
-    const ending = new AbortController()
-    const changes = etcd.watch('', { signal: ending.signal })
+  test('an aborted watch yields no more changes, even buffered ones', async () => {
+    const etcd = isolatedClient()
+    const controller = new AbortController()
+    const changes = etcd.watch('', { signal: controller.signal })
     await changes.ready()
     const both = etcd.txn().then((t) => t.put('a', '1').put('b', '1'))
     await both.commit()
     const seen: string[] = []
     for await (const { key } of changes) {
       seen.push(key)
-      ending.abort()
+      controller.abort()
     }
     expect(seen).toEqual(['a'])
   })
 
-  test('a watch that needs history which is gone says so', async () => {
-    const etcd = own()
+  test('a watch from a compacted revision fails with the code "compacted"', async () => {
+    const etcd = isolatedClient()
     await etcd.put('a', '1')
     await etcd.put('a', '2')
     const { modRevision = 0 } = (await etcd.entry('a')) ?? {}
@@ -162,8 +162,8 @@ onBothServers((on) => {
     expect(error).toMatchObject({ code: 'compacted' })
   })
 
-  test('a transaction does one thing or the other', async () => {
-    const etcd = own()
+  test('a transaction runs either its then branch or its else branch', async () => {
+    const etcd = isolatedClient()
     const transfer = () =>
       etcd
         .txn()
@@ -179,8 +179,8 @@ onBothServers((on) => {
     await expect(async () => await etcd.txn()).rejects.toThrow('before commit()')
   })
 
-  test('a lease takes its keys along', async () => {
-    const etcd = own()
+  test('revoking a lease deletes its keys', async () => {
+    const etcd = isolatedClient()
     {
       await using lease = await etcd.lease('30s')
       await etcd.put('worker', 'alive', { lease })
@@ -190,16 +190,16 @@ onBothServers((on) => {
     expect(await etcd.get('worker')).toBeUndefined()
   })
 
-  test('one at a time holds a lock', async () => {
-    const etcd = own()
+  test('a lock has only one holder at a time', async () => {
+    const etcd = isolatedClient()
     let holders = 0
     const worked: number[] = []
-    const work = async (who: number): Promise<void> => {
+    const work = async (workerId: number): Promise<void> => {
       await using lock = await etcd.lock('nightly')
       expect(++holders).toBe(1)
       expect(await etcd.count('nightly/')).toBeGreaterThan(0)
       expect(lock.lost.aborted).toBe(false)
-      worked.push(who)
+      worked.push(workerId)
       holders--
     }
     await Promise.all([1, 2, 3, 4].map(work))
@@ -209,8 +209,8 @@ onBothServers((on) => {
     expect(await etcd.count('nightly/')).toBe(1)
   })
 
-  test('leaders follow each other, and are observed', async () => {
-    const etcd = own()
+  test('leadership passes to the next candidate, and observe() reports each leader', async () => {
+    const etcd = isolatedClient()
     const first = await etcd.elect('scheduler', 'host-1')
     const second = etcd.elect('scheduler', 'host-2')
     const seen: string[] = []
@@ -225,10 +225,10 @@ onBothServers((on) => {
   })
 })
 
-const text = ({ type, isInitial, key, value, previous }: Change): string =>
+const formatChange = ({ type, isInitial, key, value, previous }: Change): string =>
   `${isInitial ? 'initial' : type} ${key}=${value}${previous === undefined ? '' : ` (${previous.value})`}`
 
-test('where nobody listens, a call ends within its time and says why', async () => {
+test('a call to a closed port times out and reports the cause', async () => {
   const [port] = await freePorts(1)
   await using etcd = new Etcd(`http://127.0.0.1:${port}`, '')
   const error = await etcd.get('a', { timeout: '200ms' }).then(undefined, (reason) => reason)
@@ -240,7 +240,7 @@ test('where nobody listens, a call ends within its time and says why', async () 
   )
 })
 
-test('a signal ends any call at once, though the server is silent', async () => {
+test('an abort signal ends any call immediately, even if the server does not respond', async () => {
   const timeout = '60s'
   await using server = await startServer()
   const etcd = await server.etcd()
@@ -257,13 +257,13 @@ test('a signal ends any call at once, though the server is silent', async () => 
     register: (signal) => etcd.register('a', '1', { signal, timeout }),
   }
   const reason = new Error('enough')
-  const ending = new AbortController()
-  const results = Object.values(calls).map((call) => call(ending.signal))
-  setImmediate(() => ending.abort(reason))
+  const controller = new AbortController()
+  const results = Object.values(calls).map((call) => call(controller.signal))
+  setImmediate(() => controller.abort(reason))
   for (const result of await Promise.allSettled(results)) expect(result).toMatchObject({ reason })
 })
 
-test('a signal ends a call with its reason, and a closed client takes none', async () => {
+test('an aborted call rejects with the signal’s reason, and a closed client rejects calls', async () => {
   await using server = await startEmbedded({ storage: 'memory' })
   const etcd = new Etcd(server.endpoint)
   const reason = new Error('changed my mind')
@@ -272,14 +272,14 @@ test('a signal ends a call with its reason, and a closed client takes none', asy
   await expect(etcd.get('a')).rejects.toThrow('this client is closed')
 })
 
-test('a server for tests hands out clients', async () => {
+test('the test server creates clients with its TLS and auth settings', async () => {
   await using server = await startServer({ tls: true, auth: { rootPassword: 'secret' } })
   const etcd = await server.etcd()
   await etcd.put('a', '1')
   expect(await etcd.get('a')).toBe('1')
 })
 
-test('what cannot be meant is refused at once, and says what to write', async () => {
+test('rejects invalid arguments immediately and suggests the correct form', async () => {
   expect(() => new Etcd('localhost')).toThrow('endpoint "localhost" has no port; write it as http')
   expect(() => new Etcd('redis://localhost:2379')).toThrow('unknown scheme redis')
   expect(() => new Etcd([])).toThrow('at least one endpoint')
@@ -290,19 +290,23 @@ test('what cannot be meant is refused at once, and says what to write', async ()
   await expect(etcd.put('a', '1', { ttl: 30 })).rejects.toThrow("write '30s' for seconds")
 })
 
-describe('errors are of three classes with a code, and say what to do', () => {
-  const failure = (call: Promise<unknown>): Promise<unknown> =>
+describe('errors belong to three classes and have a code and a hint', () => {
+  const errorOf = (call: Promise<unknown>): Promise<unknown> =>
     call.then(
       () => 'no error',
       (error: unknown) => error,
     )
 
-  test('refused by etcd', async () => {
+  test('a request that etcd rejects throws an EtcdError', async () => {
     await using server = await startServer({ auth: { rootPassword: 'secret' } })
     const etcd = await server.etcd()
-    const stranger = await server.etcd({ user: 'root', password: 'wrong' })
+    const wrongPasswordClient = await server.etcd({ user: 'root', password: 'wrong' })
     const cases: [() => Promise<unknown>, string, string][] = [
-      [() => stranger.get('a'), 'authFailed', 'get "a": etcdserver: authentication failed'],
+      [
+        () => wrongPasswordClient.get('a'),
+        'authFailed',
+        'get "a": etcdserver: authentication failed',
+      ],
       [() => etcd.put('', '1'), 'emptyKey', 'put "": etcdserver: key is not provided'],
       [() => etcd.put('a', '1', { lease: '12' }), 'leaseNotFound', 'make a new one'],
       [() => etcd.put('a', 'x'.repeat(1.8e6)), 'requestTooLarge', '--max-request-bytes'],
@@ -310,59 +314,68 @@ describe('errors are of three classes with a code, and say what to do', () => {
       [() => etcd.getAll('a', { revision: 99 }), 'futureRevision', 'list "a": etcdserver: mvcc'],
     ]
     for (const [call, code, message] of cases) {
-      const error = await failure(call())
+      const error = await errorOf(call())
       expect(error).toBeInstanceOf(EtcdError)
       expect(error).toMatchObject({ code, message: expect.stringContaining(message) })
     }
     server.faults.fail('KV/Put', { code: 'INTERNAL' })
-    expect(await failure(etcd.put('a', '1'))).toMatchObject({ name: 'EtcdError', code: 'unknown' })
+    expect(await errorOf(etcd.put('a', '1'))).toMatchObject({ name: 'EtcdError', code: 'unknown' })
   })
 
-  test('without an answer', async () => {
+  test('a request without a response throws a TimeoutError or ConnectionError', async () => {
     await using server = await startServer()
     const etcd = await server.etcd()
     await etcd.get('a')
     server.faults.pause()
-    const late = await failure(etcd.put('a', '1', { timeout: 100 }))
-    expect(late).toBeInstanceOf(TimeoutError)
-    expect(late).toMatchObject({
+    const timeoutError = await errorOf(etcd.put('a', '1', { timeout: 100 }))
+    expect(timeoutError).toBeInstanceOf(TimeoutError)
+    expect(timeoutError).toMatchObject({
       code: 'timeout',
       message: expect.stringMatching('no answer arrives; it may have'),
     })
-    const cut = failure(etcd.put('a', '1'))
+    const cut = errorOf(etcd.put('a', '1'))
     await etcd.get('b', { timeout: 100 }).catch(() => {})
     server.faults.dropConnections()
     expect(await cut).toBeInstanceOf(ConnectionError)
     expect(await cut).toMatchObject({ code: 'connectionLost' })
     await etcd.close()
-    expect(await failure(etcd.get('a'))).toMatchObject({ name: 'ConnectionError', code: 'closed' })
+    expect(await errorOf(etcd.get('a'))).toMatchObject({ name: 'ConnectionError', code: 'closed' })
     const file = new Etcd({ endpoints: 'https://127.0.0.1:1', tls: { ca: '/no/such.pem' } })
-    expect(await failure(file.get('a'))).toMatchObject({ code: 'notConnected' })
+    expect(await errorOf(file.get('a'))).toMatchObject({ code: 'notConnected' })
   })
 
-  test('their trace leads to the line that made the call, which is named once', async () => {
+  test('the stack trace includes the caller, and the message names the operation once', async () => {
     await using server = await startServer({ auth: { rootPassword: 'secret' } })
     const etcd = await server.etcd()
-    const stranger = await server.etcd({ user: 'root', password: 'wrong' })
-    const lost = new Etcd({ endpoints: 'https://127.0.0.1:1', tls: { ca: '/no/such.pem' } })
+    const wrongPasswordClient = await server.etcd({ user: 'root', password: 'wrong' })
+    const missingCaClient = new Etcd({
+      endpoints: 'https://127.0.0.1:1',
+      tls: { ca: '/no/such.pem' },
+    })
     await etcd.put('a', '{x')
     const cases: [() => Promise<unknown>, RegExp][] = [
       [async () => await etcd.put('', '1'), /^put "": etcdserver/],
-      [async () => await stranger.lock('a'), /^lock "a": etcdserver: [^;]*; check[^;]*$/],
-      [async () => await etcd.transact(() => stranger.get('a')), /^get "a": [^;]*; check[^;]*$/],
-      [async () => await stranger.watch('a').next(), /^watch "a": [^;]*; check[^;]*$/],
-      [async () => await lost.get('a'), /^get "a": open \/no\/such\.pem/],
+      [
+        async () => await wrongPasswordClient.lock('a'),
+        /^lock "a": etcdserver: [^;]*; check[^;]*$/,
+      ],
+      [
+        async () => await etcd.transact(() => wrongPasswordClient.get('a')),
+        /^get "a": [^;]*; check[^;]*$/,
+      ],
+      [async () => await wrongPasswordClient.watch('a').next(), /^watch "a": [^;]*; check[^;]*$/],
+      [async () => await missingCaClient.get('a'), /^get "a": open \/no\/such\.pem/],
       [async () => await etcd.getJson('a'), /^the value of "a" is no JSON: /],
     ]
     for (const [call, message] of cases) {
-      const error = (await failure(call())) as Error
+      const error = (await errorOf(call())) as Error
       expect(error.message).toMatch(message)
       expect(error.stack).toMatch(/etcd\.test\.ts/)
     }
   })
 })
 
-test('a watch, a lock and an election where nobody listens end within the time, too', async () => {
+test('watches, locks and elections also time out on a closed port', async () => {
   const [port] = await freePorts(1)
   await using etcd = new Etcd({ endpoints: `http://127.0.0.1:${port}`, timeout: 200 })
   const calls = [

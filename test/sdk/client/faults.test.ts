@@ -1,6 +1,6 @@
-// What goes wrong for programs with the package etcd3, on the bundled server and on a real etcd:
-// watches that lose changes when a connection breaks, locks and elections that Go programs do not
-// see, answers that are too large, servers that never answer.
+// These tests cover situations in which the etcd3 package fails, on the bundled server and on a
+// real etcd: watches whose connection breaks, locks and elections shared with Go programs, very
+// large responses, and servers that never respond.
 import { execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { appendFile, mkdir, mkdtemp, readFile, rm, rmdir } from 'node:fs/promises'
@@ -31,7 +31,7 @@ onBothServers((on) => {
   })
 
   test.each([1, 2])(
-    'a watch that catches up loses and repeats nothing, however often its connection breaks (%i)',
+    'a watch that is catching up neither loses nor repeats changes across reconnects (seed %i)',
     async (seed) => {
       const changed = on.etcd.prefix(`watched-${seed}/`)
       const names = Array.from({ length: 6000 }, (_, at) => String(at))
@@ -41,16 +41,16 @@ onBothServers((on) => {
       const random = seededRandom(seed)
       await using proxy = await startCuttingProxy({
         target: { host: '127.0.0.1', port: on.server.port },
-        // The server sends a thousand changes, some 95 kB, at once: most
-        // connections live long enough for that.
+        // The server sends 1000 changes (about 95 kB) at once. With this limit, most connections
+        // last long enough for one batch.
         nextLimitBytes: () => 1 + random(250_000),
       })
-      await using far = new Etcd(`127.0.0.1:${proxy.port}`)
+      await using proxiedClient = new Etcd(`127.0.0.1:${proxy.port}`)
       const seen: string[] = []
-      for await (const { key } of far.watch(`watched-${seed}/`, {
+      for await (const { key } of proxiedClient.watch(`watched-${seed}/`, {
         fromRevision: modRevision + 1,
       })) {
-        // Changes go on while it catches up.
+        // Writes continue while the watch catches up.
         if (seen.length === 0) void changed.put('last', '')
         const name = key.slice(`watched-${seed}/`.length)
         if (name === 'last') break
@@ -61,14 +61,14 @@ onBothServers((on) => {
     },
   )
 
-  test('answers of many megabytes come whole', async () => {
+  test('receives responses of many megabytes in full', async () => {
     const large = on.etcd.prefix('large/')
     const value = 'x'.repeat(1_000_000)
     const keys = Array.from({ length: 9 }, (_, at) => String(at))
-    await using follower = await large.lease('60s')
+    await using lease = await large.lease('60s')
     const changes = large.watch()
     await changes.ready()
-    await Promise.all(keys.map((key) => large.put(key, value, { lease: follower })))
+    await Promise.all(keys.map((key) => large.put(key, value, { lease })))
     const { results } = await large
       .txn()
       .then((t) => t.getPrefix(''))
@@ -86,26 +86,28 @@ onBothServers((on) => {
     expect(seen.toSorted()).toEqual(keys)
   })
 
-  describeWithEtcd('beside programs in Go', () => {
-    test('twenty contenders, half of them etcdctl, hold one lock one after the other', async () => {
-      const [held, log] = [path.join(dir, 'held'), path.join(dir, 'log')]
-      // A folder can be made once: whoever finds it there has met another holder.
-      const theirs = `mkdir ${held} || echo two >> ${log}; echo go >> ${log}; rmdir ${held}`
+  describeWithEtcd('interoperability with Go programs', () => {
+    test('a lock is exclusive among twenty contenders, half of them etcdctl', async () => {
+      const [heldDir, log] = [path.join(dir, 'held'), path.join(dir, 'log')]
+      // mkdir is atomic, so a failure means that another process holds the lock too.
+      const etcdctlScript = `mkdir ${heldDir} || echo two >> ${log}; echo go >> ${log}; rmdir ${heldDir}`
       const go = () =>
-        promisify(execFile)('etcdctl', ['lock', '--', 'job', 'sh', '-c', theirs], { env: env() })
-      const ours = async (): Promise<void> => {
+        promisify(execFile)('etcdctl', ['lock', '--', 'job', 'sh', '-c', etcdctlScript], {
+          env: env(),
+        })
+      const lockWithClient = async (): Promise<void> => {
         await using lock = await on.etcd.lock('job')
-        await mkdir(held).catch(() => appendFile(log, 'two\n'))
+        await mkdir(heldDir).catch(() => appendFile(log, 'two\n'))
         expect((await on.etcd.entry(lock.key))?.lease).toMatch(/^[0-9a-f]+$/)
         await appendFile(log, 'ours\n')
-        await rmdir(held)
+        await rmdir(heldDir)
       }
-      await Promise.all(Array.from({ length: 10 }, () => [go(), ours()]).flat())
+      await Promise.all(Array.from({ length: 10 }, () => [go(), lockWithClient()]).flat())
       const lines = (await readFile(log, 'utf8')).trim().split('\n')
       expect(lines.toSorted()).toEqual([...Array(10).fill('go'), ...Array(10).fill('ours')])
     })
 
-    test('an election has one leader, whoever stands for it', async () => {
+    test('an election with client and etcdctl candidates has one leader at a time', async () => {
       const observed: string[] = []
       const first = await on.etcd.elect('boss', 'ours-1')
       const go = spawn('etcdctl', ['elect', 'boss', 'go'], {
@@ -113,15 +115,16 @@ onBothServers((on) => {
         stdio: ['ignore', 'pipe', 'ignore'],
       })
       const ended = once(go, 'exit')
-      // Until it has printed that it leads, a signal ends etcdctl without giving up its key.
-      const knows = once(go.stdout, 'data')
+      // A signal that arrives before etcdctl has printed that it leads ends it without deleting its
+      // key.
+      const printedLeadership = once(go.stdout, 'data')
       await untilQueued(on.etcd, 'boss', 2)
       const third = on.etcd.elect('boss', 'ours-2')
       await untilQueued(on.etcd, 'boss', 3)
       for await (const leader of on.etcd.observe('boss')) {
         observed.push(leader)
         if (leader === 'ours-1') await first.release()
-        else if (leader === 'go') await knows.then(() => go.kill('SIGINT'))
+        else if (leader === 'go') await printedLeadership.then(() => go.kill('SIGINT'))
         else break
       }
       expect(observed).toEqual(['ours-1', 'go', 'ours-2'])
@@ -132,12 +135,14 @@ onBothServers((on) => {
   })
 })
 
-test('a port that takes connections and never answers ends every call within its time', async () => {
+test('every call times out if the server accepts connections but never responds', async () => {
   const sockets: net.Socket[] = []
-  const silent = net.createServer((socket) => void sockets.push(socket.on('error', () => {})))
-  silent.listen(0, '127.0.0.1')
-  await once(silent, 'listening')
-  const endpoints = `http://127.0.0.1:${(silent.address() as net.AddressInfo).port}`
+  const unresponsiveServer = net.createServer(
+    (socket) => void sockets.push(socket.on('error', () => {})),
+  )
+  unresponsiveServer.listen(0, '127.0.0.1')
+  await once(unresponsiveServer, 'listening')
+  const endpoints = `http://127.0.0.1:${(unresponsiveServer.address() as net.AddressInfo).port}`
   for (const user of [{}, { user: 'root', password: 'secret' }]) {
     await using etcd = new Etcd({ endpoints, timeout: 1000, ...user })
     const calls = {
@@ -149,7 +154,7 @@ test('a port that takes connections and never answers ends every call within its
       lease: () => etcd.lease('10s'),
       observe: () => etcd.observe('a').next(),
     }
-    const ends = Object.entries(calls).map(async ([what, call]) => {
+    const checks = Object.entries(calls).map(async ([what, call]) => {
       const error: unknown = await call().catch((reason) => reason)
       expect(error).toBeInstanceOf(TimeoutError)
       expect((error as Error).message).toMatch(
@@ -158,8 +163,8 @@ test('a port that takes connections and never answers ends every call within its
         ),
       )
     })
-    await Promise.all(ends)
+    await Promise.all(checks)
   }
   for (const socket of sockets) socket.destroy()
-  silent.close()
+  unresponsiveServer.close()
 })

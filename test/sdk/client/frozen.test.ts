@@ -1,37 +1,37 @@
-// One member of three that hangs (SIGSTOP, as a host that is out of order) costs next to nothing:
-// reads and writes with `retry` are asked elsewhere, later calls leave it out, leases live on and
-// locks change hands.
+// This test checks that one frozen member of three (SIGSTOP, like a hung host) barely affects a
+// client. Reads, and writes with `retry`, are retried on another member, later calls avoid the
+// frozen one, leases stay alive and locks are handed over.
 import { describe, expect, test } from 'vitest'
 import { Etcd } from '../../../src/sdk/client/client.js'
-import { leaderOf, type Program, startProcessCluster } from '../../support/cluster.js'
+import { type Program, startProcessCluster, waitForLeader } from '../../support/cluster.js'
 import { describeWithEtcd } from '../../support/real-etcd.js'
 import { allowSlowTests } from '../../support/timeouts.js'
 
 allowSlowTests()
 
-describe('members of the bundled server', () => survives('tsctl'))
-describeWithEtcd('members of a real etcd', () => survives('etcd'))
+describe('a cluster of bundled servers', () => defineTests('tsctl'))
+describeWithEtcd('a cluster of real etcd servers', () => defineTests('etcd'))
 
-function survives(program: Program): void {
-  test('a frozen member', async () => {
+function defineTests(program: Program): void {
+  test('calls, leases and locks survive a frozen member', async () => {
     await using cluster = await startProcessCluster({ programs: Array(3).fill(program) })
     await using etcd = new Etcd({ endpoints: cluster.endpoints, timeout: '60s' })
-    // As many calls as it takes to use all members.
+    // Make enough calls to use every member.
     for (let at = 0; at < 30; at++) await etcd.put('a', '1')
     await using lease = await etcd.lease('4s')
-    await using held = await etcd.lock('job', { ttl: '4s' })
-    const leader = await leaderOf(cluster.members)
+    await using heldLock = await etcd.lock('job', { ttl: '4s' })
+    const leader = await waitForLeader(cluster.members)
     const frozen = cluster.members.find((member) => member !== leader)
     frozen?.suspend()
     try {
-      // Longer than a lease lives that nobody renews.
-      for (const begun = performance.now(); performance.now() - begun < 5000; ) {
+      // The loop runs longer than the TTL, so a lease that is not renewed would expire.
+      for (const startMs = performance.now(); performance.now() - startMs < 5000; ) {
         expect(await etcd.get('a')).toBe('1')
         expect(await etcd.put('a', '1', { retry: true })).toBe(true)
       }
-      expect([lease.lost.aborted, held.lost.aborted]).toEqual([false, false])
+      expect([lease.lost.aborted, heldLock.lost.aborted]).toEqual([false, false])
       const next = etcd.lock('job')
-      await held.release()
+      await heldLock.release()
       await (await next).release()
     } finally {
       frozen?.resume()

@@ -1,12 +1,12 @@
-// Locks and elections in production: fencing, waits that end when they are due and say why, keys
-// that vanish, and a client that is closed; on the bundled server and on a real etcd.
+// These tests cover locks and elections under production conditions, on the bundled server and on a
+// real etcd: fencing, timeouts that report their cause, deleted keys, and closing the client.
 import { expect, test } from 'vitest'
 import { Etcd, type Lock, TimeoutError } from '../../../src/sdk/client/client.js'
 import { startCuttingProxy } from '../../support/cutting-proxy.js'
 import { onBothServers, untilQueued } from './on-both-servers.js'
 
 onBothServers((on) => {
-  test('the key of a lock is the same in transactions of every client', async () => {
+  test('the key of a lock works as a guard in transactions of prefixed and unprefixed clients', async () => {
     const app = on.etcd.prefix('app/')
     for (const client of [on.etcd, app]) {
       await using lock = await client.lock('nightly')
@@ -21,7 +21,7 @@ onBothServers((on) => {
     }
   })
 
-  test('each holder has a larger revision, and who only tries has none', async () => {
+  test('each holder gets a higher revision, and tryLock() returns undefined for a held lock', async () => {
     const first = await on.etcd.lock('fenced')
     expect(await on.etcd.tryLock('fenced')).toBeUndefined()
     await first.release()
@@ -29,24 +29,24 @@ onBothServers((on) => {
     expect(second?.revision).toBeGreaterThan(first.revision)
   })
 
-  test('a wait that is over in time says whether somebody holds the lock or etcd is away', async () => {
+  test('a lock timeout reports whether the lock is held or etcd is unreachable', async () => {
     await using proxy = await startCuttingProxy({
       target: { host: '127.0.0.1', port: on.server.port },
     })
-    await using far = new Etcd({ endpoints: `127.0.0.1:${proxy.port}`, timeout: '60s' })
+    await using proxiedClient = new Etcd({ endpoints: `127.0.0.1:${proxy.port}`, timeout: '60s' })
     await using _held = await on.etcd.lock('busy')
-    const late = (wait: Promise<unknown>) => wait.catch((error) => error)
-    expect(await late(far.lock('busy', { timeout: '1s' }))).toMatchObject({
+    const errorOf = (wait: Promise<unknown>) => wait.catch((error) => error)
+    expect(await errorOf(proxiedClient.lock('busy', { timeout: '1s' }))).toMatchObject({
       constructor: TimeoutError,
       isHeld: true,
     })
-    const waiting = late(far.lock('busy', { timeout: '3s' }))
+    const waiting = errorOf(proxiedClient.lock('busy', { timeout: '3s' }))
     await untilQueued(on.etcd, 'busy', 2)
     await proxy[Symbol.asyncDispose]()
     expect(await waiting).toMatchObject({ constructor: TimeoutError, isHeld: false })
   })
 
-  test('who waits goes on when his lease or key is gone, and never holds anything without', async () => {
+  test('a candidate whose key was deleted queues again instead of leading without a key', async () => {
     const first = await on.etcd.elect('boss', 'first')
     const second = on.etcd.elect('boss', 'second', { ttl: '60s' })
     await untilQueued(on.etcd, 'boss', 2)
@@ -57,7 +57,7 @@ onBothServers((on) => {
     expect(await on.etcd.get(leader.key)).toBe('second')
   })
 
-  test('a client that is closed gives its locks back and tells their holder', async () => {
+  test('closing a client releases its locks and aborts their lost signal', async () => {
     const closing = new Etcd(on.server.endpoint)
     const lock = await closing.lock('given back', { ttl: '10m' })
     const waiting = closing.lock('given back').catch((error) => error)
@@ -73,7 +73,7 @@ onBothServers((on) => {
     expect(next.lost.aborted).toBe(false)
   })
 
-  test('changes go to the calls of next() in their order, each once', async () => {
+  test('concurrent next() calls receive each change once and in order', async () => {
     const changes = on.etcd.watch('raced/')
     await changes.ready()
     const all = Promise.all(Array.from({ length: 5 }, () => changes.next()))
@@ -84,7 +84,7 @@ onBothServers((on) => {
     await changes.return()
   })
 
-  test('a watch that is open when its client is closed ends; one begun later throws', async () => {
+  test('closing a client ends its open watches, and a later watch throws', async () => {
     const closing = new Etcd(on.server.endpoint)
     const open = closing.watch('a')
     await open.ready()

@@ -1,48 +1,52 @@
-// on-both-servers.ts: the same tests of the client on the bundled server and on a real etcd.
+// This helper runs the same client tests on the bundled server and on a real etcd.
 import { afterAll, beforeAll, describe } from 'vitest'
 import { Etcd } from '../../../src/sdk/client/client.js'
 import { eventually } from '../../support/cluster.js'
 import { startEmbedded } from '../../support/embedded.js'
-import { describeWithEtcd, startRealEtcd, usualTimes } from '../../support/real-etcd.js'
+import { defaultTimingFlags, describeWithEtcd, startRealEtcd } from '../../support/real-etcd.js'
 
 export interface Server extends AsyncDisposable {
   readonly endpoint: string
   readonly port: number
 }
 
-/** Starts a server with nothing in it, or on the data of one that was restored. */
-export type Start = (dataDir?: string) => Promise<Server>
+/** Starts an empty server, or one on the restored data in `dataDir`. */
+export type StartServer = (dataDir?: string) => Promise<Server>
 
-/** What the tests of a file share, from the first one on. */
-export interface Served {
+/**
+ * The server and client that the tests of a file share. They are available once the first test
+ * starts.
+ */
+export interface ServerFixture {
   readonly server: Server
-  /** A client that outlasts a busy machine. */
+  /** A client whose timeout is long enough for a busy machine. */
   readonly etcd: Etcd
-  /** Another server of the same kind. */
-  readonly start: Start
+  /** Starts another server of the same kind. */
+  readonly start: StartServer
 }
 
-export const startOwn: Start = (dataDir) =>
+export const startBundled: StartServer = (dataDir) =>
   startEmbedded(dataDir === undefined ? { storage: 'memory' } : { dataDir })
 
-export const startReal: Start = (dataDir) =>
+export const startReal: StartServer = (dataDir) =>
   startRealEtcd({
-    flags: [...usualTimes, ...(dataDir === undefined ? [] : [`--data-dir=${dataDir}`])],
+    flags: [...defaultTimingFlags, ...(dataDir === undefined ? [] : [`--data-dir=${dataDir}`])],
   })
 
-/** Resolves when so many wait for a lock or an election, or hold it. */
+/** Resolves once at least `count` clients hold or wait for the lock or election `name`. */
 export async function untilQueued(etcd: Etcd, name: string, count: number): Promise<void> {
   await eventually(`${count} in the queue`, async () => {
     return (await etcd.count(`${name}/`)) >= count || undefined
   })
 }
 
-export function onBothServers(tests: (served: Served) => void): void {
-  describe('on the bundled server', () => tests(serving(startOwn)))
-  describeWithEtcd('on a real etcd', () => tests(serving(startReal)))
+/** Defines `tests` twice: once for the bundled server and once for a real etcd. */
+export function onBothServers(tests: (fixture: ServerFixture) => void): void {
+  describe('on the bundled server', () => tests(useServerFixture(startBundled)))
+  describeWithEtcd('on a real etcd', () => tests(useServerFixture(startReal)))
 }
 
-function serving(start: Start): Served {
+function useServerFixture(start: StartServer): ServerFixture {
   let running: { server: Server; etcd: Etcd } | undefined
   const get = () => {
     if (running === undefined) throw new Error('the server starts before the first test')

@@ -1,35 +1,35 @@
-// A thousand calls of all kinds while the leader of a cluster is killed, connections are cut and a
-// member restarts. Each is answered, or fails with an error that says what is known of it; what
-// may be repeated is repeated by the client; and no write is done twice.
+// This test makes 1000 calls of all kinds while the leader is killed, connections are cut and a
+// member restarts. Each call must succeed or fail with an error that states that its outcome is
+// unknown. The client must retry what is safe to retry, and must never apply a write twice.
 import { describe, expect, test } from 'vitest'
 import { ConnectionError, Etcd, EtcdError, TimeoutError } from '../../../src/sdk/client/client.js'
 import {
   type ClusterMember,
-  leaderOf,
   type ProcessCluster,
   type Program,
   startProcessCluster,
+  waitForLeader,
 } from '../../support/cluster.js'
 import { type CuttingProxy, seededRandom, startCuttingProxy } from '../../support/cutting-proxy.js'
 import { describeWithEtcd } from '../../support/real-etcd.js'
 
 const callCount = 1000
-const atOnce = 20
-/** Every so many calls all connections through one of the proxies are cut. */
+const concurrency = 20
+/** After this many calls, all connections through one of the proxies are cut. */
 const cutEvery = 70
 
-/** What is known of a write: it was answered, or it may have been done or not. */
+/** The outcome of a call: it succeeded, or it may or may not have been applied. */
 type Outcome = 'done' | 'unknown'
 
 const flags = ['--heartbeat-interval=50', '--election-timeout=500']
 
-describe('members of the bundled server', () => survives('tsctl'))
-describeWithEtcd('members of a real etcd', () => survives('etcd'))
+describe('a cluster of bundled servers', () => defineTests('tsctl'))
+describeWithEtcd('a cluster of real etcd servers', () => defineTests('etcd'))
 
-function survives(program: Program): void {
-  test('a thousand calls', async () => {
+function defineTests(program: Program): void {
+  test('no write is lost or duplicated in 1000 calls during member and connection failures', async () => {
     await using cluster = await startProcessCluster({ programs: Array(3).fill(program), flags })
-    await using proxies = await proxiesOf(cluster)
+    await using proxies = await startProxies(cluster)
     const endpoints = proxies.all.map(({ port }) => `http://127.0.0.1:${port}`)
     await using etcd = new Etcd({ endpoints, timeout: '60s' })
     await etcd.put('read', 'me')
@@ -43,27 +43,32 @@ function survives(program: Program): void {
     const work = async (): Promise<void> => {
       for (let at = next++; at < callCount; at = next++) {
         if (at % cutEvery === 0) proxies.all[random(3)]?.cut()
-        if (at === 200) faults.push(killed(await leaderOf(cluster.members)))
-        if (at === 600) faults.push(restarted(cluster.members[random(3)]))
+        if (at === 200) faults.push(killAndRestart(await waitForLeader(cluster.members)))
+        if (at === 600) faults.push(restart(cluster.members[random(3)]))
         outcomes.set(at, await outcomeOf(() => call(etcd, at)))
       }
     }
-    await Promise.all(Array.from({ length: atOnce }, work))
+    await Promise.all(Array.from({ length: concurrency }, work))
     await Promise.all(faults)
 
     expect(outcomes.size).toBe(callCount)
-    // What fails was under way when something broke.
-    const answered = [...outcomes].filter(([, outcome]) => outcome === 'done').map(([at]) => at)
-    expect(answered.length).toBeGreaterThan(callCount / 2)
+    // Only calls that were in flight during a fault may fail.
+    const succeededCalls = [...outcomes]
+      .filter(([, outcome]) => outcome === 'done')
+      .map(([at]) => at)
+    expect(succeededCalls.length).toBeGreaterThan(callCount / 2)
     const versions = new Map<string, number>()
     for await (const { key, version } of etcd.list('put/')) versions.set(key, version)
     expect([...versions].filter(([, version]) => version !== 1)).toEqual([])
-    const puts = answered.filter((at) => at % 5 === 1 || at % 5 === 2)
+    const puts = succeededCalls.filter((at) => at % 5 === 1 || at % 5 === 2)
     expect(puts.filter((at) => !versions.has(`put/${at}`))).toEqual([])
   })
 }
 
-/** Each kind shows by its answer, or by the key's version, when it was done twice. */
+/**
+ * Makes call number `at`. A write that is applied twice shows in its response or in the version of
+ * its key.
+ */
 async function call(etcd: Etcd, at: number): Promise<void> {
   const key = `put/${at}`
   switch (at % 5) {
@@ -74,7 +79,7 @@ async function call(etcd: Etcd, at: number): Promise<void> {
       await etcd.put(key, 'v')
       return
     case 2:
-      // Done twice, the second one would find the key there.
+      // If the put were applied twice, the second attempt would find the key and return false.
       expect(await etcd.put(key, 'v', { ifAbsent: true })).toBe(true)
       return
     case 3: {
@@ -91,14 +96,17 @@ async function call(etcd: Etcd, at: number): Promise<void> {
   }
 }
 
-/** @throws what is no error that a program can expect */
+/**
+ * Runs a call and classifies its outcome. Rethrows any error that a program should not have to
+ * expect.
+ */
 async function outcomeOf(run: () => Promise<void>): Promise<Outcome> {
   try {
     await run()
     return 'done'
   } catch (error) {
     const isKnown = [EtcdError, ConnectionError, TimeoutError].some((one) => error instanceof one)
-    // A read is repeated until it is answered; a write says that it may have been done.
+    // A read is retried until it succeeds; a failed write must state that it may have been applied.
     const { message } = error as Error
     if (isKnown && /^(put|delete|transaction)\b.*may have been done or not/s.test(message)) {
       return 'unknown'
@@ -107,17 +115,17 @@ async function outcomeOf(run: () => Promise<void>): Promise<Outcome> {
   }
 }
 
-async function killed(member: ClusterMember): Promise<void> {
+async function killAndRestart(member: ClusterMember): Promise<void> {
   await member.stop('SIGKILL')
   await member.start()
 }
 
-async function restarted(member: ClusterMember | undefined): Promise<void> {
+async function restart(member: ClusterMember | undefined): Promise<void> {
   await member?.stop('SIGTERM')
   await member?.start()
 }
 
-async function proxiesOf({ members }: ProcessCluster) {
+async function startProxies({ members }: ProcessCluster) {
   const all: CuttingProxy[] = []
   for (const { endpoint } of members) {
     const target = { host: '127.0.0.1', port: Number(endpoint.split(':')[1]) }

@@ -1,11 +1,15 @@
-// The map behind a live copy, held against a plain Map while keys come, change and go.
+// These tests compare `PackedMap`, which stores the entries of a client cache, with a plain `Map`
+// while keys are added, changed and deleted.
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { PackedMap } from '../../../src/sdk/client/packed-map.js'
 
-/** Few enough to meet again, in several scripts, and some longer than one byte can count. */
+/**
+ * The keys are few enough to recur, use several scripts, and include some whose length needs more
+ * than one byte.
+ */
 const keys = fc
   .tuple(fc.constantFrom('', 'a', 'ä', '日', '\u{1f511}', 'k'.repeat(200)), fc.nat(150))
   .map(([start, number]) => `${start}${number}`)
@@ -18,7 +22,7 @@ const changes = fc.array(fc.tuple(keys, fc.option(texts, { freq: 3, nil: undefin
 
 const byBytes = (a: string, b: string): number => Buffer.compare(Buffer.from(a), Buffer.from(b))
 
-test.each(['texts', 'objects'])('%s: it has what a Map has, in the order of the keys', (kind) => {
+test.each(['texts', 'objects'])('%s: holds the same entries as a Map, in key order', (kind) => {
   const property = fc.property(changes, (all) => {
     const map = new Map<string, { value: unknown; revision: number }>()
     const packed = new PackedMap<unknown>()
@@ -48,15 +52,16 @@ test.each(['texts', 'objects'])('%s: it has what a Map has, in the order of the 
     compare()
     expect([packed.get('none'), packed.revisionOf('none')]).toEqual([undefined, 0])
 
-    // An iteration goes on through changes: it gives what is there then, and no key twice.
-    const given: string[] = []
+    // An iteration continues across changes: it yields the current values and never repeats a key.
+    const iteratedKeys: string[] = []
     for (const [key, { value, revision }] of packed) {
-      given.push(key)
-      const now = map.get(key)
-      if (now?.value !== value || now?.revision !== revision) throw new Error(`wrong at ${key}`)
+      iteratedKeys.push(key)
+      const current = map.get(key)
+      if (current?.value !== value || current?.revision !== revision)
+        throw new Error(`wrong at ${key}`)
       change(3)
     }
-    expect(given).toEqual([...new Set(given)].sort(byBytes))
+    expect(iteratedKeys).toEqual([...new Set(iteratedKeys)].sort(byBytes))
     compare()
     const newer = [...map.values()].filter(({ revision }) => revision > 1000)
     expect(packed.countNewerThan(1000)).toBe(newer.length)
@@ -64,9 +69,9 @@ test.each(['texts', 'objects'])('%s: it has what a Map has, in the order of the 
   fc.assert(property, { numRuns: 10 })
 })
 
-test('keys that come at the end and go at the front leave no memory behind', () => {
+test('does not leak memory when keys are appended at the end and deleted at the front', () => {
   setFlagsFromString('--expose-gc')
-  const collect = runInNewContext('gc') as () => void
+  const collectGarbage = runInNewContext('gc') as () => void
   const packed = new PackedMap<string>()
   const text = Buffer.from('x')
   const bytesAfter = (count: number): number => {
@@ -76,9 +81,10 @@ test('keys that come at the end and go at the front leave no memory behind', () 
       packed.set(`job/${100_000 + at}`, at, { text })
       packed.delete(`job/${100_000 + at - 100}`)
     }
-    // The first still frees memory on another thread when it returns; the second waits for that.
-    collect()
-    collect()
+    // The first collection is still freeing memory on another thread when it returns; the second
+    // waits for it.
+    collectGarbage()
+    collectGarbage()
     return process.memoryUsage().arrayBuffers
   }
   const before = bytesAfter(1000)

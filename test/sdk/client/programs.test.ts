@@ -1,5 +1,5 @@
-// What programs build on: transactions that are repeated, keys that are kept there, pages of keys,
-// and a report of every call; on the bundled server and on a real etcd.
+// These tests cover the higher-level client features, on the bundled server and on a real etcd:
+// retried transactions, registered keys, paginated listing, and the report of every call.
 import { copyFile, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
@@ -13,7 +13,7 @@ import { tlsFixture } from '../../support/tls-fixture.js'
 import { onBothServers } from './on-both-servers.js'
 
 onBothServers((on) => {
-  test('fifty writers move money at once, and none is lost or made', async () => {
+  test('fifty concurrent transfers preserve the total balance', async () => {
     const bank = on.etcd.prefix('bank/')
     const names = ['ann', 'bob', 'cem', 'dora']
     for (const name of names) await bank.put(name, '100')
@@ -34,12 +34,12 @@ onBothServers((on) => {
     expect(names.reduce((sum, name) => sum + Number(all.get(name)), 0)).toBe(400)
   })
 
-  test('a transaction sees one moment, and what it throws changes nothing', async () => {
+  test('transact() reads a consistent snapshot and changes nothing if its callback throws', async () => {
     await on.etcd.put('one/a', '1')
     let attempts = 0
     const sum = await on.etcd.transact(async (t) => {
       const a = await t.get('one/a')
-      // Somebody else writes both, between the two reads.
+      // Another client writes both keys between the two reads.
       if (attempts++ === 0) {
         await on.etcd
           .txn()
@@ -59,7 +59,7 @@ onBothServers((on) => {
     expect(await on.etcd.getAll('one/')).toEqual(new Map([['one/a', '2']]))
   })
 
-  test('a transaction that is repeated gives a key its lease, whoever wrote the value', async () => {
+  test('a retried transaction attaches its lease even if another client wrote the same value', async () => {
     await using lease = await on.etcd.lease('60s')
     let attempts = 0
     const work = async (t: Transacting) => {
@@ -71,7 +71,7 @@ onBothServers((on) => {
     expect((await on.etcd.entry('leased'))?.lease).toBe(lease.id)
   })
 
-  test('what a lease held can be given back when the lease is gone, as after a repeated call', async () => {
+  test('revoke() and release() succeed if the lease is already gone, as after a retry', async () => {
     await using connection = await connected(on.server.endpoint)
     const lease = await on.etcd.lease('60s')
     const registration = await on.etcd.register('gone', 'v', { ttl: '60s' })
@@ -82,57 +82,60 @@ onBothServers((on) => {
     expect(await on.etcd.get('gone')).toBeUndefined()
   })
 
-  test('a registered key is written again after an outage, and when it was deleted', async () => {
+  test('a registered key is written again after an outage or a deletion', async () => {
     await using proxy = await startCuttingProxy({
       target: { host: '127.0.0.1', port: on.server.port },
     })
-    await using far = new Etcd(`127.0.0.1:${proxy.port}`)
-    const told: boolean[] = []
-    /** What is told comes when it has seen the same. */
-    const untilTold = async (...all: boolean[]) => {
-      while (told.length < all.length) await new Promise(setImmediate)
-      expect(told.splice(0)).toEqual(all)
+    await using proxiedClient = new Etcd(`127.0.0.1:${proxy.port}`)
+    const notifications: boolean[] = []
+    /**
+     * Waits for the `onChange` notifications, which arrive once the registration has observed the
+     * change itself.
+     */
+    const expectNotifications = async (...all: boolean[]) => {
+      while (notifications.length < all.length) await new Promise(setImmediate)
+      expect(notifications.splice(0)).toEqual(all)
     }
-    const settings = { ttl: '1s', onChange: (isThere: boolean) => told.push(isThere) }
-    const me = await far.register('workers/1', 'here', settings)
-    expect([me.isThere, await on.etcd.get('workers/1')]).toEqual([true, 'here'])
+    const settings = { ttl: '1s', onChange: (isThere: boolean) => notifications.push(isThere) }
+    const ownRegistration = await proxiedClient.register('workers/1', 'here', settings)
+    expect([ownRegistration.isThere, await on.etcd.get('workers/1')]).toEqual([true, 'here'])
     const changes = on.etcd.watchKey('workers/1')
     await changes.ready()
     const next = async () => (await changes.next()).value
-    await me.set('busy')
+    await ownRegistration.set('busy')
     expect(await next()).toMatchObject({ value: 'busy' })
 
     await on.etcd.delete('workers/1')
     expect([await next(), await next()]).toMatchObject([{ type: 'delete' }, { value: 'busy' }])
-    await untilTold(false, true)
+    await expectNotifications(false, true)
 
     proxy.refuse()
     expect(await next()).toMatchObject({ type: 'delete' })
-    expect(me.isThere).toBe(false)
+    expect(ownRegistration.isThere).toBe(false)
     proxy.resume()
     expect(await next()).toMatchObject({ value: 'busy' })
-    await untilTold(false, true)
+    await expectNotifications(false, true)
 
-    // Whoever comes later has it, until he is gone.
+    // A later registration owns the key until it is released.
     const other = await on.etcd.register('workers/1', 'other')
     expect(await next()).toMatchObject({ value: 'other' })
-    await untilTold(false)
+    await expectNotifications(false)
     await other.release()
     expect([await next(), await next()]).toMatchObject([{ type: 'delete' }, { value: 'busy' }])
-    await untilTold(true)
-    await me.release()
+    await expectNotifications(true)
+    await ownRegistration.release()
     expect(await next()).toMatchObject({ type: 'delete' })
     await changes.return()
   })
 
-  test('keys come in pages, in any order, from a range, and without values', async () => {
+  test('list() supports paging, sorting, key ranges and keys-only reads', async () => {
     const list = on.etcd.prefix('list/')
     for (const name of ['a', 'b', 'c', 'd']) await list.put(name, name)
     await list.put('a', 'z')
     const read = async (...of: Parameters<Etcd['list']>) => {
-      const found: string[] = []
-      for await (const { key, value } of list.list(...of)) found.push(key + value)
-      return found
+      const entries: string[] = []
+      for await (const { key, value } of list.list(...of)) entries.push(key + value)
+      return entries
     }
     expect(await read('', { limit: 2 })).toEqual(['az', 'bb'])
     expect(await read('', { limit: 2, after: 'b' })).toEqual(['cc', 'dd'])
@@ -142,23 +145,26 @@ onBothServers((on) => {
     expect(await read({ from: 'b', to: 'd' }, { keysOnly: true })).toEqual(['b', 'c'])
     expect(await read({ from: 'c' }, { serializable: true })).toEqual(['cc', 'dd'])
     expect(await list.count({ from: 'b' })).toBe(3)
-    const answers: unknown[] = []
+    const previousValues: unknown[] = []
     const onAnswer = ({ previous }: { previous: readonly { value: string }[] }) =>
-      answers.push(previous.map(({ value }) => value))
+      previousValues.push(previous.map(({ value }) => value))
     await list.put('a', '1', { previous: true, onAnswer })
     await list.put('a', '2', { previous: true, onAnswer, ifValue: '1' })
     await list.deletePrefix('', { previous: true, onAnswer })
-    expect(answers).toEqual([['z'], ['1'], ['2', 'b', 'c', 'd']])
+    expect(previousValues).toEqual([['z'], ['1'], ['2', 'b', 'c', 'd']])
   })
 
-  test('every attempt of every call is reported', async () => {
+  test('onCall reports every attempt of every call', async () => {
     const calls: CallReport[] = []
-    const watched = new Etcd({ endpoints: on.server.endpoint, onCall: (call) => calls.push(call) })
-    await watched.prefix('app/').put('a', '1')
-    await watched.get('a')
-    await watched.deletePrefix('app/')
-    await expect(watched.get('a', { revision: 1_000_000 })).rejects.toThrow()
-    await watched.close()
+    const reportingClient = new Etcd({
+      endpoints: on.server.endpoint,
+      onCall: (call) => calls.push(call),
+    })
+    await reportingClient.prefix('app/').put('a', '1')
+    await reportingClient.get('a')
+    await reportingClient.deletePrefix('app/')
+    await expect(reportingClient.get('a', { revision: 1_000_000 })).rejects.toThrow()
+    await reportingClient.close()
     const member = on.server.endpoint
     expect(
       calls.map(({ method, key, rangeEnd, error }) => [method, key, rangeEnd, error !== undefined]),
@@ -170,13 +176,13 @@ onBothServers((on) => {
     ])
     for (const call of calls) expect(call).toMatchObject({ member, attempt: 1 })
     expect(calls[1]?.receivedBytes).toBeGreaterThan(0)
-    // As a program logs it.
+    // The report is readable when a program logs it.
     expect(inspect(calls[2])).toMatch(/^\{\n {2}method: 'KV\/DeleteRange',\n {2}key: 'app\/'/)
     expect(JSON.stringify(calls[0])).toMatch(/^\{"method":"KV\/Put","key":"app\/a","member"/)
   })
 })
 
-test('what cannot be meant is told: no endpoints, a client of another build, two leases', async () => {
+test('reports misuse: undefined endpoints, a client of another build, conflicting options', async () => {
   const warned = new Promise<Error>((resolve) => process.once('warning', resolve))
   await using etcd = new Etcd(undefined)
   expect((await warned).message).toContain('undefined')
@@ -186,7 +192,7 @@ test('what cannot be meant is told: no endpoints, a client of another build, two
   await expect(etcd.put('a', '1', { ifAbsent: true, retry: true })).rejects.toThrow(/use update/)
 })
 
-test('certificate files that were renewed are used by the next connection', async () => {
+test('the next connection uses renewed certificate files', async () => {
   const dir = await mkdtemp(path.join(tmpdir(), 'renewed-'))
   const ca = path.join(dir, 'ca.crt')
   await copyFile(tlsFixture('ca.crt'), ca)

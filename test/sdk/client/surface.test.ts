@@ -1,4 +1,5 @@
-// What programs import says in its declaration what it is for: editors show that while one types.
+// These tests check that every public export has a doc comment, which editors show while typing,
+// and that the built entry points give readable stack traces.
 import { readFileSync } from 'node:fs'
 import path from 'node:path'
 import { expect, test } from 'vitest'
@@ -15,15 +16,17 @@ interface Exported {
 /** Follows `export { ... } from './file.js'` to where each name is declared. */
 function exportsOf(file: string): Exported[] {
   const text = textOf(file)
-  const own = [
+  const declaredHere = [
     ...text.matchAll(/^export (?:async )?(?:function|class|interface|type|const) (\w+)/gm),
   ].map(([, name = '']) => ({ name, file }))
-  const passedOn = text.matchAll(/^export (?:type )?\{([^}]*)\} from '(\.[^']*)\.js'/gm)
-  return [...passedOn].reduce((all, [, names = '', from = '']) => {
-    const wanted = new Set(names.split(',').map((name) => name.trim().replace(/^type /, '')))
-    const found = exportsOf(`${path.join(path.dirname(file), from)}.ts`)
-    return all.concat(found.filter(({ name }) => wanted.has(name)))
-  }, own)
+  const reExports = text.matchAll(/^export (?:type )?\{([^}]*)\} from '(\.[^']*)\.js'/gm)
+  return [...reExports].reduce((all, [, names = '', from = '']) => {
+    const reExportedNames = new Set(
+      names.split(',').map((name) => name.trim().replace(/^type /, '')),
+    )
+    const targetExports = exportsOf(`${path.join(path.dirname(file), from)}.ts`)
+    return all.concat(targetExports.filter(({ name }) => reExportedNames.has(name)))
+  }, declaredHere)
 }
 
 const isDocumented = ({ name, file }: Exported): boolean =>
@@ -37,14 +40,14 @@ test.each([
   'sdk/test-server/vitest.ts',
   'sdk/test-server/jest.ts',
   'sdk/test-server/node-test.ts',
-])('everything that %s exports has a comment for editors', (door) => {
-  const exported = exportsOf(door)
+])('every export of %s has a doc comment', (entryPoint) => {
+  const exported = exportsOf(entryPoint)
   expect(exported.length).toBeGreaterThan(3)
-  const silent = exported.filter((one) => !isDocumented(one))
-  expect(silent.map(({ name, file }) => `${name} in ${file}`)).toEqual([])
+  const undocumented = exported.filter((one) => !isDocumented(one))
+  expect(undocumented.map(({ name, file }) => `${name} in ${file}`)).toEqual([])
 })
 
-test('an error that a program does not catch is told with a short line of source', async () => {
+test('the built entry points have short lines, because Node prints one for an uncaught error', async () => {
   const { entryPoints } = await import(path.join(root, 'packaging/entry-points.mjs'))
   for (const [name, { importOnly }] of Object.entries<{ importOnly?: boolean }>(entryPoints)) {
     for (const extension of importOnly ? ['js'] : ['js', 'cjs']) {

@@ -1,4 +1,5 @@
-// startCluster(): a cluster inside a program, its leaders, its partitions, its dead.
+// These tests cover `startCluster()`, which runs a cluster in the test process: leader changes,
+// partitions, killed members and port allocation.
 import { execFile } from 'node:child_process'
 import { mkdtemp, readdir, rm } from 'node:fs/promises'
 import { createServer } from 'node:net'
@@ -19,23 +20,23 @@ import { allowSlowTests } from '../../support/timeouts.js'
 allowSlowTests()
 
 const key = Buffer.from('k')
-/** Longer than a member itself waits. */
+/** This deadline is longer than a member's own request timeout. */
 const deadlineMs = 30_000
-/** Of who is to be told nothing. */
-const impatientMs = 4_000
+/** The deadline for calls that are expected to get no response. */
+const shortDeadlineMs = 4_000
 
-async function put(member: ClusterMember, value: string, patienceMs = deadlineMs): Promise<void> {
+async function put(member: ClusterMember, value: string, timeoutMs = deadlineMs): Promise<void> {
   await using connection = await connected(member.endpoint)
-  await connection.kv.put({ key, value: Buffer.from(value) }, { deadlineMs: patienceMs })
+  await connection.kv.put({ key, value: Buffer.from(value) }, { deadlineMs: timeoutMs })
 }
 
 async function get(
   member: ClusterMember,
-  more = {},
-  patienceMs = deadlineMs,
+  overrides = {},
+  timeoutMs = deadlineMs,
 ): Promise<string | undefined> {
   await using connection = await connected(member.endpoint)
-  const { kvs } = await connection.kv.range({ key, ...more }, { deadlineMs: patienceMs })
+  const { kvs } = await connection.kv.range({ key, ...overrides }, { deadlineMs: timeoutMs })
   return kvs[0]?.value.toString()
 }
 
@@ -47,15 +48,15 @@ async function grant(member: ClusterMember): Promise<string> {
 async function renew(
   member: ClusterMember,
   lease: string,
-  patienceMs = deadlineMs,
+  timeoutMs = deadlineMs,
 ): Promise<string> {
   await using connection = await connected(member.endpoint)
-  const signal = AbortSignal.timeout(patienceMs)
+  const signal = AbortSignal.timeout(timeoutMs)
   for await (const { TTL } of connection.keepAlive(lease, { once: true, signal })) return TTL
   throw new Error('deadline exceeded')
 }
 
-/** Resolves when the member knows that nobody leads. */
+/** Resolves once the member reports that there is no leader. */
 async function untilLeaderless(member: ClusterMember): Promise<void> {
   await using connection = await connected(member.endpoint)
   await eventually('it has no leader', async () => {
@@ -64,11 +65,11 @@ async function untilLeaderless(member: ClusterMember): Promise<void> {
   })
 }
 
-const others = ({ members }: RunningCluster, ...without: ClusterMember[]) =>
+const otherMembers = ({ members }: RunningCluster, ...without: ClusterMember[]) =>
   members.filter((member) => !without.includes(member)) as [ClusterMember, ClusterMember]
 
 describe('a cluster of three', () => {
-  test('serves a client that knows all of them', async () => {
+  test('serves a client that is configured with all endpoints', async () => {
     await using cluster = await startCluster()
     const client: Etcd3 = await cluster.client()
     await client.put('k').value('v')
@@ -76,7 +77,7 @@ describe('a cluster of three', () => {
     expect(cluster.env().ETCDCTL_ENDPOINTS).toBe(cluster.endpoints.join(','))
   })
 
-  test('elects another leader, and takes the old one back', async () => {
+  test('elects a new leader and lets the old one rejoin', async () => {
     await using cluster = await startCluster({ size: 3 })
     const first = await cluster.leader()
     await put(first, 'before')
@@ -95,10 +96,10 @@ describe('a cluster of three', () => {
     expect(await get(first)).toBe('after')
   })
 
-  test('moves its leader though yet another is elected meanwhile', async () => {
+  test('moveLeader() reaches its target even if another member is elected first', async () => {
     await using cluster = await startCluster()
     const leader = await cluster.leader()
-    const [to, third] = others(cluster, leader)
+    const [to, third] = otherMembers(cluster, leader)
     const { service } = (leader as ClusterMember & { server: Server }).server
     const { transferLeadership } = service
     service.transferLeadership = async () => {
@@ -109,22 +110,22 @@ describe('a cluster of three', () => {
     expect(await cluster.leader()).toBe(to)
   })
 
-  test('goes on with its larger part, and heals', async () => {
+  test('stays available on the majority side of a partition, and heals', async () => {
     await using cluster = await startCluster()
     const old = await cluster.leader()
     await put(old, 'before')
     const lease = await grant(old)
     cluster.partition([old])
-    // It does not know yet that it is alone.
-    const renewal = failure(renew(old, lease, impatientMs))
+    // The old leader has not yet noticed that it is isolated.
+    const renewal = failure(renew(old, lease, shortDeadlineMs))
     const leader = await cluster.leader()
     expect(leader).not.toBe(old)
-    const [other] = others(cluster, old, leader)
+    const [other] = otherMembers(cluster, old, leader)
     await put(other, 'of the larger part')
-    // The smaller part may say what it knew, but not that it is the newest.
+    // The minority may serve stale serializable reads, but no linearizable reads or writes.
     expect(await get(old, { serializable: true })).toBe('before')
-    const refusals = [put(old, 'lost', impatientMs), get(old, {}, impatientMs)].map(failure)
-    for (const { message } of await Promise.all(refusals)) {
+    const failures = [put(old, 'lost', shortDeadlineMs), get(old, {}, shortDeadlineMs)].map(failure)
+    for (const { message } of await Promise.all(failures)) {
       expect(message).toMatch(/timed out|deadline|no leader/)
     }
     expect((await renewal).message).toBe('context canceled')
@@ -134,24 +135,25 @@ describe('a cluster of three', () => {
     expect(await get(old)).toBe('of the larger part')
   })
 
-  test('does not do later what a client was told not to expect', async () => {
+  test('does not apply a write after its client has timed out', async () => {
     await using cluster = await startCluster()
     const [, second] = cluster.members as [ClusterMember, ClusterMember]
     await put(second, 'before')
     cluster.partition(...cluster.members.map((member) => [member]))
     for (const member of cluster.members) await untilLeaderless(member)
-    // It waits for a leader at this member, longer than its client does.
+    // The write would wait for a leader on this member for longer than the client's deadline.
     const { message } = await failure(put(second, 'too late', 300))
     expect(message).toMatch(/timed out|deadline|no leader/)
     cluster.heal()
-    // Whatever waits at this member for a leader is proposed before this.
+    // Any write that is still waiting for a leader on this member would be proposed before this
+    // one.
     await put(second, 'after')
     await using connection = await connected(second.endpoint)
     const { kvs } = await connection.kv.range({ key })
     expect(kvs.map(({ version }) => version)).toEqual(['2'])
   })
 
-  test('waits for a majority, and a start can be given up', async () => {
+  test('start() waits for a quorum and is canceled by kill()', async () => {
     await using cluster = await startCluster()
     await put(await cluster.leader(), 'kept')
     await Promise.all(cluster.members.map((member) => member.kill()))
@@ -166,18 +168,18 @@ describe('a cluster of three', () => {
 
 describe('ports', () => {
   const host = '127.0.0.1'
-  /** Calls the work while somebody else listens on this port. */
+  /** Runs `work` while another server listens on `port`. */
   async function whileTaken(port: number, work: () => Promise<void>): Promise<void> {
-    const stranger = createServer((socket) => socket.destroy())
-    await openPort(stranger, { host, port })
+    const occupant = createServer((socket) => socket.destroy())
+    await openPort(occupant, { host, port })
     try {
       await work()
     } finally {
-      await new Promise((resolve) => stranger.close(resolve))
+      await new Promise((resolve) => occupant.close(resolve))
     }
   }
 
-  test('are below those of clients, all different, and nobody else’s', async () => {
+  test('are distinct, unused and below the ephemeral range', async () => {
     const [last = 0] = await findFreePorts(1)
     await whileTaken(last + 1, async () => {
       const ports = await findFreePorts(20)
@@ -190,25 +192,25 @@ describe('ports', () => {
   test.each([
     ['clients', 1],
     ['peers', 4],
-  ])('for %s that are taken before a member listens are given up', async (_whose, at) => {
+  ])('for %s are chosen again if they are taken before a member listens', async (_whose, at) => {
     const dir = await mkdtemp(path.join(tmpdir(), 'library-cluster-'))
     try {
-      const offers = [await findFreePorts(6), await findFreePorts(6)]
-      const [taken = []] = offers
+      const portSets = [await findFreePorts(6), await findFreePorts(6)]
+      const [taken = []] = portSets
       await whileTaken(taken[at] ?? 0, async () => {
-        const portsOf = async () => offers.shift() ?? []
+        const portsOf = async () => portSets.shift() ?? []
         await using cluster = await startClusterWithPorts(portsOf, { dir })
         const leader = await cluster.leader()
         await put(leader, 'v')
         expect(await get(leader)).toBe('v')
-        expect(offers).toEqual([])
+        expect(portSets).toEqual([])
       })
     } finally {
       await rm(dir, { recursive: true, force: true })
     }
   })
 
-  test('that are always taken are an error, and no data are left', async () => {
+  test('that stay taken cause an error and leave no data behind', async () => {
     const dir = await mkdtemp(path.join(tmpdir(), 'library-cluster-'))
     try {
       const ports = await findFreePorts(6)
@@ -223,7 +225,7 @@ describe('ports', () => {
   })
 })
 
-test('a cluster in a directory of the program comes back with its data', async () => {
+test('a cluster in a given directory keeps its data across restarts', async () => {
   const dir = await mkdtemp(path.join(tmpdir(), 'library-cluster-'))
   try {
     {
@@ -243,12 +245,12 @@ test('a cluster in a directory of the program comes back with its data', async (
   }
 })
 
-test('a cluster is not stopped by fake timers', async () => {
-  // Those that jest puts in place of the real ones by itself.
+test('a cluster keeps working under fake timers', async () => {
+  // Jest fakes these functions by default.
   vi.useFakeTimers({ toFake: ['setTimeout', 'setInterval', 'setImmediate', 'queueMicrotask'] })
   try {
     await using cluster = await startCluster()
-    const [other] = others(cluster, await cluster.leader())
+    const [other] = otherMembers(cluster, await cluster.leader())
     await put(other, 'v')
     expect(await get(other)).toBe('v')
   } finally {
@@ -256,7 +258,7 @@ test('a cluster is not stopped by fake timers', async () => {
   }
 })
 
-test('a program that forgets its cluster ends, and not before what it waits for', async () => {
+test('an unstopped cluster lets the process exit, but only after pending calls have finished', async () => {
   const root = path.join(import.meta.dirname, '../../..')
   const program = `
     import { startCluster } from ${JSON.stringify(path.join(root, 'dist/index.js'))}
@@ -269,7 +271,7 @@ test('a program that forgets its cluster ends, and not before what it waits for'
     await cluster.leader()
     process.stdout.write('waited')`
   const args = ['--input-type=module', '--eval', program]
-  // A program that does not end is killed, which rejects.
+  // If the program does not exit, the timeout kills it and the promise rejects.
   const ran = promisify(execFile)(process.execPath, args, { cwd: root, timeout: 60_000 })
   const { stdout, stderr } = await ran
   expect(stdout).toBe('waited')

@@ -1,5 +1,6 @@
-// A server for a whole test file, as the entry for each test runner gives it: here for vitest, in
-// programs of their own for node:test and, by its globals, for jest.
+// These tests cover `useServer()`, which provides one server for a whole test file. The vitest
+// entry point is tested directly. The node:test and jest entry points run in separate programs, the
+// latter with emulated jest globals.
 import { execFile } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
@@ -11,14 +12,14 @@ const server = useServer()
 const ports = new Set<number>()
 
 describe('with vitest', () => {
-  test('the server is there, and the store is empty', async () => {
+  test('the server is running and its store is empty', async () => {
     const client = await server.client()
     expect(await client.getAll().count()).toBe(0)
     await client.put('left').value('over')
     ports.add(server.port)
   })
 
-  test('the next test has the same server, and an empty store again', async () => {
+  test('the next test gets the same server with an empty store', async () => {
     const client = await server.client()
     expect(await client.getAll().count()).toBe(0)
     expect(server.env().ETCDCTL_ENDPOINTS).toBe(server.endpoint)
@@ -28,13 +29,13 @@ describe('with vitest', () => {
 })
 
 describe('a server of one test', () => {
-  const said: string[] = []
-  const listen = ({ message }: Error): void => void said.push(message)
-  beforeAll(() => void process.on('warning', listen))
-  afterAll(() => void process.off('warning', listen))
+  const warnings: string[] = []
+  const onWarning = ({ message }: Error): void => void warnings.push(message)
+  beforeAll(() => void process.on('warning', onWarning))
+  afterAll(() => void process.off('warning', onWarning))
   let forgotten: RunningServer
 
-  test('that stops it is not named', async () => {
+  test('causes no warning if the test stops it', async () => {
     await using stopped = await startServer()
     expect(stopped.isRunning).toBe(true)
   })
@@ -43,9 +44,9 @@ describe('a server of one test', () => {
     forgotten = await startServer()
   })
 
-  test('is named', async () => {
-    if (said.length === 0) await once(process, 'warning')
-    expect(said).toEqual([
+  test('is reported in a warning if the previous test left it running', async () => {
+    if (warnings.length === 0) await once(process, 'warning')
+    expect(warnings).toEqual([
       `the tsctl server on port ${forgotten.port} was not stopped; ` +
         'started by the test "a server of one test > that forgets it"',
     ])
@@ -53,18 +54,18 @@ describe('a server of one test', () => {
   })
 })
 
-describe('without emptying', () => {
-  const kept = useServer({ resetBeforeEach: false })
-  test('one test puts', async () => {
-    await (await kept.client()).put('a').value('1')
+describe('with resetBeforeEach: false', () => {
+  const persistentServer = useServer({ resetBeforeEach: false })
+  test('one test writes a key', async () => {
+    await (await persistentServer.client()).put('a').value('1')
   })
-  test('the next finds', async () => {
-    expect(await (await kept.client()).get('a').string()).toBe('1')
+  test('the next test reads that key', async () => {
+    expect(await (await persistentServer.client()).get('a').string()).toBe('1')
   })
 })
 
 describe('with other runners', () => {
-  /** As it is built, where the client has a clock of its own, too. */
+  /** Returns the path of a built entry point. In the build, the client has its own clock too. */
   const entry = (name: string) =>
     JSON.stringify(path.join(import.meta.dirname, '../../../dist', `${name}.js`))
   let dir: string
@@ -91,7 +92,7 @@ describe('with other runners', () => {
       assert.equal(await (await server.client()).get('a').string(), null)
     })`
 
-  test('node:test runs it, and ends', async () => {
+  test('works with node:test and lets the process exit', async () => {
     const { code, stdout } = await run(`
       import assert from 'node:assert'
       import { test } from 'node:test'
@@ -102,7 +103,7 @@ describe('with other runners', () => {
     expect(code).toBe(0)
   })
 
-  test('a runner with the globals of jest runs it', async () => {
+  test('works with a runner that provides the jest globals', async () => {
     const { code, stdout } = await run(`
       import assert from 'node:assert'
       import { after, before, beforeEach, test } from 'node:test'
@@ -114,8 +115,8 @@ describe('with other runners', () => {
     expect(code).toBe(0)
   })
 
-  // Its clock is that of the moment at which the client is loaded.
-  test('a first client under fake timers works, and after them, too', async () => {
+  // The client's clock captures the timer functions at the moment when the client is loaded.
+  test('a client that is first used under fake timers works both then and afterwards', async () => {
     const { code, stdout } = await run(`
       import assert from 'node:assert'
       import { mock, test } from 'node:test'

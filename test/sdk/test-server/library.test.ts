@@ -1,4 +1,5 @@
-// The server as a library inside a program: what tests do with it.
+// These tests cover the in-process test server (`startServer()`): its options, `reset()`, its clock
+// and fault injection.
 import { execFile } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtemp, rm } from 'node:fs/promises'
@@ -22,8 +23,8 @@ afterEach(async () => {
   await server?.stop()
 })
 
-describe('a server that is started', () => {
-  test('is reached under everything that it hands out', async () => {
+describe('a started server', () => {
+  test('is reachable through its endpoint, hosts, environment and client', async () => {
     expect(server.endpoint).toBe(`http://127.0.0.1:${server.port}`)
     expect(server.hosts).toBe(server.endpoint)
     expect(server.env()).toEqual({
@@ -37,14 +38,14 @@ describe('a server that is started', () => {
     expect(await health.json()).toEqual({ health: 'true', reason: '' })
   })
 
-  test('shares nothing with another', async () => {
+  test('shares no state with another server', async () => {
     await using other = await startServer()
     expect(other.port).not.toBe(server.port)
     await client.put('a').value('1')
     expect(await (await other.client()).get('a')).toBeNull()
   })
 
-  test('keeps a directory when it is told to', async () => {
+  test('persists its data in a given directory', async () => {
     const dir = await mkdtemp(path.join(tmpdir(), 'library-'))
     try {
       {
@@ -61,47 +62,50 @@ describe('a server that is started', () => {
     }
   })
 
-  test('holds the limits that it was given', async () => {
+  test('enforces the configured limits', async () => {
     await using small = await startServer({ limits: { requestBytes: 1000, txnOps: 1 } })
-    const its = await small.client()
-    await expect(its.put('k').value('x'.repeat(2000))).rejects.toThrow('request is too large')
-    const two = its
+    const ownClient = await small.client()
+    await expect(ownClient.put('k').value('x'.repeat(2000))).rejects.toThrow('request is too large')
+    const two = ownClient
       .if('a', 'Version', '==', 0)
-      .then(its.put('a').value('1'), its.put('b').value('2'))
+      .then(ownClient.put('a').value('1'), ownClient.put('b').value('2'))
     await expect(two.commit()).rejects.toThrow('too many operations')
   })
 
-  test('stops once, and says so to whoever comes later', async () => {
+  test('can be stopped twice, and rejects calls afterwards', async () => {
     const { port } = server
     await Promise.all([server.stop(), server.stop()])
     await expect(fetch(`http://127.0.0.1:${port}/health`)).rejects.toThrow()
     await expect(server.reset()).rejects.toThrow(`the one on port ${port} was stopped`)
   })
 
-  test('asks for a login when it has a password', async () => {
-    await using closed = await startServer({ auth: { rootPassword: 'secret' } })
-    const root = await closed.client()
+  test('requires authentication if a root password is set', async () => {
+    await using authServer = await startServer({ auth: { rootPassword: 'secret' } })
+    const root = await authServer.client()
     await root.put('a').value('1')
-    const nobody = await fetch(`${closed.endpoint}/v3/kv/range`, {
+    const anonymousResponse = await fetch(`${authServer.endpoint}/v3/kv/range`, {
       method: 'POST',
       body: '{"key":"YQ=="}',
     })
-    expect(await nobody.json()).toEqual({ code: 3, message: 'etcdserver: user name is empty' })
-    await closed.reset()
+    expect(await anonymousResponse.json()).toEqual({
+      code: 3,
+      message: 'etcdserver: user name is empty',
+    })
+    await authServer.reset()
     expect(await root.get('a').string()).toBeNull()
   })
 
-  test('makes a certificate when it is told to use TLS', async () => {
+  test('generates a certificate if TLS is enabled', async () => {
     await using secure = await startServer({ tls: true })
     expect(secure.endpoint).toBe(`https://127.0.0.1:${secure.port}`)
-    const its = await secure.client()
-    await its.put('a').value('1')
-    expect(await its.get('a').string()).toBe('1')
+    const ownClient = await secure.client()
+    await ownClient.put('a').value('1')
+    expect(await ownClient.get('a').string()).toBe('1')
   })
 })
 
 describe('reset()', () => {
-  test('gives an empty store at revision 1, without leases, alarms and faults', async () => {
+  test('restores an empty store at revision 1, without leases, alarms or faults', async () => {
     await client.put('a').value('1')
     const lease = client.lease(60)
     await lease.put('b').value('2')
@@ -117,7 +121,7 @@ describe('reset()', () => {
     await lease.revoke().catch(() => {})
   })
 
-  test('ends watches, and later changes are not told to them', async () => {
+  test('ends watches, which receive no later changes', async () => {
     const watcher = await client.watch().key('a').create()
     const ended = once(watcher, 'end').catch((error: Error) => error)
     const puts: string[] = []
@@ -128,7 +132,7 @@ describe('reset()', () => {
     expect(puts).toEqual([])
   })
 
-  test('comes after what was sent before it', async () => {
+  test('takes effect after earlier requests', async () => {
     const puts = Array.from({ length: 50 }, (_, i) => client.put(`k${i}`).value('v'))
     const sent = Promise.all(puts.map((put) => put.exec()))
     await client.get('a')
@@ -137,7 +141,7 @@ describe('reset()', () => {
     expect(await client.getAll().count()).toBe(0)
   })
 
-  test('may come again and again, however much there was', async () => {
+  test('can be called repeatedly on a large store', async () => {
     const big = Array.from({ length: 100 }, (_, i) => client.put(`k${i}`).value('v'.repeat(10_000)))
     await Promise.all(big)
     for (let i = 0; i < 20; i++) await server.reset()
@@ -147,7 +151,7 @@ describe('reset()', () => {
 })
 
 describe('clock', () => {
-  test('put forward, leases run out at once and their keys are gone', async () => {
+  test('advance() expires leases immediately and deletes their keys', async () => {
     const { ID } = await client.leaseClient.leaseGrant({ TTL: 3000 })
     const other = await client.leaseClient.leaseGrant({ TTL: 6000 })
     await client.put('short').value('v').lease(ID)
@@ -161,42 +165,43 @@ describe('clock', () => {
     expect(Number(TTL)).toBeGreaterThan(2000)
   })
 
-  test('put forward by hours, calls and watches under way live on', async () => {
+  test('advance() by hours does not break open calls and watches', async () => {
     const watcher = await client.watch().key('a').create()
     await server.clock.advance('5h')
-    const told = once(watcher, 'put')
+    const eventReceived = once(watcher, 'put')
     await client.put('a').value('1')
-    await told
+    await eventReceived
     await watcher.cancel()
   })
 
-  test('goes with the machine otherwise', async () => {
+  test('advance() moves now() forward and rejects an invalid duration', async () => {
     const before = server.clock.now()
     await server.clock.advance(1000)
     expect(server.clock.now() - before).toBeGreaterThanOrEqual(1000)
     await expect(server.clock.advance('soon')).rejects.toThrow("'soon' is not a duration")
   })
 
-  test('is not stopped by fake timers', async () => {
+  test('keeps working under fake timers', async () => {
     vi.useFakeTimers()
     try {
-      await using hidden = await startServer()
-      const put = await fetch(`${hidden.endpoint}/v3/kv/put`, {
+      await using fakeTimerServer = await startServer()
+      const put = await fetch(`${fakeTimerServer.endpoint}/v3/kv/put`, {
         method: 'POST',
         body: '{"key":"YQ=="}',
       })
       expect(put.status).toBe(200)
-      // More than a socket takes at once: what waits must go on by itself.
-      const channel = openPlainChannel(hidden.port)
+      // The value exceeds the socket buffer, so the pending data must be flushed without the faked
+      // timers.
+      const channel = openPlainChannel(fakeTimerServer.port)
       const [key, value] = [Buffer.from('large'), Buffer.alloc(1_000_000, 'v')]
       const request = PutRequest.encode(PutRequest.fromPartial({ key, value })).finish()
       await channel.unary('/etcdserverpb.KV/Put', request)
       const range = RangeRequest.encode(RangeRequest.fromPartial({ key })).finish()
-      const answer = await channel.unary('/etcdserverpb.KV/Range', range)
-      expect(RangeResponse.decode(answer).kvs[0]?.value).toHaveLength(value.length)
+      const response = await channel.unary('/etcdserverpb.KV/Range', range)
+      expect(RangeResponse.decode(response).kvs[0]?.value).toHaveLength(value.length)
       await channel.close()
-      await hidden.reset()
-      await hidden.clock.advance('1h')
+      await fakeTimerServer.reset()
+      await fakeTimerServer.clock.advance('1h')
     } finally {
       vi.useRealTimers()
     }
@@ -207,18 +212,18 @@ describe('faults', () => {
   const put = () =>
     fetch(`${server.endpoint}/v3/kv/put`, { method: 'POST', body: '{"key":"YQ=="}' })
 
-  test('fail the next calls of a method, with a code, so many times', async () => {
+  test('fail() fails the next calls of a method with the given code and count', async () => {
     server.faults.fail('KV/Put', { code: 'RESOURCE_EXHAUSTED', message: 'no room', times: 2 })
-    const answers = [await put(), await put(), await put()]
-    expect(answers.map(({ status }) => status)).toEqual([429, 429, 200])
-    expect(await answers[0]?.json()).toEqual({ code: 8, message: 'no room' })
+    const responses = [await put(), await put(), await put()]
+    expect(responses.map(({ status }) => status)).toEqual([429, 429, 200])
+    expect(await responses[0]?.json()).toEqual({ code: 8, message: 'no room' })
     expect((await client.get('a').exec()).kvs).toHaveLength(1)
     expect(() => server.faults.fail('Put', { code: 'nonsense' })).toThrow(
       "'nonsense' is no gRPC status",
     )
   })
 
-  test('slow a method down', async () => {
+  test('latency() delays a method', async () => {
     server.faults.latency('Put', '80ms')
     const started = performance.now()
     await put()
@@ -227,23 +232,24 @@ describe('faults', () => {
     expect((await put()).status).toBe(200)
   })
 
-  test('pause everything, until it is resumed', async () => {
+  test('pause() holds calls and events until resume()', async () => {
     const watcher = await client.watch().key('a').create()
     const seen: string[] = []
     watcher.on('put', () => seen.push('event'))
     server.faults.pause()
-    const paused = put().then((answer) => seen.push(`answer ${answer.status}`))
-    // The health of a paused server can be asked for: something came after the put, and before it.
+    const paused = put().then((response) => seen.push(`answer ${response.status}`))
+    // A paused server still serves /health. This round trip starts after the put and completes
+    // before it.
     await fetch(`${server.endpoint}/health`)
     expect(seen).toEqual([])
-    const told = once(watcher, 'put')
+    const eventReceived = once(watcher, 'put')
     server.faults.resume()
-    await Promise.all([paused, told])
+    await Promise.all([paused, eventReceived])
     expect(seen.sort()).toEqual(['answer 200', 'event'])
     await watcher.cancel()
   })
 
-  test('drop connections, and a client comes back', async () => {
+  test('dropConnections() disconnects a client, which then reconnects', async () => {
     const watcher = await client.watch().key('a').create()
     const lost = once(watcher, 'disconnected')
     server.faults.dropConnections()
@@ -269,7 +275,7 @@ describe('a program that forgets stop()', () => {
     )
   })
 
-  test('ends all the same, and says so when it ends', async () => {
+  test('still exits, and prints a warning at exit', async () => {
     const library = path.join(import.meta.dirname, '../../../dist/library.js')
     const program = `
       import { startServer } from ${JSON.stringify(library)}

@@ -1,5 +1,6 @@
-// The library as it is built: in a thread of its own, which a blocked event loop and fake timers do
-// not touch, and as a CommonJS module. The build must be there: `npm test` makes it first.
+// These tests cover the built test server: in a worker thread, where a blocked event loop and fake
+// timers do not affect it, and as a CommonJS module. They need the build, which `npm test` creates
+// first.
 import { execFile, execFileSync } from 'node:child_process'
 import { createRequire } from 'node:module'
 import path from 'node:path'
@@ -8,9 +9,10 @@ import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import type { RunningServer, StartOptions } from '../../../src/sdk/test-server/library.js'
 
 const dist = path.join(import.meta.dirname, '../../../dist')
-type Library = { startServer(options?: StartOptions): Promise<RunningServer> }
-// Built code has no types beside it here; its source has these.
-const load = async (): Promise<Library> => await import(path.join(dist, 'library.js'))
+type TestServerModule = { startServer(options?: StartOptions): Promise<RunningServer> }
+// The built code has no type declarations here, so `TestServerModule` restates the types of its
+// source.
+const load = async (): Promise<TestServerModule> => await import(path.join(dist, 'library.js'))
 
 let server: RunningServer
 const lines: string[] = []
@@ -23,7 +25,7 @@ afterAll(async () => {
   await server?.stop()
 })
 
-test('a program in a context with a process of its own, like a test of jest, is told', async () => {
+test('warns about an unstopped server in a VM context with its own process object, as in jest', async () => {
   const program = `
     const vm = require('node:vm')
     const { createRequire } = require('node:module')
@@ -44,9 +46,9 @@ test('a program in a context with a process of its own, like a test of jest, is 
   expect(stderr).toContain(`the tsctl server on port ${stdout} was not stopped`)
 })
 
-describe('in a thread', () => {
-  test('it serves while this thread is busy with nothing else', () => {
-    // A synchronous program is the only client that a blocked thread can have.
+describe('a server in a worker thread', () => {
+  test('serves requests while the main thread is blocked', () => {
+    // A synchronous child process is the only client that a blocked thread can run.
     const program = `
       const request = { method: 'POST', body: '{"key":"YQ=="}' }
       const answer = await fetch('${server.endpoint}/v3/kv/put', request)
@@ -55,7 +57,7 @@ describe('in a thread', () => {
     expect(execFileSync(process.execPath, args, { timeout: 60_000 }).toString()).toBe('200')
   })
 
-  test('it is reset, and its clock put forward', async () => {
+  test('supports reset() and clock.advance()', async () => {
     const client = await server.client()
     const { ID } = await client.leaseClient.leaseGrant({ TTL: 3000 })
     await client.put('leased').value('v').lease(ID)
@@ -67,7 +69,7 @@ describe('in a thread', () => {
     expect((await client.put('a').value('1')).header.revision).toBe('2')
   })
 
-  test('a fault is in force by the next line', async () => {
+  test('applies an injected fault synchronously', async () => {
     server.faults.fail('Put', { code: 'RESOURCE_EXHAUSTED' })
     const put = () =>
       fetch(`${server.endpoint}/v3/kv/put`, { method: 'POST', body: '{"key":"YQ=="}' })
@@ -76,7 +78,7 @@ describe('in a thread', () => {
     expect(() => server.faults.fail('Put', { code: 'nonsense' })).toThrow("'nonsense' is no gRPC")
   })
 
-  test('fake timers are none of its business', async () => {
+  test('is not affected by fake timers', async () => {
     vi.useFakeTimers()
     try {
       await server.reset()
@@ -86,17 +88,17 @@ describe('in a thread', () => {
     }
   })
 
-  test('its log lines come here', () => {
+  test('forwards its log lines to the main thread', () => {
     expect(lines.join('')).toContain('ready to serve client requests')
   })
 
-  test('what cannot start says why', async () => {
+  test('reports why it cannot start', async () => {
     const { startServer } = await load()
     await expect(startServer({ thread: true, port: server.port })).rejects.toThrow('EADDRINUSE')
   })
 })
 
-test('CommonJS programs require it, and end though they forget it', async () => {
+test('a CommonJS program can require the server, and exits without stopping it', async () => {
   const library = JSON.stringify(path.join(dist, 'library.cjs'))
   for (const thread of [false, true]) {
     const program = `
@@ -112,7 +114,7 @@ test('CommonJS programs require it, and end though they forget it', async () => 
   }
 })
 
-test('every entry that a package names is there', () => {
+test('the build contains every entry point', () => {
   const require = createRequire(import.meta.url)
   expect(Object.keys(require(path.join(dist, 'jest.cjs'))).sort()).toEqual([
     'startServer',

@@ -1,11 +1,12 @@
-// --cors and --host-whitelist: the rules as tables, and the same bytes to a real etcd and to ours,
-// each started with the same flags, whose answers must be equal in status, headers and body.
+// Tests --cors and --host-whitelist. The rules are tested as tables; then the same raw requests go
+// to a real etcd and to our server, started with the same flags, and the responses must have equal
+// status, headers and body.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { serverConfig } from '../../../src/server/config.js'
 import { checkAccess, stripPort } from '../../../src/server/http/access-control.js'
-import { type Embedded, startEmbedded } from '../../support/embedded.js'
+import { type EmbeddedServer, startEmbedded } from '../../support/embedded.js'
 import { describeWithEtcd, type RealEtcd, startRealEtcd } from '../../support/real-etcd.js'
-import { type Answer, answerTo } from './raw-answer.js'
+import { type RawResponse, sendRawRequest } from './raw-response.js'
 
 test.each([
   ['localhost', 'localhost'],
@@ -13,7 +14,7 @@ test.each([
   ['localhost:', 'localhost'],
   [':2379', ''],
   ['[::1]:2379', '::1'],
-  // No port to take away, so these are names as they stand (net.SplitHostPort fails on them).
+  // These have no port to strip, so they are used unchanged (Go's net.SplitHostPort fails on them).
   ['[::1]', '[::1]'],
   ['::1', '::1'],
   ['localhost:::', 'localhost:::'],
@@ -28,12 +29,12 @@ describe('admission', () => {
   const rules = { cors: ['*'], hostWhitelist: ['listed'], isCommonNameUser: true }
   const visit = { host: 'other:1', origin: '', isTls: true, commonName: '', isGateway: true }
 
-  test('over TLS is for every name', () => {
+  test('ignores the host whitelist over TLS', () => {
     expect(checkAccess(rules, visit).rejection).toBeUndefined()
     expect(checkAccess(rules, { ...visit, isTls: false }).rejection?.status).toBe(421)
   })
 
-  test('is not for a certificate with a name where users are, at the gateway', () => {
+  test('rejects a gateway request whose certificate has a common name when common names identify users', () => {
     const named = { ...visit, commonName: 'alice' }
     expect(checkAccess(rules, named).rejection).toMatchObject({
       status: 400,
@@ -48,7 +49,7 @@ test.each([
   ['a', 'URL scheme must be http, https, unix, or unixs: a'],
   ['http://a', 'URL address does not have the form "host:port": http://a'],
   ['*,http://a:1', 'URL scheme must be http, https, unix, or unixs: *'],
-])('--cors=%s is refused with the reason that etcd has', (text, reason) => {
+])("--cors=%s is rejected with etcd's message", (text, reason) => {
   expect(() => serverConfig({ cors: text.split(',') })).toThrow(`--cors: ${reason}`)
 })
 
@@ -57,18 +58,18 @@ const hosts = 'good,::1,odd:1:2'
 const close = 'Connection: close\r\n\r\n'
 
 const requests: readonly (readonly [what: string, bytes: string])[] = [
-  ['a name that is not listed', `GET /health HTTP/1.1\r\nHost: bad:1\r\n${close}`],
+  ['an unlisted host', `GET /health HTTP/1.1\r\nHost: bad:1\r\n${close}`],
   [
-    'such a name, from an allowed page',
+    'an unlisted host, from an allowed origin',
     `GET /health HTTP/1.1\r\nHost: bad\r\nOrigin: http://a.example:1\r\n${close}`,
   ],
-  ['such a name, to a path that is none', `GET /none HTTP/1.1\r\nHost: bad\r\n${close}`],
+  ['an unlisted host, to an unknown path', `GET /none HTTP/1.1\r\nHost: bad\r\n${close}`],
   [
-    'such a name, to the gateway',
+    'an unlisted host, to the gateway',
     `POST /v3/kv/range HTTP/1.1\r\nHost: bad\r\nContent-Length: 2\r\n${close}{}`,
   ],
   [
-    'such a name, before a request of a page',
+    'an unlisted host, in a preflight request',
     `OPTIONS /v3/kv/put HTTP/1.1\r\nHost: bad\r\n${close}`,
   ],
   ['a listed name in capitals', `GET /none HTTP/1.1\r\nHost: GOOD\r\n${close}`],
@@ -78,36 +79,39 @@ const requests: readonly (readonly [what: string, bytes: string])[] = [
   ['no name', `GET /none HTTP/1.1\r\nHost: \r\n${close}`],
   ['no name in HTTP/1.0', 'GET /none HTTP/1.0\r\n\r\n'],
   ['a name in the target', `GET http://bad:7/none HTTP/1.1\r\nHost: good\r\n${close}`],
-  ['no page', `GET /none HTTP/1.1\r\nHost: good\r\n${close}`],
+  ['no origin', `GET /none HTTP/1.1\r\nHost: good\r\n${close}`],
   [
-    'an allowed page',
+    'an allowed origin',
     `GET /none HTTP/1.1\r\nHost: good\r\nOrigin: https://b.example:2\r\n${close}`,
   ],
-  ['another page', `GET /none HTTP/1.1\r\nHost: good\r\nOrigin: https://b.example\r\n${close}`],
+  ['another origin', `GET /none HTTP/1.1\r\nHost: good\r\nOrigin: https://b.example\r\n${close}`],
   [
-    'a page that asks first',
+    'a preflight request from an allowed origin',
     `OPTIONS /v3/kv/put HTTP/1.1\r\nHost: good\r\nOrigin: http://a.example:1\r\nAccess-Control-Request-Method: POST\r\n${close}`,
   ],
   [
-    'another page that asks first',
+    'a preflight request from another origin',
     `OPTIONS /none HTTP/1.1\r\nHost: good\r\nOrigin: http://c.example:1\r\n${close}`,
   ],
   [
-    'an allowed page, to the gateway',
+    'an allowed origin, to the gateway',
     `POST /v3/kv/range HTTP/1.1\r\nHost: good\r\nOrigin: http://a.example:1\r\nContent-Length: 2\r\n${close}{}`,
   ],
   ['the wrong method', `POST /health HTTP/1.1\r\nHost: good\r\nContent-Length: 0\r\n${close}`],
 ]
 
-/** What the gateway itself says is compared elsewhere; here it matters whether it was reached. */
-const compared = (answer: Answer, bytes: string): Partial<Answer> =>
-  bytes.startsWith('POST /v3/') && !answer.status.startsWith('421')
-    ? { status: answer.status, headers: answer.headers.filter((line) => /^access-/.test(line)) }
-    : answer
+/**
+ * Reduces a gateway response to its status and CORS headers. Its body is compared in other tests;
+ * here it only matters whether the gateway was reached.
+ */
+const comparablePart = (response: RawResponse, bytes: string): Partial<RawResponse> =>
+  bytes.startsWith('POST /v3/') && !response.status.startsWith('421')
+    ? { status: response.status, headers: response.headers.filter((line) => /^access-/.test(line)) }
+    : response
 
-describeWithEtcd('the same bytes get the same answer from etcd', () => {
+describeWithEtcd('the same raw request gets the same response from etcd', () => {
   let etcd: RealEtcd
-  let ours: Embedded
+  let ours: EmbeddedServer
   beforeAll(async () => {
     etcd = await startRealEtcd({ flags: [`--cors=${origins}`, `--host-whitelist=${hosts}`] })
     const config = { cors: origins.split(','), hostWhitelist: hosts.split(',') }
@@ -119,7 +123,9 @@ describeWithEtcd('the same bytes get the same answer from etcd', () => {
   })
 
   test.each(requests)('%s', async (_what, bytes) => {
-    const theirs = await answerTo(etcd.endpoint, bytes)
-    expect(compared(await answerTo(ours.endpoint, bytes), bytes)).toEqual(compared(theirs, bytes))
+    const theirs = await sendRawRequest(etcd.endpoint, bytes)
+    expect(comparablePart(await sendRawRequest(ours.endpoint, bytes), bytes)).toEqual(
+      comparablePart(theirs, bytes),
+    )
   })
 })

@@ -1,13 +1,13 @@
-// The JSON gateway: the same requests to the bundled server and to the gateway of a real etcd 3.4,
-// whose answers must be equal but for ids and for what the version changed; and what only ours can
-// be asked, such as fields that 3.4 does not know.
+// Tests the JSON gateway. The same requests go to the bundled server and to a real etcd 3.4, and
+// the responses must be equal except for IDs and known version differences. Behavior that only our
+// server has, such as fields unknown to 3.4, is tested separately.
 import { once } from 'node:events'
 import http from 'node:http'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { type Embedded, startEmbedded } from '../../support/embedded.js'
+import { type EmbeddedServer, startEmbedded } from '../../support/embedded.js'
 import { describeWithEtcd, type RealEtcd, startRealEtcd } from '../../support/real-etcd.js'
 
-let ours: Embedded
+let ours: EmbeddedServer
 beforeAll(async () => {
   ours = await startEmbedded({ storage: 'memory' })
 })
@@ -15,19 +15,19 @@ afterAll(async () => {
   await ours?.[Symbol.asyncDispose]()
 })
 
-interface Answer {
+interface HttpResult {
   status: number
   body: string
 }
 
-function post(endpoint: string, path: string, body: string, method = 'POST'): Promise<Answer> {
+function post(endpoint: string, path: string, body: string, method = 'POST'): Promise<HttpResult> {
   return new Promise((resolve, reject) => {
     const request = http.request(`http://${endpoint}${path}`, { method }, (response) => {
-      const pieces: Buffer[] = []
-      response.on('data', (piece: Buffer) => pieces.push(piece))
+      const chunks: Buffer[] = []
+      response.on('data', (chunk: Buffer) => chunks.push(chunk))
       response.on('end', () => {
         const { statusCode: status = 0 } = response
-        resolve({ status, body: Buffer.concat(pieces).toString() })
+        resolve({ status, body: Buffer.concat(chunks).toString() })
       })
     })
     request.on('error', reject)
@@ -37,7 +37,7 @@ function post(endpoint: string, path: string, body: string, method = 'POST'): Pr
 
 const b64 = (text: string): string => Buffer.from(text).toString('base64')
 
-/** One request after the other; each server sees the whole list, in this order. */
+/** The requests, sent one at a time. Each server receives the whole list in this order. */
 const requests: readonly (readonly [path: string, body: unknown])[] = [
   ['/v3/kv/put', { key: b64('a'), value: b64('1') }],
   ['/v3/kv/put', { key: b64('a'), value: b64('2'), prev_kv: true }],
@@ -98,14 +98,15 @@ const requests: readonly (readonly [path: string, body: unknown])[] = [
 
 const alarmHeader = '{"header":{"cluster_id":"1","member_id":"1","revision":"9","raft_term":"2"}}'
 
-/** Differences by version, each with the section of the contract that has it. */
+/** Differences between versions, each with the section of the API reference that describes it. */
 const versionDifferences: readonly {
   why: string
-  /** Makes 3.4's answer ours. */
-  apply(answer: Answer, path: string): Answer
+  /** Converts the response of etcd 3.4 into the one expected from our server. */
+  apply(result: HttpResult, path: string): HttpResult
 }[] = [
   {
-    // 4, JSON gateway, Errors: up to 3.5 {"error","message","code"}, then {"code","message"}.
+    // Section 4, JSON gateway, Errors: {"error","message","code"} up to 3.5, and {"code","message"}
+    // after that.
     why: 'the shape of errors',
     apply: ({ status, body }) => {
       const { code, message, error } = JSON.parse(body)
@@ -115,12 +116,12 @@ const versionDifferences: readonly {
     },
   },
   {
-    // 4, Status map: very old gateways map 9 to 412, 8 to 403, 4 to 408.
+    // Section 4, Status map: very old gateways map 9 to 412, 8 to 403 and 4 to 408.
     why: 'the status of failed preconditions',
     apply: ({ status, body }) => ({ status: status === 412 ? 400 : status, body }),
   },
   {
-    // 3.0, Header fill: Alarm has one from 3.5 on.
+    // Section 3.0, Header fill: AlarmResponse has a header since 3.5.
     why: 'the header of an alarm',
     apply: ({ status, body }, path) => ({
       status,
@@ -129,15 +130,18 @@ const versionDifferences: readonly {
   },
 ]
 
-/** Ids and terms are of the server that was asked. Real etcd escapes nothing that we do not. */
-function masked(body: string): unknown {
+/**
+ * Parses a body with the server-specific IDs and terms masked. Real etcd escapes nothing that we do
+ * not.
+ */
+function parseMasked(body: string): unknown {
   const text = body.trimEnd().replaceAll(/"(cluster_id|member_id|raft_term)":"\d+"/g, '"$1":"X"')
   return text === '' ? '' : JSON.parse(text)
 }
 
-describeWithEtcd('the gateway answers as that of etcd', () => {
+describeWithEtcd('the gateway responds like the gateway of etcd', () => {
   let etcd: RealEtcd
-  let fresh: Embedded
+  let fresh: EmbeddedServer
   beforeAll(async () => {
     etcd = await startRealEtcd()
     fresh = await startEmbedded({ storage: 'memory' })
@@ -151,22 +155,22 @@ describeWithEtcd('the gateway answers as that of etcd', () => {
     '%d: %s %s',
     async (_at, path, body) => {
       const theirs = versionDifferences.reduce(
-        (answer, { apply }) => apply(answer, path),
+        (result, { apply }) => apply(result, path),
         await post(etcd.endpoint, path, body),
       )
-      const answer = await post(fresh.endpoint, path, body)
-      expect(masked(answer.body)).toEqual(masked(theirs.body))
-      expect(answer.status).toBe(theirs.status)
+      const result = await post(fresh.endpoint, path, body)
+      expect(parseMasked(result.body)).toEqual(parseMasked(theirs.body))
+      expect(result.status).toBe(theirs.status)
     },
   )
 })
 
 describe('requests', () => {
-  const ask = (path: string, body: string, method?: string) =>
+  const send = (path: string, body: string, method?: string) =>
     post(ours.endpoint, path, body, method)
 
-  test('may have no body, which is an empty message', async () => {
-    const { status, body } = await ask('/v3/cluster/member/list', '')
+  test('without a body are treated as an empty message', async () => {
+    const { status, body } = await send('/v3/cluster/member/list', '')
     expect(status).toBe(200)
     expect(JSON.parse(body).members).toMatchObject([
       { ID: '10276657743932975437', name: 'default' },
@@ -176,12 +180,12 @@ describe('requests', () => {
   test.each([
     ['no JSON', '{"key":', 'the body is not JSON'],
     [
-      'bytes that are no base64',
+      'invalid base64 in a bytes field',
       '{"key":"%%"}',
       'invalid value for field etcdserverpb.RangeRequest.key: "%%"',
     ],
     [
-      'a word for a number',
+      'text in a numeric field',
       '{"key":"YQ==","limit":"many"}',
       'invalid value for field etcdserverpb.RangeRequest.limit: "many"',
     ],
@@ -196,16 +200,16 @@ describe('requests', () => {
       'invalid value for field etcdserverpb.RangeRequest.sort_order: "UP"',
     ],
     ['a list for a message', '[]', 'invalid value for field etcdserverpb.RangeRequest: a list'],
-  ])('with %s are refused', async (_what, text, message) => {
-    const { status, body } = await ask('/v3/kv/range', text)
+  ])('with %s are rejected', async (_what, text, message) => {
+    const { status, body } = await send('/v3/kv/range', text)
     expect({ status, ...JSON.parse(body) }).toEqual({ status: 400, code: 3, message })
   })
 
   test.each([
     ['/v3/maintenance/status', 'null', 'StatusRequest'],
     ['/v3/kv/txn', '{"compare":[null]}', 'Compare'],
-  ])('to %s with %s are refused: null is no message', async (path, text, type) => {
-    const { status, body } = await ask(path, text)
+  ])('to %s with %s are rejected because null is not a message', async (path, text, type) => {
+    const { status, body } = await send(path, text)
     const message = `invalid value for field etcdserverpb.${type}: null`
     expect({ status, ...JSON.parse(body) }).toEqual({ status: 400, code: 3, message })
   })
@@ -213,51 +217,51 @@ describe('requests', () => {
   test.each([
     ['/v3/kv/none', 'POST', 404, { code: 5, message: 'Not Found' }],
     ['/v3/kv/range', 'GET', 501, { code: 12, message: 'Method Not Allowed' }],
-  ])('to %s by %s get %d', async (path, method, status, error) => {
-    const answer = await ask(path, '', method)
-    expect({ status: answer.status, ...JSON.parse(answer.body) }).toEqual({ status, ...error })
+  ])('to %s with method %s get status %d', async (path, method, status, error) => {
+    const result = await send(path, '', method)
+    expect({ status: result.status, ...JSON.parse(result.body) }).toEqual({ status, ...error })
   })
 
-  test('over the limit are refused before they are read to the end', async () => {
-    const { status, body } = await ask('/v3/kv/put', `{"key":"${'A'.repeat(5 * 1024 * 1024)}"}`)
+  test('over the size limit are rejected before they are fully read', async () => {
+    const { status, body } = await send('/v3/kv/put', `{"key":"${'A'.repeat(5 * 1024 * 1024)}"}`)
     expect(status).toBe(429)
     expect(JSON.parse(body).message).toMatch(/^grpc: received message larger than max/)
   })
 
   test('keep all 64 bits of a number', async () => {
-    const grant = await ask('/v3/lease/grant', '{"TTL":60,"ID":9007199254740993}')
+    const grant = await send('/v3/lease/grant', '{"TTL":60,"ID":9007199254740993}')
     expect(JSON.parse(grant.body)).toMatchObject({ ID: '9007199254740993', TTL: '60' })
   })
 })
 
-test('a token of the gateway opens it, in the header Authorization', async () => {
-  await using closed = await startEmbedded({ storage: 'memory', config: { bcryptCost: 4 } })
-  const ask = async (path: string, message: object, token?: string) => {
-    const response = await fetch(`http://${closed.endpoint}/v3/${path}`, {
+test('the gateway accepts an auth token in the Authorization header', async () => {
+  await using authServer = await startEmbedded({ storage: 'memory', config: { bcryptCost: 4 } })
+  const send = async (path: string, message: object, token?: string) => {
+    const response = await fetch(`http://${authServer.endpoint}/v3/${path}`, {
       method: 'POST',
       body: JSON.stringify(message),
       ...(token !== undefined && { headers: { authorization: token } }),
     })
     return { status: response.status, ...JSON.parse(await response.text()) }
   }
-  await ask('auth/user/add', { name: 'root', password: 'pw' })
-  await ask('auth/role/add', { name: 'root' })
-  await ask('auth/user/grant', { user: 'root', role: 'root' })
-  expect(await ask('auth/enable', {})).toMatchObject({ status: 200 })
+  await send('auth/user/add', { name: 'root', password: 'pw' })
+  await send('auth/role/add', { name: 'root' })
+  await send('auth/user/grant', { user: 'root', role: 'root' })
+  expect(await send('auth/enable', {})).toMatchObject({ status: 200 })
   const key = { key: b64('a') }
-  expect(await ask('kv/put', key)).toEqual({
+  expect(await send('kv/put', key)).toEqual({
     status: 400,
     code: 3,
     message: 'etcdserver: user name is empty',
   })
-  expect(await ask('kv/put', key, 'nonsense')).toMatchObject({ status: 401, code: 16 })
-  const { token } = await ask('auth/authenticate', { name: 'root', password: 'pw' })
-  expect(await ask('kv/put', key, token)).toMatchObject({ status: 200 })
-  expect(await ask('kv/put', key, `Bearer ${token}`)).toMatchObject({ status: 200 })
+  expect(await send('kv/put', key, 'nonsense')).toMatchObject({ status: 401, code: 16 })
+  const { token } = await send('auth/authenticate', { name: 'root', password: 'pw' })
+  expect(await send('kv/put', key, token)).toMatchObject({ status: 200 })
+  expect(await send('kv/put', key, `Bearer ${token}`)).toMatchObject({ status: 200 })
 })
 
 describe('streams', () => {
-  test('a watch stays open after its one request, and tells of each change on a line', async () => {
+  test('a watch stays open after its only request and sends one line per change', async () => {
     const lines: string[] = []
     const request = http.request(`http://${ours.endpoint}/v3/watch`, { method: 'POST' })
     request.end(JSON.stringify({ create_request: { key: b64('watched') } }))
@@ -279,12 +283,12 @@ describe('streams', () => {
     await post(ours.endpoint, '/v3/kv/deleterange', JSON.stringify({ key: b64('watched') }))
     const put = await line()
     expect(put.result.events).toMatchObject([{ kv: { key: b64('watched'), value: b64('v') } }])
-    const gone = await line()
-    expect(gone.result.events).toMatchObject([{ type: 'DELETE', kv: { key: b64('watched') } }])
+    const deletion = await line()
+    expect(deletion.result.events).toMatchObject([{ type: 'DELETE', kv: { key: b64('watched') } }])
     request.destroy()
   })
 
-  test('a keep-alive answers once for each object posted', async () => {
+  test('a keep-alive stream responds once for each posted object', async () => {
     await post(ours.endpoint, '/v3/lease/grant', '{"TTL":60,"ID":5}')
     const { body } = await post(ours.endpoint, '/v3/lease/keepalive', '{"ID":5} {"ID":6}{"ID":5}')
     const ttls = body
@@ -294,7 +298,7 @@ describe('streams', () => {
     expect(ttls).toMatchObject([{ ID: '5', TTL: '60' }, { ID: '6' }, { ID: '5', TTL: '60' }])
   })
 
-  test('a snapshot comes in lines, and ends with its digest', async () => {
+  test('a snapshot is sent as lines and ends with its digest', async () => {
     const { body } = await post(ours.endpoint, '/v3/maintenance/snapshot', '')
     const blobs = body
       .trimEnd()
@@ -304,7 +308,7 @@ describe('streams', () => {
     expect(Buffer.concat(blobs).length % 512).toBe(32)
   })
 
-  test('an error before the first message has its status and a line', async () => {
+  test('an error before the first message sets the HTTP status and is sent as a line', async () => {
     const { status, body } = await post(ours.endpoint, '/v3/watch', '{"create_request":[]}')
     expect(status).toBe(400)
     expect(JSON.parse(body).error).toMatchObject({ code: 3 })

@@ -1,9 +1,10 @@
-// --listen-metrics-urls: what is served there, and that nothing else is, next to a real etcd.
+// Tests --listen-metrics-urls against a real etcd: which paths the metrics port serves, and that it
+// serves nothing else.
 import { once } from 'node:events'
 import https from 'node:https'
 import net from 'node:net'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { type Embedded, startEmbedded } from '../../support/embedded.js'
+import { type EmbeddedServer, startEmbedded } from '../../support/embedded.js'
 import {
   describeWithEtcd,
   freePorts,
@@ -11,10 +12,10 @@ import {
   startRealEtcd,
 } from '../../support/real-etcd.js'
 import { tlsFixture } from '../../support/tls-fixture.js'
-import { answerTo } from './raw-answer.js'
+import { sendRawRequest } from './raw-response.js'
 
-/** The ports are free ones; the log tells which. */
-function metricsPort({ log }: Embedded): number {
+/** Returns the metrics port from the server's log, because the port is chosen by the OS. */
+function metricsPort({ log }: EmbeddedServer): number {
   const lines = log.map((line) => JSON.parse(line))
   return lines.find(({ flag }) => flag === '--listen-metrics-urls').port
 }
@@ -34,14 +35,14 @@ const requests = [
   'GET /',
 ]
 
-describeWithEtcd('a port for metrics answers as that of etcd', () => {
+describeWithEtcd('the metrics port responds like that of etcd', () => {
   let etcd: RealEtcd
   let etcdMetrics: string
-  let ours: Embedded
+  let ours: EmbeddedServer
   beforeAll(async () => {
     const [port] = await freePorts(1)
     etcdMetrics = `127.0.0.1:${port}`
-    // A list of names for clients does not bind Prometheus.
+    // The host whitelist of the client port does not apply to the metrics port.
     const flags = [`--listen-metrics-urls=http://${etcdMetrics}`, '--host-whitelist=other']
     etcd = await startRealEtcd({ flags })
     const config = { listenMetricsUrls: ['http://127.0.0.1:0'], hostWhitelist: ['other'] }
@@ -52,23 +53,24 @@ describeWithEtcd('a port for metrics answers as that of etcd', () => {
     await ours?.[Symbol.asyncDispose]()
   })
 
-  test.each(requests)('%s', async (what) => {
-    const bytes = `${what} HTTP/1.1\r\nHost: x\r\nContent-Length: 0\r\nConnection: close\r\n\r\n`
-    const theirs = await answerTo(etcdMetrics, bytes)
-    const answer = await answerTo(`127.0.0.1:${metricsPort(ours)}`, bytes)
-    expect({ ...answer, body: '' }).toEqual({ ...theirs, body: '' })
-    // From 3.5 on a reason stands beside the health, and metrics have figures of their own.
-    if (!/metrics|health/.test(what)) expect(answer.body).toBe(theirs.body)
+  test.each(requests)('%s', async (requestLine) => {
+    const bytes = `${requestLine} HTTP/1.1\r\nHost: x\r\nContent-Length: 0\r\nConnection: close\r\n\r\n`
+    const theirs = await sendRawRequest(etcdMetrics, bytes)
+    const actual = await sendRawRequest(`127.0.0.1:${metricsPort(ours)}`, bytes)
+    expect({ ...actual, body: '' }).toEqual({ ...theirs, body: '' })
+    // These bodies differ: /health includes a reason since etcd 3.5, and each server has its own
+    // metric values.
+    if (!/metrics|health/.test(requestLine)) expect(actual.body).toBe(theirs.body)
   })
 
-  test('health checks of later versions are there, too', async () => {
+  test('the health checks of later etcd versions are also served', async () => {
     const bytes = 'GET /readyz HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n'
-    const answer = await answerTo(`127.0.0.1:${metricsPort(ours)}`, bytes)
-    expect(answer).toMatchObject({ status: '200 OK', body: 'ok\n' })
+    const actual = await sendRawRequest(`127.0.0.1:${metricsPort(ours)}`, bytes)
+    expect(actual).toMatchObject({ status: '200 OK', body: 'ok\n' })
   })
 })
 
-describe('a port for metrics', () => {
+describe('a metrics port', () => {
   test('is served over TLS with the certificate of the client port', async () => {
     await using server = await startEmbedded({
       storage: 'memory',
@@ -83,18 +85,18 @@ describe('a port for metrics', () => {
     const [response] = await once(request, 'response')
     expect(response.statusCode).toBe(200)
     let body = ''
-    for await (const piece of response) body += piece
+    for await (const chunk of response) body += chunk
     expect(body).toContain('etcd_server_has_leader 1\n')
   })
 
-  test('needs a certificate for that', async () => {
+  test('requires a certificate for TLS', async () => {
     const config = { listenMetricsUrls: ['https://127.0.0.1:1'] }
     await expect(startEmbedded({ storage: 'memory', config })).rejects.toThrow(
       /^--listen-metrics-urls: client TLS key.* must be provided for .*, or --auto-tls: https:\/\/127\.0\.0\.1:1$/,
     )
   })
 
-  test('that is taken ends the start with one line', async () => {
+  test('that is in use fails the start with a one-line error', async () => {
     const other = net.createServer().listen(0, '127.0.0.1')
     await once(other, 'listening')
     const { port } = other.address() as net.AddressInfo

@@ -1,13 +1,14 @@
-// What health checks, Prometheus and people with curl get over plain HTTP on the client port.
+// Tests the plain HTTP endpoints of the client port that health checks, Prometheus and curl users
+// rely on.
 import { once } from 'node:events'
 import http from 'node:http'
 import net from 'node:net'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { PutRequest, WatchRequest } from '../../../src/protocol/etcd/gen/rpc.js'
-import { type Embedded, startEmbedded } from '../../support/embedded.js'
+import { type EmbeddedServer, startEmbedded } from '../../support/embedded.js'
 import { openPlainChannel } from '../../support/open-plain-channel.js'
 
-let server: Embedded
+let server: EmbeddedServer
 beforeAll(async () => {
   server = await startEmbedded({ storage: 'memory' })
 })
@@ -15,21 +16,21 @@ afterAll(async () => {
   await server?.[Symbol.asyncDispose]()
 })
 
-interface Answer {
+interface HttpResult {
   status: number
   headers: http.IncomingHttpHeaders
   body: string
 }
 
-function ask(path: string, method = 'GET', body = ''): Promise<Answer> {
+function send(path: string, method = 'GET', body = ''): Promise<HttpResult> {
   return new Promise((resolve, reject) => {
     const url = `http://${server.endpoint}${path}`
     const request = http.request(url, { method }, (response) => {
-      const pieces: Buffer[] = []
-      response.on('data', (piece: Buffer) => pieces.push(piece))
+      const chunks: Buffer[] = []
+      response.on('data', (chunk: Buffer) => chunks.push(chunk))
       response.on('end', () => {
         const { statusCode: status = 0, headers } = response
-        resolve({ status, headers, body: Buffer.concat(pieces).toString() })
+        resolve({ status, headers, body: Buffer.concat(chunks).toString() })
       })
     })
     request.on('error', reject)
@@ -38,7 +39,7 @@ function ask(path: string, method = 'GET', body = ''): Promise<Answer> {
 }
 
 const alarm = (action: string) =>
-  ask(
+  send(
     '/v3/maintenance/alarm',
     'POST',
     JSON.stringify({ action, memberID: String(server.server.memberId), alarm: 'NOSPACE' }),
@@ -56,37 +57,37 @@ describe('health', () => {
     ['/readyz/non_learner?verbose', 200, '[+]non_learner ok\nok\n'],
     ['/readyz?verbose&exclude=linearizable_read&exclude=unknown', 200, undefined],
   ])('%s', async (path, status, body) => {
-    const answer = await ask(path)
-    expect(answer.status).toBe(status)
-    if (body !== undefined) expect(answer.body).toBe(body)
+    const result = await send(path)
+    expect(result.status).toBe(status)
+    if (body !== undefined) expect(result.body).toBe(body)
     else {
-      expect(answer.body).toMatch(/\nok\n$/)
-      expect(answer.body).not.toContain('linearizable_read')
+      expect(result.body).toMatch(/\nok\n$/)
+      expect(result.body).not.toContain('linearizable_read')
     }
   })
 
   test('an alarm makes the member unhealthy, unless it is excluded', async () => {
     await alarm('ACTIVATE')
-    const sick = await ask('/health')
-    const excluded = await ask('/health?exclude=NOSPACE')
+    const unhealthy = await send('/health')
+    const excluded = await send('/health?exclude=NOSPACE')
     await alarm('DEACTIVATE')
-    expect(sick).toMatchObject({
+    expect(unhealthy).toMatchObject({
       status: 503,
       body: '{"health":"false","reason":"ALARM NOSPACE"}\n',
     })
     expect(excluded.status).toBe(200)
-    expect((await ask('/health')).status).toBe(200)
+    expect((await send('/health')).status).toBe(200)
   })
 
-  test('corruption makes the member not ready, and says which check failed', async () => {
+  test('a corruption alarm makes the member not ready and names the failed check', async () => {
     const corrupt = JSON.stringify({ action: 1, memberID: '7', alarm: 2 })
-    await ask('/v3/maintenance/alarm', 'POST', corrupt)
-    const { status, body } = await ask('/readyz')
-    await ask('/v3/maintenance/alarm', 'POST', corrupt.replace('1', '2'))
+    await send('/v3/maintenance/alarm', 'POST', corrupt)
+    const { status, body } = await send('/readyz')
+    await send('/v3/maintenance/alarm', 'POST', corrupt.replace('1', '2'))
     expect(status).toBe(503)
     expect(body).toContain('[-]data_corruption failed: alarm activated: CORRUPT\n')
     expect(body).not.toMatch(/^ok$/m)
-    expect((await ask('/livez')).status).toBe(200)
+    expect((await send('/livez')).status).toBe(200)
   })
 })
 
@@ -98,15 +99,15 @@ describe('other paths', () => {
     ['OPTIONS', '/v3/kv/range', 200, ''],
     ['GET', '/v2/keys', 404, '404 page not found\n'],
     ['GET', '/constructor', 404, '404 page not found\n'],
-  ])('%s %s is answered with %d', async (method, path, status, body) => {
-    const answer = await ask(path, method)
-    expect(answer).toMatchObject({ status, body })
-    expect(answer.headers['access-control-allow-origin']).toBe('*')
-    if (status === 405) expect(answer.headers.allow).toBe('GET')
+  ])('%s %s returns %d', async (method, path, status, body) => {
+    const result = await send(path, method)
+    expect(result).toMatchObject({ status, body })
+    expect(result.headers['access-control-allow-origin']).toBe('*')
+    if (status === 405) expect(result.headers.allow).toBe('GET')
   })
 
-  test('the version has the three that a cluster knows', async () => {
-    const { body } = await ask('/version')
+  test('/version reports the server, cluster and storage versions', async () => {
+    const { body } = await send('/version')
     expect(JSON.parse(body)).toEqual({
       etcdserver: '3.7.4',
       etcdcluster: '3.7.0',
@@ -114,8 +115,8 @@ describe('other paths', () => {
     })
   })
 
-  test('the debug variables show where raft stands', async () => {
-    const { body } = await ask('/debug/vars')
+  test('/debug/vars reports the Raft status', async () => {
+    const { body } = await send('/debug/vars')
     const vars = JSON.parse(body)
     expect(vars['raft.status']).toMatchObject({
       id: '8e9e05c52164694d',
@@ -126,7 +127,7 @@ describe('other paths', () => {
   })
 })
 
-test('a target that is no path does no harm', async () => {
+test('a malformed request target is rejected and the server keeps serving', async () => {
   for (const target of ['//', 'http://[', '/%']) {
     const socket = net.connect(Number(server.endpoint.split(':')[1]), '127.0.0.1')
     socket.write(`GET ${target} HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n`)
@@ -134,11 +135,11 @@ test('a target that is no path does no harm', async () => {
     expect(first.toString()).toMatch(/^HTTP\/1.1 (400|404) /)
     socket.destroy()
   }
-  expect((await ask('/health')).status).toBe(200)
+  expect((await send('/health')).status).toBe(200)
 })
 
 describe('metrics', () => {
-  /** What the dashboards and alerts of etcd ask a single member for. */
+  /** The metrics that etcd's dashboards and alerts query from a single member. */
   const names = [
     'etcd_server_has_leader',
     'etcd_server_is_leader',
@@ -187,7 +188,7 @@ describe('metrics', () => {
   ]
 
   const samples = async (): Promise<Map<string, number>> => {
-    const { body } = await ask('/metrics')
+    const { body } = await send('/metrics')
     const lines = body.split('\n').filter((line) => line !== '' && !line.startsWith('#'))
     return new Map(
       lines.map((line) => {
@@ -197,17 +198,21 @@ describe('metrics', () => {
     )
   }
 
-  test('has every name that a dashboard asks for', async () => {
-    const found = new Set([...(await samples()).keys()].map((key) => key.replace(/\{.*/, '')))
-    await ask('/v3/kv/range', 'POST', '{"key":"YQ=="}')
-    expect(names.filter((name) => !found.has(name) && !/client_requests/.test(name))).toEqual([])
+  test('include every name that dashboards query', async () => {
+    const exportedNames = new Set(
+      [...(await samples()).keys()].map((key) => key.replace(/\{.*/, '')),
+    )
+    await send('/v3/kv/range', 'POST', '{"key":"YQ=="}')
+    expect(
+      names.filter((name) => !exportedNames.has(name) && !/client_requests/.test(name)),
+    ).toEqual([])
   })
 
-  test('counts calls, their ends and the changes they make', async () => {
+  test('count calls, their status codes and the changes that they make', async () => {
     const before = await samples()
-    await ask('/v3/kv/put', 'POST', '{"key":"YQ==","value":"MQ=="}')
-    await ask('/v3/kv/put', 'POST', '{}')
-    await ask('/v3/kv/deleterange', 'POST', '{"key":"YQ=="}')
+    await send('/v3/kv/put', 'POST', '{"key":"YQ==","value":"MQ=="}')
+    await send('/v3/kv/put', 'POST', '{}')
+    await send('/v3/kv/deleterange', 'POST', '{"key":"YQ=="}')
     const after = await samples()
     const change = (name: string) => (after.get(name) ?? 0) - (before.get(name) ?? 0)
     const put = 'grpc_method="Put",grpc_service="etcdserverpb.KV",grpc_type="unary"'
@@ -220,10 +225,10 @@ describe('metrics', () => {
     expect(change('etcd_server_proposals_applied_total')).toBe(2)
   })
 
-  test('counts the answers of a watch one by one, and their bytes', async () => {
+  test('count each watch response and its bytes', async () => {
     const channel = openPlainChannel(server.port)
     const stream = channel.stream('/etcdserverpb.Watch/Watch')
-    const answers = stream[Symbol.asyncIterator]()
+    const responses = stream[Symbol.asyncIterator]()
     const key = Buffer.from('counted')
     const before = await samples()
     const create = WatchRequest.fromPartial({ create_request: { key } })
@@ -231,10 +236,10 @@ describe('metrics', () => {
       await stream.write(WatchRequest.encode(create).finish())
     }
     let bytes = 0
-    for (let answer = 0; answer < 3; answer++) bytes += (await answers.next()).value?.length ?? 0
+    for (let result = 0; result < 3; result++) bytes += (await responses.next()).value?.length ?? 0
     const put = PutRequest.encode(PutRequest.fromPartial({ key })).finish()
     bytes += (await channel.unary('/etcdserverpb.KV/Put', put)).length
-    for (let answer = 0; answer < 3; answer++) bytes += (await answers.next()).value?.length ?? 0
+    for (let result = 0; result < 3; result++) bytes += (await responses.next()).value?.length ?? 0
     const after = await samples()
     await channel.close()
     const change = (name: string) => (after.get(name) ?? 0) - (before.get(name) ?? 0)
@@ -243,8 +248,8 @@ describe('metrics', () => {
     expect(change('etcd_network_client_grpc_sent_bytes_total')).toBe(bytes)
   })
 
-  test('is written as Prometheus reads it: help, type, samples, each family once', async () => {
-    const { body, headers } = await ask('/metrics')
+  test('use the Prometheus text format, with each family listed once', async () => {
+    const { body, headers } = await send('/metrics')
     expect(headers['content-type']).toBe('text/plain; version=0.0.4; charset=utf-8')
     const types = [...body.matchAll(/^# TYPE (\S+) (counter|gauge|histogram)$/gm)].map((m) => m[1])
     expect(new Set(types).size).toBe(types.length)

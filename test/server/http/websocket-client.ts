@@ -1,21 +1,24 @@
-// websocket-client.ts: the client's end of a WebSocket, written for tests from RFC 6455 and not
-// from our server's end, so that it can break the rules, too.
+// A WebSocket client for tests. It is written from RFC 6455, independently of our server's
+// implementation, and can also violate the protocol on purpose.
 import { createHash, randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import net from 'node:net'
 import tls from 'node:tls'
 
 export interface WebSocketClient {
-  /** The head of the answer to the handshake. */
+  /** The status line and headers of the handshake response. */
   readonly head: string
   send(text: string): void
-  /** Any bytes, as they are. */
+  /** Writes raw bytes without framing them. */
   write(bytes: Uint8Array): void
-  /** The next message; undefined when the connection is over. */
+  /** Resolves with the next message, or undefined when the connection is closed. */
   next(): Promise<string | undefined>
-  /** What the server's closing frame said; undefined when the connection ended without one. */
+  /**
+   * Resolves with the code and reason of the server's close frame, or undefined if the connection
+   * ended without one.
+   */
   closed(): Promise<{ code: number; reason: string } | undefined>
-  /** Payloads of the pongs so far. */
+  /** The payloads of the pongs received so far. */
   readonly pongs: readonly string[]
   readonly socket: net.Socket
 }
@@ -42,8 +45,8 @@ export async function openWebSocket(
   socket.write(`${lines.join('\r\n')}\r\n\r\n`)
   let received = Buffer.alloc(0)
   while (!received.includes('\r\n\r\n')) {
-    const [piece] = (await once(socket, 'data')) as [Buffer]
-    received = Buffer.concat([received, piece])
+    const [chunk] = (await once(socket, 'data')) as [Buffer]
+    received = Buffer.concat([received, chunk])
   }
   const end = received.indexOf('\r\n\r\n') + 4
   const head = received.subarray(0, end).toString()
@@ -52,18 +55,18 @@ export async function openWebSocket(
     socket.destroy()
     throw new Error(`no handshake: ${received}`)
   }
-  return client(socket, head, received.subarray(end))
+  return createClient(socket, head, received.subarray(end))
 }
 
-function client(socket: net.Socket, head: string, early: Buffer): WebSocketClient {
+function createClient(socket: net.Socket, head: string, initialBytes: Buffer): WebSocketClient {
   const messages: string[] = []
   const pongs: string[] = []
   let closing: { code: number; reason: string } | undefined
-  let isOver = false
+  let isClosed = false
   let wake = () => {}
   let rest = Buffer.alloc(0)
-  const read = (piece: Buffer) => {
-    rest = Buffer.concat([rest, piece])
+  const read = (chunk: Buffer) => {
+    rest = Buffer.concat([rest, chunk])
     for (let frame = readFrame(rest); frame !== undefined; frame = readFrame(rest)) {
       rest = rest.subarray(frame.end)
       const { opcode, payload } = frame
@@ -79,11 +82,11 @@ function client(socket: net.Socket, head: string, early: Buffer): WebSocketClien
   socket.on('data', read)
   socket.on('error', () => {})
   socket.once('close', () => {
-    isOver = true
+    isClosed = true
     wake()
   })
-  read(early)
-  const change = () =>
+  read(initialBytes)
+  const nextEvent = () =>
     new Promise<void>((resolve) => {
       wake = resolve
     })
@@ -94,17 +97,20 @@ function client(socket: net.Socket, head: string, early: Buffer): WebSocketClien
     send: (text) => void socket.write(clientFrame(1, Buffer.from(text))),
     write: (bytes) => void socket.write(bytes),
     async next() {
-      while (messages.length === 0 && !isOver) await change()
+      while (messages.length === 0 && !isClosed) await nextEvent()
       return messages.shift()
     },
     async closed() {
-      while (!isOver) await change()
+      while (!isClosed) await nextEvent()
       return closing
     },
   }
 }
 
-/** Unfragmented and unmasked, as servers send. */
+/**
+ * Parses one server frame, which must be unfragmented and unmasked. Returns undefined if it is
+ * incomplete.
+ */
 function readFrame(bytes: Buffer): { opcode: number; payload: Buffer; end: number } | undefined {
   if (bytes.length < 2) return undefined
   const [first = 0, second = 0] = bytes
@@ -121,7 +127,10 @@ function readFrame(bytes: Buffer): { opcode: number; payload: Buffer; end: numbe
   return { opcode: first & 0x0f, payload: bytes.subarray(start, start + size), end: start + size }
 }
 
-/** With a mask, as clients must; `isLast` false: more of the message follows. */
+/**
+ * Builds a masked frame, as clients must send. `isLast` is false if more fragments of the message
+ * follow.
+ */
 export function clientFrame(opcode: number, payload: Uint8Array, isLast = true): Buffer {
   const { length } = payload
   const mask = randomBytes(4)

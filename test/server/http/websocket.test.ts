@@ -1,22 +1,22 @@
-// The JSON gateway over WebSockets: the same exchanges with a real etcd and with ours; what a
-// client gets that breaks the rules; and a client of other people, that of Node itself.
+// Tests the JSON gateway over WebSockets: the same exchanges with a real etcd and with our server,
+// the responses to protocol violations, and a third-party client (Node's built-in WebSocket).
 import { execFile } from 'node:child_process'
 import { once } from 'node:events'
 import net from 'node:net'
 import path from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { type Embedded, startEmbedded } from '../../support/embedded.js'
+import { type EmbeddedServer, startEmbedded } from '../../support/embedded.js'
 import {
   describeWithEtcd,
   freePorts,
   type RealEtcd,
   startRealEtcd,
 } from '../../support/real-etcd.js'
-import { answerTo } from './raw-answer.js'
+import { sendRawRequest } from './raw-response.js'
 import { clientFrame, openWebSocket, type WebSocketClient } from './websocket-client.js'
 
-let ours: Embedded
+let ours: EmbeddedServer
 beforeAll(async () => {
   ours = await startEmbedded({ storage: 'memory' })
 })
@@ -26,8 +26,8 @@ afterAll(async () => {
 
 const b64 = (text: string): string => Buffer.from(text).toString('base64')
 
-/** What is of the server that was asked. */
-const masked = (text: string | undefined): unknown =>
+/** Parses a message with the server-specific IDs and terms masked. */
+const parseMasked = (text: string | undefined): unknown =>
   text === undefined
     ? undefined
     : JSON.parse(text.replaceAll(/"(cluster_id|member_id|raft_term)":"\d+"/g, '"$1":"X"'))
@@ -37,27 +37,30 @@ const post = async (endpoint: string, path: string, body: object): Promise<unkno
     await fetch(`http://${endpoint}/v3/${path}`, { method: 'POST', body: JSON.stringify(body) })
   ).json()
 
-/** Messages one after the other, each with as many answers as it should bring. */
-async function play(
+/**
+ * Sends the messages in order, reads the given number of responses after each, and returns all
+ * responses.
+ */
+async function exchange(
   endpoint: string,
   path: string,
   steps: readonly (readonly [message: object | string, answers: number])[],
 ): Promise<unknown[]> {
   const client = await openWebSocket(endpoint, path)
-  const heard: unknown[] = []
-  for (const [message, answers] of steps) {
+  const received: unknown[] = []
+  for (const [message, responseCount] of steps) {
     client.send(typeof message === 'string' ? message : JSON.stringify(message))
-    for (let at = 0; at < answers; at++) heard.push(masked(await client.next()))
+    for (let at = 0; at < responseCount; at++) received.push(parseMasked(await client.next()))
   }
   client.socket.destroy()
-  return heard
+  return received
 }
 
 const put = (key: string, value: string) => ({ key: b64(key), value: b64(value) })
 
-describeWithEtcd('the same messages get the same answers from etcd', () => {
+describeWithEtcd('the same messages get the same responses from etcd', () => {
   let etcd: RealEtcd
-  let fresh: Embedded
+  let fresh: EmbeddedServer
   beforeAll(async () => {
     etcd = await startRealEtcd()
     fresh = await startEmbedded({ storage: 'memory' })
@@ -103,38 +106,40 @@ describeWithEtcd('the same messages get the same answers from etcd', () => {
     ['/v3/kv/range', [[{ key: b64('a') }, 1]]],
     ['/v3/kv/put', [[put('b', '1'), 1]]],
   ] as const)('%s %j', async (path, steps) => {
-    expect(await play(fresh.endpoint, path, steps)).toEqual(await play(etcd.endpoint, path, steps))
+    expect(await exchange(fresh.endpoint, path, steps)).toEqual(
+      await exchange(etcd.endpoint, path, steps),
+    )
   })
 
-  test('events come as messages, while the connection asks for more', async () => {
-    const heard = async (endpoint: string) => {
+  test('watch events arrive as messages while the connection stays open', async () => {
+    const received = async (endpoint: string) => {
       const client = await openWebSocket(endpoint, '/v3/watch')
       client.send(JSON.stringify({ create_request: { key: b64('live') } }))
-      const messages = [masked(await client.next())]
+      const messages = [parseMasked(await client.next())]
       await post(endpoint, 'kv/put', put('live', '1'))
-      messages.push(masked(await client.next()))
+      messages.push(parseMasked(await client.next()))
       await post(endpoint, 'kv/deleterange', { key: b64('live') })
-      messages.push(masked(await client.next()))
+      messages.push(parseMasked(await client.next()))
       client.socket.destroy()
       return messages
     }
-    expect(await heard(fresh.endpoint)).toEqual(await heard(etcd.endpoint))
+    expect(await received(fresh.endpoint)).toEqual(await received(etcd.endpoint))
   })
 
   const key = 'Sec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA=='
-  const asking = 'Host: x\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n'
+  const upgradeHeaders = 'Host: x\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n'
   test.each([
     [
       'another version',
-      `GET /v3/watch HTTP/1.1\r\n${asking}Sec-WebSocket-Version: 8\r\n${key}\r\n\r\n`,
+      `GET /v3/watch HTTP/1.1\r\n${upgradeHeaders}Sec-WebSocket-Version: 8\r\n${key}\r\n\r\n`,
     ],
-    ['no key', `GET /v3/watch HTTP/1.1\r\n${asking}Sec-WebSocket-Version: 13\r\n\r\n`],
+    ['no key', `GET /v3/watch HTTP/1.1\r\n${upgradeHeaders}Sec-WebSocket-Version: 13\r\n\r\n`],
     [
       'another method',
-      `POST /v3/watch HTTP/1.1\r\n${asking}Connection: close\r\nSec-WebSocket-Version: 13\r\n${key}\r\nContent-Length: 0\r\n\r\n`,
+      `POST /v3/watch HTTP/1.1\r\n${upgradeHeaders}Connection: close\r\nSec-WebSocket-Version: 13\r\n${key}\r\nContent-Length: 0\r\n\r\n`,
     ],
     [
-      'a path that has nothing to say',
+      'an unknown path',
       `GET /none HTTP/1.1\r\nHost: x\r\nConnection: Upgrade, close\r\nUpgrade: websocket\r\n\r\n`,
     ],
     [
@@ -142,18 +147,18 @@ describeWithEtcd('the same messages get the same answers from etcd', () => {
       `GET /none HTTP/1.1\r\nHost: x\r\nConnection: Upgrade, HTTP2-Settings, close\r\nUpgrade: h2c\r\nHTTP2-Settings: AAMAAABk\r\n\r\n`,
     ],
   ])('a handshake with %s', async (_what, bytes) => {
-    // A connection that stays open ends when the client says that there will be no more.
-    const [theirs, answer] = await Promise.all(
-      [etcd, fresh].map(({ endpoint }) => answerTo(endpoint, bytes, { isHalfClosed: true })),
+    // Half-close the socket so that a server that keeps the connection alive closes it too.
+    const [theirs, response] = await Promise.all(
+      [etcd, fresh].map(({ endpoint }) => sendRawRequest(endpoint, bytes, { isHalfClosed: true })),
     )
-    expect(answer).toEqual(theirs)
+    expect(response).toEqual(theirs)
   })
 
   test.each([
     ['Bearer, token', 'Sec-WebSocket-Protocol: Bearer\r\n'],
     ['Bearer,token', 'Sec-WebSocket-Protocol: Bearer\r\n'],
     ['other', undefined],
-  ])('the sub-protocol %s', async (offer, chosen) => {
+  ])('negotiates the offered subprotocol %s', async (offer, chosen) => {
     for (const { endpoint } of [etcd, fresh]) {
       const { head, socket } = await openWebSocket(endpoint, '/v3/watch', [
         `Sec-WebSocket-Protocol: ${offer}`,
@@ -166,10 +171,10 @@ describeWithEtcd('the same messages get the same answers from etcd', () => {
   test.each([
     ['no mask', Buffer.from('810548656c6c6f', 'hex')],
     ['an unknown opcode', Buffer.from('838000000000', 'hex')],
-    ['a continuation of nothing', clientFrame(0, Buffer.from('x'))],
+    ['an unexpected continuation', clientFrame(0, Buffer.from('x'))],
     ['a long ping', clientFrame(9, Buffer.alloc(126))],
-    ['a closing code of nobody', clientFrame(8, Buffer.from([0, 5]))],
-  ])('a frame with %s is a breach of the protocol to both', async (_what, bytes) => {
+    ['an invalid close code', clientFrame(8, Buffer.from([0, 5]))],
+  ])('a frame with %s is a protocol error on both servers', async (_what, bytes) => {
     for (const { endpoint } of [etcd, fresh]) {
       const client = await openWebSocket(endpoint, '/v3/watch')
       client.write(bytes)
@@ -177,7 +182,7 @@ describeWithEtcd('the same messages get the same answers from etcd', () => {
     }
   })
 
-  test('what is no JSON is refused with a message, and the end', async () => {
+  test('invalid JSON gets an error message and closes the connection', async () => {
     for (const { endpoint } of [etcd, fresh]) {
       const client = await openWebSocket(endpoint, '/v3/watch')
       client.send('hello')
@@ -187,9 +192,9 @@ describeWithEtcd('the same messages get the same answers from etcd', () => {
   })
 })
 
-test('a token opens it: as a sub-protocol, or as a cookie', async () => {
-  await using closed = await startEmbedded({ storage: 'memory', config: { bcryptCost: 4 } })
-  const { endpoint } = closed
+test('an auth token is accepted as a subprotocol or as a cookie', async () => {
+  await using authServer = await startEmbedded({ storage: 'memory', config: { bcryptCost: 4 } })
+  const { endpoint } = authServer
   await post(endpoint, 'auth/user/add', { name: 'root', password: 'pw' })
   await post(endpoint, 'auth/role/add', { name: 'root' })
   await post(endpoint, 'auth/user/grant', { user: 'root', role: 'root' })
@@ -198,30 +203,30 @@ test('a token opens it: as a sub-protocol, or as a cookie', async () => {
     name: 'root',
     password: 'pw',
   })) as { token: string }
-  const ask = async (...headers: string[]) => {
+  const sendRange = async (...headers: string[]) => {
     const client = await openWebSocket(endpoint, '/v3/kv/range', headers)
     client.send(JSON.stringify({ key: b64('k') }))
-    const answer = JSON.parse((await client.next()) ?? '')
+    const response = JSON.parse((await client.next()) ?? '')
     client.socket.destroy()
-    return answer
+    return response
   }
   const userIsEmpty = { code: 3, message: 'etcdserver: user name is empty' }
-  expect(await ask()).toEqual(userIsEmpty)
-  // A page cannot set this header, and etcd's proxy does not pass it on.
-  expect(await ask(`Authorization: ${token}`)).toEqual(userIsEmpty)
-  expect(await ask(`Sec-WebSocket-Protocol: Bearer, ${token}`)).toHaveProperty('header')
-  expect(await ask(`Cookie: a=b; token=${token}`)).toHaveProperty('header')
-  expect(await ask('Cookie: token=nonsense')).toMatchObject({ code: 16 })
+  expect(await sendRange()).toEqual(userIsEmpty)
+  // A browser cannot set this header, and etcd's proxy does not forward it.
+  expect(await sendRange(`Authorization: ${token}`)).toEqual(userIsEmpty)
+  expect(await sendRange(`Sec-WebSocket-Protocol: Bearer, ${token}`)).toHaveProperty('header')
+  expect(await sendRange(`Cookie: a=b; token=${token}`)).toHaveProperty('header')
+  expect(await sendRange('Cookie: token=nonsense')).toMatchObject({ code: 16 })
 })
 
-describe('the end of a connection', () => {
+describe('closing a connection', () => {
   const watch = () => openWebSocket(ours.endpoint, '/v3/watch')
-  const alive = async (client: WebSocketClient) => {
+  const expectWatchCreated = async (client: WebSocketClient) => {
     client.send(JSON.stringify({ create_request: { key: b64('end') } }))
     expect(await client.next()).toContain('"created":true')
   }
 
-  test('is said by the server after the only answer', async () => {
+  test('is started by the server after a unary response', async () => {
     const client = await openWebSocket(ours.endpoint, '/v3/kv/range')
     client.send(JSON.stringify({ key: b64('a') }))
     expect(await client.next()).toContain('"header"')
@@ -231,9 +236,9 @@ describe('the end of a connection', () => {
   test.each([
     ['a code and a reason', Buffer.from('\u000f\u00a0why', 'latin1'), 4000],
     ['neither', Buffer.alloc(0), 1005],
-  ])('with %s is answered', async (_what, payload, code) => {
+  ])('with %s is acknowledged', async (_what, payload, code) => {
     const client = await watch()
-    await alive(client)
+    await expectWatchCreated(client)
     client.write(clientFrame(8, payload))
     expect(await client.closed()).toMatchObject({ code })
   })
@@ -242,35 +247,36 @@ describe('the end of a connection', () => {
     ['a frame without a mask', Buffer.from('810548656c6c6f', 'hex'), 1002],
     ['a text that is not UTF-8', clientFrame(1, Buffer.from([0xff])), 1007],
     ['a message over the limit', Buffer.from('82ff0000000040000000', 'hex'), 1009],
-  ])('follows %s', async (_what, bytes, code) => {
+  ])('is the result of %s', async (_what, bytes, code) => {
     const client = await watch()
-    await alive(client)
+    await expectWatchCreated(client)
     client.write(bytes)
     expect(await client.closed()).toMatchObject({ code })
   })
 
-  test('ends the watch, whether it is said or not', async () => {
+  test('cancels the watch, with or without a close frame', async () => {
     const watchers = () => ours.server.service.hub.watcherCount
-    const whenGone = async () => {
-      // Each request gives the server a turn; when it never comes, the test runs out of time.
+    const waitForNoWatchers = async () => {
+      // Each request lets the server's event loop run. If the watcher is never removed, the test
+      // times out.
       while (watchers() > 0) await post(ours.endpoint, 'kv/range', { key: b64('a') })
       return watchers()
     }
-    for (const leave of [
+    for (const disconnect of [
       (client: WebSocketClient) => client.write(clientFrame(8, Buffer.alloc(0))),
       (client: WebSocketClient) => client.socket.destroy(),
       (client: WebSocketClient) => client.socket.end(),
     ]) {
       const client = await watch()
-      await alive(client)
+      await expectWatchCreated(client)
       expect(watchers()).toBe(1)
-      leave(client)
+      disconnect(client)
       await once(client.socket, 'close')
-      expect(await whenGone()).toBe(0)
+      expect(await waitForNoWatchers()).toBe(0)
     }
   })
 
-  test('is said when the server stops', async () => {
+  test('sends a close frame when the server stops', async () => {
     const server = await startEmbedded({ storage: 'memory' })
     const client = await openWebSocket(server.endpoint, '/v3/watch')
     await server.stop()
@@ -279,7 +285,7 @@ describe('the end of a connection', () => {
 })
 
 describe('frames', () => {
-  test('of a message in fragments, with a ping between them, and all in one packet', async () => {
+  test('of a fragmented message are reassembled, with a ping in between and all in one packet', async () => {
     const client = await openWebSocket(ours.endpoint, '/v3/kv/put')
     const text = Buffer.from(JSON.stringify(put('fragments', 'v'.repeat(100_000))))
     client.write(
@@ -294,7 +300,7 @@ describe('frames', () => {
     expect(client.pongs).toEqual(['there?'])
   })
 
-  test('of any size come back whole', async () => {
+  test('of any size are delivered intact', async () => {
     for (const size of [1, 125, 126, 200, 65_536, 1_000_000]) {
       const value = b64('v'.repeat(size))
       await post(ours.endpoint, 'kv/put', { key: b64('size'), value })
@@ -304,7 +310,7 @@ describe('frames', () => {
     }
   })
 
-  test('wait for a client that does not read, and none is lost', async () => {
+  test('are held back for a client that does not read, and none is lost', async () => {
     const count = 60
     const client = await openWebSocket(ours.endpoint, '/v3/watch')
     client.send(JSON.stringify({ create_request: { key: b64('slow') } }))
@@ -323,67 +329,80 @@ describe('frames', () => {
     expect(versions).toEqual(Array.from({ length: count }, (_, at) => String(at + 1)))
   })
 
-  test('that came with the handshake are not lost', async () => {
+  test('that arrive together with the handshake are not lost', async () => {
     const [host = '', port] = ours.endpoint.split(':')
     const socket = net.connect(Number(port), host)
     const head =
       'GET /v3/kv/range HTTP/1.1\r\nHost: x\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n' +
       'Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\n\r\n'
-    const question = clientFrame(1, Buffer.from(JSON.stringify({ key: b64('a') })))
-    socket.write(Buffer.concat([Buffer.from(head), question]))
+    const requestFrame = clientFrame(1, Buffer.from(JSON.stringify({ key: b64('a') })))
+    socket.write(Buffer.concat([Buffer.from(head), requestFrame]))
     let received = ''
     while (!received.includes('"header"')) received += String((await once(socket, 'data'))[0])
     socket.destroy()
   })
 })
 
-describe('other ports than the plain one', () => {
-  const ask = async (endpoint: string, options = {}) => {
+describe('WebSockets on other ports', () => {
+  const sendRange = async (endpoint: string, options = {}) => {
     const client = await openWebSocket(endpoint, '/v3/kv/range', [], options)
     client.send(JSON.stringify({ key: b64('k') }))
     expect(await client.next()).toContain('"header"')
     expect(await client.closed()).toEqual({ code: 1000, reason: '' })
   }
-  /** An upgrade to something else is answered on all of them, too. */
-  const declined = (endpoint: string) =>
-    answerTo(
+  /**
+   * Requests an upgrade to another protocol, which every port must treat as an ordinary request.
+   */
+  const requestOtherUpgrade = (endpoint: string) =>
+    sendRawRequest(
       endpoint,
       'GET /livez HTTP/1.1\r\nHost: x\r\nConnection: Upgrade, close\r\nUpgrade: h2c\r\n\r\n',
     )
   const fixture = (name: string) => path.join(import.meta.dirname, '../../../fixtures/tls', name)
-  const pair = { certFile: fixture('server.crt'), keyFile: fixture('server.key') }
+  const certAndKey = { certFile: fixture('server.crt'), keyFile: fixture('server.key') }
 
-  test('a port for HTTP alone', async () => {
+  test('work on an HTTP-only port', async () => {
     const [port] = await freePorts(1)
     const config = { listenClientHttpUrls: [`http://127.0.0.1:${port}`] }
     await using server = await startEmbedded({ storage: 'memory', config })
-    await ask(`127.0.0.1:${port}`)
-    expect(await declined(`127.0.0.1:${port}`)).toMatchObject({ status: '200 OK', body: 'ok\n' })
+    await sendRange(`127.0.0.1:${port}`)
+    expect(await requestOtherUpgrade(`127.0.0.1:${port}`)).toMatchObject({
+      status: '200 OK',
+      body: 'ok\n',
+    })
     expect(server.log.filter((line) => /"level":"(warn|error)"/.test(line))).toEqual([])
   })
 
-  test('a port with TLS, for everything and for HTTP alone', async () => {
+  test('work over TLS, on the shared port and on an HTTP-only port', async () => {
     const [port] = await freePorts(1)
     const listenClientHttpUrls = [`https://127.0.0.1:${port}`]
     for (const more of [{}, { listenClientHttpUrls }]) {
-      const config = { ...pair, listenClientUrls: ['https://127.0.0.1:0'], ...more }
+      const config = { ...certAndKey, listenClientUrls: ['https://127.0.0.1:0'], ...more }
       await using server = await startEmbedded({ storage: 'memory', config })
-      const own = server.endpoint.replace('https://', '')
-      await ask('listenClientHttpUrls' in more ? `127.0.0.1:${port}` : own, { isTls: true })
+      const clientAddress = server.endpoint.replace('https://', '')
+      await sendRange('listenClientHttpUrls' in more ? `127.0.0.1:${port}` : clientAddress, {
+        isTls: true,
+      })
     }
   })
 
-  test('a port for metrics knows no WebSocket', async () => {
+  test('are not served on a metrics port', async () => {
     const [port] = await freePorts(1)
     const config = { listenMetricsUrls: [`http://127.0.0.1:${port}`] }
     await using _server = await startEmbedded({ storage: 'memory', config })
     await expect(openWebSocket(`127.0.0.1:${port}`, '/v3/watch')).rejects.toThrow('404 Not Found')
-    expect(await declined(`127.0.0.1:${port}`)).toMatchObject({ status: '200 OK', body: 'ok\n' })
+    expect(await requestOtherUpgrade(`127.0.0.1:${port}`)).toMatchObject({
+      status: '200 OK',
+      body: 'ok\n',
+    })
   })
 })
 
-/** That of browsers, as undici has it; global without the flag from Node 22 on. */
-test('a client of other people holds the same conversation', async () => {
+/**
+ * Uses undici's implementation of the browser WebSocket API, which is global without a flag since
+ * Node 22.
+ */
+test('a third-party WebSocket client can hold a keep-alive conversation', async () => {
   const script = `
     const socket = new WebSocket('ws://${ours.endpoint}/v3/lease/keepalive', ['Bearer', 'token'])
     const heard = [socket.protocol]

@@ -1,4 +1,5 @@
-// How a member becomes ready: alone at once, in a cluster when the others know who it is.
+// Tests how a member becomes ready: immediately if it is alone, and in a cluster once it has
+// published its name and client URLs.
 import { expect, test } from 'vitest'
 import { silentLog } from '../../../src/platform/log.js'
 import { EtcdError, type EtcdErrorCode } from '../../../src/protocol/etcd/rpc-errors.js'
@@ -10,14 +11,17 @@ import { newManualClock } from '../../support/manual-clock.js'
 const retryMs = 100
 const urls = ['http://127.0.0.1:2379']
 
-interface Asked {
+interface PendingProposal {
   way: 'propose' | 'proposeV2'
   succeed(): void
   reject(error: Error): void
 }
 
-/** A member of a cluster of so many; its proposals wait for what the test makes of them. */
-function publicationOf(members: number, versions: readonly (string | undefined)[] = []) {
+/**
+ * Sets up one member of a cluster of size `members`. Its proposals stay pending until the test
+ * resolves or rejects them.
+ */
+function setUpPublication(members: number, versions: readonly (string | undefined)[] = []) {
   const membership = new Membership(1n)
   membership.restore(
     Array.from({ length: members }, (_, at) => member(at + 1)),
@@ -25,12 +29,12 @@ function publicationOf(members: number, versions: readonly (string | undefined)[
   )
   membership.agreedVersion = '3.7.0'
   const clock = newManualClock()
-  const asked: Asked[] = []
-  const by = (way: Asked['way']) => () =>
+  const proposals: PendingProposal[] = []
+  const recordAs = (way: PendingProposal['way']) => () =>
     new Promise<never>((resolve, reject) => {
-      asked.push({ way, succeed: () => resolve(undefined as never), reject })
+      proposals.push({ way, succeed: () => resolve(undefined as never), reject })
     })
-  const proposer = { propose: by('propose'), proposeV2: by('proposeV2') }
+  const proposer = { propose: recordAs('propose'), proposeV2: recordAs('proposeV2') }
   const publication = new Publication({
     memberId: 1n,
     name: 'm1',
@@ -42,7 +46,7 @@ function publicationOf(members: number, versions: readonly (string | undefined)[
     requestTimeoutMs: 7_000,
     fetchVersions: async () => versions,
   })
-  return { membership, clock, asked, publication }
+  return { membership, clock, proposals, publication }
 }
 
 function member(id: number): MemberRecord {
@@ -50,59 +54,62 @@ function member(id: number): MemberRecord {
   return { id: BigInt(id), peerUrls, isLearner: false, name: '', clientUrls: [] }
 }
 
-async function failLast(asked: Asked[], code: EtcdErrorCode): Promise<void> {
-  asked.at(-1)?.reject(new EtcdError(code))
+async function failLast(proposals: PendingProposal[], code: EtcdErrorCode): Promise<void> {
+  proposals.at(-1)?.reject(new EtcdError(code))
   await new Promise(setImmediate)
 }
 
 test.each([
   ['3.7.0', ['3.4.23'], 'propose'],
   ['3.5.0', ['3.7.1'], 'proposeV2'],
-  // A leader of etcd 3.7 has not heard from everybody yet; it would end by the old form.
+  // An etcd 3.7 leader has not yet received every member's version; the old format would crash it.
   ['3.0.0', ['3.7.1', undefined], 'propose'],
   ['3.0.0', ['3.7.1', '3.4.23'], 'proposeV2'],
   ['3.0.0', [undefined], 'proposeV2'],
-])('agreed on %s, with members of %j, it is published by %s', async (agreed, versions, way) => {
-  const { membership, asked, publication } = publicationOf(3, versions)
-  membership.agreedVersion = agreed
-  publication.attempt(urls)
-  await new Promise(setImmediate)
-  expect(asked.map((each) => each.way)).toEqual([way])
-})
+])(
+  'with cluster version %s and members at %j, publishes through %s',
+  async (agreed, versions, way) => {
+    const { membership, proposals, publication } = setUpPublication(3, versions)
+    membership.agreedVersion = agreed
+    publication.attempt(urls)
+    await new Promise(setImmediate)
+    expect(proposals.map((each) => each.way)).toEqual([way])
+  },
+)
 
-test('a publication that got lost is made again, though nothing else happens', async () => {
-  const { asked, clock, publication } = publicationOf(3)
+test('a lost publication is retried on a timer', async () => {
+  const { proposals, clock, publication } = setUpPublication(3)
   publication.attempt(urls)
-  await failLast(asked, 'timeout')
+  await failLast(proposals, 'timeout')
   publication.attempt(urls)
-  expect(asked).toHaveLength(1)
+  expect(proposals).toHaveLength(1)
   clock.advance(retryMs)
-  expect(asked).toHaveLength(2)
-  await failLast(asked, 'timeoutDueToLeaderFail')
+  expect(proposals).toHaveLength(2)
+  await failLast(proposals, 'timeoutDueToLeaderFail')
   clock.advance(retryMs)
-  expect(asked).toHaveLength(3)
+  expect(proposals).toHaveLength(3)
   expect(publication.isReady).toBe(false)
-  asked.at(-1)?.succeed()
+  proposals.at(-1)?.succeed()
   await publication.ready
   publication.attempt(urls)
   clock.advance(10 * retryMs)
-  expect(asked).toHaveLength(3)
+  expect(proposals).toHaveLength(3)
 })
 
-test('a member that stops does not try again', async () => {
-  const { asked, clock, publication } = publicationOf(3)
+test('a stopping member does not retry', async () => {
+  const { proposals, clock, publication } = setUpPublication(3)
   publication.attempt(urls)
-  await failLast(asked, 'stopped')
+  await failLast(proposals, 'stopped')
   expect(clock.pending()).toEqual([])
 })
 
-test('a lone member is ready at once, and tells who comes later', async () => {
-  const { membership, asked, publication } = publicationOf(1)
+test('a single member is ready immediately and publishes once another member joins', async () => {
+  const { membership, proposals, publication } = setUpPublication(1)
   publication.attempt(urls)
   await publication.ready
   expect(membership.member(1n)).toMatchObject({ name: 'm1', clientUrls: urls })
-  expect(asked).toHaveLength(0)
+  expect(proposals).toHaveLength(0)
   membership.restore([...membership.list(), member(2)], [])
   publication.attempt(urls)
-  expect(asked).toHaveLength(1)
+  expect(proposals).toHaveLength(1)
 })

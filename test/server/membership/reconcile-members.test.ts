@@ -14,13 +14,13 @@ import { addMemberConfChange } from '../../../src/storage/initial-cluster.js'
 import type { MemberRecord } from '../../../src/storage/schema.js'
 import { encodeV2Request } from '../../../src/storage/v2-request.js'
 
-const member = (id: bigint, more: Partial<MemberRecord> = {}): MemberRecord => ({
+const member = (id: bigint, overrides: Partial<MemberRecord> = {}): MemberRecord => ({
   id,
   name: '',
   peerUrls: [`http://10.0.0.${id}:2380`],
   clientUrls: [],
   isLearner: false,
-  ...more,
+  ...overrides,
 })
 
 const snapOf = (members: readonly MemberRecord[]) => ({
@@ -53,21 +53,21 @@ const removal = (id: bigint): ConfChange => ({
   context: Buffer.alloc(0),
 })
 
-test('members of another cluster, left by a restore of etcd 3.4, are forgotten', () => {
+test('members of another cluster, left by an etcd 3.4 restore, are dropped', () => {
   const membership = database([member(7n), member(8n)], [1n, 6n])
   reconcileMembers(membership, snapOf([member(1n)]), [])
   expect(membership.list()).toEqual([member(1n)])
   expect(membership.removedIds()).toEqual([6n])
 })
 
-test('what the database knows of a member is kept', () => {
+test('member attributes from the database are kept', () => {
   const published = member(1n, { name: 'a', clientUrls: ['http://10.0.0.1:2379'] })
   const membership = database([published])
   reconcileMembers(membership, snapOf([member(1n)]), [])
   expect(membership.list()).toEqual([published])
 })
 
-test('changes behind the file count, refused ones do not', () => {
+test('changes after the .snap file are applied, except rejected ones', () => {
   const members = [1n, 2n, 4n].map((id) => member(id))
   const membership = database([...members, member(9n)], [3n])
   const changes = [
@@ -81,7 +81,7 @@ test('changes behind the file count, refused ones do not', () => {
   expect(membership.removedIds()).toEqual([3n])
 })
 
-test('without a .snap file, or with one that names nobody, the database is right', () => {
+test('the database is used as is if the .snap file is missing or lists no members', () => {
   for (const snap of [undefined, snapOf([])]) {
     const membership = database([member(1n)], [2n])
     reconcileMembers(membership, snap, [])
@@ -90,10 +90,10 @@ test('without a .snap file, or with one that names nobody, the database is right
   }
 })
 
-test('a version that the database lacks is that of the log, else of the .snap file', () => {
+test('a cluster version missing from the database is taken from the log, or else from the .snap file', () => {
   const snap = snapOf([member(1n)])
   const agreed = { ...snap, tree: { ...snap.tree, version: '3.4.0' } }
-  const written = (Index: number, version: string): Entry => ({
+  const versionEntry = (Index: number, version: string): Entry => ({
     Type: EntryType.EntryNormal,
     Term: 1,
     Index,
@@ -102,8 +102,8 @@ test('a version that the database lacks is that of the log, else of the .snap fi
   const cases = [
     { before: undefined, snap, applied: [], after: undefined },
     { before: undefined, snap: agreed, applied: [], after: '3.4.0' },
-    { before: undefined, snap: agreed, applied: [written(4, '3.5.0')], after: '3.5.0' },
-    { before: undefined, snap: undefined, applied: [written(4, '3.4.0')], after: '3.4.0' },
+    { before: undefined, snap: agreed, applied: [versionEntry(4, '3.5.0')], after: '3.5.0' },
+    { before: undefined, snap: undefined, applied: [versionEntry(4, '3.4.0')], after: '3.4.0' },
     { before: '3.6.0', snap: agreed, applied: [], after: '3.6.0' },
   ]
   for (const { before, snap, applied, after } of cases) {

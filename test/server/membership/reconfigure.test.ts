@@ -1,23 +1,23 @@
-// Who may go, and what a cluster remembers of it. The members are those of the simulation: the real
-// server, on a clock, disks and a network that do as they are told.
+// Tests which membership changes are allowed and whether they survive a crash. The members come
+// from the simulation: the real server on a simulated clock, disk and network.
 import { expect, test } from 'vitest'
 import type { EtcdError } from '../../../src/protocol/etcd/rpc-errors.js'
 import type { ServerConfig } from '../../../src/server/config.js'
 import type { Reconfigurer } from '../../../src/server/membership/reconfigure.js'
-import { Cluster } from '../../simulation/cluster.js'
+import { SimulatedCluster } from '../../simulation/cluster.js'
 import type { SimulatedMember } from '../../simulation/simulated-member.js'
 import { VirtualTime } from '../../simulation/virtual-time.js'
 import { seededRandom } from '../../support/fake-files.js'
 
-/** As etcd: a connection counts after so long. */
+/** As in etcd, a member counts as healthy after it has been connected for this long. */
 const healthIntervalMs = 5_000
 
-class Members implements Disposable {
+class SimulatedMembers implements Disposable {
   readonly time = new VirtualTime()
-  readonly cluster: Cluster
+  readonly cluster: SimulatedCluster
 
   constructor(size: number, config: Partial<ServerConfig> = {}) {
-    this.cluster = new Cluster({
+    this.cluster = new SimulatedCluster({
       time: this.time,
       random: seededRandom(1),
       size,
@@ -36,22 +36,22 @@ class Members implements Disposable {
     this.cluster.start()
   }
 
-  /** Undefined: removed; else the code of the refusal. */
-  remove(asked: SimulatedMember, id: bigint): Promise<string | undefined> {
-    return this.#change(asked, (reconfigurer) => reconfigurer.remove(id))
+  /** Removes member `id` through `via`. Returns undefined on success, or the error code. */
+  remove(via: SimulatedMember, id: bigint): Promise<string | undefined> {
+    return this.#change(via, (reconfigurer) => reconfigurer.remove(id))
   }
 
-  /** Undefined: added; else the code of the refusal. */
-  addLearner(asked: SimulatedMember, url: string): Promise<string | undefined> {
-    return this.#change(asked, (reconfigurer) => reconfigurer.add([url], true))
+  /** Adds a learner through `via`. Returns undefined on success, or the error code. */
+  addLearner(via: SimulatedMember, url: string): Promise<string | undefined> {
+    return this.#change(via, (reconfigurer) => reconfigurer.add([url], true))
   }
 
   async #change(
-    asked: SimulatedMember,
+    via: SimulatedMember,
     change: (reconfigurer: Reconfigurer) => Promise<unknown>,
   ): Promise<string | undefined> {
     let outcome: { code?: string } | undefined
-    change(serviceOf(asked).reconfigurer).then(
+    change(serviceOf(via).reconfigurer).then(
       () => (outcome = {}),
       (error: EtcdError) => (outcome = error),
     )
@@ -59,7 +59,7 @@ class Members implements Disposable {
     return outcome?.code
   }
 
-  /** Whoever leads, and the others. */
+  /** Waits for a leader, and returns it and the other members. */
   async roles(): Promise<{ leader: SimulatedMember; others: SimulatedMember[] }> {
     await this.until(() => this.cluster.leader() !== undefined)
     const leader = this.cluster.leader()
@@ -72,7 +72,7 @@ class Members implements Disposable {
     expect(isDone()).toBe(true)
   }
 
-  async pass(ms: number): Promise<void> {
+  async advance(ms: number): Promise<void> {
     await this.time.runUntil(this.time.now + ms)
   }
 
@@ -90,13 +90,13 @@ const idOf = ({ id }: SimulatedMember): bigint => id ?? 0n
 
 const sizeSeenBy = (member: SimulatedMember): number => serviceOf(member).membership.size
 
-test('nobody who runs may go before the others have been connected for a while', async () => {
-  using members = new Members(3)
+test('a running member cannot be removed until the others have been connected for the health interval', async () => {
+  using members = new SimulatedMembers(3)
   const { leader, others } = await members.roles()
   const [other, third] = others as [SimulatedMember, SimulatedMember]
   await members.until(() => idOf(third) !== 0n)
-  // etcd 3.4.23, asked in the first 5 s: `etcdserver: unhealthy cluster` for both, and the member
-  // that is down may go.
+  // In its first 5 s, etcd 3.4.23 returns `etcdserver: unhealthy cluster` for both, and allows
+  // removing the member that is down.
   expect(await members.remove(leader, idOf(other))).toBe('unhealthy')
   expect(await members.remove(leader, idOf(leader))).toBe('unhealthy')
   third.crash()
@@ -104,23 +104,23 @@ test('nobody who runs may go before the others have been connected for a while',
   expect(members.time.now).toBeLessThan(healthIntervalMs)
 })
 
-test('who was connected long enough may go', async () => {
-  using members = new Members(3)
-  await members.pass(healthIntervalMs + 1_000)
+test('a member can be removed after the health interval', async () => {
+  using members = new SimulatedMembers(3)
+  await members.advance(healthIntervalMs + 1_000)
   const { leader, others } = await members.roles()
   const [other] = others as [SimulatedMember, SimulatedMember]
   expect(await members.remove(leader, idOf(other))).toBeUndefined()
 })
 
-test('a removal that took effect outlives a power failure of all who are left', async () => {
-  using members = new Members(4)
-  await members.pass(healthIntervalMs + 1_000)
+test('an applied removal survives a power failure of all remaining members', async () => {
+  using members = new SimulatedMembers(4)
+  await members.advance(healthIntervalMs + 1_000)
   const { leader, others } = await members.roles()
   expect(await members.remove(leader, idOf(leader))).toBeUndefined()
   await members.until(() => others.every((member) => sizeSeenBy(member) === 3))
   for (const member of others) member.crash()
   await members.until(() => leader.isGone)
-  // Two of three decide; of four, as it was before, they could not.
+  // Two members are a quorum of three, but would not be a quorum of the previous four.
   const [one, two] = others as [SimulatedMember, SimulatedMember, SimulatedMember]
   one.start()
   two.start()
@@ -128,8 +128,8 @@ test('a removal that took effect outlives a power failure of all who are left', 
   expect(sizeSeenBy(one)).toBe(3)
 })
 
-test('without the strict check a change is made that may cost the majority', async () => {
-  using members = new Members(3, { strictReconfigCheck: false })
+test('without the strict check, a change that risks the quorum is allowed', async () => {
+  using members = new SimulatedMembers(3, { strictReconfigCheck: false })
   const { leader, others } = await members.roles()
   const [other] = others as [SimulatedMember, SimulatedMember]
   await members.until(() => idOf(other) !== 0n)
@@ -137,9 +137,9 @@ test('without the strict check a change is made that may cost the majority', asy
   expect(members.time.now).toBeLessThan(healthIntervalMs)
 })
 
-test('there may be as many learners as the members were told, after a power failure, too', async () => {
-  using members = new Members(3, { maxLearners: 2 })
-  await members.pass(healthIntervalMs + 1_000)
+test('the configured number of learners is enforced, and they survive a power failure', async () => {
+  using members = new SimulatedMembers(3, { maxLearners: 2 })
+  await members.advance(healthIntervalMs + 1_000)
   const { leader } = await members.roles()
   expect(await members.addLearner(leader, 'http://l1:1')).toBeUndefined()
   expect(await members.addLearner(leader, 'http://l2:1')).toBeUndefined()

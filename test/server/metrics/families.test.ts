@@ -1,6 +1,6 @@
-// /metrics next to that of etcd 3.7.1, by the names that it had there: each family is here, of the
-// same type, or stands in the manual with the reason why it is not. And what rates and dashboards
-// expect to find before anything has happened.
+// Compares /metrics with the recorded family names of etcd 3.7.1. Each family must be exported with
+// the same type, or be listed in the manual with the reason for its absence. Also checks the series
+// that rate queries and dashboards expect before any activity.
 import { readFileSync } from 'node:fs'
 import path from 'node:path'
 import { expect, test } from 'vitest'
@@ -10,12 +10,14 @@ import { connected } from '../../connection/connecting.js'
 import { startEmbedded } from '../../support/embedded.js'
 
 const root = path.join(import.meta.dirname, '../../..')
-const textOf = (file: string): string => readFileSync(path.join(root, file), 'utf8')
+const readRepoFile = (file: string): string => readFileSync(path.join(root, file), 'utf8')
 
-/** Names in the first table about metrics, where a star stands for any end. */
-function excepted(): RegExp[] {
+/**
+ * Returns patterns for the names in the manual's first metrics table, where `*` matches any suffix.
+ */
+function documentedExceptions(): RegExp[] {
   const [, section = ''] =
-    /\n## Metrics\n(.*?)\nThese mean something else/s.exec(textOf('docs/server.md')) ?? []
+    /\n## Metrics\n(.*?)\nThese mean something else/s.exec(readRepoFile('docs/server.md')) ?? []
   const firstCells = [...section.matchAll(/^\| (`.*?) \|/gm)].map(([, cell = '']) => cell)
   const names = firstCells.flatMap((cell) => [...cell.matchAll(/`(\w+\*?)`/g)])
   return names.map(([, name = '']) => new RegExp(`^${name.replace('*', '.*')}$`))
@@ -25,22 +27,24 @@ async function scrape(endpoint: string): Promise<string> {
   return (await fetch(`http://${endpoint}/metrics`)).text()
 }
 
-test('each family of etcd 3.7.1 is here or excepted in the manual, and never both', async () => {
+test('each family of etcd 3.7.1 is either exported or listed as an exception in the manual', async () => {
   await using server = await startEmbedded()
   await using client = await connected(server.endpoint)
   await client.kv.put({ key: Buffer.from('k') })
-  const found = (await scrape(server.endpoint)).matchAll(/^# TYPE (\S+ \S+)$/gm)
-  const here = new Set([...found].map(([, family = '']) => family))
-  const exceptions = excepted()
+  const typeLines = (await scrape(server.endpoint)).matchAll(/^# TYPE (\S+ \S+)$/gm)
+  const exportedFamilies = new Set([...typeLines].map(([, family = '']) => family))
+  const exceptions = documentedExceptions()
   expect(exceptions.length).toBeGreaterThan(15)
   const isExcepted = (family: string) =>
     exceptions.some((name) => name.test(family.split(' ')[0] ?? ''))
-  const theirs = textOf('fixtures/metrics/etcd-3.7.1.txt').trimEnd().split('\n')
-  expect(theirs.filter((family) => !here.has(family) && !isExcepted(family))).toEqual([])
-  expect([...here].filter(isExcepted)).toEqual([])
+  const theirs = readRepoFile('fixtures/metrics/etcd-3.7.1.txt').trimEnd().split('\n')
+  expect(theirs.filter((family) => !exportedFamilies.has(family) && !isExcepted(family))).toEqual(
+    [],
+  )
+  expect([...exportedFamilies].filter(isExcepted)).toEqual([])
 })
 
-test('each code of each method has a zero before the first call', async () => {
+test('the counter for every method and status code is exported as zero before the first call', async () => {
   await using server = await startEmbedded({ storage: 'memory' })
   const text = await scrape(server.endpoint)
   for (const method of Object.keys(methods)) {

@@ -1,4 +1,4 @@
-// Which heartbeats count as late, on a clock that is moved by hand.
+// Tests which heartbeats count as late, using a manual clock.
 import { expect, test } from 'vitest'
 import { silentLog } from '../../../src/platform/log.js'
 import { Message, MessageType } from '../../../src/protocol/etcd/gen/raft.js'
@@ -19,12 +19,12 @@ test('a heartbeat more than two intervals after the last one to the same member 
     counts.push(late.count)
   }
   after(0, () => beat(2n))
-  after(200, () => beat(2n)) // just in time
-  after(1, () => beat(3n)) // the first to this member
-  after(200, () => beat(2n)) // 201 ms
-  after(500, () => late.onSend([message(2n, MessageType.MsgApp)])) // no heartbeat
-  after(0, () => beat(3n)) // 700 ms
+  after(200, () => beat(2n)) // Just in time.
+  after(1, () => beat(3n)) // The first heartbeat to this member.
+  after(200, () => beat(2n)) // Late: 201 ms.
+  after(500, () => late.onSend([message(2n, MessageType.MsgApp)])) // Not a heartbeat.
+  after(0, () => beat(3n)) // Late: 700 ms.
   after(500, () => late.onLeader())
-  after(0, () => beat(2n)) // the first of this term
+  after(0, () => beat(2n)) // The first heartbeat of this term.
   expect(counts).toEqual([0, 0, 0, 1, 1, 2, 2, 2])
 })

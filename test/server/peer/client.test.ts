@@ -1,5 +1,5 @@
-// client.test.ts: what members ask each other, asked and answered by ours; protocol.test.ts has the
-// real one on the other side.
+// Tests the HTTP requests that members send to each other, with our implementation as both client
+// and server. The peer protocol tests compare the server side with a real etcd.
 import http from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { describe, expect, test } from 'vitest'
@@ -14,71 +14,82 @@ import {
   renewLease,
 } from '../../../src/server/peer/client.js'
 import type { PeerHandlers } from '../../../src/server/peer/transport.js'
-import { clusterId, startEnd } from './ends.js'
+import { clusterId, startTestMember } from './test-members.js'
 
 const timeoutMs = 60_000
-const nobody = 'http://127.0.0.1:1'
-/** Above what a number of JavaScript holds exactly. */
-const large = 2n ** 64n - 3n
+const unreachableUrl = 'http://127.0.0.1:1'
+/** Too large for a JavaScript number to represent exactly. */
+const largeId = 2n ** 64n - 3n
 
 const member = {
-  id: large,
+  id: largeId,
   peerUrls: ['http://127.0.0.1:2380', 'http://[::1]:2380'],
   isLearner: true,
   name: 'a <b> & "c"',
   clientUrls: ['http://127.0.0.1:2379'],
 }
-const bare = { id: 1n, peerUrls: ['http://h:1'], isLearner: false, name: '', clientUrls: [] }
+const minimalMember = {
+  id: 1n,
+  peerUrls: ['http://h:1'],
+  isLearner: false,
+  name: '',
+  clientUrls: [],
+}
 
-const answering = (handlers: Partial<PeerHandlers>) => startEnd({ id: 1n, handlers })
+const startWithHandlers = (handlers: Partial<PeerHandlers>) => startTestMember({ id: 1n, handlers })
 const failing = (code: EtcdError['code']) => async (): Promise<never> => {
   throw new EtcdError(code)
 }
 
-describe('members', () => {
-  test('come with the id of their cluster, all digits kept', async () => {
-    await using end = await answering({ members: () => [bare, member] })
-    const answer = await getMembers([nobody, end.url], { timeoutMs })
-    expect(answer).toEqual({ clusterId, members: [bare, member] })
+describe('the member list', () => {
+  test('includes the cluster ID and keeps all digits of 64-bit IDs', async () => {
+    await using peer = await startWithHandlers({ members: () => [minimalMember, member] })
+    const result = await getMembers([unreachableUrl, peer.url], { timeoutMs })
+    expect(result).toEqual({ clusterId, members: [minimalMember, member] })
   })
 
-  test('come from nobody when nobody answers', async () => {
-    await expect(getMembers([nobody], { timeoutMs })).rejects.toThrow(
+  test('fails if no URL is reachable', async () => {
+    await expect(getMembers([unreachableUrl], { timeoutMs })).rejects.toThrow(
       /127\.0\.0\.1:1: .*ECONNREFUSED/,
     )
   })
 
-  test('come in time or not at all', async () => {
-    await using end = await startEnd({ id: 1n, handlers: { promote: () => new Promise(() => {}) } })
-    await expect(promoteMember(end.url, 1n, { timeoutMs: 20 })).rejects.toThrow()
+  test('and other peer requests fail after their timeout', async () => {
+    await using peer = await startTestMember({
+      id: 1n,
+      handlers: { promote: () => new Promise(() => {}) },
+    })
+    await expect(promoteMember(peer.url, 1n, { timeoutMs: 20 })).rejects.toThrow()
   })
 })
 
-test('versions are those of the member, by whichever URL it is reached', async () => {
+test('the version of a member is fetched from its first reachable URL', async () => {
   const version = { etcdserver: '3.7.1', etcdcluster: 'not_decided', storage: '3.7.0' }
-  await using end = await answering({ version: () => version })
-  expect(await getVersion(end.url, { timeoutMs })).toEqual(version)
-  expect(await getFirstVersion([nobody, end.url], timeoutMs)).toEqual(version)
-  expect(await getFirstVersion([nobody], timeoutMs)).toBeUndefined()
+  await using peer = await startWithHandlers({ version: () => version })
+  expect(await getVersion(peer.url, { timeoutMs })).toEqual(version)
+  expect(await getFirstVersion([unreachableUrl, peer.url], timeoutMs)).toEqual(version)
+  expect(await getFirstVersion([unreachableUrl], timeoutMs)).toBeUndefined()
 })
 
 describe('a promotion', () => {
-  test('gives the members after it', async () => {
-    await using end = await answering({ promote: async (id) => [{ ...bare, id }] })
-    expect(await promoteMember(end.url, large)).toEqual([{ ...bare, id: large }])
+  test('returns the updated member list', async () => {
+    await using peer = await startWithHandlers({
+      promote: async (id) => [{ ...minimalMember, id }],
+    })
+    expect(await promoteMember(peer.url, largeId)).toEqual([{ ...minimalMember, id: largeId }])
   })
 
   test.each(['memberNotFound', 'memberNotLearner', 'learnerNotReady'] as const)(
-    'fails with the error of the leader: %s',
+    "fails with the leader's error: %s",
     async (code) => {
-      await using end = await answering({ promote: failing(code) })
-      await expect(promoteMember(end.url, 7n)).rejects.toEqual(new EtcdError(code))
+      await using peer = await startWithHandlers({ promote: failing(code) })
+      await expect(promoteMember(peer.url, 7n)).rejects.toEqual(new EtcdError(code))
     },
   )
 
-  test('that fails in another way is no answer', async () => {
-    await using end = await answering({ promote: failing('unhealthy') })
-    await expect(promoteMember(end.url, 7n)).rejects.toThrow('500')
+  test('that fails for another reason is reported as HTTP 500', async () => {
+    await using peer = await startWithHandlers({ promote: failing('unhealthy') })
+    await expect(promoteMember(peer.url, 7n)).rejects.toThrow('500')
   })
 })
 
@@ -86,43 +97,43 @@ describe('a lease', () => {
   const id = 0x7fffffffffffff01n
 
   test('is renewed by the leader', async () => {
-    await using end = await answering({
-      renewLease: async (asked) => (asked === id ? 60 : undefined),
+    await using peer = await startWithHandlers({
+      renewLease: async (leaseId) => (leaseId === id ? 60 : undefined),
     })
-    expect(await renewLease(end.url, id)).toBe(60)
-    expect(await renewLease(end.url, 1n)).toBeUndefined()
+    expect(await renewLease(peer.url, id)).toBe(60)
+    expect(await renewLease(peer.url, 1n)).toBeUndefined()
   })
 
-  test('has what remains of it at the leader', async () => {
+  test('gets its remaining TTL and keys from the leader', async () => {
     const keys = [Buffer.from('a'), Buffer.from([0xff, 0])]
-    await using end = await answering({
-      leaseTimeToLive: async (asked, withKeys) =>
-        asked === id
+    await using peer = await startWithHandlers({
+      leaseTimeToLive: async (leaseId, withKeys) =>
+        leaseId === id
           ? { ttlSeconds: 60, remainingSeconds: -1, keys: withKeys ? keys : [], revision: 9 }
           : undefined,
     })
     const lease = { ttlSeconds: 60, remainingSeconds: -1, revision: 9 }
-    expect(await leaseTimeToLive(end.url, id, true)).toEqual({ ...lease, keys })
-    expect(await leaseTimeToLive(end.url, id, false)).toEqual({ ...lease, keys: [] })
-    expect(await leaseTimeToLive(end.url, 1n, true)).toBeUndefined()
+    expect(await leaseTimeToLive(peer.url, id, true)).toEqual({ ...lease, keys })
+    expect(await leaseTimeToLive(peer.url, id, false)).toEqual({ ...lease, keys: [] })
+    expect(await leaseTimeToLive(peer.url, 1n, true)).toBeUndefined()
   })
 
   test.each(['notLeader', 'timeoutWaitAppliedIndex'] as const)(
-    'is not known where the leader is not: %s',
+    'request fails with %s if the member cannot serve as leader',
     async (code) => {
-      await using end = await answering({
+      await using peer = await startWithHandlers({
         renewLease: failing(code),
         leaseTimeToLive: failing(code),
       })
-      await expect(renewLease(end.url, id)).rejects.toEqual(new EtcdError(code))
-      await expect(leaseTimeToLive(end.url, id, true)).rejects.toEqual(new EtcdError(code))
+      await expect(renewLease(peer.url, id)).rejects.toEqual(new EtcdError(code))
+      await expect(leaseTimeToLive(peer.url, id, true)).rejects.toEqual(new EtcdError(code))
     },
   )
 })
 
-describe('a hash', () => {
-  test('has all its numbers, zeros too', async () => {
-    await using end = await answering({
+describe('a hash request', () => {
+  test('returns every field, including zeros', async () => {
+    await using peer = await startWithHandlers({
       hashKv: async (revision) => ({
         revision,
         hash: 2 ** 32 - 1,
@@ -133,41 +144,41 @@ describe('a hash', () => {
     const hash = 2 ** 32 - 1
     for (const revision of [98, 0]) {
       const expected = { revision, hash, compactRevision: revision, hashRevision: 0 }
-      expect(await peerHashKv(end.url, revision)).toEqual(expected)
+      expect(await peerHashKv(peer.url, revision)).toEqual(expected)
     }
   })
 
-  test.each(['compacted', 'futureRevision'] as const)('is refused: %s', async (code) => {
-    await using end = await answering({
+  test.each(['compacted', 'futureRevision'] as const)('fails with %s', async (code) => {
+    await using peer = await startWithHandlers({
       hashKv: () => {
         throw new EtcdError(code)
       },
     })
-    await expect(peerHashKv(end.url, 5)).rejects.toEqual(new EtcdError(code))
+    await expect(peerHashKv(peer.url, 5)).rejects.toEqual(new EtcdError(code))
   })
 
-  test('of another cluster is neither given nor taken', async () => {
+  test('across clusters is rejected by both server and client', async () => {
     const hash = { revision: 1, hash: 1, compactRevision: 0, hashRevision: 1 }
-    let askedCount = 0
-    await using end = await answering({
+    let requestCount = 0
+    await using peer = await startWithHandlers({
       async hashKv() {
-        askedCount++
+        requestCount++
         return hash
       },
     })
-    const asking = (id: bigint, url = end.url) => peerHashKv(url, 0, { clusterId: id })
-    expect(await asking(clusterId)).toEqual(hash)
-    await expect(asking(clusterId + 1n)).rejects.toThrow('cluster ID mismatch')
-    expect(askedCount).toBe(1)
+    const requestHash = (id: bigint, url = peer.url) => peerHashKv(url, 0, { clusterId: id })
+    expect(await requestHash(clusterId)).toEqual(hash)
+    await expect(requestHash(clusterId + 1n)).rejects.toThrow('cluster ID mismatch')
+    expect(requestCount).toBe(1)
 
-    // Old releases of etcd answer everybody, and say who they are.
+    // Old etcd releases respond to any caller, and include their cluster ID in the response.
     const old = http.createServer((_, response) => {
       response.setHeader('X-Etcd-Cluster-Id', '1').end('{"header":{"revision":1},"hash":1}')
     })
     await new Promise<void>((resolve) => old.listen(0, '127.0.0.1', resolve))
     const url = `http://127.0.0.1:${(old.address() as AddressInfo).port}`
-    expect((await asking(1n, url)).hash).toBe(1)
-    await expect(asking(2n, url)).rejects.toThrow('cluster ID mismatch')
+    expect((await requestHash(1n, url)).hash).toBe(1)
+    await expect(requestHash(2n, url)).rejects.toThrow('cluster ID mismatch')
     old.close()
   })
 })

@@ -1,27 +1,33 @@
-// etcd.test.ts: a transport among real members: a learner with nothing behind the transport but a
-// few lines that follow a leader, added to a real etcd that has already compacted its log.
+// Tests our peer transport against a real etcd. A minimal fake follower joins as a learner after
+// the real leader has compacted its log.
 import { expect, test } from 'vitest'
 import { type Message, MessageType } from '../../../src/protocol/etcd/gen/raft.js'
 import { getMembers, getVersion } from '../../../src/server/peer/client.js'
 import { describeWithEtcd, freePorts, startRealEtcd } from '../../support/real-etcd.js'
-import { type End, heard, raftMessage, startEnd, until } from './ends.js'
+import {
+  raftMessage,
+  startTestMember,
+  type TestMember,
+  until,
+  wakeWaiters,
+} from './test-members.js'
 
 const timeoutMs = 60_000
-/** What every page of a database file begins its first 16 bytes after: bbolt's mark. */
-const databaseMark = Buffer.from('edda0ced', 'hex')
+/** bbolt's magic number, which follows the 16-byte page header at the start of a database file. */
+const bboltMagic = Buffer.from('edda0ced', 'hex')
 
-/** Answers a leader as a follower does that keeps everything it gets. */
-function follow(end: End, message: Message): void {
-  const answer = { from: message.to, to: message.from, term: message.term }
+/** Responds to the leader like a follower that accepts everything that it receives. */
+function follow(member: TestMember, message: Message): void {
+  const reply = { from: message.to, to: message.from, term: message.term }
   const send = (fields: Partial<Message>) =>
-    end.transport.send([raftMessage({ ...answer, ...fields })])
+    member.transport.send([raftMessage({ ...reply, ...fields })])
   if (message.type === MessageType.MsgHeartbeat) {
     const context = message.context === undefined ? {} : { context: message.context }
     send({ type: MessageType.MsgHeartbeatResp, ...context })
   } else if (message.type === MessageType.MsgSnap) {
     send({ type: MessageType.MsgAppResp, index: message.snapshot?.metadata?.index ?? 0 })
   } else if (message.type === MessageType.MsgApp) {
-    const hasSnapshot = end.received.some(({ type }) => type === MessageType.MsgSnap)
+    const hasSnapshot = member.received.some(({ type }) => type === MessageType.MsgSnap)
     const last = message.entries.at(-1)?.Index ?? message.index
     send(
       hasSnapshot
@@ -31,8 +37,8 @@ function follow(end: End, message: Message): void {
   }
 }
 
-describeWithEtcd('beside a real leader', () => {
-  test('a learner gets its snapshot, then what is written, and can write itself', async () => {
+describeWithEtcd('with a real etcd leader', () => {
+  test('a learner receives a snapshot, then new writes, and can propose writes itself', async () => {
     const [realPort = 0, ownPort = 0] = await freePorts(2)
     const realUrl = `http://127.0.0.1:${realPort}`
     const ownUrl = `http://127.0.0.1:${ownPort}`
@@ -47,62 +53,62 @@ describeWithEtcd('beside a real leader', () => {
     for (let i = 0; i < 12; i++) await etcd.etcdctl(['put', `k${i}`, 'v'.repeat(1_000)])
     await etcd.etcdctl(['member', 'add', 't', '--learner', `--peer-urls=${ownUrl}`])
     const { clusterId, members } = await getMembers([realUrl], { timeoutMs })
-    const own = members.find(({ isLearner }) => isLearner)?.id ?? 0n
+    const ownId = members.find(({ isLearner }) => isLearner)?.id ?? 0n
     const leader = members.find(({ isLearner }) => !isLearner)?.id ?? 0n
     expect(await getVersion(realUrl, { timeoutMs })).toMatchObject({ etcdcluster: '3.4.0' })
 
     let database = Buffer.alloc(0)
-    await using end = await startEnd({
-      id: own,
+    await using member = await startTestMember({
+      id: ownId,
       listen: { host: '127.0.0.1', port: ownPort },
       parts: { clusterId },
       handlers: {
         step(message) {
-          end.received.push(message)
-          follow(end, message)
-          heard()
+          member.received.push(message)
+          follow(member, message)
+          wakeWaiters()
         },
         async receiveSnapshot(_, body) {
-          const pieces: Buffer[] = []
-          for await (const piece of body) pieces.push(piece)
-          database = Buffer.concat(pieces)
+          const chunks: Buffer[] = []
+          for await (const chunk of body) chunks.push(chunk)
+          database = Buffer.concat(chunks)
         },
       },
     })
-    end.transport.addPeer(leader, [realUrl])
+    member.transport.addPeer(leader, [realUrl])
 
-    const snapshot = await end.message(({ type }) => type === MessageType.MsgSnap)
-    expect(database.subarray(16, 20)).toEqual(databaseMark)
+    const snapshot = await member.message(({ type }) => type === MessageType.MsgSnap)
+    expect(database.subarray(16, 20)).toEqual(bboltMagic)
     expect(database.length % 4096).toBe(0)
     expect(snapshot.snapshot?.metadata?.conf_state).toMatchObject({
       voters: [leader],
-      learners: [own],
+      learners: [ownId],
     })
 
     await etcd.etcdctl(['put', 'after', 'the-snapshot'])
-    const append = await end.message(({ entries }) =>
+    const append = await member.message(({ entries }) =>
       entries.some(({ Data }) => Data?.includes('the-snapshot') === true),
     )
-    expect(append).toMatchObject({ type: MessageType.MsgApp, from: leader, to: own })
-    await until(() => end.transport.activeSince(leader) !== undefined)
+    expect(append).toMatchObject({ type: MessageType.MsgApp, from: leader, to: ownId })
+    await until(() => member.transport.activeSince(leader) !== undefined)
 
-    // The leader commits what a learner proposes, here a put of the older API, and sends it back.
+    // The leader commits the learner's proposal, here a v2 API put, and replicates it back.
     const entries = [{ Type: 0 as const, Term: 0, Index: 0, Data: v2Put('/1/from-learner', 'x') }]
-    const proposal = { type: MessageType.MsgProp, from: own, to: leader, entries }
-    end.transport.send([raftMessage(proposal)])
-    await end.message(
-      ({ type, entries: got }) =>
+    const proposal = { type: MessageType.MsgProp, from: ownId, to: leader, entries }
+    member.transport.send([raftMessage(proposal)])
+    await member.message(
+      ({ type, entries: appended }) =>
         type === MessageType.MsgApp &&
-        got.some(({ Data }) => Data?.includes('from-learner') === true),
+        appended.some(({ Data }) => Data?.includes('from-learner') === true),
     )
-    expect(end.removedCount).toBe(0)
+    expect(member.removedCount).toBe(0)
 
-    await etcd.etcdctl(['member', 'remove', own.toString(16)])
-    await until(() => end.removedCount > 0)
+    await etcd.etcdctl(['member', 'remove', ownId.toString(16)])
+    await until(() => member.removedCount > 0)
   })
 })
 
-/** PUT of a path in etcd's v2 API, as it stands in the log. */
+/** Encodes a v2 API PUT as it appears in a log entry. */
 function v2Put(path: string, value: string): Buffer {
   const text = (field: number, of: string) => [field, of.length, ...Buffer.from(of)]
   const zeros = [0x28, 0x32, 0x38, 0x48, 0x50, 0x58, 0x60, 0x68, 0x70, 0x78].flatMap((tag) => [

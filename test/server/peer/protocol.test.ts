@@ -1,5 +1,5 @@
-// protocol.test.ts: what a member answers to requests on its peer port, beside what a real etcd
-// answers to the same: status, headers, body. Where etcd breaks off or panics, ours says why.
+// Compares the responses of our peer port with those of a real etcd: status, headers and body.
+// Where etcd drops the connection or panics, our server returns an error.
 import http from 'node:http'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { MessageType } from '../../../src/protocol/etcd/gen/raft.js'
@@ -15,26 +15,29 @@ import {
   type RealEtcd,
   startRealEtcd,
 } from '../../support/real-etcd.js'
-import { clusterId, type End, raftMessage, startEnd, until } from './ends.js'
+import { clusterId, raftMessage, startTestMember, type TestMember, until } from './test-members.js'
 
-interface Request {
+interface PeerRequest {
   method: string
   path: string
   headers?: Record<string, string>
   body?: Uint8Array | string
 }
 
-interface Answer {
+interface PeerResponse {
   status: number
   headers: Record<string, string>
   body: string
 }
 
-/** The answer, or undefined when the connection breaks. A body without end is not waited for. */
-function ask(
+/**
+ * Sends a request and returns the response, or undefined if the connection breaks. Does not wait
+ * for the endless body of a stream.
+ */
+function send(
   port: number,
-  { method, path, headers = {}, body }: Request,
-): Promise<Answer | undefined> {
+  { method, path, headers = {}, body }: PeerRequest,
+): Promise<PeerResponse | undefined> {
   return new Promise((resolve) => {
     const length = body === undefined ? {} : { 'Content-Length': String(Buffer.byteLength(body)) }
     const all = { ...headers, ...length }
@@ -47,7 +50,7 @@ function ask(
       const done = () => {
         resolve({
           status: response.statusCode ?? 0,
-          headers: named(response.rawHeaders),
+          headers: headersByName(response.rawHeaders),
           body: text,
         })
       }
@@ -57,8 +60,8 @@ function ask(
         request.destroy()
         return
       }
-      response.on('data', (piece: Buffer) => {
-        text += piece.toString('latin1')
+      response.on('data', (chunk: Buffer) => {
+        text += chunk.toString('latin1')
       })
       response.on('end', done)
       response.on('error', () => resolve(undefined))
@@ -70,8 +73,8 @@ function ask(
 const keepAlive = new http.Agent({ keepAlive: true })
 afterAll(() => keepAlive.destroy())
 
-/** Names as they are spelled; what depends on the moment is left out. */
-function named(raw: readonly string[]): Record<string, string> {
+/** Converts raw headers to an object, keeping the case of the names and omitting `Date`. */
+function headersByName(raw: readonly string[]): Record<string, string> {
   const headers: Record<string, string> = {}
   for (let i = 0; i + 1 < raw.length; i += 2) headers[raw[i] ?? ''] = raw[i + 1] ?? ''
   const { Date: _, ...rest } = headers
@@ -80,8 +83,11 @@ function named(raw: readonly string[]): Record<string, string> {
 
 const versions = { 'X-Server-Version': '3.4.23', 'X-Min-Cluster-Version': '3.0.0' }
 
-describeWithEtcd('the peer port, beside a real one', () => {
-  const state = { etcd: undefined as RealEtcd | undefined, end: undefined as End | undefined }
+describeWithEtcd('the peer port, compared with a real etcd,', () => {
+  const state = {
+    etcd: undefined as RealEtcd | undefined,
+    end: undefined as TestMember | undefined,
+  }
   let peerPort = 0
   let own = { id: 0n, clusterId: 0n, learner: 0n, removed: 0n }
   let leaseId = ''
@@ -136,7 +142,7 @@ describeWithEtcd('the peer port, beside a real one', () => {
         return hash
       },
     }
-    state.end = await startEnd({ id, handlers, parts: { clusterId } })
+    state.end = await startTestMember({ id, handlers, parts: { clusterId } })
     state.end.transport.addPeer(learner, ['http://127.0.0.1:2'])
   })
 
@@ -145,12 +151,13 @@ describeWithEtcd('the peer port, beside a real one', () => {
     await state.etcd?.[Symbol.asyncDispose]()
   })
 
-  async function expectSame(request: Request): Promise<Answer> {
-    const real = await ask(peerPort, request)
-    const ours = await ask(state.end?.port ?? 0, request)
-    // Ours ends the connection when it refuses a snapshot: the rest of the body may be long.
-    const isLast = request.method === 'POST' && request.path === '/raft/snapshot'
-    const headers = { ...real?.headers, ...(isLast ? { Connection: 'close' } : {}) }
+  async function expectSame(request: PeerRequest): Promise<PeerResponse> {
+    const real = await send(peerPort, request)
+    const ours = await send(state.end?.port ?? 0, request)
+    // Our server closes the connection when it rejects a snapshot, because the rest of the body may
+    // be long.
+    const closesConnection = request.method === 'POST' && request.path === '/raft/snapshot'
+    const headers = { ...real?.headers, ...(closesConnection ? { Connection: 'close' } : {}) }
     expect(ours).toEqual({ ...real, headers })
     if (real === undefined) throw new Error('etcd did not answer')
     return real
@@ -166,12 +173,12 @@ describeWithEtcd('the peer port, beside a real one', () => {
     '/version',
     '/leases',
     '/leases/internal',
-  ])('takes no DELETE of %s', async (path) => {
+  ])('rejects DELETE %s with 405', async (path) => {
     expect((await expectSame({ method: 'DELETE', path })).status).toBe(405)
   })
 
   test.each(['/', '/members/', '/raft/xx', '/version/', '/health'])(
-    'has nothing at %s',
+    'returns 404 for %s',
     async (path) => {
       expect((await expectSame({ method: 'GET', path })).status).toBe(404)
     },
@@ -185,13 +192,13 @@ describeWithEtcd('the peer port, beside a real one', () => {
     [{ 'X-Server-Version': '3.7.1', 'X-Min-Cluster-Version': '3.5.0' }, 412],
     [{ 'X-Server-Version': '4.0.0', 'X-Min-Cluster-Version': '3.0.0' }, 404],
     [{ 'X-Server-Version': '3.7.1', 'X-Min-Cluster-Version': '3.0.0' }, 404],
-  ])('compares versions: %j', async (headers, status) => {
+  ])('checks version compatibility: %j', async (headers, status) => {
     const all = { ...headers, 'X-Etcd-Cluster-ID': formatMemberHex(own.clusterId) }
     const path = '/raft/stream/message/77'
     expect((await expectSame({ method: 'GET', path, headers: all })).status).toBe(status)
   })
 
-  test('refuses another cluster', async () => {
+  test('rejects requests from another cluster', async () => {
     const headers = { ...versions, 'X-Etcd-Cluster-ID': '1' }
     for (const [method, path] of [
       ['GET', '/raft/stream/message/77'],
@@ -210,8 +217,8 @@ describeWithEtcd('the peer port, beside a real one', () => {
     ['GET', '/raft/stream/message/77', 404, 'error sender not found\n'],
     ['GET', '/raft/stream/message/REMOVED', 410, 'removed member\n'],
     ['GET', '/raft/stream/message/LEARNER', 412, 'to field mismatch\n'],
-  ])('refuses a dial: %s %s', async (method, asked, status, text) => {
-    const path = asked
+  ])('rejects the stream request %s %s', async (method, pathTemplate, status, text) => {
+    const path = pathTemplate
       .replace('REMOVED', formatMemberHex(own.removed))
       .replace('LEARNER', formatMemberHex(own.learner))
     const headers = {
@@ -219,11 +226,11 @@ describeWithEtcd('the peer port, beside a real one', () => {
       'X-Etcd-Cluster-ID': formatMemberHex(own.clusterId),
       'X-Raft-To': '1',
     }
-    const { status: got, body } = await expectSame({ method, path, headers })
-    expect([got, body]).toEqual([status, text])
+    const { status: actualStatus, body } = await expectSame({ method, path, headers })
+    expect([actualStatus, body]).toEqual([status, text])
   })
 
-  test.each(['message', 'msgapp'])('opens a stream %s to a member', async (kind) => {
+  test.each(['message', 'msgapp'])('opens a %s stream for a member', async (kind) => {
     const path = `/raft/stream/${kind}/${formatMemberHex(own.learner)}`
     const ids = {
       'X-Etcd-Cluster-ID': formatMemberHex(own.clusterId),
@@ -233,7 +240,7 @@ describeWithEtcd('the peer port, beside a real one', () => {
     expect(status).toBe(200)
   })
 
-  test('takes a message, and refuses what is none', async () => {
+  test('accepts a valid message and rejects a malformed one', async () => {
     const headers = { ...versions, 'X-Etcd-Cluster-ID': formatMemberHex(own.clusterId) }
     const to = { method: 'POST', path: '/raft', headers }
     const message = raftMessage({
@@ -245,7 +252,7 @@ describeWithEtcd('the peer port, beside a real one', () => {
     expect((await expectSame({ ...to, body: Buffer.from('ffff', 'hex') })).status).toBe(400)
   })
 
-  test('refuses a snapshot that is none', async () => {
+  test('rejects a snapshot with the wrong message type', async () => {
     const headers = { ...versions, 'X-Etcd-Cluster-ID': formatMemberHex(own.clusterId) }
     const body = Buffer.concat(encodeFramed(raftMessage({ from: own.learner, to: own.id })))
     const { status, body: text } = await expectSame({
@@ -257,22 +264,22 @@ describeWithEtcd('the peer port, beside a real one', () => {
     expect([status, text]).toEqual([400, 'wrong raft message type\n'])
   })
 
-  test('tells who the members are, and its version', async () => {
+  test('reports its members and its version', async () => {
     expect((await expectSame({ method: 'GET', path: '/members' })).body).toMatch(
       /^\[\{"id":\d+,.*\}\]\n$/,
     )
-    const real = await ask(peerPort, { method: 'GET', path: '/version' })
-    const ours = await ask(state.end?.port ?? 0, { method: 'GET', path: '/version' })
+    const real = await send(peerPort, { method: 'GET', path: '/version' })
+    const ours = await send(state.end?.port ?? 0, { method: 'GET', path: '/version' })
     expect(real?.body).toBe('{"etcdserver":"3.4.23","etcdcluster":"3.4.0"}')
-    // Since 3.6 it names a third version.
+    // Since etcd 3.6 the response also includes the storage version.
     expect(ours?.body).toBe('{"etcdserver":"3.4.23","etcdcluster":"3.4.0","storage":""}')
     expect(ours?.headers['Content-Type']).toBe(real?.headers['Content-Type'])
   })
 
-  test('says that it is alive', async () => {
+  test('responds to a liveness probe', async () => {
     const [real, ours] = await Promise.all(
       [peerPort, state.end?.port ?? 0].map((port) =>
-        ask(port, { method: 'GET', path: '/raft/probing' }),
+        send(port, { method: 'GET', path: '/raft/probing' }),
       ),
     )
     const { 'Content-Length': realLength, ...realHeaders } = real?.headers ?? {}
@@ -296,7 +303,7 @@ describeWithEtcd('the peer port, beside a real one', () => {
     expect((await expectSame({ method: 'POST', path })).status).toBe(status)
   })
 
-  test('renews a lease that there is', async () => {
+  test('renews an existing lease and rejects other renewals', async () => {
     const renew = (id: bigint) => LeaseKeepAliveRequest.encode({ ID: String(id) }).finish()
     const to = { method: 'POST', path: '/leases' }
     expect((await expectSame({ ...to, body: renew(BigInt(`0x${leaseId}`)) })).status).toBe(200)
@@ -305,7 +312,7 @@ describeWithEtcd('the peer port, beside a real one', () => {
     expect(await renewLease(`http://127.0.0.1:${peerPort}`, BigInt(`0x${leaseId}`))).toBe(600)
   })
 
-  test('hashes at a revision that there is', async () => {
+  test('returns the hash at an existing revision and rejects other hash requests', async () => {
     const to = { method: 'GET', path: '/members/hashkv' }
     expect((await expectSame({ ...to, body: '{"revision":2}' })).body).toMatch(/"hash":\d+/)
     expect((await expectSame({ ...to, body: '{}' })).status).toBe(200)
@@ -314,23 +321,26 @@ describeWithEtcd('the peer port, beside a real one', () => {
   })
 })
 
-describe('the peer port of ours', () => {
+describe('our peer port', () => {
   const headers = { ...versions, 'X-Etcd-Cluster-ID': formatMemberHex(clusterId) }
 
   test.each(['3.4', 'new', '3.4.23.1', '', '9'.repeat(400)])(
-    'refuses a version that is none: %s',
+    'rejects the malformed version %s',
     async (version) => {
-      await using end = await startEnd({ id: 1n })
+      await using member = await startTestMember({ id: 1n })
       const all = { ...headers, 'X-Server-Version': version }
       const request = { method: 'POST', path: '/raft', headers: all }
-      expect((await ask(end.port, request))?.status).toBe(412)
+      expect((await send(member.port, request))?.status).toBe(412)
     },
   )
 
-  test('tells a removed member so, and others nothing of the kind', async () => {
-    await using end = await startEnd({ id: 1n, handlers: { isRemoved: (id) => id === 3n } })
+  test('returns 403 only to a removed member', async () => {
+    await using member = await startTestMember({
+      id: 1n,
+      handlers: { isRemoved: (id) => id === 3n },
+    })
     const post = (message: { from: bigint; to: bigint }) =>
-      ask(end.port, {
+      send(member.port, {
         method: 'POST',
         path: '/raft',
         headers,
@@ -342,26 +352,26 @@ describe('the peer port of ours', () => {
     })
     expect(await post({ from: 2n, to: 9n })).toMatchObject({ status: 500 })
     expect(await post({ from: 2n, to: 1n })).toMatchObject({ status: 204 })
-    expect(end.received.map(({ from }) => from)).toEqual([2n])
+    expect(member.received.map(({ from }) => from)).toEqual([2n])
   })
 
-  test('does not keep more strangers than a cluster could have', async () => {
-    await using end = await startEnd({ id: 1n })
+  test('limits the number of unknown peers that it remembers', async () => {
+    await using member = await startTestMember({ id: 1n })
     for (let id = 2; id < 80; id++) {
-      const stranger = { 'X-Server-From': id.toString(16), 'X-PeerURLs': 'http://127.0.0.1:1' }
+      const unknownPeer = { 'X-Server-From': id.toString(16), 'X-PeerURLs': 'http://127.0.0.1:1' }
       const path = `/raft/stream/message/${id.toString(16)}`
-      await ask(end.port, { method: 'GET', path, headers: { ...headers, ...stranger } })
+      await send(member.port, { method: 'GET', path, headers: { ...headers, ...unknownPeer } })
     }
-    // Known ones are tried, and found to be unreachable.
-    end.transport.send([raftMessage({ from: 1n, to: 2n }), raftMessage({ from: 1n, to: 79n })])
-    end.transport.send([raftMessage({ from: 1n, to: 65n })])
-    await until(() => [2n, 65n].every((id) => end.unreachable.includes(id)))
-    expect(end.unreachable).not.toContain(79n)
+    // Sending to a remembered peer is attempted, so it is reported as unreachable.
+    member.transport.send([raftMessage({ from: 1n, to: 2n }), raftMessage({ from: 1n, to: 79n })])
+    member.transport.send([raftMessage({ from: 1n, to: 65n })])
+    await until(() => [2n, 65n].every((id) => member.unreachable.includes(id)))
+    expect(member.unreachable).not.toContain(79n)
   })
 
-  test('has no downgrade to tell of', async () => {
-    await using end = await startEnd({ id: 1n })
-    expect(await ask(end.port, { method: 'GET', path: '/downgrade/enabled' })).toMatchObject({
+  test('reports that no downgrade is enabled', async () => {
+    await using member = await startTestMember({ id: 1n })
+    expect(await send(member.port, { method: 'GET', path: '/downgrade/enabled' })).toMatchObject({
       status: 200,
       body: 'false',
     })

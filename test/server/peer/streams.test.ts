@@ -1,5 +1,5 @@
-// streams.test.ts: both kinds of streams as bytes: against bytes that real members sent, and cut
-// wherever a connection may cut them.
+// Tests the wire format of both peer stream types, against bytes captured from real etcd members
+// and with the input split at every offset.
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { type Entry, Message, MessageType } from '../../../src/protocol/etcd/gen/raft.js'
@@ -15,7 +15,7 @@ import {
   readLengthPrefixed,
   type StreamEncoder,
 } from '../../../src/server/peer/message-stream.js'
-import { raftMessage } from './ends.js'
+import { raftMessage } from './test-members.js'
 
 const from = 0xfedcba9876543210n
 const to = 0x10bbd00daf2ae0e1n
@@ -29,31 +29,31 @@ const entry = (Term: number, Index: number, data?: string): Entry => {
 const append = (fields: Partial<Message>): Message =>
   raftMessage({ from, to, type: MessageType.MsgApp, ...fields })
 
-function written(encoder: StreamEncoder, messages: readonly Message[]): Buffer {
+function encodeAll(encoder: StreamEncoder, messages: readonly Message[]): Buffer {
   return Buffer.concat(messages.flatMap((message) => encoder.encode(message)))
 }
 
-/** What a parser makes of bytes that arrive in these pieces. */
+/** Returns the messages that a parser produces from these chunks. */
 function read(
-  pieces: readonly Buffer[],
+  chunks: readonly Buffer[],
   newParser: (onMessage: (message: Message) => void) => ByteParser,
 ): Message[] {
   const messages: Message[] = []
   const feed = new ByteFeed(newParser((message) => messages.push(message)))
-  for (const piece of pieces) feed.push(piece)
+  for (const chunk of chunks) feed.push(chunk)
   return messages
 }
 
-const readAppends = (pieces: readonly Buffer[]): Message[] =>
-  read(pieces, (onMessage) => parseAppends({ from, to }, onMessage))
-const readMessages = (pieces: readonly Buffer[]): Message[] => read(pieces, parseMessages)
+const readAppends = (chunks: readonly Buffer[]): Message[] =>
+  read(chunks, (onMessage) => parseAppends({ from, to }, onMessage))
+const readMessages = (chunks: readonly Buffer[]): Message[] => read(chunks, parseMessages)
 
-/** Messages by meaning: absent and empty bytes are the same. */
-const meaning = (messages: readonly Message[]) =>
+/** Re-encodes messages for comparison, so that absent and empty bytes fields are equal. */
+const canonical = (messages: readonly Message[]) =>
   messages.map((message) => Buffer.from(encodeMessage(message)).toString('hex'))
 
-describe('a message alone', () => {
-  test('has all scalars and the stub of a snapshot, as etcd 3.4 writes it', () => {
+describe('a single message', () => {
+  test('is encoded with all scalar fields and an empty snapshot, as etcd 3.4 does', () => {
     const message = append({ term: 2, logTerm: 2, index: 5, commit: 5, entries: [entry(2, 6)] })
     const ids = Buffer.from([0x10, ...varint(to), 0x18, ...varint(from)])
     const rest = hex(`2002 2802 3005 3a06 0800 1002 1806 4005
@@ -61,13 +61,13 @@ describe('a message alone', () => {
     expect(Buffer.from(encodeMessage(message))).toEqual(Buffer.concat([hex('0803'), ids, rest]))
   })
 
-  test('has no snapshot for raft where only the stub was sent', () => {
+  test('decodes an empty snapshot as no snapshot', () => {
     const bytes = Buffer.from(encodeMessage(append({})))
     expect(Message.decode(bytes).snapshot).toBeDefined()
     expect(decodeMessage(bytes).snapshot).toBeUndefined()
   })
 
-  test('may be written sparsely, as 3.7 does, or with fields that are not known', () => {
+  test('can be decoded from the sparse encoding of etcd 3.7, or with unknown fields', () => {
     const sparse = decodeMessage(hex('0808'))
     expect(sparse).toMatchObject({ type: MessageType.MsgHeartbeat, to: 0n, from: 0n, term: 0 })
     const later = decodeMessage(hex('0808 10 01 18 02 68 00 7202 0808'))
@@ -75,8 +75,8 @@ describe('a message alone', () => {
   })
 })
 
-describe('the stream of messages', () => {
-  test('shows life with the thirty bytes of etcd 3.4', () => {
+describe('the message stream', () => {
+  test('uses the 30-byte link heartbeat of etcd 3.4', () => {
     expect(Buffer.from(newMessageEncoder().heartbeat).toString('hex')).toBe(
       hex(`00 00 00 00 00 00 00 1e 08 08 10 00 18 00 20 00 28 00 30 00 40 00
            4a 0a 12 08 0a 02 28 00 10 00 18 00 50 00 58 00`).toString('hex'),
@@ -87,13 +87,17 @@ describe('the stream of messages', () => {
     ['3.4', '000000000000001e 08081000180020002800300040004a0a12080a02280010001800 50005800'],
     ['3.6', '0000000000000014 0808100018002000280030004000500058006800'],
     ['3.7', '0000000000000002 0808'],
-  ])('takes the sign of life of etcd %s for none of its messages', (_, sign) => {
+  ])('does not deliver the link heartbeat of etcd %s as a message', (_, heartbeat) => {
     const real = raftMessage({ from, to, term: 3 })
-    const bytes = Buffer.concat([hex(sign), written(newMessageEncoder(), [real]), hex(sign)])
-    expect(meaning(readMessages([bytes]))).toEqual(meaning([real]))
+    const bytes = Buffer.concat([
+      hex(heartbeat),
+      encodeAll(newMessageEncoder(), [real]),
+      hex(heartbeat),
+    ])
+    expect(canonical(readMessages([bytes]))).toEqual(canonical([real]))
   })
 
-  test('is read alike wherever it is cut', () => {
+  test('is parsed the same wherever it is split', () => {
     const messages = [
       raftMessage({ from, to, type: MessageType.MsgVote, term: 7, logTerm: 6, index: 100 }),
       raftMessage({
@@ -106,39 +110,39 @@ describe('the stream of messages', () => {
       }),
       append({ term: 7, entries: [entry(7, 1, 'x'.repeat(300))] }),
     ]
-    const bytes = written(newMessageEncoder(), messages)
+    const bytes = encodeAll(newMessageEncoder(), messages)
     for (let at = 0; at <= bytes.length; at++) {
-      const pieces = [bytes.subarray(0, at), bytes.subarray(at)]
-      expect(meaning(readMessages(pieces)), `cut at ${at}`).toEqual(meaning(messages))
+      const chunks = [bytes.subarray(0, at), bytes.subarray(at)]
+      expect(canonical(readMessages(chunks)), `cut at ${at}`).toEqual(canonical(messages))
     }
     const single = Array.from(bytes, (_, at) => bytes.subarray(at, at + 1))
-    expect(meaning(readMessages(single))).toEqual(meaning(messages))
+    expect(canonical(readMessages(single))).toEqual(canonical(messages))
   })
 
-  test('refuses a length that no message has', () => {
+  test('rejects a length above the limit', () => {
     expect(() => readMessages([hex('0000000020000001')])).toThrow('exceeds the limit')
     expect(() => readMessages([hex('ffffffffffffffff')])).toThrow('exceeds the limit')
   })
 
-  test('refuses a frame that holds no message', () => {
+  test('rejects a frame with a malformed message', () => {
     expect(() => readMessages([hex('0000000000000002 ffff')])).toThrow()
   })
 })
 
-describe('the stream of appends', () => {
-  test('begins in full, then goes on without repeating where it is', () => {
+describe('the append stream', () => {
+  test('sends the first append in full and later ones without their log position', () => {
     const encoder = newAppendEncoder()
     const first = append({ term: 2, logTerm: 1, index: 3, commit: 3, entries: [entry(2, 4)] })
     const noop = encoder.encode(first)
     expect(noop[0]).toEqual(Buffer.from([2]))
     const next = append({ term: 2, logTerm: 2, index: 4, commit: 4, entries: [entry(2, 5, 'ab')] })
-    expect(written(encoder, [next]).toString('hex')).toBe(
+    expect(encodeAll(encoder, [next]).toString('hex')).toBe(
       hex(
         `01 0000000000000001 000000000000000a 0800 1002 1805 2202 6162 0000000000000004`,
       ).toString('hex'),
     )
     const commitOnly = append({ term: 2, logTerm: 2, index: 5, commit: 5 })
-    expect(written(encoder, [commitOnly]).toString('hex')).toBe(
+    expect(encodeAll(encoder, [commitOnly]).toString('hex')).toBe(
       hex('01 0000000000000000 0000000000000005').toString('hex'),
     )
     expect(Buffer.from(encoder.heartbeat).toString('hex')).toBe('00')
@@ -148,30 +152,30 @@ describe('the stream of appends', () => {
     ['after an election', { term: 3, logTerm: 2, index: 5 }],
     ['when it goes back', { term: 2, logTerm: 2, index: 4 }],
     ['when it leaves entries out', { term: 2, logTerm: 2, index: 6 }],
-  ])('says in full where it is %s', (_, where) => {
+  ])('sends a full message %s', (_, position) => {
     const encoder = newAppendEncoder()
-    written(encoder, [append({ term: 2, logTerm: 1, index: 4, entries: [entry(2, 5)] })])
-    expect(written(encoder, [append(where)])[0]).toBe(2)
+    encodeAll(encoder, [append({ term: 2, logTerm: 1, index: 4, entries: [entry(2, 5)] })])
+    expect(encodeAll(encoder, [append(position)])[0]).toBe(2)
   })
 
-  test('is in full at once even where both would agree on the beginning', () => {
+  test('sends the first append in full even if it starts at the initial position', () => {
     const encoder = newAppendEncoder()
-    expect(written(encoder, [append({ term: 1 })])[0]).toBe(2)
+    expect(encodeAll(encoder, [append({ term: 1 })])[0]).toBe(2)
   })
 
-  test('gives back any run of appends, cut anywhere', () => {
+  test('round-trips any sequence of appends, split anywhere', () => {
     fc.assert(
       fc.property(appendRun, fc.array(fc.nat(4000), { maxLength: 6 }), (messages, cuts) => {
-        const bytes = written(newAppendEncoder(), messages)
+        const bytes = encodeAll(newAppendEncoder(), messages)
         const at = [0, ...cuts.map((cut) => cut % (bytes.length + 1)), bytes.length]
         at.sort((x, y) => x - y)
-        const pieces = at.slice(1).map((end, i) => bytes.subarray(at[i], end))
-        expect(meaning(readAppends(pieces))).toEqual(meaning(messages))
+        const chunks = at.slice(1).map((end, i) => bytes.subarray(at[i], end))
+        expect(canonical(readAppends(chunks))).toEqual(canonical(messages))
       }),
     )
   })
 
-  test('is read alike wherever it is cut', () => {
+  test('is parsed the same wherever it is split', () => {
     const encoder = newAppendEncoder()
     const messages = [
       append({ term: 2, logTerm: 1, index: 3, commit: 3, entries: [entry(2, 4)] }),
@@ -184,19 +188,23 @@ describe('the stream of appends', () => {
       }),
       append({ term: 2, logTerm: 2, index: 6, commit: 6 }),
     ]
-    const bytes = Buffer.concat([encoder.heartbeat, written(encoder, messages), encoder.heartbeat])
+    const bytes = Buffer.concat([
+      encoder.heartbeat,
+      encodeAll(encoder, messages),
+      encoder.heartbeat,
+    ])
     for (let at = 0; at <= bytes.length; at++) {
-      const pieces = [bytes.subarray(0, at), bytes.subarray(at)]
-      expect(meaning(readAppends(pieces)), `cut at ${at}`).toEqual(meaning(messages))
+      const chunks = [bytes.subarray(0, at), bytes.subarray(at)]
+      expect(canonical(readAppends(chunks)), `cut at ${at}`).toEqual(canonical(messages))
     }
   })
 
-  test('refuses items of a kind that it does not know', () => {
+  test('rejects an unknown item type', () => {
     expect(() => readAppends([hex('03')])).toThrow('failed to parse type 3 in msgappv2 stream')
   })
 })
 
-test('bytes that follow what was asked for are left', () => {
+test('bytes after the end of the parsed item are left unconsumed', () => {
   const feed = new ByteFeed(
     (function* () {
       yield* readLengthPrefixed(10)
@@ -209,7 +217,7 @@ test('bytes that follow what was asked for are left', () => {
   expect(feed.rest()).toEqual(hex('ccdd'))
 })
 
-/** Appends of one leader after another, some of which go back or skip. */
+/** Generates appends from successive leaders, some of which move back or skip entries. */
 const appendRun = fc
   .array(
     fc.record({

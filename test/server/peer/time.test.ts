@@ -1,5 +1,5 @@
-// time.test.ts: what a transport does as time goes by, on a clock that is moved by hand: signs of
-// life, silence, dialling again, peers that stand still.
+// Tests the time-dependent behavior of the peer transport with a manual clock: link heartbeats,
+// read timeouts, redialing and stalled peers.
 import { once } from 'node:events'
 import http from 'node:http'
 import net, { type AddressInfo } from 'node:net'
@@ -9,28 +9,35 @@ import { encodeFramed, newMessageEncoder } from '../../../src/server/peer/messag
 import { formatMemberHex } from '../../../src/storage/schema.js'
 import { freePorts } from '../../support/free-ports.js'
 import { newManualClock } from '../../support/manual-clock.js'
-import { clusterId, type End, heard, raftMessage, startEnd, until } from './ends.js'
+import {
+  clusterId,
+  raftMessage,
+  startTestMember,
+  type TestMember,
+  until,
+  wakeWaiters,
+} from './test-members.js'
 
 const a = 0x10bbd00daf2ae0e1n
 const b = 0xe4b8b1d2c3a4f506n
 const message = (index: number) => raftMessage({ from: a, to: b, index })
 
-const opened: (() => void)[] = []
+const cleanups: (() => void)[] = []
 afterEach(() => {
-  for (const close of opened.splice(0)) close()
+  for (const close of cleanups.splice(0)) close()
 })
 
-/** A peer that is scripted: every request is noted, and answered by what `serve` does. */
+/** Starts a scripted peer that records every request and handles it with `serve`. */
 async function startPeer(serve: http.RequestListener) {
   const requests: string[] = []
   const server = http.createServer((request, response) => {
     requests.push(request.url ?? '')
-    heard()
+    wakeWaiters()
     serve(request, response)
   })
   server.listen(0, '127.0.0.1')
   await once(server, 'listening')
-  opened.push(() => {
+  cleanups.push(() => {
     server.closeAllConnections()
     server.close()
   })
@@ -40,11 +47,11 @@ async function startPeer(serve: http.RequestListener) {
   return { url, requests, dials }
 }
 
-/** Dials a stream of an end as member `b` does. */
-async function dial(end: End, kind = 'message') {
+/** Opens a stream to the test member, as member `b` would. */
+async function dial(member: TestMember, kind = 'message') {
   const request = http.get({
     host: '127.0.0.1',
-    port: end.port,
+    port: member.port,
     path: `/raft/stream/${kind}/${formatMemberHex(b)}`,
     agent: false,
     headers: {
@@ -54,13 +61,13 @@ async function dial(end: End, kind = 'message') {
       'X-Raft-To': formatMemberHex(a),
     },
   })
-  opened.push(() => request.destroy())
+  cleanups.push(() => request.destroy())
   const [response] = (await once(request, 'response')) as [http.IncomingMessage]
   expect(response.statusCode).toBe(200)
   const state = { bytes: Buffer.alloc(0), isEnded: false, isBroken: false, response }
   const note = (change: () => void) => () => {
     change()
-    heard()
+    wakeWaiters()
   }
   request.on(
     'error',
@@ -75,110 +82,110 @@ async function dial(end: End, kind = 'message') {
     note(() => Object.assign(state, { isEnded: true })),
   )
   return Object.assign(state, {
-    /** Collects what comes. */
+    /** Starts collecting the incoming bytes. */
     read(): typeof state {
       response.on('data', (bytes: Buffer) => {
         state.bytes = Buffer.concat([state.bytes, bytes])
-        heard()
+        wakeWaiters()
       })
       return state
     },
   })
 }
 
-/** Takes streams and says nothing on them. */
+/** Accepts streams and never writes to them. */
 const silent: http.RequestListener = (_, response) => {
   response.writeHead(200)
   response.flushHeaders()
 }
 
-describe('a stream that a peer has dialled', () => {
+describe('a stream dialed by a peer', () => {
   test.each([
     ['message', Buffer.from(newMessageEncoder().heartbeat)],
     ['msgapp', Buffer.from([0])],
   ])(
-    'of kind %s shows life three times in five seconds, also between messages',
-    async (kind, sign) => {
+    'of kind %s sends three heartbeats in five seconds, also between messages',
+    async (kind, heartbeat) => {
       const clock = newManualClock()
-      await using end = await startEnd({ id: a, clock })
-      end.transport.addPeer(b, ['http://127.0.0.1:1'])
-      const stream = (await dial(end, kind)).read()
+      await using member = await startTestMember({ id: a, clock })
+      member.transport.addPeer(b, ['http://127.0.0.1:1'])
+      const stream = (await dial(member, kind)).read()
       clock.advance(5_000)
-      await until(() => stream.bytes.length >= 3 * sign.length)
-      expect(stream.bytes).toEqual(Buffer.concat([sign, sign, sign]))
+      await until(() => stream.bytes.length >= 3 * heartbeat.length)
+      expect(stream.bytes).toEqual(Buffer.concat([heartbeat, heartbeat, heartbeat]))
       const append = raftMessage({ from: a, to: b, type: MessageType.MsgApp, index: 1 })
-      end.transport.send([append])
-      await until(() => stream.bytes.length > 3 * sign.length)
+      member.transport.send([append])
+      await until(() => stream.bytes.length > 3 * heartbeat.length)
       clock.advance(1_667)
-      await until(() => stream.bytes.subarray(-sign.length).equals(sign))
+      await until(() => stream.bytes.subarray(-heartbeat.length).equals(heartbeat))
     },
   )
 
-  test('is ended as a whole when the peer dials again, and the new one is used', async () => {
-    await using end = await startEnd({ id: a })
-    end.transport.addPeer(b, ['http://127.0.0.1:1'])
-    const first = (await dial(end)).read()
-    const second = (await dial(end)).read()
+  test('ends cleanly and is replaced when the peer dials again', async () => {
+    await using member = await startTestMember({ id: a })
+    member.transport.addPeer(b, ['http://127.0.0.1:1'])
+    const first = (await dial(member)).read()
+    const second = (await dial(member)).read()
     await until(() => first.isEnded)
-    end.transport.send([message(7)])
+    member.transport.send([message(7)])
     await until(() => second.bytes.length > 0)
     expect(second.bytes).toEqual(Buffer.concat(encodeFramed(message(7))))
     expect([first.bytes.length, first.isBroken]).toEqual([0, false])
   })
 
-  test('takes only so much for a peer that does not read, and ends after five seconds', async () => {
+  test('has a bounded buffer for a peer that does not read, and closes after five seconds', async () => {
     const clock = newManualClock()
-    await using end = await startEnd({ id: a, clock })
-    end.transport.addPeer(b, ['http://127.0.0.1:1'])
-    const stream = await dial(end)
-    // More than sockets hold, so that the stream is stuck; nothing of that is reported.
+    await using member = await startTestMember({ id: a, clock })
+    member.transport.addPeer(b, ['http://127.0.0.1:1'])
+    const stream = await dial(member)
+    // This is more than the socket buffers hold, so the stream stalls. Nothing is reported yet.
     const Data = Buffer.alloc(1024 * 1024)
     const entries = [{ Type: 0 as const, Term: 1, Index: 1, Data }]
-    for (let i = 0; i < 64; i++) end.transport.send([{ ...message(i), entries }])
+    for (let i = 0; i < 64; i++) member.transport.send([{ ...message(i), entries }])
     await new Promise((resolve) => setImmediate(resolve))
-    expect(end.unreachable).toEqual([])
-    for (let i = 0; i < 4_200; i++) end.transport.send([message(i)])
-    await until(() => end.unreachable.length > 0)
+    expect(member.unreachable).toEqual([])
+    for (let i = 0; i < 4_200; i++) member.transport.send([message(i)])
+    await until(() => member.unreachable.length > 0)
     clock.advance(5_000)
-    await until(() => stream.isBroken || stream.response.destroyed || end.unreachable.length > 1)
+    await until(() => stream.isBroken || stream.response.destroyed || member.unreachable.length > 1)
     stream.read()
     await until(() => stream.isBroken)
-    // The next dial begins anew.
-    const next = (await dial(end)).read()
-    end.transport.send([message(8)])
+    // A new stream starts with an empty queue.
+    const next = (await dial(member)).read()
+    member.transport.send([message(8)])
     await until(() => next.bytes.length > 0)
     expect(next.bytes).toEqual(Buffer.concat(encodeFramed(message(8))))
   })
 })
 
-describe('a stream that is dialled', () => {
-  test('is given up after five seconds of silence, and dialled again', async () => {
+describe('a stream dialed to a peer', () => {
+  test('is closed and redialed after five seconds without data', async () => {
     const clock = newManualClock()
     const peer = await startPeer(silent)
-    await using end = await startEnd({ id: a, clock })
-    end.transport.addPeer(b, [peer.url])
-    await dial(end)
-    await until(() => end.transport.activeSince(b) !== undefined)
+    await using member = await startTestMember({ id: a, clock })
+    member.transport.addPeer(b, [peer.url])
+    await dial(member)
+    await until(() => member.transport.activeSince(b) !== undefined)
     clock.advance(4_999)
-    expect(end.transport.activeSince(b)).toBe(0)
+    expect(member.transport.activeSince(b)).toBe(0)
     clock.advance(1)
-    await until(() => end.transport.activeSince(b) === undefined)
-    await dialledAgain(clock, () => peer.dials('message') >= 2, 100)
+    await until(() => member.transport.activeSince(b) === undefined)
+    await advanceUntilDialed(clock, () => peer.dials('message') >= 2, 100)
   })
 
-  test('is dialled every 100 ms while the peer does not know the member, and with all headers', async () => {
+  test('is redialed every 100 ms, with all headers, while the peer does not know the member', async () => {
     const clock = newManualClock()
     let headers: http.IncomingHttpHeaders = {}
     const peer = await startPeer((request, response) => {
       headers = request.headers
       response.writeHead(404).end('error sender not found\n')
     })
-    await using end = await startEnd({ id: a, clock })
-    end.transport.addPeer(b, [peer.url])
-    // Both streams wait for their next attempt, and nothing else is due that soon.
+    await using member = await startTestMember({ id: a, clock })
+    member.transport.addPeer(b, [peer.url])
+    // Both streams are waiting to retry, and no other timer is due that soon.
     await until(() => clock.pending().filter((delayMs) => delayMs <= 100).length === 2)
     for (let count = 2; count < 6; count++) {
-      await dialledAgain(clock, () => peer.dials('message') >= count, 100)
+      await advanceUntilDialed(clock, () => peer.dials('message') >= count, 100)
     }
     expect(headers).toMatchObject({
       'x-server-from': formatMemberHex(a),
@@ -186,44 +193,44 @@ describe('a stream that is dialled', () => {
       'x-min-cluster-version': '3.0.0',
       'x-etcd-cluster-id': formatMemberHex(clusterId),
       'x-raft-to': formatMemberHex(b),
-      'x-peerurls': end.url,
+      'x-peerurls': member.url,
     })
   })
 
-  test('ends for good when the peer says that the member was removed', async () => {
+  test('is never redialed after the peer reports that the member was removed', async () => {
     const clock = newManualClock()
     const peer = await startPeer((_, response) => {
       response.writeHead(410).end('removed member\n')
     })
-    await using end = await startEnd({ id: a, clock })
-    end.transport.addPeer(b, [peer.url])
-    await until(() => end.removedCount === 1 && peer.requests.length === 2)
+    await using member = await startTestMember({ id: a, clock })
+    member.transport.addPeer(b, [peer.url])
+    await until(() => member.removedCount === 1 && peer.requests.length === 2)
     clock.advance(2_000)
     expect(peer.requests.filter((path) => path.includes('stream'))).toHaveLength(2)
   })
 
-  test('is kept as long as something is heard in time', async () => {
+  test('stays open as long as data arrives in time', async () => {
     const clock = newManualClock()
     const streams: http.ServerResponse[] = []
     const peer = await startPeer((request, response) => {
       silent(request, response)
       if (request.url?.includes('/message/')) streams.push(response)
     })
-    await using end = await startEnd({ id: a, clock })
-    end.transport.addPeer(b, [peer.url])
-    await dial(end)
-    await until(() => end.transport.activeSince(b) !== undefined)
+    await using member = await startTestMember({ id: a, clock })
+    member.transport.addPeer(b, [peer.url])
+    await dial(member)
+    await until(() => member.transport.activeSince(b) !== undefined)
     for (let index = 1; index < 4; index++) {
       clock.advance(4_000)
-      const said = encodeFramed(raftMessage({ from: b, to: a, index }))
-      for (const stream of streams) stream.write(Buffer.concat(said))
-      await end.message((message) => message.index === index)
+      const frames = encodeFramed(raftMessage({ from: b, to: a, index }))
+      for (const stream of streams) stream.write(Buffer.concat(frames))
+      await member.message((message) => message.index === index)
     }
-    expect(end.transport.activeSince(b)).toBe(0)
+    expect(member.transport.activeSince(b)).toBe(0)
     expect(peer.dials('message')).toBe(1)
   })
 
-  test('brings what is meant for this member, and nothing else', async () => {
+  test('delivers only messages addressed to this member', async () => {
     const peer = await startPeer((request, response) => {
       response.writeHead(200)
       if (!request.url?.includes('/message/')) return
@@ -231,91 +238,95 @@ describe('a stream that is dialled', () => {
       const toUs = raftMessage({ from: b, to: a, index: 2 })
       response.write(Buffer.concat([...encodeFramed(toOther), ...encodeFramed(toUs)]))
     })
-    await using end = await startEnd({ id: a })
-    end.transport.addPeer(b, [peer.url])
-    await end.message(({ index }) => index === 2)
-    expect(end.received).toHaveLength(1)
+    await using member = await startTestMember({ id: a })
+    member.transport.addPeer(b, [peer.url])
+    await member.message(({ index }) => index === 2)
+    expect(member.received).toHaveLength(1)
   })
 
-  test('is broken off when it carries nonsense, and dialled again', async () => {
+  test('is closed and redialed when it carries malformed data', async () => {
     const clock = newManualClock()
     const peer = await startPeer((_, response) => {
       response.writeHead(200)
       response.write(Buffer.alloc(64, 0xff))
     })
-    await using end = await startEnd({ id: a, clock })
-    end.transport.addPeer(b, [peer.url])
-    await dialledAgain(clock, () => peer.dials('message') >= 2 && peer.dials('msgapp') >= 2, 100)
-    expect(end.received).toEqual([])
+    await using member = await startTestMember({ id: a, clock })
+    member.transport.addPeer(b, [peer.url])
+    await advanceUntilDialed(
+      clock,
+      () => peer.dials('message') >= 2 && peer.dials('msgapp') >= 2,
+      100,
+    )
+    expect(member.received).toEqual([])
   })
 })
 
-test('a peer that was not reached yet is no warning, one that refuses is', async () => {
+test('an unreachable peer is logged as info at first, and a peer that returns an error as a warning', async () => {
   const clock = newManualClock()
-  const told: string[] = []
+  const levels: string[] = []
   const note = (level: string) => (msg: string) => {
-    if (msg.startsWith('peer stream is down')) told.push(level)
-    heard()
+    if (msg.startsWith('peer stream is down')) levels.push(level)
+    wakeWaiters()
   }
-  const log = { debug: heard, info: note('info'), warn: note('warn'), error: note('error') }
-  await using end = await startEnd({ id: a, clock, parts: { log } })
+  const log = { debug: wakeWaiters, info: note('info'), warn: note('warn'), error: note('error') }
+  await using member = await startTestMember({ id: a, clock, parts: { log } })
   const [port] = await freePorts(1)
   const urls = [`http://127.0.0.1:${port}`]
-  end.transport.addPeer(b, urls)
-  await until(() => told.length === 2)
+  member.transport.addPeer(b, urls)
+  await until(() => levels.length === 2)
   const peer = await startPeer((_, response) => response.writeHead(500).end())
-  end.transport.updatePeer(b, [peer.url])
+  member.transport.updatePeer(b, [peer.url])
   clock.advance(100)
-  await until(() => told.length === 4)
-  expect(told).toEqual(['info', 'info', 'warn', 'warn'])
+  await until(() => levels.length === 4)
+  expect(levels).toEqual(['info', 'info', 'warn', 'warn'])
 })
 
-test('a peer is probed every four seconds, over a kept and over a new connection', async () => {
+test('a peer is probed every four seconds, over a pooled and a new connection', async () => {
   const clock = newManualClock()
   const peer = await startPeer((request, response) => {
     if (request.url === '/raft/probing') response.end('{"OK":true,"Now":"2026-01-01T00:00:00Z"}\n')
     else silent(request, response)
   })
-  await using end = await startEnd({ id: a, clock })
-  end.transport.addPeer(b, [peer.url])
+  await using member = await startTestMember({ id: a, clock })
+  member.transport.addPeer(b, [peer.url])
   clock.advance(4_000)
   await until(() => peer.requests.filter((path) => path === '/raft/probing').length === 2)
 })
 
-describe('messages that go by requests', () => {
-  test('wait for a place, up to a limit, and then are dropped', async () => {
+describe('messages sent as HTTP requests', () => {
+  test('are queued up to a limit and then dropped', async () => {
     const waiting: http.ServerResponse[] = []
     const peer = await startPeer((_, response) => {
       waiting.push(response)
     })
-    await using end = await startEnd({ id: a })
-    end.transport.addRemote(b, [peer.url])
-    for (let i = 0; i < 4 + 64; i++) end.transport.send([message(i)])
+    await using member = await startTestMember({ id: a })
+    member.transport.addRemote(b, [peer.url])
+    for (let i = 0; i < 4 + 64; i++) member.transport.send([message(i)])
     await until(() => waiting.length === 4)
-    expect(end.unreachable).toEqual([])
-    end.transport.send([message(100)])
-    await until(() => end.unreachable.length === 1)
+    expect(member.unreachable).toEqual([])
+    member.transport.send([message(100)])
+    await until(() => member.unreachable.length === 1)
     for (let done = 0; done < 4 + 64; done++) {
       await until(() => waiting.length > done)
       waiting[done]?.writeHead(204).end()
     }
-    expect(end.unreachable).toEqual([b])
+    expect(member.unreachable).toEqual([b])
     expect(peer.requests).toHaveLength(4 + 64)
   })
 
-  test('do not wait for a peer that stands still', async () => {
+  test('time out when the peer stalls', async () => {
     const clock = newManualClock()
     const peer = await startPeer(() => {})
-    await using end = await startEnd({ id: a, clock })
-    end.transport.addRemote(b, [peer.url])
-    end.transport.send([message(1)])
+    await using member = await startTestMember({ id: a, clock })
+    member.transport.addRemote(b, [peer.url])
+    member.transport.send([message(1)])
     await until(() => peer.requests.length === 1)
     clock.advance(10_000)
-    await until(() => end.unreachable.length === 1)
+    await until(() => member.unreachable.length === 1)
   })
 })
 
-describe('a snapshot to a peer that is cut off', () => {
+describe('a snapshot sent to a disconnected peer', () => {
   const snapshot = {
     data: Buffer.alloc(0),
     metadata: { index: 42, term: 3, conf_state: undefined },
@@ -328,81 +339,84 @@ describe('a snapshot to a peer that is cut off', () => {
     },
   }
 
-  test('fails when nobody answers the TLS handshake in the time for dialling', async () => {
-    let dialled = 0
+  test('fails if the TLS handshake does not finish within the dial timeout', async () => {
+    let dialCount = 0
     const server = net.createServer((socket) => {
-      dialled++
+      dialCount++
       socket.on('error', () => {})
-      opened.push(() => socket.destroy())
-      heard()
+      cleanups.push(() => socket.destroy())
+      wakeWaiters()
     })
     server.listen(0, '127.0.0.1')
     await once(server, 'listening')
-    opened.push(() => server.close())
+    cleanups.push(() => server.close())
     const clock = newManualClock()
-    await using end = await startEnd({ id: a, clock })
-    end.transport.addPeer(b, [`https://127.0.0.1:${(server.address() as AddressInfo).port}`])
-    await until(() => dialled === 2)
-    end.transport.sendSnapshot(snap, database)
-    await until(() => dialled === 3)
+    await using member = await startTestMember({ id: a, clock })
+    member.transport.addPeer(b, [`https://127.0.0.1:${(server.address() as AddressInfo).port}`])
+    await until(() => dialCount === 2)
+    member.transport.sendSnapshot(snap, database)
+    await until(() => dialCount === 3)
     clock.advance(2_000)
-    await until(() => end.snapshots.length > 0)
-    expect(end.snapshots).toEqual([{ id: b, ok: false }])
+    await until(() => member.snapshots.length > 0)
+    expect(member.snapshots).toEqual([{ id: b, ok: false }])
   })
 
-  /** A peer that has taken the whole database and says nothing, until its streams are up again. */
-  async function cutOff() {
+  /**
+   * Sets up a peer that has received the whole database but has not responded, and whose streams
+   * went down and came back up.
+   */
+  async function interruptedSnapshot() {
     const clock = newManualClock()
-    let answer: http.ServerResponse | undefined
+    let snapshotResponse: http.ServerResponse | undefined
     const peer = await startPeer((request, response) => {
       if (request.url !== '/raft/snapshot') return silent(request, response)
       request.resume().on('end', () => {
-        answer = response
-        heard()
+        snapshotResponse = response
+        wakeWaiters()
       })
     })
-    const end = await startEnd({ id: a, clock })
-    end.transport.addPeer(b, [peer.url])
-    await dial(end)
-    await until(() => end.transport.activeSince(b) !== undefined)
-    end.transport.sendSnapshot(snap, database)
-    await until(() => answer !== undefined)
+    const member = await startTestMember({ id: a, clock })
+    member.transport.addPeer(b, [peer.url])
+    await dial(member)
+    await until(() => member.transport.activeSince(b) !== undefined)
+    member.transport.sendSnapshot(snap, database)
+    await until(() => snapshotResponse !== undefined)
     clock.advance(5_000)
-    await until(() => end.transport.activeSince(b) === undefined)
-    expect(end.snapshots).toEqual([])
-    await dial(end)
-    while (end.transport.activeSince(b) === undefined) {
+    await until(() => member.transport.activeSince(b) === undefined)
+    expect(member.snapshots).toEqual([])
+    await dial(member)
+    while (member.transport.activeSince(b) === undefined) {
       clock.advance(100)
       await new Promise((resolve) => setImmediate(resolve))
     }
-    return { end, clock, answer }
+    return { end: member, clock, snapshotResponse }
   }
 
-  test('is given up when the peer is back and the transfer does not go on', async () => {
-    const { end, clock } = await cutOff()
-    await using _ = end
+  test('is aborted if the peer reconnects and the transfer makes no progress', async () => {
+    const { end: member, clock } = await interruptedSnapshot()
+    await using _ = member
     clock.advance(500)
-    await until(() => end.snapshots.length > 0)
-    expect(end.snapshots).toEqual([{ id: b, ok: false }])
+    await until(() => member.snapshots.length > 0)
+    expect(member.snapshots).toEqual([{ id: b, ok: false }])
   })
 
-  test('is not given up when the peer was only busy', async () => {
-    const { end, clock, answer } = await cutOff()
-    await using _ = end
-    answer?.writeHead(204).end()
-    await until(() => end.snapshots.length > 0)
+  test('is not aborted if the peer was only busy', async () => {
+    const { end: member, clock, snapshotResponse } = await interruptedSnapshot()
+    await using _ = member
+    snapshotResponse?.writeHead(204).end()
+    await until(() => member.snapshots.length > 0)
     clock.advance(500)
-    expect(end.snapshots).toEqual([{ id: b, ok: true }])
+    expect(member.snapshots).toEqual([{ id: b, ok: true }])
   })
 })
 
-/** Moves the clock step by step until the peer was dialled. */
-async function dialledAgain(
+/** Advances the clock in steps until the peer has been dialed. */
+async function advanceUntilDialed(
   clock: ReturnType<typeof newManualClock>,
-  isDialled: () => boolean,
+  isDialed: () => boolean,
   stepMs: number,
 ): Promise<void> {
-  while (!isDialled()) {
+  while (!isDialed()) {
     clock.advance(stepMs)
     await new Promise((resolve) => setImmediate(resolve))
   }

@@ -1,22 +1,22 @@
-// tls.test.ts: members that prove themselves to each other with certificates, ours and a real one.
+// Tests mutual TLS authentication between members, both among our own and with a real etcd.
 import { readFileSync } from 'node:fs'
 import path from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { getMembers } from '../../../src/server/peer/client.js'
 import { describeWithEtcd, freePorts, startRealEtcd } from '../../support/real-etcd.js'
-import { connect, raftMessage, startEnd, until } from './ends.js'
+import { connect, raftMessage, startTestMember, until } from './test-members.js'
 
 const fixtures = path.join(import.meta.dirname, '../../../fixtures/tls')
 const pem = (name: string): string => readFileSync(path.join(fixtures, name), 'latin1')
 const ca = pem('ca.crt')
-/** One certificate for both ends, as members have it. */
-const pair = { cert: pem('server.crt'), key: pem('server.key') }
-const tls = { ca, ...pair }
-const listenTls = { ca, ...pair, requireClientCert: true }
+/** Members use one certificate for both the client and the server role. */
+const certAndKey = { cert: pem('server.crt'), key: pem('server.key') }
+const tls = { ca, ...certAndKey }
+const listenTls = { ca, ...certAndKey, requireClientCert: true }
 
-/** Nobody here trusts who signed it. */
-const strange = { ca, cert: pem('members/stranger.crt'), key: pem('members/key.pem') }
-const refusal = 'remote error: tls: bad certificate'
+/** A certificate signed by a CA that no member here trusts. */
+const untrusted = { ca, cert: pem('members/stranger.crt'), key: pem('members/key.pem') }
+const badCertificate = 'remote error: tls: bad certificate'
 
 const a = 1n
 const b = 2n
@@ -28,9 +28,9 @@ const secure = (id: bigint, port = 0) => ({
 })
 
 describe('members with certificates', () => {
-  test('talk to each other', async () => {
-    await using left = await startEnd(secure(a))
-    await using right = await startEnd(secure(b))
+  test('exchange messages', async () => {
+    await using left = await startTestMember(secure(a))
+    await using right = await startTestMember(secure(b))
     await connect(left, right, { a, b })
     left.transport.send([raftMessage({ from: a, to: b, index: 7 })])
     await right.message(({ index }) => index === 7)
@@ -40,32 +40,32 @@ describe('members with certificates', () => {
 
   test.each([
     ['without a certificate', { ca }],
-    ['that trust nobody who signed', pair],
-  ])('do not talk to those %s', async (_, others) => {
-    await using left = await startEnd({ ...secure(a), parts: { tls: others } })
-    await using right = await startEnd(secure(b))
+    ['that do not trust the CA', certAndKey],
+  ])('do not communicate with members %s', async (_, clientTls) => {
+    await using left = await startTestMember({ ...secure(a), parts: { tls: clientTls } })
+    await using right = await startTestMember(secure(b))
     left.transport.addPeer(b, [right.url])
     left.transport.send([raftMessage({ from: a, to: b })])
     await until(() => left.unreachable.includes(b))
     expect(right.received).toEqual([])
-    await expect(getMembers([right.url], { timeoutMs: 60_000, tls: others })).rejects.toThrow()
+    await expect(getMembers([right.url], { timeoutMs: 60_000, tls: clientTls })).rejects.toThrow()
   })
 
-  test('say in the words of etcd that their certificate was refused', async () => {
-    await using end = await startEnd(secure(a))
-    const asking = getMembers([end.url], { timeoutMs: 60_000, tls: strange })
-    await expect(asking).rejects.toThrow(refusal)
+  test("report a rejected certificate with etcd's error text", async () => {
+    await using member = await startTestMember(secure(a))
+    const request = getMembers([member.url], { timeoutMs: 60_000, tls: untrusted })
+    await expect(request).rejects.toThrow(badCertificate)
   })
 
-  test('do not take plain text', async () => {
-    await using end = await startEnd(secure(a))
-    const plain = end.url.replace('https', 'http')
+  test('reject plain-text connections', async () => {
+    await using member = await startTestMember(secure(a))
+    const plain = member.url.replace('https', 'http')
     await expect(getMembers([plain], { timeoutMs: 60_000 })).rejects.toThrow()
   })
 })
 
 describeWithEtcd('a real member with certificates', () => {
-  test('talks both ways', async () => {
+  test('exchanges messages with ours in both directions', async () => {
     const [realPort = 0, ownPort = 0] = await freePorts(2)
     const realUrl = `https://127.0.0.1:${realPort}`
     await using etcd = await startRealEtcd({
@@ -79,17 +79,17 @@ describeWithEtcd('a real member with certificates', () => {
         '--peer-client-cert-auth',
       ],
     })
-    const refused = getMembers([realUrl], { timeoutMs: 60_000, tls: strange })
-    await expect(refused).rejects.toThrow(refusal)
+    const refused = getMembers([realUrl], { timeoutMs: 60_000, tls: untrusted })
+    await expect(refused).rejects.toThrow(badCertificate)
     const ownUrl = `https://127.0.0.1:${ownPort}`
     await etcd.etcdctl(['member', 'add', 't', '--learner', `--peer-urls=${ownUrl}`])
     const { clusterId, members } = await getMembers([realUrl], { timeoutMs: 60_000, tls })
-    const own = members.find(({ isLearner }) => isLearner)?.id ?? 0n
+    const ownId = members.find(({ isLearner }) => isLearner)?.id ?? 0n
     const leader = members.find(({ isLearner }) => !isLearner)?.id ?? 0n
-    const options = secure(own, ownPort)
-    await using end = await startEnd({ ...options, parts: { clusterId, tls } })
-    end.transport.addPeer(leader, [realUrl])
-    await until(() => end.transport.activeSince(leader) !== undefined)
-    await end.message(({ from }) => from === leader)
+    const options = secure(ownId, ownPort)
+    await using member = await startTestMember({ ...options, parts: { clusterId, tls } })
+    member.transport.addPeer(leader, [realUrl])
+    await until(() => member.transport.activeSince(leader) !== undefined)
+    await member.message(({ from }) => from === leader)
   })
 })

@@ -1,8 +1,8 @@
-// What the transport counts of its peers: bytes at both ends, snapshots, and what got lost.
+// Tests the transport's per-peer metrics: bytes sent and received, snapshots, and failures.
 import { expect, test } from 'vitest'
 import { type Message, MessageType } from '../../../src/protocol/etcd/gen/raft.js'
 import { PeerMetrics, PeerTraffic } from '../../../src/server/peer/traffic.js'
-import { connect, raftMessage, startEnd, until } from './ends.js'
+import { connect, raftMessage, startTestMember, until } from './test-members.js'
 
 const a = 0x10bbd00daf2ae0e1n
 const b = 0xe4b8b1d2c3a4f506n
@@ -10,13 +10,13 @@ const message = (fields: Partial<Message>): Message => raftMessage({ from: a, to
 
 async function connectedPair() {
   const [fromLeft, fromRight] = [new PeerTraffic(), new PeerTraffic()]
-  const left = await startEnd({ id: a, parts: { traffic: fromLeft } })
-  const right = await startEnd({ id: b, parts: { traffic: fromRight } })
+  const left = await startTestMember({ id: a, parts: { traffic: fromLeft } })
+  const right = await startTestMember({ id: b, parts: { traffic: fromRight } })
   await connect(left, right, { a, b })
   return { left, right, toRight: fromLeft.forPeer(b), toLeft: fromRight.forPeer(a) }
 }
 
-test('bytes of messages are counted where they leave and where they arrive', async () => {
+test('message bytes are counted by both sender and receiver', async () => {
   const { left, right, toRight, toLeft } = await connectedPair()
   await using _left = left
   await using _right = right
@@ -31,15 +31,15 @@ test('bytes of messages are counted where they leave and where they arrive', asy
   expect([toRight.sentFailures, toLeft.receivedFailures]).toEqual([0, 0])
 })
 
-test('a snapshot is one at both ends, with its bytes', async () => {
+test('a snapshot and its bytes are counted by both sender and receiver', async () => {
   const { left, right, toRight, toLeft } = await connectedPair()
   await using _left = left
   await using _right = right
-  const piece = Buffer.alloc(64 * 1024)
+  const chunk = Buffer.alloc(64 * 1024)
   const database = {
-    sizeBytes: 3 * piece.length,
+    sizeBytes: 3 * chunk.length,
     async *chunks() {
-      for (let at = 0; at < 3; at++) yield piece
+      for (let at = 0; at < 3; at++) yield chunk
     },
   }
   left.transport.sendSnapshot(message({ type: MessageType.MsgSnap }), database)
@@ -56,7 +56,7 @@ test('a snapshot is one at both ends, with its bytes', async () => {
   expect(toRight.sentFailures).toBe(1)
 })
 
-test('a peer that goes is counted once, and messages that cannot reach it are', async () => {
+test('a disconnection is counted once, and messages that cannot be sent count as failures', async () => {
   const { left, right, toRight } = await connectedPair()
   await using _left = left
   expect(toRight.isActive).toBe(true)
@@ -64,7 +64,8 @@ test('a peer that goes is counted once, and messages that cannot reach it are', 
   await until(() => left.transport.activeSince(b) === undefined)
   expect(toRight).toMatchObject({ isActive: false, disconnections: 1 })
   const before = toRight.sentFailures
-  // Whatever is still written to a connection that is gone is lost with nobody knowing.
+  // Data written to a connection that has already closed is lost without an error, so keep sending
+  // until one fails.
   await until(() => {
     left.transport.send([message({ type: MessageType.MsgHeartbeat })])
     return toRight.sentFailures > before
@@ -72,7 +73,7 @@ test('a peer that goes is counted once, and messages that cannot reach it are', 
   expect(left.unreachable).toContain(b)
 })
 
-test('a peer that was never there is not lost', () => {
+test('only a change from active to inactive counts as a disconnection', () => {
   const peer = new PeerMetrics()
   peer.setActive(false)
   peer.setActive(true)

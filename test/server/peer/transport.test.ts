@@ -1,20 +1,28 @@
-// transport.test.ts: two transports against each other, over real sockets.
+// Tests two peer transports against each other over real sockets.
 import { describe, expect, test } from 'vitest'
 import { type Message, MessageType } from '../../../src/protocol/etcd/gen/raft.js'
 import type { SnapshotBody } from '../../../src/server/peer/transport.js'
 import { seededRandom, startCuttingProxy } from '../../support/cutting-proxy.js'
-import { connect, type End, heard, postMessage, raftMessage, startEnd, until } from './ends.js'
+import {
+  connect,
+  postMessage,
+  raftMessage,
+  startTestMember,
+  type TestMember,
+  until,
+  wakeWaiters,
+} from './test-members.js'
 
 const a = 0x10bbd00daf2ae0e1n
 const b = 0xe4b8b1d2c3a4f506n
 const message = (fields: Partial<Message>): Message => raftMessage({ from: a, to: b, ...fields })
 const entryOf = (text: string) => ({ Type: 0 as const, Term: 0, Index: 0, Data: Buffer.from(text) })
-const numbers = ({ received }: End): number[] => received.map(({ index }) => index)
+const receivedIndexes = ({ received }: TestMember): number[] => received.map(({ index }) => index)
 
 describe('messages between members', () => {
-  test('arrive as they were sent, whatever their kind', async () => {
-    await using left = await startEnd({ id: a })
-    await using right = await startEnd({ id: b })
+  test('of every type arrive unchanged', async () => {
+    await using left = await startTestMember({ id: a })
+    await using right = await startTestMember({ id: b })
     await connect(left, right, { a, b })
     const sent = Object.values(MessageType)
       .filter((type) => type !== MessageType.MsgSnap)
@@ -22,15 +30,16 @@ describe('messages between members', () => {
     left.transport.send(sent)
     await until(() => right.received.length === sent.length)
     const received = [...right.received].sort((x, y) => x.type - y.type)
-    const meaning = ({ type, index, term, context }: Message) => [type, index, term, context]
-    // An append that goes on where the last one ended has no room for a context.
-    expect(received.map(meaning)).toEqual(sent.map(meaning))
+    const comparedFields = ({ type, index, term, context }: Message) => [type, index, term, context]
+    // An append that continues from the previous one uses a compact encoding without a context
+    // field.
+    expect(received.map(comparedFields)).toEqual(sent.map(comparedFields))
     expect(left.unreachable).toEqual([])
   })
 
-  test('keep their order on a stream, also when they are large', async () => {
-    await using left = await startEnd({ id: a })
-    await using right = await startEnd({ id: b })
+  test('keep their order on a stream, even when they are large', async () => {
+    await using left = await startTestMember({ id: a })
+    await using right = await startTestMember({ id: b })
     await connect(left, right, { a, b })
     const count = 40
     for (let index = 0; index < count; index++) {
@@ -40,43 +49,44 @@ describe('messages between members', () => {
       left.transport.send([message({ type: MessageType.MsgApp, ...fields })])
     }
     await until(() => right.received.length === count)
-    expect(numbers(right)).toEqual(Array.from({ length: count }, (_, index) => index))
+    expect(receivedIndexes(right)).toEqual(Array.from({ length: count }, (_, index) => index))
     for (const { index, entries } of right.received) {
       expect(entries[0]?.Data?.equals(Buffer.alloc(500_000, index))).toBe(true)
     }
   })
 
-  test('are left out where a later answer in the batch covers them', async () => {
-    await using left = await startEnd({ id: a })
-    await using right = await startEnd({ id: b })
+  test('are omitted if a later response in the same batch supersedes them', async () => {
+    await using left = await startTestMember({ id: a })
+    await using right = await startTestMember({ id: b })
     await connect(left, right, { a, b })
-    const answer = { type: MessageType.MsgAppResp }
+    const appendResponse = { type: MessageType.MsgAppResp }
     left.transport.send([
-      message({ ...answer, index: 1 }),
+      message({ ...appendResponse, index: 1 }),
       message({ type: MessageType.MsgHeartbeatResp, index: 2 }),
-      message({ ...answer, index: 3 }),
+      message({ ...appendResponse, index: 3 }),
     ])
     left.transport.send([message({ type: MessageType.MsgHeartbeatResp, index: 4 })])
     await right.message(({ index }) => index === 4)
-    expect(numbers(right)).toEqual([2, 3, 4])
+    expect(receivedIndexes(right)).toEqual([2, 3, 4])
   })
 
-  // Raft gives an append twice the same effect as once, but a proposal it would put into the log
-  // twice: nothing that a connection may or may not have delivered is sent again.
+  // A duplicate append is harmless to Raft, but a duplicate proposal would enter the log twice. So
+  // a message that may or may not have been delivered is never sent again.
   test.each([1, 2, 3])(
-    'arrive once or not at all, wherever connections break (seed %i)',
+    'arrive at most once, wherever connections break (seed %i)',
     async (seed) => {
-      await using left = await startEnd({ id: a })
-      await using right = await startEnd({ id: b })
+      await using left = await startTestMember({ id: a })
+      await using right = await startTestMember({ id: b })
       const random = seededRandom(seed)
-      const breaking = ({ port }: End) =>
+      const startBreakingProxy = ({ port }: TestMember) =>
         startCuttingProxy({
           target: { host: '127.0.0.1', port },
           nextLimitBytes: () => 100 + random(4_000),
         })
-      // Streams from left pass the first one; requests, and answers to them, the second.
-      await using streams = await breaking(left)
-      await using requests = await breaking(right)
+      // The streams from `left` pass through the first proxy; its requests and their responses pass
+      // through the second.
+      await using streams = await startBreakingProxy(left)
+      await using requests = await startBreakingProxy(right)
       left.transport.addPeer(b, [`http://127.0.0.1:${requests.port}`])
       right.transport.addPeer(a, [`http://127.0.0.1:${streams.port}`])
       const count = 600
@@ -85,8 +95,8 @@ describe('messages between members', () => {
         left.transport.send([message({ type, index, entries: [entryOf(String(index))] })])
         if (random(3) === 0) await new Promise(setImmediate)
       }
-      const isOver = () => numbers(right).includes(0)
-      while (!isOver()) {
+      const isDone = () => receivedIndexes(right).includes(0)
+      while (!isDone()) {
         left.transport.send([message({ index: 0 })])
         await new Promise(setImmediate)
       }
@@ -97,44 +107,44 @@ describe('messages between members', () => {
     },
   )
 
-  test('go by requests while nobody has dialled, and can be answered by one who is no member', async () => {
-    await using left = await startEnd({ id: a })
-    await using right = await startEnd({ id: b })
+  test('are sent as requests when there is no stream, and a non-member can reply', async () => {
+    await using left = await startTestMember({ id: a })
+    await using right = await startTestMember({ id: b })
     left.transport.addRemote(b, [right.url])
     left.transport.send([message({ index: 1 })])
     await right.message(({ index }) => index === 1)
-    // Right was told by the request where left is.
+    // `right` learned the URL of `left` from the request.
     right.transport.send([raftMessage({ from: b, to: a, index: 2 })])
     await left.message(({ index }) => index === 2)
     expect(left.transport.activeSince(b)).toBeUndefined()
   })
 
-  test('reach nobody who is not known, and nobody complains', async () => {
-    await using left = await startEnd({ id: a })
-    await using right = await startEnd({ id: b })
+  test('to an unknown member are dropped silently', async () => {
+    await using left = await startTestMember({ id: a })
+    await using right = await startTestMember({ id: b })
     await connect(left, right, { a, b })
     left.transport.send([message({ to: 77n, index: 1 }), message({ index: 2 })])
     await right.message(({ index }) => index === 2)
-    expect(numbers(right)).toEqual([2])
+    expect(receivedIndexes(right)).toEqual([2])
     expect(left.unreachable).toEqual([])
   })
 
-  test('that cannot go out are reported', async () => {
-    const gone = await startEnd({ id: b })
-    await gone.transport.close()
-    await using left = await startEnd({ id: a })
-    left.transport.addPeer(b, [gone.url])
+  test('that cannot be sent are reported as unreachable', async () => {
+    const closedMember = await startTestMember({ id: b })
+    await closedMember.transport.close()
+    await using left = await startTestMember({ id: a })
+    left.transport.addPeer(b, [closedMember.url])
     left.transport.send([message({})])
     await until(() => left.unreachable.includes(b))
   })
 
-  test('find a member at its second URL, and at a new one', async () => {
-    const gone = await startEnd({ id: b })
-    await gone.transport.close()
-    await using left = await startEnd({ id: a })
-    await using right = await startEnd({ id: b })
-    right.transport.addPeer(a, [gone.url, left.url])
-    left.transport.addPeer(b, [gone.url])
+  test('reach a member at its second URL and at an updated URL', async () => {
+    const closedMember = await startTestMember({ id: b })
+    await closedMember.transport.close()
+    await using left = await startTestMember({ id: a })
+    await using right = await startTestMember({ id: b })
+    right.transport.addPeer(a, [closedMember.url, left.url])
+    left.transport.addPeer(b, [closedMember.url])
     left.transport.updatePeer(b, ['no url at all'])
     left.transport.updatePeer(b, [right.url])
     await until(() => left.transport.activeSince(b) !== undefined)
@@ -142,9 +152,9 @@ describe('messages between members', () => {
 })
 
 describe('a member', () => {
-  test('is active since its streams are up both ways, and no longer when it is gone', async () => {
-    await using left = await startEnd({ id: a })
-    const right = await startEnd({ id: b })
+  test('is active from when its streams are up in both directions until it disconnects', async () => {
+    await using left = await startTestMember({ id: a })
+    const right = await startTestMember({ id: b })
     left.transport.addPeer(b, [right.url])
     expect(left.transport.activeSince(b)).toBeUndefined()
     await connect(left, right, { a, b })
@@ -157,9 +167,9 @@ describe('a member', () => {
     expect(left.transport.activeSince(77n)).toBeUndefined()
   })
 
-  test('is cut off while it is paused, both ways, and back afterwards', async () => {
-    await using left = await startEnd({ id: a })
-    await using right = await startEnd({ id: b })
+  test('is disconnected in both directions while paused, and reconnects on resume', async () => {
+    await using left = await startTestMember({ id: a })
+    await using right = await startTestMember({ id: b })
     await connect(left, right, { a, b })
     left.transport.pause(b)
     await until(() => right.transport.activeSince(a) === undefined)
@@ -173,12 +183,12 @@ describe('a member', () => {
     right.transport.send([raftMessage({ from: b, to: a, index: 4 })])
     await right.message(({ index }) => index === 3)
     await left.message(({ index }) => index === 4)
-    expect([...numbers(right), ...numbers(left)]).toEqual([3, 4])
+    expect([...receivedIndexes(right), ...receivedIndexes(left)]).toEqual([3, 4])
   })
 
-  test('that was removed hears it once, from whoever it dials', async () => {
-    await using left = await startEnd({ id: a })
-    await using right = await startEnd({ id: b, handlers: { isRemoved: (id) => id === a } })
+  test('that was removed is notified once, by the peer that it dials', async () => {
+    await using left = await startTestMember({ id: a })
+    await using right = await startTestMember({ id: b, handlers: { isRemoved: (id) => id === a } })
     left.transport.addPeer(b, [right.url])
     await until(() => left.removedCount > 0)
     left.transport.send([message({})])
@@ -187,9 +197,9 @@ describe('a member', () => {
     expect(right.received).toEqual([])
   })
 
-  test('that is removed is dialled no more and gets nothing', async () => {
-    await using left = await startEnd({ id: a })
-    await using right = await startEnd({ id: b })
+  test('that is removed as a peer is no longer dialed and receives nothing', async () => {
+    await using left = await startTestMember({ id: a })
+    await using right = await startTestMember({ id: b })
     await connect(left, right, { a, b })
     left.transport.removePeer(b)
     await until(() => right.transport.activeSince(a) === undefined)
@@ -199,7 +209,7 @@ describe('a member', () => {
     await until(() => left.transport.activeSince(b) !== undefined)
     left.transport.send([message({ index: 2 })])
     await right.message(({ index }) => index === 2)
-    expect(numbers(right)).toEqual([2])
+    expect(receivedIndexes(right)).toEqual([2])
   })
 })
 
@@ -236,24 +246,24 @@ describe('a snapshot', () => {
 
   async function startReceiver(receive: (body: AsyncIterable<Buffer>) => Promise<void>) {
     const heads: Message[] = []
-    const right = await startEnd({
+    const right = await startTestMember({
       id: b,
       handlers: {
         async receiveSnapshot(head, body) {
           heads.push(head)
-          await receive(body).finally(heard)
+          await receive(body).finally(wakeWaiters)
         },
       },
     })
     return Object.assign(right, { heads })
   }
 
-  test('arrives with its database, is stepped after that, and is reported', async () => {
-    const pieces: Buffer[] = []
+  test('is passed to Raft after its database has arrived, and is reported as successful', async () => {
+    const chunks: Buffer[] = []
     let steppedAtEnd = -1
-    await using left = await startEnd({ id: a })
+    await using left = await startTestMember({ id: a })
     await using right = await startReceiver(async (body) => {
-      for await (const piece of body) pieces.push(piece)
+      for await (const chunk of body) chunks.push(chunk)
       steppedAtEnd = right.received.length
     })
     left.transport.addPeer(b, [right.url])
@@ -264,12 +274,12 @@ describe('a snapshot', () => {
     expect(right.received).toEqual(right.heads)
     expect(right.heads[0]?.snapshot).toEqual(snapshot)
     const expected = Buffer.concat(Array.from({ length: 20 }, (_, i) => Buffer.alloc(64 * 1024, i)))
-    expect(Buffer.concat(pieces).equals(expected)).toBe(true)
+    expect(Buffer.concat(chunks).equals(expected)).toBe(true)
   })
 
-  test('that is shorter than announced is taken for whole by nobody', async () => {
+  test('that is shorter than announced fails on both sides', async () => {
     let problem: unknown
-    await using left = await startEnd({ id: a })
+    await using left = await startTestMember({ id: a })
     await using right = await startReceiver(async (body) => {
       try {
         for await (const _ of body);
@@ -285,8 +295,8 @@ describe('a snapshot', () => {
     expect(right.received).toEqual([])
   })
 
-  test('that the receiver cannot save has failed', async () => {
-    await using left = await startEnd({ id: a })
+  test('that the receiver cannot save is reported as failed', async () => {
+    await using left = await startTestMember({ id: a })
     await using right = await startReceiver(async () => {
       throw new Error('no space left on device')
     })
@@ -297,12 +307,12 @@ describe('a snapshot', () => {
     expect(right.received).toEqual([])
   })
 
-  test('is made as fast as the receiver takes it, and only one at a time', async () => {
-    let go: () => void = () => {}
+  test('is produced only as fast as the receiver reads it, and only one at a time', async () => {
+    let release: () => void = () => {}
     const released = new Promise<void>((resolve) => {
-      go = resolve
+      release = resolve
     })
-    await using left = await startEnd({ id: a })
+    await using left = await startTestMember({ id: a })
     await using right = await startReceiver(async (body) => {
       await released
       for await (const _ of body);
@@ -314,16 +324,16 @@ describe('a snapshot', () => {
     left.transport.sendSnapshot(snap, database(1))
     await until(() => left.snapshots.length > 0)
     expect(left.snapshots).toEqual([{ id: b, ok: false }])
-    // What was made waits in the sockets; the rest is not made.
+    // The chunks produced so far fill the socket buffers; the rest have not been produced.
     expect(large.made).toBeLessThan(1_000)
-    go()
+    release()
     await until(() => left.snapshots.length > 1)
     expect(left.snapshots.at(-1)).toEqual({ id: b, ok: true })
     expect(large.made).toBe(2_000)
   })
 
-  test('to nobody who is known has failed', async () => {
-    await using left = await startEnd({ id: a })
+  test('to an unknown member is reported as failed', async () => {
+    await using left = await startTestMember({ id: a })
     left.transport.sendSnapshot(snap, database(1))
     await until(() => left.snapshots.length > 0)
     expect(left.snapshots).toEqual([{ id: b, ok: false }])

@@ -1,4 +1,5 @@
-// Who belongs to the cluster after each kind of change, and what the tracker keeps of them.
+// Tests the Raft membership after each kind of configuration change, and the progress and votes
+// that `ProgressTracker` keeps for the members.
 import { expect, test } from 'vitest'
 import { ConfChangeType } from '../../../src/protocol/etcd/gen/raft.js'
 import {
@@ -15,18 +16,18 @@ const types = {
 }
 
 const cases: [string, keyof typeof types, bigint, bigint[], bigint[]][] = [
-  ['a new voter is put in order', 'add', 2n, [1n, 2n, 3n], [4n]],
-  ['a voter that is there stays', 'add', 3n, [1n, 3n], [4n]],
+  ['a new voter is inserted in ID order', 'add', 2n, [1n, 2n, 3n], [4n]],
+  ['adding an existing voter has no effect', 'add', 3n, [1n, 3n], [4n]],
   ['a learner is promoted', 'add', 4n, [1n, 3n, 4n], []],
-  ['a new learner', 'learn', 9n, [1n, 3n], [4n, 9n]],
+  ['a new learner is added', 'learn', 9n, [1n, 3n], [4n, 9n]],
   ['a voter is demoted', 'learn', 3n, [1n], [3n, 4n]],
-  ['a voter goes', 'remove', 1n, [3n], [4n]],
-  ['a learner goes', 'remove', 4n, [1n, 3n], []],
-  ['a stranger goes', 'remove', 9n, [1n, 3n], [4n]],
-  ['an update changes nobody', 'update', 9n, [1n, 3n], [4n]],
-  ['node 0 is no effect', 'add', 0n, [1n, 3n], [4n]],
+  ['a voter is removed', 'remove', 1n, [3n], [4n]],
+  ['a learner is removed', 'remove', 4n, [1n, 3n], []],
+  ['removing an unknown member has no effect', 'remove', 9n, [1n, 3n], [4n]],
+  ['an update does not change the membership', 'update', 9n, [1n, 3n], [4n]],
+  ['a change for node 0 has no effect', 'add', 0n, [1n, 3n], [4n]],
   [
-    'ids above 2^63 are in order too',
+    'IDs above 2^63 are sorted correctly',
     'add',
     0x8e9e05c52164694dn,
     [1n, 3n, 0x8e9e05c52164694dn],
@@ -42,7 +43,7 @@ for (const [name, type, node_id, voters, learners] of cases) {
   })
 }
 
-test('the last voter cannot be taken away', () => {
+test('the last voter cannot be removed or demoted', () => {
   const alone = { voters: [1n], learners: [2n] }
   for (const type of [types.remove, types.learn]) {
     expect(() => membershipAfterChange(alone, { id: 7n, type, node_id: 1n })).toThrow(
@@ -51,7 +52,7 @@ test('the last voter cannot be taken away', () => {
   }
 })
 
-test('a joint configuration is refused, not guessed at', () => {
+test('a joint configuration is rejected', () => {
   const state = {
     voters: [1n],
     learners: [],
@@ -62,7 +63,7 @@ test('a joint configuration is refused, not guessed at', () => {
   expect(() => membershipFromConfState(state)).toThrow('joint')
 })
 
-test('a newcomer is probed from the end of the log, those who stay keep their progress', () => {
+test('a new member is probed from the end of the log, and existing members keep their progress', () => {
   const tracker = new ProgressTracker({ countMax: 8, bytesMax: 1_000 })
   tracker.setMembership({ voters: [1n, 2n], learners: [] }, 5)
   tracker.progress.get(2n)?.acknowledge(4)
@@ -75,7 +76,7 @@ test('a newcomer is probed from the end of the log, those who stay keep their pr
   expect(tracker.confState().learners).toEqual([3n, 0x10n])
 })
 
-test('a repeated vote is one vote', () => {
+test('a repeated vote counts once', () => {
   const tracker = new ProgressTracker({ countMax: 8, bytesMax: 1_000 })
   tracker.setMembership({ voters: [1n, 2n, 3n, 4n, 5n], learners: [] }, 5)
   expect(tracker.recordVote(1n, true)).toBe('pending')

@@ -1,19 +1,19 @@
-// datadriven.ts: reads and rewrites golden scripts.
+// Runs and updates golden scripts, which have this format:
 //
 //     # a comment
-//     command word key=value key=(a b)
+//     command arg key=value key=(a b)
 //     ----
-//     what it printed, up to the next empty line
+//     expected output, up to the next empty line
 //
-// With UPDATE_GOLDEN=1 the printed parts are replaced by what the commands print now.
+// With UPDATE_GOLDEN=1, the expected output is replaced by the current output of the commands.
 import { readFileSync, writeFileSync } from 'node:fs'
 
 export interface Command {
-  /** Line of the command, for messages. */
+  /** The line number of the command, for error messages. */
   line: number
-  word: string
-  words: string[]
-  /** key=value; key=(a b) is ['a', 'b']. */
+  name: string
+  args: string[]
+  /** The `key=value` arguments. `key=(a b)` is parsed as ['a', 'b']. */
   values: ReadonlyMap<string, string[]>
   expected: string
 }
@@ -23,7 +23,9 @@ export interface Outcome {
   printed: string
 }
 
-/** Runs every command of a script; the caller compares printed with expected. */
+/**
+ * Runs every command of a script. The caller compares the printed output with the expected output.
+ */
 export function runScript(path: string, run: (command: Command) => string[]): Outcome[] {
   const lines = readFileSync(path, 'utf8').split('\n')
   const outcomes: Outcome[] = []
@@ -51,16 +53,16 @@ export function runScript(path: string, run: (command: Command) => string[]): Ou
   return outcomes
 }
 
-function parseCommand(text: string): Pick<Command, 'word' | 'words' | 'values'> {
-  const words: string[] = []
+function parseCommand(text: string): Omit<Command, 'line' | 'expected'> {
+  const tokens: string[] = []
   const values = new Map<string, string[]>()
   for (const [part] of text.matchAll(/[^\s=]+=\([^)]*\)|\S+/g)) {
     const [key, value] = [part.split('=', 1)[0] ?? '', part.slice(part.indexOf('=') + 1)]
-    if (!part.includes('=')) words.push(part)
-    else values.set(key, value.startsWith('(') ? listOf(value) : [value])
+    if (!part.includes('=')) tokens.push(part)
+    else values.set(key, value.startsWith('(') ? parseList(value) : [value])
   }
-  const [word = '', ...rest] = words
-  return { word, words: rest, values }
+  const [name = '', ...rest] = tokens
+  return { name, args: rest, values }
 }
 
-const listOf = (value: string): string[] => value.slice(1, -1).split(/\s+/).filter(Boolean)
+const parseList = (value: string): string[] => value.slice(1, -1).split(/\s+/).filter(Boolean)

@@ -1,5 +1,5 @@
-// describe.ts: what a member of a test has to do and what a leader knows of the others, as lines of
-// a trace. Their words are those of src/server/raft/describe.ts.
+// Formats a Raft `Ready` and a leader's view of a member's progress as trace lines for tests, in
+// the same notation as the trace output of the Raft core.
 import type { Entry, HardState, Message, Snapshot } from '../../../src/protocol/etcd/gen/raft.js'
 import {
   describeData,
@@ -10,7 +10,7 @@ import {
   describeSnapshot,
 } from '../../../src/server/raft/describe.js'
 
-/** What describeReady reads of a Ready; raw-node.ts has the whole of it. */
+/** The fields of a `Ready` that `describeReady` reads. */
 interface DescribedReady {
   softState?: { leader: bigint; role: string }
   hardState?: HardState
@@ -41,7 +41,9 @@ export function describeReady(ready: DescribedReady): string[] {
   return lines
 }
 
-/** What describeProgress reads; both Progress and its view in a Status fit. */
+/**
+ * The fields that `describeProgress` reads. Both `Progress` and its view in a `Status` have them.
+ */
 interface DescribedProgress {
   state: string
   match: number

@@ -1,6 +1,7 @@
-// How long a cluster is without a leader that was cut off, counted in ticks: the follower that has
-// drawn the shorter time asks for votes when it is over and wins, so it is less than two election
-// timeouts (raft §5.2). All draws are tried; with equal ones the votes may split.
+// Measures, in ticks, how long a cluster has no leader after its leader is partitioned away. The
+// follower with the shorter randomized timeout campaigns first and wins, so it takes less than two
+// election timeouts (Raft §5.2). All pairs of distinct timeouts are tested; equal ones may split
+// the vote.
 import { expect, test } from 'vitest'
 import { emptyConfState } from '../../../src/server/raft/storage.js'
 import { Member } from './member.js'
@@ -8,8 +9,11 @@ import { Member } from './member.js'
 const electionTicks = 10
 const draws = Array.from({ length: electionTicks }, (_, draw) => draw)
 
-/** Three members of which the first leads, and all have heard of it this tick. */
-function ledByFirst(second: number, third: number): [Member, Member, Member] {
+/**
+ * Returns three members. The first is the leader, and the others have received its heartbeat in
+ * this tick.
+ */
+function createCluster(second: number, third: number): [Member, Member, Member] {
   const confState = { ...emptyConfState(), voters: [1n, 2n, 3n] }
   const members = [0, second, third].map((draw, at) => {
     const settings = { electionTicks, checkQuorum: true, preVote: true, random: () => draw }
@@ -17,20 +21,20 @@ function ledByFirst(second: number, third: number): [Member, Member, Member] {
   }) as [Member, Member, Member]
   members[0].node.campaign()
   settle(members)
-  // Its next heartbeat is what the others count from.
+  // The election timers of the followers start from this heartbeat.
   members[0].node.tick()
   settle(members)
   return members
 }
 
-/** Delivers everything among these members until nobody has anything to do. */
+/** Delivers messages among `members` until none of them has a pending `Ready`. */
 function settle(members: readonly Member[]): void {
-  let isQuiet = false
-  while (!isQuiet) {
-    isQuiet = true
+  let isIdle = false
+  while (!isIdle) {
+    isIdle = true
     for (const member of members) {
       if (!member.node.hasReady()) continue
-      isQuiet = false
+      isIdle = false
       const ready = member.node.ready()
       member.save(ready)
       member.apply(ready)
@@ -45,9 +49,9 @@ const pairs = draws.flatMap((second) =>
   draws.filter((third) => third !== second).map((third) => [second, third] as const),
 )
 
-test('two that lose their leader have another one in less than two election timeouts', () => {
+test('two members that lose their leader elect another in less than two election timeouts', () => {
   for (const [second, third] of pairs) {
-    const [, ...rest] = ledByFirst(second, third)
+    const [, ...rest] = createCluster(second, third)
     expect(rest.map(({ node }) => node.status().leader)).toEqual([1n, 1n])
     let ticks = 0
     while (!rest.some(({ node }) => node.role === 'leader')) {
@@ -59,7 +63,7 @@ test('two that lose their leader have another one in less than two election time
     expect(ticks).toBeLessThan(2 * electionTicks)
     const winner = second < third ? 2n : 3n
     expect(rest.map(({ node }) => node.status().leader)).toEqual([winner, winner])
-    // What is proposed now is committed: the larger part serves.
+    // The remaining majority can commit a new proposal.
     const leader = rest.find(({ id }) => id === winner)
     expect(leader?.node.propose(Buffer.from('x'))).toBe(true)
     settle(rest)
@@ -67,8 +71,8 @@ test('two that lose their leader have another one in less than two election time
   }
 })
 
-test('a leader that is cut off stops leading in less than two election timeouts', () => {
-  const [first] = ledByFirst(0, 1)
+test('a partitioned leader steps down in less than two election timeouts', () => {
+  const [first] = createCluster(0, 1)
   let ticks = 0
   while (first.node.role === 'leader') {
     first.node.tick()

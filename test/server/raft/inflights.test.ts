@@ -1,11 +1,12 @@
-// The window of appends in flight, also against a plain queue as its model.
+// Tests `Inflights`, the window of unacknowledged appends, directly and against a plain queue as a
+// model.
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { Inflights } from '../../../src/server/raft/inflights.js'
 
 const bytesMax = 1_000
 
-test('an answer settles all appends up to its index', () => {
+test('an acknowledgement frees all appends up to its index', () => {
   const inflights = new Inflights({ countMax: 4, bytesMax })
   for (const last of [3, 7, 9]) inflights.add(last, 1)
   inflights.freeUpTo(2)
@@ -16,7 +17,7 @@ test('an answer settles all appends up to its index', () => {
   expect(inflights.count).toBe(0)
 })
 
-test('a full window takes no more, and takes again after an answer', () => {
+test('a full window rejects appends until one is acknowledged', () => {
   const inflights = new Inflights({ countMax: 2, bytesMax })
   inflights.add(1, 1)
   inflights.add(2, 1)
@@ -29,7 +30,7 @@ test('a full window takes no more, and takes again after an answer', () => {
   expect(inflights.count).toBe(0)
 })
 
-test('as many bytes as are allowed fill the window, and those settled leave it', () => {
+test('the window is full at its byte limit, and acknowledged appends free their bytes', () => {
   const inflights = new Inflights({ countMax: 8, bytesMax: 100 })
   inflights.add(1, 60)
   inflights.add(2, 39)
@@ -46,7 +47,7 @@ test('as many bytes as are allowed fill the window, and those settled leave it',
   expect(inflights.isFull).toBe(false)
 })
 
-test('the ring behaves as a plain queue, whatever comes', () => {
+test('the ring buffer behaves like a plain queue for any sequence of operations', () => {
   const step = fc.oneof(
     fc.record({ add: fc.integer({ min: 0, max: 3 }), bytes: fc.integer({ min: 1, max: 40 }) }),
     fc.record({ free: fc.integer({ min: 0, max: 60 }) }),

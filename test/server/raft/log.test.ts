@@ -1,17 +1,18 @@
-// The log rules of raft §5.3 and §5.4 on one member's log, stable part and rest.
+// Tests the log rules of Raft §5.3 and §5.4 on the log of one member, including its stable and
+// unstable parts.
 import { expect, test } from 'vitest'
 import { type Entry, EntryType } from '../../../src/protocol/etcd/gen/raft.js'
 import { Log } from '../../../src/server/raft/log.js'
 import { MemoryStorage } from '../../../src/server/raft/storage.js'
 
-/** Terms of entries 1, 2, 3 ... */
+/** Returns consecutive entries with the given terms, starting at index `first`. */
 const entriesOf = (terms: readonly number[], first = 1, bytes = 0): Entry[] =>
   terms.map((Term, at) => {
     const Data = Buffer.alloc(bytes)
     return { Type: EntryType.EntryNormal, Term, Index: first + at, Data }
   })
 
-/** A log whose first `stable` entries are in the storage. */
+/** Returns a log whose first `stable` entries are in storage. */
 function logOf(terms: readonly number[], stable = terms.length, commit = 0): Log {
   const storage = new MemoryStorage()
   storage.append(entriesOf(terms.slice(0, stable)))
@@ -36,7 +37,7 @@ test('logs compare by the term of the last entry, then by length (raft §5.4.1)'
     expect(log.isUpToDate({ term, index })).toBe(expected)
 })
 
-test('an append fits only behind an entry of the same term', () => {
+test('an append is accepted only if the previous entry has the same term', () => {
   const log = logOf([1, 1, 2], 2)
   expect(log.appendAfter({ index: 3, term: 1 }, [], 0)).toBeUndefined()
   expect(log.appendAfter({ index: 5, term: 2 }, [], 0)).toBeUndefined()
@@ -45,23 +46,23 @@ test('an append fits only behind an entry of the same term', () => {
   expect([log.committed, termsOf(log)]).toEqual([4, [1, 1, 2, 2, 3]])
 })
 
-test('a conflict cuts the log there, also below what is stable', () => {
+test('a conflict truncates the log, including stable entries', () => {
   const log = logOf([1, 1, 2, 2, 2], 4)
   expect(log.appendAfter({ index: 2, term: 1 }, entriesOf([3, 3], 3), 0)).toBe(4)
   expect([termsOf(log), log.stableIndex()]).toEqual([[1, 1, 3, 3], 2])
 })
 
-test('counting commits an entry of the own term, and with it those before (raft §5.4.2)', () => {
+test('counting replicas commits only an entry of the current term, and those before it (raft §5.4.2)', () => {
   const log = logOf([1, 2, 2, 4])
   expect([log.maybeCommit(3, 4), log.committed]).toEqual([false, 0])
   expect([log.maybeCommit(4, 4), log.committed]).toEqual([true, 4])
   expect([log.maybeCommit(3, 2), log.committed]).toEqual([false, 4])
 })
 
-test('a late and shorter append cuts nothing off', () => {
+test('a delayed, shorter append does not truncate the log', () => {
   const log = logOf([1, 1, 2, 2, 2], 3)
   expect(log.appendAfter({ index: 1, term: 1 }, entriesOf([1, 2], 2), 9)).toBe(3)
-  // The commit index of the message is held to what the message vouches for.
+  // The commit index of the message is capped at the last entry that the message contains.
   expect([termsOf(log), log.committed]).toEqual([[1, 1, 2, 2, 2], 3])
 })
 
@@ -71,22 +72,22 @@ test('a committed entry is never replaced', () => {
   expect(termsOf(log)).toEqual([1, 1, 2])
 })
 
-test('a commit index beyond the log stops the member: it lost what it acknowledged', () => {
+test('a commit index beyond the log throws, because acknowledged entries were lost', () => {
   expect(() => logOf([1]).commitTo(2)).toThrow('lost acknowledged')
 })
 
-test('a start with a commit or applied index outside of the log is refused', () => {
+test('starting with a commit or applied index outside the log throws', () => {
   expect(() => logOf([1, 1], 2, 3)).toThrow('commit 3')
   const storage = new MemoryStorage()
   storage.append(entriesOf([1, 1, 1]))
   storage.compact(2)
   expect(() => new Log(storage, { commit: 1, applied: 0 })).toThrow('must lie in the log [2, 3]')
   expect(() => new Log(storage, { commit: 2, applied: 1 })).toThrow('must lie in the log [2, 3]')
-  // The commit index on disk may lag behind what was applied; then the latter is right.
+  // The commit index on disk may lag behind the applied index, which then takes precedence.
   expect(new Log(storage, { commit: 2, applied: 3 }).committed).toBe(3)
 })
 
-test('the hint for a refusal skips terms that the other log cannot have', () => {
+test('the rejection hint skips terms that the other log cannot contain', () => {
   const log = logOf([1, 3, 3, 4, 4, 5, 5, 5, 6], 5)
   expect(log.lastIndexWithTermAtMost(8, 3)).toEqual({ index: 3, term: 3 })
   expect(log.lastIndexWithTermAtMost(9, 6)).toEqual({ index: 9, term: 6 })
@@ -94,7 +95,7 @@ test('the hint for a refusal skips terms that the other log cannot have', () => 
   expect(log.lastIndexWithTermAtMost(9, 0)).toEqual({ index: 0, term: 0 })
 })
 
-test('only what is stable is handed out to be applied', () => {
+test('only stable entries are returned for applying', () => {
   const log = logOf([1, 1, 1, 1], 2)
   log.commitTo(4)
   expect(log.nextCommitted(1e9).map(({ Index }) => Index)).toEqual([1, 2])
@@ -102,9 +103,9 @@ test('only what is stable is handed out to be applied', () => {
   expect(log.hasNextCommitted()).toBe(false)
 })
 
-test('reads run on from the stable part into the rest, within the limit of bytes', () => {
+test('reads continue from stable into unstable entries, up to the byte limit', () => {
   const storage = new MemoryStorage()
-  storage.append(entriesOf([1, 1, 1], 1, 84)) // 84 + 16 each
+  storage.append(entriesOf([1, 1, 1], 1, 84)) // Each entry counts as 84 + 16 bytes.
   const log = new Log(storage, { commit: 0, applied: 0 })
   log.append(entriesOf([2, 2], 4, 84))
   const indexes = (lo: number, bytes: number): number[] =>
@@ -119,16 +120,16 @@ test('reads run on from the stable part into the rest, within the limit of bytes
   expect(indexes(6, 500)).toEqual([])
 })
 
-test('entries that were replaced while they were saved do not count as stable', () => {
+test('entries that were replaced while being saved do not become stable', () => {
   const log = logOf([1, 2, 2], 1)
-  log.append(entriesOf([3, 3, 3], 2)) // the save of 2/2 and 2/3 is still under way
+  log.append(entriesOf([3, 3, 3], 2)) // The save of entries 2 and 3 of term 2 is still in progress.
   log.unstable.stableTo(3, 2)
   expect(log.stableIndex()).toBe(1)
   log.unstable.stableTo(3, 3)
   expect([log.stableIndex(), log.unstable.entries.length]).toEqual([3, 1])
 })
 
-test('a snapshot replaces the log and holds back what comes after it until it is saved', () => {
+test('a snapshot replaces the log, and later entries are not applied until it is saved', () => {
   const log = logOf([1, 1, 1], 1)
   const metadata = { conf_state: undefined, index: 7, term: 2 }
   log.restore({ metadata })
@@ -142,7 +143,7 @@ test('a snapshot replaces the log and holds back what comes after it until it is
   expect(log.unstable.snapshot).toBeUndefined()
 })
 
-test('a membership change is found in committed entries that are not applied, page by page', () => {
+test('finds a membership change among committed but unapplied entries, page by page', () => {
   const storage = new MemoryStorage()
   const entries = entriesOf([1, 1, 1, 1, 1], 1, 10)
   storage.append(entries.map((entry) => (entry.Index === 4 ? { ...entry, Type: 1 } : entry)))

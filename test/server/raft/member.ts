@@ -1,6 +1,6 @@
-// member.ts: one raft member with a disk and a state machine in memory, for scripts and for the
-// random network. Its driver does what the server's does, in the same order, but each part can be
-// called alone, so that a test can stop in between.
+// A Raft member with in-memory storage and state machine, used by the golden scripts and the random
+// network. It handles a `Ready` in the same order as the server does, but each step can be called
+// separately, so that a test can stop in between.
 import assert from 'node:assert/strict'
 import {
   ConfChange,
@@ -18,10 +18,10 @@ export type MemberSettings = Partial<Omit<RaftConfig, 'id' | 'storage' | 'applie
 export class Member {
   readonly id: bigint
   readonly #settings: MemberSettings
-  /** What is on disk: it outlives a crash. */
+  /** The simulated disk, which survives a crash. */
   readonly storage = new MemoryStorage()
   node: RawNode
-  /** Descriptions of what was applied, the snapshot's included: the state machine. */
+  /** The state machine: a description of each applied entry, including those from a snapshot. */
   applied: string[] = []
   appliedIndex = 0
   confState: ConfState
@@ -43,26 +43,26 @@ export class Member {
     this.node = this.#start()
   }
 
-  /** A crash and a start: what was not in the storage is gone. */
+  /** Simulates a crash and restart. Everything that was not in storage is lost. */
   restart(): void {
     this.node = this.#start()
   }
 
-  /** The first half of the driver's duty. */
+  /** Persists a `Ready`. This is the first half of handling it. */
   save(ready: Ready): void {
     if (ready.snapshot) this.storage.applySnapshot(ready.snapshot)
     this.storage.append(ready.entries)
     if (ready.hardState) this.storage.setHardState(ready.hardState)
   }
 
-  /** The second half, after the messages were sent. */
+  /** Applies and advances a `Ready`. This is the second half, after its messages have been sent. */
   apply(ready: Ready): void {
     if (ready.snapshot) this.#restore(ready.snapshot)
     for (const entry of ready.committedEntries) this.#applyEntry(entry)
     this.node.advance(ready)
   }
 
-  /** Of what is applied, without any note of it on the disk. */
+  /** Returns a snapshot of the applied state without recording it in storage. */
   snapshot(): Snapshot {
     const { appliedIndex: index, confState: conf_state } = this
     const term = this.storage.term(index)
@@ -73,7 +73,7 @@ export class Member {
     }
   }
 
-  /** A snapshot of what is applied goes to the disk, then the log up to index is forgotten. */
+  /** Stores a snapshot of the applied state, then discards the log up to `index`. */
   compact(index: number): void {
     assert(index <= this.appliedIndex)
     const { data = Buffer.alloc(0) } = this.snapshot()
@@ -115,7 +115,8 @@ export class Member {
     this.applied.push(describeEntry(entry))
     if (entry.Type !== EntryType.EntryConfChange) return
     const change = ConfChange.decode(entry.Data ?? Buffer.alloc(0))
-    // As a server does: what must not be is refused, alike on all members, by taking node 0.
+    // As in the server, all members reject an invalid change in the same way, by applying it with
+    // node ID 0.
     const isLastVoter =
       this.confState.voters.length === 1 && this.confState.voters[0] === change.node_id
     this.confState = this.node.applyConfChange(isLastVoter ? { ...change, node_id: 0n } : change)

@@ -1,4 +1,5 @@
-// The three states in which a leader sees a member, move by move.
+// Tests the transitions of `Progress`, the leader's view of a member, between the probe, replicate
+// and snapshot states.
 import { expect, test } from 'vitest'
 import { type Entry, EntryType } from '../../../src/protocol/etcd/gen/raft.js'
 import { Progress } from '../../../src/server/raft/progress.js'
@@ -10,14 +11,14 @@ const progressAt = (match: number, next: number): Progress => {
   return progress
 }
 
-/** Each counts for its data and 16 bytes more. */
+/** Returns `count` entries. Each counts as its data size plus 16 bytes. */
 const entries = (count: number, dataBytes = 4): Entry[] =>
   Array.from({ length: count }, () => {
     const Data = Buffer.alloc(dataBytes)
     return { Type: EntryType.EntryNormal, Term: 1, Index: 0, Data }
   })
 
-const replicating = (match: number): Progress => {
+const replicatingProgress = (match: number): Progress => {
   const progress = progressAt(match, match + 1)
   progress.becomeReplicate()
   return progress
@@ -32,23 +33,23 @@ test('a probe sends one append with entries, then waits', () => {
   expect(progress.next).toBe(5)
 })
 
-test('replicating runs ahead of the answers until the window is full', () => {
-  const progress = replicating(4)
+test('replication sends appends without waiting for responses until the window is full', () => {
+  const progress = replicatingProgress(4)
   progress.sentEntries(entries(3))
   expect([progress.next, progress.isPaused]).toEqual([8, false])
   progress.sentEntries(entries(1))
   expect([progress.next, progress.isPaused]).toEqual([9, true])
-  // An answer to the first makes room; what is beyond it stays in flight.
+  // Acknowledging the first append frees capacity, and the later append stays in flight.
   expect(progress.acknowledge(7)).toBe(true)
   progress.inflights.freeUpTo(7)
   expect([progress.match, progress.next, progress.isPaused]).toEqual([7, 9, false])
 })
 
-test('few large appends fill the window, too, and the answer to them makes room', () => {
-  const progress = replicating(4)
+test('a few large appends also fill the window, and acknowledging them frees it', () => {
+  const progress = replicatingProgress(4)
   progress.sentEntries(entries(1, 84))
   expect(progress.isPaused).toBe(false)
-  // One of any size may go while there is any room.
+  // An append of any size may be sent while the window is not full.
   progress.becomeReplicate()
   progress.sentEntries(entries(1, 1_000))
   expect([progress.next, progress.isPaused]).toEqual([6, true])
@@ -58,18 +59,19 @@ test('few large appends fill the window, too, and the answer to them makes room'
   expect(progress.isPaused).toBe(false)
 })
 
-test('an acknowledgement never moves match back', () => {
-  const progress = replicating(4)
+test('an acknowledgement never decreases match', () => {
+  const progress = replicatingProgress(4)
   expect(progress.acknowledge(4)).toBe(false)
   expect(progress.acknowledge(3)).toBe(false)
   expect(progress.match).toBe(4)
 })
 
-test('a refusal moves a probe back to the hint, but not below match', () => {
+test('a rejection moves a probe back to the hint, but not below match', () => {
   const cases = [
     { match: 0, next: 10, refused: 9, hint: 4, to: 5 },
-    { match: 0, next: 10, refused: 9, hint: 9, to: 9 }, // at least one back
-    { match: 0, next: 10, refused: 9, hint: 30, to: 9 }, // a hint beyond the probe helps nobody
+    { match: 0, next: 10, refused: 9, hint: 9, to: 9 }, // `next` decreases by at least one.
+    // A hint beyond the probed index is ignored.
+    { match: 0, next: 10, refused: 9, hint: 30, to: 9 },
     { match: 6, next: 10, refused: 9, hint: 2, to: 7 },
     { match: 0, next: 1, refused: 0, hint: 0, to: 1 },
   ]
@@ -80,17 +82,17 @@ test('a refusal moves a probe back to the hint, but not below match', () => {
   }
 })
 
-test('a late refusal says nothing', () => {
+test('a stale rejection is ignored', () => {
   const probe = progressAt(3, 10)
   expect(probe.maybeDecreaseNext(7, 5)).toBe(false)
   expect(probe.next).toBe(10)
-  const replicate = replicating(8)
+  const replicate = replicatingProgress(8)
   expect(replicate.maybeDecreaseNext(8, 2)).toBe(false)
   expect(replicate.maybeDecreaseNext(9, 2)).toBe(true)
   expect(replicate.next).toBe(9)
 })
 
-test('a snapshot pauses everything, and probing goes on behind it', () => {
+test('a snapshot pauses sending, and probing resumes after the snapshot index', () => {
   const progress = progressAt(2, 3)
   progress.becomeSnapshot(20)
   expect([progress.isPaused, progress.next]).toEqual([true, 21])
@@ -98,7 +100,7 @@ test('a snapshot pauses everything, and probing goes on behind it', () => {
   expect([progress.isPaused, progress.next, progress.pendingSnapshot]).toEqual([false, 21, 0])
 })
 
-test('a snapshot that failed is not probed behind', () => {
+test('after a failed snapshot, probing resumes after match', () => {
   const progress = progressAt(2, 3)
   progress.becomeSnapshot(20)
   progress.pendingSnapshot = 0
@@ -106,13 +108,13 @@ test('a snapshot that failed is not probed behind', () => {
   expect(progress.next).toBe(3)
 })
 
-test('the commit index is told when it can raise the member, and once', () => {
-  const progress = replicating(4)
+test('the commit index is sent once, and only if it can advance that of the member', () => {
+  const progress = replicatingProgress(4)
   expect(progress.canRaiseCommit(3)).toBe(true)
   progress.sentCommit = 3
   expect(progress.canRaiseCommit(3)).toBe(false)
   expect(progress.canRaiseCommit(9)).toBe(true)
-  // It has been told of all that it holds or that is on its way.
+  // The commit index that was sent covers every entry that the member has or that is in flight.
   progress.sentCommit = 4
   expect(progress.canRaiseCommit(9)).toBe(false)
 })

@@ -1,4 +1,5 @@
-// Every configuration of up to five voters, against the definition said the slow way.
+// Tests the quorum calculations for every configuration of up to five voters against a naive
+// implementation of their definitions.
 import { expect, test } from 'vitest'
 import {
   committedIndex,
@@ -12,7 +13,7 @@ const voterSets = Array.from({ length: votersMax + 1 }, (_, count) =>
   Array.from({ length: count }, (__, at) => BigInt(at + 1)),
 )
 
-/** Every way to give each of `count` places one of the values. */
+/** Yields every sequence of `count` elements drawn from `values`. */
 function* combinations<T>(count: number, values: readonly T[]): Generator<T[]> {
   if (count === 0) yield []
   else
@@ -28,32 +29,32 @@ test('any two majorities share a voter, and no smaller count has that property',
 
 test('the committed index is the highest that more than half of the voters hold', () => {
   for (const voters of voterSets) {
-    for (const held of combinations(voters.length, [0, 1, 2, 3, 4, 5])) {
-      const isHeldByMost = (index: number): boolean =>
-        held.filter((each) => each >= index).length * 2 > voters.length
-      const expected = [5, 4, 3, 2, 1].find(isHeldByMost) ?? 0
-      expect(committedIndex(voters, (id) => held[Number(id) - 1] ?? 0)).toBe(expected)
+    for (const matchIndexes of combinations(voters.length, [0, 1, 2, 3, 4, 5])) {
+      const isOnMajority = (index: number): boolean =>
+        matchIndexes.filter((each) => each >= index).length * 2 > voters.length
+      const expected = [5, 4, 3, 2, 1].find(isOnMajority) ?? 0
+      expect(committedIndex(voters, (id) => matchIndexes[Number(id) - 1] ?? 0)).toBe(expected)
     }
   }
 })
 
-test('an election is won by more than half, lost when that is out of reach, else open', () => {
+test('an election is won with a majority, lost when a majority is impossible, and otherwise pending', () => {
   for (const voters of voterSets) {
-    for (const cast of combinations(voters.length, [true, false, undefined])) {
+    for (const ballots of combinations(voters.length, [true, false, undefined])) {
       const votes = new Map<bigint, boolean>()
-      for (const [at, vote] of cast.entries())
+      for (const [at, vote] of ballots.entries())
         if (vote !== undefined) votes.set(BigInt(at + 1), vote)
-      const granted = cast.filter((vote) => vote === true).length
-      const open = cast.filter((vote) => vote === undefined).length
+      const granted = ballots.filter((vote) => vote === true).length
+      const undecided = ballots.filter((vote) => vote === undefined).length
       let expected: VoteResult = 'pending'
       if (granted * 2 > voters.length) expected = 'won'
-      else if (voters.length > 0 && (granted + open) * 2 <= voters.length) expected = 'lost'
-      expect(voteResult(voters, votes), `${cast}`).toBe(expected)
+      else if (voters.length > 0 && (granted + undecided) * 2 <= voters.length) expected = 'lost'
+      expect(voteResult(voters, votes), `${ballots}`).toBe(expected)
     }
   }
 })
 
-test('who is no voter neither votes nor acknowledges', () => {
+test('votes and acknowledgements of non-voters are ignored', () => {
   const votes = new Map([
     [7n, true],
     [8n, true],
@@ -63,7 +64,7 @@ test('who is no voter neither votes nor acknowledges', () => {
   expect(committedIndex([1n, 2n, 3n], (id) => (id > 3n ? 9 : 1))).toBe(1)
 })
 
-test('without voters nothing is committed and nobody is elected', () => {
+test('without voters, nothing is committed and no election is won', () => {
   expect(committedIndex([], () => 9)).toBe(0)
   expect(voteResult([], new Map([[1n, true]]))).toBe('pending')
 })

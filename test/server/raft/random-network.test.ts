@@ -1,19 +1,19 @@
-// A few hundred random histories. A failure names its seed; `RAFT_SEED=42` runs that one alone and
-// shows what happened in it.
+// Runs a few hundred random Raft simulations. A failure reports its seed; `RAFT_SEED=42` runs only
+// that seed and includes its trace.
 import { expect, test } from 'vitest'
 import { RandomNetwork } from './random-network.js'
 
-const only = process.env.RAFT_SEED
-const seeds = only ? [Number(only)] : Array.from({ length: 300 }, (_, at) => at + 1)
-const acts = 2_000
+const selectedSeed = process.env.RAFT_SEED
+const seeds = selectedSeed ? [Number(selectedSeed)] : Array.from({ length: 300 }, (_, at) => at + 1)
+const actionCount = 2_000
 
-test(`${seeds.length} random histories of five members keep the promises of raft`, () => {
+test(`${seeds.length} random histories of five members satisfy the Raft invariants`, () => {
   let applied = 0
   let reads = 0
   for (const seed of seeds) {
-    const network = new RandomNetwork(seed, { keepTrace: only !== undefined })
+    const network = new RandomNetwork(seed, { keepTrace: selectedSeed !== undefined })
     try {
-      network.disturb(acts)
+      network.runWithFaults(actionCount)
       network.settle()
       network.checkLogs()
     } catch (cause) {
@@ -22,7 +22,7 @@ test(`${seeds.length} random histories of five members keep the promises of raft
     applied += network.appliedCount
     reads += network.readCount
   }
-  // The histories must not be so bad that nothing ever happens in them.
+  // The faults must not be so severe that the cluster never makes progress.
   expect(applied / seeds.length).toBeGreaterThan(10)
   expect(reads / seeds.length).toBeGreaterThan(5)
 })

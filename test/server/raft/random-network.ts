@@ -1,8 +1,8 @@
-// random-network.ts: five members, a bad network and crashes, all from one seed.
+// Simulates five Raft members with an unreliable network and crashes, all driven by one seed.
 //
-// The network drops, repeats, reorders and partitions; members crash at any point of their
-// driver's duty and lose what they had not saved. After every act the promises of raft are checked
-// (check* below); after a while the faults stop, and then the cluster has to get on.
+// The network drops, duplicates and reorders messages, and partitions members. Members crash at any
+// step of handling a `Ready` and lose what they have not saved. The Raft invariants are checked
+// after every action. Finally the faults stop, and the cluster must then make progress.
 import assert from 'node:assert/strict'
 import {
   ConfChangeType,
@@ -24,31 +24,31 @@ import { seededRandom } from './seeded-random.js'
 
 const inFlightMax = 400
 
-/** A member, and how far its driver is with the Ready that is out. */
-interface Driven {
+/** A member, and how far it has got with its outstanding `Ready`. */
+interface MemberDriver {
   member: Member
   ready: Ready | undefined
-  /** The messages of the Ready have left already. */
+  /** True if the messages of the `Ready` have already been sent. */
   isSent: boolean
   stage: 'taken' | 'saved' | 'sent'
 }
 
 interface PendingRead {
-  /** The highest index that anybody had applied when the read was asked for. */
+  /** The highest index that any member had applied when the read was requested. */
   floor: number
 }
 
 export class RandomNetwork {
   readonly #random: (limit: number) => number
-  readonly #driven = new Map<bigint, Driven>()
-  #flying: Message[] = []
-  /** Members of different groups do not hear each other. */
-  #group = new Map<bigint, number>()
+  readonly #drivers = new Map<bigint, MemberDriver>()
+  #inFlight: Message[] = []
+  /** The partition of each member. Messages between different partitions are lost. */
+  #partitionIds = new Map<bigint, number>()
   readonly #trace: string[] = []
   readonly #keepTrace: boolean
   #proposalCount = 0
 
-  /** What was seen so far, to hold everything later against. */
+  /** The history observed so far, against which later observations are checked. */
   readonly #leaders = new Map<number, bigint>()
   readonly #votes = new Map<string, bigint>()
   readonly #checkedStates = new Map<bigint, HardState>()
@@ -78,12 +78,13 @@ export class RandomNetwork {
           checkQuorum,
           preVote,
           random: this.#random,
-          ...(this.#keepTrace ? { trace: (line) => this.#note(() => line) } : {}),
+          ...(this.#keepTrace ? { trace: (line) => this.#addTrace(() => line) } : {}),
         },
       )
-      this.#driven.set(id, { member, ready: undefined, isSent: false, stage: 'taken' })
+      this.#drivers.set(id, { member, ready: undefined, isSent: false, stage: 'taken' })
     }
-    this.#applied.push('', '') // what the first snapshot stands for
+    // These are placeholders for the two entries that the initial snapshot covers.
+    this.#applied.push('', '')
   }
 
   get trace(): string {
@@ -96,7 +97,7 @@ export class RandomNetwork {
 
   describeMembers(): string {
     const lines: string[] = []
-    for (const { member } of this.#driven.values()) {
+    for (const { member } of this.#drivers.values()) {
       const { role, term, leader, commit, applied, progress } = member.node.status()
       const state = `${role} term=${term} leader=${leader} commit=${commit} applied=${applied}`
       const conf = describeConfState(member.confState)
@@ -106,137 +107,145 @@ export class RandomNetwork {
     return lines.join('\n')
   }
 
-  /** That many random acts, with faults. */
-  disturb(acts: number): void {
-    for (let left = acts; left > 0; left--) {
-      this.#act()
+  /** Performs `actionCount` random actions, including faults. */
+  runWithFaults(actionCount: number): void {
+    for (let left = actionCount; left > 0; left--) {
+      this.#runRandomAction()
       this.#check()
     }
   }
 
-  /** No faults any more: within a bounded time everybody applies something new. */
+  /** Stops the faults and checks that every member applies a new entry within a bounded time. */
   settle(): void {
-    this.#group.clear()
+    this.#partitionIds.clear()
     const last = `last-${this.#proposalCount}`
     let isProposed = false
     for (let round = 0; round < 400; round++) {
-      for (const driven of this.#driven.values()) {
-        driven.member.node.tick()
-        this.#driveThrough(driven)
+      for (const driver of this.#drivers.values()) {
+        driver.member.node.tick()
+        this.#drainReadies(driver)
       }
-      for (const message of this.#flying.splice(0)) this.#arrive(message)
-      for (const driven of this.#driven.values()) this.#driveThrough(driven)
+      for (const message of this.#inFlight.splice(0)) this.#deliver(message)
+      for (const driver of this.#drivers.values()) this.#drainReadies(driver)
       this.#check()
       const leader = this.#leader()
       if (!leader) continue
       const hasLast = (member: Member): boolean =>
         member.applied.some((line) => line.includes(last))
       const { voters, learners } = leader.confState
-      const everybody = [...voters, ...learners].map((id) => this.#of(id).member)
-      if (everybody.every(hasLast)) return
-      // A proposal may be lost with the leader that took it, so it is repeated now and then.
+      const allMembers = [...voters, ...learners].map((id) => this.#driverOf(id).member)
+      if (allMembers.every(hasLast)) return
+      // A proposal may be lost along with the leader that accepted it, so it is repeated
+      // periodically.
       if (!isProposed || round % 50 === 49) isProposed = leader.node.propose(Buffer.from(last))
     }
-    assert.fail(`the faults are over, but not everybody got on:\n${this.describeMembers()}`)
+    assert.fail(
+      `the faults have stopped, but not every member made progress:\n${this.describeMembers()}`,
+    )
   }
 
-  #act(): void {
-    const dice = this.#random(100)
-    const driven = this.#anyone()
-    if (dice < 35) this.#some(() => this.#advance(this.#anyone()))
-    else if (dice < 70) this.#some(() => this.#arriveOne())
-    else if (dice < 79) driven.member.node.tick()
-    else if (dice < 84) this.#propose(driven)
-    else if (dice < 90) this.#read(driven)
-    else if (dice < 92) this.#changeMembers()
-    else if (dice < 93) driven.member.node.transferLeader(this.#anyone().member.id)
-    else if (dice < 94) driven.member.node.reportUnreachable(this.#anyone().member.id)
-    else if (dice < 96) this.#compact(driven)
-    else if (dice < 97) this.#partition()
-    else if (dice < 98) this.#crash(driven)
-    else for (const { member } of this.#driven.values()) member.node.tick()
+  #runRandomAction(): void {
+    const roll = this.#random(100)
+    const driver = this.#randomDriver()
+    if (roll < 35) this.#repeatRandomly(() => this.#advance(this.#randomDriver()))
+    else if (roll < 70) this.#repeatRandomly(() => this.#deliverOne())
+    else if (roll < 79) driver.member.node.tick()
+    else if (roll < 84) this.#propose(driver)
+    else if (roll < 90) this.#read(driver)
+    else if (roll < 92) this.#changeMembers()
+    else if (roll < 93) driver.member.node.transferLeader(this.#randomDriver().member.id)
+    else if (roll < 94) driver.member.node.reportUnreachable(this.#randomDriver().member.id)
+    else if (roll < 96) this.#compact(driver)
+    else if (roll < 97) this.#partition()
+    else if (roll < 98) this.#crash(driver)
+    else for (const { member } of this.#drivers.values()) member.node.tick()
   }
 
-  #some(act: () => void): void {
+  #repeatRandomly(act: () => void): void {
     for (let left = 1 + this.#random(4); left > 0; left--) act()
   }
 
-  /** One step of the driver's duty. */
-  #advance(driven: Driven): void {
-    const { member, ready, stage } = driven
+  /** Performs the next step of handling a `Ready`: take, save, send or apply. */
+  #advance(driver: MemberDriver): void {
+    const { member, ready, stage } = driver
     if (!ready) {
       if (!member.node.hasReady()) return
-      const taken = member.node.ready()
-      driven.ready = taken
-      driven.stage = 'taken'
-      driven.isSent = false
-      // A leader's messages promise nothing: they may leave while it saves (dissertation 10.2.1).
-      if (member.node.status().role === 'leader' && this.#random(2) === 0) this.#send(driven, taken)
-      this.#note(() =>
-        describeReady(taken)
+      const nextReady = member.node.ready()
+      driver.ready = nextReady
+      driver.stage = 'taken'
+      driver.isSent = false
+      // A leader's messages do not depend on its own disk, so it may send them while it saves (Raft
+      // dissertation 10.2.1).
+      if (member.node.status().role === 'leader' && this.#random(2) === 0)
+        this.#send(driver, nextReady)
+      this.#addTrace(() =>
+        describeReady(nextReady)
           .map((line) => `${describeId(member.id)} ${line}`)
           .join('\n'),
       )
     } else if (stage === 'taken') {
       member.save(ready)
-      driven.stage = 'saved'
+      driver.stage = 'saved'
     } else if (stage === 'saved') {
-      if (!driven.isSent) this.#send(driven, ready)
-      driven.stage = 'sent'
+      if (!driver.isSent) this.#send(driver, ready)
+      driver.stage = 'sent'
     } else {
-      driven.ready = undefined
+      driver.ready = undefined
       member.apply(ready)
       this.#checkReads(ready)
     }
   }
 
-  #send(driven: Driven, ready: Ready): void {
-    const { member } = driven
-    driven.isSent = true
-    // As etcd's server does: a snapshot is cut from what is applied when it is sent, so that it
-    // knows the member that it is for.
+  #send(driver: MemberDriver, ready: Ready): void {
+    const { member } = driver
+    driver.isSent = true
+    // As in etcd's server, a snapshot is taken from the applied state when it is sent, so that its
+    // membership includes the recipient.
     for (const message of ready.messages) {
-      checkPromise(member, message)
+      checkPersisted(member, message)
       const isSnap = message.type === MessageType.MsgSnap
-      this.#flying.push(isSnap ? { ...message, snapshot: member.snapshot() } : message)
+      this.#inFlight.push(isSnap ? { ...message, snapshot: member.snapshot() } : message)
     }
-    while (this.#flying.length > inFlightMax) this.#lose(this.#takeFlying())
+    while (this.#inFlight.length > inFlightMax) this.#drop(this.#takeInFlight())
   }
 
-  #driveThrough(driven: Driven): void {
-    while (driven.ready || driven.member.node.hasReady()) this.#advance(driven)
+  #drainReadies(driver: MemberDriver): void {
+    while (driver.ready || driver.member.node.hasReady()) this.#advance(driver)
   }
 
-  #arriveOne(): void {
-    if (this.#flying.length === 0) return
-    const message = this.#takeFlying()
+  #deliverOne(): void {
+    if (this.#inFlight.length === 0) return
+    const message = this.#takeInFlight()
     const fate = this.#random(10)
-    if (fate === 0) this.#lose(message)
-    else if (fate === 1) this.#flying.push(message, message)
-    else this.#arrive(message)
+    if (fate === 0) this.#drop(message)
+    else if (fate === 1) this.#inFlight.push(message, message)
+    else this.#deliver(message)
   }
 
-  #arrive(message: Message): void {
+  #deliver(message: Message): void {
     const { from, to, type } = message
-    if (this.#groupOf(from) !== this.#groupOf(to)) {
-      this.#lose(message)
+    if (this.#partitionOf(from) !== this.#partitionOf(to)) {
+      this.#drop(message)
       return
     }
-    this.#note(() => `arrives ${describeMessage(message)}`)
-    this.#of(to).member.node.step(message)
-    if (type === MessageType.MsgSnap) this.#of(from).member.node.reportSnapshot(to, true)
+    this.#addTrace(() => `arrives ${describeMessage(message)}`)
+    this.#driverOf(to).member.node.step(message)
+    if (type === MessageType.MsgSnap) this.#driverOf(from).member.node.reportSnapshot(to, true)
   }
 
-  /** The transport notices the loss of a snapshot, as it goes over a connection of its own. */
-  #lose({ from, to, type }: Message): void {
-    if (type === MessageType.MsgSnap) this.#of(from).member.node.reportSnapshot(to, false)
+  /**
+   * Drops a message. The transport detects a lost snapshot, because a snapshot uses its own
+   * connection.
+   */
+  #drop({ from, to, type }: Message): void {
+    if (type === MessageType.MsgSnap) this.#driverOf(from).member.node.reportSnapshot(to, false)
   }
 
-  #propose({ member }: Driven): void {
+  #propose({ member }: MemberDriver): void {
     member.node.propose(Buffer.from(`put-${this.#proposalCount++}`))
   }
 
-  #read({ member }: Driven): void {
+  #read({ member }: MemberDriver): void {
     const name = `read-${this.#reads.size}`
     const floor = this.#applied.length
     this.#reads.set(name, { floor })
@@ -253,67 +262,74 @@ export class RandomNetwork {
       ConfChangeType.ConfChangeRemoveNode,
     ]
     const type = types[this.#random(types.length)] ?? ConfChangeType.ConfChangeAddNode
-    const node_id = this.#anyone().member.id
+    const node_id = this.#randomDriver().member.id
     const isVoterLost = type !== ConfChangeType.ConfChangeAddNode
     if (isVoterLost && leader.confState.voters.length <= 2) return
     leader.node.proposeConfChange({ id: 0n, type, node_id })
   }
 
-  #compact({ member, ready }: Driven): void {
+  #compact({ member, ready }: MemberDriver): void {
     if (ready || member.appliedIndex <= member.storage.firstIndex()) return
     const { storage, appliedIndex } = member
     member.compact(appliedIndex - this.#random(appliedIndex - storage.firstIndex()))
   }
 
   #partition(): void {
-    this.#group.clear()
+    this.#partitionIds.clear()
     if (this.#random(2) === 0) return
-    for (const id of this.#driven.keys()) this.#group.set(id, this.#random(2))
+    for (const id of this.#drivers.keys()) this.#partitionIds.set(id, this.#random(2))
   }
 
-  #crash(driven: Driven): void {
-    this.#note(() => `${describeId(driven.member.id)} crashes`)
-    driven.ready = undefined
-    driven.member.restart()
+  #crash(driver: MemberDriver): void {
+    this.#addTrace(() => `${describeId(driver.member.id)} crashes`)
+    driver.ready = undefined
+    driver.member.restart()
   }
 
   #check(): void {
-    for (const { member } of this.#driven.values()) {
+    for (const { member } of this.#drivers.values()) {
       this.#checkLeader(member)
       this.#checkVote(member)
       this.#checkApplied(member)
     }
   }
 
-  /** Election safety (raft §5.2), and leader completeness (§5.4). */
+  /** Checks election safety (Raft §5.2) and leader completeness (§5.4). */
   #checkLeader(member: Member): void {
     const { role, term } = member.node.status()
     if (role !== 'leader' || this.#leaders.get(term) === member.id) return
     const other = this.#leaders.get(term)
     assert.equal(other, undefined, `${other} and ${member.id} both lead term ${term}`)
     this.#leaders.set(term, member.id)
-    // Its log is in the storage, apart from the entry that it has just added.
+    // The leader's whole log is in storage, except for the entry that it has just appended.
     const { storage } = member
     for (let index = storage.firstIndex(); index <= this.#applied.length; index++) {
       const entry =
         index <= storage.lastIndex() ? storage.entries(index, index + 1, 1)[0] : undefined
-      const own = entry && describeEntry(entry)
-      assert.equal(own, this.#applied[index - 1], `leader ${member.id} of term ${term} at ${index}`)
+      const leaderEntry = entry && describeEntry(entry)
+      assert.equal(
+        leaderEntry,
+        this.#applied[index - 1],
+        `leader ${member.id} of term ${term} at ${index}`,
+      )
     }
   }
 
-  /** One vote a term, over all crashes (raft §5.2). */
+  /** Checks that a member votes only once per term, even across crashes (Raft §5.2). */
   #checkVote({ id, storage }: Member): void {
     const { hardState } = storage.initialState()
     if (hardState.vote === 0n || this.#checkedStates.get(id) === hardState) return
     this.#checkedStates.set(id, hardState)
     const { term, vote } = hardState
-    const known = this.#votes.get(`${id} ${term}`)
-    assert(known === undefined || known === vote, `${id} voted for ${known} and ${vote} in ${term}`)
+    const previousVote = this.#votes.get(`${id} ${term}`)
+    assert(
+      previousVote === undefined || previousVote === vote,
+      `${id} voted for ${previousVote} and ${vote} in ${term}`,
+    )
     this.#votes.set(`${id} ${term}`, vote)
   }
 
-  /** State machine safety (raft §5.4.3): at one index all apply the same. */
+  /** Checks state machine safety (Raft §5.4.3): all members apply the same entry at each index. */
   #checkApplied({ id, applied, appliedIndex }: Member): void {
     const first = appliedIndex - applied.length
     for (let index = Math.max(this.#applied.length, first); index < appliedIndex; index++) {
@@ -321,11 +337,15 @@ export class RandomNetwork {
     }
     const last = applied.length - 1
     if (last < 0) return
-    // The newest is enough: this runs after every act, and whole logs are compared at the end.
+    // Checking the newest entry is enough, because this runs after every action and whole logs are
+    // compared at the end.
     assert.equal(applied[last], this.#applied[appliedIndex - 1], `${id} applied at ${appliedIndex}`)
   }
 
-  /** Linearizable reads: what anybody had applied before the question is in the answer. */
+  /**
+   * Checks that reads are linearizable: the read index covers everything that any member had
+   * applied before the request.
+   */
   #checkReads({ readStates }: Ready): void {
     for (const { index, context } of readStates) {
       const read = this.#reads.get(context.toString())
@@ -334,9 +354,12 @@ export class RandomNetwork {
     }
   }
 
-  /** Log matching (raft §5.3): equal term at one index, equal entries up to it. */
+  /**
+   * Checks log matching (Raft §5.3): logs with the same term at an index are identical up to that
+   * index.
+   */
   checkLogs(): void {
-    const logs = [...this.#driven.values()].map(({ member }) => member)
+    const logs = [...this.#drivers.values()].map(({ member }) => member)
     for (const one of logs) {
       const first = one.appliedIndex - one.applied.length
       assert.deepEqual(one.applied, this.#applied.slice(first, one.appliedIndex), `${one.id}`)
@@ -345,41 +368,44 @@ export class RandomNetwork {
   }
 
   #leader(): Member | undefined {
-    const leaders = [...this.#driven.values()]
+    const leaders = [...this.#drivers.values()]
       .map(({ member }) => member)
       .filter(({ node }) => node.status().role === 'leader')
     return leaders.sort((a, b) => b.node.status().term - a.node.status().term)[0]
   }
 
-  #anyone(): Driven {
-    return this.#of(BigInt(1 + this.#random(this.#driven.size)))
+  #randomDriver(): MemberDriver {
+    return this.#driverOf(BigInt(1 + this.#random(this.#drivers.size)))
   }
 
-  #of(id: bigint): Driven {
-    const driven = this.#driven.get(id)
-    assert(driven)
-    return driven
+  #driverOf(id: bigint): MemberDriver {
+    const driver = this.#drivers.get(id)
+    assert(driver)
+    return driver
   }
 
-  #groupOf(id: bigint): number {
-    return this.#group.get(id) ?? 0
+  #partitionOf(id: bigint): number {
+    return this.#partitionIds.get(id) ?? 0
   }
 
-  #takeFlying(): Message {
-    const [message] = this.#flying.splice(this.#random(this.#flying.length), 1)
+  #takeInFlight(): Message {
+    const [message] = this.#inFlight.splice(this.#random(this.#inFlight.length), 1)
     assert(message)
     return message
   }
 
-  #note(line: () => string): void {
+  #addTrace(line: () => string): void {
     if (this.#keepTrace) this.#trace.push(line())
   }
 }
 
-/** What a message promises is on disk when it leaves (raft figure 2: persistent state). */
-function checkPromise({ storage }: Member, { type, to, term, index, reject }: Message): void {
+/**
+ * Checks that a vote or an acknowledged entry is on disk before its message is sent (Raft figure 2,
+ * persistent state).
+ */
+function checkPersisted({ storage }: Member, { type, to, term, index, reject }: Message): void {
   const { hardState } = storage.initialState()
-  // A message of an older term was made, and outdated, within one Ready.
+  // A message of an older term was created and became stale within the same `Ready`.
   if (reject || term !== hardState.term) return
   if (type === MessageType.MsgVoteResp) {
     assert.equal(hardState.vote, to, `vote for ${to} in term ${term} is not saved`)

@@ -1,4 +1,5 @@
-// The contract between the core and its driver. Protocol between members is in the scripts.
+// Tests the contract between `RawNode`, the Raft core, and its driver, which saves, sends and
+// applies each `Ready`. The golden scripts test the protocol between members.
 import { expect, test } from 'vitest'
 import {
   ConfChange,
@@ -13,16 +14,16 @@ import { type RaftConfig, RawNode, type Ready } from '../../../src/server/raft/r
 import { waitingReadsMax } from '../../../src/server/raft/read-only.js'
 import { MemoryStorage } from '../../../src/server/raft/storage.js'
 
-const stateOf = (...voters: bigint[]) => ConfState.fromPartial({ voters })
+const confStateOf = (...voters: bigint[]) => ConfState.fromPartial({ voters })
 
-function storageOf(...voters: bigint[]): MemoryStorage {
+function createStorage(...voters: bigint[]): MemoryStorage {
   const storage = new MemoryStorage()
-  storage.applySnapshot({ metadata: { conf_state: stateOf(...voters), index: 1, term: 1 } })
+  storage.applySnapshot({ metadata: { conf_state: confStateOf(...voters), index: 1, term: 1 } })
   storage.setHardState({ term: 1, vote: 0n, commit: 1 })
   return storage
 }
 
-const nodeOf = (storage: MemoryStorage, settings: Partial<RaftConfig> = {}): RawNode =>
+const createNode = (storage: MemoryStorage, settings: Partial<RaftConfig> = {}): RawNode =>
   new RawNode({
     id: 1n,
     electionTicks: 10,
@@ -37,7 +38,7 @@ const nodeOf = (storage: MemoryStorage, settings: Partial<RaftConfig> = {}): Raw
     ...settings,
   })
 
-/** The whole duty of a driver for one Ready. */
+/** Saves, applies and advances one `Ready`, as a driver does. */
 function drive(node: RawNode, storage: MemoryStorage): Ready {
   const ready = node.ready()
   if (ready.snapshot) storage.applySnapshot(ready.snapshot)
@@ -52,9 +53,9 @@ function drive(node: RawNode, storage: MemoryStorage): Ready {
 }
 
 function driveAll(node: RawNode, storage: MemoryStorage): Ready[] {
-  const readys: Ready[] = []
-  while (node.hasReady()) readys.push(drive(node, storage))
-  return readys
+  const readies: Ready[] = []
+  while (node.hasReady()) readies.push(drive(node, storage))
+  return readies
 }
 
 const message = (fields: Partial<Message> & { type: MessageType }): Message => ({
@@ -65,13 +66,13 @@ const message = (fields: Partial<Message> & { type: MessageType }): Message => (
 const dataOf = (entries: readonly Entry[]): string[] =>
   entries.map(({ Data }) => String(Data ?? ''))
 
-/** A leader of three with a committed entry of its term. */
+/** Returns the leader of a three-member cluster that has committed an entry of its term. */
 function leaderOfThree(settings: Partial<RaftConfig> = {}): {
   node: RawNode
   storage: MemoryStorage
 } {
-  const storage = storageOf(1n, 2n, 3n)
-  const node = nodeOf(storage, { preVote: false, ...settings })
+  const storage = createStorage(1n, 2n, 3n)
+  const node = createNode(storage, { preVote: false, ...settings })
   node.campaign()
   driveAll(node, storage)
   node.step(message({ type: MessageType.MsgVoteResp, term: 2 }))
@@ -82,9 +83,9 @@ function leaderOfThree(settings: Partial<RaftConfig> = {}): {
   return { node, storage }
 }
 
-test('a cluster of one elects itself and commits what was saved, not what was proposed', () => {
-  const storage = storageOf(1n)
-  const node = nodeOf(storage)
+test('a single-member cluster elects itself and commits a proposal only after it is saved', () => {
+  const storage = createStorage(1n)
+  const node = createNode(storage)
   for (let ticks = 0; ticks < 10; ticks++) node.tick()
   driveAll(node, storage)
   expect(node.status()).toMatchObject({ role: 'leader', term: 2, vote: 1n, commit: 2, applied: 2 })
@@ -101,9 +102,9 @@ test('a cluster of one elects itself and commits what was saved, not what was pr
   expect([node.status().applied, node.hasReady()]).toEqual([3, false])
 })
 
-test('its own vote counts only after it was saved', () => {
-  const storage = storageOf(1n)
-  const node = nodeOf(storage, { preVote: false })
+test('a candidate counts its own vote only after it is saved', () => {
+  const storage = createStorage(1n)
+  const node = createNode(storage, { preVote: false })
   node.campaign()
   const ready = node.ready()
   expect(ready.hardState).toEqual({ term: 2, vote: 1n, commit: 1 })
@@ -114,24 +115,25 @@ test('its own vote counts only after it was saved', () => {
 })
 
 test('a vote that was saved for an abandoned campaign does not count for the next', () => {
-  const storage = storageOf(1n, 2n)
-  const node = nodeOf(storage, { preVote: false })
+  const storage = createStorage(1n, 2n)
+  const node = createNode(storage, { preVote: false })
   node.campaign()
   const ready = node.ready()
-  node.step(message({ type: MessageType.MsgVoteResp, term: 9, reject: true })) // to term 9
+  // This moves the node to term 9.
+  node.step(message({ type: MessageType.MsgVoteResp, term: 9, reject: true }))
   node.campaign()
   expect(node.status()).toMatchObject({ role: 'candidate', term: 10 })
   node.advance(ready)
   node.step(message({ type: MessageType.MsgVoteResp, term: 10 }))
-  // One vote of two: the own vote for term 10 is not on disk.
+  // It has one of two votes, because its own vote for term 10 is not yet on disk.
   expect(node.status().role).toBe('candidate')
   drive(node, storage)
   expect(node.status().role).toBe('leader')
 })
 
-test('a member that skips the wait still lets a leader be heard, and then waits as long as all', () => {
-  const storage = storageOf(1n, 2n, 3n)
-  const node = nodeOf(storage, { preVote: false, electionTicks: 10, random: () => 0 })
+test('skipWait() leaves time to receive a heartbeat, which restores the full election timeout', () => {
+  const storage = createStorage(1n, 2n, 3n)
+  const node = createNode(storage, { preVote: false, electionTicks: 10, random: () => 0 })
   const rolesAfter = (ticks: number) =>
     Array.from({ length: ticks }, () => {
       node.tick()
@@ -145,7 +147,7 @@ test('a member that skips the wait still lets a leader be heard, and then waits 
   expect(rolesAfter(2)).toEqual(['follower', 'candidate'])
 })
 
-test('calls between ready() and advance() wait for the next Ready', () => {
+test('calls between ready() and advance() take effect in the next Ready', () => {
   const { node, storage } = leaderOfThree()
   node.propose(Buffer.from('a'))
   const first = node.ready()
@@ -159,13 +161,13 @@ test('calls between ready() and advance() wait for the next Ready', () => {
   expect([dataOf(first.entries), dataOf(second.entries)]).toEqual([['a'], ['b']])
 })
 
-test('what is committed while a Ready is out comes before the next, up to a membership change', () => {
+test('entries committed during an outstanding Ready can be taken early, up to a membership change', () => {
   const { node, storage } = leaderOfThree()
   node.propose(Buffer.from('a'))
   node.proposeConfChange({ id: 1n, type: ConfChangeType.ConfChangeAddNode, node_id: 4n })
   driveAll(node, storage)
   node.propose(Buffer.from('b'))
-  const out = node.ready()
+  const outstanding = node.ready()
   const before = node.status().applied
   node.step(message({ type: MessageType.MsgAppResp, term: 2, index: 5 }))
   const { committedEntries, hardState } = node.takeCommitted()
@@ -173,36 +175,36 @@ test('what is committed while a Ready is out comes before the next, up to a memb
   expect(committedEntries[0]?.Index).toBe(before + 1)
   expect(hardState).toEqual({ term: 2, vote: 1n, commit: 3 })
   expect(node.takeCommitted().committedEntries).toEqual([])
-  storage.append(out.entries)
-  node.advance(out)
+  storage.append(outstanding.entries)
+  node.advance(outstanding)
   expect(node.ready().committedEntries.map(({ Index }) => Index)).toEqual([4, 5])
 })
 
-test('a commit index that is saved never falls behind one that was saved before', () => {
-  // A Ready has one entry to apply, and tells the whole commit index.
+test('the saved commit index never decreases', () => {
+  // Each `Ready` has only one entry to apply, but reports the full commit index.
   const { node, storage } = leaderOfThree({ messageBytesMax: 1 })
   for (const data of ['a', 'b', 'c']) node.propose(Buffer.from(data))
   driveAll(node, storage)
   node.step(message({ type: MessageType.MsgAppResp, term: 2, index: 5 }))
-  const out = node.ready()
-  expect([dataOf(out.committedEntries), out.hardState?.commit]).toEqual([['a'], 5])
+  const outstanding = node.ready()
+  expect([dataOf(outstanding.committedEntries), outstanding.hardState?.commit]).toEqual([['a'], 5])
   const { committedEntries, hardState } = node.takeCommitted()
   expect([dataOf(committedEntries), hardState]).toEqual([['b'], undefined])
 })
 
-test('a batch of proposals travels in one append to each member', () => {
+test('a batch of proposals is sent in one append to each member', () => {
   const { node, storage } = leaderOfThree()
   for (const data of ['a', 'b', 'c']) node.propose(Buffer.from(data))
   const { messages, entries } = drive(node, storage)
   expect(dataOf(entries)).toEqual(['a', 'b', 'c'])
   const sent = messages.map(({ to, type, entries: all }) => [to, type, dataOf(all).join('')])
-  // 3 was never heard of: its probe with the leader's first entry is still unanswered.
+  // Member 3 has never responded, so the probe with the leader's first entry is still outstanding.
   expect(sent).toEqual([[2n, MessageType.MsgApp, 'abc']])
 })
 
-test('what promises something is in the Ready that saves it', () => {
-  const storage = storageOf(1n, 2n, 3n)
-  const node = nodeOf(storage)
+test('an append response is in the same Ready as the entries that it acknowledges', () => {
+  const storage = createStorage(1n, 2n, 3n)
+  const node = createNode(storage)
   const entry = { Type: EntryType.EntryNormal, Term: 4, Index: 2, Data: Buffer.from('a') }
   const fields = { type: MessageType.MsgApp, term: 4, logTerm: 1, index: 1, commit: 2 }
   node.step(message({ ...fields, entries: [entry] }))
@@ -211,18 +213,19 @@ test('what promises something is in the Ready that saves it', () => {
   expect(ready.messages).toMatchObject([
     { type: MessageType.MsgAppResp, to: 2n, term: 4, index: 2 },
   ])
-  // Committed, but not stable here before this Ready is saved.
+  // The entry is committed, but it is not stable on this member until this `Ready` is saved.
   expect([dataOf(ready.entries), ready.committedEntries, ready.mustSync]).toEqual([['a'], [], true])
   storage.append(ready.entries)
   node.advance(ready)
   expect(dataOf(node.ready().committedEntries)).toEqual(['a'])
 })
 
-test('a vote in a term that is saved already is saved as well', () => {
-  const storage = storageOf(1n, 2n, 3n)
-  const node = nodeOf(storage)
+test('a vote is saved even if its term has already been saved', () => {
+  const storage = createStorage(1n, 2n, 3n)
+  const node = createNode(storage)
   const fields = { type: MessageType.MsgVote, term: 5 }
-  node.step(message({ ...fields, from: 2n, logTerm: 0, index: 0 })) // its log is too short
+  // The log of this candidate is too short.
+  node.step(message({ ...fields, from: 2n, logTerm: 0, index: 0 }))
   expect(drive(node, storage).hardState).toEqual({ term: 5, vote: 0n, commit: 1 })
   node.step(message({ ...fields, from: 3n, logTerm: 1, index: 1 }))
   const { hardState, mustSync, messages } = drive(node, storage)
@@ -230,7 +233,7 @@ test('a vote in a term that is saved already is saved as well', () => {
   expect(messages).toMatchObject([{ type: MessageType.MsgVoteResp, to: 3n, reject: false }])
 })
 
-test('a log that a bootstrap wrote is applied first, and makes the cluster', () => {
+test('the entries written at bootstrap are applied first and define the membership', () => {
   const storage = new MemoryStorage()
   const ids = [0x11n, 0x1n, 0x8e9e05c52164694dn]
   storage.append(
@@ -241,8 +244,8 @@ test('a log that a bootstrap wrote is applied first, and makes the cluster', () 
     }),
   )
   storage.setHardState({ term: 1, vote: 0n, commit: 3 })
-  const node = nodeOf(storage, { preVote: false })
-  node.campaign() // must not: it may not be a member
+  const node = createNode(storage, { preVote: false })
+  node.campaign() // This must have no effect, because the node may not be a member.
   expect(node.status().role).toBe('follower')
   const [first] = driveAll(node, storage)
   expect(first?.committedEntries.map(({ Index }) => Index)).toEqual([1, 2, 3])
@@ -254,26 +257,26 @@ test('a log that a bootstrap wrote is applied first, and makes the cluster', () 
   ])
 })
 
-test('a member with a committed change that it has not applied does not campaign', () => {
-  const storage = storageOf(1n, 2n)
+test('a member with a committed but unapplied membership change does not campaign', () => {
+  const storage = createStorage(1n, 2n)
   const change = { id: 0n, type: ConfChangeType.ConfChangeRemoveNode, node_id: 1n }
   const Data = Buffer.from(ConfChange.encode(change).finish())
   storage.append([{ Type: EntryType.EntryConfChange, Term: 1, Index: 2, Data }])
   storage.setHardState({ term: 1, vote: 0n, commit: 2 })
-  const node = nodeOf(storage)
+  const node = createNode(storage)
   for (let ticks = 0; ticks < 40; ticks++) node.tick()
   expect(node.status().role).toBe('follower')
-  driveAll(node, storage) // it is no member any more
+  driveAll(node, storage) // The node is no longer a member after this.
   for (let ticks = 0; ticks < 40; ticks++) node.tick()
   expect(node.hasReady()).toBe(false)
 })
 
-test('a restart goes on from what was saved, and applies nothing twice', () => {
+test('a restart resumes from the saved state and applies nothing twice', () => {
   const { node, storage } = leaderOfThree()
   node.propose(Buffer.from('a'))
   driveAll(node, storage)
-  const again = nodeOf(storage, { applied: 2 })
-  const { term, vote, role, commit, applied } = again.status()
+  const restarted = createNode(storage, { applied: 2 })
+  const { term, vote, role, commit, applied } = restarted.status()
   expect({ term, vote, role, commit, applied }).toEqual({
     term: 2,
     vote: 1n,
@@ -281,33 +284,33 @@ test('a restart goes on from what was saved, and applies nothing twice', () => {
     commit: 2,
     applied: 2,
   })
-  expect(again.hasReady()).toBe(false)
-  // It voted for itself in term 2: nobody else gets that vote.
-  again.step(message({ type: MessageType.MsgVote, term: 2, logTerm: 9, index: 9 }))
-  expect(drive(again, storage).messages).toMatchObject([{ reject: true, term: 2 }])
+  expect(restarted.hasReady()).toBe(false)
+  // The node voted for itself in term 2, so it rejects other candidates in that term.
+  restarted.step(message({ type: MessageType.MsgVote, term: 2, logTerm: 9, index: 9 }))
+  expect(drive(restarted, storage).messages).toMatchObject([{ reject: true, term: 2 }])
 })
 
-test('a commit index that lags behind what was applied is raised, and saved again', () => {
-  const storage = storageOf(1n)
+test('a commit index below the applied index is raised and saved again', () => {
+  const storage = createStorage(1n)
   storage.append([{ Type: EntryType.EntryNormal, Term: 1, Index: 2, Data: Buffer.from('a') }])
-  const node = nodeOf(storage, { applied: 2 })
+  const node = createNode(storage, { applied: 2 })
   const ready = drive(node, storage)
   expect([ready.hardState?.commit, ready.committedEntries]).toEqual([2, []])
 })
 
-test('committed entries come in portions, and none is lost between them', () => {
-  const storage = storageOf(1n)
-  const node = nodeOf(storage, { messageBytesMax: 40 })
+test('committed entries are delivered in batches, and none is lost', () => {
+  const storage = createStorage(1n)
+  const node = createNode(storage, { messageBytesMax: 40 })
   node.campaign()
   driveAll(node, storage)
   for (const data of ['a', 'b', 'c', 'd', 'e']) node.propose(Buffer.from(data))
-  const portions = driveAll(node, storage).map(({ committedEntries }) => dataOf(committedEntries))
-  expect(portions.filter((each) => each.length > 0)).toEqual([['a', 'b'], ['c', 'd'], ['e']])
+  const batches = driveAll(node, storage).map(({ committedEntries }) => dataOf(committedEntries))
+  expect(batches.filter((each) => each.length > 0)).toEqual([['a', 'b'], ['c', 'd'], ['e']])
 })
 
-test('a proposal without a leader is dropped, with one it is passed on', () => {
-  const storage = storageOf(1n, 2n, 3n)
-  const node = nodeOf(storage)
+test('a proposal is dropped without a leader and forwarded with one', () => {
+  const storage = createStorage(1n, 2n, 3n)
+  const node = createNode(storage)
   expect(node.propose(Buffer.from('a'))).toBe(false)
   node.readIndex(Buffer.from('r'))
   expect(node.hasReady()).toBe(false)
@@ -315,7 +318,7 @@ test('a proposal without a leader is dropped, with one it is passed on', () => {
   expect(node.propose(Buffer.from('a'))).toBe(true)
   node.readIndex(Buffer.from('r'))
   const { messages } = drive(node, storage)
-  // Neither carries a term: the leader of any term may take them.
+  // Neither message has a term, so the leader of any term may accept it.
   expect(messages.slice(1)).toMatchObject([
     { type: MessageType.MsgProp, from: 1n, to: 2n, term: 0, entries: [{ Data: Buffer.from('a') }] },
     {
@@ -330,9 +333,9 @@ test('a proposal without a leader is dropped, with one it is passed on', () => {
   expect(node.propose(Buffer.from('a'))).toBe(false)
 })
 
-test('a leader with too much not applied drops proposals, but one of any size is let in', () => {
-  const storage = storageOf(1n)
-  const node = nodeOf(storage, { uncommittedBytesMax: 10 })
+test('a leader drops proposals above the uncommitted size limit, but admits a first one of any size', () => {
+  const storage = createStorage(1n)
+  const node = createNode(storage, { uncommittedBytesMax: 10 })
   node.campaign()
   driveAll(node, storage)
   expect(node.propose(Buffer.alloc(100))).toBe(true)
@@ -353,30 +356,34 @@ test('messages that cannot come from another member are ignored', () => {
     MessageType.MsgCheckQuorum,
   ]
   for (const type of local) node.step(message({ type, term: 9 }))
-  const newer = 19 as MessageType // a storage thread's message of 3.6; no number of ours
+  // This is a storage thread message of etcd 3.6, a type that tsctl does not define.
+  const newer = 19 as MessageType
   node.step(message({ type: newer, term: 9 }))
-  node.step(message({ type: MessageType.MsgHeartbeat, term: 9, from: 0n })) // a link heartbeat
-  node.step(message({ type: MessageType.MsgVoteResp, term: 9, from: 1n })) // from itself
-  node.step(message({ type: MessageType.MsgAppResp, term: 9, from: 77n })) // from a stranger
+  // This is a link heartbeat of the transport.
+  node.step(message({ type: MessageType.MsgHeartbeat, term: 9, from: 0n }))
+  // This message comes from the node itself.
+  node.step(message({ type: MessageType.MsgVoteResp, term: 9, from: 1n }))
+  // This message comes from an unknown member.
+  node.step(message({ type: MessageType.MsgAppResp, term: 9, from: 77n }))
   expect(node.status()).toEqual(before)
   expect(node.hasReady()).toBe(false)
 })
 
-test('a message that is bound to a term but has none is ignored', () => {
-  const node = nodeOf(storageOf(1n, 2n, 3n))
+test('a message that requires a term but has none is ignored', () => {
+  const node = createNode(createStorage(1n, 2n, 3n))
   for (const type of [MessageType.MsgApp, MessageType.MsgHeartbeat, MessageType.MsgTimeoutNow]) {
     node.step(message({ type, logTerm: 1, index: 1, commit: 1 }))
   }
   expect(node.hasReady()).toBe(false)
 })
 
-test('a membership change of node 0 has no effect, and the next one is admitted', () => {
+test('a membership change for node 0 has no effect, and the next change is accepted', () => {
   const { node, storage } = leaderOfThree()
   const change = { id: 1n, type: ConfChangeType.ConfChangeAddNode, node_id: 4n }
   node.proposeConfChange(change)
   node.proposeConfChange({ ...change, node_id: 5n })
   const { entries } = drive(node, storage)
-  // The second one was replaced, as the first was not applied.
+  // The second change was replaced with a normal entry, because the first had not been applied.
   expect(entries.map(({ Type }) => Type)).toEqual([
     EntryType.EntryConfChange,
     EntryType.EntryNormal,
@@ -390,7 +397,7 @@ test('a membership change of node 0 has no effect, and the next one is admitted'
   expect(drive(node, storage).entries[0]?.Type).toBe(EntryType.EntryConfChange)
 })
 
-test('the joint form of a membership change, which etcd stops at, never enters the log', () => {
+test('a joint membership change, which would stop etcd, never enters the log', () => {
   const { node, storage } = leaderOfThree()
   const entry = { Type: EntryType.EntryConfChangeV2, Term: 0, Index: 0, Data: Buffer.from([1]) }
   node.step(message({ type: MessageType.MsgProp, entries: [entry] }))
@@ -399,11 +406,11 @@ test('the joint form of a membership change, which etcd stops at, never enters t
   ])
 })
 
-test('a single voter does not answer reads before an entry of its term is committed', () => {
-  // Its commit index on disk may lag behind what it acknowledged in its last life.
-  const storage = storageOf(1n)
+test('a single voter does not serve reads before an entry of its term is committed', () => {
+  // The commit index on disk may lag behind what the node acknowledged before it restarted.
+  const storage = createStorage(1n)
   storage.append([{ Type: EntryType.EntryNormal, Term: 1, Index: 2, Data: Buffer.from('a') }])
-  const node = nodeOf(storage, { preVote: false })
+  const node = createNode(storage, { preVote: false })
   node.campaign()
   drive(node, storage)
   expect(node.status()).toMatchObject({ role: 'leader', commit: 1 })
@@ -414,7 +421,7 @@ test('a single voter does not answer reads before an entry of its term is commit
   expect(drive(node, storage).readStates).toEqual([{ index: 3, context: Buffer.from('s') }])
 })
 
-test('reads beyond the limit of those that wait are dropped, not piled up', () => {
+test('reads beyond the limit of pending reads are dropped', () => {
   const { node, storage } = leaderOfThree()
   for (let count = 0; count < waitingReadsMax + 5; count++) node.readIndex(Buffer.from('r'))
   const context = drive(node, storage).messages[0]?.context
@@ -422,19 +429,19 @@ test('reads beyond the limit of those that wait are dropped, not piled up', () =
   expect(drive(node, storage).readStates).toHaveLength(waitingReadsMax)
 })
 
-test('settings that cannot work are refused', () => {
-  const storage = storageOf(1n)
-  expect(() => nodeOf(storage, { id: 0n })).toThrow('nobody')
-  expect(() => nodeOf(storage, { heartbeatTicks: 10 })).toThrow('must exceed')
-  expect(() => nodeOf(storage, { heartbeatTicks: 0 })).toThrow('must exceed')
-  expect(() => nodeOf(storage, { inflightMax: 0 })).toThrow('a positive countMax')
+test('invalid settings are rejected', () => {
+  const storage = createStorage(1n)
+  expect(() => createNode(storage, { id: 0n })).toThrow('nobody')
+  expect(() => createNode(storage, { heartbeatTicks: 10 })).toThrow('must exceed')
+  expect(() => createNode(storage, { heartbeatTicks: 0 })).toThrow('must exceed')
+  expect(() => createNode(storage, { inflightMax: 0 })).toThrow('a positive countMax')
 })
 
-test('election timeouts are drawn from one to two times the setting', () => {
+test('the randomized election timeout is between one and two times the setting', () => {
   const limits: number[] = []
-  const storage = storageOf(1n, 2n)
+  const storage = createStorage(1n, 2n)
   const random = (limit: number): number => limits.push(limit) && 9
-  const node = nodeOf(storage, { random, preVote: false })
+  const node = createNode(storage, { random, preVote: false })
   expect(limits).toEqual([10])
   for (let ticks = 0; ticks < 18; ticks++) node.tick()
   expect(node.status().role).toBe('follower')

@@ -1,7 +1,7 @@
-// script-cluster.ts: the commands of the scripts in fixtures/raft, on members in memory.
+// Implements the commands of the golden scripts in fixtures/raft on in-memory Raft members.
 //
-// Messages wait in one line, in the order in which they were sent, until a script delivers or
-// drops them. Nothing happens by itself: no tick, no Ready, no delivery.
+// Messages wait in a single queue, in the order in which they were sent, until a script delivers or
+// drops them. Ticks, `Ready` handling and delivery happen only on command.
 import assert from 'node:assert/strict'
 import {
   ConfChangeType,
@@ -19,22 +19,22 @@ import type { Command } from './datadriven.js'
 import { describeProgress, describeReady } from './describe.js'
 import { Member, type MemberSettings } from './member.js'
 
-/** A script that goes on longer than this has members that never come to rest. */
+/** If stabilizing takes more rounds than this, the members are assumed never to become idle. */
 const roundsMax = 100
 
 export class ScriptCluster {
   readonly #members = new Map<bigint, Member>()
-  #waiting: Message[] = []
-  #printed: string[] = []
+  #queue: Message[] = []
+  #output: string[] = []
   #isQuiet = false
 
   run(command: Command): string[] {
-    this.#printed = []
-    const act = this.#commands[command.word]
-    assert(act, `line ${command.line}: no command ${command.word}`)
+    this.#output = []
+    const handler = this.#commands[command.name]
+    assert(handler, `line ${command.line}: no command ${command.name}`)
     const isQuiet = this.#isQuiet
-    act(command)
-    return isQuiet && this.#isQuiet ? [] : this.#printed
+    handler(command)
+    return isQuiet && this.#isQuiet ? [] : this.#output
   }
 
   readonly #commands: Readonly<Record<string, (command: Command) => void>> = {
@@ -44,85 +44,85 @@ export class ScriptCluster {
     },
     loud: () => {
       this.#isQuiet = false
-      this.#printed = []
+      this.#output = []
     },
-    campaign: ({ words }) => this.#member(words).node.campaign(),
-    tick: ({ words }) => {
-      for (let left = Number(words[1] ?? 1); left > 0; left--) this.#member(words).node.tick()
+    campaign: ({ args }) => this.#member(args).node.campaign(),
+    tick: ({ args }) => {
+      for (let left = Number(args[1] ?? 1); left > 0; left--) this.#member(args).node.tick()
     },
-    propose: ({ words }) => {
-      for (const data of words.slice(1)) {
-        const taken = this.#member(words).node.propose(Buffer.from(data))
-        if (!taken) this.#printed.push('dropped')
+    propose: ({ args }) => {
+      for (const data of args.slice(1)) {
+        const isAccepted = this.#member(args).node.propose(Buffer.from(data))
+        if (!isAccepted) this.#output.push('dropped')
       }
     },
     change: (command) => this.#change(command),
-    read: ({ words }) => this.#member(words).node.readIndex(Buffer.from(words[1] ?? '')),
-    transfer: ({ words }) => this.#member(words).node.transferLeader(idOf(words[1])),
-    unreachable: ({ words }) => this.#member(words).node.reportUnreachable(idOf(words[1])),
-    'report-snapshot': ({ words }) =>
-      this.#member(words).node.reportSnapshot(idOf(words[1]), words[2] === 'ok'),
-    compact: ({ words }) => this.#member(words).compact(Number(words[1])),
-    restart: ({ words }) => {
-      this.#member(words).restart()
-      this.#printState(this.#member(words))
+    read: ({ args }) => this.#member(args).node.readIndex(Buffer.from(args[1] ?? '')),
+    transfer: ({ args }) => this.#member(args).node.transferLeader(parseId(args[1])),
+    unreachable: ({ args }) => this.#member(args).node.reportUnreachable(parseId(args[1])),
+    'report-snapshot': ({ args }) =>
+      this.#member(args).node.reportSnapshot(parseId(args[1]), args[2] === 'ok'),
+    compact: ({ args }) => this.#member(args).compact(Number(args[1])),
+    restart: ({ args }) => {
+      this.#member(args).restart()
+      this.#printState(this.#member(args))
     },
-    ready: ({ words }) => this.#ready(this.#member(words), ''),
-    deliver: ({ words }) => this.#deliver(this.#member(words), ''),
+    ready: ({ args }) => this.#ready(this.#member(args), ''),
+    deliver: ({ args }) => this.#deliver(this.#member(args), ''),
     drop: (command) => this.#drop(command),
-    send: (command) => this.#waiting.push(messageOf(command)),
-    stabilize: ({ words }) => this.#stabilize(words.map(idOf)),
-    status: ({ words }) => this.#status(this.#member(words)),
-    state: ({ words }) => {
-      for (const id of words.length > 0 ? words.map(idOf) : this.#members.keys()) {
+    send: (command) => this.#queue.push(parseMessage(command)),
+    stabilize: ({ args }) => this.#stabilize(args.map(parseId)),
+    status: ({ args }) => this.#status(this.#member(args)),
+    state: ({ args }) => {
+      for (const id of args.length > 0 ? args.map(parseId) : this.#members.keys()) {
         this.#printState(this.#memberOf(id))
       }
     },
-    log: ({ words }) => {
-      const { storage } = this.#member(words)
-      this.#printed.push(`${storage.firstIndex() - 1} entries compacted`)
+    log: ({ args }) => {
+      const { storage } = this.#member(args)
+      this.#output.push(`${storage.firstIndex() - 1} entries compacted`)
       const [lo, hi] = [storage.firstIndex(), storage.lastIndex() + 1]
-      for (const entry of storage.entries(lo, hi, 1e9)) this.#printed.push(describeEntry(entry))
+      for (const entry of storage.entries(lo, hi, 1e9)) this.#output.push(describeEntry(entry))
     },
-    applied: ({ words }) => this.#printed.push(...this.#member(words).applied),
+    applied: ({ args }) => this.#output.push(...this.#member(args).applied),
   }
 
-  #addNodes({ words, values }: Command): void {
+  #addNodes({ args, values }: Command): void {
     const number = (key: string): number | undefined => {
       const value = values.get(key)?.[0]
       return value === undefined ? undefined : Number(value)
     }
-    const voters = (values.get('voters') ?? []).map(idOf)
-    const learners = (values.get('learners') ?? []).map(idOf)
+    const voters = (values.get('voters') ?? []).map(parseId)
+    const learners = (values.get('learners') ?? []).map(parseId)
     const confState = ConfState.fromPartial({ voters, learners })
     const settings: MemberSettings = {
       electionTicks: number('election') ?? 3,
       messageBytesMax: number('bytes') ?? 1 << 20,
       inflightMax: number('inflight') ?? 256,
       inflightBytesMax: number('inflight-bytes') ?? 1 << 30,
-      checkQuorum: words.includes('check-quorum'),
-      preVote: words.includes('pre-vote'),
-      trace: (line) => this.#printed.push(`  ${line}`),
+      checkQuorum: args.includes('check-quorum'),
+      preVote: args.includes('pre-vote'),
+      trace: (line) => this.#output.push(`  ${line}`),
     }
-    for (let left = Number(words[0]); left > 0; left--) {
+    for (let left = Number(args[0]); left > 0; left--) {
       const id = BigInt(this.#members.size + 1)
       const member = new Member(id, { confState, index: number('index') ?? 0 }, settings)
       this.#members.set(id, member)
     }
   }
 
-  #change({ words, values }: Command): void {
+  #change({ args, values }: Command): void {
     const types: Readonly<Record<string, ConfChangeType>> = {
       add: ConfChangeType.ConfChangeAddNode,
       'add-learner': ConfChangeType.ConfChangeAddLearnerNode,
       remove: ConfChangeType.ConfChangeRemoveNode,
       update: ConfChangeType.ConfChangeUpdateNode,
     }
-    const type = types[words[1] ?? '']
-    assert(type !== undefined, `no change ${words[1]}`)
+    const type = types[args[1] ?? '']
+    assert(type !== undefined, `no change ${args[1]}`)
     const id = BigInt(values.get('id')?.[0] ?? 0)
-    const change = { id, type, node_id: BigInt(`0x${words[2]}`) }
-    if (!this.#member(words).node.proposeConfChange(change)) this.#printed.push('dropped')
+    const change = { id, type, node_id: BigInt(`0x${args[2]}`) }
+    if (!this.#member(args).node.proposeConfChange(change)) this.#output.push('dropped')
   }
 
   #stabilize(ids: bigint[]): void {
@@ -133,68 +133,68 @@ export class ScriptCluster {
       for (const member of members) {
         if (!member.node.hasReady()) continue
         isBusy = true
-        this.#printed.push(`> ${describeId(member.id)} is ready`)
+        this.#output.push(`> ${describeId(member.id)} is ready`)
         this.#ready(member, '  ')
       }
       for (const member of members) {
-        if (!this.#waiting.some(({ to }) => to === member.id)) continue
+        if (!this.#queue.some(({ to }) => to === member.id)) continue
         isBusy = true
-        this.#printed.push(`> ${describeId(member.id)} receives`)
+        this.#output.push(`> ${describeId(member.id)} receives`)
         this.#deliver(member, '  ')
       }
       if (!isBusy) return
     }
-    this.#printed.push(`no rest after ${roundsMax} rounds`)
+    this.#output.push(`no rest after ${roundsMax} rounds`)
   }
 
   #ready(member: Member, indent: string): void {
     if (!member.node.hasReady()) {
-      this.#printed.push(`${indent}nothing to do`)
+      this.#output.push(`${indent}nothing to do`)
       return
     }
     const ready = member.node.ready()
     member.save(ready)
-    // As a server does: a snapshot is cut from what is applied when it is sent, so that it knows
-    // the member that it is for.
+    // As in the server, a snapshot is taken from the applied state when it is sent, so that its
+    // membership includes the recipient.
     const messages = ready.messages.map((message) =>
       message.type === MessageType.MsgSnap ? { ...message, snapshot: member.snapshot() } : message,
     )
-    this.#waiting.push(...messages)
-    this.#printed.push(...describeReady({ ...ready, messages }).map((line) => indent + line))
+    this.#queue.push(...messages)
+    this.#output.push(...describeReady({ ...ready, messages }).map((line) => indent + line))
     member.apply(ready)
   }
 
   #deliver(member: Member, indent: string): void {
-    const arriving = this.#waiting.filter(({ to }) => to === member.id)
-    this.#waiting = this.#waiting.filter(({ to }) => to !== member.id)
+    const arriving = this.#queue.filter(({ to }) => to === member.id)
+    this.#queue = this.#queue.filter(({ to }) => to !== member.id)
     for (const message of arriving) {
-      this.#printed.push(indent + describeMessage(message))
+      this.#output.push(indent + describeMessage(message))
       member.node.step(message)
     }
   }
 
-  #drop({ words, values }: Command): void {
-    const from = values.get('from')?.map(idOf)
-    const to = (values.get('to') ?? words).map(idOf)
-    const isHit = (message: Message): boolean =>
+  #drop({ args, values }: Command): void {
+    const from = values.get('from')?.map(parseId)
+    const to = (values.get('to') ?? args).map(parseId)
+    const matches = (message: Message): boolean =>
       (from === undefined || from.includes(message.from)) &&
       (to.length === 0 || to.includes(message.to))
-    for (const message of this.#waiting.filter(isHit)) {
-      this.#printed.push(`lost ${describeMessage(message)}`)
+    for (const message of this.#queue.filter(matches)) {
+      this.#output.push(`lost ${describeMessage(message)}`)
     }
-    this.#waiting = this.#waiting.filter((message) => !isHit(message))
+    this.#queue = this.#queue.filter((message) => !matches(message))
   }
 
   #status(member: Member): void {
     for (const [id, view] of member.node.status().progress) {
-      this.#printed.push(`${describeId(id)}: ${describeProgress(view)}`)
+      this.#output.push(`${describeId(id)}: ${describeProgress(view)}`)
     }
   }
 
   #printState(member: Member): void {
     const { term, vote, role, leader, commit, applied, leadTransferee } = member.node.status()
     const transfer = leadTransferee === 0n ? '' : ` hands-over-to=${describeId(leadTransferee)}`
-    this.#printed.push(
+    this.#output.push(
       [
         `${describeId(member.id)}: ${role} term=${term} vote=${describeId(vote)}`,
         `leader=${describeId(leader)} commit=${commit} applied=${applied}`,
@@ -203,8 +203,8 @@ export class ScriptCluster {
     )
   }
 
-  #member(words: readonly string[]): Member {
-    return this.#memberOf(idOf(words[0]))
+  #member(args: readonly string[]): Member {
+    return this.#memberOf(parseId(args[0]))
   }
 
   #memberOf(id: bigint): Member {
@@ -214,14 +214,17 @@ export class ScriptCluster {
   }
 }
 
-const idOf = (word: string | undefined): bigint => BigInt(`0x${word}`)
+const parseId = (token: string | undefined): bigint => BigInt(`0x${token}`)
 
-/** `send 2->1 MsgAppResp term=1 index=3 hint=2 reject`: as a foreign member may write it. */
-function messageOf({ words, values }: Command): Message {
-  const [route = '', name = '', ...flags] = words
-  const [from, to] = route.split('->').map(idOf)
+/**
+ * Parses a command such as `send 2->1 MsgAppResp term=1 index=3 hint=2 reject` into a message, as
+ * another implementation might send it.
+ */
+function parseMessage({ args, values }: Command): Message {
+  const [route = '', name = '', ...flags] = args
+  const [from, to] = route.split('->').map(parseId)
   const type = Object.entries(MessageType).find(([key]) => key === name)?.[1]
-  assert(from !== undefined && to !== undefined && type !== undefined, `send ${words.join(' ')}`)
+  assert(from !== undefined && to !== undefined && type !== undefined, `send ${args.join(' ')}`)
   const number = (key: string): number => Number(values.get(key)?.[0] ?? 0)
   const data = values
     .get('data')
@@ -238,15 +241,15 @@ function messageOf({ words, values }: Command): Message {
     commit: number('commit'),
     reject: flags.includes('reject'),
     rejectHint: number('hint'),
-    snapshot: snapshotOf(values),
+    snapshot: parseSnapshot(values),
     context: context === undefined ? undefined : Buffer.from(context),
   }
 }
 
-function snapshotOf(values: Command['values']): Message['snapshot'] {
+function parseSnapshot(values: Command['values']): Message['snapshot'] {
   const [term, index] = (values.get('snapshot') ?? []).map(Number)
   if (term === undefined || index === undefined) return undefined
-  const voters = (values.get('voters') ?? []).map(idOf)
+  const voters = (values.get('voters') ?? []).map(parseId)
   const conf_state = ConfState.fromPartial({ voters })
   return { data: Buffer.from('[]'), metadata: { conf_state, index, term } }
 }

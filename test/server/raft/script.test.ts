@@ -1,4 +1,4 @@
-// Runs every script of fixtures/raft. UPDATE_GOLDEN=1 rewrites what the commands print.
+// Runs every golden script in fixtures/raft. UPDATE_GOLDEN=1 rewrites their expected output.
 import { readdirSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { runScript } from './datadriven.js'

@@ -1,6 +1,9 @@
-// seeded-random.ts: chance that repeats itself, so that a seed names a whole history.
+// A seeded pseudorandom generator, so that a seed reproduces a whole simulation.
 
-/** mulberry32: small, and the same everywhere. */
+/**
+ * Returns a generator of integers in [0, limit). It uses mulberry32, which is small and gives the
+ * same results on every platform.
+ */
 export function seededRandom(seed: number): (limit: number) => number {
   let state = seed >>> 0
   return (limit) => {

@@ -1,4 +1,4 @@
-// The log in memory as raft reads it back: append, compact, snapshots.
+// Tests `MemoryStorage`, the in-memory log that Raft reads: appends, compaction and snapshots.
 import { expect, test } from 'vitest'
 import { type Entry, EntryType } from '../../../src/protocol/etcd/gen/raft.js'
 import { MemoryStorage } from '../../../src/server/raft/storage.js'
@@ -16,13 +16,13 @@ function storageOf(...terms: number[]): MemoryStorage {
   return storage
 }
 
-test('an append replaces from its first index on', () => {
+test('an append replaces all entries from its first index on', () => {
   const storage = storageOf(1, 1, 2, 2)
   storage.append([entry(3, 3)])
   expect([storage.lastIndex(), storage.term(3), storage.term(4)]).toEqual([3, 3, undefined])
 })
 
-test('an append that would leave a hole is refused, and one below the log is cut', () => {
+test('an append that would leave a gap is rejected, and already compacted entries are skipped', () => {
   const storage = storageOf(1, 1, 1)
   expect(() => storage.append([entry(1, 5)])).toThrow('leaves a hole')
   storage.compact(2)
@@ -32,7 +32,7 @@ test('an append that would leave a hole is refused, and one below the log is cut
   expect(storage.lastIndex()).toBe(4)
 })
 
-test('compaction keeps the term of the last entry it takes', () => {
+test('compaction keeps the term of the last entry that it removes', () => {
   const storage = storageOf(1, 2, 3)
   storage.compact(2)
   expect([1, 2, 3, 4].map((index) => storage.term(index))).toEqual([undefined, 2, 3, undefined])
@@ -43,7 +43,7 @@ test('compaction keeps the term of the last entry it takes', () => {
   expect([storage.firstIndex(), storage.lastIndex()]).toEqual([4, 3])
 })
 
-test('a read is cut to bytes but has at least one entry', () => {
+test('a read respects the byte limit but returns at least one entry', () => {
   const storage = new MemoryStorage()
   storage.append([entry(1, 1, 100), entry(1, 2, 100), entry(1, 3, 100)])
   const indexes = (bytes: number): number[] =>
@@ -52,29 +52,29 @@ test('a read is cut to bytes but has at least one entry', () => {
   expect(storage.entries(4, 4, 1000)).toEqual([])
 })
 
-test('its size follows what is added, replaced and forgotten', () => {
+test('the size tracks appended, replaced and compacted entries', () => {
   const storage = new MemoryStorage()
   const sizes: number[] = []
-  const note = () => sizes.push(storage.bytes)
+  const recordSize = () => sizes.push(storage.bytes)
   storage.append([entry(1, 1, 100), entry(1, 2, 200), entry(1, 3, 300), entry(1, 4, 400)])
-  note()
+  recordSize()
   storage.append([entry(2, 3, 5), entry(2, 4, 6)])
-  note()
+  recordSize()
   storage.compact(1)
-  note()
+  recordSize()
   storage.append([entry(1, 1, 100), entry(1, 2, 200), entry(2, 3, 5), entry(2, 4, 6)])
-  note()
+  recordSize()
   storage.applySnapshot({
     data: Buffer.alloc(0),
     metadata: { conf_state: undefined, index: 9, term: 2 },
   })
-  note()
-  const head = 16 // each entry counts for that beside its data
-  const [four, three] = [4 * head, 3 * head]
+  recordSize()
+  const overheadBytes = 16 // Each entry counts this many bytes in addition to its data.
+  const [four, three] = [4 * overheadBytes, 3 * overheadBytes]
   expect(sizes).toEqual([1000 + four, 311 + four, 211 + three, 211 + three, 0])
 })
 
-test('its tail is as long as its limit of bytes lets it be', () => {
+test('tailWithin() finds the longest tail that fits in a byte limit', () => {
   const storage = new MemoryStorage()
   storage.append(Array.from({ length: 10 }, (_, at) => entry(1, at + 1, 84)))
   storage.compact(4)
@@ -82,7 +82,7 @@ test('its tail is as long as its limit of bytes lets it be', () => {
   expect(limits.map((bytes) => storage.tailWithin(bytes))).toEqual([5, 6, 6, 10, 11, 11])
 })
 
-test('a snapshot of another member replaces all, one of our own nothing', () => {
+test('applying a snapshot replaces the log, but creating one does not', () => {
   const storage = storageOf(1, 1, 1)
   const state = {
     voters: [1n],
@@ -91,8 +91,8 @@ test('a snapshot of another member replaces all, one of our own nothing', () => 
     learners_next: [],
     auto_leave: false,
   }
-  const own = storage.createSnapshot(2, state, Buffer.from('x'))
-  expect(own.metadata).toEqual({ conf_state: state, index: 2, term: 1 })
+  const localSnapshot = storage.createSnapshot(2, state, Buffer.from('x'))
+  expect(localSnapshot.metadata).toEqual({ conf_state: state, index: 2, term: 1 })
   expect([storage.firstIndex(), storage.lastIndex()]).toEqual([1, 3])
   storage.applySnapshot({ metadata: { conf_state: state, index: 9, term: 4 } })
   expect([storage.firstIndex(), storage.lastIndex(), storage.term(9)]).toEqual([10, 9, 4])

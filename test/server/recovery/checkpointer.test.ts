@@ -1,5 +1,5 @@
-// checkpointer.test.ts: when the database on disk follows the state, how much that writes, and that
-// the file then holds the state, whatever was written, deleted and compacted meanwhile.
+// Tests `Checkpointer`, which writes the in-memory state to the database file: when it does so, how
+// much it writes, and that the file matches the state after any writes, deletions and compactions.
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { lineLog, silentLog } from '../../../src/platform/log.js'
@@ -20,8 +20,8 @@ import { newManualClock } from '../../support/manual-clock.js'
 const db = '/snap/db'
 const megabyte = 1024 * 1024
 
-/** A member's state and its files, without the member. */
-async function newBench({ entriesMax = 10_000 } = {}) {
+/** Creates the state, files and checkpointer of a member without running a server. */
+async function createFixture({ entriesMax = 10_000 } = {}) {
   const clock = newManualClock()
   const files = new FakeFiles({ random: seededRandom(1) })
   const tokens = new SimpleTokens({ clock, random: systemRandom }, 300)
@@ -40,13 +40,13 @@ async function newBench({ entriesMax = 10_000 } = {}) {
   const position = () => ({ index, term: 1 })
   await files.makeDir('/snap')
   await createDatabase(db, captureBuckets(state, position()), { files })
-  const figures = new MemberStats({ clock, log: silentLog }, 100)
+  const metrics = new MemberStats({ clock, log: silentLog }, 100)
   const lines: string[] = []
   const logger = lineLog('info', (line) => lines.push(JSON.parse(line).msg), clock.wall)
-  const parts = { state, snapDir: '/snap', wal, files, clock, logger, stats: figures, position }
-  const checkpointer = new Checkpointer(parts, entriesMax, { database: 0, snapshot: 0 })
+  const deps = { state, snapDir: '/snap', wal, files, clock, logger, stats: metrics, position }
+  const checkpointer = new Checkpointer(deps, entriesMax, { database: 0, snapshot: 0 })
 
-  /** An entry that puts so many keys, or the same ones again. */
+  /** Applies one entry that puts `count` keys, numbered from `firstKey`. */
   function put(count: number, value = Buffer.from('value'), firstKey = 0): void {
     const txn = store.begin()
     for (let at = 0; at < count; at++) txn.put(Buffer.from(`key ${firstKey + at}`), value, 0n)
@@ -57,35 +57,35 @@ async function newBench({ entriesMax = 10_000 } = {}) {
     index++
     checkpointer.onApplied([{ Type: 0, Term: 1, Index: index, Data: Buffer.alloc(bytes) }])
   }
-  async function quietSecond(): Promise<void> {
-    // Time that passes during a checkpoint counts as its cost.
+  async function idleOneSecond(): Promise<void> {
+    // Wait first, because time that passes during a checkpoint counts as its cost.
     await checkpointer.idle()
     clock.advance(1000)
     await checkpointer.idle()
   }
-  /** What a start makes of the file. */
+  /** Checks the file and restores the state from it, as a server does at startup. */
   async function restored() {
     expect((await checkDatabase(db, { files })).findings).toEqual([])
-    const found = newState()
-    const at = await restoreState(db, found, files)
-    for (const _ of found.store.compactionSteps()) void _
-    return { ...at, store: found.store }
+    const restoredState = newState()
+    const at = await restoreState(db, restoredState, files)
+    for (const _ of restoredState.store.compactionSteps()) void _
+    return { ...at, store: restoredState.store }
   }
   async function expectSaved(): Promise<void> {
-    const { store: found, index: at } = await restored()
+    const { store: restoredStore, index: at } = await restored()
     for (const _ of store.compactionSteps()) void _
-    const described = [store, found].map((of) => ({
-      revision: of.revision,
-      compactRevision: of.compactRevision,
-      keys: of.keyCount,
-      bytes: of.bytes,
-      hash: of.hashKv(0).hash,
+    const described = [store, restoredStore].map((eachStore) => ({
+      revision: eachStore.revision,
+      compactRevision: eachStore.compactRevision,
+      keys: eachStore.keyCount,
+      bytes: eachStore.bytes,
+      hash: eachStore.hashKv(0).hash,
     }))
     expect(at).toBe(index)
     expect(described[1]).toEqual(described[0])
   }
-  /** Bytes that go to the disk while `work` is done. */
-  async function written(work: () => Promise<unknown>): Promise<number> {
+  /** Returns the number of bytes written to disk while `work` runs. */
+  async function measureWrittenBytes(work: () => Promise<unknown>): Promise<number> {
     files.spaceBytes = 1e12
     await work()
     return 1e12 - files.spaceBytes
@@ -103,186 +103,188 @@ async function newBench({ entriesMax = 10_000 } = {}) {
     lines,
     put,
     applied,
-    quietSecond,
+    idleOneSecond,
     restored,
     expectSaved,
-    written,
+    measureWrittenBytes,
     inode,
     size,
   }
 }
 
-test('after a hundred writes and a quiet second the database has them all', async () => {
-  const bench = await newBench()
-  for (let at = 0; at < 100; at++) bench.put(1, Buffer.from('v'), at)
-  bench.clock.advance(999)
-  await bench.checkpointer.idle()
-  expect((await bench.restored()).store.keyCount).toBe(0)
-  bench.clock.advance(1)
-  await bench.checkpointer.idle()
-  expect((await bench.restored()).store.keyCount).toBe(100)
-  await bench.expectSaved()
-  expect(bench.snapshots).toEqual([])
+test('the database contains all writes after one idle second', async () => {
+  const fixture = await createFixture()
+  for (let at = 0; at < 100; at++) fixture.put(1, Buffer.from('v'), at)
+  fixture.clock.advance(999)
+  await fixture.checkpointer.idle()
+  expect((await fixture.restored()).store.keyCount).toBe(0)
+  fixture.clock.advance(1)
+  await fixture.checkpointer.idle()
+  expect((await fixture.restored()).store.keyCount).toBe(100)
+  await fixture.expectSaved()
+  expect(fixture.snapshots).toEqual([])
 })
 
-test('a disk that stays full is logged every ten minutes, and its end', async () => {
-  const bench = await newBench()
-  bench.put(1)
-  bench.files.spaceBytes = 0
-  for (let second = 0; second < 11 * 60; second++) await bench.quietSecond()
-  bench.files.spaceBytes = Number.POSITIVE_INFINITY
-  for (let second = 0; second < 6; second++) await bench.quietSecond()
-  await bench.expectSaved()
+test('a disk that stays full is logged every ten minutes, and so is the recovery', async () => {
+  const fixture = await createFixture()
+  fixture.put(1)
+  fixture.files.spaceBytes = 0
+  for (let second = 0; second < 11 * 60; second++) await fixture.idleOneSecond()
+  fixture.files.spaceBytes = Number.POSITIVE_INFINITY
+  for (let second = 0; second < 6; second++) await fixture.idleOneSecond()
+  await fixture.expectSaved()
   const failure = 'failed to write a checkpoint'
-  expect(bench.lines).toEqual([failure, failure, 'checkpoints succeed again'])
+  expect(fixture.lines).toEqual([failure, failure, 'checkpoints succeed again'])
 })
 
-test('one that is abandoned leaves the files to the next', async () => {
-  const bench = await newBench()
-  bench.put(1, Buffer.from('v'))
-  await bench.checkpointer.abandon()
-  bench.clock.advance(60_000)
-  bench.put(1, Buffer.from('w'))
-  bench.clock.advance(60_000)
-  await bench.checkpointer.idle()
-  expect((await bench.restored()).store.keyCount).toBe(0)
+test('an abandoned checkpointer no longer writes to the files', async () => {
+  const fixture = await createFixture()
+  fixture.put(1, Buffer.from('v'))
+  await fixture.checkpointer.abandon()
+  fixture.clock.advance(60_000)
+  fixture.put(1, Buffer.from('w'))
+  fixture.clock.advance(60_000)
+  await fixture.checkpointer.idle()
+  expect((await fixture.restored()).store.keyCount).toBe(0)
 })
 
-test('where writes never end it follows after some seconds', async () => {
-  const bench = await newBench()
+test('under continuous writes, a checkpoint is written after a few seconds', async () => {
+  const fixture = await createFixture()
   for (let at = 0; at < 25; at++) {
-    bench.put(1, Buffer.from('v'), at)
-    bench.clock.advance(500)
+    fixture.put(1, Buffer.from('v'), at)
+    fixture.clock.advance(500)
   }
-  await bench.checkpointer.idle()
-  expect((await bench.restored()).store.keyCount).toBeGreaterThan(0)
+  await fixture.checkpointer.idle()
+  expect((await fixture.restored()).store.keyCount).toBeGreaterThan(0)
 })
 
-test('it is never further behind than was asked for, however fast writes come', async () => {
-  const bench = await newBench({ entriesMax: 20 })
+test('the database never lags by more than the configured entry count, however fast writes arrive', async () => {
+  const fixture = await createFixture({ entriesMax: 20 })
   for (let at = 0; at < 200; at++) {
-    bench.put(1, Buffer.from('v'), at)
-    if (at % 20 === 19) await bench.checkpointer.idle()
+    fixture.put(1, Buffer.from('v'), at)
+    if (at % 20 === 19) await fixture.checkpointer.idle()
   }
-  expect((await bench.restored()).index).toBe(200)
-  expect(bench.snapshots).toEqual([20, 40, 60, 80, 100, 120, 140, 160, 180, 200])
+  expect((await fixture.restored()).index).toBe(200)
+  expect(fixture.snapshots).toEqual([20, 40, 60, 80, 100, 120, 140, 160, 180, 200])
 })
 
-test('values that are large do not wait for so many entries', async () => {
-  const bench = await newBench()
-  for (let at = 0; at < 33; at++) bench.put(1, Buffer.alloc(megabyte), at)
-  await bench.checkpointer.idle()
-  expect((await bench.restored()).index).toBeGreaterThan(30)
+test('large values trigger a checkpoint before the entry count is reached', async () => {
+  const fixture = await createFixture()
+  for (let at = 0; at < 33; at++) fixture.put(1, Buffer.alloc(megabyte), at)
+  await fixture.checkpointer.idle()
+  expect((await fixture.restored()).index).toBeGreaterThan(30)
 })
 
-test('the log, which shares the disk, never waits for much of a checkpoint', async () => {
-  const bench = await newBench()
-  const { files } = bench
+test('a checkpoint syncs in small chunks, so that it does not stall the WAL on the same disk', async () => {
+  const fixture = await createFixture()
+  const { files } = fixture
   files.spaceBytes = 1e12
   let syncedAt = files.spaceBytes
-  const pieces: number[] = []
+  const chunkSizes: number[] = []
   files.onSync = () => {
-    pieces.push(syncedAt - files.spaceBytes)
+    chunkSizes.push(syncedAt - files.spaceBytes)
     syncedAt = files.spaceBytes
   }
   for (const firstKey of [0, 3000]) {
-    bench.put(3000, Buffer.alloc(1000), firstKey)
-    await bench.quietSecond()
+    fixture.put(3000, Buffer.alloc(1000), firstKey)
+    await fixture.idleOneSecond()
   }
-  expect(pieces.reduce((sum, bytes) => sum + bytes, 0)).toBeGreaterThan(4 * megabyte)
-  expect(Math.max(...pieces)).toBeLessThan(megabyte)
+  expect(chunkSizes.reduce((sum, bytes) => sum + bytes, 0)).toBeGreaterThan(4 * megabyte)
+  expect(Math.max(...chunkSizes)).toBeLessThan(megabyte)
 })
 
-test('a stop with 100,000 keys writes what is new and nothing else', async () => {
-  const bench = await newBench()
-  bench.put(100_000)
-  await bench.quietSecond()
-  const before = await bench.inode()
-  bench.put(100, Buffer.from('new'), 99_950)
-  expect(await bench.written(() => bench.checkpointer.close())).toBeLessThan(100_000)
-  expect(await bench.inode()).toBe(before)
-  expect(bench.snapshots).toEqual([2])
+test('a shutdown with 100,000 keys writes only the new changes', async () => {
+  const fixture = await createFixture()
+  fixture.put(100_000)
+  await fixture.idleOneSecond()
+  const before = await fixture.inode()
+  fixture.put(100, Buffer.from('new'), 99_950)
+  expect(await fixture.measureWrittenBytes(() => fixture.checkpointer.close())).toBeLessThan(
+    100_000,
+  )
+  expect(await fixture.inode()).toBe(before)
+  expect(fixture.snapshots).toEqual([2])
 })
 
-test('a stop leaves to the log what would take long', async () => {
-  const bench = await newBench()
-  bench.put(100_000, Buffer.alloc(100))
-  const { restored } = bench
-  const now = bench.clock.now
-  // Each look at the clock takes a while: the disk is busy.
-  bench.clock.now = () => {
-    bench.clock.advance(100)
+test('a shutdown skips a slow checkpoint and relies on the WAL', async () => {
+  const fixture = await createFixture()
+  fixture.put(100_000, Buffer.alloc(100))
+  const { restored } = fixture
+  const now = fixture.clock.now
+  // Simulate a busy disk by advancing the clock each time it is read.
+  fixture.clock.now = () => {
+    fixture.clock.advance(100)
     return now()
   }
-  await bench.checkpointer.close()
+  await fixture.checkpointer.close()
   expect((await restored()).index).toBe(0)
-  expect(bench.snapshots).toEqual([])
+  expect(fixture.snapshots).toEqual([])
 })
 
-test('a compaction of all that is new does not have a large database written anew', async () => {
-  const bench = await newBench()
-  bench.put(10_000, Buffer.alloc(1000))
-  await bench.quietSecond()
-  const before = await bench.inode()
+test('compacting recent changes does not rewrite a large database', async () => {
+  const fixture = await createFixture()
+  fixture.put(10_000, Buffer.alloc(1000))
+  await fixture.idleOneSecond()
+  const before = await fixture.inode()
   for (let round = 0; round < 5; round++) {
-    bench.put(100, Buffer.alloc(100, round), 50 * round)
-    bench.store.compact(bench.store.revision)
-    bench.applied()
-    await bench.checkpointer.beforeRemoval()
-    for (const _ of bench.store.compactionSteps()) void _
-    bench.put(1)
-    await bench.quietSecond()
-    await bench.expectSaved()
+    fixture.put(100, Buffer.alloc(100, round), 50 * round)
+    fixture.store.compact(fixture.store.revision)
+    fixture.applied()
+    await fixture.checkpointer.beforeRemoval()
+    for (const _ of fixture.store.compactionSteps()) void _
+    fixture.put(1)
+    await fixture.idleOneSecond()
+    await fixture.expectSaved()
   }
-  expect(await bench.inode()).toBe(before)
+  expect(await fixture.inode()).toBe(before)
 })
 
-test('a database of which most is out of use is written anew', async () => {
-  const bench = await newBench()
-  bench.put(100, Buffer.alloc(100_000))
-  await bench.quietSecond()
-  const before = await bench.inode()
+test('a database that is mostly unused space is rewritten', async () => {
+  const fixture = await createFixture()
+  fixture.put(100, Buffer.alloc(100_000))
+  await fixture.idleOneSecond()
+  const before = await fixture.inode()
   for (let round = 0; round < 3; round++) {
-    bench.put(100, Buffer.alloc(100_000))
-    await bench.quietSecond()
+    fixture.put(100, Buffer.alloc(100_000))
+    await fixture.idleOneSecond()
   }
-  expect([await bench.inode(), (await bench.size()) > 39e6]).toEqual([before, true])
-  bench.store.compact(bench.store.revision)
-  bench.applied()
-  for (const _ of bench.store.compactionSteps()) void _
-  await bench.quietSecond()
-  expect(await bench.size()).toBeLessThan(12e6)
-  await bench.expectSaved()
+  expect([await fixture.inode(), (await fixture.size()) > 39e6]).toEqual([before, true])
+  fixture.store.compact(fixture.store.revision)
+  fixture.applied()
+  for (const _ of fixture.store.compactionSteps()) void _
+  await fixture.idleOneSecond()
+  expect(await fixture.size()).toBeLessThan(12e6)
+  await fixture.expectSaved()
 })
 
-test('a damaged or missing database is written anew', async () => {
-  const bench = await newBench()
-  bench.put(100)
-  await bench.quietSecond()
-  await bench.files.remove(db)
-  bench.put(100)
-  // The first attempt finds it gone, and the next one comes after a while.
-  await bench.quietSecond()
-  bench.clock.advance(10_000)
-  await bench.checkpointer.idle()
-  await bench.expectSaved()
+test('a missing database is rewritten', async () => {
+  const fixture = await createFixture()
+  fixture.put(100)
+  await fixture.idleOneSecond()
+  await fixture.files.remove(db)
+  fixture.put(100)
+  // The first attempt finds that the file is missing, and the retry follows after a delay.
+  await fixture.idleOneSecond()
+  fixture.clock.advance(10_000)
+  await fixture.checkpointer.idle()
+  await fixture.expectSaved()
 })
 
-test('nothing is written while a leader sends a database', async () => {
-  const bench = await newBench({ entriesMax: 10 })
-  await bench.checkpointer.suspend()
-  const bytes = await bench.written(async () => {
-    for (let at = 0; at < 30; at++) bench.put(1)
-    await bench.quietSecond()
+test('nothing is written while a database is being received from the leader', async () => {
+  const fixture = await createFixture({ entriesMax: 10 })
+  await fixture.checkpointer.suspend()
+  const bytes = await fixture.measureWrittenBytes(async () => {
+    for (let at = 0; at < 30; at++) fixture.put(1)
+    await fixture.idleOneSecond()
   })
   expect(bytes).toBe(0)
-  bench.checkpointer.jumpTo(0)
-  bench.put(1)
-  await bench.checkpointer.idle()
-  await bench.expectSaved()
+  fixture.checkpointer.jumpTo(0)
+  fixture.put(1)
+  await fixture.checkpointer.idle()
+  await fixture.expectSaved()
 })
 
-test('the file has the state after any writes, deletions and compactions', async () => {
+test('the file matches the state after any writes, deletions and compactions', async () => {
   const key = fc.nat(12)
   const step = fc.oneof(
     { weight: 6, arbitrary: fc.record({ kind: fc.constant('put'), key, size: fc.nat(3000) }) },
@@ -293,29 +295,29 @@ test('the file has the state after any writes, deletions and compactions', async
   )
   await fc.assert(
     fc.asyncProperty(fc.array(step, { maxLength: 60, size: 'max' }), async (steps) => {
-      const bench = await newBench({ entriesMax: 7 })
-      const { store } = bench
+      const fixture = await createFixture({ entriesMax: 7 })
+      const { store } = fixture
       for (const each of steps) {
-        if ('size' in each) bench.put(1, Buffer.alloc(each.size), each.key)
+        if ('size' in each) fixture.put(1, Buffer.alloc(each.size), each.key)
         else if ('key' in each) {
           const txn = store.begin()
           txn.deleteRange(Buffer.from(`key ${each.key}`), undefined)
           txn.end()
-          bench.applied()
+          fixture.applied()
         } else if ('back' in each) {
           const revision = store.revision - each.back
           if (revision <= store.compactRevision || revision < 1) continue
           store.compact(revision)
-          bench.applied()
+          fixture.applied()
         } else if (each.kind === 'remove') {
           for (const _ of store.compactionSteps(3)) void _
         } else {
-          await bench.quietSecond()
+          await fixture.idleOneSecond()
         }
       }
-      bench.applied()
-      await bench.quietSecond()
-      await bench.expectSaved()
+      fixture.applied()
+      await fixture.idleOneSecond()
+      await fixture.expectSaved()
     }),
     { numRuns: 30, seed: 1 },
   )

@@ -1,6 +1,6 @@
-// Directories as people have them: the log on a disk of its own or behind a link, a data directory
-// with files of others in it. A member starts with each, keeps its data there, and deletes nothing.
-// A log that is lost is missed from the first start on.
+// Tests the directory layouts that occur in practice: a WAL on its own disk or behind a symlink,
+// and a data directory that contains unrelated files. A member must start with each, keep its data
+// there and delete nothing. A lost WAL must be detected at any time after the first start.
 import {
   copyFile,
   mkdir,
@@ -26,28 +26,28 @@ beforeAll(async () => {
 })
 afterAll(() => rm(parent, { recursive: true, force: true }))
 
-interface Found {
-  /** In the data directory; a name ending in a slash is a directory. */
+interface Layout {
+  /** The entries of the data directory. A name that ends in a slash is a directory. */
   data?: readonly string[]
   wal?: readonly string[]
-  /** Given as --wal-dir, seen from the data directory. */
+  /** The value of --wal-dir, relative to the data directory. */
   walDir?: string
-  /** The directory `wal` is behind a link of this name. */
+  /** The name of a symlink to the directory `wal`. */
   link?: string
 }
 
-const found: [name: string, found: Found][] = [
+const layouts: [name: string, found: Layout][] = [
   ['a log at the top of a disk', { wal: ['lost+found/', 'notes.txt'], walDir: '../wal' }],
   ['a log behind a link', { wal: [], link: 'link', walDir: '../link' }],
   ['a slash at the end of the log directory', { walDir: '../wal/' }],
   ['a log in the data directory itself', { data: ['wal/'], walDir: 'wal' }],
-  ['a home', { data: ['.bashrc', '.ssh/'] }],
-  ['files of an image', { data: ['version.txt', 'fixtures/peer/'] }],
+  ['a home directory as its data directory', { data: ['.bashrc', '.ssh/'] }],
+  ['files from a container image', { data: ['version.txt', 'fixtures/peer/'] }],
   ['a log directory made beforehand', { data: ['member/wal/'] }],
-  ['other files where the member keeps its own', { data: ['member/x', 'member/wal/y'] }],
+  ['unrelated files in the member directory', { data: ['member/x', 'member/wal/y'] }],
 ]
 
-async function make(dir: string, names: readonly string[] = []): Promise<void> {
+async function createEntries(dir: string, names: readonly string[] = []): Promise<void> {
   await mkdir(dir, { recursive: true })
   for (const name of names) {
     await mkdir(path.join(dir, path.dirname(`${name}.`)), { recursive: true })
@@ -60,13 +60,13 @@ const put = async (endpoint: string) => {
   await client.kv.put({ key: Buffer.from('k') })
 }
 
-for (const [name, { data, wal, walDir, link }] of found) {
+for (const [name, { data, wal, walDir, link }] of layouts) {
   test(`a member starts with ${name}`, async () => {
-    const place = await mkdtemp(path.join(parent, 'place-'))
-    const dataDir = path.join(place, 'data')
-    if (data !== undefined) await make(dataDir, data)
-    if (wal !== undefined) await make(path.join(place, 'wal'), wal)
-    if (link !== undefined) await symlink('wal', path.join(place, link))
+    const baseDir = await mkdtemp(path.join(parent, 'place-'))
+    const dataDir = path.join(baseDir, 'data')
+    if (data !== undefined) await createEntries(dataDir, data)
+    if (wal !== undefined) await createEntries(path.join(baseDir, 'wal'), wal)
+    if (link !== undefined) await symlink('wal', path.join(baseDir, link))
     const config = walDir === undefined ? {} : { walDir: `${dataDir}/${walDir}` }
     const server = await startEmbedded({ dataDir, config })
     await put(server.endpoint)
@@ -75,29 +75,29 @@ for (const [name, { data, wal, walDir, link }] of found) {
     expect((await client.kv.range({ key: Buffer.from('k') })).count).toBe('1')
     await client.close()
     await server.stop()
-    const left = await readdir(place, { recursive: true })
+    const remaining = await readdir(baseDir, { recursive: true })
     const before = [
       ...(data ?? []).map((each) => `data/${each}`),
       ...(wal ?? []).map((each) => `wal/${each}`),
     ]
-    expect(left).toEqual(expect.arrayContaining(before.map((each) => each.replace(/\/$/, ''))))
+    expect(remaining).toEqual(expect.arrayContaining(before.map((each) => each.replace(/\/$/, ''))))
   })
 }
 
-test('a member that has lost its only log does not start empty', async () => {
+test('a member that has lost its WAL fails to start instead of starting empty', async () => {
   const dataDir = path.join(parent, 'lost')
   const server = await startEmbedded({ dataDir })
   await put(server.endpoint)
   await server.server.kill()
   const wal = path.join(dataDir, 'member/wal')
   for (const name of await readdir(wal)) await rm(path.join(wal, name))
-  const lost = `data-dir "${dataDir}" was in use before, but its log in ${wal} is missing`
-  await expect(startEmbedded({ dataDir })).rejects.toThrow(lost)
+  const lostWalMessage = `data-dir "${dataDir}" was in use before, but its log in ${wal} is missing`
+  await expect(startEmbedded({ dataDir })).rejects.toThrow(lostWalMessage)
   await rm(wal, { recursive: true })
-  await expect(startEmbedded({ dataDir })).rejects.toThrow(lost)
+  await expect(startEmbedded({ dataDir })).rejects.toThrow(lostWalMessage)
 })
 
-test('a database from before the newest snapshot is refused in the words of etcd', async () => {
+test('a database older than the newest snapshot is rejected with the error message of etcd', async () => {
   const dataDir = path.join(parent, 'older')
   const server = await startEmbedded({ dataDir })
   const old = path.join(parent, 'older.db')
@@ -112,7 +112,7 @@ test('a database from before the newest snapshot is refused in the words of etcd
   )
 })
 
-test('a member goes on without .snap files, which etcd no longer writes from 3.8 on', async () => {
+test('a member restarts without .snap files, which etcd no longer writes as of 3.8', async () => {
   await using server = await startEmbedded({ config: { snapshotCount: 5 } })
   const { dbFile, endpoint } = server
   for (let at = 0; at < 20; at++) await put(endpoint)
@@ -128,13 +128,13 @@ test('a member goes on without .snap files, which etcd no longer writes from 3.8
   expect((await client.cluster.memberList({})).members).toHaveLength(1)
 })
 
-test('the directory of a newer etcd is refused in the words of etcd, and stays as it is', async () => {
+test('the directory of a newer etcd is rejected with the error message of etcd and left unchanged', async () => {
   await using server = await startEmbedded()
   await put(server.endpoint)
   await server.stop()
   const { dataDir, dbFile } = server
-  const parts = { files: systemFiles, clock: systemClock }
-  await migrateMember(dataDir, { target: { major: 3, minor: 8 }, force: true }, parts)
+  const deps = { files: systemFiles, clock: systemClock }
+  await migrateMember(dataDir, { target: { major: 3, minor: 8 }, force: true }, deps)
   const before = await readFile(dbFile)
   await expect(startEmbedded({ dataDir })).rejects.toThrow('version "3.8.0" is not supported')
   expect(await readFile(dbFile)).toEqual(before)

@@ -1,10 +1,11 @@
-// A data directory goes from a real etcd to the bundled server and back: the same keys, leases,
-// members and hash. After a kill in the middle of writing: ../../conformance/directory.test.ts.
+// Moves a data directory from a real etcd to the bundled server and back, and checks that keys,
+// leases, members and hashes stay the same. The conformance tests cover a kill in the middle of
+// writing.
 import { cp, rm } from 'node:fs/promises'
 import { describe, expect, test } from 'vitest'
 import type { Connection } from '../../../src/connection/connect.js'
 import { connected, failure } from '../../connection/connecting.js'
-import { copyInUse, startEmbedded } from '../../support/embedded.js'
+import { copyLiveDataDir, startEmbedded } from '../../support/embedded.js'
 import { describeWithEtcd, type RealEtcd, startRealEtcd } from '../../support/real-etcd.js'
 import { allowSlowTests } from '../../support/timeouts.js'
 
@@ -12,10 +13,10 @@ allowSlowTests()
 
 const everything = { key: Buffer.from([0]), range_end: Buffer.from([0]) }
 
-/** Something of every kind that a database holds, and a history behind it. */
+/** Writes every kind of data that a database holds, with some history. */
 async function fill({ kv, lease, maintenance }: Connection): Promise<void> {
-  const put = (key: string, value: string, more = {}) =>
-    kv.put({ key: Buffer.from(key), value: Buffer.from(value), ...more })
+  const put = (key: string, value: string, extraFields = {}) =>
+    kv.put({ key: Buffer.from(key), value: Buffer.from(value), ...extraFields })
   for (let round = 0; round < 3; round++) {
     const puts = Array.from({ length: 20 }, (_, at) => put(`key${at}`, `value ${round} ${at}`))
     await Promise.all(puts)
@@ -40,8 +41,11 @@ async function fill({ kv, lease, maintenance }: Connection): Promise<void> {
   await maintenance.alarm({ action: 2, memberID: '99', alarm: 1 })
 }
 
-/** Questions that some etcd puts into the log, or that a newer one has. */
-async function ask({ auth, maintenance, cluster }: Connection): Promise<void> {
+/**
+ * Sends read-only requests that some etcd versions write to the log, or that only newer versions
+ * have.
+ */
+async function sendReadOnlyRequests({ auth, maintenance, cluster }: Connection): Promise<void> {
   expect(await auth.authStatus()).toMatchObject({ enabled: false, authRevision: '1' })
   await auth.userList()
   await auth.roleList()
@@ -49,8 +53,8 @@ async function ask({ auth, maintenance, cluster }: Connection): Promise<void> {
   await cluster.memberList({ linearizable: true })
 }
 
-/** What a client can see of the whole state. Hashes of old revisions show the history. */
-async function visible({ kv, lease, maintenance, cluster }: Connection) {
+/** Returns all state that a client can observe. The hashes of old revisions cover the history. */
+async function readVisibleState({ kv, lease, maintenance, cluster }: Connection) {
   const { kvs, count, header } = await kv.range(everything)
   const { leases } = await lease.leaseLeases()
   const ids = leases.map(({ ID }) => ID).toSorted()
@@ -61,63 +65,63 @@ async function visible({ kv, lease, maintenance, cluster }: Connection) {
     }),
   )
   const revision = Number(header?.revision)
-  const old = await Promise.all(
+  const oldHashes = await Promise.all(
     [0, 1, 2, 5].map(async (back) => {
-      const answer = await maintenance.hashKV({ revision: String(revision - back) })
-      return [answer.hash, answer.compact_revision]
+      const response = await maintenance.hashKV({ revision: String(revision - back) })
+      return [response.hash, response.compact_revision]
     }),
   )
   const { members } = await cluster.memberList({})
-  const ids2 = members.map(({ ID, name, peerURLs }) => ({ ID, name, peerURLs }))
-  return { kvs, count, revision, ttls, old, members: ids2 }
+  const memberInfos = members.map(({ ID, name, peerURLs }) => ({ ID, name, peerURLs }))
+  return { kvs, count, revision, ttls, old: oldHashes, members: memberInfos }
 }
 
-const onEndpoint = async <T>(endpoint: string, work: (to: Connection) => Promise<T>) => {
+const withConnection = async <T>(endpoint: string, work: (client: Connection) => Promise<T>) => {
   await using connection = await connected(endpoint)
   return await work(connection)
 }
 
 describeWithEtcd('a directory of a real etcd', () => {
-  test('opens in the bundled server with all that is in it, and goes back', async () => {
+  test('opens in the bundled server with all its data, and then in etcd again', async () => {
     await using etcd = await startRealEtcd()
-    await onEndpoint(etcd.endpoint, fill)
-    const before = await onEndpoint(etcd.endpoint, visible)
+    await withConnection(etcd.endpoint, fill)
+    const before = await withConnection(etcd.endpoint, readVisibleState)
     await etcd.stop()
     const dataDir = `${etcd.dir}/data`
     const flags = { initialAdvertisePeerUrls: before.members[0]?.peerURLs ?? [] }
     const embedded = await startEmbedded({ dataDir, config: flags })
     try {
-      expect(await onEndpoint(embedded.endpoint, visible)).toEqual(before)
-      await onEndpoint(embedded.endpoint, fillMore)
-      const ours = await onEndpoint(embedded.endpoint, visible)
+      expect(await withConnection(embedded.endpoint, readVisibleState)).toEqual(before)
+      await withConnection(embedded.endpoint, fillMore)
+      const ours = await withConnection(embedded.endpoint, readVisibleState)
       await embedded.stop()
       await etcd.start()
-      expect(await onEndpoint(etcd.endpoint, visible)).toEqual(ours)
+      expect(await withConnection(etcd.endpoint, readVisibleState)).toEqual(ours)
     } finally {
       await embedded.stop()
     }
   })
 
-  test('opens after checkpoints of its own, with entries behind them', async () => {
+  test('opens after etcd has taken snapshots and logged further entries', async () => {
     await using etcd = await startRealEtcd({ flags: ['--snapshot-count=20'] })
-    await onEndpoint(etcd.endpoint, fill)
-    const before = await onEndpoint(etcd.endpoint, visible)
+    await withConnection(etcd.endpoint, fill)
+    const before = await withConnection(etcd.endpoint, readVisibleState)
     await etcd.stop('SIGKILL')
     const embedded = await startEmbedded({ dataDir: `${etcd.dir}/data` })
     try {
-      expect(await onEndpoint(embedded.endpoint, visible)).toEqual(before)
+      expect(await withConnection(embedded.endpoint, readVisibleState)).toEqual(before)
     } finally {
       await embedded.stop()
     }
   })
 
-  test('brings its users and roles along, and takes them back with what changed', async () => {
+  test('keeps its users and roles in the bundled server, and changes to them back in etcd', async () => {
     await using etcd = await startRealEtcd()
-    await makeUsers(etcd)
+    await createUsers(etcd)
     await etcd.stop()
     const embedded = await startEmbedded({ dataDir: `${etcd.dir}/data` })
     try {
-      await tryUsers(embedded.endpoint)
+      await checkUsers(embedded.endpoint)
       await using root = await connected(embedded.endpoint, { user: rootUser })
       await root.auth.userAdd({ name: 'late', password: 'night' })
       await root.auth.userGrantRole({ user: 'late', role: 'reader' })
@@ -125,25 +129,25 @@ describeWithEtcd('a directory of a real etcd', () => {
       await embedded.stop()
     }
     await etcd.start()
-    await tryUsers(etcd.endpoint)
-    const late = ['--user', 'late:night']
-    expect(await etcd.etcdctl([...late, 'get', 'a1', '--print-value-only'])).toBe('v\n')
+    await checkUsers(etcd.endpoint)
+    const lateUserArgs = ['--user', 'late:night']
+    expect(await etcd.etcdctl([...lateUserArgs, 'get', 'a1', '--print-value-only'])).toBe('v\n')
   })
 
-  test('whose log makes users gives them to the state', async () => {
+  test('whose users exist only in the WAL has them after replay', async () => {
     await using etcd = await startRealEtcd()
     await etcd.stop()
     const dataDir = `${etcd.dir}/data`
     await cp(`${dataDir}/member/snap/db`, `${etcd.dir}/old-db`)
     await etcd.start()
-    await makeUsers(etcd)
+    await createUsers(etcd)
     await etcd.stop('SIGKILL')
-    // The database of before the requests: as after a crash that came before the next commit.
+    // Restore the database from before the requests, as if etcd had crashed before its next commit.
     await rm(`${dataDir}/member/snap/db`)
     await cp(`${etcd.dir}/old-db`, `${dataDir}/member/snap/db`)
     const embedded = await startEmbedded({ dataDir })
     try {
-      await tryUsers(embedded.endpoint)
+      await checkUsers(embedded.endpoint)
     } finally {
       await embedded.stop()
     }
@@ -153,7 +157,7 @@ describeWithEtcd('a directory of a real etcd', () => {
 const rootUser = { name: 'root', password: 'of all' }
 const reader = { name: 'reader', password: 'of some' }
 
-async function makeUsers(etcd: RealEtcd): Promise<void> {
+async function createUsers(etcd: RealEtcd): Promise<void> {
   await etcd.etcdctl(['put', 'a1', 'v'])
   await etcd.etcdctl(['user', 'add', `${rootUser.name}:${rootUser.password}`])
   await etcd.etcdctl(['user', 'add', `${reader.name}:${reader.password}`])
@@ -165,15 +169,18 @@ async function makeUsers(etcd: RealEtcd): Promise<void> {
   await etcd.etcdctl(['auth', 'enable'])
 }
 
-/** They log in by the hashes of the other server, and may do what they might do there. */
-async function tryUsers(endpoint: string): Promise<void> {
-  await using nobody = await connected(endpoint)
-  await using some = await connected(endpoint, { user: reader })
+/**
+ * Checks that users can log in with the password hashes of the other server and have the same
+ * permissions.
+ */
+async function checkUsers(endpoint: string): Promise<void> {
+  await using anonymous = await connected(endpoint)
+  await using readerClient = await connected(endpoint, { user: reader })
   await using root = await connected(endpoint, { user: rootUser })
   const key = Buffer.from('a1')
-  expect(await failure(nobody.kv.range({ key }))).toMatchObject({ code: 'userEmpty' })
-  expect((await some.kv.range({ key })).kvs[0]?.value.toString()).toBe('v')
-  expect(await failure(some.kv.put({ key }))).toMatchObject({ code: 'permissionDenied' })
+  expect(await failure(anonymous.kv.range({ key }))).toMatchObject({ code: 'userEmpty' })
+  expect((await readerClient.kv.range({ key })).kvs[0]?.value.toString()).toBe('v')
+  expect(await failure(readerClient.kv.put({ key }))).toMatchObject({ code: 'permissionDenied' })
   await root.kv.put({ key, value: Buffer.from('v') })
   const users = ['certified', 'reader', 'root']
   expect((await root.auth.userList()).users).toEqual(expect.arrayContaining(users))
@@ -190,34 +197,34 @@ async function fillMore({ kv, lease }: Connection): Promise<void> {
 }
 
 describeWithEtcd('a directory of the bundled server', () => {
-  test('opens in a real etcd as it is in the middle of its life', async () => {
+  test('opens in a real etcd when it is copied from a running server', async () => {
     await using etcd = await startRealEtcd()
     await etcd.stop()
     await rm(`${etcd.dir}/data`, { recursive: true })
     await using embedded = await startEmbedded({ storage: 'disk' })
-    await onEndpoint(embedded.endpoint, fill)
-    await onEndpoint(embedded.endpoint, ask)
-    const before = await onEndpoint(embedded.endpoint, visible)
-    // What kill -9 leaves: the first database, and everything since in the log.
-    await copyInUse(embedded.dataDir, `${etcd.dir}/data`)
+    await withConnection(embedded.endpoint, fill)
+    await withConnection(embedded.endpoint, sendReadOnlyRequests)
+    const before = await withConnection(embedded.endpoint, readVisibleState)
+    // This is what kill -9 leaves: the initial database, and all later changes in the WAL.
+    await copyLiveDataDir(embedded.dataDir, `${etcd.dir}/data`)
     await etcd.start()
-    expect(await onEndpoint(etcd.endpoint, visible)).toEqual(before)
+    expect(await withConnection(etcd.endpoint, readVisibleState)).toEqual(before)
   })
 })
 
 describe('a restart', () => {
-  test.each(['cleanly', 'killed'])('keeps everything (%s)', async (how) => {
+  test.each(['cleanly', 'killed'])('preserves all state (%s)', async (how) => {
     await using embedded = await startEmbedded()
-    await onEndpoint(embedded.endpoint, fill)
-    const before = await onEndpoint(embedded.endpoint, visible)
+    await withConnection(embedded.endpoint, fill)
+    const before = await withConnection(embedded.endpoint, readVisibleState)
     if (how === 'cleanly') {
       await embedded.restart()
-      expect(await onEndpoint(embedded.endpoint, visible)).toEqual(before)
+      expect(await withConnection(embedded.endpoint, readVisibleState)).toEqual(before)
       return
     }
     const copy = `${embedded.dataDir}-killed`
-    await copyInUse(embedded.dataDir, copy)
+    await copyLiveDataDir(embedded.dataDir, copy)
     await using other = await startEmbedded({ dataDir: copy })
-    expect(await onEndpoint(other.endpoint, visible)).toEqual(before)
+    expect(await withConnection(other.endpoint, readVisibleState)).toEqual(before)
   })
 })

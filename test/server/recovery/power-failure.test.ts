@@ -1,6 +1,6 @@
-// The power goes at any moment while clients write: the disk forgets what was not synced, and
-// keeps a random part of it. After the restart every write that was acknowledged is there, a
-// write that was not may be, and the state is one that the history allows.
+// Simulates a power failure at any moment while clients write; only a random part of the unsynced
+// data survives. After the restart, every acknowledged write must be present, an unacknowledged
+// write may be, and the state must be consistent with the history.
 import { afterEach, describe, expect, test } from 'vitest'
 import type { Connection } from '../../../src/connection/connect.js'
 import { systemClock } from '../../../src/platform/clock.js'
@@ -10,18 +10,18 @@ import { serverConfig } from '../../../src/server/config.js'
 import { type Server, startServer } from '../../../src/server/server.js'
 import { connected, failure } from '../../connection/connecting.js'
 import { FakeFiles, seededRandom } from '../../support/fake-files.js'
-import { isUnanswered } from './unanswered.js'
+import { isInterruptedCall } from './interrupted-call.js'
 
 const writerCount = 6
 const everything = { key: Buffer.from([0]), range_end: Buffer.from([0]) }
 
-/** Counters of each writer: what was acknowledged, and what was last tried. */
-interface Progress {
+/** The last acknowledged value and the last attempted value of one writer. */
+interface WriteProgress {
   acknowledged: number
-  tried: number
+  attempted: number
 }
 
-const nameOf = (at: number): string => `writer ${at}`
+const writerKey = (at: number): string => `writer ${at}`
 
 const running: Server[] = []
 afterEach(async () => {
@@ -45,20 +45,20 @@ async function start(files: FakeFiles): Promise<{ server: Server; endpoint: stri
   return { server, endpoint: server.endpoints[0] ?? '' }
 }
 
-/** Puts 1, 2, 3, ... under its own key until the power is gone. */
+/** Puts 1, 2, 3, ... under the key of this writer until the power fails. */
 async function write(
   { kv }: Connection,
-  { name, progress, signal }: { name: string; progress: Progress; signal: AbortSignal },
+  { name, progress, signal }: { name: string; progress: WriteProgress; signal: AbortSignal },
 ): Promise<void> {
   try {
     for (;;) {
-      progress.tried++
-      const pair = { key: Buffer.from(name), value: Buffer.from(String(progress.tried)) }
-      await kv.put(pair, { signal })
-      progress.acknowledged = progress.tried
+      progress.attempted++
+      const request = { key: Buffer.from(name), value: Buffer.from(String(progress.attempted)) }
+      await kv.put(request, { signal })
+      progress.acknowledged = progress.attempted
     }
   } catch (error) {
-    if (!isUnanswered(error)) throw error
+    if (!isInterruptedCall(error)) throw error
   }
 }
 
@@ -68,96 +68,107 @@ describe('a power failure', () => {
     async (seed) => {
       const random = seededRandom(seed)
       const files = new FakeFiles({ random })
-      const progress = Array.from({ length: writerCount }, () => ({ acknowledged: 0, tried: 0 }))
+      const progress = Array.from({ length: writerCount }, () => ({
+        acknowledged: 0,
+        attempted: 0,
+      }))
       for (let round = 0; round < 4; round++) {
         const { server, endpoint } = await start(files)
         await using connection = await connected(endpoint)
-        await checkKept(connection, progress)
+        await checkDurability(connection, progress)
         files.powerFailsAfter(5 + random(60))
-        const gone = new AbortController()
+        const powerLost = new AbortController()
         const writers = progress.map((each, at) =>
-          write(connection, { name: nameOf(at), progress: each, signal: gone.signal }),
+          write(connection, { name: writerKey(at), progress: each, signal: powerLost.signal }),
         )
         await server.failed
-        gone.abort()
+        powerLost.abort()
         await Promise.all(writers)
         await server.close().catch(() => {})
         await restartAfterCrash(files)
       }
       const { endpoint } = await start(files)
       await using connection = await connected(endpoint)
-      await checkKept(connection, progress)
+      await checkDurability(connection, progress)
       expect(progress.every(({ acknowledged }) => acknowledged > 0)).toBe(true)
     },
   )
 })
 
 describe('a power failure during the first start', () => {
-  /** Changes of the disk that a first start makes; the last of these comes after it is over. */
+  /** The number of disk operations to test. It exceeds the number that a first start performs. */
   const steps = 30
-  let started = 0
+  let startedCount = 0
 
-  test.each(Array.from({ length: steps }, (_, step) => step))('at step %i', async (step) => {
-    const files = new FakeFiles({ random: seededRandom(step) })
-    files.powerFailsAfter(step)
-    const first = await start(files).catch(() => undefined)
-    if (first !== undefined) started++
-    await first?.server.kill().catch(() => {})
-    await restartAfterCrash(files)
-    const { endpoint } = await start(files)
-    await using connection = await connected(endpoint)
-    await connection.kv.put({ key: Buffer.from('k') })
-    expect((await connection.cluster.memberList({})).members).toHaveLength(1)
-  })
+  test.each(Array.from({ length: steps }, (_, step) => step))(
+    'at step %i does not prevent the next start',
+    async (step) => {
+      const files = new FakeFiles({ random: seededRandom(step) })
+      files.powerFailsAfter(step)
+      const first = await start(files).catch(() => undefined)
+      if (first !== undefined) startedCount++
+      await first?.server.kill().catch(() => {})
+      await restartAfterCrash(files)
+      const { endpoint } = await start(files)
+      await using connection = await connected(endpoint)
+      await connection.kv.put({ key: Buffer.from('k') })
+      expect((await connection.cluster.memberList({})).members).toHaveLength(1)
+    },
+  )
 
-  test('some of the steps were within it, and some behind it', () => {
-    expect(started).toBeGreaterThan(0)
-    expect(started).toBeLessThan(steps)
+  test('occurred before the start finished at some steps, and after it at others', () => {
+    expect(startedCount).toBeGreaterThan(0)
+    expect(startedCount).toBeLessThan(steps)
   })
 })
 
-describe('a power failure during the last checkpoint', () => {
+describe('a power failure during the shutdown checkpoint', () => {
   const keyCount = 250
-  /** Changes of the disk that a stop makes; the last of these comes after it is over. */
+  /** The number of disk operations to test. It exceeds the number that a shutdown performs. */
   const steps = 25
-  let survived = 0
+  let survivedCount = 0
 
-  test.each(Array.from({ length: steps }, (_, step) => step))('at step %i', async (step) => {
-    const files = new FakeFiles({ random: seededRandom(step) })
-    const { server, endpoint } = await start(files)
-    await using connection = await connected(endpoint)
-    const puts = Array.from({ length: keyCount }, (_, at) =>
-      connection.kv.put({ key: Buffer.from(`key ${at}`), value: Buffer.alloc(20) }),
-    )
-    await Promise.all(puts)
-    const before = await connection.maintenance.hashKV({})
-    await connection.close()
-    files.powerFailsAfter(step)
-    await server.close().catch(() => {})
-    if (files.hasPower) survived++
-    await restartAfterCrash(files)
-    const again = await start(files)
-    await using after = await connected(again.endpoint)
-    expect((await after.maintenance.hashKV({})).hash).toBe(before.hash)
-    expect((await after.kv.range({ ...everything, count_only: true })).count).toBe(String(keyCount))
-    await after.kv.put({ key: Buffer.from('one more') })
-  })
+  test.each(Array.from({ length: steps }, (_, step) => step))(
+    'at step %i loses no data',
+    async (step) => {
+      const files = new FakeFiles({ random: seededRandom(step) })
+      const { server, endpoint } = await start(files)
+      await using connection = await connected(endpoint)
+      const puts = Array.from({ length: keyCount }, (_, at) =>
+        connection.kv.put({ key: Buffer.from(`key ${at}`), value: Buffer.alloc(20) }),
+      )
+      await Promise.all(puts)
+      const before = await connection.maintenance.hashKV({})
+      await connection.close()
+      files.powerFailsAfter(step)
+      await server.close().catch(() => {})
+      if (files.hasPower) survivedCount++
+      await restartAfterCrash(files)
+      const restarted = await start(files)
+      await using after = await connected(restarted.endpoint)
+      expect((await after.maintenance.hashKV({})).hash).toBe(before.hash)
+      expect((await after.kv.range({ ...everything, count_only: true })).count).toBe(
+        String(keyCount),
+      )
+      await after.kv.put({ key: Buffer.from('one more') })
+    },
+  )
 
-  test('some of the steps were within it, and some behind it', () => {
-    expect(survived).toBeGreaterThan(0)
-    expect(survived).toBeLessThan(steps)
+  test('occurred before the shutdown finished at some steps, and after it at others', () => {
+    expect(survivedCount).toBeGreaterThan(0)
+    expect(survivedCount).toBeLessThan(steps)
   })
 })
 
-test('who waits for a write when the disk fails is told at once', async () => {
+test('pending writes fail immediately when the disk fails', async () => {
   const files = new FakeFiles({ random: seededRandom(1) })
   const { server, endpoint } = await start(files)
   await using connection = await connected(endpoint)
   await connection.kv.put({ key: Buffer.from('k') })
   files.powerFailsAfter(0)
   const puts = Array.from({ length: 5 }, () => connection.kv.put({ key: Buffer.from('k') }))
-  for (const end of await Promise.allSettled(puts)) {
-    expect(end).toMatchObject({ reason: { message: 'etcdserver: server stopped' } })
+  for (const result of await Promise.allSettled(puts)) {
+    expect(result).toMatchObject({ reason: { message: 'etcdserver: server stopped' } })
   }
   expect((await server.failed).message).toContain('power')
   expect((await failure(connection.kv.range({ key: Buffer.from('k') }))).message).toBe(
@@ -165,24 +176,27 @@ test('who waits for a write when the disk fails is told at once', async () => {
   )
 })
 
-/** What was not synced is lost. */
+/** Crashes the file system, which loses unsynced data. */
 async function restartAfterCrash(files: FakeFiles): Promise<void> {
   running.splice(0)
   files.crash()
-  // In its name a process of the boot before held the lock; here it is the same process.
+  // In reality the lock holder would be a process from the previous boot. Here it is this process,
+  // so remove the lock.
   await files.remove('/data/member/tsctl.lock')
 }
 
-/** Takes over what a write that was not acknowledged has nevertheless done. */
-async function checkKept({ kv }: Connection, progress: Progress[]): Promise<void> {
+/**
+ * Checks that no acknowledged write was lost, and adopts any unacknowledged write that took effect.
+ */
+async function checkDurability({ kv }: Connection, progress: WriteProgress[]): Promise<void> {
   const { kvs } = await kv.range(everything)
   const values = new Map(kvs.map(({ key, value }) => [key.toString(), Number(value)]))
-  const found = progress.map((_, at) => values.get(nameOf(at)) ?? 0)
+  const storedValues = progress.map((_, at) => values.get(writerKey(at)) ?? 0)
   progress.forEach((each, at) => {
-    const value = found[at] ?? 0
+    const value = storedValues[at] ?? 0
     expect(value).toBeGreaterThanOrEqual(each.acknowledged)
-    expect(value).toBeLessThanOrEqual(each.tried)
+    expect(value).toBeLessThanOrEqual(each.attempted)
     each.acknowledged = value
-    each.tried = value
+    each.attempted = value
   })
 }

@@ -1,4 +1,4 @@
-// Databases that a leader sends, as they arrive.
+// Tests receiving the database of a snapshot from the leader.
 import { expect, test } from 'vitest'
 import { Message, MessageType } from '../../../src/protocol/etcd/gen/raft.js'
 import { databaseReceiver } from '../../../src/server/recovery/received-snapshot.js'
@@ -9,36 +9,36 @@ const snapshot = Message.fromPartial({
   snapshot: { data: Buffer.alloc(0), metadata: { index: 10, term: 2 } },
 })
 
-test('a database that comes again while it goes to the disk is not mixed up with it', async () => {
+test('rejects a second transfer of a database while the first is still being written', async () => {
   const files = new FakeFiles({ random: seededRandom(1) })
   await files.makeDir('/snap')
   const receive = databaseReceiver('/snap', files)
   async function* body(text: string): AsyncGenerator<Buffer> {
     yield Buffer.from(text)
   }
-  async function* halfOf(text: string): AsyncGenerator<Buffer> {
+  async function* abortedBody(text: string): AsyncGenerator<Buffer> {
     yield Buffer.from(text)
     throw new Error('aborted')
   }
-  let synced: () => void = () => {}
+  let finishSync: () => void = () => {}
   const reachedSync = new Promise<void>((reached) => {
     files.onSync = () => {
       reached()
       return new Promise((resolve) => {
-        synced = resolve
+        finishSync = resolve
       })
     }
   })
   const first = receive(snapshot, body('whole'))
   await reachedSync
-  await expect(receive(snapshot, halfOf('ha'))).rejects.toThrow('is being received already')
+  await expect(receive(snapshot, abortedBody('ha'))).rejects.toThrow('is being received already')
   files.onSync = async () => {}
-  synced()
+  finishSync()
   await first
   expect(await files.list('/snap')).toEqual(['000000000000000a.snap.db'])
   expect(String(await files.readFile('/snap/000000000000000a.snap.db'))).toBe('whole')
-  // One that broke off stands in nobody's way.
-  await expect(receive(snapshot, halfOf('ha'))).rejects.toThrow('aborted')
+  // An aborted transfer does not block a later one.
+  await expect(receive(snapshot, abortedBody('ha'))).rejects.toThrow('aborted')
   await receive(snapshot, body('again'))
   expect(String(await files.readFile('/snap/000000000000000a.snap.db'))).toBe('again')
 })

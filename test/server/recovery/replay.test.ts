@@ -1,5 +1,5 @@
-// A log that is longer than what a member keeps of it in memory: it is replayed to its end, from
-// a database that stands anywhere on it.
+// Tests that a WAL that is longer than the part that a member keeps in memory is replayed to its
+// end, whichever index the database is at.
 import { cp, rm } from 'node:fs/promises'
 import { expect, test } from 'vitest'
 import { connected } from '../../connection/connecting.js'
@@ -7,15 +7,15 @@ import { startEmbedded } from '../../support/embedded.js'
 
 const putCount = 1000
 
-/** What kill -9 leaves behind, in a directory of its own. */
-async function killed(dataDir: string): Promise<string> {
+/** Copies a data directory as kill -9 would leave it, and returns the path of the copy. */
+async function copyAsIfKilled(dataDir: string): Promise<string> {
   const copy = `${dataDir}-killed`
   await cp(dataDir, copy, { recursive: true })
   await rm(`${copy}/member/tsctl.lock`)
   return copy
 }
 
-async function countIn(dataDir: string): Promise<string> {
+async function countKeysAfterStart(dataDir: string): Promise<string> {
   const server = await startEmbedded({ dataDir })
   await using client = await connected(server.endpoint)
   const { count } = await client.kv.range({ key: Buffer.from([0]), range_end: Buffer.from([0]) })
@@ -24,27 +24,27 @@ async function countIn(dataDir: string): Promise<string> {
   return count
 }
 
-test('from the beginning', async () => {
+test('replays a long WAL from the beginning', async () => {
   await using server = await startEmbedded()
   await using client = await connected(server.endpoint)
   const puts = Array.from({ length: putCount }, (_, at) =>
     client.kv.put({ key: Buffer.from(`k${at}`) }),
   )
   await Promise.all(puts)
-  expect(await countIn(await killed(server.dataDir))).toBe(String(putCount))
+  expect(await countKeysAfterStart(await copyAsIfKilled(server.dataDir))).toBe(String(putCount))
 })
 
-test('from a database whose .snap file and record in the log never came', async () => {
+test('replays from a database whose .snap file and WAL snapshot record were never written', async () => {
   await using server = await startEmbedded()
   await using client = await connected(server.endpoint)
   const puts = Array.from({ length: putCount }, (_, at) =>
     client.kv.put({ key: Buffer.from(`k${at}`) }),
   )
   await Promise.all(puts)
-  const copy = await killed(server.dataDir)
+  const copy = await copyAsIfKilled(server.dataDir)
   await client.close()
-  // The database of the clean stop, with the log of before.
+  // Combine the database from the clean shutdown with the WAL from before it.
   await server.stop()
   await cp(server.dbFile, `${copy}/member/snap/db`)
-  expect(await countIn(copy)).toBe(String(putCount))
+  expect(await countKeysAfterStart(copy)).toBe(String(putCount))
 })

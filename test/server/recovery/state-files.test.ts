@@ -1,4 +1,5 @@
-// --bootstrap-defrag-threshold-megabytes: a start gives disk space back if there is enough to gain.
+// Tests --bootstrap-defrag-threshold-megabytes: the server defragments its database at startup if
+// that frees enough disk space.
 import { mkdtemp, rm, stat, truncate } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
@@ -18,27 +19,27 @@ const key = Buffer.from('k')
 async function start(bootstrapDefragThresholdMegabytes: number) {
   const server = await startEmbedded({ dataDir, config: { bootstrapDefragThresholdMegabytes } })
   const lines = server.log.map((line): Record<string, unknown> => JSON.parse(line))
-  const found = lines.filter(({ msg }) => /defragment/.test(String(msg)))
-  return { server, lines: found, sizeBytes: (await stat(server.dbFile)).size }
+  const defragLines = lines.filter(({ msg }) => /defragment/.test(String(msg)))
+  return { server, lines: defragLines, sizeBytes: (await stat(server.dbFile)).size }
 }
 
-test('only a file that is too large by the threshold is written anew', async () => {
+test('defragments at startup only if the reclaimable space reaches the threshold', async () => {
   const first = await start(1)
   expect(first.lines).toMatchObject([{ level: 'info', msg: 'Skipping defragmentation' }])
   await using client = await connected(first.server.endpoint)
   await client.kv.put({ key })
   await client.close()
   await first.server.stop()
-  // As etcd leaves it, which makes room ahead.
+  // Enlarge the file as etcd does when it preallocates space.
   await truncate(first.server.dbFile, 3 * megabytes)
 
-  const never = await start(0)
-  await never.server.stop()
-  expect(never.lines).toEqual([])
+  const disabled = await start(0)
+  await disabled.server.stop()
+  expect(disabled.lines).toEqual([])
 
-  const patient = await start(4)
-  await patient.server.stop()
-  expect(patient.lines).toMatchObject([
+  const highThreshold = await start(4)
+  await highThreshold.server.stop()
+  expect(highThreshold.lines).toMatchObject([
     {
       msg: 'Skipping defragmentation',
       'current-db-size-bytes': 3 * megabytes,
@@ -46,11 +47,11 @@ test('only a file that is too large by the threshold is written anew', async () 
     },
   ])
 
-  const thrifty = await start(2)
-  expect(thrifty.lines).toMatchObject([{ msg: 'finished defragmenting directory' }])
-  expect(thrifty.sizeBytes).toBeLessThan(megabytes)
-  await using again = await connected(thrifty.server.endpoint)
-  expect((await again.kv.range({ key })).count).toBe('1')
-  await again.close()
-  await thrifty.server.stop()
+  const lowThreshold = await start(2)
+  expect(lowThreshold.lines).toMatchObject([{ msg: 'finished defragmenting directory' }])
+  expect(lowThreshold.sizeBytes).toBeLessThan(megabytes)
+  await using secondClient = await connected(lowThreshold.server.endpoint)
+  expect((await secondClient.kv.range({ key })).count).toBe('1')
+  await secondClient.close()
+  await lowThreshold.server.stop()
 })

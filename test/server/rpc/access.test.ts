@@ -1,4 +1,5 @@
-// Who a call is from: tokens, certificates, and neither. Over a socket see ../auth.test.ts.
+// Tests how the caller of an RPC is identified: by a token, by a client certificate, or not at all.
+// The server's authentication tests cover the same over a socket.
 import { expect, test } from 'vitest'
 import { systemRandom } from '../../../src/platform/random.js'
 import { Access } from '../../../src/server/rpc/access.js'
@@ -8,7 +9,7 @@ import { AuthStore } from '../../../src/storage/auth/store.js'
 import { SimpleTokens } from '../../../src/storage/auth/token.js'
 import { newManualClock } from '../../support/manual-clock.js'
 
-function newParts({ isCertificateChecked = true } = {}) {
+function setUpAccess({ isCertificateChecked = true } = {}) {
   const tokens = new SimpleTokens({ clock: newManualClock(), random: systemRandom }, 300)
   const auth = new AuthStore({ tokens, passwords: new PasswordHasher(4, systemRandom) })
   auth.addUser({ name: 'root', password: Buffer.alloc(0), noPassword: true })
@@ -19,60 +20,64 @@ function newParts({ isCertificateChecked = true } = {}) {
   return { auth, applied, access: new Access({ auth, applied, isCertificateChecked }) }
 }
 
-interface Shown {
+interface CallOptions {
   metadata?: Record<string, string>
   commonName?: string
   signal?: AbortSignal
 }
 
-const call = ({ metadata = {}, commonName, signal = new AbortController().signal }: Shown) => ({
+const call = ({
+  metadata = {},
+  commonName,
+  signal = new AbortController().signal,
+}: CallOptions) => ({
   path: '',
   metadata,
   signal,
   peer: { address: '', ...(commonName === undefined ? {} : { commonName }) },
 })
 
-test('a certificate names the user', async () => {
-  const { access, auth } = newParts()
-  const who = await access.identify(call({ commonName: 'ann' }))
-  expect(who).toEqual({ user: 'ann', revision: auth.revision })
+test('the common name of a certificate identifies the user', async () => {
+  const { access, auth } = setUpAccess()
+  const identity = await access.identify(call({ commonName: 'ann' }))
+  expect(identity).toEqual({ user: 'ann', revision: auth.revision })
 })
 
-test('a certificate that nobody checked names nobody', async () => {
-  const { access } = newParts({ isCertificateChecked: false })
+test('an unverified certificate identifies no user', async () => {
+  const { access } = setUpAccess({ isCertificateChecked: false })
   expect(await access.identify(call({ commonName: 'ann' }))).toBeUndefined()
 })
 
-test('the certificate of a gateway does not stand for its clients', async () => {
-  const { access } = newParts()
+test('the certificate of a gateway does not identify its clients', async () => {
+  const { access } = setUpAccess()
   const metadata = { 'grpcgateway-accept': '*/*' }
   expect(await access.identify(call({ commonName: 'gateway', metadata }))).toBeUndefined()
 })
 
-test('a token counts before a certificate, even a bad one', async () => {
-  const { access } = newParts()
-  const shown = call({ commonName: 'ann', metadata: { token: 'nonsense' } })
-  await expect(access.identify(shown)).rejects.toMatchObject({ code: 'invalidAuthToken' })
+test('a token takes precedence over a certificate, even if it is invalid', async () => {
+  const { access } = setUpAccess()
+  const badTokenCall = call({ commonName: 'ann', metadata: { token: 'nonsense' } })
+  await expect(access.identify(badTokenCall)).rejects.toMatchObject({ code: 'invalidAuthToken' })
 })
 
-test('a certificate of no user is refused like an unknown user', async () => {
-  const { access } = newParts()
-  const asked = access.require('root', call({ commonName: 'zoe' }))
-  await expect(asked).rejects.toMatchObject({ code: 'userNotFound' })
+test('a certificate for an unknown or empty user name is rejected', async () => {
+  const { access } = setUpAccess()
+  const unknownUser = access.require('root', call({ commonName: 'zoe' }))
+  await expect(unknownUser).rejects.toMatchObject({ code: 'userNotFound' })
   const nameless = access.require('root', call({ commonName: '' }))
   await expect(nameless).rejects.toMatchObject({ code: 'userEmpty' })
 })
 
-test('while authentication is off, nobody is anybody', async () => {
-  const { access, auth } = newParts()
+test('no caller is identified or checked while authentication is disabled', async () => {
+  const { access, auth } = setUpAccess()
   auth.disable()
   expect(access.identify(call({ commonName: 'ann' }))).toBeUndefined()
   expect(access.identify(call({ metadata: { token: 'nonsense' } }))).toBeUndefined()
   expect(access.check('/etcdserverpb.Maintenance/Hash', call({}))).toBeUndefined()
 })
 
-test('a token of a login that is not applied here yet waits for it', async () => {
-  const { access, auth, applied } = newParts()
+test('a token waits until its login has been applied on this member', async () => {
+  const { access, auth, applied } = setUpAccess()
   const login = { user: 'ann', tokenPrefix: auth.tokens.generatePrefix(), index: 12, revision: 3 }
   const waiting = access.identify(call({ metadata: { token: auth.tokens.issue(login) } }))
   applied.onApplied(11)
@@ -81,8 +86,8 @@ test('a token of a login that is not applied here yet waits for it', async () =>
   expect(await waiting).toMatchObject({ user: 'ann' })
 })
 
-test('a call that ends while its token waits is refused', async () => {
-  const { access } = newParts()
+test('a call that is canceled while its token waits is rejected', async () => {
+  const { access } = setUpAccess()
   const controller = new AbortController()
   const { signal } = controller
   const waiting = access.identify(call({ metadata: { token: 'letters.999999' }, signal }))

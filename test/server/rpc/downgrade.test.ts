@@ -1,4 +1,5 @@
-// Downgrade: what is checked, what it does to a lone member and to a cluster, and that it lasts.
+// Tests the Downgrade RPC: its validation, its effect on a single member and on a cluster, and its
+// persistence.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import type { Connection } from '../../../src/connection/connect.js'
 import { systemFiles } from '../../../src/platform/files.js'
@@ -8,9 +9,9 @@ import { openDatabase } from '../../../src/storage/bbolt/reader.js'
 import { clusterKey } from '../../../src/storage/schema.js'
 import { connected, type Disposable, failure } from '../../connection/connecting.js'
 import { eventually } from '../../support/cluster.js'
-import { type Embedded, startEmbedded } from '../../support/embedded.js'
+import { type EmbeddedServer, startEmbedded } from '../../support/embedded.js'
 
-let server: Embedded
+let server: EmbeddedServer
 let client: Disposable<Connection>
 beforeAll(async () => {
   server = await startEmbedded({ storage: 'memory' })
@@ -29,14 +30,11 @@ test.each([
   [validate, '3.6.0-rc.1+dirty'],
   [validate, '03.06'],
   [cancel, ''],
-] as const)(
-  'action %d to %s succeeds, and tells the version of the cluster',
-  async (action, version) => {
-    const answer = await client.maintenance.downgrade({ action, version })
-    expect(answer.version).toBe('3.7')
-    expect(answer.header?.revision).toBe('1')
-  },
-)
+] as const)('action %d to %s succeeds and returns the cluster version', async (action, version) => {
+  const result = await client.maintenance.downgrade({ action, version })
+  expect(result.version).toBe('3.7')
+  expect(result.header?.revision).toBe('1')
+})
 
 test.each([
   [validate, '3', 'etcdserver: wrong downgrade target version format'],
@@ -46,15 +44,15 @@ test.each([
   [validate, '3.5', 'etcdserver: invalid downgrade target version'],
   [validate, '3.7', 'etcdserver: invalid downgrade target version'],
   [enable, '4.6', 'etcdserver: invalid downgrade target version'],
-] as const)('action %d to %s is refused', async (action, version, message) => {
+] as const)('action %d to %s is rejected', async (action, version, message) => {
   const error = await failure(client.maintenance.downgrade({ action, version }))
   expect(error).toMatchObject({ message })
 })
 
 type Status = Pick<StatusResponse, 'downgradeInfo' | 'storageVersion'>
 
-/** Asks until the member has agreed on this version: the leader proposes it by itself. */
-async function untilAgreed(endpoint: string, version: string): Promise<void> {
+/** Polls until the member reports this cluster version, which the leader proposes on its own. */
+async function waitForClusterVersion(endpoint: string, version: string): Promise<void> {
   await eventually('it has agreed', async () => {
     const response = await fetch(`http://${endpoint.replace('http://', '')}/version`)
     const { etcdcluster } = JSON.parse(await response.text())
@@ -75,91 +73,91 @@ const enabled = {
 }
 const inProgress = { message: 'etcdserver: cluster has a downgrade job in progress' }
 
-describe('a downgrade of a lone member', () => {
-  test('takes the version down, lasts, and is cancelled', async () => {
-    await using lone = await startEmbedded()
+describe('a downgrade of a single member', () => {
+  test('lowers the version, survives a restart, and can be canceled', async () => {
+    await using single = await startEmbedded()
     const call = async (action: 0 | 1 | 2, version = '') => {
-      await using connection = await connected(lone.endpoint)
+      await using connection = await connected(single.endpoint)
       return (await connection.maintenance.downgrade({ action, version })).version
     }
-    expect(await statusOf(lone.endpoint)).toEqual(none)
+    expect(await statusOf(single.endpoint)).toEqual(none)
     expect(await call(enable, '3.6')).toBe('3.7')
-    await untilAgreed(lone.endpoint, '3.6.0')
-    expect(await statusOf(lone.endpoint)).toEqual(enabled)
+    await waitForClusterVersion(single.endpoint, '3.6.0')
+    expect(await statusOf(single.endpoint)).toEqual(enabled)
     expect(await failure(call(validate, '3.5'))).toMatchObject(inProgress)
     expect(await failure(call(enable, '3.5.1'))).toMatchObject(inProgress)
     expect(await failure(call(enable, '3.6'))).toMatchObject({
       message: 'etcdserver: invalid downgrade target version',
     })
 
-    await lone.restart()
-    expect(await statusOf(lone.endpoint)).toEqual(enabled)
-    await untilAgreed(lone.endpoint, '3.6.0')
+    await single.restart()
+    expect(await statusOf(single.endpoint)).toEqual(enabled)
+    await waitForClusterVersion(single.endpoint, '3.6.0')
 
     expect(await call(cancel)).toBe('3.6')
-    await untilAgreed(lone.endpoint, '3.7.0')
-    expect(await statusOf(lone.endpoint)).toEqual(none)
+    await waitForClusterVersion(single.endpoint, '3.7.0')
+    expect(await statusOf(single.endpoint)).toEqual(none)
     expect(await call(cancel)).toBe('3.7')
     expect(await call(validate, '3.6')).toBe('3.7')
-    await lone.stop()
-    expect(await stored(lone.dbFile)).toEqual({
+    await single.stop()
+    expect(await readClusterBucket(single.dbFile)).toEqual({
       clusterVersion: '3.7.0',
       downgrade: '{"target-version":"","enabled":false}',
     })
   })
 
-  test('stands in the database as etcd writes it', async () => {
-    await using lone = await startEmbedded()
-    await using connection = await connected(lone.endpoint)
+  test("is stored in the database in etcd's format", async () => {
+    await using single = await startEmbedded()
+    await using connection = await connected(single.endpoint)
     await connection.maintenance.downgrade({ action: enable, version: '3.6.2' })
-    await untilAgreed(lone.endpoint, '3.6.0')
-    await lone.stop()
-    expect(await stored(lone.dbFile)).toEqual({
+    await waitForClusterVersion(single.endpoint, '3.6.0')
+    await single.stop()
+    expect(await readClusterBucket(single.dbFile)).toEqual({
       clusterVersion: '3.6.0',
       downgrade: '{"target-version":"3.6.0","enabled":true}',
     })
   })
 
-  test('that never was leaves nothing there, nor in the log', async () => {
-    await using lone = await startEmbedded()
-    await lone.stop()
-    expect(await stored(lone.dbFile)).toEqual({})
+  test('that was never requested leaves nothing in the database', async () => {
+    await using single = await startEmbedded()
+    await single.stop()
+    expect(await readClusterBucket(single.dbFile)).toEqual({})
   })
 })
 
-/** The bucket `cluster`. */
-async function stored(dbFile: string): Promise<Record<string, string>> {
+/** Reads the `cluster` bucket of a database file. */
+async function readClusterBucket(dbFile: string): Promise<Record<string, string>> {
   const database = await openDatabase(dbFile, { files: systemFiles })
-  const found: Record<string, string> = {}
+  const values: Record<string, string> = {}
   for (const [name, key] of Object.entries(clusterKey)) {
     const value = await database.get('cluster', key)
-    if (value !== undefined) found[name] = value.toString()
+    if (value !== undefined) values[name] = value.toString()
   }
   await database.close()
-  return found
+  return values
 }
 
 describe('a downgrade of a cluster', () => {
-  test('is known to all members, by whichever it is enabled', async () => {
+  test('reaches all members when it is enabled through a follower', async () => {
     await using cluster = await startCluster()
     const leader = await cluster.leader()
     const follower = cluster.members.find((member) => member !== leader)
     await using connection = await connected(follower?.endpoint ?? '')
-    for (const { endpoint } of cluster.members) await untilAgreed(endpoint, '3.7.0')
-    expect(await enabledAt(cluster.members)).toEqual(['false', 'false', 'false'])
+    for (const { endpoint } of cluster.members) await waitForClusterVersion(endpoint, '3.7.0')
+    expect(await downgradeEnabledOn(cluster.members)).toEqual(['false', 'false', 'false'])
     await connection.maintenance.downgrade({ action: enable, version: '3.6' })
-    for (const { endpoint } of cluster.members) await untilAgreed(endpoint, '3.6.0')
-    expect(await enabledAt(cluster.members)).toEqual(['true', 'true', 'true'])
+    for (const { endpoint } of cluster.members) await waitForClusterVersion(endpoint, '3.6.0')
+    expect(await downgradeEnabledOn(cluster.members)).toEqual(['true', 'true', 'true'])
     for (const { endpoint } of cluster.members) expect(await statusOf(endpoint)).toEqual(enabled)
     await connection.maintenance.downgrade({ action: cancel, version: '' })
-    for (const { endpoint } of cluster.members) await untilAgreed(endpoint, '3.7.0')
-    expect(await enabledAt(cluster.members)).toEqual(['false', 'false', 'false'])
+    for (const { endpoint } of cluster.members) await waitForClusterVersion(endpoint, '3.7.0')
+    expect(await downgradeEnabledOn(cluster.members)).toEqual(['false', 'false', 'false'])
   })
 
-  test('with members before 3.5 is refused: they would end at such an entry', async () => {
+  test('with members older than 3.5 is rejected, because the entry would crash them', async () => {
     await using cluster = await startCluster({ config: { maxClusterVersion: '3.4.0' } })
     const [{ endpoint = '' } = {}] = cluster.members
-    await untilAgreed(endpoint, '3.4.0')
+    await waitForClusterVersion(endpoint, '3.4.0')
     await using connection = await connected(endpoint)
     const error = await failure(
       connection.maintenance.downgrade({ action: enable, version: '3.3' }),
@@ -168,8 +166,11 @@ describe('a downgrade of a cluster', () => {
   })
 })
 
-/** What a member that wants to join is told: /downgrade/enabled on the peer port. */
-async function enabledAt(members: readonly { endpoint: string }[]): Promise<string[]> {
+/**
+ * Returns each member's response to /downgrade/enabled on the peer port, which a joining member
+ * queries.
+ */
+async function downgradeEnabledOn(members: readonly { endpoint: string }[]): Promise<string[]> {
   const [first] = members
   await using connection = await connected(first?.endpoint ?? '')
   const { members: known } = await connection.cluster.memberList({ linearizable: true })

@@ -1,19 +1,19 @@
-// Streams that are another stream with some things done otherwise.
+// Tests server streams that wrap another stream and override some of its methods.
 import { expect, test } from 'vitest'
 import { frameMessages } from '../../../src/protocol/grpc/message-framing.js'
 import type { ServerStream } from '../../../src/protocol/grpc/server/server.js'
 import { framedWriter, overrideStream } from '../../../src/server/rpc/handlers.js'
 
-const streamOf = (ways: Pick<ServerStream, 'write' | 'writeFramed'>): ServerStream => ({
+const streamOf = (writers: Pick<ServerStream, 'write' | 'writeFramed'>): ServerStream => ({
   path: '/t.S/M',
   metadata: {},
   peer: { address: '@' },
   signal: new AbortController().signal,
   async *[Symbol.asyncIterator]() {},
-  ...ways,
+  ...writers,
 })
 
-test('nothing is written past a stream that writes in another way', async () => {
+test('a wrapper that overrides write cannot be bypassed through writeFramed', async () => {
   const written: string[] = []
   const base = streamOf({
     write: async (...messages) => void written.push(`write ${messages.length}`),
@@ -31,11 +31,13 @@ test('nothing is written past a stream that writes in another way', async () => 
   expect(written).toEqual(['waited'])
 })
 
-test('a stream that keeps its messages gets copies of framed ones', async () => {
-  const kept: Uint8Array[] = []
-  const write = framedWriter(streamOf({ write: async (...some) => void kept.push(...some) }))
+test('a stream that retains its messages receives copies of framed ones', async () => {
+  const retained: Uint8Array[] = []
+  const write = framedWriter(
+    streamOf({ write: async (...messages) => void retained.push(...messages) }),
+  )
   const bytes = frameMessages([Buffer.from('one'), Buffer.from('two')])
   await write({ bytes, count: 2 })
   bytes.fill(0)
-  expect(kept.map(String)).toEqual(['one', 'two'])
+  expect(retained.map(String)).toEqual(['one', 'two'])
 })

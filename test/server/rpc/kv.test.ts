@@ -1,15 +1,15 @@
-// The KV service over a socket: what ranges give and in which order of steps, what transactions
-// see and change, and what their headers say.
+// Tests the KV service over a socket: what ranges return and in which order they filter, sort and
+// limit; what transactions read and change; and the revisions in their headers.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import type { Connection } from '../../../src/connection/connect.js'
 import type { DeepPartial, RangeRequest, TxnRequest } from '../../../src/protocol/etcd/gen/rpc.js'
 import { connected, type Disposable } from '../../connection/connecting.js'
 import { bytes } from '../../support/bytes.js'
-import { type Embedded, startEmbedded } from '../../support/embedded.js'
+import { type EmbeddedServer, startEmbedded } from '../../support/embedded.js'
 
-let server: Embedded
+let server: EmbeddedServer
 let client: Disposable<Connection>
-const everything = { key: bytes('\0'), range_end: bytes('\0') }
+const allKeys = { key: bytes('\0'), range_end: bytes('\0') }
 
 beforeAll(async () => {
   server = await startEmbedded({ storage: 'memory' })
@@ -21,46 +21,46 @@ afterAll(async () => {
 })
 
 describe('a range', () => {
-  // Revisions 2 to 7: a=5, b=3, c=4, d=2 with an empty value, then b and a again.
+  // Revisions 2 to 7 write a=5, b=3, c=4, d with an empty value, and then b and a again.
   beforeAll(async () => {
-    const pairs = ['a5', 'b3', 'c4', 'd', 'b3', 'a1']
-    for (const pair of pairs) await put(pair.slice(0, 1), pair.slice(1))
+    const keyValues = ['a5', 'b3', 'c4', 'd', 'b3', 'a1']
+    for (const keyValue of keyValues) await put(keyValue.slice(0, 1), keyValue.slice(1))
   })
   const put = (key: string, value: string) =>
     client.kv.put({ key: bytes(key), value: bytes(value) })
 
   const cases: [string, DeepPartial<RangeRequest>, string, { more?: boolean; count?: string }][] = [
     ['comes in key order', {}, 'abcd', {}],
-    ['ends before its end', { key: bytes('b'), range_end: bytes('d') }, 'bc', { count: '2' }],
+    ['excludes range_end', { key: bytes('b'), range_end: bytes('d') }, 'bc', { count: '2' }],
     ['has no more than its limit', { limit: '2' }, 'ab', { more: true }],
-    ['has no more when the limit is what there is', { limit: '4' }, 'abcd', {}],
+    ['does not set more if the limit equals the count', { limit: '4' }, 'abcd', {}],
     ['runs backwards', { sort_order: 2 }, 'dcba', {}],
     ['is sorted by value', { sort_order: 1, sort_target: 4 }, 'dabc', {}],
     ['is sorted by version', { sort_order: 1, sort_target: 1 }, 'cdab', {}],
     ['is sorted by creation', { sort_order: 2, sort_target: 2 }, 'dcba', {}],
-    ['is sorted by change', { sort_order: 1, sort_target: 3 }, 'cdba', {}],
+    ['is sorted by mod revision', { sort_order: 1, sort_target: 3 }, 'cdba', {}],
     [
-      'is sorted before it is cut',
+      'is sorted before the limit is applied',
       { sort_order: 1, sort_target: 3, limit: '1' },
       'c',
       { more: true },
     ],
-    // Without an order only the first of the keys are fetched, and these sorted.
+    // Without a sort order, only the first keys are fetched, and then those are sorted.
     [
-      'is cut before a target without order sorts',
+      'is limited before sorting if there is a target but no order',
       { sort_target: 3, limit: '1' },
       'b',
       { more: true },
     ],
-    ['is filtered by change', { min_mod_revision: '5' }, 'abd', {}],
+    ['is filtered by mod revision', { min_mod_revision: '5' }, 'abd', {}],
     ['is filtered by creation', { max_create_revision: '3' }, 'ab', {}],
     [
-      'is filtered before it is cut',
+      'is filtered before the limit is applied',
       { min_mod_revision: '4', max_mod_revision: '5', limit: '1' },
       'c',
       { more: true },
     ],
-    ['is of an old revision', { revision: '3' }, 'ab', { count: '2' }],
+    ['can read an old revision', { revision: '3' }, 'ab', { count: '2' }],
     [
       'is empty when its end comes first',
       { key: bytes('c'), range_end: bytes('a') },
@@ -70,12 +70,12 @@ describe('a range', () => {
     ['only counts', { count_only: true, limit: '1', min_mod_revision: '99' }, '', {}],
   ]
   test.each(cases)('%s', async (_how, request, keys, { more = false, count = '4' }) => {
-    const answer = await client.kv.range({ ...everything, ...request })
-    expect(answer.kvs.map(({ key }) => key.toString()).join('')).toBe(keys)
-    expect(answer).toMatchObject({ more, count, header: { revision: '7' } })
+    const response = await client.kv.range({ ...allKeys, ...request })
+    expect(response.kvs.map(({ key }) => key.toString()).join('')).toBe(keys)
+    expect(response).toMatchObject({ more, count, header: { revision: '7' } })
   })
 
-  test('of keys only keeps the revisions and drops value and lease', async () => {
+  test('with keys_only keeps the revisions and omits value and lease', async () => {
     const { kvs } = await client.kv.range({ key: bytes('a'), keys_only: true })
     expect(kvs).toEqual([
       {
@@ -97,8 +97,8 @@ describe('a transaction', () => {
     request_put: { key: bytes(key), value: bytes(value) },
   })
 
-  test('makes one revision of all its changes, and reads its own writes', async () => {
-    const before = Number((await client.kv.range(everything)).header?.revision)
+  test('applies all its changes at one revision and reads its own writes', async () => {
+    const before = Number((await client.kv.range(allKeys)).header?.revision)
     const { header, responses } = await txn({
       success: [range('t'), put('t', '1'), range('t'), put('u', '2')],
     })
@@ -111,13 +111,13 @@ describe('a transaction', () => {
     })
   })
 
-  test('that changes nothing moves no revision', async () => {
+  test('that changes nothing does not advance the revision', async () => {
     const { header } = await txn({ success: [range('t')], failure: [] })
     const again = await txn({ success: [{ request_delete_range: { key: bytes('nothing') } }] })
     expect(again.header?.revision).toBe(header?.revision)
   })
 
-  test('does the last of several requests in one operation', async () => {
+  test('executes the last request if one operation contains several', async () => {
     const both = { request_range: { key: bytes('t'), revision: '999' }, request_txn: {} }
     const { responses } = await txn({ success: [put('t', '3'), both] })
     expect(responses[1]).toMatchObject({ response_txn: { succeeded: true } })
@@ -133,11 +133,11 @@ describe('a transaction', () => {
     ['an empty value', { target: 3, value: Buffer.alloc(0), result: 0 }, false],
     ['another value', { target: 3, value: bytes('x'), result: 3 }, false],
     ['an operand of another target', { target: 0, create_revision: '5', result: 0 }, true],
-  ] as const)('takes an absent key for one with %s: %s', async (_what, compare, succeeded) => {
+  ] as const)('compares an absent key with %s: %s', async (_what, compare, succeeded) => {
     expect((await txn({ compare: [{ ...absent, ...compare }] })).succeeded).toBe(succeeded)
   })
 
-  test('compares each key of an interval', async () => {
+  test('compares every key of a range', async () => {
     await txn({ success: [put('i1', 'x'), put('i2', 'y')] })
     const interval = { key: bytes('i'), range_end: bytes('j'), target: 3 as const }
     const isSame = { compare: [{ ...interval, value: bytes('x'), result: 0 as const }] }
@@ -146,7 +146,7 @@ describe('a transaction', () => {
     expect((await txn(isSmaller)).succeeded).toBe(true)
   })
 
-  test('evaluates nested compares against the state before it', async () => {
+  test('evaluates nested compares against the state before the transaction', async () => {
     const created = {
       key: bytes('n'),
       target: 1 as const,
@@ -162,8 +162,8 @@ describe('a transaction', () => {
   })
 })
 
-// Depth is limited by the number of operations alone, here 128. A member that answered what it
-// cannot read in its log would end now, and at each start.
+// Only the operation limit, here 128, restricts the depth. A member that accepted a request which
+// it cannot decode from its log would crash now and at every start.
 test.each([49, 127])('transactions may be nested %i deep', async (depth) => {
   let request: DeepPartial<TxnRequest> = { compare: [{ key: bytes('nobody'), version: '0' }] }
   for (let i = 0; i < depth; i++) request = { success: [{ request_txn: request }] }
@@ -172,7 +172,7 @@ test.each([49, 127])('transactions may be nested %i deep', async (depth) => {
   expect(await client.kv.range({ key: bytes('nobody') })).toMatchObject({ kvs: [] })
 })
 
-test('a put keeps value or lease when told to, and lets go of the lease when not', async () => {
+test('a put keeps the value or lease if requested, and otherwise detaches the lease', async () => {
   const key = bytes('kept')
   await client.lease.leaseGrant({ ID: '5', TTL: '100' })
   await client.kv.put({ key, value: bytes('v'), lease: '5' })

@@ -1,5 +1,5 @@
-// The Lease service over a socket, with a clock that the test moves: what runs out, when, and
-// what of its time a lease keeps over a restart.
+// Tests the Lease service over a socket with a manual clock: what expires and when, and how much
+// TTL a lease has after a restart.
 import { expect, test } from 'vitest'
 import type { Connection } from '../../../src/connection/connect.js'
 import {
@@ -12,7 +12,7 @@ import { type EmbeddedOptions, startEmbedded } from '../../support/embedded.js'
 import { newManualClock } from '../../support/manual-clock.js'
 import { openPlainChannel } from '../../support/open-plain-channel.js'
 
-async function started(options: EmbeddedOptions = {}) {
+async function startFixture(options: EmbeddedOptions = {}) {
   const clock = newManualClock()
   const server = await startEmbedded({ storage: 'memory', clock, ...options })
   const client = await connected(server.endpoint)
@@ -29,81 +29,84 @@ async function started(options: EmbeddedOptions = {}) {
   }
 }
 
-/** Waits until the log has done what the clock has set off: a write comes behind it. */
-const settled = ({ kv }: Connection) => kv.put({ key: bytes('settled') })
+/**
+ * Waits until the proposals triggered by the clock have been applied, by sending a write that
+ * follows them in the log.
+ */
+const flushLog = ({ kv }: Connection) => kv.put({ key: bytes('settled') })
 
-const keysOf = async ({ kv }: Connection) => {
+const listKeys = async ({ kv }: Connection) => {
   const { kvs } = await kv.range({ key: bytes('k'), range_end: bytes('l') })
   return kvs.map(({ key }) => key.toString())
 }
 
-test('keys go with their lease, at most half a second late, at one revision', async () => {
-  await using at = await started()
-  const { client, clock, put } = at
+test('keys are deleted at one revision, at most half a second after their lease expires', async () => {
+  await using fixture = await startFixture()
+  const { client, clock, put } = fixture
   await client.lease.leaseGrant({ ID: '1', TTL: '10' })
   await client.lease.leaseGrant({ ID: '2', TTL: '20' })
   for (const key of ['k2', 'k1', 'k3']) await put(key, '1')
   await put('k4', '2')
   await put('k3', '2')
   clock.advance(9_400)
-  await settled(client)
-  expect(await keysOf(client)).toEqual(['k1', 'k2', 'k3', 'k4'])
+  await flushLog(client)
+  expect(await listKeys(client)).toEqual(['k1', 'k2', 'k3', 'k4'])
   expect(await client.lease.leaseTimeToLive({ ID: '1', keys: true })).toMatchObject({
     TTL: '0',
     grantedTTL: '10',
   })
   clock.advance(1_200)
-  const { header } = await settled(client)
-  expect(await keysOf(client)).toEqual(['k3', 'k4'])
+  const { header } = await flushLog(client)
+  expect(await listKeys(client)).toEqual(['k3', 'k4'])
   const revision = Number(header?.revision) - 1
   const events: string[] = []
   const history = { key: bytes('k'), range_end: bytes('l'), start_revision: String(revision) }
-  for await (const answer of client.watch(history)) {
-    events.push(...answer.events.map(({ kv }) => `${kv?.key}@${kv?.mod_revision}`))
+  for await (const response of client.watch(history)) {
+    events.push(...response.events.map(({ kv }) => `${kv?.key}@${kv?.mod_revision}`))
     if (events.length > 0) break
   }
   expect(events).toEqual([`k1@${revision}`, `k2@${revision}`])
   expect(await client.lease.leaseTimeToLive({ ID: '1' })).toMatchObject({ TTL: '-1' })
 })
 
-test('a lease that is renewed lives on', async () => {
-  await using at = await started()
-  const { client, clock, put } = at
+test('a renewed lease does not expire', async () => {
+  await using fixture = await startFixture()
+  const { client, clock, put } = fixture
   const { ID } = await client.lease.leaseGrant({ TTL: '10' })
   await put('k', ID)
   for (let times = 0; times < 3; times++) {
     clock.advance(8_000)
     for await (const { TTL } of client.keepAlive(ID, { once: true })) expect(TTL).toBe('10')
   }
-  expect(await keysOf(client)).toEqual(['k'])
+  expect(await listKeys(client)).toEqual(['k'])
   clock.advance(10_600)
-  await settled(client)
-  expect(await keysOf(client)).toEqual([])
+  await flushLog(client)
+  expect(await listKeys(client)).toEqual([])
 })
 
-test('the time of a lease is at least two seconds, and at most 9000000000', async () => {
-  await using at = await started()
-  const { lease } = at.client
+test('a lease TTL is at least 2 seconds and may be up to 9000000000', async () => {
+  await using fixture = await startFixture()
+  const { lease } = fixture.client
   for (const TTL of ['0', '-5', '1', '2']) {
     expect(await lease.leaseGrant({ TTL })).toMatchObject({ TTL: '2', error: '' })
   }
   expect(await lease.leaseGrant({ TTL: '9000000000' })).toMatchObject({ TTL: '9000000000' })
 })
 
-test('ids that the server names are positive and all different', async () => {
-  await using at = await started()
+test('lease IDs chosen by the server are positive and unique', async () => {
+  await using fixture = await startFixture()
   const grants = await Promise.all(
-    Array.from({ length: 300 }, () => at.client.lease.leaseGrant({ TTL: '60' })),
+    Array.from({ length: 300 }, () => fixture.client.lease.leaseGrant({ TTL: '60' })),
   )
   const ids = grants.map(({ ID }) => BigInt(ID))
   expect(new Set(ids).size).toBe(300)
   expect(ids.every((id) => id > 0n)).toBe(true)
-  expect((await at.client.lease.leaseLeases()).leases).toHaveLength(300)
+  expect((await fixture.client.lease.leaseLeases()).leases).toHaveLength(300)
 })
 
-test('leases are listed by the time that they have left', async () => {
-  await using at = await started()
-  const { lease } = at.client
+test('leases are listed in order of remaining TTL', async () => {
+  await using fixture = await startFixture()
+  const { lease } = fixture.client
   for (const [ID, TTL] of [
     ['1', '300'],
     ['2', '100'],
@@ -114,40 +117,40 @@ test('leases are listed by the time that they have left', async () => {
   expect((await lease.leaseLeases()).leases.map(({ ID }) => ID)).toEqual(['2', '-3', '1'])
 })
 
-test('a keep-alive stream answers each request in order, and 0 for what is gone', async () => {
-  await using at = await started()
-  await at.client.lease.leaseGrant({ ID: '7', TTL: '30' })
-  const channel = openPlainChannel(at.server.port)
+test('a keep-alive stream responds to each request in order, with TTL 0 for an unknown lease', async () => {
+  await using fixture = await startFixture()
+  await fixture.client.lease.leaseGrant({ ID: '7', TTL: '30' })
+  const channel = openPlainChannel(fixture.server.port)
   const stream = channel.stream('/etcdserverpb.Lease/LeaseKeepAlive')
   for (const ID of ['7', '8', '7']) {
     await stream.write(LeaseKeepAliveRequest.encode({ ID }).finish())
   }
   stream.end()
-  const answers: string[][] = []
+  const responses: string[][] = []
   for await (const data of stream) {
     const { ID, TTL } = LeaseKeepAliveResponse.decode(data)
-    answers.push([ID, TTL])
+    responses.push([ID, TTL])
   }
   await channel.close()
-  expect(answers).toEqual([
+  expect(responses).toEqual([
     ['7', '30'],
     ['8', '0'],
     ['7', '30'],
   ])
 })
 
-test('a restart gives a lease its whole time again, and one more election', async () => {
-  await using at = await started({ storage: 'disk' })
-  const { clock, server } = at
-  await at.client.lease.leaseGrant({ ID: '1', TTL: '10' })
-  await at.put('k', '1')
+test('a restart resets a lease to its full TTL plus one election timeout', async () => {
+  await using fixture = await startFixture({ storage: 'disk' })
+  const { clock, server } = fixture
+  await fixture.client.lease.leaseGrant({ ID: '1', TTL: '10' })
+  await fixture.put('k', '1')
   clock.advance(9_000)
   await server.restart()
   await using client = await connected(server.endpoint)
   clock.advance(10_600)
-  await settled(client)
-  expect(await keysOf(client)).toEqual(['k'])
+  await flushLog(client)
+  expect(await listKeys(client)).toEqual(['k'])
   clock.advance(1_000)
-  await settled(client)
-  expect(await keysOf(client)).toEqual([])
+  await flushLog(client)
+  expect(await listKeys(client)).toEqual([])
 })

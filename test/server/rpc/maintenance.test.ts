@@ -1,4 +1,5 @@
-// What a member says of itself and of its cluster, its alarms, and what a full store still allows.
+// Tests what a member reports about itself and its cluster, its alarms, and which requests a full
+// store still allows.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import type { Connection } from '../../../src/connection/connect.js'
 import {
@@ -9,10 +10,10 @@ import {
 import type { Channel } from '../../../src/protocol/grpc/client/channel.js'
 import { connected, type Disposable, failure } from '../../connection/connecting.js'
 import { bytes } from '../../support/bytes.js'
-import { type Embedded, startEmbedded } from '../../support/embedded.js'
+import { type EmbeddedServer, startEmbedded } from '../../support/embedded.js'
 import { openPlainChannel } from '../../support/open-plain-channel.js'
 
-let server: Embedded
+let server: EmbeddedServer
 let client: Disposable<Connection>
 let channel: Channel
 
@@ -29,7 +30,7 @@ afterAll(async () => {
   await server?.[Symbol.asyncDispose]()
 })
 
-test('status tells of a lone leader of version 3.7', async () => {
+test('status reports a single leader at version 3.7', async () => {
   const status = await client.maintenance.status()
   expect(status).toMatchObject({
     header: { member_id: memberID, cluster_id: '14841639068965178418', raft_term: '2' },
@@ -46,7 +47,7 @@ test('status tells of a lone leader of version 3.7', async () => {
   expect(Number(status.dbSizeInUse)).toBeLessThanOrEqual(Number(status.dbSize))
 })
 
-test('members come without a revision in the header', async () => {
+test('the member list has no revision in its header', async () => {
   const { header, members } = await client.cluster.memberList({ linearizable: true })
   expect(header).toMatchObject({ member_id: memberID, revision: '0' })
   expect(members).toEqual([
@@ -60,12 +61,12 @@ test('members come without a revision in the header', async () => {
   ])
 })
 
-test('a defragmentation and a move to itself answer without a header', async () => {
+test('Defragment, and MoveLeader to the current leader, respond without a header', async () => {
   expect(await client.maintenance.defragment()).toEqual({ header: undefined })
   expect(await client.maintenance.moveLeader({ targetID: memberID })).toEqual({ header: undefined })
 })
 
-test('a hash is the same for the same state, and another for another', async () => {
+test('the hash is stable for the same state and changes after a write', async () => {
   const hash = async () => (await client.maintenance.hash()).hash
   const before = await hash()
   expect(await hash()).toBe(before)
@@ -73,19 +74,19 @@ test('a hash is the same for the same state, and another for another', async () 
   expect(await hash()).not.toBe(before)
 })
 
-describe('a store that is full', () => {
+describe('a store with an alarm', () => {
   const noSpace = 'etcdserver: mvcc: database space exceeded'
 
-  test('refuses what makes it larger and nothing else, until it is disarmed', async () => {
+  test('of type NOSPACE rejects only requests that grow it, until the alarm is disarmed', async () => {
     const put = (at: number) =>
       client.kv.put({ key: bytes(`full ${at}`), value: Buffer.alloc(50_000, 'x') })
     let count = 0
-    const refused = await failure(
+    const error = await failure(
       (async () => {
         for (; count < 20; count++) await put(count)
       })(),
     )
-    expect(refused.message).toBe(noSpace)
+    expect(error.message).toBe(noSpace)
     expect(count).toBeGreaterThan(4)
     const { alarms } = await client.maintenance.alarm({ action: 0 })
     expect(alarms).toEqual([{ memberID, alarm: 1 }])
@@ -101,7 +102,8 @@ describe('a store that is full', () => {
     const { header } = await client.kv.deleteRange(all)
     await client.kv.compact({ revision: header?.revision ?? '', physical: true })
     await client.maintenance.defragment()
-    // Room alone does not end the alarm, and an alarm of somebody else is another one.
+    // Freeing space does not clear the alarm, and neither does disarming the alarm of another
+    // member.
     expect((await failure(client.kv.put(small))).message).toBe(noSpace)
     expect((await client.maintenance.alarm({ action: 2, memberID: '0', alarm: 1 })).alarms).toEqual(
       [],
@@ -112,7 +114,7 @@ describe('a store that is full', () => {
     await client.kv.put(small)
   })
 
-  test('of CORRUPT alarm takes no write at all', async () => {
+  test('of type CORRUPT rejects all writes', async () => {
     await client.maintenance.alarm({ action: 1, memberID, alarm: 2 })
     const key = bytes('k')
     const writes = [
@@ -131,7 +133,7 @@ describe('a store that is full', () => {
   })
 })
 
-test('a range in a stream adds up to the range', async () => {
+test('the chunks of a RangeStream add up to the Range response', async () => {
   const puts = Array.from({ length: 100 }, (_, at) =>
     client.kv.put({ key: bytes(`s${at}`), value: Buffer.alloc(1000, `${at % 10}`) }),
   )
@@ -149,7 +151,7 @@ test('a range in a stream adds up to the range', async () => {
   expect(chunks.at(-1)).toMatchObject({ count: whole.count, more: false, header: whole.header })
 })
 
-test('a method that is not there is said not to be there', async () => {
+test('an unknown method returns Unimplemented', async () => {
   const error = await failure(channel.unary('/etcdserverpb.KV/Nothing', Buffer.alloc(0)))
   expect(error.message).toBe(
     'rpc error: code = Unimplemented desc = unknown method Nothing for service etcdserverpb.KV',

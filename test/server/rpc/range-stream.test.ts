@@ -1,4 +1,4 @@
-// How much of the store a streamed read looks at: each key once, whatever was written since.
+// Tests how much of the store a streamed range reads: each key once, regardless of later writes.
 import { afterEach, expect, test, vi } from 'vitest'
 import { RangeRequest } from '../../../src/protocol/etcd/gen/rpc.js'
 import { rangeChunks } from '../../../src/server/rpc/range-stream.js'
@@ -8,7 +8,7 @@ import { bytes } from '../../support/bytes.js'
 
 const keyCount = 5000
 
-/** At revision 2 it has all keys; at 3 half of them are gone. */
+/** Returns a store that has all keys at revision 2 and half of them at revision 3. */
 function filledStore(): Store {
   const store = new Store()
   const filling = store.begin()
@@ -25,9 +25,9 @@ afterEach(() => void vi.restoreAllMocks())
 test.each([
   ['an old revision', 2, keyCount],
   ['the newest one, which is soon an old one', 3, keyCount / 2],
-])('a stream of %s looks at each key once, and counts once', (_name, revision, count) => {
+])('a stream of %s visits each key once and counts the keys once', (_name, revision, count) => {
   const store = filledStore()
-  const looks = vi.spyOn(KeyIndex.prototype, 'at')
+  const lookups = vi.spyOn(KeyIndex.prototype, 'at')
   const key = Buffer.alloc(1)
   const request = RangeRequest.fromPartial({ key, range_end: key, revision: String(revision) })
   const sizes: number[] = []
@@ -42,5 +42,5 @@ test.each([
   }
   expect(sizes.reduce((sum, size) => sum + size, 0)).toBe(count)
   expect(sizes.length).toBeGreaterThan(5)
-  expect(looks.mock.calls.length).toBeLessThanOrEqual(2 * keyCount + sizes.length)
+  expect(lookups.mock.calls.length).toBeLessThanOrEqual(2 * keyCount + sizes.length)
 })

@@ -1,5 +1,6 @@
-// The Watch service over a socket, answer by answer: many watchers on one stream, history before
-// what is new, nothing lost when connections break, and the corner cases that clients rely on.
+// Tests the Watch service over a socket, response by response: many watchers on one stream, history
+// before new events, no lost events when connections break, and the corner cases that clients rely
+// on.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import type { Connection } from '../../../src/connection/connect.js'
 import {
@@ -13,10 +14,10 @@ import type { Channel, ClientStream } from '../../../src/protocol/grpc/client/ch
 import { connected, type Disposable } from '../../connection/connecting.js'
 import { bytes } from '../../support/bytes.js'
 import { seededRandom, startCuttingProxy } from '../../support/cutting-proxy.js'
-import { type Embedded, startEmbedded } from '../../support/embedded.js'
+import { type EmbeddedServer, startEmbedded } from '../../support/embedded.js'
 import { openPlainChannel } from '../../support/open-plain-channel.js'
 
-let server: Embedded
+let server: EmbeddedServer
 let client: Disposable<Connection>
 let channel: Channel
 
@@ -36,10 +37,10 @@ async function put(key: string, value = 'v'): Promise<number> {
   return Number(header?.revision)
 }
 
-/** One Watch call, spoken by hand. */
-class Stream {
+/** One Watch stream, driven with raw protocol messages. */
+class RawWatchStream {
   readonly #stream: ClientStream = channel.stream('/etcdserverpb.Watch/Watch')
-  readonly #answers = this.#stream[Symbol.asyncIterator]()
+  readonly #responses = this.#stream[Symbol.asyncIterator]()
 
   send(request: DeepPartial<WatchRequest>): Promise<void> {
     return this.#stream.write(WatchRequest.encode(WatchRequest.fromPartial(request)).finish())
@@ -49,7 +50,7 @@ class Stream {
     return this.next()
   }
   async next(): Promise<WatchResponse> {
-    const { value, done } = await this.#answers.next()
+    const { value, done } = await this.#responses.next()
     if (done) throw new Error('the stream has ended')
     return WatchResponse.decode(value)
   }
@@ -65,8 +66,8 @@ const events = ({ events: all }: WatchResponse) =>
   all.map(({ type, kv }) => `${type === 0 ? 'put' : 'delete'} ${kv?.key}=${kv?.value}`)
 
 describe('a watch stream', () => {
-  test('numbers its watchers from 0, and takes numbers that the client gives', async () => {
-    using stream = new Stream()
+  test('assigns watch IDs from 0 and accepts IDs chosen by the client', async () => {
+    using stream = new RawWatchStream()
     const key = bytes('numbered')
     expect(await stream.create({ key })).toMatchObject({ watch_id: '0', created: true })
     expect(await stream.create({ key, watch_id: '-7' })).toMatchObject({ watch_id: '-7' })
@@ -85,17 +86,17 @@ describe('a watch stream', () => {
       { key: bytes('b'), start_revision: '-1' },
       'etcdserver: mvcc: required revision has been compacted',
     ],
-  ])('refuses %j without ending', async (create, cancel_reason) => {
-    using stream = new Stream()
-    const refused = { watch_id: '-1', created: true, canceled: true, cancel_reason }
-    expect(await stream.create(create)).toMatchObject(refused)
+  ])('rejects %j and stays open', async (create, cancel_reason) => {
+    using stream = new RawWatchStream()
+    const rejection = { watch_id: '-1', created: true, canceled: true, cancel_reason }
+    expect(await stream.create(create)).toMatchObject(rejection)
     expect(await stream.create({ key: bytes('b') })).toMatchObject({ watch_id: '0' })
   })
 
-  test('tells history, then what is new, one answer a revision', async () => {
+  test('sends history first, then one response per new revision', async () => {
     const first = await put('told', '1')
     await put('told', '2')
-    using stream = new Stream()
+    using stream = new RawWatchStream()
     await stream.create({ key: bytes('told'), start_revision: String(first), prev_kv: true })
     const history = await stream.next()
     expect(events(history)).toEqual(['put told=1', 'put told=2'])
@@ -112,22 +113,22 @@ describe('a watch stream', () => {
     })
   })
 
-  test('keeps the changes of a transaction together, and filters', async () => {
-    using stream = new Stream()
+  test('keeps the events of a transaction together and applies filters', async () => {
+    using stream = new RawWatchStream()
     const range = { key: bytes('tx'), range_end: bytes('ty') }
     await stream.create({ ...range, watch_id: '5' })
     await stream.create({ ...range, watch_id: '6', filters: [0] })
     await put('tx0')
     const change = { request_put: { key: bytes('tx1'), value: bytes('v') } }
     await client.kv.txn({ success: [change, { request_delete_range: { key: bytes('tx0') } }] })
-    const answers = [await stream.next(), await stream.next(), await stream.next()]
-    const of = (id: string) => answers.filter(({ watch_id }) => watch_id === id).map(events)
+    const responses = [await stream.next(), await stream.next(), await stream.next()]
+    const of = (id: string) => responses.filter(({ watch_id }) => watch_id === id).map(events)
     expect(of('5')).toEqual([['put tx0=v'], ['put tx1=v', 'delete tx0=']])
     expect(of('6')).toEqual([['delete tx0=']])
   })
 
-  test('cancels without a reason, is silent about strangers, and goes on half-closed', async () => {
-    using stream = new Stream()
+  test('cancels without a reason, ignores unknown watch IDs, and continues after a half-close', async () => {
+    using stream = new RawWatchStream()
     await stream.create({ key: bytes('c1') })
     await stream.create({ key: bytes('c2') })
     await stream.send({ cancel_request: { watch_id: '99' } })
@@ -139,17 +140,17 @@ describe('a watch stream', () => {
     expect(events(await stream.next())).toEqual(['put c2=still'])
   })
 
-  test('waits for a revision that is to come', async () => {
+  test('waits for a future start revision', async () => {
     const now = await put('future', 'before')
-    using stream = new Stream()
+    using stream = new RawWatchStream()
     await stream.create({ key: bytes('future'), start_revision: String(now + 2) })
     await put('future', 'too early')
     await put('future', 'in time')
     expect(events(await stream.next())).toEqual(['put future=in time'])
   })
 
-  test('answers a request for progress with the revision of the store', async () => {
-    using stream = new Stream()
+  test('responds to a progress request with the store revision', async () => {
+    using stream = new RawWatchStream()
     await stream.create({ key: bytes('quiet') })
     const revision = await put('another')
     await stream.send({ progress_request: {} })
@@ -160,75 +161,76 @@ describe('a watch stream', () => {
     })
   })
 
-  test('reports progress by itself when asked to', async () => {
-    using stream = new Stream()
+  test('sends periodic progress notifications if requested', async () => {
+    using stream = new RawWatchStream()
     await stream.create({ key: bytes('quiet'), progress_notify: true })
     const revision = await put('another')
-    let answer = await stream.next()
-    while (answer.header?.revision !== String(revision)) answer = await stream.next()
-    expect(answer).toMatchObject({ watch_id: '0', created: false, canceled: false, events: [] })
+    let response = await stream.next()
+    while (response.header?.revision !== String(revision)) response = await stream.next()
+    expect(response).toMatchObject({ watch_id: '0', created: false, canceled: false, events: [] })
   })
 
-  test('splits an answer that is too large, for those who asked for it', async () => {
+  test('fragments an oversized response only for watchers that request it', async () => {
     const names = ['big1', 'big2', 'big3', 'big4']
     for (const name of names) await put(name, 'x'.repeat(900_000))
-    using stream = new Stream()
-    using whole = new Stream()
+    using stream = new RawWatchStream()
+    using whole = new RawWatchStream()
     const range = { key: bytes('big'), range_end: bytes('bih'), prev_kv: true }
     await stream.create({ ...range, fragment: true })
     await whole.create(range)
-    // One revision, with all that it took away.
+    // A single revision whose events carry all the deleted values.
     const { header } = await client.kv.deleteRange(range)
-    const pieces = [await stream.next()]
-    while (pieces.at(-1)?.fragment) pieces.push(await stream.next())
-    expect(pieces.length).toBeGreaterThan(1)
-    const all = pieces.flatMap((piece) => piece.events)
+    const fragments = [await stream.next()]
+    while (fragments.at(-1)?.fragment) fragments.push(await stream.next())
+    expect(fragments.length).toBeGreaterThan(1)
+    const all = fragments.flatMap((part) => part.events)
     expect(all.map(({ kv }) => kv?.key.toString())).toEqual(names)
-    expect(pieces.every((piece) => piece.header?.revision === header?.revision)).toBe(true)
+    expect(fragments.every((part) => part.header?.revision === header?.revision)).toBe(true)
     expect(await whole.next()).toMatchObject({ fragment: false, events: { length: 4 } })
   })
 })
 
-test('what was compacted cannot be watched; the revision that is left can', async () => {
+test('a watch before the compaction revision is canceled, and one at that revision works', async () => {
   await using other = await startEmbedded({ storage: 'memory' })
   await using connection = await connected(other.endpoint)
   const key = bytes('k')
   for (const value of ['1', '2', '3']) await connection.kv.put({ key, value: bytes(value) })
   await connection.kv.compact({ revision: '3' })
-  const answers: WatchResponse[] = []
-  for await (const answer of connection.watch({ key, start_revision: '2' })) answers.push(answer)
-  expect(answers.at(-1)).toMatchObject({
+  const responses: WatchResponse[] = []
+  for await (const response of connection.watch({ key, start_revision: '2' }))
+    responses.push(response)
+  expect(responses.at(-1)).toMatchObject({
     canceled: true,
     compact_revision: '3',
     cancel_reason: '',
     header: { revision: '0' },
   })
-  for await (const answer of connection.watch({ key, start_revision: '3' })) {
-    if (answer.created) continue
-    expect(events(answer)).toEqual(['put k=2', 'put k=3'])
+  for await (const response of connection.watch({ key, start_revision: '3' })) {
+    if (response.created) continue
+    expect(events(response)).toEqual(['put k=2', 'put k=3'])
     break
   }
 })
 
-test('a thousand watchers are told the same', async () => {
-  using stream = new Stream()
+test('a thousand watchers receive the same events', async () => {
+  using stream = new RawWatchStream()
   const watcherCount = 1000
   for (let at = 1; at <= watcherCount; at++) {
     await stream.create({ key: bytes('shared'), watch_id: String(at) })
   }
   const seen = new Map<string, string[]>()
   for (const value of ['1', '2', '3']) await put('shared', value)
-  for (let left = 3 * watcherCount; left > 0; ) {
-    const answer = await stream.next()
-    left -= answer.events.length
-    seen.set(answer.watch_id, [...(seen.get(answer.watch_id) ?? []), ...events(answer)])
+  for (let remaining = 3 * watcherCount; remaining > 0; ) {
+    const response = await stream.next()
+    remaining -= response.events.length
+    seen.set(response.watch_id, [...(seen.get(response.watch_id) ?? []), ...events(response)])
   }
   expect(seen.size).toBe(watcherCount)
-  const told = ['put shared=1', 'put shared=2', 'put shared=3']
-  expect([...seen.values()].every((each) => each.join() === told.join())).toBe(true)
+  const expected = ['put shared=1', 'put shared=2', 'put shared=3']
+  expect([...seen.values()].every((each) => each.join() === expected.join())).toBe(true)
 })
 
-describe('a watch from an old revision through connections that break', () => {
+describe('a watch from an old revision over connections that break', () => {
   const range = { key: bytes('cut/'), range_end: bytes('cut0') }
   const written: string[] = []
   let firstRevision = 0
@@ -238,41 +240,44 @@ describe('a watch from an old revision through connections that break', () => {
     await Promise.all(writes)
     for (let txn = 0; txn < 100; txn++) {
       const names = [0, 1, 2, 3].map((at) => `txn ${txn} ${at}`)
-      await client.kv.txn({ success: names.map((name) => ({ request_put: pair(name) })) })
+      await client.kv.txn({ success: names.map((name) => ({ request_put: keyValue(name) })) })
       written.push(...names)
     }
   })
-  const pair = (name: string) => ({ key: bytes(`cut/${name}`), value: Buffer.alloc(40, 'v') })
+  const keyValue = (name: string) => ({ key: bytes(`cut/${name}`), value: Buffer.alloc(40, 'v') })
   const write = async (name: string): Promise<void> => {
-    await client.kv.put(PutRequest.fromPartial(pair(name)))
+    await client.kv.put(PutRequest.fromPartial(keyValue(name)))
     written.push(name)
   }
 
-  test.each([1, 2, 3, 4, 5])('loses and repeats nothing, in order (seed %i)', async (seed) => {
-    const random = seededRandom(seed)
-    await using proxy = await startCuttingProxy({
-      target: { host: '127.0.0.1', port: server.port },
-      nextLimitBytes: () => 1 + random(250_000),
-    })
-    await using connection = await connected(`127.0.0.1:${proxy.port}`)
-    const last = `last ${seed}`
-    let writing: Promise<unknown> | undefined
-    const names: string[] = []
-    const revisions: number[] = []
-    const create = { ...range, start_revision: String(firstRevision) }
-    for await (const { events: all } of connection.watch(create)) {
-      writing ??= Promise.all([0, 1, 2].map((at) => write(`live ${seed} ${at}`))).then(() =>
-        write(last),
-      )
-      for (const { kv } of all) {
-        names.push(kv?.key.subarray(4).toString() ?? '')
-        revisions.push(Number(kv?.mod_revision))
+  test.each([1, 2, 3, 4, 5])(
+    'delivers every event exactly once and in order (seed %i)',
+    async (seed) => {
+      const random = seededRandom(seed)
+      await using proxy = await startCuttingProxy({
+        target: { host: '127.0.0.1', port: server.port },
+        nextLimitBytes: () => 1 + random(250_000),
+      })
+      await using connection = await connected(`127.0.0.1:${proxy.port}`)
+      const last = `last ${seed}`
+      let writing: Promise<unknown> | undefined
+      const names: string[] = []
+      const revisions: number[] = []
+      const create = { ...range, start_revision: String(firstRevision) }
+      for await (const { events: all } of connection.watch(create)) {
+        writing ??= Promise.all([0, 1, 2].map((at) => write(`live ${seed} ${at}`))).then(() =>
+          write(last),
+        )
+        for (const { kv } of all) {
+          names.push(kv?.key.subarray(4).toString() ?? '')
+          revisions.push(Number(kv?.mod_revision))
+        }
+        if (names.at(-1) === last) break
       }
-      if (names.at(-1) === last) break
-    }
-    await writing
-    expect(names.toSorted()).toEqual(written.toSorted())
-    expect(revisions).toEqual(revisions.toSorted((a, b) => a - b))
-    expect(proxy.connectionCount).toBeGreaterThan(1)
-  })
+      await writing
+      expect(names.toSorted()).toEqual(written.toSorted())
+      expect(revisions).toEqual(revisions.toSorted((a, b) => a - b))
+      expect(proxy.connectionCount).toBeGreaterThan(1)
+    },
+  )
 })

@@ -1,5 +1,6 @@
-// Whether bytes are a message: Go's words for each kind of fault, and, for thousands of damaged
-// messages, that what passes is read by the codecs, alone and within an entry of the log.
+// Tests protobuf wire validation. Each kind of fault must produce Go's error text. For thousands of
+// damaged messages, whatever passes validation must be decodable by the codecs, both alone and
+// inside a log entry.
 import { expect, test } from 'vitest'
 import { InternalRaftRequest } from '../../../src/protocol/etcd/gen/raft_internal.js'
 import * as rpc from '../../../src/protocol/etcd/gen/rpc.js'
@@ -13,23 +14,24 @@ test.each([
   ['PutRequest', '0a', 'unexpected EOF'],
   ['PutRequest', '0aff', 'unexpected EOF'],
   ['PutRequest', '18ffffffffffffffffffff01', 'proto: integer overflow'],
-  ['PutRequest', '18ffffffffffffffffff01', undefined], // -1
+  ['PutRequest', '18ffffffffffffffffff01', undefined], // The value -1.
   ['PutRequest', '0801', 'proto: wrong wireType = 0 for field Key'],
   ['RangeRequest', '1001', 'proto: wrong wireType = 0 for field RangeEnd'],
   ['MemberAddRequest', '0801', 'proto: wrong wireType = 0 for field PeerURLs'],
   ['PutRequest', '0001', 'proto: illegal tag 0 (wire type 0)'],
   ['PutRequest', '8080808080808001', 'proto: illegal tag 70368744177664 (wire type 0)'],
   ['PutRequest', 'c60300', 'proto: illegal wireType 6'],
-  // Unknown fields of each type: varint, eight bytes, bytes, a group, four bytes.
+  // Unknown fields of each wire type: varint, 64-bit, length-delimited, group and 32-bit.
   ['PutRequest', 'c03e01c13e0102030405060708c23e0100c33e0801c43ec53e01020304', undefined],
   ['PutRequest', 'c33e0801', 'unexpected EOF'],
-  // A group whose first tag is too large to be exact: others would read the end of the group there.
+  // A group whose first tag is too large to represent exactly. Other decoders would read it as the
+  // end of the group.
   [
     'PutRequest',
     '7b848080808080808080400a7c',
     'proto: illegal tag 73786976294838210000 (wire type 0)',
   ],
-  // Filters one by one and together; a message inside that is longer than what holds it.
+  // Filters both unpacked and packed, then a nested message that is longer than its container.
   ['WatchCreateRequest', '28002801', undefined],
   ['WatchCreateRequest', '2a020001', undefined],
   ['TxnRequest', '12050a030a016b', undefined],
@@ -38,24 +40,25 @@ test.each([
   expect(findWireError(`etcdserverpb.${type}`, Buffer.from(hex, 'hex'))).toBe(problem)
 })
 
-/** Field 6 of an entry of the log. */
+/** The tag of field 6 (`txn`) of a log entry. */
 const txnField = 0x32
-/** Field 9. */
+/** The tag of field 9 (`lease_revoke`) of a log entry. */
 const leaseRevokeField = 0x4a
 
-/** One field: its tag, the length in two bytes, and the message. */
+/** Encodes a length-delimited field: the tag, a two-byte length and the message. */
 const delimited = (message: Buffer, tag: number): Buffer =>
   Buffer.concat([Buffer.of(tag, (message.length & 127) | 128, message.length >> 7), message])
 
-test('transactions within transactions end somewhere', () => {
+test('nested transactions are limited in depth', () => {
   let message: Buffer = Buffer.alloc(0)
   for (let depth = 0; depth < 1500; depth++) message = delimited(delimited(message, 0x22), 0x12)
   const problem = findWireError('etcdserverpb.TxnRequest', message)
   expect(problem).toBe('proto: exceeded maximum recursion depth')
 })
 
-test('groups within groups that pass can be read in the log', () => {
-  const groups = Buffer.concat([Buffer.alloc(900, 0x7b), Buffer.alloc(900, 0x7c)]) // field 15
+test('nested groups that pass validation can be decoded from a log entry', () => {
+  // The start and end tags of field 15.
+  const groups = Buffer.concat([Buffer.alloc(900, 0x7b), Buffer.alloc(900, 0x7c)])
   expect(findWireError('etcdserverpb.LeaseRevokeRequest', groups)).toBeUndefined()
   const entry = InternalRaftRequest.decode(delimited(groups, leaseRevokeField))
   expect(entry.lease_revoke).toEqual({ ID: '0' })
@@ -66,7 +69,7 @@ const operation = { request_put: { key, value: Buffer.alloc(130, 'v'), lease: '-
 const nested = { request_txn: { compare: [{ key, range_end: key, version: '7' }] } }
 const txn = rpc.TxnRequest.fromPartial({ success: [operation, nested], failure: [operation] })
 
-test.each([1, 2, 3])('what passes can be read again (seed %i)', (seed) => {
+test.each([1, 2, 3])('damaged messages that pass validation can be decoded (seed %i)', (seed) => {
   const random = seededRandom(seed)
   const whole = Buffer.from(rpc.TxnRequest.encode(txn).finish())
   expect(findWireError('etcdserverpb.TxnRequest', whole)).toBeUndefined()

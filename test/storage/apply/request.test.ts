@@ -1,4 +1,5 @@
-// Requests out of the log: one that is refused changes nothing, whatever part of it was in order.
+// Tests that applying a request from the Raft log is atomic: a rejected request changes nothing,
+// even if part of it was valid.
 import { expect, test } from 'vitest'
 import { systemRandom as random } from '../../../src/platform/random.js'
 import { InternalRaftRequest } from '../../../src/protocol/etcd/gen/raft_internal.js'
@@ -8,7 +9,7 @@ import { createAppliedState } from '../../../src/storage/apply/state.js'
 import { PasswordHasher } from '../../../src/storage/auth/password.js'
 import { SimpleTokens } from '../../../src/storage/auth/token.js'
 import { bytes } from '../../support/bytes.js'
-import { codeOf } from '../../support/error-code.js'
+import { thrownErrorCode } from '../../support/error-code.js'
 
 type Request = DeepPartial<InternalRaftRequest>
 
@@ -25,31 +26,31 @@ function stateAfter(requests: readonly Request[]) {
   const apply = (request: Request) =>
     applyRequest(state, InternalRaftRequest.fromPartial(request), 1)
   for (const request of requests) apply(request)
-  const told = () => ({
+  const captureState = () => ({
     ...state.store.hashKv(0),
     revision: state.store.revision,
     leases: state.lessor.records(),
     alarms: state.alarms.list(),
     auth: state.auth.records(),
   })
-  return { apply, told }
+  return { apply, captureState }
 }
 
-const before: Request[] = [
+const setupRequests: Request[] = [
   { lease_grant: { ID: '7', TTL: '100' } },
   { put: put('a', { lease: '7' }) },
   { put: put('b') },
 ]
-const raise = (alarm: AlarmType): Request => ({ alarm: { memberID: '1', alarm, action: 1 } })
+const raiseAlarm = (alarm: AlarmType): Request => ({ alarm: { memberID: '1', alarm, action: 1 } })
 const txn = (...success: object[]): Request => ({ txn: { success } })
 
-const refused: readonly [what: string, request: Request, code: string, first?: Request][] = [
-  ['a lease of that id', { lease_grant: { ID: '7', TTL: '900' } }, 'leaseExists'],
-  ['no such lease to put with', { put: put('c', { lease: '8' }) }, 'leaseNotFound'],
-  ['no such lease to revoke', { lease_revoke: { ID: '8' } }, 'leaseNotFound'],
-  ['no value to keep', { put: put('c', { ignore_value: true }) }, 'keyNotFound'],
+const rejectedCases: readonly [what: string, request: Request, code: string, first?: Request][] = [
+  ['a duplicate lease ID', { lease_grant: { ID: '7', TTL: '900' } }, 'leaseExists'],
+  ['a put with an unknown lease', { put: put('c', { lease: '8' }) }, 'leaseNotFound'],
+  ['revoking an unknown lease', { lease_revoke: { ID: '8' } }, 'leaseNotFound'],
+  ['ignore_value on a missing key', { put: put('c', { ignore_value: true }) }, 'keyNotFound'],
   [
-    'a second operation that cannot be',
+    'a transaction whose second operation fails',
     txn({ request_put: put('c') }, { request_put: put('d', { lease: '8' }) }),
     'leaseNotFound',
   ],
@@ -58,15 +59,25 @@ const refused: readonly [what: string, request: Request, code: string, first?: R
     txn({ request_put: put('c') }, { request_range: { key: bytes('a'), revision: '9' } }),
     'futureRevision',
   ],
-  ['a compaction to come', { compaction: { revision: '9' } }, 'futureRevision'],
-  ['no room', { put: put('c') }, 'noSpace', raise(AlarmType.NOSPACE)],
-  ['damage', { delete_range: { key: bytes('a') } }, 'corrupt', raise(AlarmType.CORRUPT)],
-  ['nobody who may', { auth_enable: {} }, 'rootUserNotExist'],
+  ['a compaction at a future revision', { compaction: { revision: '9' } }, 'futureRevision'],
+  ['a put during a NOSPACE alarm', { put: put('c') }, 'noSpace', raiseAlarm(AlarmType.NOSPACE)],
+  [
+    'a delete during a CORRUPT alarm',
+    { delete_range: { key: bytes('a') } },
+    'corrupt',
+    raiseAlarm(AlarmType.CORRUPT),
+  ],
+  ['enabling auth without a root user', { auth_enable: {} }, 'rootUserNotExist'],
 ]
 
-test.each(refused)('%s: refused, and nothing has changed', (_what, request, code, first) => {
-  const { apply, told } = stateAfter(first === undefined ? before : [...before, first])
-  const then = told()
-  expect(codeOf(() => apply(request))).toBe(code)
-  expect(told()).toEqual(then)
-})
+test.each(rejectedCases)(
+  '%s: the request is rejected and the state is unchanged',
+  (_what, request, code, first) => {
+    const { apply, captureState } = stateAfter(
+      first === undefined ? setupRequests : [...setupRequests, first],
+    )
+    const stateBefore = captureState()
+    expect(thrownErrorCode(() => apply(request))).toBe(code)
+    expect(captureState()).toEqual(stateBefore)
+  },
+)

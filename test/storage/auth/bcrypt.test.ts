@@ -1,10 +1,10 @@
-// bcrypt against published vectors and against hashes that a real etcd wrote.
+// Tests bcrypt against published vectors and against hashes thon a real etcd wrote.
 import { expect, test } from 'vitest'
 import { bcryptSteps, formatHash, parseHash } from '../../../src/storage/auth/bcrypt.js'
 
-function hash(password: string, like: string): { text: string; stepCount: number } {
-  const parsed = parseHash(like)
-  if (parsed === undefined) throw new Error(`${like} is no hash`)
+function hash(password: string, templateHash: string): { text: string; stepCount: number } {
+  const parsed = parseHash(templateHash)
+  if (parsed === undefined) throw new Error(`${templateHash} is no hash`)
   const steps = bcryptSteps(Buffer.from(password), parsed)
   for (let stepCount = 1; ; stepCount++) {
     const step = steps.next()
@@ -12,7 +12,7 @@ function hash(password: string, like: string): { text: string; stepCount: number
   }
 }
 
-// Published with crypt_blowfish and jBCrypt.
+// These vectors are published with crypt_blowfish and jBCrypt.
 test.each([
   ['U*U', '$2a$05$CCCCCCCCCCCCCCCCCCCCC.E5YPO9kmyuRGyh0XouQYb4YMJKvyOeW'],
   ['U*U*', '$2a$05$CCCCCCCCCCCCCCCCCCCCC.VGOzA784oUp/Z0DY336zx7pLYAy0lwK'],
@@ -25,27 +25,27 @@ test.each([
   expect(hash(password, expected).text).toBe(expected)
 })
 
-const long = 'long'.repeat(18)
+const longPassword = 'long'.repeat(18)
 
-// Out of databases of etcd 3.4.23 with --bcrypt-cost=5.
+// These hashes come from databases of etcd 3.4.23 running with --bcrypt-cost=5.
 test.each([
   [
-    'letters of two bytes',
+    'two-byte characters',
     'pässwörd',
     '$2a$05$n0stZA2LEM9R1uZKxTlJQOwqB.x3LtfQTH47PshRQTm8FKoU4UWjO',
   ],
-  ['72 bytes', long, '$2a$05$sgFumMsQhUQ7f5m2gjHK.eBvgpxawzHSZ.bpEwf8oVx2TIR1ESti6'],
+  ['72 bytes', longPassword, '$2a$05$sgFumMsQhUQ7f5m2gjHK.eBvgpxawzHSZ.bpEwf8oVx2TIR1ESti6'],
   [
-    'what is behind 72 bytes',
-    `${long}er`,
+    'more than 72 bytes',
+    `${longPassword}er`,
     '$2a$05$Wb/mfM2V8r0yJYNuQxEA2OK5Ziex5MrWZL04xNpKQpwxb2KzzT6t.',
   ],
-])('a real etcd treats %s alike', (_, password, expected) => {
+])('matches the hash of a real etcd for a password with %s', (_, password, expected) => {
   expect(hash(password, expected).text).toBe(expected)
   expect(hash(`x${password}`, expected).text).not.toBe(expected)
 })
 
-test('the work is done in steps of the same size, so that others get their turn', () => {
+test('hashes in steps of equal size, so that other work can run in between', () => {
   const at = (cost: string) =>
     hash('p', `$2a$${cost}$${'C'.repeat(21)}.${'.'.repeat(31)}`).stepCount
   expect(at('08')).toBe(16 + 1)
@@ -58,7 +58,7 @@ test.each([
   ['a cost that is too high', '$2a$32$CCCCCCCCCCCCCCCCCCCCC.E5YPO9kmyuRGyh0XouQYb4YMJKvyOeW'],
   ['another kind', '$5$05$CCCCCCCCCCCCCCCCCCCCC.E5YPO9kmyuRGyh0XouQYb4YMJKvyOeW'],
   ['one digit less', '$2a$05$CCCCCCCCCCCCCCCCCCCCC.E5YPO9kmyuRGyh0XouQYb4YMJKvyOe'],
-  ['a digit that is none', '$2a$05$CCCCCCCCCCCCCCCCCCCCC+E5YPO9kmyuRGyh0XouQYb4YMJKvyOeW'],
-])('%s is no hash', (_, text) => {
+  ['an invalid digit', '$2a$05$CCCCCCCCCCCCCCCCCCCCC+E5YPO9kmyuRGyh0XouQYb4YMJKvyOeW'],
+])('rejects a malformed hash: %s', (_, text) => {
   expect(parseHash(text)).toBeUndefined()
 })

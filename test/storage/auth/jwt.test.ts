@@ -1,4 +1,5 @@
-// JSON web tokens: every method, and everything that must not pass for one.
+// Tests JSON web tokens: every signing method, and the invalid tokens and keys that must be
+// rejected.
 import { createHmac, createPublicKey, generateKeyPairSync, type KeyObject } from 'node:crypto'
 import { describe, expect, test } from 'vitest'
 import { type JwtOptions, JwtTokens } from '../../../src/storage/auth/jwt.js'
@@ -8,12 +9,12 @@ const login = { user: 'ann', tokenPrefix: '', index: 42, revision: 7 }
 const rsa = generateKeyPairSync('rsa', { modulusLength: 2048 })
 const curve = (namedCurve: string) => generateKeyPairSync('ec', { namedCurve })
 
-interface Pair {
+interface KeyPair {
   privateKey: KeyObject
   publicKey: KeyObject
 }
 
-const pairs: Readonly<Record<string, Pair>> = {
+const keyPairs: Readonly<Record<string, KeyPair>> = {
   RS256: rsa,
   RS384: rsa,
   RS512: rsa,
@@ -31,16 +32,16 @@ const privatePem = (key: KeyObject) =>
 const publicPem = (key: KeyObject) =>
   Buffer.from(key.export({ type: 'spki', format: 'pem' }) as string)
 
-function tokensOf(options: Omit<JwtOptions, 'ttlMs'>) {
+function createTokens(options: Omit<JwtOptions, 'ttlMs'>) {
   const clock = newManualClock()
   return { clock, tokens: new JwtTokens({ ttlMs: 300_000, ...options }, clock) }
 }
 
-describe.each(Object.entries(pairs))('%s', (signMethod, { privateKey, publicKey }) => {
-  const both = { privateKey: privatePem(privateKey), publicKey: publicPem(publicKey) }
+describe.each(Object.entries(keyPairs))('%s', (signMethod, { privateKey, publicKey }) => {
+  const bothKeys = { privateKey: privatePem(privateKey), publicKey: publicPem(publicKey) }
 
   test('identifies the user and the revision of the login', () => {
-    const { tokens } = tokensOf({ signMethod, ...both })
+    const { tokens } = createTokens({ signMethod, ...bothKeys })
     const token = tokens.issue(login)
     expect(tokens.identify(token)).toEqual({ user: 'ann', revision: 7 })
     expect(JSON.parse(Buffer.from(token.split('.')[0] ?? '', 'base64url').toString())).toEqual({
@@ -49,17 +50,17 @@ describe.each(Object.entries(pairs))('%s', (signMethod, { privateKey, publicKey 
     })
   })
 
-  test('a private key alone is enough, a public key alone can only check', () => {
-    const signing = tokensOf({ signMethod, privateKey: both.privateKey }).tokens
-    const checking = tokensOf({ signMethod, publicKey: both.publicKey }).tokens
+  test('a private key alone can sign, and a public key alone can only verify', () => {
+    const signing = createTokens({ signMethod, privateKey: bothKeys.privateKey }).tokens
+    const checking = createTokens({ signMethod, publicKey: bothKeys.publicKey }).tokens
     expect(checking.identify(signing.issue(login))?.user).toBe('ann')
     expect(() => checking.issue(login)).toThrow(
       'auth: token signing attempted with verify-only key',
     )
   })
 
-  test('a changed token is none', () => {
-    const { tokens } = tokensOf({ signMethod, ...both })
+  test('rejects a token that has been tampered with', () => {
+    const { tokens } = createTokens({ signMethod, ...bothKeys })
     const [header, claims, signature] = tokens.issue(login).split('.')
     const forged = Buffer.from('{"username":"root","revision":7}').toString('base64url')
     expect(tokens.identify(`${header}.${forged}.${signature}`)).toBeUndefined()
@@ -70,9 +71,9 @@ describe.each(Object.entries(pairs))('%s', (signMethod, { privateKey, publicKey 
 })
 
 describe.each(['HS256', 'HS384', 'HS512'])('%s', (signMethod) => {
-  test('identifies by a shared secret, and by no other', () => {
-    const { tokens } = tokensOf({ signMethod, privateKey: Buffer.from('secret') })
-    const other = tokensOf({ signMethod, privateKey: Buffer.from('secret2') }).tokens
+  test('accepts only tokens signed with the shared secret', () => {
+    const { tokens } = createTokens({ signMethod, privateKey: Buffer.from('secret') })
+    const other = createTokens({ signMethod, privateKey: Buffer.from('secret2') }).tokens
     expect(tokens.identify(tokens.issue(login))).toEqual({ user: 'ann', revision: 7 })
     expect(tokens.identify(other.issue(login))).toBeUndefined()
   })
@@ -80,7 +81,7 @@ describe.each(['HS256', 'HS384', 'HS512'])('%s', (signMethod) => {
 
 describe('a token', () => {
   const secret = Buffer.from('secret')
-  const signed = (claims: object, header: object = { alg: 'HS256', typ: 'JWT' }) => {
+  const signToken = (claims: object, header: object = { alg: 'HS256', typ: 'JWT' }) => {
     const parts = [header, claims].map((each) => {
       return Buffer.from(JSON.stringify(each)).toString('base64url')
     })
@@ -89,8 +90,8 @@ describe('a token', () => {
   }
   const claims = { username: 'ann', revision: 7 }
 
-  test('ends when its time is over', () => {
-    const { clock, tokens } = tokensOf({ signMethod: 'HS256', privateKey: secret })
+  test('expires after its TTL', () => {
+    const { clock, tokens } = createTokens({ signMethod: 'HS256', privateKey: secret })
     const token = tokens.issue(login)
     clock.advance(299_000)
     expect(tokens.identify(token)?.user).toBe('ann')
@@ -102,26 +103,29 @@ describe('a token', () => {
     ['of the method none', claims, { alg: 'none' }],
     ['of another method', claims, { alg: 'HS512' }],
     ['without a user', { revision: 7 }],
-    ['whose user is no text', { ...claims, username: 1 }],
+    ['whose user is not a string', { ...claims, username: 1 }],
     ['without a revision', { username: 'ann' }],
-    ['whose revision is no number', { ...claims, revision: '7' }],
-    ['whose end is no number', { ...claims, exp: 'never' }],
+    ['whose revision is not a number', { ...claims, revision: '7' }],
+    ['whose expiry is not a number', { ...claims, exp: 'never' }],
     ['that is not yet valid', { ...claims, nbf: 5 }],
-  ])('%s is none', (_, body, header) => {
-    const { tokens } = tokensOf({ signMethod: 'HS256', privateKey: secret })
-    expect(tokens.identify(signed(claims))?.user).toBe('ann')
-    expect(tokens.identify(signed(body, header))).toBeUndefined()
+  ])('%s is rejected', (_, body, header) => {
+    const { tokens } = createTokens({ signMethod: 'HS256', privateKey: secret })
+    expect(tokens.identify(signToken(claims))?.user).toBe('ann')
+    expect(tokens.identify(signToken(body, header))).toBeUndefined()
   })
 
-  test.each(['', '.', '..', 'a.b.c', 'abc.42'])('is not %j', (text) => {
-    const { tokens } = tokensOf({ signMethod: 'HS256', privateKey: secret })
-    expect(tokens.identify(text)).toBeUndefined()
-  })
+  test.each(['', '.', '..', 'a.b.c', 'abc.42'])(
+    'with the malformed text %j is rejected',
+    (text) => {
+      const { tokens } = createTokens({ signMethod: 'HS256', privateKey: secret })
+      expect(tokens.identify(text)).toBeUndefined()
+    },
+  )
 
-  test('signed with a public key as if it were a secret is none', () => {
+  test('that uses the public key as an HMAC secret is rejected', () => {
     const publicKey = publicPem(rsa.publicKey)
-    const { tokens } = tokensOf({ signMethod: 'RS256', publicKey })
-    const confused = tokensOf({ signMethod: 'HS256', privateKey: publicKey }).tokens
+    const { tokens } = createTokens({ signMethod: 'RS256', publicKey })
+    const confused = createTokens({ signMethod: 'HS256', privateKey: publicKey }).tokens
     expect(tokens.identify(confused.issue(login))).toBeUndefined()
   })
 })
@@ -144,7 +148,7 @@ test.each<[string, Omit<JwtOptions, 'ttlMs'>, string | RegExp]>([
     'auth: the key cannot be used with ES256',
   ],
   [
-    'keys that are no pair',
+    'mismatched keys',
     {
       signMethod: 'EdDSA',
       privateKey: privatePem(generateKeyPairSync('ed25519').privateKey),
@@ -153,10 +157,10 @@ test.each<[string, Omit<JwtOptions, 'ttlMs'>, string | RegExp]>([
     "auth: public and private keys don't match",
   ],
   [
-    'what is no key',
+    'invalid key data',
     { signMethod: 'RS256', publicKey: Buffer.from('hello') },
     /^auth: invalid key: /,
   ],
-])('%s is refused when the server starts', (_, options, message) => {
-  expect(() => tokensOf(options)).toThrow(message)
+])('startup fails with %s', (_, options, message) => {
+  expect(() => createTokens(options)).toThrow(message)
 })

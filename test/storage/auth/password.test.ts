@@ -1,4 +1,4 @@
-// Hashing passwords beside other work: right answers, and turns for everybody else.
+// Tests that password hashing gives correct results and does not block the event loop.
 import { expect, test } from 'vitest'
 import { systemRandom } from '../../../src/platform/random.js'
 import { PasswordError, PasswordHasher } from '../../../src/storage/auth/password.js'
@@ -13,42 +13,42 @@ test('a password matches its own hash and no other', async () => {
   expect(await passwords.hash('secret')).not.toBe(hash)
 })
 
-test('the empty password is one like others', async () => {
+test('the empty password is hashed like any other', async () => {
   expect(await passwords.matches('', await passwords.hash(''))).toBe(true)
 })
 
-test('no password matches what is no hash', async () => {
+test('no password matches an invalid hash', async () => {
   expect(await passwords.matches('', '')).toBe(false)
 })
 
-test('a password that would be cut is refused, in the words of Go', async () => {
+test('rejects a password longer than 72 bytes with the error message of Go', async () => {
   const text = 'bcrypt: password length exceeds 72 bytes'
   await expect(passwords.hash('ä'.repeat(37))).rejects.toEqual(new PasswordError(text))
   expect(await passwords.hash('ä'.repeat(36))).toMatch(/^\$2a/)
 })
 
-test('a hash made in one piece is the same kind of hash', async () => {
+test('a synchronously computed hash can be verified like any other', async () => {
   expect(await passwords.matches('old', passwords.hashSync('old'))).toBe(true)
 })
 
-test.each([3, 32])('the cost %i, which bcrypt does not know, becomes 10', async (cost) => {
+test.each([3, 32])('the out-of-range cost %i falls back to 10', async (cost) => {
   expect(new PasswordHasher(cost, systemRandom).hashSync('p')).toMatch(/^\$2a\$10\$/)
 })
 
-test('other work gets a turn many times during one hash', async () => {
+test('yields to the event loop many times during one hash', async () => {
   let turnCount = 0
-  let isOver = false
+  let isDone = false
   const turn = (): void => {
     turnCount++
-    if (!isOver) setImmediate(turn)
+    if (!isDone) setImmediate(turn)
   }
   setImmediate(turn)
   await new PasswordHasher(10, systemRandom).hash('secret')
-  isOver = true
+  isDone = true
   expect(turnCount).toBeGreaterThan(50)
 })
 
-test('hashes are made one after the other, in the order of the calls', async () => {
+test('computes hashes one at a time, in call order', async () => {
   const slow = new PasswordHasher(8, systemRandom).hashSync('p')
   const quick = passwords.hashSync('p')
   const done: string[] = []
@@ -58,7 +58,7 @@ test('hashes are made one after the other, in the order of the calls', async () 
   expect(done).toEqual(['slow', 'quick', 'last'])
 })
 
-test('more than can be made in reasonable time are refused at once', async () => {
+test('rejects a request immediately when the queue is full', async () => {
   const busy = new PasswordHasher(4, systemRandom)
   const all = Array.from({ length: 1001 }, () => busy.hash('p'))
   await expect(all.at(-1)).rejects.toMatchObject({ code: 'tooManyRequests' })

@@ -1,5 +1,5 @@
-// Which keys are permitted: the rules one by one, and all of them against a naive model that asks
-// key by key.
+// Tests which key ranges a set of permissions covers: each rule separately, then all of them
+// against a naive model that checks key by key.
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { Permission_Type as Type } from '../../../src/protocol/etcd/gen/auth.js'
@@ -78,12 +78,12 @@ test.each<[asked: [string, string], granted: [string, string][], permitted: bool
     false,
   ],
   [['a', 'a'], [['a', 'd']], false],
-])('%j of %j: %s', (asked, granted, expected) => {
+])('%j is covered by %j: %s', (requested, granted, expected) => {
   const { read } = buildPermittedKeys(granted.map((each) => permission(each)))
-  expect(read.covers(bytes(asked[0]), bytes(asked[1]))).toBe(expected)
+  expect(read.covers(bytes(requested[0]), bytes(requested[1]))).toBe(expected)
 })
 
-test('reading and writing are permitted apart', () => {
+test('read and write permissions are independent', () => {
   const { read, write } = buildPermittedKeys([
     permission(['a', ''], READ),
     permission(['b', ''], WRITE),
@@ -95,7 +95,7 @@ test('reading and writing are permitted apart', () => {
   expect(permitted(write)).toEqual(['b', 'c'])
 })
 
-test('what an old etcd may have stored with no key permits nothing', () => {
+test('a permission with an empty key, which an old etcd may have stored, permits nothing', () => {
   const { read } = buildPermittedKeys([permission(['', '\0']), permission(['', ''])])
   expect(read.covers(bytes('a'), bytes(''))).toBe(false)
   expect(read.covers(bytes('\0'), bytes('\0'))).toBe(false)
@@ -115,17 +115,22 @@ test.each<[string, string, boolean]>([
 })
 
 describe('against a model', () => {
-  /** Few keys of few letters: intervals then touch, overlap and leave gaps of one key. */
+  /**
+   * With short keys over a small alphabet, intervals often touch, overlap or leave a gap of one
+   * key.
+   */
   const letters = ['\0', 'a', 'b', '\xff']
-  const every = ['', ...letters, ...letters.flatMap((one) => letters.map((two) => one + two))]
-  const keys = every.filter((key) => key !== '')
-  const interval = fc.tuple(fc.constantFrom(...keys), fc.constantFrom(...every))
+  const bounds = ['', ...letters, ...letters.flatMap((one) => letters.map((two) => one + two))]
+  const keys = bounds.filter((key) => key !== '')
+  const interval = fc.tuple(fc.constantFrom(...keys), fc.constantFrom(...bounds))
 
-  const holds = ([begin, end]: readonly [string, string], key: string): boolean => {
+  const contains = ([begin, end]: readonly [string, string], key: string): boolean => {
     if (end === '') return key === begin
     return begin <= key && (end === '\0' || key < end)
   }
-  /** Keys of up to four letters: between any two that begin or end an interval there are some. */
+  /**
+   * All keys of up to four letters, so that there are sample keys between any two interval bounds.
+   */
   const universe = letters.reduce<string[]>(
     (all) => [...all, ...all.flatMap((key) => letters.map((letter) => key + letter))],
     [''],
@@ -136,16 +141,16 @@ describe('against a model', () => {
     const property = fc.property(
       interval,
       fc.array(interval, { maxLength: 6 }),
-      (asked, granted) => {
-        const inside = sample.filter((key) => holds(asked, key))
+      (requested, granted) => {
+        const inside = sample.filter((key) => contains(requested, key))
         fc.pre(inside.length > 0)
-        const expected = inside.every((key) => granted.some((each) => holds(each, key)))
+        const expected = inside.every((key) => granted.some((each) => contains(each, key)))
         const { write } = buildPermittedKeys(granted.map((each) => permission(each)))
-        // What lies above all samples is only held by an open end.
-        const isOpen = asked[1] === '\0'
-        const topHeld = granted.some(([, end]) => end === '\0')
-        const wanted = expected && (!isOpen || topHeld)
-        expect(write.covers(bytes(asked[0]), bytes(asked[1]))).toBe(wanted)
+        // Only an open-ended grant covers the keys above all samples.
+        const isOpen = requested[1] === '\0'
+        const hasOpenGrant = granted.some(([, end]) => end === '\0')
+        const isPermitted = expected && (!isOpen || hasOpenGrant)
+        expect(write.covers(bytes(requested[0]), bytes(requested[1]))).toBe(isPermitted)
       },
     )
     fc.assert(property, { numRuns: 3000 })

@@ -1,4 +1,5 @@
-// Users, roles and permissions: what each change does and refuses, and who may do what.
+// Tests `AuthStore`: the effects and errors of each change to users, roles and permissions, and the
+// authorization checks.
 import { beforeEach, describe, expect, test } from 'vitest'
 import { systemRandom } from '../../../src/platform/random.js'
 import { Permission_Type as Type } from '../../../src/protocol/etcd/gen/auth.js'
@@ -28,8 +29,8 @@ beforeEach(() => {
 
 const addUser = (name: string) => auth.addUser({ name, password: bytes('hash'), noPassword: false })
 
-/** root with its role; ann may read [a, c) and write b. */
-function fill(): void {
+/** Adds the user root with the root role, and the user ann, who may read [a, c) and write b. */
+function addFixtures(): void {
   addUser('root')
   auth.grantRole('root', 'root')
   addUser('ann')
@@ -39,14 +40,14 @@ function fill(): void {
   auth.grantRole('ann', 'reader')
 }
 
-const now = (user: string) => ({ user, revision: auth.revision })
+const currentIdentity = (user: string) => ({ user, revision: auth.revision })
 
-describe('the revision', () => {
-  test('is 1 in a new store and rises by one with each change', () => {
-    const seen: number[] = [auth.revision]
+describe('the auth revision', () => {
+  test('is 1 in a new store and increases by one with each change', () => {
+    const revisions: number[] = [auth.revision]
     const step = (change: () => void) => {
       change()
-      seen.push(auth.revision)
+      revisions.push(auth.revision)
     }
     step(() => addUser('root'))
     step(() => auth.addRole('r'))
@@ -57,11 +58,11 @@ describe('the revision', () => {
     step(() => auth.revokeRole('root', 'r'))
     step(() => auth.grantRole('root', 'root'))
     step(() => auth.deleteRole('r'))
-    expect(seen).toEqual([1, 2, 3, 4, 5, 6, 7, 8, 9, 10])
+    expect(revisions).toEqual([1, 2, 3, 4, 5, 6, 7, 8, 9, 10])
   })
 
-  test('stays where nothing changes, and with enabling, but rises with disabling', () => {
-    fill()
+  test('is unchanged by no-ops and by enabling auth, but increases when auth is disabled', () => {
+    addFixtures()
     const { revision } = auth
     auth.grantRole('ann', 'reader')
     auth.disable()
@@ -72,11 +73,11 @@ describe('the revision', () => {
     expect(auth.revision).toBe(revision + 1)
   })
 
-  test('stays where a change is refused', () => {
-    fill()
+  test('is unchanged when a change is rejected', () => {
+    addFixtures()
     auth.enable()
     const before = auth.records()
-    const refused: (() => void)[] = [
+    const invalidChanges: (() => void)[] = [
       () => addUser('ann'),
       () => auth.deleteUser('root'),
       () => auth.deleteRole('nobody'),
@@ -84,13 +85,13 @@ describe('the revision', () => {
       () => auth.grantPermission('reader', undefined),
       () => auth.revokePermission('reader', keys('a')),
     ]
-    for (const change of refused) expect(change).toThrow()
+    for (const change of invalidChanges) expect(change).toThrow()
     expect(auth.records()).toEqual(before)
   })
 })
 
-describe('a change is refused:', () => {
-  beforeEach(fill)
+describe('an invalid change is rejected with', () => {
+  beforeEach(addFixtures)
   test.each<[string, () => void]>([
     ['userEmpty', () => addUser('')],
     ['userAlreadyExist', () => addUser('ann')],
@@ -117,8 +118,8 @@ describe('a change is refused:', () => {
   })
 })
 
-describe('enabling', () => {
-  test('needs root with its role', () => {
+describe('enabling auth', () => {
+  test('requires the root user with the root role', () => {
     expect(() => auth.enable()).toThrow(expect.objectContaining({ code: 'rootUserNotExist' }))
     addUser('root')
     expect(() => auth.enable()).toThrow(expect.objectContaining({ code: 'rootRoleNotExist' }))
@@ -127,8 +128,8 @@ describe('enabling', () => {
     expect(auth.isEnabled).toBe(true)
   })
 
-  test('keeps root as it is, until disabled', () => {
-    fill()
+  test('protects the root user and role until auth is disabled', () => {
+    addFixtures()
     auth.addRole('root')
     auth.enable()
     const code = 'invalidAuthMgmt'
@@ -143,7 +144,7 @@ describe('enabling', () => {
 })
 
 describe('roles', () => {
-  test('are listed by the order of bytes, for users too', () => {
+  test('are listed in byte order, also for a user', () => {
     addUser('u')
     for (const name of ['b', 'B', 'ä', 'a']) {
       auth.addRole(name)
@@ -153,18 +154,18 @@ describe('roles', () => {
     expect(auth.user('u')?.roles).toEqual(['B', 'a', 'b', 'ä'])
   })
 
-  test('leave the users that had them when they are deleted', () => {
-    fill()
+  test('are revoked from their users when they are deleted', () => {
+    addFixtures()
     auth.deleteRole('reader')
     expect(auth.user('ann')?.roles).toEqual([])
   })
 
-  test('named root grant everything, whatever is written in them', () => {
+  test('named root grant everything, regardless of their stored permissions', () => {
     auth.addRole('root')
     expect(auth.permissions('root')).toEqual([permission('', '\0')])
   })
 
-  test('keep permissions by key; the same keys again change their type', () => {
+  test('keep permissions sorted by key, and granting the same range again changes its type', () => {
     auth.addRole('r')
     for (const [key, end] of [['b'], ['a', 'z'], ['c']] as const) {
       auth.grantPermission('r', permission(key, end, READ))
@@ -177,7 +178,7 @@ describe('roles', () => {
     ])
   })
 
-  test('only compare the first permission that begins at the key', () => {
+  test('compare a new permission only with the first one that has the same start key', () => {
     auth.addRole('r')
     auth.grantPermission('r', permission('a', '', READ))
     auth.grantPermission('r', permission('a', 'z', READ))
@@ -192,10 +193,10 @@ describe('roles', () => {
   })
 })
 
-describe('who may do what', () => {
-  beforeEach(fill)
+describe('authorization', () => {
+  beforeEach(addFixtures)
 
-  test('is not asked until it is enabled', () => {
+  test('is not checked until auth is enabled', () => {
     expect(() => auth.checkAccess(undefined, 'write', keys('z'))).not.toThrow()
     expect(() => auth.checkRoot(undefined)).not.toThrow()
     expect(auth.isRoot(undefined)).toBe(true)
@@ -211,8 +212,8 @@ describe('who may do what', () => {
     ['bob', 'read', 'a', '', 'permissionDenied'],
   ])('%s %s [%s, %s): %s', (user, access, key, end, code) => {
     auth.enable()
-    const who = user === undefined ? undefined : now(user)
-    const check = () => auth.checkAccess(who, access, keys(key, end))
+    const identity = user === undefined ? undefined : currentIdentity(user)
+    const check = () => auth.checkAccess(identity, access, keys(key, end))
     if (code === undefined) expect(check).not.toThrow()
     else expect(check).toThrow(expect.objectContaining({ code }))
   })
@@ -222,51 +223,51 @@ describe('who may do what', () => {
     ['', 'userEmpty'],
     ['bob', 'userNotFound'],
     ['ann', 'permissionDenied'],
-  ])('%j is no administrator: %s', (user, code) => {
+  ])('%j fails the root check with %s', (user, code) => {
     auth.enable()
-    const who = user === undefined ? undefined : now(user)
-    expect(() => auth.checkRoot(who)).toThrow(expect.objectContaining({ code }))
-    expect(() => auth.checkRoot(now('root'))).not.toThrow()
+    const identity = user === undefined ? undefined : currentIdentity(user)
+    expect(() => auth.checkRoot(identity)).toThrow(expect.objectContaining({ code }))
+    expect(() => auth.checkRoot(currentIdentity('root'))).not.toThrow()
   })
 
-  test('changes at once with roles, and makes what was let in before too old', () => {
+  test('reflects role changes immediately and rejects an older auth revision', () => {
     auth.enable()
-    const before = now('ann')
+    const before = currentIdentity('ann')
     auth.revokePermission('reader', keys('a', 'c'))
     const code = 'authOldRevision'
     expect(() => auth.checkAccess(before, 'read', keys('a'))).toThrow(
       expect.objectContaining({ code }),
     )
-    expect(() => auth.checkAccess(now('ann'), 'read', keys('a'))).toThrow(
+    expect(() => auth.checkAccess(currentIdentity('ann'), 'read', keys('a'))).toThrow(
       expect.objectContaining({ code: 'permissionDenied' }),
     )
     auth.grantPermission('reader', permission('a', '', READ))
-    expect(() => auth.checkAccess(now('ann'), 'read', keys('a'))).not.toThrow()
+    expect(() => auth.checkAccess(currentIdentity('ann'), 'read', keys('a'))).not.toThrow()
   })
 })
 
 describe('logins', () => {
   beforeEach(() => {
-    fill()
+    addFixtures()
     auth.enable()
   })
   const logIn = (user: string) =>
     auth.tokens.issue(auth.logIn({ user, tokenPrefix: auth.tokens.generatePrefix(), index: 1 }))
   const userOf = (token: string) => auth.tokens.identify(token, 1)?.user
 
-  test('give a token that a new password, deletion and disabling take back', () => {
+  test('issue a token that a password change, user deletion or disabling auth invalidates', () => {
     const first = logIn('ann')
     auth.changePassword('ann', bytes('new'))
     const second = logIn('ann')
-    const roots = logIn('root')
-    expect([first, second, roots].map(userOf)).toEqual([undefined, 'ann', 'root'])
+    const rootToken = logIn('root')
+    expect([first, second, rootToken].map(userOf)).toEqual([undefined, 'ann', 'root'])
     auth.deleteUser('ann')
-    expect([second, roots].map(userOf)).toEqual([undefined, 'root'])
+    expect([second, rootToken].map(userOf)).toEqual([undefined, 'root'])
     auth.disable()
-    expect(userOf(roots)).toBeUndefined()
+    expect(userOf(rootToken)).toBeUndefined()
   })
 
-  test('that a member reads again after a restart give no tokens', () => {
+  test('that are replayed after a restart issue no valid tokens', () => {
     auth.expireLoginsUpTo(5)
     const tokenOf = (index: number) =>
       auth.tokens.issue(auth.logIn({ user: 'ann', tokenPrefix: 'x', index }))
@@ -274,26 +275,26 @@ describe('logins', () => {
     expect(auth.tokens.identify(tokenOf(6), 1)?.user).toBe('ann')
   })
 
-  test('are refused for unknown users and for those without a password', () => {
+  test('fail for unknown users and for users without a password', () => {
     auth.addUser({ name: 'certified', password: bytes(''), noPassword: true })
     for (const user of ['bob', 'certified']) {
       expect(() => logIn(user)).toThrow(expect.objectContaining({ code: 'authFailed' }))
     }
   })
 
-  test('a user without a password never gets one', () => {
+  test('cannot be enabled for a no-password user by changing the password', () => {
     auth.addUser({ name: 'certified', password: bytes(''), noPassword: true })
     auth.changePassword('certified', bytes('hash'))
     expect(auth.user('certified')?.password).toEqual(bytes(''))
   })
 })
 
-test('what is kept comes back as it was', () => {
-  fill()
+test('restoring the persisted records reproduces the state', () => {
+  addFixtures()
   auth.enable()
   const copy = newStore()
   copy.restore(auth.records())
   expect(copy.records()).toEqual(auth.records())
   expect(copy.isEnabled).toBe(true)
-  expect(() => copy.checkAccess(now('ann'), 'read', keys('a', 'c'))).not.toThrow()
+  expect(() => copy.checkAccess(currentIdentity('ann'), 'read', keys('a', 'c'))).not.toThrow()
 })

@@ -1,4 +1,4 @@
-// Simple tokens: who has one, and for how long.
+// Tests simple tokens: which user a token identifies, and how long it is valid.
 import { expect, test } from 'vitest'
 import { systemRandom } from '../../../src/platform/random.js'
 import { SimpleTokens } from '../../../src/storage/auth/token.js'
@@ -15,7 +15,7 @@ function newTokens() {
   return { clock, tokens, logIn, userOf: (token: string) => tokens.identify(token, 9)?.user }
 }
 
-test('a token is 16 letters and the index of its login', () => {
+test('a token consists of 16 letters and the log index of its login', () => {
   const { tokens, logIn } = newTokens()
   const token = logIn('ann', 42)
   expect(token).toMatch(/^[A-Za-z]{16}\.42$/)
@@ -23,7 +23,7 @@ test('a token is 16 letters and the index of its login', () => {
   expect(logIn('ann', 43)).not.toBe(token)
 })
 
-test.each(['', 'abc', 'abc.1', 'abc.1.2', '.'])('%j is nobody', (token) => {
+test.each(['', 'abc', 'abc.1', 'abc.1.2', '.'])('%j identifies no user', (token) => {
   const { userOf, logIn } = newTokens()
   logIn('ann', 1)
   expect(userOf(token)).toBeUndefined()
@@ -36,11 +36,11 @@ test.each([
   ['letters.4x', 0],
   ['a.b.42', 0],
   ['letters.99999999999999999999', 0],
-])('%s can be told from index %i on', (token, index) => {
+])('%s can be validated from log index %i on', (token, index) => {
   expect(newTokens().tokens.requiredIndex(token)).toBe(index)
 })
 
-test('a token lives 300 seconds after its last use', () => {
+test('a token expires 300 seconds after its last use', () => {
   const { clock, logIn, userOf } = newTokens()
   const used = logIn('ann', 1)
   const unused = logIn('bob', 2)
@@ -54,7 +54,7 @@ test('a token lives 300 seconds after its last use', () => {
   expect(userOf(used)).toBeUndefined()
 })
 
-test('a login among many that ended leaves those that did not', () => {
+test('a login removes expired tokens and keeps the others', () => {
   const { clock, logIn, userOf } = newTokens()
   const first = logIn('ann', 1)
   const second = logIn('bob', 2)
@@ -66,12 +66,12 @@ test('a login among many that ended leaves those that did not', () => {
   expect(userOf(first)).toBe('ann')
 })
 
-test('a user can lose all tokens, and so can all', () => {
+test('tokens can be revoked for one user or for all users', () => {
   const { tokens, logIn, userOf } = newTokens()
-  const anns = [logIn('ann', 1), logIn('ann', 2)]
-  const bobs = logIn('bob', 3)
+  const annTokens = [logIn('ann', 1), logIn('ann', 2)]
+  const bobToken = logIn('bob', 3)
   tokens.invalidateUser('ann')
-  expect([...anns, bobs].map(userOf)).toEqual([undefined, undefined, 'bob'])
+  expect([...annTokens, bobToken].map(userOf)).toEqual([undefined, undefined, 'bob'])
   tokens.invalidateAll()
-  expect(userOf(bobs)).toBeUndefined()
+  expect(userOf(bobToken)).toBeUndefined()
 })

@@ -1,6 +1,6 @@
-// damage.test.ts: a database with every byte changed in turn, cut at every length, and random bytes
-// dressed up as one. The pages carry no checksum, so a changed value is a changed value; but the
-// reader ends, and what it cannot make sense of is a CorruptionError and nothing else.
+// Tests the bbolt reader with each byte of a file changed in turn, with the file truncated at every
+// length, and with random pages. Data pages have no checksum, so a changed value goes unnoticed,
+// but the reader must terminate and may throw only `CorruptionError`.
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { checkDatabase } from '../../../src/storage/bbolt/check.js'
@@ -8,15 +8,18 @@ import { writeMeta } from '../../../src/storage/bbolt/meta.js'
 import { pageFlag, writePageHeader } from '../../../src/storage/bbolt/page.js'
 import { planDatabase } from '../../../src/storage/bbolt/writer.js'
 import { CorruptionError } from '../../../src/storage/errors.js'
-import { inMemory, numbered, readContents } from './databases.js'
+import { inMemoryFiles, numberedItems, readContents } from './databases.js'
 
-/** Three levels under 1024-byte pages, an overflow page, and an inline bucket. */
-async function small(): Promise<Buffer> {
+/**
+ * Returns a database with 1024-byte pages that has a three-level tree, an overflow page and an
+ * inline bucket.
+ */
+async function smallDatabase(): Promise<Buffer> {
   const long = { key: Buffer.alloc(400, '1'), value: Buffer.alloc(1500, 'w') }
   const plan = await planDatabase(
     [
-      { name: 'key', items: [...numbered(6, 400), long] },
-      { name: 'meta', items: numbered(3, 4) },
+      { name: 'key', items: [...numberedItems(6, 400), long] },
+      { name: 'meta', items: numberedItems(3, 4) },
     ],
     { pageSizeBytes: 1024 },
   )
@@ -25,11 +28,11 @@ async function small(): Promise<Buffer> {
   return Buffer.concat(chunks)
 }
 
-/** 'read' or 'refused'; anything but a CorruptionError is thrown on. */
-async function outcome(bytes: Uint8Array): Promise<'read' | 'refused'> {
+/** Returns 'read', or 'refused' after a `CorruptionError`. Any other error is rethrown. */
+async function tryRead(bytes: Uint8Array): Promise<'read' | 'refused'> {
   try {
-    await checkDatabase('db', { files: inMemory(bytes) })
-    await readContents('db', inMemory(bytes))
+    await checkDatabase('db', { files: inMemoryFiles(bytes) })
+    await readContents('db', inMemoryFiles(bytes))
     return 'read'
   } catch (error) {
     if (error instanceof CorruptionError) return 'refused'
@@ -37,39 +40,39 @@ async function outcome(bytes: Uint8Array): Promise<'read' | 'refused'> {
   }
 }
 
-test('with any byte changed it is read or refused', async () => {
-  const bytes = await small()
-  const seen = new Set<string>()
+test('a file with any one byte changed is either read or rejected as corrupt', async () => {
+  const bytes = await smallDatabase()
+  const outcomes = new Set<string>()
   for (let at = 0; at < bytes.length; at++) {
     const before = bytes.readUInt8(at)
     bytes.writeUInt8(before ^ (at % 3 === 0 ? 0xff : 1 << (at % 8)), at)
-    seen.add(await outcome(bytes))
+    outcomes.add(await tryRead(bytes))
     bytes.writeUInt8(before, at)
   }
-  expect([...seen].sort()).toEqual(['read', 'refused'])
+  expect([...outcomes].sort()).toEqual(['read', 'refused'])
 })
 
-test('cut at any length it is refused', async () => {
-  const bytes = await small()
+test('a file truncated at any length is rejected', async () => {
+  const bytes = await smallDatabase()
   for (let length = 0; length < bytes.length; length++) {
-    expect(await outcome(bytes.subarray(0, length))).toBe('refused')
+    expect(await tryRead(bytes.subarray(0, length))).toBe('refused')
   }
-  expect(await outcome(Buffer.concat([bytes, Buffer.alloc(32, 1)]))).toBe('read')
+  expect(await tryRead(Buffer.concat([bytes, Buffer.alloc(32, 1)]))).toBe('read')
 })
 
-test('with one meta changed at any byte it reads the same', async () => {
-  const bytes = await small()
-  const contents = await readContents('db', inMemory(bytes))
+test('changing any byte of one meta page does not change the contents', async () => {
+  const bytes = await smallDatabase()
+  const contents = await readContents('db', inMemoryFiles(bytes))
   for (const page of [0, 1024]) {
     for (let at = page + 16; at < page + 80; at++) {
       bytes.writeUInt8(bytes.readUInt8(at) ^ 0x10, at)
-      expect(await readContents('db', inMemory(bytes))).toEqual(contents)
+      expect(await readContents('db', inMemoryFiles(bytes))).toEqual(contents)
       bytes.writeUInt8(bytes.readUInt8(at) ^ 0x10, at)
     }
   }
 })
 
-test('random pages under sound metas are read or refused', async () => {
+test('random pages with valid meta pages are either read or rejected as corrupt', async () => {
   const header = fc.record({
     id: fc.integer({ min: 2, max: 9 }),
     flags: fc.constantFrom<number>(...Object.values(pageFlag)),
@@ -83,14 +86,14 @@ test('random pages under sound metas are read or refused', async () => {
   await fc.assert(
     fc.asyncProperty(pages, fc.boolean(), async (contents, fixIds) => {
       const bytes = Buffer.alloc(10 * 1024)
-      for (const [at, [of, words]] of contents.entries()) {
+      for (const [at, [pageHeader, words]] of contents.entries()) {
         const page = bytes.subarray((at + 2) * 1024, (at + 3) * 1024)
         for (const [word, value] of words.entries()) page.writeUInt32LE(value, 16 + 4 * word)
-        writePageHeader(page, fixIds ? { ...of, id: at + 2, overflow: 0 } : of)
+        writePageHeader(page, fixIds ? { ...pageHeader, id: at + 2, overflow: 0 } : pageHeader)
       }
       const meta = { pageSizeBytes: 1024, root: 2, freelist: 9, highWaterMark: 10, txid: 5n }
       for (const id of [0, 1]) writeMeta(bytes.subarray(id * 1024), id, meta)
-      await outcome(bytes)
+      await tryRead(bytes)
     }),
     { numRuns: 1000 },
   )

@@ -1,4 +1,5 @@
-// databases.ts: databases for tests, in a temporary directory, and their contents read back.
+// Test helpers that generate bbolt buckets, provide temporary and in-memory files for them, and
+// read the contents of a database back.
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
@@ -24,26 +25,26 @@ export async function temporaryDir(): Promise<TemporaryDir> {
   }
 }
 
-/** Bucket contents as text, fit to be compared. */
+/** The contents of all buckets as Latin-1 strings, for use in comparisons. */
 export type Contents = Record<string, [key: string, value: string][]>
 
 export function contentsOf(buckets: readonly Bucket[]): Contents {
   return Object.fromEntries(
     buckets.map(({ name, items }) => [
       name,
-      [...items].map(({ key, value }) => [text(key), text(value)]),
+      [...items].map(({ key, value }) => [toLatin1(key), toLatin1(value)]),
     ]),
   )
 }
 
-export async function readContents(file: string, of: Files = files): Promise<Contents> {
-  const database = await openDatabase(file, { files: of })
+export async function readContents(file: string, fileSystem: Files = files): Promise<Contents> {
+  const database = await openDatabase(file, { files: fileSystem })
   try {
     const contents: Contents = {}
     for (const name of database.bucketNames) {
       const items: [string, string][] = []
       for await (const leaf of database.leaves(name)) {
-        for (const { key, value } of leaf) items.push([text(key), text(value)])
+        for (const { key, value } of leaf) items.push([toLatin1(key), toLatin1(value)])
       }
       contents[name] = items
     }
@@ -53,12 +54,12 @@ export async function readContents(file: string, of: Files = files): Promise<Con
   }
 }
 
-function text(bytes: Uint8Array): string {
+function toLatin1(bytes: Uint8Array): string {
   return Buffer.from(bytes).toString('latin1')
 }
 
-/** `count` items with keys 00000000, 00000001, … and values of `valueSize` bytes. */
-export function numbered(count: number, valueSize: number): Item[] {
+/** Returns `count` items with the keys 00000000, 00000001, … and values of `valueSize` bytes. */
+export function numberedItems(count: number, valueSize: number): Item[] {
   const value = Buffer.alloc(valueSize, 'v')
   return Array.from({ length: count }, (_, at) => ({
     key: Buffer.from(String(at).padStart(8, '0')),
@@ -66,7 +67,7 @@ export function numbered(count: number, valueSize: number): Item[] {
   }))
 }
 
-/** Sizes at which something changes: inline limits, page limits, many pages. */
+/** Value sizes around the layout thresholds: the inline limit, the page size and several pages. */
 const valueSize = fc.oneof(
   { weight: 6, arbitrary: fc.nat(60) },
   { weight: 2, arbitrary: fc.nat(1200) },
@@ -79,23 +80,25 @@ const keySize = fc.oneof(
   { weight: 1, arbitrary: fc.integer({ min: 300, max: 3000 }) },
 )
 
-/** Items in order of key: two bytes of rank, then filler of a random length. */
+/** Items in key order. Each key is a two-byte position followed by filler of random length. */
 const items = fc.array(fc.tuple(keySize, valueSize), { maxLength: 120 }).map((sizes) =>
-  sizes.map(([ofKey, ofValue], at): Item => {
-    const key = Buffer.alloc(ofKey, at & 0xff)
+  sizes.map(([keyLength, valueLength], at): Item => {
+    const key = Buffer.alloc(keyLength, at & 0xff)
     key.writeUInt16BE(at)
-    return { key, value: Buffer.alloc(ofValue, (at * 7) & 0xff) }
+    return { key, value: Buffer.alloc(valueLength, (at * 7) & 0xff) }
   }),
 )
 
 export const bucketsArbitrary = fc
   .uniqueArray(fc.constantFrom('alarm', 'auth', 'cluster', 'key', 'lease', 'members', 'meta'))
   .chain((names) =>
-    fc.tuple(...names.sort().map((name) => items.map((of) => ({ name, items: of })))),
+    fc.tuple(
+      ...names.sort().map((name) => items.map((bucketItems) => ({ name, items: bucketItems }))),
+    ),
   )
 
-/** A file system with one file that can only be read. */
-export function inMemory(bytes: Uint8Array): Files {
+/** Returns a read-only file system in which every path has the contents `bytes`. */
+export function inMemoryFiles(bytes: Uint8Array): Files {
   const handle: FileHandle = {
     async read(buffer, position) {
       const part = bytes.subarray(position, position + buffer.length)
@@ -105,17 +108,17 @@ export function inMemory(bytes: Uint8Array): Files {
     size: async () => bytes.length,
     close: async () => {},
     [Symbol.asyncDispose]: async () => {},
-    write: refuse,
-    sync: refuse,
-    truncate: refuse,
+    write: rejectWrite,
+    sync: rejectWrite,
+    truncate: rejectWrite,
   }
   return {
     ...systemFiles,
-    open: async (_, mode) => (mode === 'read' ? handle : refuse()),
+    open: async (_, mode) => (mode === 'read' ? handle : rejectWrite()),
     exists: async () => true,
   }
 }
 
-async function refuse(): Promise<never> {
+async function rejectWrite(): Promise<never> {
   throw new Error('this file can only be read')
 }

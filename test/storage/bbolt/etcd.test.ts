@@ -1,5 +1,5 @@
-// etcd.test.ts: databases between this reader and writer and etcd's: what one writes, the other
-// reads. The oracle is `etcdctl snapshot status`, which checks every page and hashes every item.
+// Tests that etcd can read the bbolt files that tsctl writes, and vice versa. The oracle is
+// `etcdctl snapshot status`, which checks every page and hashes every item.
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import fc from 'fast-check'
@@ -11,12 +11,12 @@ import { type Bucket, saveDatabase, type WriteOptions } from '../../../src/stora
 import { crc32c } from '../../../src/storage/crc32c.js'
 import { encodeRevision } from '../../../src/storage/schema.js'
 import { describeWithEtcd } from '../../support/real-etcd.js'
-import { bucketsArbitrary, files, numbered, temporaryDir } from './databases.js'
+import { bucketsArbitrary, files, numberedItems, temporaryDir } from './databases.js'
 
 async function etcdctlStatus(file: string) {
   const env = { PATH: process.env.PATH, ETCDCTL_API: '3' }
-  const words = ['snapshot', 'status', file, '-w', 'json']
-  const { stdout } = await promisify(execFile)('etcdctl', words, { env })
+  const args = ['snapshot', 'status', file, '-w', 'json']
+  const { stdout } = await promisify(execFile)('etcdctl', args, { env })
   return JSON.parse(stdout) as {
     hash: number
     revision: number
@@ -25,7 +25,10 @@ async function etcdctlStatus(file: string) {
   }
 }
 
-/** What etcdctl's status should say of these buckets: 3.4 counts the items of all of them. */
+/**
+ * Returns the status that etcdctl should report for `buckets`. Version 3.4 counts the items of all
+ * buckets.
+ */
 function expectedStatus(buckets: readonly Bucket[]) {
   let hash = 0
   let totalKey = 0
@@ -39,19 +42,19 @@ function expectedStatus(buckets: readonly Bucket[]) {
   return { hash, totalKey }
 }
 
-/** etcdctl takes the keys of the bucket `key` for revisions. */
+/** Renames the bucket `key`, because etcdctl parses its keys as revisions. */
 function withoutKeyBucket(buckets: readonly Bucket[]): Bucket[] {
   return buckets.map(({ name, items }) => ({ name: name === 'key' ? 'kez' : name, items }))
 }
 
 describeWithEtcd('etcd and databases written here', () => {
-  test('etcdctl finds random databases sound and hashes them alike', async () => {
-    await using place = await temporaryDir()
+  test('etcdctl accepts random databases and computes the expected hash', async () => {
+    await using tempDir = await temporaryDir()
     await fc.assert(
       fc.asyncProperty(bucketsArbitrary, async (random) => {
         const buckets = withoutKeyBucket(random)
-        const { sizeBytes } = await saveDatabase(place.file('db'), buckets, { files })
-        expect(await etcdctlStatus(place.file('db'))).toMatchObject({
+        const { sizeBytes } = await saveDatabase(tempDir.file('db'), buckets, { files })
+        expect(await etcdctlStatus(tempDir.file('db'))).toMatchObject({
           ...expectedStatus(buckets),
           totalSize: sizeBytes,
         })
@@ -60,10 +63,10 @@ describeWithEtcd('etcd and databases written here', () => {
     )
   })
 
-  test('etcdctl finds a database sound that was added to many times', async () => {
-    await using place = await temporaryDir()
-    const file = place.file('db')
-    const items = numbered(3000, 30)
+  test('etcdctl accepts a database that was appended to many times', async () => {
+    await using tempDir = await temporaryDir()
+    const file = tempDir.file('db')
+    const items = numberedItems(3000, 30)
     const marker = { name: 'key', items: [{ key: encodeRevision(7, 0), value: Buffer.alloc(0) }] }
     const bucketOf = (from: number, end: number) => ({ name: 'a', items: items.slice(from, end) })
     await saveDatabase(file, [bucketOf(0, 1), marker], { files })
@@ -91,20 +94,20 @@ describeWithEtcd('etcd and databases written here', () => {
   ]
 
   for (const [what, count, valueSize, options] of sizes) {
-    test(`etcdctl finds a database sound with ${what}`, async () => {
-      await using place = await temporaryDir()
+    test(`etcdctl accepts a database with ${what}`, async () => {
+      await using tempDir = await temporaryDir()
       const buckets = [
-        { name: 'a', items: numbered(count, valueSize) },
+        { name: 'a', items: numberedItems(count, valueSize) },
         { name: 'key', items: [{ key: encodeRevision(7, 0), value: Buffer.alloc(0) }] },
       ]
-      await saveDatabase(place.file('db'), buckets, { files, ...options })
-      const status = await etcdctlStatus(place.file('db'))
+      await saveDatabase(tempDir.file('db'), buckets, { files, ...options })
+      const status = await etcdctlStatus(tempDir.file('db'))
       expect(status).toMatchObject({ ...expectedStatus(buckets), revision: 7 })
     })
   }
 })
 
-test('a database that a real etcd wrote checks clean and has its ten buckets', async () => {
+test('a database written by a real etcd passes the check and has ten buckets', async () => {
   const file = 'fixtures/disk/bbolt/etcd-3.4.23.snapshot'
   expect((await checkDatabase(file, { files })).findings).toEqual([])
   const database = await openDatabase(file, { files })

@@ -1,4 +1,4 @@
-// layout.test.ts: the decisions of the layout, from lengths alone.
+// Tests how `TreeLayout` assigns items to bbolt pages, given only the lengths of keys and values.
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import {
@@ -20,8 +20,8 @@ function layOut(sizes: readonly [key: number, value: number][], pageSizeBytes = 
 const repeat = (count: number, key: number, value: number): [number, number][] =>
   Array.from({ length: count }, () => [key, value])
 
-test('a bucket is inline up to a quarter of a page and not a byte beyond', () => {
-  // 16 header, then 16 + 10 + value: 256 in all.
+test('a bucket is inline only if it fits in a quarter of a page', () => {
+  // The page header (16), element (16), key (10) and value (214) total 256 bytes.
   expect(layOut([[10, 214]])).toEqual({ pages: [], tree: { inlineSizeBytes: 256 }, end: 2 })
   expect(layOut([[10, 215]])).toEqual({
     pages: [{ level: 0, id: 2, pages: 1, count: 1 }],
@@ -34,13 +34,13 @@ test('an empty bucket is inline and takes 16 bytes for its page header', () => {
   expect(layOut([]).tree).toEqual({ inlineSizeBytes: 16 })
 })
 
-test('a leaf takes items until the next one would pass the page', () => {
-  // Two items of 504 fill 1024 exactly.
+test('a leaf takes items until the next one would exceed the page size', () => {
+  // The header and two items of 504 bytes fill a 1024-byte page exactly.
   expect(layOut(repeat(2, 8, 480)).pages).toEqual([{ level: 0, id: 2, pages: 1, count: 2 }])
   expect(layOut(repeat(2, 8, 481)).pages.map(({ count }) => count)).toEqual([1, 1, 2])
 })
 
-test('an item larger than a page is a leaf of several pages, and ids go on behind it', () => {
+test('an item larger than a page gets a multi-page leaf, and page IDs continue after it', () => {
   expect(layOut([...repeat(1, 8, 5000), ...repeat(1, 8, 600)])).toEqual({
     pages: [
       { level: 0, id: 2, pages: 5, count: 1 },
@@ -52,7 +52,7 @@ test('an item larger than a page is a leaf of several pages, and ids go on behin
   })
 })
 
-// A leaf for each item, and a branch holds 21 children of 16 + 32 bytes.
+// Each item needs its own leaf, and a branch holds 21 children of 16 + 32 bytes.
 const branchCases: [leaves: number, branches: number[]][] = [
   [2, [2]],
   [21, [21]],
@@ -65,19 +65,19 @@ const branchCases: [leaves: number, branches: number[]][] = [
 for (const [leaves, branches] of branchCases) {
   test(`${leaves} leaves have branches of ${branches.join(', ')} children`, () => {
     const { pages } = layOut(repeat(leaves, 32, 900))
-    const found = pages.filter(({ level }) => level > 0).map(({ count }) => count)
-    expect(found).toEqual(branches)
+    const childCounts = pages.filter(({ level }) => level > 0).map(({ count }) => count)
+    expect(childCounts).toEqual(branches)
   })
 }
 
-test('keys so long that a branch page holds two: no branch is left with one child', () => {
+test('no branch has a single child, even if only two keys fit in a branch page', () => {
   for (let leaves = 2; leaves <= 40; leaves++) {
     const { pages } = layOut(repeat(leaves, 460, 900))
     for (const { level, count } of pages) if (level > 0) expect(count).toBeGreaterThanOrEqual(2)
   }
 })
 
-test('every page has a parent but the root, ids have no gap, and branches two children', () => {
+test('every page except the root has a parent, IDs are contiguous, and branches have at least two children', () => {
   const sizes = fc.tuple(
     fc.oneof(fc.integer({ min: 1, max: 40 }), fc.integer({ min: 200, max: 2000 })),
     fc.oneof(fc.nat(100), fc.nat(3000)),
@@ -100,9 +100,9 @@ test('every page has a parent but the root, ids have no gap, and branches two ch
       const levels = Math.max(...pages.map(({ level }) => level))
       let elements = items.length
       for (let level = 0; level <= levels; level++) {
-        const here = pages.filter((page) => page.level === level)
-        expect(here.reduce((sum, { count }) => sum + count, 0)).toBe(elements)
-        elements = here.length
+        const levelPages = pages.filter((page) => page.level === level)
+        expect(levelPages.reduce((sum, { count }) => sum + count, 0)).toBe(elements)
+        elements = levelPages.length
       }
       expect(elements).toBe(1)
     }),

@@ -1,5 +1,5 @@
-// writer.test.ts: what is written reads back the same, checks clean, and does not depend on the way
-// it was written.
+// Tests that a written bbolt database reads back unchanged, passes `checkDatabase`, and has the
+// same bytes whether it was planned, streamed or copied.
 import { readFile, stat, writeFile } from 'node:fs/promises'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
@@ -19,12 +19,12 @@ import {
   bucketsArbitrary,
   contentsOf,
   files,
-  numbered,
+  numberedItems,
   readContents,
   temporaryDir,
 } from './databases.js'
 
-async function planned(buckets: readonly Bucket[], options?: WriteOptions): Promise<Buffer> {
+async function planToBytes(buckets: readonly Bucket[], options?: WriteOptions): Promise<Buffer> {
   const plan = await planDatabase(buckets, options)
   const chunks: Buffer[] = []
   for await (const chunk of plan.chunks()) chunks.push(chunk)
@@ -33,8 +33,8 @@ async function planned(buckets: readonly Bucket[], options?: WriteOptions): Prom
   return bytes
 }
 
-/** The same items in batches of three. */
-function streamed({ name, items }: Bucket): BucketStream {
+/** Returns the same bucket as a stream of batches of three items. */
+function toBucketStream({ name, items }: Bucket): BucketStream {
   async function* batches(): AsyncGenerator<Item[]> {
     const all = [...items]
     for (let at = 0; at < all.length; at += 3) yield all.slice(at, at + 3)
@@ -42,8 +42,10 @@ function streamed({ name, items }: Bucket): BucketStream {
   return { name, batches: batches() }
 }
 
-/** Written anew from the leaves of another file, with pages of 4096 bytes. */
-async function copied(source: string, target: string): Promise<Buffer> {
+/**
+ * Writes a new database with 4096-byte pages from the leaves of `source`, and returns its bytes.
+ */
+async function copyDatabase(source: string, target: string): Promise<Buffer> {
   await using database = await openDatabase(source, { files })
   const buckets = database.bucketNames.map((name) => ({ name, batches: database.scanLeaves(name) }))
   await createDatabase(target, buckets, { files })
@@ -52,43 +54,47 @@ async function copied(source: string, target: string): Promise<Buffer> {
 
 for (const pageSizeBytes of [1024, 4096]) {
   test(`random buckets read back the same with pages of ${pageSizeBytes} bytes`, async () => {
-    await using place = await temporaryDir()
+    await using tempDir = await temporaryDir()
     let run = 0
     await fc.assert(
       fc.asyncProperty(bucketsArbitrary, async (buckets) => {
-        const file = place.file(`db${run++}`)
-        await createDatabase(file, buckets.map(streamed), { files, pageSizeBytes })
+        const file = tempDir.file(`db${run++}`)
+        await createDatabase(file, buckets.map(toBucketStream), { files, pageSizeBytes })
         expect(await readContents(file)).toEqual(contentsOf(buckets))
         const { findings, sizeBytes } = await checkDatabase(file, { files })
         expect(findings).toEqual([])
         expect(sizeBytes).toBe((await stat(file)).size)
-        expect((await planned(buckets, { pageSizeBytes })).equals(await readFile(file))).toBe(true)
-        expect((await copied(file, `${file}.copy`)).equals(await planned(buckets))).toBe(true)
+        expect((await planToBytes(buckets, { pageSizeBytes })).equals(await readFile(file))).toBe(
+          true,
+        )
+        expect((await copyDatabase(file, `${file}.copy`)).equals(await planToBytes(buckets))).toBe(
+          true,
+        )
       }),
       { numRuns: 60 },
     )
   })
 }
 
-test('60,000 small items and values of megabytes read back the same', async () => {
-  await using place = await temporaryDir()
+test('60,000 small items and multi-megabyte values round-trip', async () => {
+  await using tempDir = await temporaryDir()
   const buckets = [
-    { name: 'key', items: numbered(60_000, 20) },
-    { name: 'large', items: numbered(3, 2_500_000) },
+    { name: 'key', items: numberedItems(60_000, 20) },
+    { name: 'large', items: numberedItems(3, 2_500_000) },
     { name: 'longest', items: [{ key: Buffer.alloc(32768, 1), value: Buffer.alloc(5) }] },
   ]
-  await saveDatabase(place.file('db'), buckets, { files })
-  expect(await readContents(place.file('db'))).toEqual(contentsOf(buckets))
+  await saveDatabase(tempDir.file('db'), buckets, { files })
+  expect(await readContents(tempDir.file('db'))).toEqual(contentsOf(buckets))
 })
 
-test('the file has mode 0600, replaces the one before and leaves nothing beside it', async () => {
-  await using place = await temporaryDir()
-  await writeFile(place.file('db.tmp.1'), 'left by a crash')
-  await saveDatabase(place.file('db'), [{ name: 'a', items: [] }], { files })
-  await saveDatabase(place.file('db'), [{ name: 'b', items: numbered(1, 1) }], { files })
-  expect((await stat(place.file('db'))).mode & 0o777).toBe(0o600)
-  expect(await files.list(place.dir)).toEqual(['db'])
-  const database = await openDatabase(place.file('db'), { files })
+test('the file has mode 0600, replaces the previous file and leaves no temporary files', async () => {
+  await using tempDir = await temporaryDir()
+  await writeFile(tempDir.file('db.tmp.1'), 'left by a crash')
+  await saveDatabase(tempDir.file('db'), [{ name: 'a', items: [] }], { files })
+  await saveDatabase(tempDir.file('db'), [{ name: 'b', items: numberedItems(1, 1) }], { files })
+  expect((await stat(tempDir.file('db'))).mode & 0o777).toBe(0o600)
+  expect(await files.list(tempDir.dir)).toEqual(['db'])
+  const database = await openDatabase(tempDir.file('db'), { files })
   expect(database.bucketNames).toEqual(['b'])
   expect(await database.get('b', Buffer.from('00000000'))).toEqual(Buffer.from('v'))
   expect(await database.get('b', Buffer.from('00000001'))).toBeUndefined()
@@ -96,26 +102,26 @@ test('the file has mode 0600, replaces the one before and leaves nothing beside 
   await database.close()
 })
 
-test('a disk that is full leaves the database that was there before', async () => {
-  await using place = await temporaryDir()
-  await saveDatabase(place.file('db'), [{ name: 'a', items: numbered(5, 5) }], { files })
-  const before = await readFile(place.file('db'))
-  const full = writesFail(files, 600_000)
-  const buckets = [{ name: 'a', items: numbered(50_000, 50) }]
-  await expect(saveDatabase(place.file('db'), buckets, { files: full })).rejects.toThrow('ENOSPC')
-  expect(await files.list(place.dir)).toEqual(['db'])
-  expect((await readFile(place.file('db'))).equals(before)).toBe(true)
+test('a full disk leaves the previous database intact', async () => {
+  await using tempDir = await temporaryDir()
+  await saveDatabase(tempDir.file('db'), [{ name: 'a', items: numberedItems(5, 5) }], { files })
+  const before = await readFile(tempDir.file('db'))
+  const full = withDiskCapacity(files, 600_000)
+  const buckets = [{ name: 'a', items: numberedItems(50_000, 50) }]
+  await expect(saveDatabase(tempDir.file('db'), buckets, { files: full })).rejects.toThrow('ENOSPC')
+  expect(await files.list(tempDir.dir)).toEqual(['db'])
+  expect((await readFile(tempDir.file('db'))).equals(before)).toBe(true)
 })
 
-test('other work gets its turn at least every thousand items and every chunk', async () => {
+test('yields at least every 1024 items and limits the chunk size', async () => {
   let items = 0
   let itemsAtPause = 0
-  let mostItems = 0
+  let maxItemsWithoutPause = 0
   let bytes = 0
   function* counted(): Generator<Item> {
-    for (const item of numbered(20_000, 100)) {
+    for (const item of numberedItems(20_000, 100)) {
       items++
-      mostItems = Math.max(mostItems, items - itemsAtPause)
+      maxItemsWithoutPause = Math.max(maxItemsWithoutPause, items - itemsAtPause)
       yield item
     }
   }
@@ -131,42 +137,43 @@ test('other work gets its turn at least every thousand items and every chunk', a
     expect(chunk.length).toBeLessThanOrEqual(256 * 1024)
   }
   expect(bytes).toBe(plan.sizeBytes)
-  expect(mostItems).toBeLessThanOrEqual(1024)
+  expect(maxItemsWithoutPause).toBeLessThanOrEqual(1024)
 })
 
-test('items that change between the two passes are noticed', async () => {
+test('detects items that change between the two passes', async () => {
   let passes = 0
-  const changing = { [Symbol.iterator]: () => numbered(100 * ++passes, 50)[Symbol.iterator]() }
+  const changing = { [Symbol.iterator]: () => numberedItems(100 * ++passes, 50)[Symbol.iterator]() }
   const plan = await planDatabase([{ name: 'key', items: changing }])
   await expect(async () => {
     for await (const _ of plan.chunks());
   }).rejects.toThrow('the items changed')
 })
 
-const refused: [what: string, items: Item[]][] = [
+const rejectedCases: [what: string, items: Item[]][] = [
   [
     'keys that do not rise',
-    [numbered(2, 1)[1], numbered(2, 1)[0]].filter((item) => item !== undefined),
+    [numberedItems(2, 1)[1], numberedItems(2, 1)[0]].filter((item) => item !== undefined),
   ],
   ['an empty key', [{ key: Buffer.alloc(0), value: Buffer.alloc(1) }]],
   ['a key above 32768 bytes', [{ key: Buffer.alloc(32769), value: Buffer.alloc(1) }]],
 ]
 
-for (const [what, items] of refused) {
-  test(`${what} is refused before anything of it is written`, async () => {
-    await expect(planned([{ name: 'key', items }])).rejects.toThrow()
+for (const [what, items] of rejectedCases) {
+  test(`${what} is rejected before anything is written`, async () => {
+    await expect(planToBytes([{ name: 'key', items }])).rejects.toThrow()
   })
 }
 
-/** Files whose disk is full after `room` bytes. */
-function writesFail(real: Files, room: number): Files {
+/** Wraps `real` so that writes beyond `capacityBytes` fail with ENOSPC. */
+function withDiskCapacity(real: Files, capacityBytes: number): Files {
   return {
     ...real,
     async open(file, mode) {
       const handle = await real.open(file, mode)
       const write: FileHandle['write'] = async (buffers, position) => {
         const size = buffers.reduce((sum, { length }) => sum + length, 0)
-        if (position + size > room) throw Object.assign(new Error('ENOSPC'), { code: 'ENOSPC' })
+        if (position + size > capacityBytes)
+          throw Object.assign(new Error('ENOSPC'), { code: 'ENOSPC' })
         await handle.write(buffers, position)
       }
       return { ...handle, write }

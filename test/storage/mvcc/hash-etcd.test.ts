@@ -1,8 +1,9 @@
-// HashKV against a real etcd that was given the same writes. Any difference in revisions, in the
-// encoding of a record or in what a compaction leaves shows as another number.
+// Compares HashKV with that of a real etcd that received the same writes. Any difference in
+// revisions, in the encoding of a record or in what a compaction keeps changes the hash.
 //
-// The etcd of Debian is 3.4.23. It removes a tombstone exactly at the compact revision, where newer
-// ones keep it until the next compaction; the hash leaves it out, so that all releases agree.
+// Debian ships etcd 3.4.23, which removes a tombstone exactly at the compact revision, whereas
+// newer releases keep it until the next compaction. The hash excludes that tombstone, so that all
+// releases agree.
 import fc from 'fast-check'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { Store } from '../../../src/storage/mvcc/store.js'
@@ -15,7 +16,10 @@ function server(): RealEtcd {
   return etcd
 }
 
-/** The JSON gateway: a write costs a millisecond there, and a process with etcdctl. */
+/**
+ * Sends a request through the JSON gateway. A write takes a millisecond that way, whereas etcdctl
+ * needs a new process for each one.
+ */
 async function call(path: string, body: object): Promise<void> {
   const response = await fetch(`http://${server().endpoint}/v3/${path}`, {
     method: 'POST',
@@ -26,8 +30,8 @@ async function call(path: string, body: object): Promise<void> {
 }
 
 async function realHash(revision: number): Promise<unknown> {
-  const words = ['endpoint', 'hashkv', '--rev', String(revision), '-w', 'json']
-  const [{ HashKV }] = JSON.parse(await server().etcdctl(words))
+  const args = ['endpoint', 'hashkv', '--rev', String(revision), '-w', 'json']
+  const [{ HashKV }] = JSON.parse(await server().etcdctl(args))
   return { hash: HashKV.hash, compactRevision: HashKV.compact_revision ?? 0 }
 }
 
@@ -63,18 +67,21 @@ const op: fc.Arbitrary<Op> = fc.oneof(
   { weight: 1, arbitrary: remove },
 )
 
-/** etcd refuses to put a key twice in one transaction, or one that the transaction deletes. */
+/**
+ * Returns false if `ops` puts a key twice, or puts a key that it also deletes. etcd rejects such
+ * transactions.
+ */
 function isAllowed(ops: readonly Op[]): boolean {
   const puts = ops.flatMap((one) => (one.kind === 'put' ? [one.key] : []))
-  const isTwice = new Set(puts.map((bytes) => bytes.toString('hex'))).size < puts.length
-  const isCovered = ops.some((one) => {
+  const hasDuplicatePut = new Set(puts.map((bytes) => bytes.toString('hex'))).size < puts.length
+  const putsDeletedKey = ops.some((one) => {
     if (one.kind === 'put') return false
     const { key: from, end: to } = one
     return puts.some((bytes) =>
       to === undefined ? bytes.equals(from) : from.compare(bytes) <= 0 && bytes.compare(to) < 0,
     )
   })
-  return !isTwice && !isCovered
+  return !hasDuplicatePut && !putsDeletedKey
 }
 
 const transaction = fc.array(op, { minLength: 1, maxLength: 4 }).filter(isAllowed)
@@ -117,7 +124,7 @@ describeWithEtcd('HashKV and a real etcd', () => {
   })
   afterAll(() => etcd?.[Symbol.asyncDispose]())
 
-  test('a random history hashes alike, at many revisions and through compactions', async () => {
+  test('a random history has the same hash at many revisions and across compactions', async () => {
     const store = new Store()
     for (const lease of new Set(leases)) {
       if (lease !== 0n) await call('lease/grant', { ID: lease.toString(), TTL: '3600' })
@@ -137,7 +144,7 @@ describeWithEtcd('HashKV and a real etcd', () => {
       expect(ourHash(store, 0)).toEqual(await realHash(0))
     }
     expect(compared.length).toBe(12)
-    // The difference between releases: a tombstone exactly at the compact revision.
+    // This is the case in which releases differ: a tombstone exactly at the compact revision.
     await apply(store, [
       { kind: 'put', key: Buffer.from('gone'), value: Buffer.from('1'), lease: 0n },
     ])

@@ -1,4 +1,5 @@
-// The hand-written KeyValue codec against the generated one, and what it refuses.
+// Tests the hand-written KeyValue codec against the generated one, and checks that it rejects
+// non-canonical encodings.
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { KeyValue } from '../../../src/protocol/etcd/gen/kv.js'
@@ -30,53 +31,53 @@ const keyValue = fc.record({
   }),
 })
 
-function encode(pair: Parameters<typeof writeKeyValue>[2]): Buffer {
-  const size = keyValueSize(pair.key.length, pair.value.length, pair.fields)
+function encode(kv: Parameters<typeof writeKeyValue>[2]): Buffer {
+  const size = keyValueSize(kv.key.length, kv.value.length, kv.fields)
   const bytes = Buffer.alloc(size + 2)
-  expect(writeKeyValue(bytes, 1, pair)).toBe(1 + size)
+  expect(writeKeyValue(bytes, 1, kv)).toBe(1 + size)
   return bytes.subarray(1, 1 + size)
 }
 
-test('a pair is written as the generated codec writes it, and read back', () => {
+test('encodes a KeyValue exactly as the generated codec does, and parses it back', () => {
   fc.assert(
-    fc.property(keyValue, (pair) => {
-      const bytes = encode(pair)
+    fc.property(keyValue, (kv) => {
+      const bytes = encode(kv)
       const expected = KeyValue.encode({
-        key: pair.key,
-        create_revision: String(pair.fields.createRevision),
-        mod_revision: String(pair.fields.modRevision),
-        version: String(pair.fields.version),
-        value: pair.value,
-        lease: pair.fields.lease.toString(),
+        key: kv.key,
+        create_revision: String(kv.fields.createRevision),
+        mod_revision: String(kv.fields.modRevision),
+        version: String(kv.fields.version),
+        value: kv.value,
+        lease: kv.fields.lease.toString(),
       }).finish()
       expect(bytes.equals(expected)).toBe(true)
-      const around = Buffer.concat([Buffer.from([0x0a]), bytes, Buffer.from([0x2a, 0x30])])
-      const parsed = parseKeyValue(around, 1, 1 + bytes.length)
-      expect(parsed?.fields).toEqual(pair.fields)
-      expect(around.subarray(parsed?.keyStart, parsed?.keyEnd).equals(pair.key)).toBe(true)
-      const rest = { bytes, start: keyFieldSize(pair.key.length), end: bytes.length }
-      expect(bytes.subarray(...valueBounds(rest)).equals(pair.value)).toBe(true)
-      const { createRevision, version, lease } = pair.fields
+      const padded = Buffer.concat([Buffer.from([0x0a]), bytes, Buffer.from([0x2a, 0x30])])
+      const parsed = parseKeyValue(padded, 1, 1 + bytes.length)
+      expect(parsed?.fields).toEqual(kv.fields)
+      expect(padded.subarray(parsed?.keyStart, parsed?.keyEnd).equals(kv.key)).toBe(true)
+      const rest = { bytes, start: keyFieldSize(kv.key.length), end: bytes.length }
+      expect(bytes.subarray(...valueBounds(rest)).equals(kv.value)).toBe(true)
+      const { createRevision, version, lease } = kv.fields
       expect(decodeCreateRevision(rest)).toBe(createRevision)
       expect([decodeVersion(rest), decodeLeaseId(rest)]).toEqual([version, lease])
     }),
   )
 })
 
-test('bytes that are cut or followed by something are no pair', () => {
+test('rejects truncated input and trailing bytes', () => {
   fc.assert(
-    fc.property(keyValue, fc.nat(), (pair, at) => {
-      const bytes = encode(pair)
+    fc.property(keyValue, fc.nat(), (kv, at) => {
+      const bytes = encode(kv)
       fc.pre(bytes.length > 0)
-      const cut = bytes.subarray(0, at % bytes.length)
-      const parsed = parseKeyValue(cut)
-      // A cut between two fields is itself canonical: all of it is another pair.
+      const truncated = bytes.subarray(0, at % bytes.length)
+      const parsed = parseKeyValue(truncated)
+      // Truncating between two fields leaves the canonical encoding of another KeyValue.
       if (parsed !== undefined) {
         const { keyStart, keyEnd, fields } = parsed
-        const rest = { bytes: cut, start: keyEnd, end: cut.length }
-        const key = cut.subarray(keyStart, keyEnd)
-        const value = cut.subarray(...valueBounds(rest))
-        expect(encode({ key, value, fields }).equals(cut)).toBe(true)
+        const rest = { bytes: truncated, start: keyEnd, end: truncated.length }
+        const key = truncated.subarray(keyStart, keyEnd)
+        const value = truncated.subarray(...valueBounds(rest))
+        expect(encode({ key, value, fields }).equals(truncated)).toBe(true)
       }
       expect(parseKeyValue(Buffer.concat([bytes, Buffer.from([0])]))).toBeUndefined()
     }),
@@ -90,6 +91,6 @@ test.each([
   ['an unknown field', '0a016110021802200138013a0161'],
   ['a number above the safe integers', '0a016110ffffffffffffffffff0118022001'],
   ['a key that claims more bytes than there are', '0a0961'],
-])('%s is refused: its hash would differ between members', (_, hex) => {
+])('rejects %s, because its hash would differ between members', (_, hex) => {
   expect(parseKeyValue(Buffer.from(hex, 'hex'))).toBeUndefined()
 })

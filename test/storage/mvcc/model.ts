@@ -1,9 +1,10 @@
-// A store so simple that it is right by reading: the list of all changes, and a loop for each
-// question. What the property tests compare the real one with.
+// A reference model of the MVCC store, which the property tests compare the real store with. It is
+// simple enough to verify by reading: it keeps a list of all changes and scans it for every query.
 import { KeyValue } from '../../../src/protocol/etcd/gen/kv.js'
 import { crc32c } from '../../../src/storage/crc32c.js'
 import { encodeRevision } from '../../../src/storage/schema.js'
 
+/** One change to a key: a put, or a tombstone for a deletion. */
 export interface Version {
   key: string
   value: string
@@ -24,7 +25,7 @@ export class Model {
   revision = 1
   compactRevision = -1
 
-  /** One transaction. */
+  /** Applies `writes` as one transaction. */
   write(writes: readonly Write[]): void {
     const main = this.revision + 1
     let sub = 0
@@ -34,13 +35,13 @@ export class Model {
         const createRevision = before?.createRevision ?? main
         const version = (before?.version ?? 0) + 1
         const { key, value, lease } = write
-        const facts = { key, value, lease, createRevision, version }
-        this.versions.push({ ...facts, main, sub: sub++, tombstone: false })
+        const fields = { key, value, lease, createRevision, version }
+        this.versions.push({ ...fields, main, sub: sub++, tombstone: false })
         continue
       }
       for (const { key } of this.range(write.key, write.end, main)) {
-        const nothing = { value: '', lease: 0n, createRevision: 0, version: 0 }
-        this.versions.push({ ...nothing, key, main, sub: sub++, tombstone: true })
+        const emptyFields = { value: '', lease: 0n, createRevision: 0, version: 0 }
+        this.versions.push({ ...emptyFields, key, main, sub: sub++, tombstone: true })
       }
     }
     if (sub > 0) this.revision = main
@@ -51,19 +52,19 @@ export class Model {
   }
 
   at(key: string, main: number): Version | undefined {
-    const found = this.newest(key, main)
-    return found?.tombstone ? undefined : found
+    const newest = this.newest(key, main)
+    return newest?.tombstone ? undefined : newest
   }
 
   range(key: string, end: string | undefined, main: number): Version[] {
-    const holds = (other: string) =>
+    const isInRange = (other: string) =>
       end === undefined ? other === key : other >= key && (end === '\0' || other < end)
-    const keys = new Set(this.versions.map((version) => version.key).filter(holds))
-    return [...keys].sort().flatMap((held) => this.at(held, main) ?? [])
+    const keys = new Set(this.versions.map((version) => version.key).filter(isInRange))
+    return [...keys].sort().flatMap((keyInRange) => this.at(keyInRange, main) ?? [])
   }
 
-  /** What is left when all compactions are through. */
-  kept(): Version[] {
+  /** Returns the versions that remain once all compactions have finished. */
+  retainedVersions(): Version[] {
     const { compactRevision } = this
     return this.versions.filter((version) => {
       if (version.main > compactRevision) return true
@@ -73,8 +74,9 @@ export class Model {
   }
 
   /**
-   * Of what a compaction at `at` would remove, nothing old counts; but if that is everything, what
-   * the compaction that was made has kept does.
+   * Returns the HashKV at revision `at`. Versions up to `compactRevision` are excluded if a
+   * compaction at `at` would remove them. If no key exists at `at`, the versions that the
+   * compaction at `compactRevision` kept are included instead.
    */
   hash(at: number, compactRevision: number): number {
     const parts: Buffer[] = [Buffer.from('key')]
@@ -84,13 +86,13 @@ export class Model {
       if (main > at) continue
       const isKept = this.newest(version.key, keptAt) === version && !tombstone
       if (main <= compactRevision && !isKept) continue
-      parts.push(encodeRevision(main, sub, tombstone), encoded(version))
+      parts.push(encodeRevision(main, sub, tombstone), encodeVersion(version))
     }
     return crc32c(Buffer.concat(parts))
   }
 }
 
-export function encoded(version: Version): Buffer {
+export function encodeVersion(version: Version): Buffer {
   return Buffer.from(
     KeyValue.encode({
       key: Buffer.from(version.key, 'latin1'),

@@ -1,4 +1,5 @@
-// What a store makes of the key bucket of a db file, and what it refuses.
+// Tests restoring a `Store` from the key bucket of a db file, including the corrupt records that it
+// rejects.
 import { expect, test } from 'vitest'
 import { KeyValue } from '../../../src/protocol/etcd/gen/kv.js'
 import { CorruptionError } from '../../../src/storage/errors.js'
@@ -6,7 +7,7 @@ import { type BucketRecord, type RestoreOptions, Store } from '../../../src/stor
 import { encodeRevision } from '../../../src/storage/schema.js'
 import { bucketRecord } from './bucket-record.js'
 
-interface Pair {
+interface KeyValueSpec {
   key: string
   value?: string
   create?: number
@@ -14,9 +15,9 @@ interface Pair {
   lease?: bigint
 }
 
-function record(main: number, sub: number, pair: Pair | 'marker'): BucketRecord {
-  if (pair === 'marker') return bucketRecord(encodeRevision(main, sub), Buffer.alloc(0))
-  const { key, value = '', create = main, version = 1, lease = 0n } = pair
+function record(main: number, sub: number, kv: KeyValueSpec | 'marker'): BucketRecord {
+  if (kv === 'marker') return bucketRecord(encodeRevision(main, sub), Buffer.alloc(0))
+  const { key, value = '', create = main, version = 1, lease = 0n } = kv
   const message = {
     key: Buffer.from(key),
     create_revision: String(create),
@@ -34,7 +35,7 @@ function tombstone(main: number, sub: number, key: string): BucketRecord {
   return bucketRecord(encodeRevision(main, sub, true), value)
 }
 
-function restored(records: BucketRecord[], options: Partial<RestoreOptions> = {}): Store {
+function restoreStore(records: BucketRecord[], options: Partial<RestoreOptions> = {}): Store {
   const store = new Store()
   const restoring = store.beginRestore({ source: 'db', ...options })
   for (const one of records) restoring.add(one)
@@ -52,8 +53,8 @@ const history = [
   tombstone(4, 0, 'a'),
 ]
 
-test('records become keys with all their revisions', () => {
-  const store = restored(history)
+test('restores keys with all their revisions', () => {
+  const store = restoreStore(history)
   const at = (revision: number) =>
     store
       .range(Buffer.from('a'), Buffer.from('z'), { revision })
@@ -65,8 +66,8 @@ test('records become keys with all their revisions', () => {
   txn.end()
 })
 
-test('keys belong to the lease of their newest record', () => {
-  const store = restored([
+test('attaches each key to the lease of its newest record', () => {
+  const store = restoreStore([
     ...history,
     record(5, 0, { key: 'c', lease: -3n }),
     record(6, 0, { key: 'd', lease: 9n }),
@@ -96,12 +97,12 @@ test.each([
     8,
   ],
 ])('the revision comes from %s', (_, records, options, revision, compactRevision) => {
-  const store = restored(records, options)
+  const store = restoreStore(records, options)
   expect([store.revision, store.compactRevision]).toEqual([revision, compactRevision])
 })
 
-test('a compaction that was scheduled and not finished goes on', () => {
-  const store = restored(history, { finishedCompactRevision: 2, scheduledCompactRevision: 3 })
+test('resumes a compaction that was scheduled but not finished', () => {
+  const store = restoreStore(history, { finishedCompactRevision: 2, scheduledCompactRevision: 3 })
   expect([store.compactRevision, store.finishedCompactRevision, store.recordCount]).toEqual([
     3, 2, 4,
   ])
@@ -109,15 +110,15 @@ test('a compaction that was scheduled and not finished goes on', () => {
   expect([store.finishedCompactRevision, store.recordCount]).toEqual([3, 3])
 })
 
-test('records that a scheduled compaction lets go do not all gather in memory', () => {
+test('does not keep in memory all the records that a scheduled compaction removes', () => {
   const changes = Array.from({ length: 50_000 }, (_, at) => {
     const key = `key ${at % 3}`
     return at % 7 === 5 ? tombstone(at + 2, 0, key) : record(at + 2, 0, { key })
   })
-  const store = restored(changes, { scheduledCompactRevision: 49_990 })
+  const store = restoreStore(changes, { scheduledCompactRevision: 49_990 })
   expect(store.recordCount).toBeLessThan(15_000)
   for (const _ of store.compactionSteps()) void _
-  const other = restored(changes)
+  const other = restoreStore(changes)
   other.compact(49_990)
   for (const _ of other.compactionSteps()) void _
   expect(store.recordCount).toBe(other.recordCount)
@@ -126,8 +127,8 @@ test('records that a scheduled compaction lets go do not all gather in memory', 
   expect(store.hashKv(0).hash).toBe(other.hashKv(0).hash)
 })
 
-test('the marker of bumped revisions raises the revision and is no key', () => {
-  const store = restored([...history, record(1_000_004, 0, 'marker')], {
+test('a revision bump marker raises the revision without adding a key', () => {
+  const store = restoreStore([...history, record(1_000_004, 0, 'marker')], {
     scheduledCompactRevision: 1_000_004,
   })
   expect([store.revision, store.compactRevision]).toEqual([1_000_004, 1_000_004])
@@ -143,11 +144,11 @@ test('the marker of bumped revisions raises the revision and is no key', () => {
 test.each([
   ['a key of the wrong length', withKey(Buffer.alloc(9), record(5, 0, { key: 'c' }))],
   ['a revision that does not rise', record(4, 0, { key: 'c' })],
-  ['a value that is no KeyValue', bucketRecord(encodeRevision(5, 0), Buffer.from('ff', 'hex'))],
+  ['a value that is not a KeyValue', bucketRecord(encodeRevision(5, 0), Buffer.from('ff', 'hex'))],
   ['a value of another revision', withKey(encodeRevision(5, 0), record(6, 0, { key: 'c' }))],
   ['a tombstone with a value', withKey(encodeRevision(5, 0, true), record(5, 0, { key: 'c' }))],
-])('%s is refused, and the store stays as it was', (_, bad) => {
-  const store = restored(history)
+])('rejects %s and leaves the store unchanged', (_, bad) => {
+  const store = restoreStore(history)
   const restoring = store.beginRestore({ source: '/data/member/snap/db' })
   for (const one of history) restoring.add(one)
   expect(() => restoring.add(bad)).toThrow(CorruptionError)

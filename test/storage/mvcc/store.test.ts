@@ -1,12 +1,13 @@
-// The store's rules, one by one, and all of them at once against a model.
+// Tests the MVCC `Store`: each rule separately, then all of them together against a reference
+// model.
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { Store, type StoredRecord } from '../../../src/storage/mvcc/store.js'
 import { encodeRevision } from '../../../src/storage/schema.js'
 import { bytes } from '../../support/bytes.js'
-import { codeOf } from '../../support/error-code.js'
+import { thrownErrorCode } from '../../support/error-code.js'
 import { bucketRecord } from './bucket-record.js'
-import { encoded, Model, type Version, type Write } from './model.js'
+import { encodeVersion, Model, type Version, type Write } from './model.js'
 import { randomWrite } from './random-write.js'
 
 const maybeBytes = (text: string | undefined) => (text === undefined ? undefined : bytes(text))
@@ -30,7 +31,7 @@ function compactAll(store: Store, revision: number): void {
   for (const _ of store.compactionSteps()) void _
 }
 
-const facts = ({ key, value, main, createRevision, version, lease }: StoredRecord) => ({
+const recordFields = ({ key, value, main, createRevision, version, lease }: StoredRecord) => ({
   key: key.toString('latin1'),
   value: value.toString('latin1'),
   main,
@@ -39,7 +40,7 @@ const facts = ({ key, value, main, createRevision, version, lease }: StoredRecor
   lease,
 })
 
-const modelFacts = ({ key, value, main, createRevision, version, lease }: Version) => ({
+const versionFields = ({ key, value, main, createRevision, version, lease }: Version) => ({
   key,
   value,
   main,
@@ -48,22 +49,34 @@ const modelFacts = ({ key, value, main, createRevision, version, lease }: Versio
   lease,
 })
 
-test('a fresh store is at revision 1 and the first write makes 2', () => {
+test('a new store is at revision 1, and the first write creates revision 2', () => {
   const store = new Store()
   expect([store.revision, store.compactRevision]).toEqual([1, -1])
-  expect(facts(put(store, 'a', '1'))).toMatchObject({ main: 2, createRevision: 2, version: 1 })
-  expect(facts(put(store, 'a', '1'))).toMatchObject({ main: 3, createRevision: 2, version: 2 })
+  expect(recordFields(put(store, 'a', '1'))).toMatchObject({
+    main: 2,
+    createRevision: 2,
+    version: 1,
+  })
+  expect(recordFields(put(store, 'a', '1'))).toMatchObject({
+    main: 3,
+    createRevision: 2,
+    version: 2,
+  })
 })
 
-test('a key that comes back after a delete starts at version 1 with a new create revision', () => {
+test('a key that is recreated after a delete starts at version 1 with a new create revision', () => {
   const store = new Store()
   put(store, 'a', '1')
   put(store, 'a', '2')
-  expect(remove(store, 'a').map(facts)).toMatchObject([{ value: '2', version: 2 }])
-  expect(facts(put(store, 'a', '3'))).toMatchObject({ main: 5, createRevision: 5, version: 1 })
+  expect(remove(store, 'a').map(recordFields)).toMatchObject([{ value: '2', version: 2 }])
+  expect(recordFields(put(store, 'a', '3'))).toMatchObject({
+    main: 5,
+    createRevision: 5,
+    version: 1,
+  })
 })
 
-test('a transaction that changes nothing leaves the revision alone', () => {
+test('a transaction that changes nothing does not increase the revision', () => {
   const store = new Store()
   put(store, 'a', '1')
   remove(store, 'b', 'z')
@@ -71,7 +84,7 @@ test('a transaction that changes nothing leaves the revision alone', () => {
   expect(store.revision).toBe(2)
 })
 
-test('all changes of a transaction share one revision and count their sub-revisions', () => {
+test('the changes of a transaction share one revision and have consecutive sub-revisions', () => {
   const store = new Store()
   for (const key of ['c', 'a', 'b']) put(store, key, 'x')
   const txn = store.begin()
@@ -79,12 +92,14 @@ test('all changes of a transaction share one revision and count their sub-revisi
   txn.put(bytes('d'), bytes('1'), 0n)
   expect([txn.hasChanges, txn.revision]).toEqual([true, 5])
   expect(txn.range(bytes('a'), bytes('z')).items.map((item) => item.keyText)).toEqual(
-    ['a', 'b', 'c', 'd'], // reads see own writes
+    ['a', 'b', 'c', 'd'], // A transaction reads its own writes.
   )
   txn.deleteRange(bytes('a'), bytes('c'))
   expect(txn.range(bytes('a'), bytes('z')).count).toBe(2)
   expect(txn.range(bytes('a'), bytes('z'), { revision: 4 }).count).toBe(3)
-  expect(codeOf(() => txn.range(bytes('a'), undefined, { revision: 6 }))).toBe('futureRevision')
+  expect(thrownErrorCode(() => txn.range(bytes('a'), undefined, { revision: 6 }))).toBe(
+    'futureRevision',
+  )
   expect(txn.end().map(({ keyText, main, sub }) => [keyText, main, sub])).toEqual([
     ['d', 5, 0],
     ['a', 5, 1],
@@ -137,30 +152,31 @@ test('the count ignores the limit, at the newest revision and at an older one', 
   ])
 })
 
-test('revisions that are to come or compacted cannot be read or compacted', () => {
+test('future and compacted revisions cannot be read or compacted', () => {
   const store = new Store()
   for (const value of ['1', '2', '3']) put(store, 'a', value)
-  const read = (revision: number) => codeOf(() => store.range(bytes('a'), undefined, { revision }))
-  expect([read(5), read(-1), codeOf(() => store.compact(5))]).toEqual([
+  const read = (revision: number) =>
+    thrownErrorCode(() => store.range(bytes('a'), undefined, { revision }))
+  expect([read(5), read(-1), thrownErrorCode(() => store.compact(5))]).toEqual([
     'futureRevision',
     undefined,
     'futureRevision',
   ])
   store.compact(3)
   expect([read(2), read(3), read(4)]).toEqual(['compacted', undefined, undefined])
-  expect([1, 3].map((revision) => codeOf(() => store.compact(revision)))).toEqual([
+  expect([1, 3].map((revision) => thrownErrorCode(() => store.compact(revision)))).toEqual([
     'compacted',
     'compacted',
   ])
   expect([store.scheduledCompactRevision, store.finishedCompactRevision]).toEqual([3, -1])
   for (const _ of store.compactionSteps()) void _
   expect([store.scheduledCompactRevision, store.finishedCompactRevision]).toEqual([3, 3])
-  store.compact(4) // the newest revision can be compacted
+  store.compact(4) // The newest revision can be compacted.
 })
 
 test('a store that was never compacted accepts a compaction at 0, once', () => {
   const store = new Store()
-  expect([0, 0].map((revision) => codeOf(() => store.compact(revision)))).toEqual([
+  expect([0, 0].map((revision) => thrownErrorCode(() => store.compact(revision)))).toEqual([
     undefined,
     'compacted',
   ])
@@ -171,14 +187,14 @@ test('a tombstone at the compact revision stays until the next compaction', () =
   put(store, 'a', '1')
   remove(store, 'a')
   put(store, 'b', '1')
-  const left = () => [...store.records()].map(({ keyText, main }) => `${keyText}${main}`)
+  const remaining = () => [...store.records()].map(({ keyText, main }) => `${keyText}${main}`)
   compactAll(store, 3)
-  expect(left()).toEqual(['a3', 'b4'])
+  expect(remaining()).toEqual(['a3', 'b4'])
   compactAll(store, 4)
-  expect(left()).toEqual(['b4'])
+  expect(remaining()).toEqual(['b4'])
 })
 
-test('an iteration over records sees none of what happens after it began', () => {
+test('an iteration over records is unaffected by later writes and compactions', () => {
   const store = new Store()
   for (let i = 0; i < 10; i++) put(store, 'a', String(i))
   const records = store.records(5)
@@ -190,7 +206,7 @@ test('an iteration over records sees none of what happens after it began', () =>
   expect(values()).toEqual(before)
 })
 
-test('views stay what they were when a compaction moves records together', () => {
+test('buffer views stay valid when a compaction repacks records', () => {
   const store = new Store()
   const cold = Array.from({ length: 50 }, (_, i) => {
     for (let k = 0; k < 200; k++) put(store, 'hot', 'h'.repeat(500))
@@ -209,7 +225,7 @@ test('views stay what they were when a compaction moves records together', () =>
   }
 })
 
-test('a request buffer may be reused once a put returned', () => {
+test('a request buffer can be reused once put() has returned', () => {
   const store = new Store()
   const request = Buffer.from('keyvalue')
   const txn = store.begin()
@@ -242,7 +258,7 @@ const step = fc.oneof(
   { weight: 1, arbitrary: fc.record({ do: fc.constant('restart' as const) }) },
 )
 
-function run(store: Store, writes: readonly Write[]): void {
+function applyWrites(store: Store, writes: readonly Write[]): void {
   const txn = store.begin()
   for (const one of writes) {
     if (one.kind === 'put') txn.put(bytes(one.key), bytes(one.value), one.lease)
@@ -251,8 +267,8 @@ function run(store: Store, writes: readonly Write[]): void {
   txn.end()
 }
 
-/** A new store from what a checkpoint of the old one would hold. */
-function restarted(store: Store): Store {
+/** Returns a new store restored from the records that a checkpoint of `store` would contain. */
+function restartStore(store: Store): Store {
   const next = new Store()
   const restoring = next.beginRestore({
     source: 'db',
@@ -267,7 +283,7 @@ function restarted(store: Store): Store {
   return next
 }
 
-function compare(store: Store, model: Model): void {
+function expectMatchesModel(store: Store, model: Model): void {
   expect([store.revision, store.compactRevision]).toEqual([model.revision, model.compactRevision])
   const oldest = Math.max(1, model.compactRevision)
   for (let revision = oldest; revision <= model.revision; revision++) {
@@ -277,7 +293,7 @@ function compare(store: Store, model: Model): void {
     ] as const) {
       const { items, count } = store.range(bytes(from), bytes(to), { revision })
       const expected = model.range(from, to, revision)
-      expect(items.map(facts)).toEqual(expected.map(modelFacts))
+      expect(items.map(recordFields)).toEqual(expected.map(versionFields))
       expect(count).toBe(expected.length)
       const limited = store.range(bytes(from), bytes(to), { revision, limit: 2 })
       expect(limited).toEqual({ items: items.slice(0, 2), count })
@@ -288,7 +304,7 @@ function compare(store: Store, model: Model): void {
   expect(store.keyCount).toBe(model.range('\0', '\0', model.revision).length)
 }
 
-test('any history reads, hashes and restarts like a list of all versions', () => {
+test('reads, hashes and restarts match the model for any history', () => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 60, size: 'max' }), (steps) => {
       let store = new Store()
@@ -296,7 +312,7 @@ test('any history reads, hashes and restarts like a list of all versions', () =>
       let work: Generator<void> | undefined
       for (const one of steps) {
         if (one.do === 'txn') {
-          run(store, one.writes)
+          applyWrites(store, one.writes)
           model.write(one.writes)
         } else if (one.do === 'compact') {
           const revision = model.revision - one.back
@@ -307,18 +323,20 @@ test('any history reads, hashes and restarts like a list of all versions', () =>
         } else if (one.do === 'work') {
           for (let i = 0; i < one.steps; i++) if (work?.next().done) work = undefined
         } else {
-          store = restarted(store)
+          store = restartStore(store)
           work = store.compactionSteps(3)
         }
       }
-      compare(store, model)
+      expectMatchesModel(store, model)
       for (const _ of store.compactionSteps(3)) void _
-      compare(store, model)
+      expectMatchesModel(store, model)
       const records = [...store.records()]
-      expect(records.map(({ encoded: value }) => value)).toEqual(model.kept().map(encoded))
+      expect(records.map(({ encoded: value }) => value)).toEqual(
+        model.retainedVersions().map(encodeVersion),
+      )
       const sizes = records.map(({ size, tombstone }) => size + (tombstone ? 18 : 17))
       expect(store.bytes).toBe(sizes.reduce((sum, size) => sum + size, 0))
-      compare(restarted(store), model)
+      expectMatchesModel(restartStore(store), model)
     }),
     { numRuns: 200 },
   )

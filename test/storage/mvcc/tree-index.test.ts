@@ -1,38 +1,41 @@
-// The key tree against a sorted list.
+// Tests `TreeIndex`, the ordered index of all keys, against a sorted list.
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { KeyIndex, StoredRecord } from '../../../src/storage/mvcc/key-index.js'
 import { SlabBlock } from '../../../src/storage/mvcc/slab.js'
 import { openEnd, TreeIndex } from '../../../src/storage/mvcc/tree-index.js'
 
-const nowhere = { block: new SlabBlock(0), offset: 0, size: 0 }
+const emptyLocation = { block: new SlabBlock(0), offset: 0, size: 0 }
 let revision = 1
 
-function change(index: KeyIndex, tombstone: boolean): void {
+function appendRecord(index: KeyIndex, tombstone: boolean): void {
   const rest = { sub: 0, tombstone }
-  index.append(new StoredRecord({ index, main: revision++, ...rest }, nowhere))
+  index.append(new StoredRecord({ index, main: revision++, ...rest }, emptyLocation))
 }
 
-function inserted(tree: TreeIndex, key: string): void {
+function insertKey(tree: TreeIndex, key: string): void {
   const index = new KeyIndex(key)
-  change(index, false)
+  appendRecord(index, false)
   tree.insert(index)
 }
 
-/** As a restore does it: record by record, a put and a delete by turns. */
-function restored(tree: TreeIndex, keys: readonly string[], all: Map<string, boolean>): void {
+/**
+ * Loads `keys` record by record, as a restore does. Each repetition of a key alternates between a
+ * put and a delete.
+ */
+function restoreKeys(tree: TreeIndex, keys: readonly string[], all: Map<string, boolean>): void {
   for (const key of keys) {
     const index = tree.findOrAdd(key)
-    change(index, index.isLive)
+    appendRecord(index, index.isLive)
     all.set(key, index.isLive)
   }
   tree.recountLive()
 }
 
-function deleted(tree: TreeIndex, key: string): void {
+function deleteKey(tree: TreeIndex, key: string): void {
   const index = tree.get(key)
   if (index === undefined) throw new Error(`no ${key}`)
-  change(index, true)
+  appendRecord(index, true)
   tree.adjustLive(key, -1)
 }
 
@@ -42,11 +45,11 @@ function keysIn(tree: TreeIndex, start: string, end: string): string[] {
   return keys
 }
 
-/** Compares everything that the tree can be asked with a sorted list of keys. */
+/** Checks every query of the tree against a sorted list of keys. */
 function check(tree: TreeIndex, all: Map<string, boolean>): void {
   const sorted = [...all.keys()].sort()
-  const some = sorted.filter((_, i) => i % Math.ceil(sorted.length / 8) === 0)
-  const bounds = ['', ...some, 'm', '\xff', openEnd]
+  const sampleKeys = sorted.filter((_, i) => i % Math.ceil(sorted.length / 8) === 0)
+  const bounds = ['', ...sampleKeys, 'm', '\xff', openEnd]
   expect(keysIn(tree, '', openEnd)).toEqual(sorted)
   expect(tree.size).toBe(sorted.length)
   for (const start of bounds) {
@@ -64,16 +67,16 @@ test.each([
   ['rising', (i: number) => String(i).padStart(6, '0')],
   ['falling', (i: number) => String(100_000 - i).padStart(6, '0')],
   ['scattered', (i: number) => `${Math.imul(i, 0x9e3779b1) >>> 0}`],
-])('%s keys come and go in the right places', (_, keyOf) => {
+])('inserts, deletes and removes %s keys correctly', (_, keyOf) => {
   const tree = new TreeIndex()
   const all = new Map<string, boolean>()
   for (let i = 0; i < 5000; i++) {
-    inserted(tree, keyOf(i))
+    insertKey(tree, keyOf(i))
     all.set(keyOf(i), true)
   }
   check(tree, all)
   for (let i = 0; i < 5000; i += 2) {
-    deleted(tree, keyOf(i))
+    deleteKey(tree, keyOf(i))
     all.set(keyOf(i), false)
   }
   check(tree, all)
@@ -83,17 +86,17 @@ test.each([
   }
   check(tree, all)
   for (let i = 1; i < 5000; i += 2) {
-    deleted(tree, keyOf(i))
+    deleteKey(tree, keyOf(i))
     tree.remove(keyOf(i))
     all.delete(keyOf(i))
     if (i % 500 === 1) check(tree, all)
   }
   check(tree, all)
-  inserted(tree, 'again')
+  insertKey(tree, 'again')
   check(tree, new Map([['again', true]]))
 })
 
-test('any mix of inserts, deletes and removals after a restore agrees with a list', () => {
+test('any mix of inserts, deletes and removals after a restore matches a sorted list', () => {
   const byte = fc.integer({ min: 0, max: 255 }).map((code) => String.fromCharCode(code))
   const key = fc.string({ unit: byte, minLength: 0, maxLength: 2 })
   const step = fc.tuple(fc.constantFrom('insert', 'insert', 'delete', 'remove'), key)
@@ -102,15 +105,15 @@ test('any mix of inserts, deletes and removals after a restore agrees with a lis
     fc.property(fc.array(key, options), fc.array(step, options), (keys, steps) => {
       const tree = new TreeIndex()
       const all = new Map<string, boolean>()
-      restored(tree, keys, all)
-      for (const [what, key] of steps) {
-        if (what === 'insert' && !all.has(key)) {
-          inserted(tree, key)
+      restoreKeys(tree, keys, all)
+      for (const [operation, key] of steps) {
+        if (operation === 'insert' && !all.has(key)) {
+          insertKey(tree, key)
           all.set(key, true)
-        } else if (what === 'delete' && all.get(key)) {
-          deleted(tree, key)
+        } else if (operation === 'delete' && all.get(key)) {
+          deleteKey(tree, key)
           all.set(key, false)
-        } else if (what === 'remove' && all.get(key) === false) {
+        } else if (operation === 'remove' && all.get(key) === false) {
           tree.remove(key)
           all.delete(key)
         }

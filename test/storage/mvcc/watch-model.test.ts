@@ -1,6 +1,6 @@
-// Any mix of writes, compactions, watchers that start anywhere and clients that take their time:
-// every watcher is told the history of its range exactly once, in order, whole revisions at a time,
-// from its start until a compaction overtakes it or the client cancels.
+// A property test of watches under any mix of writes, compactions, start revisions and slow
+// clients. Every watcher must receive the history of its range exactly once, in order and in whole
+// revisions, from its start revision until a compaction overtakes it or the client cancels it.
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { Store } from '../../../src/storage/mvcc/store.js'
@@ -16,7 +16,9 @@ const maybeBytes = (text: string | undefined) => (text === undefined ? undefined
 interface Request {
   key: string
   end: string | undefined
-  /** Relative to the newest revision; undefined: from now on. */
+  /**
+   * The start revision relative to the newest revision, or undefined to watch only future changes.
+   */
   start: number | undefined
   prevKv: boolean
   filters: { noPut: boolean; noDelete: boolean }
@@ -34,7 +36,7 @@ const request = fc
     prevKv: fc.boolean(),
     filters: fc.record({ noPut: fc.constantFrom(false, false, true), noDelete: fc.boolean() }),
   })
-  .filter((asked) => asked.end === undefined || asked.end === '\0' || asked.key < asked.end)
+  .filter((params) => params.end === undefined || params.end === '\0' || params.key < params.end)
 const stream = fc.nat({ max: 1 })
 const step = fc.oneof(
   {
@@ -61,12 +63,12 @@ const step = fc.oneof(
   },
 )
 
-/** What one watcher was told, in the words of the model. */
-interface Told {
+/** What one watcher has received, with its events formatted as the model formats them. */
+interface WatcherLog {
   request: Request
   start: number
   events: string[]
-  /** Revisions of batches already taken; the next must be greater. */
+  /** The last revision received. The next batch must start at a greater one. */
   last: number
   canceled: WatchBatch | undefined
 }
@@ -86,7 +88,7 @@ class Checker {
   readonly model = new Model()
   readonly compacted = new Set<number>()
   readonly streams: WatchStream[] = [new WatchStream(this.hub), new WatchStream(this.hub)]
-  readonly told: Map<bigint, Told>[] = [new Map(), new Map()]
+  readonly watcherLogs: Map<bigint, WatcherLog>[] = [new Map(), new Map()]
 
   write(writes: readonly Write[]): void {
     const txn = this.store.begin()
@@ -98,11 +100,11 @@ class Checker {
     this.model.write(writes)
   }
 
-  watch(at: number, asked: Request): void {
+  watch(at: number, params: Request): void {
     const { revision } = this.store
-    const startRevision = asked.start === undefined ? 0 : Math.max(0, revision + asked.start)
-    const { key: from, end: to, prevKv, filters } = asked
-    const found = this.streams[at]?.create({
+    const startRevision = params.start === undefined ? 0 : Math.max(0, revision + params.start)
+    const { key: from, end: to, prevKv, filters } = params
+    const created = this.streams[at]?.create({
       key: bytes(from),
       end: maybeBytes(to),
       startRevision,
@@ -110,56 +112,66 @@ class Checker {
       filters,
     })
     const start = startRevision === 0 ? revision + 1 : startRevision
-    const id = found?.watchId ?? -1n
-    this.told[at]?.set(id, { request: asked, start, events: [], last: 0, canceled: undefined })
+    const id = created?.watchId ?? -1n
+    this.watcherLogs[at]?.set(id, {
+      request: params,
+      start,
+      events: [],
+      last: 0,
+      canceled: undefined,
+    })
   }
 
-  /** True if there was something to take. */
+  /** Takes and checks the next batch of stream `at`. Returns false if there was none. */
   take(at: number): boolean {
     const batch = this.streams[at]?.take()
     if (batch === undefined) return false
-    const told = this.told[at]?.get(batch.watchId)
-    if (told === undefined) throw new Error(`a batch for watcher ${batch.watchId}`)
-    expect(told.canceled).toBeUndefined()
-    if (batch.notice?.canceled) told.canceled = batch
+    const watcherLog = this.watcherLogs[at]?.get(batch.watchId)
+    if (watcherLog === undefined) throw new Error(`a batch for watcher ${batch.watchId}`)
+    expect(watcherLog.canceled).toBeUndefined()
+    if (batch.notice?.canceled) watcherLog.canceled = batch
     if (batch.events.length === 0) return true
     const first = batch.events[0]?.kv.main ?? 0
     const last = batch.events.at(-1)?.kv.main ?? 0
-    expect(first).toBeGreaterThan(told.last) // no revision in two batches
+    expect(first).toBeGreaterThan(watcherLog.last) // A revision is never split across batches.
     expect(batch.revision).toBeGreaterThanOrEqual(last)
-    told.last = last
-    told.events.push(...batch.events.map(eventLine))
+    watcherLog.last = last
+    watcherLog.events.push(...batch.events.map(eventLine))
     return true
   }
 
   drain(): void {
-    let isMore = true
-    while (isMore) {
+    let hasMore = true
+    while (hasMore) {
       this.hub.sync()
-      isMore = [0, 1].map((at) => this.take(at)).some(Boolean)
+      hasMore = [0, 1].map((at) => this.take(at)).some(Boolean)
     }
   }
 
   /**
-   * A change that its own transaction undid goes when a compaction stops exactly at it, in etcd
-   * too, so a watcher that starts there may or may not see it.
+   * Returns the changes that were superseded within their own transaction at a compact revision.
+   * The compaction removes them, in etcd too, so a watcher that starts at that revision may or may
+   * not see them.
    */
-  fleeting(): Set<string> {
+  supersededChanges(): Set<string> {
     const { model, compacted } = this
-    const isFleeting = (version: Version) =>
+    const isSuperseded = (version: Version) =>
       compacted.has(version.main) && model.newest(version.key, version.main) !== version
-    return new Set(model.versions.filter(isFleeting).map(({ main, sub }) => `${main}.${sub}`))
+    return new Set(model.versions.filter(isSuperseded).map(({ main, sub }) => `${main}.${sub}`))
   }
 
-  /** What the model says a watcher must be told, up to the newest revision. */
-  expected({ request: asked, start }: Told): { main: number; text: string }[] {
-    const { key: from, end: to, prevKv, filters } = asked
-    const holds = (other: string) =>
+  /**
+   * Returns the events that the watcher must receive according to the model, up to the newest
+   * revision.
+   */
+  expected({ request: params, start }: WatcherLog): { main: number; text: string }[] {
+    const { key: from, end: to, prevKv, filters } = params
+    const isInRange = (other: string) =>
       to === undefined ? other === from : other >= from && (to === '\0' || other < to)
-    const wanted = (version: Version) =>
-      holds(version.key) && !(version.tombstone ? filters.noDelete : filters.noPut)
+    const matches = (version: Version) =>
+      isInRange(version.key) && !(version.tombstone ? filters.noDelete : filters.noPut)
     return this.model.versions
-      .filter((version) => version.main >= start && wanted(version))
+      .filter((version) => version.main >= start && matches(version))
       .map((version) => {
         const { key: name, value, main, tombstone } = version
         const isCreate = !tombstone && version.createRevision === main
@@ -170,11 +182,14 @@ class Checker {
   }
 }
 
-/** A compaction may have taken the pair before the very first event that it left. */
+/**
+ * Removes the previous key-value from an event line, because a compaction may have removed it for
+ * the first remaining event.
+ */
 const withoutPrev = (text: string) => text.slice(0, text.indexOf(' prev '))
 
-test('every watcher is told its history exactly once, in order', () => {
-  let parked = 0
+test('every watcher receives its history exactly once, in order', () => {
+  let unsyncedTotal = 0
   let overtaken = 0
   fc.assert(
     fc.property(fc.array(step, { maxLength: 40, size: 'max' }), (steps) => {
@@ -192,23 +207,24 @@ test('every watcher is told its history exactly once, in order', () => {
           checker.compacted.add(revision)
           for (const _ of checker.store.compactionSteps()) void _
         }
-        parked += checker.hub.unsyncedCount
+        unsyncedTotal += checker.hub.unsyncedCount
       }
       checker.drain()
-      const fleeting = checker.fleeting()
-      for (const told of checker.told.flatMap((streams) => [...streams.values()])) {
-        const { canceled } = told
-        const lasts = ({ text }: { text: string }) => !fleeting.has(text.split(' ')[0] ?? '')
-        const all = checker.expected(told).filter(lasts)
-        const events = told.events.filter((text) => lasts({ text }))
+      const superseded = checker.supersededChanges()
+      for (const watcherLog of checker.watcherLogs.flatMap((streams) => [...streams.values()])) {
+        const { canceled } = watcherLog
+        const isRetained = ({ text }: { text: string }) => !superseded.has(text.split(' ')[0] ?? '')
+        const all = checker.expected(watcherLog).filter(isRetained)
+        const events = watcherLog.events.filter((text) => isRetained({ text }))
         const compactRevision = canceled?.notice?.compactRevision
         if (canceled === undefined) expect(events.length).toBe(all.length)
         if (compactRevision !== undefined) {
           overtaken++
           expect(canceled?.revision).toBe(0)
-          // Ended because something it had not looked at was compacted, and not before that.
-          const isBehind = all.slice(events.length).every(({ main }) => main >= told.last)
-          expect([isBehind, told.last < compactRevision]).toEqual([true, true])
+          // The watcher was canceled because a revision that it had not yet processed was
+          // compacted, and no earlier.
+          const isBehind = all.slice(events.length).every(({ main }) => main >= watcherLog.last)
+          expect([isBehind, watcherLog.last < compactRevision]).toEqual([true, true])
         }
         expect(events.map(withoutPrev)).toEqual(
           all.slice(0, events.length).map(({ text }) => withoutPrev(text)),
@@ -222,6 +238,6 @@ test('every watcher is told its history exactly once, in order', () => {
     }),
     { numRuns: 250 },
   )
-  // The mix must reach what it is about.
-  expect([parked > 100, overtaken > 10]).toEqual([true, true])
+  // The generated steps must actually produce unsynced and compacted watchers.
+  expect([unsyncedTotal > 100, overtaken > 10]).toEqual([true, true])
 })

@@ -1,5 +1,5 @@
-// golden.test.ts: the log that a restore makes for one member, byte for byte as etcdutl 3.5 and
-// 3.6 write it.
+// Tests that the WAL of a single restored member is byte for byte the one that etcdutl 3.5 and 3.6
+// write.
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { ConfChange, ConfState } from '../../../src/protocol/etcd/gen/raft.js'

@@ -1,5 +1,5 @@
-// writer.test.ts: what a caller of the log is promised: order, shared syncs, segments, and what
-// is left of the log after the disk refused something.
+// Tests the guarantees of the WAL writer: ordering, shared syncs, segments, and the state of the
+// log after a disk error.
 
 import { expect, test } from 'vitest'
 import type { Entry } from '../../../src/protocol/etcd/gen/raft.js'
@@ -21,12 +21,12 @@ import {
 } from './small-log.js'
 
 async function readBack(disk: Disk, from = origin): Promise<Entry[]> {
-  const { wal, entries: found } = await openWal(dir, from, disk.options)
+  const { wal, entries: readEntries } = await openWal(dir, from, disk.options)
   await wal.close()
-  return found
+  return readEntries
 }
 
-test('what is saved is read back, with the last state', async () => {
+test('saved entries are read back with the last hard state', async () => {
   const disk = await emptyDisk()
   const wal = await createWal(dir, metadata, disk.options)
   await wal.save(state(0, 1), entries(1, 2), true)
@@ -41,7 +41,7 @@ test('what is saved is read back, with the last state', async () => {
   await opened.wal.close()
 })
 
-test('an entry of a higher term replaces the one of its index and all after it', async () => {
+test('an entry of a higher term replaces the entry at its index and all later ones', async () => {
   const disk = await emptyDisk()
   const wal = await createWal(dir, metadata, disk.options)
   await wal.save(state(1), entries(1, 5), true)
@@ -50,7 +50,7 @@ test('an entry of a higher term replaces the one of its index and all after it',
   expect(await readBack(disk)).toEqual([...entries(1, 2), entry(3, { term: 2 })])
 })
 
-test('many saves at once share a few syncs and keep their order', async () => {
+test('concurrent saves share syncs and complete in order', async () => {
   const disk = await emptyDisk({ segmentBytes: 1_000_000 })
   const wal = await createWal(dir, metadata, disk.options)
   disk.files.counts.syncs = 0
@@ -58,7 +58,7 @@ test('many saves at once share a few syncs and keep their order', async () => {
   const first = wal.save(state(0), [entry(1)], true).then(() => finished.push(1))
   let others: Promise<unknown> = Promise.resolve()
   disk.files.onSync = () => {
-    // While the first sync is under way.
+    // This runs while the first sync is in progress.
     disk.files.onSync = () => {}
     others = Promise.all(
       entries(2, 500).map(async (next) => {
@@ -75,7 +75,7 @@ test('many saves at once share a few syncs and keep their order', async () => {
   expect(await readBack(disk)).toEqual(entries(1, 501))
 })
 
-test('a save is not answered before its sync has ended', async () => {
+test('a save does not complete before its sync has finished', async () => {
   const disk = await emptyDisk()
   const wal = await createWal(dir, metadata, disk.options)
   const events: string[] = []
@@ -90,7 +90,7 @@ test('a save is not answered before its sync has ended', async () => {
   await wal.close()
 })
 
-test('a commit that moved alone costs no write, and is there after a close', async () => {
+test('a change of only the commit index causes no write, but is persisted on close', async () => {
   const disk = await emptyDisk()
   const wal = await createWal(dir, metadata, disk.options)
   await wal.save(state(0), entries(1, 3), true)
@@ -104,7 +104,7 @@ test('a commit that moved alone costs no write, and is there after a close', asy
   await opened.wal.close()
 })
 
-test('a state that was held back stands before what is saved after it', async () => {
+test('a deferred hard state is written before the next record', async () => {
   const disk = await emptyDisk()
   const wal = await createWal(dir, metadata, disk.options)
   await wal.save(state(0), entries(1, 3), true)
@@ -114,7 +114,7 @@ test('a state that was held back stands before what is saved after it', async ()
   expect(await readWalSnapshots(dir, disk.options)).toEqual([origin, { index: 2, term: 1 }])
 })
 
-test('entries that do not follow are refused and change nothing', async () => {
+test('non-contiguous entries are rejected and change nothing', async () => {
   const disk = await emptyDisk()
   const wal = await createWal(dir, metadata, disk.options)
   await wal.save(state(0), entries(1, 2), true)
@@ -127,7 +127,7 @@ test('entries that do not follow are refused and change nothing', async () => {
   expect(await readBack(disk)).toEqual(entries(1, 3))
 })
 
-test('a full segment is cut to its length and the next begins with checksum and state', async () => {
+test('a full segment is truncated to its used length, and the next begins with a checksum and hard state', async () => {
   const disk = await emptyDisk({ segmentBytes: 2048 })
   const wal = await createWal(dir, metadata, disk.options)
   for (const next of entries(1, 60, { size: 100 }))
@@ -136,15 +136,15 @@ test('a full segment is cut to its length and the next begins with checksum and 
   const names = await disk.files.list(dir)
   expect(names.length).toBeGreaterThan(4)
   expect(names[0]).toBe(firstName)
-  const sizes = await Promise.all(names.map((name) => disk.files.readFile(`${dir}/${name}`)))
-  for (const content of sizes.slice(0, -1)) {
+  const segments = await Promise.all(names.map((name) => disk.files.readFile(`${dir}/${name}`)))
+  for (const content of segments.slice(0, -1)) {
     expect(content.length).toBeGreaterThanOrEqual(2048)
     expect(framesOf(Buffer.concat([content, Buffer.alloc(8)])).at(-1)?.end).toBe(content.length)
   }
   expect(await readBack(disk)).toEqual(entries(1, 60, { size: 100 }))
-  // A segment in the middle says whose log it is, and where it stands: the ones before may go.
+  // Each segment contains the metadata and hard state, so the earlier segments can be deleted.
   const first = Number.parseInt(names[2]?.slice(17, 33) ?? '', 16)
-  await withSnapshotAt(disk, first)
+  await saveSnapshotAt(disk, first)
   for (const name of names.slice(0, 2)) await disk.files.remove(`${dir}/${name}`)
   const opened = await openWal(dir, { index: first, term: 1 }, disk.options)
   expect(opened).toMatchObject({ metadata, hardState: state(59) })
@@ -152,13 +152,13 @@ test('a full segment is cut to its length and the next begins with checksum and 
   await opened.wal.close()
 })
 
-async function withSnapshotAt(disk: Disk, index: number): Promise<void> {
+async function saveSnapshotAt(disk: Disk, index: number): Promise<void> {
   const { wal } = await openWal(dir, origin, disk.options)
   await wal.saveSnapshot({ index, term: 1 })
   await wal.close()
 }
 
-test('release keeps five segments and all that a reader from the snapshot needs', async () => {
+test('release() keeps five segments and everything needed to read from the snapshot', async () => {
   const disk = await emptyDisk({ segmentBytes: 1024 })
   const wal = await createWal(dir, metadata, disk.options)
   for (const next of entries(1, 80, { size: 100 }))
@@ -166,19 +166,19 @@ test('release keeps five segments and all that a reader from the snapshot needs'
   const before = await disk.files.list(dir)
   await wal.saveSnapshot({ index: 20, term: 1 })
   await wal.release(20)
-  const kept = await disk.files.list(dir)
-  expect(kept.length).toBeLessThan(before.length)
-  expect(kept).toEqual(before.slice(-kept.length))
+  const remaining = await disk.files.list(dir)
+  expect(remaining.length).toBeLessThan(before.length)
+  expect(remaining).toEqual(before.slice(-remaining.length))
   await wal.saveSnapshot({ index: 79, term: 1 })
   await wal.release(79)
   await wal.close()
   expect((await disk.files.list(dir)).length).toBe(5)
-  const found = await readBack(disk, { index: 79, term: 1 })
-  expect(found).toEqual(entries(80, 1, { size: 100 }))
+  const readEntries = await readBack(disk, { index: 79, term: 1 })
+  expect(readEntries).toEqual(entries(80, 1, { size: 100 }))
   await expect(readBack(disk, { index: 20, term: 1 })).rejects.toThrow('expected a segment')
 })
 
-test('after release at a snapshot the log opens from that snapshot', async () => {
+test('after release() at a snapshot, the log opens from that snapshot', async () => {
   for (let index = 1; index < 40; index += 2) {
     const disk = await emptyDisk({ segmentBytes: 512 })
     const wal = await createWal(dir, metadata, disk.options)
@@ -196,14 +196,14 @@ test('after release at a snapshot the log opens from that snapshot', async () =>
   }
 })
 
-test('no room: the save fails, nothing of it stays, and the log goes on when there is room', async () => {
-  for (let room = 0; room < 2400; room += 100) {
+test('on a full disk a save fails without leaving data, and saves succeed once space is free', async () => {
+  for (let freeBytes = 0; freeBytes < 2400; freeBytes += 100) {
     const disk = await emptyDisk()
     const wal = await createWal(dir, metadata, disk.options)
     await wal.save(state(0), entries(1, 2), true)
     await wal.save(state(1), [], false)
     const before = await disk.files.readFile(firstFile)
-    disk.files.spaceBytes = room
+    disk.files.spaceBytes = freeBytes
     const failing = [
       wal.save(state(2), entries(3, 4, { size: 600 }), true),
       wal.save(undefined, [entry(7)], true),
@@ -214,14 +214,14 @@ test('no room: the save fails, nothing of it stays, and the log goes on when the
     disk.files.spaceBytes = Number.POSITIVE_INFINITY
     await wal.save(state(2, 2), [entry(3, { term: 2 })], true)
     disk.files.crash()
-    const { wal: again, entries: found, hardState } = await openWal(dir, origin, disk.options)
-    expect(found).toEqual([...entries(1, 2), entry(3, { term: 2 })])
+    const { wal: again, entries: readEntries, hardState } = await openWal(dir, origin, disk.options)
+    expect(readEntries).toEqual([...entries(1, 2), entry(3, { term: 2 })])
     expect(hardState).toEqual(state(2, 2))
     await again.close()
   }
 })
 
-test('no room for the next segment: the log goes on in the full one', async () => {
+test('without space for a new segment, the log continues in the current one', async () => {
   const disk = await emptyDisk({ segmentBytes: 1024 })
   const wal = await createWal(dir, metadata, disk.options)
   await wal.save(state(0), [entry(1, { size: 500 })], true)
@@ -237,7 +237,7 @@ test('no room for the next segment: the log goes on in the full one', async () =
   expect((await readBack(disk)).map(({ Index }) => Index)).toEqual([1, 2, 3, 4])
 })
 
-test('after a failed sync the log takes nothing more, and says why', async () => {
+test('after a failed sync, all further writes fail with the cause', async () => {
   const disk = await emptyDisk()
   const wal = await createWal(dir, metadata, disk.options)
   await wal.save(state(0), [entry(1)], true)
@@ -254,7 +254,7 @@ test('after a failed sync the log takes nothing more, and says why', async () =>
   await wal.close()
 })
 
-test('a sync that fails for lack of space breaks the log like any other', async () => {
+test('a sync that fails with ENOSPC breaks the log like any other sync failure', async () => {
   const disk = await emptyDisk()
   const wal = await createWal(dir, metadata, disk.options)
   disk.files.onSync = () => {
@@ -264,13 +264,13 @@ test('a sync that fails for lack of space breaks the log like any other', async 
   await wal.close()
 })
 
-test('a log is not made over another', async () => {
+test('creating a log fails if one already exists', async () => {
   const disk = await emptyDisk()
   await (await createWal(dir, metadata, disk.options)).close()
   await expect(createWal(dir, metadata, disk.options)).rejects.toThrow(`wal-dir "${dir}" exists`)
 })
 
-test('a log has its first records from its first moment on', async () => {
+test('a new log contains its initial records as soon as it exists', async () => {
   const disk = await emptyDisk()
   const first = { hardState: state(2), entries: entries(1, 2) }
   const wal = await createWal(dir, metadata, { ...disk.options, first })
@@ -283,7 +283,7 @@ test('a log has its first records from its first moment on', async () => {
   expect(await readBack(disk)).toEqual(entries(1, 3))
 })
 
-test('a log that is prepared is no log until it is published', async () => {
+test('a prepared log is only a temporary file until it is published', async () => {
   const disk = await emptyDisk()
   const prepared = await prepareWal(dir, metadata, disk.options)
   disk.files.crash()
@@ -294,14 +294,14 @@ test('a log that is prepared is no log until it is published', async () => {
   expect(await disk.files.list(dir)).toEqual([firstName])
 })
 
-test('a log is made beside what stands in its directory', async () => {
+test('a log can be created in a directory that has other entries', async () => {
   const disk = await emptyDisk()
   await disk.files.makeDir(`${dir}/lost+found`)
   await (await createWal(dir, metadata, disk.options)).close()
   expect(await disk.files.list(dir)).toEqual([firstName, 'lost+found'])
 })
 
-test('a segment of another member, a gap in the numbers or in the entries is damage', async () => {
+test('a gap in the segment sequence numbers is reported as corruption', async () => {
   const disk = await emptyDisk({ segmentBytes: 512 })
   const wal = await createWal(dir, metadata, disk.options)
   for (const next of entries(1, 12, { size: 100 })) await wal.save(state(0), [next], true)

@@ -1,4 +1,5 @@
-// real-etcd.test.ts: logs and .snap files of a real etcd read here, and ours read by it.
+// Tests that tsctl reads the WAL and `.snap` files of a real etcd, and that etcd reads those of
+// tsctl.
 import { cp, mkdir, readdir, readFile, rm } from 'node:fs/promises'
 import { expect, test } from 'vitest'
 import { systemFiles } from '../../../src/platform/files.js'
@@ -16,9 +17,9 @@ import { describeWithEtcd, type RealEtcd, startRealEtcd } from '../../support/re
 import { metadata, origin } from './small-log.js'
 
 const options = { files: systemFiles, log: silentLog }
-const inData = (etcd: RealEtcd, name: string) => `${etcd.dir}/data/member/${name}`
+const memberPath = (etcd: RealEtcd, name: string) => `${etcd.dir}/data/member/${name}`
 
-/** What a server proposes for a put. */
+/** Returns the log entry that a server proposes for a put. */
 function putEntry(index: number, term: number, [key, value]: [string, string]): Entry {
   const request = InternalRaftRequest.fromPartial({
     header: { ID: String(1000 + index) },
@@ -28,8 +29,10 @@ function putEntry(index: number, term: number, [key, value]: [string, string]): 
   return { Type: 0, Term: term, Index: index, Data: data }
 }
 
-/** Encodes all records of a segment anew, from their decoded meaning. */
-async function encodedAnew(file: string): Promise<{ again: Buffer; used: Buffer; count: number }> {
+/** Decodes all records of a segment and encodes them again. */
+async function reencodeSegment(
+  file: string,
+): Promise<{ again: Buffer; used: Buffer; count: number }> {
   const handle = await systemFiles.open(file, 'read')
   const frames = new RecordWriter(0)
   let count = 1
@@ -50,26 +53,26 @@ async function encodedAnew(file: string): Promise<{ again: Buffer; used: Buffer;
 }
 
 describeWithEtcd('a real etcd', () => {
-  test('writes a log that reads here, and that comes out the same when it is encoded anew', async () => {
+  test('writes a WAL that tsctl reads and re-encodes to the same bytes', async () => {
     await using etcd = await startRealEtcd({ flags: ['--snapshot-count=8'] })
     for (let at = 0; at < 20; at++)
       await etcd.etcdctl(['put', `key${at}`], 'x'.repeat(1 + at * 100))
     await etcd.stop('SIGKILL')
-    const walDir = inData(etcd, 'wal')
+    const walDir = memberPath(etcd, 'wal')
     const [first = ''] = (await readdir(walDir)).filter((name) => name.endsWith('.wal'))
-    const { again, used, count } = await encodedAnew(`${walDir}/${first}`)
+    const { again, used, count } = await reencodeSegment(`${walDir}/${first}`)
     expect(count).toBeGreaterThan(25)
     expect(again.equals(used)).toBe(true)
 
     const log = await readWal(walDir, origin, options)
     expect(log.entries.map(({ Index }) => Index)).toEqual(log.entries.map((_, at) => at + 1))
-    const puts = log.entries.flatMap((entry) => putOf(entry))
+    const puts = log.entries.flatMap((entry) => describePut(entry))
     expect(puts).toEqual(Array.from({ length: 20 }, (_, at) => `key${at}=${1 + at * 100}`))
 
     const positions = await readWalSnapshots(walDir, options)
     expect(positions.length).toBeGreaterThan(2)
     const usable = (at: { index: number }) => positions.some(({ index }) => index === at.index)
-    const snap = await readNewestSnapFile(inData(etcd, 'snap'), usable, options)
+    const snap = await readNewestSnapFile(memberPath(etcd, 'snap'), usable, options)
     expect(snap).toMatchObject({
       ...positions.at(-1),
       confState: { voters: [log.metadata.nodeId], learners: [] },
@@ -81,11 +84,11 @@ describeWithEtcd('a real etcd', () => {
     })
   })
 
-  test('goes on with its log after we have written to it', async () => {
+  test('resumes from its WAL after tsctl has appended to it', async () => {
     await using etcd = await startRealEtcd()
     await etcd.etcdctl(['put', 'theirs', '1'])
     await etcd.stop()
-    const { wal, hardState, entries } = await openWal(inData(etcd, 'wal'), origin, options)
+    const { wal, hardState, entries } = await openWal(memberPath(etcd, 'wal'), origin, options)
     const { term } = hardState
     const next = (entries.at(-1)?.Index ?? 0) + 1
     const ours = Array.from({ length: 50 }, (_, at) =>
@@ -100,20 +103,23 @@ describeWithEtcd('a real etcd', () => {
     expect(keys.split('\n').filter((line) => line !== '').length).toBe(50)
     await etcd.etcdctl(['put', 'theirs', '2'])
     await etcd.stop()
-    const again = await openWal(inData(etcd, 'wal'), origin, options)
-    expect(again.entries.flatMap((entry) => putOf(entry)).at(-1)).toBe('theirs=1')
+    const again = await openWal(memberPath(etcd, 'wal'), origin, options)
+    expect(again.entries.flatMap((entry) => describePut(entry)).at(-1)).toBe('theirs=1')
     await again.wal.close()
   })
 
-  test('starts from a log of ours, and from our .snap file with it', async () => {
+  test('starts from a WAL written by tsctl, with and without a .snap file', async () => {
     await using etcd = await startRealEtcd()
     await etcd.stop()
     const { dir } = etcd
     await rm(`${dir}/data`, { recursive: true })
-    await mkdir(inData(etcd, 'snap'), { recursive: true, mode: 0o700 })
+    await mkdir(memberPath(etcd, 'snap'), { recursive: true, mode: 0o700 })
     const { nodeId } = metadata
     const peerUrls = ['http://localhost:2380']
-    const wal = await createWal(inData(etcd, 'wal'), metadata, { ...options, segmentBytes: 4096 })
+    const wal = await createWal(memberPath(etcd, 'wal'), metadata, {
+      ...options,
+      segmentBytes: 4096,
+    })
     const member = { id: nodeId, peerUrls, isLearner: false, name: '', clientUrls: [] }
     const change: ConfChange = {
       id: 0n,
@@ -133,15 +139,15 @@ describeWithEtcd('a real etcd', () => {
       await wal.save({ term: 1, vote: nodeId, commit: index }, [put], true)
     }
     await wal.close()
-    expect((await readdir(inData(etcd, 'wal'))).length).toBeGreaterThan(3)
+    expect((await readdir(memberPath(etcd, 'wal'))).length).toBeGreaterThan(3)
 
-    // All from the log: there is neither .snap nor db yet.
+    // All state comes from the WAL, because there is no .snap file or db yet.
     await etcd.start()
     expect(await etcd.etcdctl(['get', 'key101'])).toBe(`key101\n${'v'.repeat(101)}\n`)
     await etcd.stop()
 
-    // With a .snap in the middle of the log the members come from there.
-    const opened = await openWal(inData(etcd, 'wal'), origin, options)
+    // With a .snap file in the middle of the log, the members are read from that file.
+    const opened = await openWal(memberPath(etcd, 'wal'), origin, options)
     const confState = ConfState.fromPartial({ voters: [nodeId] })
     const attributes = { name: 'from-snap', clientUrls: ['http://localhost:1'] }
     const tree = {
@@ -149,7 +155,7 @@ describeWithEtcd('a real etcd', () => {
       removed: [0xabcn],
       version: '3.4.0',
     }
-    await writeSnapFile(inData(etcd, 'snap'), { index: 50, term: 1, confState, tree }, options)
+    await writeSnapFile(memberPath(etcd, 'snap'), { index: 50, term: 1, confState, tree }, options)
     await opened.wal.saveSnapshot({ index: 50, term: 1, confState })
     await opened.wal.close()
     await cp(`${dir}/data`, `${dir}/kept`, { recursive: true })
@@ -158,12 +164,12 @@ describeWithEtcd('a real etcd', () => {
     expect(await etcd.etcdctl(['member', 'list'])).toContain('8e9e05c52164694d, started, default')
     await etcd.etcdctl(['put', 'after', '1'])
     await etcd.stop()
-    const found = await readNewestSnapFile(`${dir}/kept/member/snap`, () => true, options)
-    expect(found).toEqual({ index: 50, term: 1, confState, tree })
+    const snapFile = await readNewestSnapFile(`${dir}/kept/member/snap`, () => true, options)
+    expect(snapFile).toEqual({ index: 50, term: 1, confState, tree })
   })
 })
 
-function putOf({ Type, Data }: Entry): string[] {
+function describePut({ Type, Data }: Entry): string[] {
   if (Type !== 0 || Data === undefined || Data.length === 0) return []
   try {
     const { put } = InternalRaftRequest.decode(Data)
@@ -171,7 +177,7 @@ function putOf({ Type, Data }: Entry): string[] {
     const size = put.value.length
     return [`${put.key}=${size}`]
   } catch {
-    // A request of the v2 API, by which 3.4 publishes itself.
+    // This is a v2 API request, which etcd 3.4 uses to publish its member attributes.
     return []
   }
 }

@@ -1,5 +1,5 @@
-// record.test.ts: the hand-made encoder against the generated one, and the reader of records
-// against what cannot be a record.
+// Tests the hand-written WAL record encoder against the generated one, and the record decoder
+// against malformed input.
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { Entry, HardState } from '../../../src/protocol/etcd/gen/raft.js'
@@ -7,27 +7,27 @@ import { Record } from '../../../src/protocol/etcd/gen/wal.js'
 import { crc32c } from '../../../src/storage/crc32c.js'
 import { decodeRecord, RecordWriter, readFrameHeader } from '../../../src/storage/wal/record.js'
 
-const safe = fc.oneof(
+const safeInteger = fc.oneof(
   fc.nat(300),
   fc.maxSafeNat(),
   fc.constantFrom(2 ** 31 - 1, 2 ** 31, 2 ** 32, 2 ** 32 + 1, Number.MAX_SAFE_INTEGER),
 )
 const entryArb: fc.Arbitrary<Entry> = fc.record({
   Type: fc.constantFrom(0 as const, 1 as const, 2 as const),
-  Term: safe,
-  Index: safe,
+  Term: safeInteger,
+  Index: safeInteger,
   Data: fc.oneof(
     fc.constant(undefined),
     fc.uint8Array({ maxLength: 300 }).map((data) => Buffer.from(data)),
   ),
 })
 const stateArb: fc.Arbitrary<HardState> = fc.record({
-  term: safe,
+  term: safeInteger,
   vote: fc.bigInt({ min: 0n, max: 2n ** 64n - 1n }),
-  commit: safe,
+  commit: safeInteger,
 })
 
-/** The frame as the wire tables say, from generated codecs. */
+/** Builds the frame that the wire format specifies, using the generated codecs. */
 function expectedFrame(type: number, data: Uint8Array, crcBefore: number): Buffer {
   const crc = crc32c(data, crcBefore)
   const record = Record.encode({ type, crc, data: Buffer.from(data) }).finish()
@@ -38,7 +38,7 @@ function expectedFrame(type: number, data: Uint8Array, crcBefore: number): Buffe
   return Buffer.concat([head, record, Buffer.alloc(pad)])
 }
 
-test('an entry is encoded as the generated codec does it, and its frame is aligned', () => {
+test('encodes an entry as the generated codec does, in an 8-byte-aligned frame', () => {
   fc.assert(
     fc.property(entryArb, fc.nat(0xffffffff), (entry, crc) => {
       const frames = new RecordWriter(crc)
@@ -49,7 +49,7 @@ test('an entry is encoded as the generated codec does it, and its frame is align
   )
 })
 
-test('a state is encoded as the generated codec does it', () => {
+test('encodes a hard state as the generated codec does', () => {
   fc.assert(
     fc.property(stateArb, fc.nat(0xffffffff), (state, crc) => {
       const frames = new RecordWriter(crc)
@@ -59,7 +59,7 @@ test('a state is encoded as the generated codec does it', () => {
   )
 })
 
-test('frames follow each other in one buffer, however large, and each checksum covers all', () => {
+test('appends frames of any size to one buffer and chains their checksums', () => {
   const frames = new RecordWriter(0)
   const parts: Buffer[] = []
   let crc = 0
@@ -76,13 +76,13 @@ test('frames follow each other in one buffer, however large, and each checksum c
   expect([frames.length, frames.crc]).toEqual([0, 7])
 })
 
-test('an index that is no safe integer is refused', () => {
+test('rejects an index that is not a safe integer', () => {
   const frames = new RecordWriter(0)
   const entry: Entry = { Type: 0, Term: 1, Index: 2 ** 53 }
   expect(() => frames.addEntry(entry)).toThrow('9007199254740992')
 })
 
-test('a record reads back, its data being a view', () => {
+test('decodes a record without copying its data', () => {
   fc.assert(
     fc.property(entryArb, (entry) => {
       const frames = new RecordWriter(0)
@@ -110,13 +110,13 @@ const malformed: [name: string, hex: string][] = [
 ]
 
 for (const [name, hex] of malformed) {
-  test(`${name} is no record`, () => {
+  test(`${name} does not decode as a record`, () => {
     const bytes = Buffer.from(hex.replaceAll(' ', ''), 'hex')
     expect(decodeRecord(bytes, 0, bytes.length)).toBeUndefined()
   })
 }
 
-test('fields of later versions are passed over', () => {
+test('skips unknown fields from later versions', () => {
   const bytes = Buffer.from(
     '0802 2a020102 1003 3001 390102030405060708 4501020304 1a0109'.replaceAll(' ', ''),
     'hex',

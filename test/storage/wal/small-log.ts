@@ -1,4 +1,4 @@
-// small-log.ts: little logs on fake files, for the tests beside it.
+// Test helpers that create small WALs on a fake file system and locate their frames.
 
 import { silentLog } from '../../../src/platform/log.js'
 import type { Entry, HardState } from '../../../src/protocol/etcd/gen/raft.js'
@@ -25,14 +25,14 @@ export async function emptyDisk({ segmentBytes = 8192, seed = 1 } = {}): Promise
   return { files, options: { files, log: silentLog, segmentBytes } }
 }
 
-/** An entry whose data is `size` bytes that differ from index to index, none of them zero. */
+/** Returns an entry with `size` bytes of nonzero data that depends on `index`. */
 export function entry(index: number, { term = 1, size = 20 } = {}): Entry {
   const data = Buffer.from(Array.from({ length: size }, (_, at) => 1 + ((index * 7 + at) % 255)))
   return { Type: 0, Term: term, Index: index, Data: data }
 }
 
-export const entries = (first: number, count: number, more = {}): Entry[] =>
-  Array.from({ length: count }, (_, at) => entry(first + at, more))
+export const entries = (first: number, count: number, entryOptions = {}): Entry[] =>
+  Array.from({ length: count }, (_, at) => entry(first + at, entryOptions))
 
 export const state = (commit: number, term = 1): HardState => ({
   term,
@@ -40,7 +40,9 @@ export const state = (commit: number, term = 1): HardState => ({
   commit,
 })
 
-/** Entries 1 to 7 of many sizes, one of them mostly zeros, with states between. */
+/**
+ * Writes entries 1 to 7 in various sizes, one of them mostly zeros, with hard states in between.
+ */
 export async function writeSmallLog({ options }: Disk): Promise<Entry[]> {
   const wal = await createWal(dir, metadata, options)
   const all = [
@@ -65,7 +67,7 @@ export interface Frame {
   end: number
 }
 
-/** Where the frames of a sound segment are. */
+/** Returns the positions of the frames in an intact segment. */
 export function framesOf(content: Buffer): Frame[] {
   const frames: Frame[] = []
   let offset = 0
@@ -78,8 +80,8 @@ export function framesOf(content: Buffer): Frame[] {
   }
 }
 
-/** Replaces a file, length included, as if it had always been so. */
-export async function plant({ files }: Disk, file: string, content: Buffer): Promise<void> {
+/** Replaces `file` with `content` and syncs it, so that it survives a crash. */
+export async function replaceFile({ files }: Disk, file: string, content: Buffer): Promise<void> {
   await files.makeDir(file.slice(0, file.lastIndexOf('/')))
   await files.remove(file)
   const handle = await files.open(file, 'create')

@@ -1,26 +1,27 @@
-// auth can-i: the answer of the server for a user who may not look at roles, and no trace of it.
+// Tests `auth can-i`: it reports the server's decision even for a user who may not read roles, and
+// it changes nothing.
 import { describe, expect, test } from 'vitest'
 import { startEmbedded } from '../../../support/embedded.js'
 import { describeWithEtcd, startRealEtcd } from '../../../support/real-etcd.js'
 import { run } from '../../framework/run.js'
 
-async function answers(endpoint: string): Promise<void> {
-  const as = async (user: string, ...words: string[]) => {
+async function checkCanI(endpoint: string): Promise<void> {
+  const runAs = async (user: string, ...args: string[]) => {
     const env = { ETCDCTL_ENDPOINTS: endpoint, ...(user && { ETCDCTL_USER: `${user}:pw` }) }
-    const { code, stdout, stderr } = await run(words, { env, connection: 'real' })
+    const { code, stdout, stderr } = await run(args, { env, connection: 'real' })
     return `${code} ${stdout}${stderr}`.trimEnd()
   }
-  expect(await as('', 'auth', 'can-i', 'write', '', '--prefix')).toBe('0 yes')
-  await as('', 'user', 'add', 'root:pw')
-  await as('', 'user', 'add', 'ann:pw')
-  await as('', 'role', 'add', 'app')
-  await as('', 'role', 'grant-permission', 'app', 'read', '/app/', '--prefix')
-  await as('', 'role', 'grant-permission', 'app', 'write', '/app/port')
-  await as('', 'user', 'grant-role', 'ann', 'app')
-  await as('', 'put', '/app/port', '8080')
-  expect(await as('', 'auth', 'enable')).toMatch(/^0 /)
+  expect(await runAs('', 'auth', 'can-i', 'write', '', '--prefix')).toBe('0 yes')
+  await runAs('', 'user', 'add', 'root:pw')
+  await runAs('', 'user', 'add', 'ann:pw')
+  await runAs('', 'role', 'add', 'app')
+  await runAs('', 'role', 'grant-permission', 'app', 'read', '/app/', '--prefix')
+  await runAs('', 'role', 'grant-permission', 'app', 'write', '/app/port')
+  await runAs('', 'user', 'grant-role', 'ann', 'app')
+  await runAs('', 'put', '/app/port', '8080')
+  expect(await runAs('', 'auth', 'enable')).toMatch(/^0 /)
 
-  const canAnn = (...words: string[]) => as('ann', 'auth', 'can-i', ...words)
+  const canAnn = (...args: string[]) => runAs('ann', 'auth', 'can-i', ...args)
   expect(await canAnn('read', '/app/', '--prefix')).toBe('0 yes')
   expect(await canAnn('read', '/app/a', '/app/b')).toBe('0 yes')
   expect(await canAnn('read', '/', '--prefix')).toBe('7 no')
@@ -29,29 +30,29 @@ async function answers(endpoint: string): Promise<void> {
   expect(await canAnn('write', '/app/name', '-w', 'jsonl')).toBe(
     '7 {"operation":"write","key":"/app/name","allowed":false}',
   )
-  expect(await as('root', 'auth', 'can-i', 'write', '', '--prefix')).toBe('0 yes')
-  expect(await as('', 'auth', 'can-i', 'read', 'a')).toMatch(/^1 .*user name is empty$/s)
-  expect(await as('root', 'get', '/app/port', '-w', 'jsonl')).toContain('"value":"8080"')
+  expect(await runAs('root', 'auth', 'can-i', 'write', '', '--prefix')).toBe('0 yes')
+  expect(await runAs('', 'auth', 'can-i', 'read', 'a')).toMatch(/^1 .*user name is empty$/s)
+  expect(await runAs('root', 'get', '/app/port', '-w', 'jsonl')).toContain('"value":"8080"')
 }
 
-describe('on the bundled server', () => {
-  test('who may do what', async () => {
+describe('auth can-i on the bundled server', () => {
+  test('reports the permissions of each user without changing any key', async () => {
     await using server = await startEmbedded({ storage: 'memory' })
-    await answers(server.endpoint)
+    await checkCanI(server.endpoint)
   })
 })
 
 describeWithEtcd('on a real etcd', () => {
-  test('who may do what', async () => {
+  test('reports the permissions of each user without changing any key', async () => {
     await using etcd = await startRealEtcd()
-    await answers(etcd.endpoint)
+    await checkCanI(etcd.endpoint)
   })
 })
 
 test.each([
   ['auth can-i delete a', 'auth can-i needs read or write as its first argument'],
   ['auth can-i read', 'auth can-i needs one key and at most one range_end'],
-])('%s', async (words, problem) => {
-  const { code, stderr } = await run(words.split(' '))
-  expect([code, stderr]).toEqual([128, `Error: ${problem}\n`])
+])('rejects %s', async (args, message) => {
+  const { code, stderr } = await run(args.split(' '))
+  expect([code, stderr]).toEqual([128, `Error: ${message}\n`])
 })

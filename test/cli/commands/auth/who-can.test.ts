@@ -1,11 +1,12 @@
-// auth who-can: everybody who may, with the grants that say so, and nobody else.
+// Tests `auth who-can`: it lists exactly the users and roles that have a permission, with the
+// grants that provide it.
 import { expect, test } from 'vitest'
 import { startEmbedded } from '../../../support/embedded.js'
 import { run } from '../../framework/run.js'
 
-test('users and roles that may, by which grants', async () => {
+test('lists the users and roles that have a permission, with their grants', async () => {
   await using server = await startEmbedded({ storage: 'memory', config: { bcryptCost: 4 } })
-  const as = async (user: string, line: string) => {
+  const runAs = async (user: string, line: string) => {
     const env = { ETCDCTL_ENDPOINTS: server.endpoint, ...(user && { ETCDCTL_USER: `${user}:pw` }) }
     const { code, stdout, stderr } = await run(line.split(' '), { env, connection: 'real' })
     return `${code} ${stdout}${stderr}`.trimEnd()
@@ -25,34 +26,34 @@ test('users and roles that may, by which grants', async () => {
     'user grant-role ann app',
     'user grant-role bob left',
   ]) {
-    expect(await as('', line)).toMatch(/^0 /)
+    expect(await runAs('', line)).toMatch(/^0 /)
   }
-  expect(await as('', 'auth who-can write /app/port')).toContain('authentication is disabled')
-  expect(await as('', 'auth enable')).toMatch(/^0 /)
+  expect(await runAs('', 'auth who-can write /app/port')).toContain('authentication is disabled')
+  expect(await runAs('', 'auth enable')).toMatch(/^0 /)
 
   const spare = 'no user, role spare: readwrite / --from-key'
   const root = 'user root, role root: readwrite of all keys'
   const ann = 'user ann, role app: '
   const bob = 'user bob, role left: '
-  const who = (words: string) => as('root', `auth who-can ${words}`)
-  expect(await who('read /app/ --prefix')).toBe(
+  const whoCan = (args: string) => runAs('root', `auth who-can ${args}`)
+  expect(await whoCan('read /app/ --prefix')).toBe(
     `0 ` +
       `${[`${ann}read /app/ --prefix`, `${bob}readwrite /app/ /app/m, read /app/m /app0`, root, spare].join('\n')}`,
   )
-  expect(await who('write /app/port')).toBe(
+  expect(await whoCan('write /app/port')).toBe(
     `0 ${[`${ann}write /app/port`, root, spare].join('\n')}`,
   )
-  expect(await who('write /app/a /app/b')).toBe(
+  expect(await whoCan('write /app/a /app/b')).toBe(
     `0 ${[`${bob}readwrite /app/ /app/m`, root, spare].join('\n')}`,
   )
-  expect(await who('read  --prefix')).toBe(`0 ${root}`)
-  expect(await as('ann', 'auth who-can read /app/a')).toMatch(/^1 .*permission denied$/s)
+  expect(await whoCan('read  --prefix')).toBe(`0 ${root}`)
+  expect(await runAs('ann', 'auth who-can read /app/a')).toMatch(/^1 .*permission denied$/s)
 })
 
 test.each([
   ['auth who-can delete a', 'auth who-can needs read or write as its first argument'],
   ['auth who-can read', 'auth who-can needs one key and at most one range_end'],
-])('%s', async (words, problem) => {
-  const { code, stderr } = await run(words.split(' '))
-  expect([code, stderr]).toEqual([128, `Error: ${problem}\n`])
+])('rejects %s', async (args, message) => {
+  const { code, stderr } = await run(args.split(' '))
+  expect([code, stderr]).toEqual([128, `Error: ${message}\n`])
 })

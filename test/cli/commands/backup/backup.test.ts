@@ -1,4 +1,4 @@
-// backup.test.ts: the commands on a backup, as they are typed.
+// Tests the `backup` commands through the command line, on a continuous backup of a running server.
 import { mkdtemp, readdir, rm } from 'node:fs/promises'
 import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
@@ -15,18 +15,18 @@ import { fileKindOf, indexedFileName } from '../../../../src/data/backup/file-na
 import { folderStore } from '../../../../src/data/backup/store.js'
 import { type Clock, systemClock } from '../../../../src/platform/clock.js'
 import { systemFiles as files } from '../../../../src/platform/files.js'
-import { following } from '../../../data/backup/following.js'
-import { open } from '../../../data/keyspace/stores.js'
-import { type Embedded, startEmbedded } from '../../../support/embedded.js'
+import { startTestAgent } from '../../../data/backup/test-agent.js'
+import { open } from '../../../data/keyspace/sample-history.js'
+import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
 import { run } from '../../framework/run.js'
 
-let server: Embedded
+let server: EmbeddedServer
 let connection: Connection
 let folder: string
 
-const cli = async (...words: string[]) => {
+const cli = async (...args: string[]) => {
   const env = { ETCDCTL_ENDPOINTS: server.endpoint }
-  const { code, stdout, stderr } = await run(words, { env, connection: 'real' })
+  const { code, stdout, stderr } = await run(args, { env, connection: 'real' })
   return { code, stdout: String(stdout), stderr: String(stderr) }
 }
 
@@ -37,14 +37,17 @@ const put = async (value: string): Promise<number> => {
 
 const isIndex = (name: string): boolean => fileKindOf(name) === 'keys'
 
-let onBeat = (): void => {}
+let onPoll = (): void => {}
 
-/** The follower asks the cluster once a second where it is; on this clock ten times as often. */
-const beating: Clock = {
+/**
+ * The backup agent polls the cluster's revision once a second. This clock makes it poll ten times
+ * as often.
+ */
+const fastPollClock: Clock = {
   ...systemClock,
   after(delayMs, callback) {
     if (delayMs !== 1000) return systemClock.after(delayMs, callback)
-    onBeat()
+    onPoll()
     return systemClock.after(100, callback)
   },
 }
@@ -53,20 +56,23 @@ beforeAll(async () => {
   server = await startEmbedded({ storage: 'memory' })
   connection = await open(server.endpoint)
   folder = await mkdtemp(path.join(tmpdir(), 'backup-command-'))
-  // Snapshots one after the other, as days would bring them.
+  // Take snapshots back to back, to get the series that would normally build up over days.
   const store = folderStore(folder, files)
-  const follower = following(store, connection, { snapshotEveryMs: 0, clock: beating })
-  await follower.said('took a snapshot at revision 1')
+  const backupAgent = startTestAgent(store, connection, {
+    snapshotEveryMs: 0,
+    clock: fastPollClock,
+  })
+  await backupAgent.waitForLog('took a snapshot at revision 1')
   const first = await put('1')
-  await follower.said(`took a snapshot at revision ${first}`)
-  await follower.reached(await put('2'))
-  // Between two beats it has heard how far the cluster is, and written that down.
-  for (let beat = 0; beat < 2; beat++) await new Promise<void>((resolve) => (onBeat = resolve))
-  // Other files go on appearing, and their indexes a beat later.
+  await backupAgent.waitForLog(`took a snapshot at revision ${first}`)
+  await backupAgent.waitForRevision(await put('2'))
+  // Within two polls the agent has observed the cluster's revision and recorded it.
+  for (let poll = 0; poll < 2; poll++) await new Promise<void>((resolve) => (onPoll = resolve))
+  // New files keep appearing, and the index of each file appears one poll later.
   while (!(await readdir(folder)).some(isIndex)) {
-    await new Promise<void>((resolve) => (onBeat = resolve))
+    await new Promise<void>((resolve) => (onPoll = resolve))
   }
-  await follower.stop()
+  await backupAgent.stop()
 })
 
 afterAll(async () => {
@@ -76,7 +82,7 @@ afterAll(async () => {
 })
 
 test(
-  'verify proves the past against the snapshots, and the present against the ' + 'cluster',
+  'verify checks the history against the snapshots, and the latest state against the ' + 'cluster',
   async () => {
     const { code, stdout } = await cli('backup', 'verify', folder, '--live')
     expect(stdout).toMatch(/^\d+ snapshots, [1-9]\d* made again from the changes, 0 problems\n/)
@@ -86,35 +92,35 @@ test(
   },
 )
 
-test('doctor --from takes the folder for what it is', async () => {
+test('doctor --from recognizes a backup folder', async () => {
   const { code, stdout } = await cli('doctor', '--from', folder)
   expect([code, stdout]).toEqual([0, expect.stringMatching(/^ok +database +sound, \d+ snapshots/)])
   expect(stdout).toMatch(/^ok +version /m)
 })
 
-test('status is a probe', async () => {
+test('status works as a probe: it fails if the backup lags or is missing', async () => {
   expect((await cli('backup', 'status', folder, '--max-lag', '1h')).code).toBe(0)
   const clock = { ...systemClock, wall: () => Date.now() + 120_000 }
   const env = { ETCDCTL_ENDPOINTS: server.endpoint }
-  const late = await run(['backup', 'status', folder, '--max-lag', '1m'], { env, clock })
-  expect([late.code, String(late.stderr)]).toEqual([1, expect.stringContaining('ends at')])
+  const lagging = await run(['backup', 'status', folder, '--max-lag', '1m'], { env, clock })
+  expect([lagging.code, String(lagging.stderr)]).toEqual([1, expect.stringContaining('ends at')])
   const none = await cli('backup', 'status', tmpdir())
   expect([none.code, none.stderr]).toEqual([1, expect.stringContaining('is not a folder of')])
 })
 
-test('Prometheus is told the same, and then what the follower knows', async () => {
+test('the metrics endpoint reports the stored status, and then the in-memory state of the agent', async () => {
   let reads = 0
   const store = folderStore(folder, files)
   const list = async () => {
     if (reads++ === 0) throw new Error('the disk is away')
     return store.list()
   }
-  const heard = { time: 5000, revision: 9, compacted: 0 }
-  const reach = { runAfter: 0, last: 3, sample: heard, reached: heard, snapshot: undefined }
+  const sample = { time: 5000, revision: 9, compacted: 0 }
+  const reach = { runAfter: 0, last: 3, sample, reached: sample, snapshot: undefined }
   const now = createStatusProvider({ ...store, list }, { clock: systemClock, reach: () => reach })
-  const answering = await serveMetrics(now, parseMetricsAddress('127.0.0.1:0'))
+  const metricsServer = await serveMetrics(now, parseMetricsAddress('127.0.0.1:0'))
   try {
-    const { port } = answering.address() as AddressInfo
+    const { port } = metricsServer.address() as AddressInfo
     const scrape = async () => (await fetch(`http://127.0.0.1:${port}/metrics`)).text()
     expect(await scrape()).toBe('')
     const text = await scrape()
@@ -128,28 +134,28 @@ test('Prometheus is told the same, and then what the follower knows', async () =
     expect(reads).toBe(readsOfFirst)
     expect((await fetch(`http://127.0.0.1:${port}/`)).status).toBe(404)
   } finally {
-    answering.close()
-    answering.closeAllConnections()
+    metricsServer.close()
+    metricsServer.closeAllConnections()
   }
   expect(() => parseMetricsAddress('9379')).toThrow('takes HOST:PORT')
 })
 
-test('prune takes the oldest away and leaves a backup', async () => {
+test('prune removes the oldest files and leaves a valid backup', async () => {
   const before = await readdir(folder)
   const dry = await cli('backup', 'prune', folder, '--keep-for', '0s', '--dry-run')
   expect(dry.stdout).toMatch(/\.db .*\n[\s\S]* files would be removed/)
   expect(await readdir(folder)).toEqual(before)
   const { stdout } = await cli('backup', 'prune', folder, '--keep-for', '0s')
   expect(stdout.replace('removed', 'would be removed')).toBe(dry.stdout)
-  const left = await readdir(folder)
-  expect(left.length).toBeLessThan(before.length)
-  expect(left).toEqual(expect.arrayContaining(left.filter(isIndex).map(indexedFileName)))
+  const remaining = await readdir(folder)
+  expect(remaining.length).toBeLessThan(before.length)
+  expect(remaining).toEqual(expect.arrayContaining(remaining.filter(isIndex).map(indexedFileName)))
   expect((await cli('backup', 'verify', folder)).stdout).toContain(' 0 problems')
   expect((await cli('get', 'k', '--snapshot', folder)).stdout).toBe('k\n2\n')
   expect((await cli('backup', 'prune', folder)).stderr).toContain('--keep-for 14d')
 })
 
-test('a folder has one follower, and only files of its own', async () => {
+test('follow rejects a folder that is locked or contains other files', async () => {
   const { lockFolder } = await import('../../../../src/data/backup/lock.js')
   const { unlock } = await lockFolder(folder, files)
   const second = await cli('backup', 'follow', folder)
@@ -163,12 +169,12 @@ test.each([
   [['x.db'], 'snapshot save'],
   [['restore', 'x.db'], 'snapshot restore'],
   [['--data-dir', 'a', '--backup-dir', 'b'], 'snapshot save'],
-])('backup %j names the command that is meant', async (words, meant) => {
-  const { code, stderr } = await cli('backup', ...words)
-  expect([code, stderr]).toEqual([1, expect.stringContaining(meant)])
+])('backup %j suggests the intended command', async (args, suggestion) => {
+  const { code, stderr } = await cli('backup', ...args)
+  expect([code, stderr]).toEqual([1, expect.stringContaining(suggestion)])
 })
 
-test('follow refuses what makes no sense', () => {
+test('follow rejects a snapshot interval under a minute and a missing folder', () => {
   expect(() => followOptions({ snapshotEvery: 1000 }, ['b'])).toThrow('at least 1m')
   expect(() => followOptions({ snapshotEvery: 1e9 }, [])).toThrow('takes one folder')
 })

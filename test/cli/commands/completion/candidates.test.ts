@@ -1,11 +1,12 @@
-// What shells are answered while a person types: quickly or nothing, and without a question.
+// Tests the completions that a shell receives while the user types. They must come quickly or not
+// at all, and must never prompt.
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { completeKey } from '../../../../src/cli/commands/completion/candidates.js'
-import { type Embedded, startEmbedded } from '../../../support/embedded.js'
+import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
 import { withContexts } from '../../framework/contexts/with-contexts.js'
 import { run } from '../../framework/run.js'
 
-let server: Embedded
+let server: EmbeddedServer
 beforeAll(async () => {
   server = await startEmbedded({ storage: 'memory' })
   await run(['put', '/app/mode', '1'], { env: env(), connection: 'real' })
@@ -14,60 +15,64 @@ afterAll(() => server[Symbol.asyncDispose]())
 
 const env = () => ({ ETCDCTL_ENDPOINTS: server.endpoint, TSCTL_COMPLETION: '60s' })
 
-test('keys of the cluster that the line names', async () => {
-  const words = ['completion', 'offers', '--', 'get', '--endpoints', server.endpoint, '/ap']
-  expect(`${(await run(words, { env: { TSCTL_COMPLETION: '60s' } })).stdout}`).toBe('/app/\n')
+test('completes keys from the cluster that the command line names', async () => {
+  const args = ['completion', 'offers', '--', 'get', '--endpoints', server.endpoint, '/ap']
+  expect(`${(await run(args, { env: { TSCTL_COMPLETION: '60s' } })).stdout}`).toBe('/app/\n')
 })
 
-test('off, a line that makes no sense, and a cluster that is not there give nothing', async () => {
-  const asked = async (words: string[], more = {}) => {
-    const got = await run(['completion', 'offers', '--', ...words], { env: { ...env(), ...more } })
-    return [got.code, `${got.stdout}`, got.stderr]
+test('offers nothing if completion is off, the line is invalid, or the cluster is unreachable', async () => {
+  const complete = async (args: string[], more = {}) => {
+    const result = await run(['completion', 'offers', '--', ...args], {
+      env: { ...env(), ...more },
+    })
+    return [result.code, `${result.stdout}`, result.stderr]
   }
-  expect(await asked(['get', ''], { TSCTL_COMPLETION: 'off' })).toEqual([0, '', ''])
-  expect(await asked(['get', '--nonsense', ''])).toEqual([0, '', ''])
-  const nobody = { ETCDCTL_ENDPOINTS: '127.0.0.1:1', TSCTL_COMPLETION: '50ms' }
-  expect(await asked(['get', ''], nobody)).toEqual([0, '', ''])
+  expect(await complete(['get', ''], { TSCTL_COMPLETION: 'off' })).toEqual([0, '', ''])
+  expect(await complete(['get', '--nonsense', ''])).toEqual([0, '', ''])
+  const unreachable = { ETCDCTL_ENDPOINTS: '127.0.0.1:1', TSCTL_COMPLETION: '50ms' }
+  expect(await complete(['get', ''], unreachable)).toEqual([0, '', ''])
 })
 
-test('nobody is asked for a password, and no command for one runs', async () => {
+test('never prompts for a password or runs a password command', async () => {
   using contexts = await withContexts(
     `contexts: { a: { endpoints: ['${server.endpoint}'], user: ann, passwordCommand: exit 3 } }\n`,
   )
-  const words = ['completion', 'offers', '--', 'get', '--context', 'a', '/ap']
-  const got = await contexts.run(words, { env: { TSCTL_COMPLETION: '60s' } })
-  expect([`${got.stdout}`, got.stderr]).toEqual(['/app/\n', ''])
+  const args = ['completion', 'offers', '--', 'get', '--context', 'a', '/ap']
+  const result = await contexts.run(args, { env: { TSCTL_COMPLETION: '60s' } })
+  expect([`${result.stdout}`, result.stderr]).toEqual(['/app/\n', ''])
 })
 
-test('a level is jumped over, however many keys are below it', async () => {
+test('skips over a directory, however many keys it contains', async () => {
   const keys = Array.from({ length: 5000 }, (_, i) => `/a/${String(i).padStart(4, '0')}`)
   const all = [...keys, '/a0', '/b/1', '/c'].map((key) => Buffer.from(key))
-  const names = await completeKey(Buffer.from('/'), firstOf(all))
+  const names = await completeKey(Buffer.from('/'), fakeRangeReader(all))
   expect(names.map(String)).toEqual(['/a/', '/a0', '/b/', '/c'])
-  expect(questionCount).toBeLessThan(4)
+  expect(requestCount).toBeLessThan(4)
 })
 
-test('many levels with many keys each take a few questions', async () => {
-  const all = Array.from({ length: 50 }, (_, at) => at).flatMap((level) =>
-    Array.from({ length: 200 }, (_, at) => Buffer.from(`/reg/${level}/item-${1000 + at}`)),
+test('lists many large directories with few requests', async () => {
+  const all = Array.from({ length: 50 }, (_, index) => index).flatMap((directory) =>
+    Array.from({ length: 200 }, (_, index) =>
+      Buffer.from(`/reg/${directory}/item-${1000 + index}`),
+    ),
   )
-  const names = await completeKey(Buffer.from('/reg/'), firstOf(all.sort(Buffer.compare)))
+  const names = await completeKey(Buffer.from('/reg/'), fakeRangeReader(all.sort(Buffer.compare)))
   expect(names.map(String).sort()).toEqual(
-    Array.from({ length: 50 }, (_, level) => `/reg/${level}/`).sort(),
+    Array.from({ length: 50 }, (_, directory) => `/reg/${directory}/`).sort(),
   )
-  expect(questionCount).toBeLessThan(10)
+  expect(requestCount).toBeLessThan(10)
 })
 
-let questionCount = 0
+let requestCount = 0
 
-/** A cluster with these keys. */
-function firstOf(all: readonly Buffer[]): Parameters<typeof completeKey>[1] {
-  questionCount = 0
+/** Returns a fake range reader over these keys, and resets the request count. */
+function fakeRangeReader(all: readonly Buffer[]): Parameters<typeof completeKey>[1] {
+  requestCount = 0
   return async (ranges, max) => {
-    questionCount++
+    requestCount++
     return ranges.map(({ key, range_end: end }) => {
-      const found = all.filter((one) => one.compare(key) >= 0 && one.compare(end) < 0)
-      return { keys: found.slice(0, max), hasMore: found.length > max }
+      const matches = all.filter((one) => one.compare(key) >= 0 && one.compare(end) < 0)
+      return { keys: matches.slice(0, max), hasMore: matches.length > max }
     })
   }
 }

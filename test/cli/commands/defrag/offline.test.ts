@@ -1,12 +1,12 @@
-// defrag --data-dir and migrate: what is done with the database of a member that does not run.
+// Tests `defrag --data-dir` and `migrate`, which work on the database of a stopped member.
 import { describe, expect, test } from 'vitest'
 import { startEmbedded } from '../../../support/embedded.js'
 import { lastLine, type Run, run } from '../../framework/run.js'
 
-const etcdutl = (...words: string[]): Promise<Run> => run(words, { program: 'etcdutl' })
+const etcdutl = (...args: string[]): Promise<Run> => run(args, { program: 'etcdutl' })
 
-describe('the directory of a member', () => {
-  const refused: [words: string[], code: number, message: string][] = [
+describe('the data directory of a member', () => {
+  const invalidCases: [words: string[], code: number, message: string][] = [
     [['defrag'], 1, 'required flag(s) "data-dir" not set'],
     [
       ['defrag', '--data-dir=/nowhere'],
@@ -30,19 +30,19 @@ describe('the directory of a member', () => {
       'target version "3.4" not supported. Minimal "3.5"',
     ],
   ]
-  test.each(refused)('%j is refused', async (words, code, message) => {
-    const got = await etcdutl(...words)
-    expect(got.code).toBe(code)
-    expect(got.stderr).toMatch(/^Error: /)
-    expect(got.stderr.split('\n', 1)[0]).toBe(`Error: ${message}`)
+  test.each(invalidCases)('%j is rejected', async (args, code, message) => {
+    const result = await etcdutl(...args)
+    expect(result.code).toBe(code)
+    expect(result.stderr).toMatch(/^Error: /)
+    expect(result.stderr.split('\n', 1)[0]).toBe(`Error: ${message}`)
   })
 
-  test('is defragmented and migrated while it does not run, and not otherwise', async () => {
+  test('can be defragmented and migrated only while the member is stopped', async () => {
     await using server = await startEmbedded()
     const { dataDir } = server
-    const tool = (...words: string[]) =>
-      run(words, { env: { ETCDCTL_ENDPOINTS: server.endpoint }, connection: 'real' })
-    await tool('put', 'k', 'v')
+    const tsctl = (...args: string[]) =>
+      run(args, { env: { ETCDCTL_ENDPOINTS: server.endpoint }, connection: 'real' })
+    await tsctl('put', 'k', 'v')
     const running = await run(['defrag', '--data-dir', dataDir])
     expect(running.code).toBe(1)
     expect(lastLine(running)).toMatch(/^Error: Failed to defragment .* is in use by process \d+/)
@@ -52,26 +52,26 @@ describe('the directory of a member', () => {
       const { stdout } = await etcdutl('snapshot', 'status', server.dbFile)
       return String(stdout).trim().split(', ')[4]
     }
-    const to = (target: string, ...words: string[]) =>
-      etcdutl('migrate', `--data-dir=${dataDir}`, `--target-version=${target}`, ...words)
+    const migrateTo = (target: string, ...args: string[]) =>
+      etcdutl('migrate', `--data-dir=${dataDir}`, `--target-version=${target}`, ...args)
     expect(await run(['defrag', '--data-dir', dataDir])).toMatchObject({ code: 0, dialled: [] })
     const again = await etcdutl('defrag', `--data-dir=${dataDir}`)
     expect(again.stderr).toMatch(/\tinfo\tfinished defragmenting directory\t{"path": ".*}\n$/)
     expect(await version()).toBe(undefined)
     const updated = /^[^\t]+\tinfo\tupdated storage version\t{"new-storage-version": "3.6.0"}\n$/
-    expect((await to('3.6')).stderr).toMatch(updated)
+    expect((await migrateTo('3.6')).stderr).toMatch(updated)
     expect(await version()).toBe('3.6.0')
     const same = '\tstorage version up-to-date\t{"storage-version": "3.6"}\n'
-    expect((await to('3.6')).stderr).toContain(same)
+    expect((await migrateTo('3.6')).stderr).toContain(same)
     const unknown = 'Error: cannot create migration plan: version "3.8.0" is not supported'
-    expect(lastLine(await to('3.8'))).toBe(unknown)
+    expect(lastLine(await migrateTo('3.8'))).toBe(unknown)
     const forced = '\tforcefully set storage version\t{"storage-version": "3.8"}\n'
-    expect((await to('3.8', '--force')).stderr).toContain(forced)
-    expect(lastLine(await to('3.7'))).toBe(unknown)
-    expect((await to('3.5', '--force')).code).toBe(0)
+    expect((await migrateTo('3.8', '--force')).stderr).toContain(forced)
+    expect(lastLine(await migrateTo('3.7'))).toBe(unknown)
+    expect((await migrateTo('3.5', '--force')).code).toBe(0)
     expect(await version()).toBe(undefined)
 
     await server.restart()
-    expect(String((await tool('get', 'k', '--print-value-only')).stdout)).toBe('v\n')
+    expect(String((await tsctl('get', 'k', '--print-value-only')).stdout)).toBe('v\n')
   })
 })

@@ -1,5 +1,5 @@
-// defrag --cluster --rolling: its order, when the leader hands over, and when it stops. What
-// clients notice of it: test/conformance/rolling-defrag.test.ts.
+// Tests `defrag --cluster --rolling`: the order of members, when leadership is transferred, and
+// when the command stops. A conformance test covers the effect on clients.
 import { expect, test } from 'vitest'
 import { type Clock, systemClock } from '../../../../src/platform/clock.js'
 import { MemberListResponse, StatusResponse } from '../../../../src/protocol/etcd/gen/rpc.js'
@@ -9,8 +9,11 @@ const members = ['1', '2', '3'].map((ID) => {
   return { ID, name: `m${ID}`, clientURLs: [`http://10.0.0.${ID}:2379`] }
 })
 
-/** Three members of which the first leads. `tookMs` is what each defragmentation takes. */
-async function rolling({ tookMs = 0, dead = '', dyingAt = '' }) {
+/**
+ * Runs the command on three fake members, of which the first is the leader. `tookMs` is the
+ * duration of each defragmentation.
+ */
+async function runRollingDefrag({ tookMs = 0, dead = '', dyingAt = '' }) {
   const events: string[] = []
   let leader = '1'
   let aheadMs = 0
@@ -18,7 +21,8 @@ async function rolling({ tookMs = 0, dead = '', dyingAt = '' }) {
     ...systemClock,
     now: () => systemClock.now() + aheadMs,
     after(delayMs, callback) {
-      aheadMs += delayMs * 100 // the command waits for nothing but time
+      // The command only waits for time to pass, so the clock can skip ahead.
+      aheadMs += delayMs * 100
       return systemClock.after(0, callback)
     },
   }
@@ -52,27 +56,27 @@ async function rolling({ tookMs = 0, dead = '', dyingAt = '' }) {
   return { code, events, stdout: `${stdout}`, stderr }
 }
 
-test('the leader is last, and hands over when the others took long', async () => {
-  const quick = await rolling({ tookMs: 100 })
+test('defragments the leader last, and transfers leadership first if the other members were slow', async () => {
+  const quick = await runRollingDefrag({ tookMs: 100 })
   expect(quick.events).toEqual(['defragment 2', 'defragment 3', 'defragment 1'])
-  const slow = await rolling({ tookMs: 5000 })
+  const slow = await runRollingDefrag({ tookMs: 5000 })
   const order = ['defragment 2', 'defragment 3', '1 hands over', 'defragment 1']
   expect([slow.code, slow.events]).toEqual([0, order])
   expect(slow.stdout).toMatch(/^One after the other: m2, m3, then m1, which leads/)
 })
 
-test('a member that is not healthy stops it, before it begins or on the way', async () => {
-  const before = await rolling({ dead: '3' })
+test('stops if a member is unhealthy at the start or becomes unhealthy midway', async () => {
+  const before = await runRollingDefrag({ dead: '3' })
   expect([before.code, before.events]).toEqual([1, []])
   expect(before.stderr).toBe('Error: member m3 is not healthy: it is gone\n')
-  const onTheWay = await rolling({ dyingAt: '2' })
-  expect([onTheWay.code, onTheWay.events]).toEqual([1, ['defragment 2']])
-  expect(onTheWay.stderr).toBe(
+  const midway = await runRollingDefrag({ dyingAt: '2' })
+  expect([midway.code, midway.events]).toEqual([1, ['defragment 2']])
+  expect(midway.stderr).toBe(
     'Error: stopped: member m2 is not healthy: it is gone; not done: m1, m2, m3\n',
   )
 })
 
-test('it is for a cluster that runs', async () => {
+test('--rolling requires --cluster', async () => {
   const { code, stderr } = await run(['defrag', '--rolling'])
   expect([code, stderr]).toEqual([128, 'Error: --rolling needs --cluster\n'])
 })

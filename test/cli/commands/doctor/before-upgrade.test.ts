@@ -1,4 +1,4 @@
-// Which versions of a running member want a step between on the way to etcd 3.6.
+// Tests which versions of a running member need an intermediate upgrade before etcd 3.6.
 import { expect, test } from 'vitest'
 import { upgradeAdvice } from '../../../../src/cli/commands/doctor/member.js'
 
@@ -9,6 +9,6 @@ test.each([
   ['3.6.0', 0],
   ['3.7.4', 0],
   ['', 0],
-])('%s', (version, count) => {
+])('version "%s" has %i findings before an upgrade to 3.6', (version, count) => {
   expect(upgradeAdvice('127.0.0.1:2379', version)).toHaveLength(count)
 })

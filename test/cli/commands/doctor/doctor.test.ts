@@ -1,5 +1,5 @@
-// What `doctor` says of a cluster that is well, and that it leaves no trace there. What it finds in
-// every broken situation is in ../../connection/diagnosis.test.ts.
+// Tests what `doctor` reports for a healthy cluster, and that it leaves the cluster unchanged. The
+// connection diagnosis tests cover the broken situations.
 import { describe, expect, test } from 'vitest'
 import { diagnosisSteps } from '../../../../src/connection/diagnosis/diagnosis.js'
 import { startServer } from '../../../../src/sdk/test-server/library.js'
@@ -14,24 +14,24 @@ interface Row {
   remedy?: string
 }
 
-const rowsOf = (stdout: Buffer): Row[] => JSON.parse(`${stdout}`)
+const parseRows = (stdout: Buffer): Row[] => JSON.parse(`${stdout}`)
 
-describe('a cluster that is well', () => {
-  test('is seen at every step, in order', async () => {
+describe('doctor on a healthy cluster', () => {
+  test('reports every step in order', async () => {
     await using server = await startServer({ auth: { rootPassword: 'pw' } })
     const flags = [`--endpoints=${server.endpoint}`, '--user=root:pw']
     const { code, stdout, stderr } = await run(['doctor', '-w', 'json', ...flags], {
       connection: 'real',
     })
     expect({ code, stderr }).toEqual({ code: 0, stderr: '' })
-    expect(rowsOf(stdout).map(({ step }) => step)).toEqual(diagnosisSteps)
+    expect(parseRows(stdout).map(({ step }) => step)).toEqual(diagnosisSteps)
   })
 
-  test('stays as it was, and took the write through its log', async () => {
+  test('sends its test write through the Raft log without changing the revision', async () => {
     await using server = await startServer()
     const status = async () => {
-      const words = ['endpoint', 'status', '-w', 'json', `--endpoints=${server.endpoint}`]
-      const [row] = JSON.parse(`${(await run(words, { connection: 'real' })).stdout}`)
+      const args = ['endpoint', 'status', '-w', 'json', `--endpoints=${server.endpoint}`]
+      const [row] = JSON.parse(`${(await run(args, { connection: 'real' })).stdout}`)
       return row.Status
     }
     const before = await status()
@@ -40,12 +40,12 @@ describe('a cluster that is well', () => {
     const after = await status()
     expect(`${text}`).toMatch(/^(ok|warning) +write .*\d ms/m)
     expect(after.header.revision).toBe(before.header.revision)
-    // The other entry is the question for alarms, which every server passes through its log.
+    // The second entry is the alarm query, which every server passes through its Raft log.
     expect(after.raftIndex).toBe(before.raftIndex + 2)
   })
 })
 
-test('goes where --discovery-srv leads', async () => {
+test('doctor checks the endpoints that --discovery-srv resolves to', async () => {
   await using server = await startServer()
   const { hostname: name, port } = new URL(server.endpoint)
   const { stdout } = await run(['doctor', '--discovery-srv=example.com', '-w', 'json'], {
@@ -55,11 +55,11 @@ test('goes where --discovery-srv leads', async () => {
         ? [{ name, port: Number(port), priority: 0 }]
         : [],
   })
-  const endpoints = rowsOf(stdout).map(({ endpoint }) => endpoint)
+  const endpoints = parseRows(stdout).map(({ endpoint }) => endpoint)
   expect(new Set(endpoints.filter((one) => one !== undefined))).toEqual(new Set([server.endpoint]))
 })
 
-test('--strict fails for a warning', async () => {
+test('--strict fails on a warning', async () => {
   await using server = await startServer()
   const flags = [`--endpoints=${server.endpoint}`, '--user=a:b', '--strict']
   const { code, stderr } = await run(['doctor', ...flags], { connection: 'real' })
@@ -67,7 +67,7 @@ test('--strict fails for a warning', async () => {
   expect(stderr).toMatch(/^Error: \d+ warnings?\n$/)
 })
 
-test('--timeout lets a member take longer than a second', async () => {
+test('--timeout allows a member to take longer than a second', async () => {
   await using server = await startServer()
   server.faults.latency('Status', '1200ms')
   const codeWith = async (...flags: string[]): Promise<number> =>

@@ -1,5 +1,5 @@
-// doctor --from: what it says of directories of real members that an upgrade trips over, and of
-// those that are well or damaged; and that it leaves every byte as it was.
+// Tests `doctor --from` on data directories that are healthy, damaged, or taken from real members
+// whose upgrade would fail. The command must not change a single byte.
 import { createHash } from 'node:crypto'
 import { copyFile, cp, mkdtemp, readdir, readFile, rm, truncate, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -25,41 +25,41 @@ beforeAll(async () => {
 })
 afterAll(() => rm(parent, { recursive: true, force: true }))
 
-/** Names and contents of everything at a path. */
-async function digestOf(place: string): Promise<string> {
-  const names = await readdir(place, { recursive: true, withFileTypes: true }).catch(() => [])
+/** Returns a hash of the names and contents of all files at a path. */
+async function digestOf(location: string): Promise<string> {
+  const names = await readdir(location, { recursive: true, withFileTypes: true }).catch(() => [])
   const files = names
     .filter((one) => one.isFile())
     .map((one) => path.join(one.parentPath, one.name))
   const hash = createHash('sha256')
-  for (const file of files.length > 0 ? files.sort() : [place]) {
+  for (const file of files.length > 0 ? files.sort() : [location]) {
     hash.update(file).update(await readFile(file))
   }
   return hash.digest('hex')
 }
 
-async function examined(place: string): Promise<{ code: number; rows: Row[] }> {
-  const before = await digestOf(place)
-  const { code, stdout } = await run(['doctor', '--from', place, '-w', 'json'])
-  expect(await digestOf(place)).toBe(before)
+async function runDoctor(location: string): Promise<{ code: number; rows: Row[] }> {
+  const before = await digestOf(location)
+  const { code, stdout } = await run(['doctor', '--from', location, '-w', 'json'])
+  expect(await digestOf(location)).toBe(before)
   return { code, rows: JSON.parse(`${stdout}`) }
 }
 
 const problems = (rows: readonly Row[]) => rows.flatMap(({ problem }) => problem ?? [])
 
-describe('finds what an upgrade trips over', () => {
+describe('doctor --from finds problems that would break an upgrade', () => {
   test.each([
     ['returning-member', 'returningMembers', 'm1 (http://127.0.0.1:44589)'],
     ['promoted-learners', 'forgottenPromotion', '51a77eeeae778ef (http://127.0.0.1:41715)'],
-  ])('%s', async (name, problem, member) => {
-    const { code, rows } = await examined(fixture(name))
+  ])('in the fixture %s', async (name, problem, member) => {
+    const { code, rows } = await runDoctor(fixture(name))
     expect([code, problems(rows)]).toEqual([1, [problem, 'oldRequests']])
     expect(rows.find((row) => row.problem === problem)?.seen).toContain(member)
   })
 })
 
-describe('the directory of a member that is well', () => {
-  test('says so, with its version, and a snapshot of it too', async () => {
+describe('the data directory of a healthy member', () => {
+  test('passes with only a warning about outdated Kubernetes objects, and a copy of its database is recognized', async () => {
     await using server = await startEmbedded()
     await using client = await connected(server.endpoint)
     const old = Buffer.concat([
@@ -68,61 +68,61 @@ describe('the directory of a member that is well', () => {
     for (const name of ['a', 'b']) {
       await client.kv.put({ key: Buffer.from(`/registry/x/${name}`), value: old })
     }
-    const hidden = Buffer.from('k8s:enc:aescbc:v1:key1:x')
-    await client.kv.put({ key: Buffer.from('/registry/x/c'), value: hidden })
+    const encrypted = Buffer.from('k8s:enc:aescbc:v1:key1:x')
+    await client.kv.put({ key: Buffer.from('/registry/x/c'), value: encrypted })
     await client.close()
-    const words = ['doctor', '--from', server.endpoint, '-w', 'json']
-    const { stdout } = await run(words, { connection: 'real' })
+    const args = ['doctor', '--from', server.endpoint, '-w', 'json']
+    const { stdout } = await run(args, { connection: 'real' })
     expect(problems(JSON.parse(`${stdout}`))).toEqual(['oldStoredVersion'])
     expect(`${stdout}`).toContain('1 encrypted, so their types are unknown')
     const running = await run(['doctor', '--from', server.dataDir])
     expect(running.stderr).toMatch(/^Error: .* is in use by process \d+: stop it/)
     await server.stop()
-    const { code, rows } = await examined(server.dataDir)
+    const { code, rows } = await runDoctor(server.dataDir)
     expect([code, problems(rows)]).toEqual([0, ['oldStoredVersion']])
     expect(rows.at(-1)?.seen).toBe(
       '2 stored as policy/v1beta1 PodDisruptionBudget, which Kubernetes 1.25 and later cannot read',
     )
     const copy = path.join(parent, 'copy.db')
     await copyFile(server.dbFile, copy)
-    expect((await examined(copy)).rows[0]?.seen).toContain('restore it with --skip-hash-check')
+    expect((await runDoctor(copy)).rows[0]?.seen).toContain('restore it with --skip-hash-check')
   })
 })
 
 describe('damage', () => {
-  const broken = async (name: string): Promise<string> => {
+  const copyFixture = async (name: string): Promise<string> => {
     const dir = path.join(parent, name)
     await cp(fixture('returning-member'), dir, { recursive: true })
     return dir
   }
-  const log = 'member/wal/0000000000000000-0000000000000000.wal'
+  const walFile = 'member/wal/0000000000000000-0000000000000000.wal'
 
-  test('in the log is told and not mended', async () => {
-    const dir = await broken('log')
-    const bytes = await readFile(path.join(dir, log))
+  test('in the WAL is reported and not repaired', async () => {
+    const dir = await copyFixture('log')
+    const bytes = await readFile(path.join(dir, walFile))
     bytes[300] = (bytes[300] ?? 0) ^ 0xff
-    await writeFile(path.join(dir, log), bytes)
-    expect(problems((await examined(dir)).rows)).toContain('damagedLog')
+    await writeFile(path.join(dir, walFile), bytes)
+    expect(problems((await runDoctor(dir)).rows)).toContain('damagedLog')
   })
 
-  test('in the database is told and not mended', async () => {
-    const dir = await broken('database')
+  test('in the database is reported and not repaired', async () => {
+    const dir = await copyFixture('database')
     await truncate(path.join(dir, 'member/snap/db'), 8192)
-    expect(problems((await examined(dir)).rows)).toContain('damagedDatabase')
+    expect(problems((await runDoctor(dir)).rows)).toContain('damagedDatabase')
   })
 
-  test('in a .snap file leaves it under its name', async () => {
-    const dir = await broken('snap')
+  test('in a .snap file does not cause the file to be renamed', async () => {
+    const dir = await copyFixture('snap')
     const file = path.join(dir, 'member/snap/0000000000000001-0000000000000001.snap')
     await truncate(file, 100)
-    expect((await examined(dir)).rows.map(({ step }) => step)).toContain('log')
+    expect((await runDoctor(dir)).rows.map(({ step }) => step)).toContain('log')
   })
 })
 
 test.each([
   ['/nowhere', 'open /nowhere: no such file or directory'],
   [import.meta.dirname, 'is not a data directory of etcd'],
-])('%s is refused', async (place, message) => {
-  const { code, stderr } = await run(['doctor', '--from', place])
+])('doctor --from rejects %s', async (location, message) => {
+  const { code, stderr } = await run(['doctor', '--from', location])
   expect([code, stderr]).toEqual([1, expect.stringContaining(message)])
 })

@@ -1,25 +1,25 @@
-// edit, with small shell lines for editors: what is stored, what is refused, and that no edit is
-// lost.
+// Tests `edit` with short shell commands as editors: what is stored, what is rejected, and that no
+// edit is lost.
 import { execFileSync } from 'node:child_process'
 import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
-import { type Embedded, startEmbedded } from '../../../support/embedded.js'
+import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
 import { liveTsctl } from '../../framework/live-tsctl.js'
 import { type Run, run } from '../../framework/run.js'
 
-let server: Embedded
+let server: EmbeddedServer
 let folder: string
-const before = process.env.TMPDIR
+const originalTmpdir = process.env.TMPDIR
 beforeAll(async () => {
   server = await startEmbedded({ storage: 'memory' })
   folder = await mkdtemp(path.join(tmpdir(), "it's edited-"))
   process.env.TMPDIR = folder
 })
 afterAll(async () => {
-  if (before === undefined) delete process.env.TMPDIR
-  else process.env.TMPDIR = before
+  if (originalTmpdir === undefined) delete process.env.TMPDIR
+  else process.env.TMPDIR = originalTmpdir
   await rm(folder, { recursive: true })
   await server[Symbol.asyncDispose]()
 })
@@ -30,16 +30,16 @@ const put = (value: string | Buffer, ...flags: string[]): Promise<Run> => {
   return run(['put', 'app/a', ...flags], { stdin: value, env, connection: 'real' })
 }
 
-async function stored(): Promise<{ value: string; lease?: string; version: number }> {
+async function storedValue(): Promise<{ value: string; lease?: string; version: number }> {
   const text = await tsctl('get', 'app/a', '-w', 'jsonl')
   return JSON.parse(text.replace(/^0 \| /, ''))
 }
 
-/** `editor` is a line of shell that gets the file behind it. */
+/** Runs `edit`. `editor` is a shell command to which the file name is appended. */
 async function edit(editor: string, env: Record<string, string> = {}, flags: string[] = []) {
-  const surroundings = { EDITOR: editor, PATH: process.env.PATH ?? '', ...env }
+  const editorEnv = { EDITOR: editor, PATH: process.env.PATH ?? '', ...env }
   const { code, stdout, stderr } = await run(['edit', 'app/a', ...flags], {
-    env: { ...surroundings, ETCDCTL_ENDPOINTS: server.endpoint },
+    env: { ...editorEnv, ETCDCTL_ENDPOINTS: server.endpoint },
     connection: 'real',
   })
   const [, file] = /^your edit is kept in (.*)$/m.exec(stderr) ?? []
@@ -49,49 +49,52 @@ async function edit(editor: string, env: Record<string, string> = {}, flags: str
   return { said: `${code} ${stdout}${stderr.trimEnd().split('\n').at(-1)}`, kept }
 }
 
-/** An editor that leaves this text, as `printf` reads it. */
-const writes = (text: string): string => `f() { printf '${text}' > "$1"; }; f`
+/**
+ * Returns an editor command that replaces the file with this text, interpreted as a `printf`
+ * format.
+ */
+const editorWriting = (text: string): string => `f() { printf '${text}' > "$1"; }; f`
 
 beforeEach(() => tsctl('del', '', '--prefix'))
 
 test.each([
-  ['words and quotes as a shell has them', 'a b', 'sed -i -e "s/a b/c  d/"', 'c  d'],
-  ['an editor that ends the last line', 'a', writes('b\\n'), 'b'],
-  ['an editor of Windows', 'a', writes('b\\r\\n'), 'b'],
-  ['one line end more is meant', 'a', writes('b\\n\\n'), 'b\n'],
-  ['a last line that was ended', 'a\n', writes('b\\n'), 'b\n'],
-  ['and is no more', 'a\n', writes('b'), 'b'],
-  ['a value that goes', 'a', writes(''), ''],
-  ['JSON that stays JSON', '{"a":1}', writes('{"a":2}\\n'), '{"a":2}'],
-  ['YAML that stays YAML', 'a: 1\n', writes('a: [2]\\n'), 'a: [2]\n'],
-  ['a text that was no JSON', '{a', writes('{b'), '{b'],
-])('stores %s', async (_what, value, editor, expected) => {
+  ['an editor command with arguments and shell quoting', 'a b', 'sed -i -e "s/a b/c  d/"', 'c  d'],
+  ['an editor that adds a final newline', 'a', editorWriting('b\\n'), 'b'],
+  ['an editor that adds a final CRLF', 'a', editorWriting('b\\r\\n'), 'b'],
+  ['a deliberate extra newline', 'a', editorWriting('b\\n\\n'), 'b\n'],
+  ['a value with a final newline', 'a\n', editorWriting('b\\n'), 'b\n'],
+  ['a removed final newline', 'a\n', editorWriting('b'), 'b'],
+  ['an emptied file', 'a', editorWriting(''), ''],
+  ['JSON that stays JSON', '{"a":1}', editorWriting('{"a":2}\\n'), '{"a":2}'],
+  ['YAML that stays YAML', 'a: 1\n', editorWriting('a: [2]\\n'), 'a: [2]\n'],
+  ['text that was not JSON before', '{a', editorWriting('{b'), '{b'],
+])('stores the edited value, given %s', async (_what, value, editor, expected) => {
   await put(value)
   expect(await edit(editor)).toEqual({ said: '0 1 written, 0 deleted\n', kept: undefined })
-  expect((await stored()).value).toBe(expected)
+  expect((await storedValue()).value).toBe(expected)
 })
 
-describe('--decode shows JSON on many lines, and stores', () => {
+describe('--decode pretty-prints JSON in the editor, and', () => {
   const long = '{"id":12345678901234567890,"list":[1.0,{"a":[]}],"text":"\\u00e4, {x: 1}"}'
   const change = 'sed -i -e "s/1.0/[2,3]/"'
   test.each([
     ['it on one line again', long, change, long.replace('1.0', '[2,3]')],
-    ['it with the spaces that it had', '{"a": 1.0, "b": 2}\n', change, '{"a": [2, 3], "b": 2}\n'],
-    ['lines of its author as they are', '{\n"a":1.0}', change, '{\n"a":[2,3]}'],
-    ['a text as it is', 'a = 1.0, b', change, 'a = [2,3], b'],
-  ])('%s', async (_what, value, editor, expected) => {
+    ['JSON with its original spacing', '{"a": 1.0, "b": 2}\n', change, '{"a": [2, 3], "b": 2}\n'],
+    ['multi-line JSON with its original lines', '{\n"a":1.0}', change, '{\n"a":[2,3]}'],
+    ['other text without reformatting', 'a = 1.0, b', change, 'a = [2,3], b'],
+  ])('stores %s', async (_what, value, editor, expected) => {
     await put(value)
     expect((await edit(editor, {}, ['--decode'])).said).toBe('0 1 written, 0 deleted\n')
-    expect((await stored()).value).toBe(expected)
+    expect((await storedValue()).value).toBe(expected)
   })
 
-  test('nothing when only the lines have changed', async () => {
+  test('stores nothing if only whitespace changed', async () => {
     await put(' {"a" :1}')
-    const editor = writes('{"a":\\n1}')
+    const editor = editorWriting('{"a":\\n1}')
     expect((await edit(editor, {}, ['--decode'])).said).toMatch(/^0 nothing to change/)
   })
 
-  test('what a person can read', async () => {
+  test('shows one field per line with numbers and escapes unchanged', async () => {
     await put(long)
     const file = `${folder}.seen`
     await edit(`f() { cp "$1" "${file}"; }; f`, {}, ['--decode'])
@@ -114,37 +117,43 @@ describe('--decode shows JSON on many lines, and stores', () => {
   })
 })
 
-test('VISUAL comes before EDITOR', async () => {
+test('VISUAL takes precedence over EDITOR', async () => {
   await put('a')
-  await edit(writes('editor'), { VISUAL: writes('visual') })
-  expect((await stored()).value).toBe('visual')
+  await edit(editorWriting('editor'), { VISUAL: editorWriting('visual') })
+  expect((await storedValue()).value).toBe('visual')
 })
 
-test('a key keeps its lease', async () => {
+test('an edited key keeps its lease', async () => {
   await put('a', '--ttl', '500s')
-  const { lease } = await stored()
-  await edit(writes('b'))
-  expect(await stored()).toMatchObject({ value: 'b', lease })
+  const { lease } = await storedValue()
+  await edit(editorWriting('b'))
+  expect(await storedValue()).toMatchObject({ value: 'b', lease })
   expect(lease).toMatch(/^[0-9a-f]+$/)
 })
 
-describe('writes nothing', () => {
+describe('edit writes nothing', () => {
   test.each([
     ['when nothing changed', 'a', 'true', /^0 nothing to change\n$/, undefined],
     [
-      'when only the last line was ended',
+      'when only a final newline was added',
       'a',
-      writes('a\\n'),
+      editorWriting('a\\n'),
       /^0 nothing to change\n$/,
       undefined,
     ],
     ['when the editor fails', 'a', 'false', /^1 .*`false` failed \(exit status 1\)$/, undefined],
     ['when there is no such editor', 'a', 'no-editor', /^1 .*\(exit status 127\)$/, undefined],
-    ['when it fails later', 'a', 'f() { printf b > "$1"; false; }; f', /^1 .* failed \(/, 'b'],
+    [
+      'when the editor fails after saving',
+      'a',
+      'f() { printf b > "$1"; false; }; f',
+      /^1 .* failed \(/,
+      'b',
+    ],
     ['when the file is gone', 'a', 'rm', /^1 .*the editor has removed the file$/, undefined],
     ['without an editor and a terminal', 'a', '', /^1 .*there is no terminal/, undefined],
-    ['when JSON is broken', '{"a":1}', writes('{"a":}'), /^1 .*not valid JSON/, '{"a":}'],
-    ['when YAML is broken', 'a: 1', writes('a: b: c'), /^1 .*not valid YAML/, 'a: b: c'],
+    ['when JSON is broken', '{"a":1}', editorWriting('{"a":}'), /^1 .*not valid JSON/, '{"a":}'],
+    ['when YAML is broken', 'a: 1', editorWriting('a: b: c'), /^1 .*not valid YAML/, 'a: b: c'],
     [
       'when the value is too large',
       'a',
@@ -154,14 +163,14 @@ describe('writes nothing', () => {
     ],
   ])('%s', async (_what, value, editor, said, kept) => {
     await put(value)
-    const answer = await edit(editor)
-    expect(answer.said).toMatch(said)
-    expect(answer.kept).toBe(kept)
-    expect(await stored()).toMatchObject({ value, version: 1 })
+    const result = await edit(editor)
+    expect(result.said).toMatch(said)
+    expect(result.kept).toBe(kept)
+    expect(await storedValue()).toMatchObject({ value, version: 1 })
   })
 
   test.each([
-    ['bytes that are no text', Buffer.of(0xff, 1), /^1 .*is not text/],
+    ['bytes that are not text', Buffer.of(0xff, 1), /^1 .*is not text/],
     ['a zero byte', Buffer.of(0x61, 0), /^1 .*is not text/],
     ['an object that is encrypted', 'k8s:enc:aescbc:v1:key1:xyz', /use `kubectl edit`$/],
     [
@@ -171,12 +180,12 @@ describe('writes nothing', () => {
     ],
   ])('for %s', async (_what, value, said) => {
     await put(value)
-    expect((await edit(writes('b'))).said).toMatch(said)
-    expect((await stored()).version).toBe(1)
+    expect((await edit(editorWriting('b'))).said).toMatch(said)
+    expect((await storedValue()).version).toBe(1)
   })
 
-  test('for a key that is not there', async () => {
-    expect((await edit(writes('b'))).said).toBe(
+  test('for a key that does not exist', async () => {
+    expect((await edit(editorWriting('b'))).said).toBe(
       '1 Error: there is no key app/a; `tsctl put` makes one',
     )
   })
@@ -185,14 +194,14 @@ describe('writes nothing', () => {
 test.each([
   ['changed', ['put', 'app/a', 'theirs'], '0 | app/a\ntheirs'],
   ['deleted', ['del', 'app/a'], '0'],
-])('keeps the edit of a key that somebody else %s', async (_what, words, value) => {
+])('keeps the edit in a file if another client has %s the key', async (_what, args, value) => {
   await put('a')
   const pipes = await mkdtemp(path.join(tmpdir(), '..', 'pipes-'))
   const [open, done] = [path.join(pipes, 'open'), path.join(pipes, 'done')]
   execFileSync('mkfifo', [open, done])
   const editing = edit(`f() { echo > ${open}; read _ < ${done}; echo mine > "$1"; }; f`)
   await readFile(open)
-  await tsctl(...words)
+  await tsctl(...args)
   await writeFile(done, '\n')
   expect(await editing).toEqual({
     said: '7 0 written, 0 deleted\nError: 1 key was modified concurrently and skipped: app/a',

@@ -1,5 +1,5 @@
-// Commands that ask each endpoint by itself: they log in once for all of them, and say what is in
-// the way, as every other command does.
+// Tests the commands that query each endpoint separately. They log in once for all endpoints, and
+// diagnose connection failures as every other command does.
 import { expect, test } from 'vitest'
 import { startServer } from '../../../../src/sdk/test-server/library.js'
 import { freePorts } from '../../../support/free-ports.js'
@@ -8,37 +8,45 @@ import { run } from '../../framework/run.js'
 test.each([
   ['health', /^\S+ is unhealthy: /, 'Error: unhealthy cluster\n'],
   ['status', /^Failed to get the status of endpoint /, ''],
-])('endpoint %s gives a reason for each endpoint that fails', async (word, failed, end) => {
-  await using server = await startServer()
-  const [dead] = await freePorts(1)
-  const endpoints = [`127.0.0.1:${dead}`, server.endpoint.replace('http:', 'https:')]
-  const words = ['endpoint', word, `--endpoints=${server.endpoint},${endpoints.join(',')}`]
-  const { code, stdout, stderr } = await run([...words, '--command-timeout=1s'], {
-    connection: 'real',
-  })
-  expect([code, `${stdout}`]).toEqual([1, expect.stringMatching(/^http:.*\n$/)])
-  const lines = stderr.split('\n')
-  expect(lines.slice(0, 2)).toEqual([expect.stringMatching(failed), expect.stringMatching(failed)])
-  expect(lines.slice(2, 4).sort()).toEqual([
-    expect.stringMatching(/does not use TLS/),
-    expect.stringMatching(/^nothing listens at/),
-  ])
-  expect(lines.slice(4).join('\n')).toBe(end)
-})
+])(
+  'endpoint %s gives a reason for each endpoint that fails',
+  async (subcommand, failurePattern, end) => {
+    await using server = await startServer()
+    const [closedPort] = await freePorts(1)
+    const endpoints = [`127.0.0.1:${closedPort}`, server.endpoint.replace('http:', 'https:')]
+    const words = ['endpoint', subcommand, `--endpoints=${server.endpoint},${endpoints.join(',')}`]
+    const { code, stdout, stderr } = await run([...words, '--command-timeout=1s'], {
+      connection: 'real',
+    })
+    expect([code, `${stdout}`]).toEqual([1, expect.stringMatching(/^http:.*\n$/)])
+    const lines = stderr.split('\n')
+    expect(lines.slice(0, 2)).toEqual([
+      expect.stringMatching(failurePattern),
+      expect.stringMatching(failurePattern),
+    ])
+    expect(lines.slice(2, 4).sort()).toEqual([
+      expect.stringMatching(/does not use TLS/),
+      expect.stringMatching(/^nothing listens at/),
+    ])
+    expect(lines.slice(4).join('\n')).toBe(end)
+  },
+)
 
-test('one login serves all endpoints', async () => {
+test('one login is shared by all endpoints', async () => {
   await using server = await startServer({ auth: { rootPassword: 'pw' } })
   const metrics = async (): Promise<string> => (await fetch(`${server.endpoint}/metrics`)).text()
-  const logins = async (): Promise<number> =>
+  const loginCount = async (): Promise<number> =>
     Number(/^grpc_server_started_total{.*"Authenticate".*} (\d+)$/m.exec(await metrics())?.[1])
   const { port } = new URL(server.endpoint)
-  const global = ['--user=root:pw', `--endpoints=127.0.0.1:${port},localhost:${port}`]
+  const globalFlags = ['--user=root:pw', `--endpoints=127.0.0.1:${port},localhost:${port}`]
   const counts: Record<string, number> = {}
   for (const words of ['endpoint health', 'endpoint status --cluster', 'status', 'doctor']) {
-    const before = await logins()
-    const { code, stderr } = await run([...global, ...words.split(' ')], { connection: 'real' })
+    const before = await loginCount()
+    const { code, stderr } = await run([...globalFlags, ...words.split(' ')], {
+      connection: 'real',
+    })
     expect({ words, code, stderr }).toEqual({ words, code: 0, stderr: '' })
-    counts[words] = (await logins()) - before
+    counts[words] = (await loginCount()) - before
   }
   expect(counts).toEqual({
     'endpoint health': 1,

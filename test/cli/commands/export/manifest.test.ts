@@ -1,23 +1,24 @@
-// export --manifest: what comes out of a backup of a cluster, in which order, and what does not.
+// Tests `export --manifest`: which Kubernetes objects are exported from a cluster or its backup, in
+// which order, and which are left out.
 import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { parseAllDocuments } from 'yaml'
 import { Etcd } from '../../../../src/sdk/client/client.js'
-import { type Embedded, startEmbedded } from '../../../support/embedded.js'
+import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
 import { run } from '../../framework/run.js'
 
-const saved = path.join(import.meta.dirname, '../../../../fixtures/kubernetes/cluster.db')
+const snapshotFile = path.join(import.meta.dirname, '../../../../fixtures/kubernetes/cluster.db')
 
 let dir = ''
-let server: Embedded
+let server: EmbeddedServer
 let etcd: Etcd
 beforeAll(async () => {
   dir = await mkdtemp(path.join(tmpdir(), 'manifest-'))
   server = await startEmbedded({ storage: 'memory' })
   etcd = new Etcd(server.endpoint)
-  for (const { key, ...object } of shop) {
+  for (const { key, ...object } of shopObjects) {
     const [apiVersion = '', kind = ''] = object.type.split(' ')
     await etcd.put(`/registry/${key}`, JSON.stringify({ apiVersion, kind, ...object.rest }))
   }
@@ -31,10 +32,12 @@ afterAll(async () => {
 const metadata = (name: string, uid: string, more = {}) => ({
   metadata: { name, uid, namespace: 'shop', resourceVersion: '7', ...more },
 })
-const madeBy = (uid: string) => ({ ownerReferences: [{ uid, controller: true }] })
+const ownedBy = (uid: string) => ({ ownerReferences: [{ uid, controller: true }] })
 
-/** Custom resources and old clusters have JSON; the order here is that of the keys. */
-const shop = [
+/**
+ * Objects stored as JSON, as custom resources and old clusters are. They are listed in key order.
+ */
+const shopObjects = [
   { key: 'a.com/gizmos/shop/one', type: 'a.com/v1 Gizmo', rest: metadata('one', '1') },
   { key: 'b.com/gizmos/shop/one', type: 'b.com/v1 Gizmo', rest: metadata('one', '2') },
   {
@@ -54,23 +57,27 @@ const shop = [
     type: 'v1 Pod',
     rest: { metadata: { name: 'shop', namespace: 'other' } },
   },
-  { key: 'pods/shop/web-1', type: 'v1 Pod', rest: metadata('web-1', '6', madeBy('7')) },
+  { key: 'pods/shop/web-1', type: 'v1 Pod', rest: metadata('web-1', '6', ownedBy('7')) },
   {
     key: 'replicasets/shop/web',
     type: 'apps/v1 ReplicaSet',
-    rest: metadata('web', '7', madeBy('4')),
+    rest: metadata('web', '7', ownedBy('4')),
   },
 ]
 
-async function exported(...words: string[]) {
+async function exportManifest(...args: string[]) {
   const env = { ETCDCTL_ENDPOINTS: server.endpoint }
-  const answer = await run(['export', '--manifest', ...words], { connection: 'real', env })
-  const documents = [parseAllDocuments(answer.stdout.toString())].flat().map((one) => one.toJS())
-  return { ...answer, documents }
+  const result = await run(['export', '--manifest', ...args], { connection: 'real', env })
+  const documents = [parseAllDocuments(result.stdout.toString())].flat().map((one) => one.toJS())
+  return { ...result, documents }
 }
 
-test('one object of a backup, without what the server writes', async () => {
-  const { code, stdout } = await exported('/registry/configmaps/default/hello', '--from', saved)
+test('exports one object from a backup without its server-managed fields', async () => {
+  const { code, stdout } = await exportManifest(
+    '/registry/configmaps/default/hello',
+    '--from',
+    snapshotFile,
+  )
   expect(code).toBe(0)
   expect(stdout.toString()).toBe(
     'apiVersion: v1\ndata:\n  app.yaml: |\n    a: 1\n  greeting: Servus\nkind: ' +
@@ -78,8 +85,8 @@ test('one object of a backup, without what the server writes', async () => {
   )
 })
 
-test('a namespace in an order that can be applied, without what controllers make', async () => {
-  const { code, stderr, documents } = await exported('--namespace', 'shop')
+test('exports a namespace in apply order, without the objects that controllers create', async () => {
+  const { code, stderr, documents } = await exportManifest('--namespace', 'shop')
   expect([code, stderr]).toEqual([
     0,
     '3 objects are omitted: Kubernetes recreates them from the other objects\n',
@@ -95,45 +102,45 @@ test('a namespace in an order that can be applied, without what controllers make
   })
 })
 
-test('a file for each object, whose names are in that order', async () => {
+test('--to-dir writes one file per object, with names that sort in apply order', async () => {
   const folder = path.join(dir, 'shop')
-  expect((await exported('--namespace', 'shop', '--to-dir', folder)).code).toBe(0)
+  expect((await exportManifest('--namespace', 'shop', '--to-dir', folder)).code).toBe(0)
   const names = await readdir(folder)
   expect(names.map((name) => name.replace(/^\d+-/, ''))).toEqual([
     ...['namespace-shop.yaml', 'configmap-shop-c.yaml', 'deployment-shop-web.yaml'],
     ...['gizmo-shop-one-2.yaml', 'gizmo-shop-one.yaml'],
   ])
   expect(await readFile(path.join(folder, names[0] ?? ''), 'utf8')).toContain('kind: Namespace')
-  const again = await exported('--namespace', 'shop', '--to-dir', folder)
+  const again = await exportManifest('--namespace', 'shop', '--to-dir', folder)
   expect(again.stderr).toContain('exists and is not empty')
 })
 
-test('two versions of one object, and one as large as etcd takes them', async () => {
+test('exports two API versions of one object, and an object at the size limit of etcd', async () => {
   const home = { metadata: { name: 'large', namespace: 'big' } }
   const versions = ['autoscaling/v1', 'autoscaling/v2']
   for (const apiVersion of versions) {
     const object = { apiVersion, kind: 'HorizontalPodAutoscaler', ...home }
     await etcd.put(`/registry/${apiVersion}/big/large`, JSON.stringify(object))
   }
-  const text = 'line\n'.repeat(240_000) // 1.5 MB as JSON
+  const text = 'line\n'.repeat(240_000) // This is 1.5 MB as JSON.
   const object = { apiVersion: 'v1', kind: 'ConfigMap', ...home, data: { text } }
   await etcd.put('/registry/configmaps/big/large', JSON.stringify(object))
-  const { code, stderr, documents } = await exported('--namespace', 'big')
+  const { code, stderr, documents } = await exportManifest('--namespace', 'big')
   expect([code, stderr]).toEqual([0, ''])
   expect(documents.map(({ apiVersion }) => apiVersion)).toEqual(['v1', ...versions])
   expect(documents[0].data.text).toBe(text)
 })
 
-test('what cannot be read is named, and the rest is there', async () => {
+test('names an object that cannot be decrypted, and fails if there are no objects', async () => {
   await etcd.put('/registry/secrets/dark/a', 'k8s:enc:aescbc:v1:old:x')
   await etcd.put('/registry/configmaps/dark/b', '{"apiVersion":"v1","kind":"ConfigMap"}')
   const config = path.join(dir, 'enc.yaml')
   await writeFile(config, 'resources:\n- providers:\n  - identity: {}\n')
-  const { code, stderr, documents } = await exported(
+  const { code, stderr, documents } = await exportManifest(
     ...['/registry/secrets', '--encryption-provider-config', config],
   )
   expect([code, documents]).toEqual([1, []])
   expect(stderr).toContain('/registry/secrets/dark/a: it is encrypted by aescbc with the key old')
-  const none = await exported('/registry/nothing')
+  const none = await exportManifest('/registry/nothing')
   expect([none.code, none.stderr]).toEqual([1, expect.stringContaining('no objects of Kubernetes')])
 })

@@ -1,32 +1,33 @@
-// history --who: the log of a stopped member names the user of each change, also of one that was
-// written before the database was saved, and not who was refused the same.
+// Tests `history --who`, which reads the user of each change from the WAL of a stopped member. It
+// must include changes written before the database was saved, and must not name a user whose
+// identical request was denied.
 import { expect, test } from 'vitest'
 import { startEmbedded } from '../../../support/embedded.js'
 import { describeWithEtcd, startRealEtcd } from '../../../support/real-etcd.js'
 import { run } from '../../framework/run.js'
 
-async function write(endpoint: string): Promise<void> {
-  const as = async (user: string, line: string, code = 0) => {
+async function writeAsSeveralUsers(endpoint: string): Promise<void> {
+  const runAs = async (user: string, line: string, code = 0) => {
     const env = { ETCDCTL_ENDPOINTS: endpoint, ...(user && { ETCDCTL_USER: `${user}:pw` }) }
-    const got = await run(line.split(' '), { env, connection: 'real' })
-    expect([got.code, got.stderr]).toEqual([code, code === 0 ? '' : expect.anything()])
+    const result = await run(line.split(' '), { env, connection: 'real' })
+    expect([result.code, result.stderr]).toEqual([code, code === 0 ? '' : expect.anything()])
   }
   for (const line of [
     ...['put /a/x early', 'user add root:pw', 'user add ann:pw', 'user add eve:pw'],
     ...['role add app', 'role grant-permission app readwrite /a/ --prefix'],
     ...['user grant-role ann app', 'auth enable'],
   ]) {
-    await as('', line)
+    await runAs('', line)
   }
-  await as('ann', 'put /a/x 1')
-  await as('root', 'put /a/y 1')
-  await as('root', 'put /other 1')
-  await as('eve', 'put /a/y 2', 1) // refused, but in the log
-  await as('ann', 'put /a/y 2')
-  await as('root', 'del /a/x')
+  await runAs('ann', 'put /a/x 1')
+  await runAs('root', 'put /a/y 1')
+  await runAs('root', 'put /other 1')
+  await runAs('eve', 'put /a/y 2', 1) // This request is denied, but it is still in the WAL.
+  await runAs('ann', 'put /a/y 2')
+  await runAs('root', 'del /a/x')
 }
 
-async function whoWrote(dataDir: string): Promise<unknown> {
+async function readAuthors(dataDir: string): Promise<unknown> {
   const { code, stdout, stderr } = await run([
     'history',
     '/a/',
@@ -52,31 +53,35 @@ const expected = [
   ['DELETE', '/a/x', 'root'],
 ]
 
-test('users of a member of ours', async () => {
+test('names the user of each change on a tsctl member', async () => {
   await using server = await startEmbedded({ config: { bcryptCost: 4 } })
-  await write(server.endpoint)
+  await writeAsSeveralUsers(server.endpoint)
   await server.stop()
-  expect(await whoWrote(server.dataDir)).toEqual(expected)
+  expect(await readAuthors(server.dataDir)).toEqual(expected)
   const { stdout } = await run(['history', '/a/x', '--who', '--from', server.dataDir])
   expect(`${stdout}`).toMatch(/PUT +1 B {2}1 {2}by ann\n.*DELETE.* by root\n$/)
-  // What ann may do now says nothing any more of what she, or eve, could do then.
+  // Once ann's role is revoked, the current permissions no longer show whether her request or eve's
+  // succeeded.
   await server.restart()
   const env = { ETCDCTL_ENDPOINTS: server.endpoint, ETCDCTL_USER: 'root:pw' }
   await run(['user', 'revoke-role', 'ann', 'app'], { env, connection: 'real' })
   await server.stop()
-  expect(await whoWrote(server.dataDir)).toEqual(expected.with(3, ['PUT', '/a/y', 'eve or ann']))
+  expect(await readAuthors(server.dataDir)).toEqual(expected.with(3, ['PUT', '/a/y', 'eve or ann']))
 })
 
 describeWithEtcd('users of a member of etcd', () => {
-  test.each(['SIGTERM', 'SIGKILL'] as const)('after %s', async (signal) => {
-    await using etcd = await startRealEtcd()
-    await write(etcd.endpoint)
-    await etcd.stop(signal)
-    expect(await whoWrote(`${etcd.dir}/data`)).toEqual(expected)
-  })
+  test.each(['SIGTERM', 'SIGKILL'] as const)(
+    'are named after the member is stopped with %s',
+    async (signal) => {
+      await using etcd = await startRealEtcd()
+      await writeAsSeveralUsers(etcd.endpoint)
+      await etcd.stop(signal)
+      expect(await readAuthors(`${etcd.dir}/data`)).toEqual(expected)
+    },
+  )
 })
 
-test('without authentication the log names nobody, and says so', async () => {
+test('reports that no user is recorded if authentication was off', async () => {
   await using server = await startEmbedded()
   const env = { ETCDCTL_ENDPOINTS: server.endpoint }
   await run(['put', 'a', '1'], { env, connection: 'real' })

@@ -1,14 +1,14 @@
-// What a file says, as text: a key holds `1.10` if the file has it. Whatever cannot be stored so is
-// refused with its line.
+// Tests how `import` turns a file into keys. Values are stored as written, so `1.10` stays `1.10`.
+// Anything that cannot be stored that way is rejected with its line number.
 import { describe, expect, test } from 'vitest'
 import { parseEntries } from '../../../../src/cli/commands/import/entries.js'
 
-async function stored(text: string, file = 'a.yaml'): Promise<string[]> {
+async function importedEntries(text: string, file = 'a.yaml'): Promise<string[]> {
   const entries = await parseEntries(text, { file, separator: '/' })
   return entries.map(({ key, value }) => `${key}=${value}`)
 }
 
-const scalars = [
+const numericScalars = [
   '1.10',
   '0644',
   '0008001',
@@ -19,7 +19,7 @@ const scalars = [
   '1_000',
   '12345678901234567890',
 ]
-const words = [
+const specialScalars = [
   'yes',
   'No',
   'on',
@@ -33,23 +33,26 @@ const words = [
   '0o17',
 ]
 
-test.each([...scalars, ...words])('%s is stored as it is written in YAML', async (text) => {
-  expect(await stored(`a: ${text}`)).toEqual([`a=${text}`])
-  expect(await stored(`a: {b: ${text} } # comment`)).toEqual([`a/b=${text}`])
-  expect(await stored(`${text}: {${text}: x}`)).toEqual([`${text}/${text}=x`])
-})
-
-test.each(['10.00', '0.0000001', '1E400', '-0', '-0.0', '12345678901234567890', 'true', 'null'])(
-  '%s is stored as it is written in JSON, in lists, too',
+test.each([...numericScalars, ...specialScalars])(
+  'the YAML scalar %s is stored as written',
   async (text) => {
-    const json = `{"a":${text},"b":[${text},{"c":${text}}]}`
-    const expected = [`a=${text}`, `b=[${text},{"c":${text}}]`]
-    expect(await stored(json, 'a.json')).toEqual(expected)
-    expect(await stored(json.replaceAll(':', ': '))).toEqual(expected)
+    expect(await importedEntries(`a: ${text}`)).toEqual([`a=${text}`])
+    expect(await importedEntries(`a: {b: ${text} } # comment`)).toEqual([`a/b=${text}`])
+    expect(await importedEntries(`${text}: {${text}: x}`)).toEqual([`${text}/${text}=x`])
   },
 )
 
-describe('it is taken:', () => {
+test.each(['10.00', '0.0000001', '1E400', '-0', '-0.0', '12345678901234567890', 'true', 'null'])(
+  'the JSON scalar %s is stored as written, including inside lists',
+  async (text) => {
+    const json = `{"a":${text},"b":[${text},{"c":${text}}]}`
+    const expected = [`a=${text}`, `b=[${text},{"c":${text}}]`]
+    expect(await importedEntries(json, 'a.json')).toEqual(expected)
+    expect(await importedEntries(json.replaceAll(':', ': '))).toEqual(expected)
+  },
+)
+
+describe('import accepts', () => {
   test.each<[string, string, string[]]>([
     ['quotes', `a: "1\\t\\u00e9"\nb: 'it''s'\n"c d": x`, ['a=1\té', "b=it's", 'c d=x']],
     [
@@ -57,9 +60,9 @@ describe('it is taken:', () => {
       'a: |\n  x\n   y\nb: >-\n  x\n  y\nc: |+\n  x\n\nd: x\n y',
       ['a=x\n y\n', 'b=x y', 'c=x\n\n', 'd=x y'],
     ],
-    ['line ends of Windows', 'a: |\r\n  x\r\n  y\r\nb: 1\r\n', ['a=x\ny\n', 'b=1']],
-    ['line ends of old Macs', 'a: 1\rb: 2\r', ['a=1', 'b=2']],
-    ['nothing', 'a:\nb: ""\nc: {d: }', ['a=', 'b=', 'c/d=']],
+    ['CRLF line endings', 'a: |\r\n  x\r\n  y\r\nb: 1\r\n', ['a=x\ny\n', 'b=1']],
+    ['CR line endings', 'a: 1\rb: 2\r', ['a=1', 'b=2']],
+    ['empty values', 'a:\nb: ""\nc: {d: }', ['a=', 'b=', 'c/d=']],
     [
       'lists',
       'a: [1.10, 0644, "1", yes, ~, True, {x: 1}]\nb:\n- 1',
@@ -74,13 +77,13 @@ describe('it is taken:', () => {
     ],
     ['a name that looks like a merge', '"<<": x', ['<<=x']],
     [
-      'tags of YAML itself',
+      'standard YAML tags',
       'a: !!str 010\nb: !!int "7"\nc: !!binary aGk=\nd: !!map {e: 1}',
       ['a=010', 'b=7', 'c=hi', 'd/e=1'],
     ],
     ['a marked document', '%YAML 1.1\n--- # one\na: 1\n...\n# end\n---\n# nothing\n', ['a=1']],
     ['comments in JSON', '// x\n{"a": 1, // y\n "b": [2,], /* z */\n}', ['a=1', 'b=[2]']],
-    ['JSON with names in no quotes', "{a: 1.0, b: 'x'}", ['a=1.0', 'b=x']],
+    ['JSON with unquoted names', "{a: 1.0, b: 'x'}", ['a=1.0', 'b=x']],
     ['escapes in JSON', '{"a\\/b":"\\ud83d\\ude00\\n\\""}', ['a/b=😀\n"']],
     [
       'an export of Consul',
@@ -89,13 +92,13 @@ describe('it is taken:', () => {
       ['a/b=1.0', 'c/='],
     ],
     [
-      'an answer of Consul',
+      'a Consul API response',
       '[{"LockIndex":0,"Key":"a","Flags":0,"Value":"MQ==","CreateIndex":7},{"Key":"b/","Flags":0,"Value":null}]',
       ['a=1', 'b/='],
     ],
     ['settings with a header', '{"header":{"title":"x"}}', ['header/title=x']],
   ])('%s', async (_what, text, expected) => {
-    expect(await stored(text)).toEqual(expected)
+    expect(await importedEntries(text)).toEqual(expected)
   })
 
   test.each<[string, string, string[]]>([
@@ -104,15 +107,15 @@ describe('it is taken:', () => {
     ['numbers', 'A=0644\nB=1.10\nC=null', ['A=0644', 'B=1.10', 'C=null']],
     ['CRLF', 'A="x\r\ny"\r\nB=1\r\n', ['A=x\ny', 'B=1']],
     ['escapes', 'A="\\"a\\\\b\\n\\$c"', ['A="a\\b\n$c']],
-  ])('variables with %s', async (_what, text, expected) => {
-    expect(await stored(text, '.env')).toEqual(expected)
+  ])('a .env file with %s', async (_what, text, expected) => {
+    expect(await importedEntries(text, '.env')).toEqual(expected)
   })
 })
 
 test.each<[string, string, string]>([
   ['two documents', 'a: 1\n---\nb: 2', 'line 3: a second document'],
-  ['a name that is there twice', 'a: 1\nb:\n  c: 1\n  c: 2', 'line 4: the name "c" appears twice'],
-  ['the same in JSON', '{"a":1,\n"\\u0061":2}', 'line 2: the name "a" appears twice'],
+  ['a duplicate name', 'a: 1\nb:\n  c: 1\n  c: 2', 'line 4: the name "c" appears twice'],
+  ['a duplicate name in JSON', '{"a":1,\n"\\u0061":2}', 'line 2: the name "a" appears twice'],
   [
     'a tag of another program',
     'a: 1\nb: !vault |\n  x',
@@ -123,7 +126,7 @@ test.each<[string, string, string]>([
   ['an anchor within itself', 'a: &x\n  b: *x', 'contains itself'],
   ['a merge of text', 'a:\n  <<: 1', 'line 2: the value of << must be a mapping'],
   ['a name that is a list', '? [a, b]\n: 1', 'line 1: a name must be text'],
-  ['aliases that grow beyond measure', grown(), 'its aliases repeat more than'],
+  ['aliases that expand exponentially', aliasBomb(), 'its aliases repeat more than'],
   ['a comment that YAML does not know', '{a: 1, // x\n b: 2}', 'line 1: a comment begins with #'],
   ['no base64', 'a: !!binary "-"', 'line 1: the value is not base64'],
   [
@@ -137,30 +140,31 @@ test.each<[string, string, string]>([
     'line 2: invalid JSON: expected the end of the input, found {"a":2}',
   ],
   ['half a character', '{"a":"\\ud83d"}', 'unpaired surrogate'],
-  ['brackets without end', '['.repeat(100_000), 'levels deep'],
+  ['excessive nesting', '['.repeat(100_000), 'levels deep'],
   ['a list', '[\n1,2]', 'line 1: expected an object'],
   ['a list of something else', '[{"key":"a","value":"b"}]', 'only exports of Consul'],
-])('%s: refused with the line', async (_what, text, problem) => {
-  await expect(stored(text)).rejects.toThrow(problem)
+])('rejects %s with a precise error', async (_what, text, expectedError) => {
+  await expect(importedEntries(text)).rejects.toThrow(expectedError)
 })
 
 test.each<[string, string, string]>([
-  ['text behind a quote', 'A=1\nH="a"b\nC="d"', 'line 2: unexpected b after the quote'],
-  ['a quote without end', 'A=1\nB="c\n', 'line 2: missing closing quote'],
-  ['a name that is there twice', 'A=1\nA=2', 'line 2: the name "A" appears twice'],
+  ['text after a closing quote', 'A=1\nH="a"b\nC="d"', 'line 2: unexpected b after the quote'],
+  ['an unterminated quote', 'A=1\nB="c\n', 'line 2: missing closing quote'],
+  ['a duplicate name', 'A=1\nA=2', 'line 2: the name "A" appears twice'],
   ['something else', 'A=1\n[b]', 'line 2: expected NAME=VALUE'],
-])('variables with %s: refused with the line', async (_what, text, problem) => {
-  await expect(stored(text, '.env')).rejects.toThrow(problem)
+])('rejects a .env file with %s and names the line', async (_what, text, expectedError) => {
+  await expect(importedEntries(text, '.env')).rejects.toThrow(expectedError)
 })
 
-/** Ten lines that stand for a thousand million items. */
-function grown(): string {
+/** Returns ten lines of YAML whose aliases expand to hundreds of millions of items. */
+function aliasBomb(): string {
   const lines = ['a0: &a0 [x]']
-  for (let at = 1; at < 10; at++) lines.push(`a${at}: &a${at} [${`*a${at - 1},`.repeat(9)}]`)
+  for (let index = 1; index < 10; index++)
+    lines.push(`a${index}: &a${index} [${`*a${index - 1},`.repeat(9)}]`)
   return lines.join('\n')
 }
 
-test('many names are read in proportion', async () => {
-  const names = Array.from({ length: 50_000 }, (_, at) => [`name ${at}`, at])
-  expect(await stored(JSON.stringify(Object.fromEntries(names)))).toHaveLength(50_000)
+test('reads 50,000 names without a quadratic slowdown', async () => {
+  const names = Array.from({ length: 50_000 }, (_, index) => [`name ${index}`, index])
+  expect(await importedEntries(JSON.stringify(Object.fromEntries(names)))).toHaveLength(50_000)
 })

@@ -1,16 +1,16 @@
-// export and import: what comes out goes in again, files as people have them, and files that must
-// not be taken.
+// Tests `export` and `import`: the round trip, common configuration file formats, and files that
+// must be rejected.
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import fc from 'fast-check'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { Etcd } from '../../../../src/sdk/client/client.js'
-import { type Embedded, startEmbedded } from '../../../support/embedded.js'
+import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
 import { liveTsctl } from '../../framework/live-tsctl.js'
 import { run } from '../../framework/run.js'
 
-let server: Embedded
+let server: EmbeddedServer
 let etcd: Etcd
 let dir = ''
 beforeAll(async () => {
@@ -27,20 +27,20 @@ beforeEach(() => etcd.deletePrefix(''))
 
 const tsctl = liveTsctl(() => server)
 
-async function saved(name: string, content: string | Buffer): Promise<string> {
+async function writeTempFile(name: string, content: string | Buffer): Promise<string> {
   const file = path.join(dir, name)
   await writeFile(file, content)
   return file
 }
 
-async function exported(...words: string[]): Promise<Buffer> {
+async function runExport(...args: string[]): Promise<Buffer> {
   const env = { ETCDCTL_ENDPOINTS: server.endpoint }
-  const { code, stdout } = await run(['export', ...words], { env, connection: 'real' })
+  const { code, stdout } = await run(['export', ...args], { env, connection: 'real' })
   expect(code).toBe(0)
   return stdout
 }
 
-async function state(prefix = ''): Promise<string[]> {
+async function allKeys(prefix = ''): Promise<string[]> {
   const keys: string[] = []
   for await (const { keyBytes, valueBytes } of etcd.list(prefix)) {
     keys.push(`${keyBytes.toString('latin1')}=${valueBytes.toString('latin1')}`)
@@ -48,26 +48,26 @@ async function state(prefix = ''): Promise<string[]> {
   return keys
 }
 
-test('any keys and values come back, byte for byte', async () => {
+test('arbitrary keys and values survive export and import byte for byte', async () => {
   const data = fc.uint8Array({ minLength: 1, maxLength: 20 })
   const text = fc
     .string({ minLength: 1, maxLength: 20, unit: 'binary' })
     .map((one) => Buffer.from(one))
-  const pair = fc.tuple(fc.oneof(data, text), fc.oneof(fc.uint8Array({ maxLength: 20 }), text))
+  const entry = fc.tuple(fc.oneof(data, text), fc.oneof(fc.uint8Array({ maxLength: 20 }), text))
   await fc.assert(
     fc.asyncProperty(
-      fc.array(pair, { maxLength: 20 }),
+      fc.array(entry, { maxLength: 20 }),
       fc.constantFrom('jsonl', 'yaml'),
-      async (pairs, format) => {
+      async (entries, format) => {
         await etcd.deletePrefix('')
-        for (const [key, value] of pairs) await etcd.put(key, value)
-        const before = await state()
-        const file = await saved('all', await exported('--format', format))
+        for (const [key, value] of entries) await etcd.put(key, value)
+        const before = await allKeys()
+        const file = await writeTempFile('all', await runExport('--format', format))
         await etcd.deletePrefix('')
         expect(await tsctl('import', file)).toMatch(
           before.length === 0 ? /nothing to change/ : /^0 /,
         )
-        expect(await state()).toEqual(before)
+        expect(await allKeys()).toEqual(before)
         expect(await tsctl('import', file)).toBe('0 | nothing to change')
       },
     ),
@@ -75,17 +75,17 @@ test('any keys and values come back, byte for byte', async () => {
   )
 })
 
-test('a prefix goes elsewhere, and --prune deletes only below it', async () => {
+test('--to-prefix imports under another prefix, and --prune deletes only below it', async () => {
   for (const key of ['app/a', 'app/b', 'application', 'new/z']) await etcd.put(key, key)
-  const file = await saved('app', await exported('app'))
+  const file = await writeTempFile('app', await runExport('app'))
   expect(await tsctl('import', file, '--to-prefix', 'new', '--prune', '--yes')).toBe(
     '0 | 2 written, 1 deleted',
   )
-  expect(await state('new')).toEqual(['new/a=app/a', 'new/b=app/b'])
-  expect((await state()).length).toBe(5)
+  expect(await allKeys('new')).toEqual(['new/a=app/a', 'new/b=app/b'])
+  expect((await allKeys()).length).toBe(5)
 })
 
-describe('files as people have them', () => {
+describe('import accepts', () => {
   test.each<[string, string, string | Buffer, string[]]>([
     [
       'nested JSON',
@@ -113,7 +113,7 @@ describe('files as people have them', () => {
       ['A=b c', 'B=$x', 'C=1', 'D=', 'PEM=-----\nMII=\n\n-----', 'Z=1'],
     ],
     [
-      'a line for each key',
+      'JSON Lines with one key per line',
       'e.jsonl',
       '{"key":"b","value":"2","version":7}\n\n{"key":"a","valueBase64":"MQ=="}\r\n',
       ['a=1', 'b=2'],
@@ -121,23 +121,23 @@ describe('files as people have them', () => {
     ['a line with numbers', 'f.jsonl', '{"key":7,"value":1.10}\n', ['7=1.10']],
     ['a large number', 'd.json', '{"id":12345678901234567890}', ['id=12345678901234567890']],
   ])('%s', async (_what, name, content, expected) => {
-    expect(await tsctl('import', await saved(name, content))).toMatch(/^0 /)
-    expect(await state()).toEqual(expected)
+    expect(await tsctl('import', await writeTempFile(name, content))).toMatch(/^0 /)
+    expect(await allKeys()).toEqual(expected)
   })
 
-  test.each(['json', 'jsonl'])('what `get` prints with -w %s', async (format) => {
+  test.each(['json', 'jsonl'])('the output of `get -w %s`', async (format) => {
     await etcd.put('a', Buffer.of(0, 255))
     await etcd.put('b', '1')
     const env = { ETCDCTL_ENDPOINTS: server.endpoint }
-    const words = ['get', '', '--prefix', '-w', format]
-    const { stdout } = await run(words, { env, connection: 'real' })
+    const args = ['get', '', '--prefix', '-w', format]
+    const { stdout } = await run(args, { env, connection: 'real' })
     await etcd.deletePrefix('')
-    expect(await tsctl('import', await saved('get', stdout))).toMatch(/^0 /)
-    expect(await state()).toEqual(['a=\0\xff', 'b=1'])
+    expect(await tsctl('import', await writeTempFile('get', stdout))).toMatch(/^0 /)
+    expect(await allKeys()).toEqual(['a=\0\xff', 'b=1'])
   })
 })
 
-describe('nothing is changed by', () => {
+describe('import fails and changes nothing, given', () => {
   const header = '{"tsctlExport":1,"from":"x","prefix":"app","revision":2,"count":2}\n'
   const [a, b] = ['{"key":"app/a","value":"1"}\n', '{"key":"app/b","value":"2"}\n']
   test.each<[string, string, string | RegExp]>([
@@ -147,17 +147,17 @@ describe('nothing is changed by', () => {
     ['an export that lost keys', `${header}${a}{"end":2}\n`, 'is not complete'],
     ['an export cut in a line', `${header}${a}{"key":"app/b","va`, 'not a JSON object'],
     ['a header alone', header, 'is not complete'],
-    ['keys that are there twice', `${header}${a}${a}{"end":2}\n`, 'not in order'],
-    ['something behind the end', `${header}${a}${b}{"end":2}\n${a}`, 'nothing may follow'],
+    ['duplicate keys', `${header}${a}${a}{"end":2}\n`, 'not in order'],
+    ['data after the end marker', `${header}${a}${b}{"end":2}\n${a}`, 'nothing may follow'],
     ['a newer format', header.replace('1', '9'), 'newer tsctl'],
     ['a row without a value', `${header}${a}{"key":"app/b"}\n{"end":2}\n`, 'no value'],
     ['the error of a command', 'Error: context deadline exceeded\n', 'may be incomplete'],
-    ['a name that is there twice', '{"a":1,"a":2}', 'unique'],
+    ['a duplicate name', '{"a":1,"a":2}', 'unique'],
     ['an empty name', '{"a":{"":1}}', 'empty name'],
     ['a list', '[1,2]', 'expected an object'],
     ['a line that was cut', `${a}{"key":"app/b","va`, 'line 2: it is not a JSON object'],
     [
-      'a line that is there twice',
+      'two lines with the same key',
       `${a}${b}{"key":"app/a","value":"2"}`,
       'line 3: app/a is there tw',
     ],
@@ -166,32 +166,35 @@ describe('nothing is changed by', () => {
     ['nested names of 5 MB', `{"a":"${'x'.repeat(5_000_000)}"}`, 'exceed 4 MB'],
     ['an open quote', 'A="b\n', 'quote'],
     ['an old code page', 'a: \u00e4\n', 'not UTF-8'],
-  ])('%s', async (what, content, why) => {
+  ])('%s', async (what, content, expectedError) => {
     await etcd.put('app/a', 'old')
     await etcd.put('app/z', 'old')
     const encoding = what === 'an old code page' ? 'latin1' : 'utf8'
-    const file = await saved('broken', Buffer.from(content, encoding))
+    const file = await writeTempFile('broken', Buffer.from(content, encoding))
     const prune = await tsctl('import', file, '--to-prefix', 'app', '--prune', '--yes')
     expect(prune).toMatch(/^[1-9]/)
-    expect(await state()).toEqual(['app/a=old', 'app/z=old'])
-    const answer = what === 'the error of a command' ? prune : await tsctl('import', file)
-    expect(answer).toMatch(/^[1-9]/)
-    expect(answer).toMatch(why)
-    expect(await state()).toEqual(['app/a=old', 'app/z=old'])
+    expect(await allKeys()).toEqual(['app/a=old', 'app/z=old'])
+    const output = what === 'the error of a command' ? prune : await tsctl('import', file)
+    expect(output).toMatch(/^[1-9]/)
+    expect(output).toMatch(expectedError)
+    expect(await allKeys()).toEqual(['app/a=old', 'app/z=old'])
   })
 
-  test('a value that is too large for a request, and its key is named', async () => {
-    const file = await saved('large.json', JSON.stringify({ a: '1', big: 'x'.repeat(2_000_000) }))
+  test('a value over the request size limit, and names its key', async () => {
+    const file = await writeTempFile(
+      'large.json',
+      JSON.stringify({ a: '1', big: 'x'.repeat(2_000_000) }),
+    )
     expect(await tsctl('import', file)).toMatch(
       /^1 \| Error: nothing written: big has 2000003 bytes/,
     )
-    expect(await state()).toEqual([])
+    expect(await allKeys()).toEqual([])
   })
 })
 
-test('an export of a file or an older revision says what it is of', async () => {
+test('an export has a header with its prefix and count, rows with TTLs, and an end marker', async () => {
   await etcd.put('a', '1', { ttl: '300s' })
-  const lines = (await exported('a'))
+  const lines = (await runExport('a'))
     .toString()
     .trimEnd()
     .split('\n')

@@ -1,10 +1,14 @@
-// key-bloom-filter.test.ts: no key that comes twice is missed, and hardly any other is taken for one.
+// key-bloom-filter.test.ts: no key that comes twice is missed, and hardly any other is taken for
+// one.
 import { expect, test } from 'vitest'
 import { KeyBloomFilter } from '../../../../src/cli/commands/import/key-bloom-filter.js'
 
-test.each([undefined, 30_000])('it knows every key again, with %s keys in a table', (keysMax) => {
-  const seen = new KeyBloomFilter(keysMax)
-  const keys = Array.from({ length: 100_000 }, (_, at) => Buffer.from(`name${at}`))
-  expect(keys.filter((key) => seen.add(key))).toEqual([])
-  expect(keys.every((key) => seen.add(key))).toBe(true)
-})
+test.each([undefined, 30_000])(
+  'recognizes every repeated key and no new key, with a table size of %s',
+  (keysMax) => {
+    const seen = new KeyBloomFilter(keysMax)
+    const keys = Array.from({ length: 100_000 }, (_, index) => Buffer.from(`name${index}`))
+    expect(keys.filter((key) => seen.add(key))).toEqual([])
+    expect(keys.every((key) => seen.add(key))).toBe(true)
+  },
+)

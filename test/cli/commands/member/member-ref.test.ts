@@ -1,42 +1,45 @@
-// Members by their names, where etcdctl takes ids alone.
+// Tests that commands accept a member name where etcdctl accepts only an ID.
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { type Embedded, startEmbedded } from '../../../support/embedded.js'
+import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
 import { lastLine, run } from '../../framework/run.js'
 
-let server: Embedded
+let server: EmbeddedServer
 let id = ''
 beforeAll(async () => {
-  // A name that could be an id.
+  // This name is also a valid hexadecimal ID.
   server = await startEmbedded({ storage: 'memory', config: { name: 'abc' } })
   id = `${(await tsctl(['member', 'list'])).stdout}`.split(',')[0] ?? ''
 })
 afterAll(() => server[Symbol.asyncDispose]())
 
-const tsctl = (words: string[], program: 'tsctl' | 'etcdctl' = 'tsctl') =>
-  run(words, { env: { ETCDCTL_ENDPOINTS: server.endpoint }, connection: 'real', program })
+const tsctl = (args: string[], program: 'tsctl' | 'etcdctl' = 'tsctl') =>
+  run(args, { env: { ETCDCTL_ENDPOINTS: server.endpoint }, connection: 'real', program })
 
-test('a name stands for its id, also one that looks like an id', async () => {
+test('a member name is resolved to its ID, even if the name looks like an ID', async () => {
   const { stdout } = await tsctl(['member', 'update', 'abc', '--peer-urls=http://127.0.0.1:7'])
   expect(`${stdout}`).toMatch(new RegExp(`^Member +${id} updated in cluster `))
   expect(`${(await tsctl(['move-leader', 'abc'])).stdout}`).toContain(`to ${id}`)
 })
 
-test('a short form that works with etcdctl means what it means there', async () => {
-  for (const word of ['r', 're', 'rem']) {
-    const got = await tsctl(['member', word, 'm7'])
-    expect([got.code, lastLine(got)]).toEqual([128, expect.stringContaining('bad member ID arg')])
+test('an abbreviated subcommand resolves as it does in etcdctl', async () => {
+  for (const abbreviation of ['r', 're', 'rem']) {
+    const result = await tsctl(['member', abbreviation, 'm7'])
+    expect([result.code, lastLine(result)]).toEqual([
+      128,
+      expect.stringContaining('bad member ID arg'),
+    ])
   }
   expect(`${(await tsctl(['member', 're', '--help'])).stdout}`).toContain(
     'member remove <memberID>',
   )
 })
 
-test('a word that is neither gets the error of etcdctl, where only ids count', async () => {
-  const problem = 'Error: bad member ID arg (strconv.ParseUint: parsing "m7": invalid syntax), '
+test('an unknown name gets the error of etcdctl, and etcdctl mode accepts only IDs', async () => {
+  const message = 'Error: bad member ID arg (strconv.ParseUint: parsing "m7": invalid syntax), '
   for (const program of ['tsctl', 'etcdctl'] as const) {
-    const got = await tsctl(['member', 'remove', 'm7'], program)
-    expect(lastLine(got)).toBe(`${problem}expecting ID in Hex`)
-    expect(got.code).toBe(128)
+    const result = await tsctl(['member', 'remove', 'm7'], program)
+    expect(lastLine(result)).toBe(`${message}expecting ID in Hex`)
+    expect(result.code).toBe(128)
   }
   const unknown = await tsctl(['member', 'remove', 'abc'], 'etcdctl')
   expect(lastLine(unknown)).toBe('Error: etcdserver: member not found')

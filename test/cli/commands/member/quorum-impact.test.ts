@@ -1,5 +1,5 @@
-// What member add and member remove say about the majority on a terminal, and that nobody else is
-// told or asked anything.
+// Tests what `member add` and `member remove` report about the quorum on a terminal, and that they
+// neither report nor prompt otherwise.
 import { PassThrough } from 'node:stream'
 import { expect, test } from 'vitest'
 import {
@@ -16,10 +16,13 @@ import { startEmbedded } from '../../../support/embedded.js'
 import { freePorts } from '../../../support/free-ports.js'
 import { run } from '../../framework/run.js'
 
-/** Members 1, 2 and so on: `h` healthy, `d` dead, `l` a healthy learner. */
+/**
+ * Builds members 1, 2 and so on from one letter each: `h` is healthy, `d` is dead, and `l` is a
+ * healthy learner.
+ */
 const cluster = (letters: string): MemberView[] =>
-  [...letters].map((letter, at) => {
-    const ID = String(at + 1)
+  [...letters].map((letter, index) => {
+    const ID = String(index + 1)
     const member: Member = {
       ID,
       name: `m${ID}`,
@@ -53,20 +56,24 @@ test.each<[string, MembershipChange, string, boolean]>([
   ['hhd', { removeId: '3' }, 'and 2 are healthy: tolerates no failure', false],
   ['hhd', { removeId: '2' }, 'and 1 is healthy: the cluster cannot accept writes', true],
   ['hhl', { removeId: '3' }, 'It has no vote', false],
-])('%s and %j', (letters, change, text, isLost) => {
+])('describes the quorum of the cluster %s after %j', (letters, change, text, isLost) => {
   const effect = quorumImpactOf(change, cluster(letters))
   expect(effect.text).toContain(text)
   expect(effect.losesQuorum).toBe(isLost)
 })
 
-test('a person is asked, and a no changes nothing; a script and etcdctl are not', async () => {
+test('prompts on a terminal and changes nothing if declined, but does not prompt with --yes or as etcdctl', async () => {
   await using server = await startEmbedded({ config: { listenPeerUrls: ['http://127.0.0.1:0'] } })
   const env = { ETCDCTL_ENDPOINTS: server.endpoint, ETCDCTL_COMMAND_TIMEOUT: '60s' }
-  const typed = async (words: string[], answer: string, program: 'tsctl' | 'etcdctl' = 'tsctl') => {
+  const runOnTerminal = async (
+    args: string[],
+    reply: string,
+    program: 'tsctl' | 'etcdctl' = 'tsctl',
+  ) => {
     const terminal = () => Object.assign(new PassThrough(), { isTTY: true })
     const [stdin, stdout, stderr] = [terminal(), terminal(), terminal()]
-    stdin.write(answer)
-    const code = await main(words, {
+    stdin.write(reply)
+    const code = await main(args, {
       stdin,
       stdout,
       stderr,
@@ -81,28 +88,28 @@ test('a person is asked, and a no changes nothing; a script and etcdctl are not'
     return { code, asked: `${stderr.read() ?? ''}` }
   }
   const [port, another] = await freePorts(2)
-  const words = ['member', 'add', 'b', `--peer-urls=http://127.0.0.1:${port}`]
-  const refused = await typed(words, 'n\n')
-  expect(refused.code).toBe(7)
-  expect(refused.asked).toMatch(
+  const args = ['member', 'add', 'b', `--peer-urls=http://127.0.0.1:${port}`]
+  const declined = await runOnTerminal(args, 'n\n')
+  expect(declined.code).toBe(7)
+  expect(declined.asked).toMatch(
     /quorum is 2, and 1 is healthy[\s\S]*\[y\/N\] Error: nothing changed/,
   )
   expect((await run(['member', 'list'], { env, connection: 'real' })).stdout.toString()).toMatch(
     /^[^\n]*\n$/,
   )
-  const learner = [...words, '--learner']
-  expect(await typed(learner, '', 'etcdctl')).toEqual({ code: 0, asked: '' })
+  const learner = [...args, '--learner']
+  expect(await runOnTerminal(learner, '', 'etcdctl')).toEqual({ code: 0, asked: '' })
   const { stdout } = await run(['member', 'list', '-w', 'jsonl'], { env, connection: 'real' })
   const added = `${stdout}`
     .trimEnd()
     .split('\n')
     .map((line) => JSON.parse(line))
   const { id } = added.find(({ isLearner }) => isLearner)
-  const removed = await typed(['member', 'remove', id], '')
+  const removed = await runOnTerminal(['member', 'remove', id], '')
   expect(removed).toEqual({
     code: 0,
     asked: 'This member does not vote, so the quorum is unchanged\n',
   })
-  const sure = ['member', 'add', 'c', `--peer-urls=http://127.0.0.1:${another}`, '--yes']
-  expect(await typed(sure, '')).toEqual({ code: 0, asked: '' })
+  const argsWithYes = ['member', 'add', 'c', `--peer-urls=http://127.0.0.1:${another}`, '--yes']
+  expect(await runOnTerminal(argsWithYes, '')).toEqual({ code: 0, asked: '' })
 })

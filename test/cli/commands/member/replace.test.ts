@@ -1,5 +1,6 @@
-// member replace: what it prints starts the new member and gives it a vote, on etcd and on ours;
-// what would fail half-way is refused before anything changes.
+// Tests `member replace` on etcd and on the bundled server. The commands that it prints must start
+// the new member and promote it. A replacement that would fail midway is rejected before anything
+// changes.
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtemp, rm } from 'node:fs/promises'
@@ -11,13 +12,13 @@ import { systemClock } from '../../../../src/platform/clock.js'
 import { StatusResponse } from '../../../../src/protocol/etcd/gen/rpc.js'
 import {
   eventually,
-  leaderOf,
   type ProcessCluster,
   type Program,
   startProcessCluster,
+  waitForLeader,
 } from '../../../support/cluster.js'
 import { freePorts } from '../../../support/free-ports.js'
-import { programWords } from '../../../support/program.js'
+import { programArgv } from '../../../support/program.js'
 import { etcdSkipReason, skipsEtcd } from '../../../support/real-etcd.js'
 import { allowSlowTests } from '../../../support/timeouts.js'
 import { lastLine, run } from '../../framework/run.js'
@@ -25,39 +26,39 @@ import { lastLine, run } from '../../framework/run.js'
 allowSlowTests()
 
 let cluster: ProcessCluster | undefined
-let started: ChildProcess | undefined
+let newMemberProcess: ChildProcess | undefined
 let dir: string | undefined
 afterEach(async () => {
-  const ended = started && once(started, 'close')
-  started?.kill('SIGKILL')
+  const ended = newMemberProcess && once(newMemberProcess, 'close')
+  newMemberProcess?.kill('SIGKILL')
   await ended
   await cluster?.[Symbol.asyncDispose]()
   if (dir !== undefined) await rm(dir, { recursive: true })
-  started = cluster = dir = undefined
+  newMemberProcess = cluster = dir = undefined
 })
 
-// Without the check nothing has to be up for five seconds.
+// Without the strict check, the members need not have been connected for five seconds.
 const flags = ['--strict-reconfig-check=false', '--heartbeat-interval=50']
 
 const programs: Program[] = ['tsctl', 'etcd']
 
-test.for(programs)('a dead member of %s is replaced', async (program, { skip }) => {
+test.for(programs)('replaces a dead member of a %s cluster', async (program, { skip }) => {
   skip(program === 'etcd' && skipsEtcd, etcdSkipReason)
   cluster = await startProcessCluster({ programs: [program, program, program], flags })
   const [first, second, third] = cluster.members
-  const tsctl = (...words: string[]) =>
-    run(words, {
+  const tsctl = (...args: string[]) =>
+    run(args, {
       env: { ETCDCTL_ENDPOINTS: `${third?.endpoint},${first?.endpoint}` },
       connection: 'real',
     })
-  const taken = await tsctl('member', 'replace', 'm3', `--peer-urls=${second?.peerUrl}`)
-  expect([taken.code, lastLine(taken)]).toEqual([
+  const conflict = await tsctl('member', 'replace', 'm3', `--peer-urls=${second?.peerUrl}`)
+  expect([conflict.code, lastLine(conflict)]).toEqual([
     1,
     `Error: nothing was changed: ${second?.peerUrl} is the peer URL of m2`,
   ])
   await third?.stop('SIGKILL')
-  // It may have been the leader.
-  await leaderOf(cluster.members)
+  // The killed member may have been the leader.
+  await waitForLeader(cluster.members)
   const [port] = await freePorts(1)
   const { code, stdout, stderr } = await tsctl(
     ...['member', 'replace', 'm3', `--peer-urls=http://127.0.0.1:${port}`],
@@ -68,18 +69,22 @@ test.for(programs)('a dead member of %s is replaced', async (program, { skip }) 
   ])
   const [, start = '', promote = ''] =
     /^ {2}tsctl server (.*)\n.*\n {2}tsctl (.*)$/m.exec(stderr) ?? []
-  // etcd does not start while a member that it asks has not heard of it.
+  // etcd does not start if a peer that it queries does not yet know the new member.
   for (const { endpoint } of [first, second].flatMap((member) => member ?? [])) {
     await eventually(`${endpoint} knows of it`, async () => {
-      const words = ['member', 'list', '--consistency=s', '--endpoints', endpoint]
-      const { stdout } = await run(words, { connection: 'real' })
+      const args = ['member', 'list', '--consistency=s', '--endpoints', endpoint]
+      const { stdout } = await run(args, { connection: 'real' })
       return `${stdout}`.includes(`:${port},`) || undefined
     })
   }
   dir = await mkdtemp(path.join(tmpdir(), 'replaced-'))
-  const server = program === 'etcd' ? 'etcd' : `${programWords().join(' ')} server`
+  const server = program === 'etcd' ? 'etcd' : `${programArgv().join(' ')} server`
   const env = { PATH: process.env.PATH }
-  started = spawn('sh', ['-c', `exec ${server} ${start}`], { cwd: dir, env, stdio: 'ignore' })
+  newMemberProcess = spawn('sh', ['-c', `exec ${server} ${start}`], {
+    cwd: dir,
+    env,
+    stdio: 'ignore',
+  })
   await eventually('it has a vote', async () => {
     const promoted = await run(promote.split(' '), { connection: 'real' })
     return promoted.code === 0 || undefined
@@ -92,22 +97,23 @@ test.for(programs)('a dead member of %s is replaced', async (program, { skip }) 
   ])
 })
 
-test('a reader that is gone stops nothing half-way, and is told what is left to do', async () => {
+test('completes the replacement and prints the remaining steps even if stdout is closed', async () => {
   const member = (ID: string, host: string) => {
     const urls = { peerURLs: [`http://${host}:2380`], clientURLs: [`http://${host}:2379`] }
     return { ID, name: host, ...urls, isLearner: false }
   }
   const members = [member('1', 'a'), member('2', 'p')]
-  const done: string[] = []
+  const calls: string[] = []
   const change =
     (what: string, more = {}) =>
     async () => {
-      done.push(what)
+      calls.push(what)
       return { header: undefined, members, ...more }
     }
   const { stderr } = await run(['member', 'replace', 'p', '--endpoints', 'a:2379'], {
     stdout: new Writable({
-      write: (_piece, _encoding, tell) => tell(Object.assign(new Error(), { code: 'EPIPE' })),
+      write: (_chunk, _encoding, callback) =>
+        callback(Object.assign(new Error(), { code: 'EPIPE' })),
     }),
     connection: () => ({
       clock: systemClock,
@@ -121,7 +127,7 @@ test('a reader that is gone stops nothing half-way, and is told what is left to 
       },
     }),
   })
-  expect(done).toEqual(['remove', 'add'])
+  expect(calls).toEqual(['remove', 'add'])
   expect(stderr).toContain('--listen-peer-urls http://0.0.0.0:2380')
   expect(stderr).toContain('Promote it once')
 })

@@ -1,9 +1,9 @@
-// put with conditions, and with a lease of its own.
+// Tests `put` with conditions (--if-absent, --if-value, --if-rev) and with its own lease (--ttl).
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { type Embedded, startEmbedded } from '../../../support/embedded.js'
+import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
 import { liveTsctl } from '../../framework/live-tsctl.js'
 
-let server: Embedded
+let server: EmbeddedServer
 beforeAll(async () => {
   server = await startEmbedded({ storage: 'memory' })
 })
@@ -11,7 +11,7 @@ afterAll(() => server[Symbol.asyncDispose]())
 
 const tsctl = liveTsctl(() => server)
 
-const stored = (key: string): Promise<string> => tsctl('get', key, '--print-value-only')
+const storedValue = (key: string): Promise<string> => tsctl('get', key, '--print-value-only')
 
 test('put writes only when its condition holds', async () => {
   expect(await tsctl('put', 'a', '1', '--if-absent')).toBe('0 | OK')
@@ -22,10 +22,10 @@ test('put writes only when its condition holds', async () => {
   expect(await tsctl('put', 'a', '2', '--if-rev', '0')).toMatch(/^7 /)
   expect(await tsctl('put', 'a', '2', '--if-rev', '2', '--prev-kv')).toBe('0 | OK\na\n1')
   expect(await tsctl('put', 'b', '1', '--if-value', 'x')).toMatch(/"b" does not exist$/)
-  expect(await stored('a')).toBe('0 | 2')
+  expect(await storedValue('a')).toBe('0 | 2')
 })
 
-test('put --ttl makes a lease, and leaves none when nothing is written', async () => {
+test('put --ttl creates a lease, and leaves none behind if nothing is written', async () => {
   expect(await tsctl('put', 'leased', '1', '--ttl', '90s', '--if-absent')).toBe('0 | OK')
   expect(await tsctl('lease', 'list')).toMatch(/^0 \| found 1 leases\n/)
   expect(await tsctl('put', 'leased', '2', '--ttl', '90s', '--if-absent')).toMatch(/^7 /)

@@ -1,15 +1,16 @@
-// `put greeting hello world` stores hello, as in etcdctl. A person is told.
+// `put greeting hello world` stores only `hello`, as etcdctl does. This tests that an interactive
+// user is warned.
 import { expect, test } from 'vitest'
 import { startEmbedded } from '../../../support/embedded.js'
 import { liveRun } from '../../framework/live-run.js'
 import { run } from '../../framework/run.js'
 
-test('words behind the value are named on a terminal only', async () => {
+test('put warns about extra arguments only on a terminal', async () => {
   await using server = await startEmbedded({ storage: 'memory' })
   const env = { ETCDCTL_ENDPOINTS: server.endpoint }
-  const words = ['put', 'greeting', 'hello', 'big', 'world']
-  expect((await run(words, { env, connection: 'real' })).stderr).toBe('')
-  const live = liveRun(words, env, { isTerminal: true })
+  const args = ['put', 'greeting', 'hello', 'big', 'world']
+  expect((await run(args, { env, connection: 'real' })).stderr).toBe('')
+  const live = liveRun(args, env, { isTerminal: true })
   expect(await live.code).toBe(0)
   expect(live.stderr()).toBe('ignored: big world; a value with spaces needs quotes\n')
   const { stdout } = await run(['get', 'greeting'], { env, connection: 'real' })

@@ -1,10 +1,11 @@
-// put --while: the key is there while the command runs, however often it is lost, and not longer.
+// Tests `put --while`: the key exists while the command runs, is rewritten whenever it is lost, and
+// is deleted when the command exits.
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { type Embedded, startEmbedded } from '../../../support/embedded.js'
+import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
 import { liveRun } from '../../framework/live-run.js'
 import { liveTsctl } from '../../framework/live-tsctl.js'
 
-let server: Embedded
+let server: EmbeddedServer
 beforeAll(async () => {
   server = await startEmbedded({ storage: 'memory' })
 })
@@ -12,13 +13,13 @@ afterAll(() => server[Symbol.asyncDispose]())
 
 const tsctl = liveTsctl(() => server)
 
-test('the key comes before the command and goes with it', async () => {
+test('writes the key before the command starts and deletes it when the command exits', async () => {
   expect(await tsctl('put', 'w/1', 'here', '--while', '--', 'sh', '-c', 'exit 3')).toBe('3')
   const events = (await tsctl('history', 'w/1', '-w', 'csv', '--columns', 'event')).split('\n')
   expect(events.slice(1)).toEqual(['"PUT"', '"DELETE"'])
 })
 
-test('a key that exists is left alone, and the command does not run', async () => {
+test('leaves an existing key alone and does not run the command', async () => {
   await tsctl('put', 'taken', 'theirs')
   expect(await tsctl('put', 'taken', 'ours', '--while', '--', 'sh', '-c', 'exit 3')).toMatch(
     /^7 \| Error: nothing written: "taken" was changed last at revision \d+$/,
@@ -26,14 +27,14 @@ test('a key that exists is left alone, and the command does not run', async () =
   expect(await tsctl('get', 'taken', '--print-value-only')).toBe('0 | theirs')
 })
 
-test('a key that is lost is written again while the command goes on', async () => {
-  const words = ['put', 'w/2', 'here', '--while', '--', 'sleep', '600']
+test('rewrites a lost key while the command keeps running', async () => {
+  const args = ['put', 'w/2', 'here', '--while', '--', 'sleep', '600']
   const env = { ETCDCTL_ENDPOINTS: server.endpoint, PATH: process.env.PATH ?? '' }
-  const registered = liveRun(words, env)
+  const registered = liveRun(args, env)
   await tsctl('wait', 'w/2')
   const [lease = ''] = /[0-9a-f]{16}/.exec(await tsctl('lease', 'list')) ?? []
   await tsctl('lease', 'revoke', lease)
-  await registered.shows(/w\/2 was deleted; writing it again\nw\/2 was restored\n/)
+  await registered.waitForOutput(/w\/2 was deleted; writing it again\nw\/2 was restored\n/)
   expect(await tsctl('get', 'w/2', '--print-value-only')).toBe('0 | here')
   registered.interrupt('SIGTERM')
   expect(await registered.code).toBe(128 + 15)
@@ -45,6 +46,6 @@ test.each([
   [['k', 'v', 'true', '--while'], 'needs a value and a command'],
   [['k', 'v', '--while', '--'], 'needs a value and a command'],
   [['k', 'v', '--while', '--if-rev=3', '--', 'true'], 'cannot be used with --if-rev'],
-])('put %j is refused', async (words, problem) => {
-  expect(await tsctl('put', ...words)).toMatch(new RegExp(`^128 .*--while.*${problem}`))
+])('rejects put %j', async (args, message) => {
+  expect(await tsctl('put', ...args)).toMatch(new RegExp(`^128 .*--while.*${message}`))
 })

@@ -1,17 +1,18 @@
-// An undo works the next day, on another machine, from the backup of the context.
+// Tests that an undo still works after compaction and on another machine, by reading the backup of
+// the context.
 import { expect, test } from 'vitest'
 import { prefixRange } from '../../../../src/connection/key-range.js'
 import { folderStore } from '../../../../src/data/backup/store.js'
 import { type Files, systemFiles } from '../../../../src/platform/files.js'
-import { following } from '../../../data/backup/following.js'
-import { open } from '../../../data/keyspace/stores.js'
+import { startTestAgent } from '../../../data/backup/test-agent.js'
+import { open } from '../../../data/keyspace/sample-history.js'
 import { temporaryDir } from '../../../storage/bbolt/databases.js'
 import { startEmbedded } from '../../../support/embedded.js'
 import { run } from '../../framework/run.js'
 
 const spanCount = 30
 
-test('compacted spans are taken back without a moment of the backup for each', async () => {
+test('reverts many compacted revision ranges without opening a snapshot for each', async () => {
   await using server = await startEmbedded({ storage: 'memory' })
   await using backup = await temporaryDir()
   await using home = await temporaryDir()
@@ -19,19 +20,20 @@ test('compacted spans are taken back without a moment of the backup for each', a
   const { kv } = connection
   const put = async (key: string, value: string): Promise<number> =>
     Number((await kv.put({ key: Buffer.from(key), value: Buffer.from(value) })).header?.revision)
-  const keys = Array.from({ length: spanCount }, (_, at) => `app/${100 + at}`)
+  const keys = Array.from({ length: spanCount }, (_, index) => `app/${100 + index}`)
   for (const key of keys) await put(key, 'old')
-  const follower = following(folderStore(backup.dir, systemFiles), connection)
-  await follower.said('took a snapshot')
+  const backupAgent = startTestAgent(folderStore(backup.dir, systemFiles), connection)
+  await backupAgent.waitForLog('took a snapshot')
   const revisions: number[] = []
   for (const key of keys) {
     revisions.push(await put(key, 'new'))
-    // Somebody else writes one key before its span, and one after it.
+    // Another client writes one key before the revision that is reverted for it, and another key
+    // after.
     await put(key === 'app/110' ? 'app/120' : key === 'app/115' ? 'app/105' : 'other', 'theirs')
   }
   const last = await put('other', '')
-  await follower.reached(last)
-  await follower.stop()
+  await backupAgent.waitForRevision(last)
+  await backupAgent.stop()
   await kv.compact({ revision: `${last}` })
 
   let snapshotsOpened = 0
@@ -42,11 +44,11 @@ test('compacted spans are taken back without a moment of the backup for each', a
       return systemFiles.open(file, mode)
     },
   }
-  const around = { env: { XDG_CONFIG_HOME: home.dir }, connection: 'real', files } as const
-  const place = ['--endpoints', server.endpoint, '--backup', backup.dir]
-  await run(['context', 'set', 'prod', ...place], around)
-  const words = ['--context', 'prod', 'rollback', 'app/', '--changes', revisions.join()]
-  const { stdout, stderr } = await run(words, around)
+  const environment = { env: { XDG_CONFIG_HOME: home.dir }, connection: 'real', files } as const
+  const contextFlags = ['--endpoints', server.endpoint, '--backup', backup.dir]
+  await run(['context', 'set', 'prod', ...contextFlags], environment)
+  const args = ['--context', 'prod', 'rollback', 'app/', '--changes', revisions.join()]
+  const { stdout, stderr } = await run(args, environment)
 
   expect([`${stdout}`, stderr]).toEqual([
     '29 written, 0 deleted\n',

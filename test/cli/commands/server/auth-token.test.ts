@@ -1,4 +1,5 @@
-// The text of --auth-token, and how the flags about tokens and passwords reach the configuration.
+// Tests the parsing of --auth-token, and how the token and password flags reach the server
+// configuration.
 import { expect, test } from 'vitest'
 import { parseServerSettings } from '../../../../src/cli/commands/server/flags.js'
 import { createFlagLookup } from '../../../../src/cli/commands/server/setting.js'
@@ -21,7 +22,7 @@ test.each<[text: string, setting: ReturnType<typeof parseAuthToken>]>([
     { kind: 'jwt', signMethod: 'ES384', publicKeyFile: 'a.pub', ttlMs: 300_000 },
   ],
   ['jwt,sign-method=HS256,ttl=0', { kind: 'jwt', signMethod: 'HS256', ttlMs: 300_000 }],
-])('%s', (text, setting) => {
+])('parses --auth-token=%s', (text, setting) => {
   expect(parseAuthToken(text)).toEqual(setting)
 })
 
@@ -34,15 +35,15 @@ test.each([
   ['jwt,sign-method=RS256,sign-method=RS256', 'an option is specified twice'],
   ['jwt,sign-method=RS256,key=k', 'unknown option key'],
   ['jwt,sign-method=RS256,ttl=5', 'time: missing unit in duration "5"'],
-])('%j is refused: %s', (text, message) => {
+])('rejects %j: %s', (text, message) => {
   expect(() => parseAuthToken(text)).toThrow(message)
 })
 
-test('flags and variables reach the configuration, flags before variables', () => {
-  const typed = { authToken: 'jwt,sign-method=HS256,priv-key=s,ttl=1s', bcryptCost: '12' }
+test('flags and variables reach the configuration, and flags take precedence', () => {
+  const flags = { authToken: 'jwt,sign-method=HS256,priv-key=s,ttl=1s', bcryptCost: '12' }
   const env = { ETCD_AUTH_TOKEN: 'simple', ETCD_AUTH_TOKEN_TTL: '60' }
   expect(
-    parseServerSettings(createFlagLookup(typed, env), { logLevel: 'info' }).overrides,
+    parseServerSettings(createFlagLookup(flags, env), { logLevel: 'info' }).overrides,
   ).toMatchObject({
     authToken: { kind: 'jwt', signMethod: 'HS256', privateKeyFile: 's', ttlMs: 1_000 },
     authTokenTtlSeconds: 60,
@@ -50,7 +51,7 @@ test('flags and variables reach the configuration, flags before variables', () =
   })
 })
 
-test('a flag that cannot be read is named', () => {
+test('an invalid value is reported with the name of its flag', () => {
   const settings = () =>
     parseServerSettings(createFlagLookup({ authToken: 'magic' }, {}), { logLevel: 'info' })
   expect(settings).toThrow(

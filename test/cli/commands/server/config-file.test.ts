@@ -1,11 +1,12 @@
-// A configuration file of etcd, as the texts of flags.
+// Tests reading an etcd configuration file into the string values of the equivalent flags.
 import { describe, expect, test } from 'vitest'
 import { readConfigFile } from '../../../../src/cli/commands/server/config-file.js'
 import { parseServerSettings } from '../../../../src/cli/commands/server/flags.js'
 import { decodeTextFile } from '../../../../src/cli/framework/file-text.js'
 import { parseCsvList } from '../../../../src/cli/framework/flag-values.js'
 
-// The keys of the sample that comes with etcd, with values of the forms that are in use.
+// These keys come from etcd's sample configuration, with values in the forms that are used in
+// practice.
 const sample = `
 # Human-readable name for this member.
 name: 'm1'
@@ -38,7 +39,7 @@ tls-min-version: 'TLS1.2'
 colour: blue
 `
 
-test('keys are flags, with those about TLS in sections of their own', () => {
+test('keys map to flags, with the TLS keys in their own sections', () => {
   const { texts, unknownKeys } = readConfigFile(sample)
   const { overrides, log, ignored } = parseServerSettings(texts, { logLevel: 'info' })
   expect(overrides).toEqual({
@@ -64,17 +65,17 @@ test('keys are flags, with those about TLS in sections of their own', () => {
   expect(unknownKeys).toEqual(['colour'])
 })
 
-test('JSON is YAML, too', () => {
+test('a JSON file is accepted', () => {
   const { texts } = readConfigFile('{"name": "m2", "pre-vote": false}')
   expect([texts('name'), texts('pre-vote'), texts('data-dir')]).toEqual(['m2', 'false', undefined])
 })
 
-test('a number without quotes is the text that stands there', () => {
+test('an unquoted number keeps its exact text', () => {
   const { texts } = readConfigFile('initial-cluster-token: 12345678901234567890')
   expect(texts('initial-cluster-token')).toBe('12345678901234567890')
 })
 
-test('a list may have names with commas in them', () => {
+test('list items may contain commas', () => {
   const { texts } = readConfigFile('peer-transport-security: {allowed-cn: ["Doe, J", b]}')
   expect(parseCsvList(texts('peer-cert-allowed-cn') ?? '')).toEqual(['Doe, J', 'b'])
 })
@@ -83,7 +84,7 @@ test.each([
   ['discovery-config: {token: t, client: {endpoints: [a:1]}}', 'discovery-endpoints=a:1'],
   ['Discovery-Config: {endpoints: [a:1, b:2]}', 'discovery-endpoints=a:1,b:2'],
   ['discovery-srv: example.org', 'discovery-srv=example.org'],
-])('%s would split a cluster, so it is refused', (content, setting) => {
+])('rejects %s, because ignoring it would split the cluster', (content, setting) => {
   const { texts } = readConfigFile(content)
   expect(() => parseServerSettings(texts, { logLevel: 'info' })).toThrow(
     `--${setting} is not supported here: each member would start its own cluster`,
@@ -94,13 +95,13 @@ test.each([
   'client-transport-security: {allowed-names: [a]}',
   'peer-transport-security: {crl-file: a.crl}',
   'PeerTLSInfo: {AllowedCN: a}',
-])('%s was written to keep somebody out, so it is refused', (content) => {
+])('rejects %s, because ignoring it would drop an access restriction', (content) => {
   expect(() => readConfigFile(content)).toThrow(
     'is not a known TLS setting and would not be enforced',
   )
 })
 
-test('a file with nothing in it sets nothing', () => {
+test('an empty file sets nothing', () => {
   expect(readConfigFile('# nothing\n').texts('name')).toBeUndefined()
 })
 
@@ -110,27 +111,27 @@ test.each([
   ['peer-transport-security: on', 'invalid peer-transport-security: not a mapping'],
   ['name: {m1: m2}', 'invalid name in the configuration file: not a string'],
   ['log-outputs: [{a: b}]', 'invalid log-outputs in the configuration file: not a string'],
-])('%j is refused', (content, message) => {
+])('rejects %j', (content, message) => {
   expect(() => readConfigFile(content)).toThrow(message)
 })
 
 describe('the encoding of the file', () => {
   const text = 'name: m\u00fc\n'
-  const be = Buffer.from(text, 'utf16le').swap16()
+  const bigEndian = Buffer.from(text, 'utf16le').swap16()
   test.each([
     ['UTF-8', Buffer.from(text)],
-    ['UTF-8 with a mark', Buffer.from(`\ufeff${text}`)],
+    ['UTF-8 with a BOM', Buffer.from(`\ufeff${text}`)],
     ['UTF-16 of Windows', Buffer.from(`\ufeff${text}`, 'utf16le')],
-    ['UTF-16, the other way round', Buffer.concat([Buffer.from([0xfe, 0xff]), be])],
-  ])('%s is read', (_, content) => {
+    ['big-endian UTF-16', Buffer.concat([Buffer.from([0xfe, 0xff]), bigEndian])],
+  ])('%s is accepted', (_, content) => {
     expect(readConfigFile(decodeTextFile(content, 'c.yml')).texts('name')).toBe('m\u00fc')
   })
 
   test.each([
     ['UTF-16 without a mark', Buffer.from(text, 'utf16le'), 'UTF-16 without a byte-order mark'],
     ['a code page', Buffer.from(`a: 1\n${text}`, 'latin1'), 'an older code page (see line 2)'],
-  ])('%s is refused by name', (_, content, problem) => {
+  ])('%s is rejected, and the error names the encoding', (_, content, expectedError) => {
     expect(() => decodeTextFile(content, 'c.yml')).toThrow('c.yml is not UTF-8 text')
-    expect(() => decodeTextFile(content, 'c.yml')).toThrow(problem)
+    expect(() => decodeTextFile(content, 'c.yml')).toThrow(expectedError)
   })
 })

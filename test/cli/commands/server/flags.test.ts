@@ -1,4 +1,5 @@
-// The flags of a server: each as a flag and as a variable, what it sets, and what it refuses.
+// Tests the server settings, each as a flag and as an environment variable: what they set and which
+// values are rejected.
 import { Command } from 'commander'
 import { describe, expect, test } from 'vitest'
 import {
@@ -10,8 +11,8 @@ import { resolveServerAction } from '../../../../src/cli/commands/server.js'
 import { UsageError } from '../../../../src/cli/framework/command.js'
 import type { ServerConfig } from '../../../../src/server/config.js'
 
-const settings = (typed: Record<string, unknown>, env: Record<string, string> = {}) =>
-  parseServerSettings(createFlagLookup(typed, env), { logLevel: 'info' })
+const parseSettings = (flags: Record<string, unknown>, env: Record<string, string> = {}) =>
+  parseServerSettings(createFlagLookup(flags, env), { logLevel: 'info' })
 
 const cases: readonly (readonly [flag: string, text: string, config: Partial<ServerConfig>])[] = [
   ['name', 'm1', { name: 'm1' }],
@@ -55,7 +56,8 @@ const cases: readonly (readonly [flag: string, text: string, config: Partial<Ser
   ['cors', '*', { cors: ['*'] }],
   ['cors', 'http://a:1, https://b:2', { cors: ['http://a:1', 'https://b:2'] }],
   ['host-whitelist', 'a,b', { hostWhitelist: ['a', 'b'] }],
-  // As etcd does, whatever its help says: nothing is listed then but no name at all.
+  // This matches etcd's behavior rather than its help text: the list then contains only the empty
+  // name.
   ['host-whitelist', '', { hostWhitelist: [''] }],
   ['metrics', 'extensive', { metrics: 'extensive' }],
   ['metrics', 'EXTENSIVE', { metrics: 'extensive' }],
@@ -79,13 +81,13 @@ const cases: readonly (readonly [flag: string, text: string, config: Partial<Ser
 
 const camelCase = (name: string): string =>
   name.replace(/-(.)/g, (_, letter: string) => letter.toUpperCase())
-const variable = (name: string): string => `ETCD_${name.toUpperCase().replaceAll('-', '_')}`
+const variableName = (name: string): string => `ETCD_${name.toUpperCase().replaceAll('-', '_')}`
 
-describe('sets', () => {
+describe('the configuration is set by', () => {
   test.each(cases)('--%s=%s', (flag, text, config) => {
-    expect(settings({ [camelCase(flag)]: text }).overrides).toMatchObject(config)
-    if (text === '') return // an empty variable is none: see below
-    expect(settings({}, { [variable(flag)]: text }).overrides).toMatchObject(config)
+    expect(parseSettings({ [camelCase(flag)]: text }).overrides).toMatchObject(config)
+    if (text === '') return // An empty variable counts as unset, which is tested below.
+    expect(parseSettings({}, { [variableName(flag)]: text }).overrides).toMatchObject(config)
   })
 
   test.each([
@@ -93,18 +95,18 @@ describe('sets', () => {
     ['periodic', '10m', 10 * 60 * 1000],
     ['revision', '1000', 1000],
   ])('--auto-compaction-retention in mode %s: %s', (mode, text, retention) => {
-    const typed = { autoCompactionMode: mode, autoCompactionRetention: text }
-    expect(settings(typed).overrides.autoCompactionRetention).toBe(retention)
+    const flags = { autoCompactionMode: mode, autoCompactionRetention: text }
+    expect(parseSettings(flags).overrides.autoCompactionRetention).toBe(retention)
   })
 
-  test('a flag beats its variable', () => {
+  test('a flag in preference to its variable', () => {
     const env = {
       ETCD_NAME: 'variable',
       ETCD_LOG_LEVEL: 'error',
       ETCD_AUTO_COMPACTION_RETENTION: '5',
     }
-    const typed = { name: 'flag', logLevel: 'debug', autoCompactionRetention: '1' }
-    const { overrides, log } = settings(typed, env)
+    const flags = { name: 'flag', logLevel: 'debug', autoCompactionRetention: '1' }
+    const { overrides, log } = parseSettings(flags, env)
     expect([overrides.name, log.level, overrides.autoCompactionRetention]).toEqual([
       'flag',
       'debug',
@@ -113,23 +115,23 @@ describe('sets', () => {
   })
 })
 
-test('an empty --data-dir is warned of, as nothing is kept', () => {
+test('an empty --data-dir gives a warning that nothing is kept on disk', () => {
   const work = resolveServerAction({ dataDir: '' }, [], { env: {} })
   const warnings = ['data-dir was empty; nothing is kept on disk']
   expect(work).toMatchObject({ kind: 'serve', options: { warnings } })
 })
 
-test('an empty variable is none', () => {
+test('an empty variable counts as unset', () => {
   const env = {
     ETCD_DATA_DIR: '',
     ETCD_NAME: '',
     ETCD_DISCOVERY_SRV: '',
     ETCD_QUOTA_BACKEND_BYTES: '',
   }
-  expect(settings({}, env)).toEqual(settings({}))
+  expect(parseSettings({}, env)).toEqual(parseSettings({}))
 })
 
-describe('what files of variables leave around a value', () => {
+describe('characters that environment files leave around a value', () => {
   const cluster = { name: 'm1', initialCluster: 'm1=http://a:1,m2=http://b:1', preVote: false }
 
   test.each([
@@ -138,51 +140,56 @@ describe('what files of variables leave around a value', () => {
     ['blanks', (text: string) => ` ${text}\t`],
     ['a CR', (text: string) => `${text}\r`],
     ['quotes and a CR', (text: string) => `"${text}"\r`],
-  ])('%s do not count', (_, around) => {
+  ])('%s: removed from the value', (_, wrap) => {
     const env = {
-      ETCD_NAME: around('m1'),
-      ETCD_DATA_DIR: around('/my data'),
-      ETCD_INITIAL_CLUSTER: around(cluster.initialCluster),
-      ETCD_PRE_VOTE: around('false'),
-      ETCD_LOG_OUTPUTS: around('stderr,/a.log'),
-      ETCD_DISCOVERY_SRV: around(''),
-      ETCD_FEATURE_GATES: around('LeaseCheckpoint=true'),
+      ETCD_NAME: wrap('m1'),
+      ETCD_DATA_DIR: wrap('/my data'),
+      ETCD_INITIAL_CLUSTER: wrap(cluster.initialCluster),
+      ETCD_PRE_VOTE: wrap('false'),
+      ETCD_LOG_OUTPUTS: wrap('stderr,/a.log'),
+      ETCD_DISCOVERY_SRV: wrap(''),
+      ETCD_FEATURE_GATES: wrap('LeaseCheckpoint=true'),
     }
-    const { overrides, log, ignored } = settings({}, env)
+    const { overrides, log, ignored } = parseSettings({}, env)
     expect(overrides).toEqual({ ...cluster, dataDir: '/my data', leaseCheckpoint: true })
     expect([log.outputs, ignored]).toEqual([['stderr', '/a.log'], []])
   })
 
-  test('the byte-order mark of the file does not hide its first variable', () => {
-    expect(settings({}, { '\ufeffETCD_DATA_DIR': '/data' }).overrides).toEqual({ dataDir: '/data' })
+  test('a byte-order mark does not hide the first variable of the file', () => {
+    expect(parseSettings({}, { '\ufeffETCD_DATA_DIR': '/data' }).overrides).toEqual({
+      dataDir: '/data',
+    })
   })
 
-  test('quotes inside a value are its own', () => {
+  test('quotes inside a value are kept', () => {
     const env = { ETCD_CLIENT_CERT_ALLOWED_HOSTNAME: '"a","b"', ETCD_NAME: `it's` }
     const given = { clientCertAllowedHostname: ['a', 'b'], name: `it's` }
-    expect(settings({}, env).overrides).toEqual(given)
+    expect(parseSettings({}, env).overrides).toEqual(given)
   })
 
   test.each([
     ['data-dir', '"/data', 'a quotation mark'],
     ['wal-dir', '/wal"', 'a quotation mark'],
     ['initial-cluster-token', "'token", 'a quotation mark'],
-  ])('%s=%s is refused', (flag, text, what) => {
+  ])('%s=%s is rejected for its unbalanced quote', (flag, text, what) => {
     const message = `invalid value "${text}" for flag --${flag}: ${what} at its end would be part of it`
-    expect(() => settings({}, { [variable(flag)]: text })).toThrow(message)
+    expect(() => parseSettings({}, { [variableName(flag)]: text })).toThrow(message)
   })
 
-  test.each(['"/data"', '/data\r', ' /data'])('a flag keeps them, so %j is refused', (dataDir) => {
-    expect(() => settings({ dataDir })).toThrow('for flag --data-dir: ')
-  })
+  test.each(['"/data"', '/data\r', ' /data'])(
+    'they are not removed from a flag, so %j is rejected',
+    (dataDir) => {
+      expect(() => parseSettings({ dataDir })).toThrow('for flag --data-dir: ')
+    },
+  )
 })
 
 test.each([
   ['log-level', 'INFO', 'info'],
   ['log-level', 'Warning', 'warn'],
   ['log-level', '', 'info'],
-])('--%s=%s is %s', (_, text, level) => {
-  expect(settings({ logLevel: text }).log.level).toBe(level)
+])('--%s=%s selects the level %s', (_, text, level) => {
+  expect(parseSettings({ logLevel: text }).log.level).toBe(level)
 })
 
 test.each([
@@ -195,24 +202,24 @@ test.each([
   'metrics',
   'tls-min-version',
   'tls-max-version',
-])('--%s= is as good as nothing: templates leave it so', (flag) => {
-  expect(settings({ [camelCase(flag)]: '' })).toEqual(settings({}))
+])('an empty --%s= counts as unset, because templates leave it empty', (flag) => {
+  expect(parseSettings({ [camelCase(flag)]: '' })).toEqual(parseSettings({}))
 })
 
-describe('sets nothing and says so', () => {
+describe('an ignored setting is reported', () => {
   test.each([
     ['logger', 'capnslog'],
     ['enable-v2', 'true'],
     ['enable-pprof', 'true'],
   ])('--%s=%s', (flag, text) => {
-    expect(settings({ [camelCase(flag)]: text }).ignored).toEqual([flag])
-    expect(settings({}, { [variable(flag)]: text }).ignored).toEqual([flag])
+    expect(parseSettings({ [camelCase(flag)]: text }).ignored).toEqual([flag])
+    expect(parseSettings({}, { [variableName(flag)]: text }).ignored).toEqual([flag])
   })
 })
 
-test('gates that set nothing are named, beside one that does', () => {
+test('ignored feature gates are reported, while a supported one takes effect', () => {
   const featureGates = 'CompactHashCheck=true,LeaseCheckpoint=true,StopGRPCServiceOnDefrag=false'
-  const { overrides, ignored } = settings({ featureGates })
+  const { overrides, ignored } = parseSettings({ featureGates })
   expect(overrides).toMatchObject({ leaseCheckpoint: true })
   expect(ignored).toEqual(['feature-gates=StopGRPCServiceOnDefrag'])
 })
@@ -222,21 +229,21 @@ test.each([
   ['logger', 'zap'],
   ['enable-v2', 'F'],
   ['discovery-srv', ''],
-])('--%s=%s asks for what is done anyway', (flag, text) => {
-  expect(settings({ [camelCase(flag)]: text })).toEqual(settings({}))
+])('--%s=%s is accepted because it matches the built-in behavior', (flag, text) => {
+  expect(parseSettings({ [camelCase(flag)]: text })).toEqual(parseSettings({}))
 })
 
 test.each([
   ['discovery-srv', 'example.com', ''],
   ['discovery-endpoints', 'http://a:1', ''],
   ['proxy', 'on', ', only off, only false'],
-])('--%s=%s would be missed, so it is refused', (flag, text, taken) => {
-  const message = `--${flag}=${text} is not supported here${taken}`
-  expect(() => settings({ [camelCase(flag)]: text })).toThrow(message)
-  expect(() => settings({}, { [variable(flag)]: text })).toThrow(message)
+])('--%s=%s is rejected because it cannot be safely ignored', (flag, text, allowedValues) => {
+  const message = `--${flag}=${text} is not supported here${allowedValues}`
+  expect(() => parseSettings({ [camelCase(flag)]: text })).toThrow(message)
+  expect(() => parseSettings({}, { [variableName(flag)]: text })).toThrow(message)
 })
 
-describe('refuses', () => {
+describe('the server rejects', () => {
   test.each([
     ['metrics', 'all', 'all is not one of basic, extensive'],
     ['max-txn-ops', 'many', 'strconv.ParseUint: parsing "many": invalid syntax'],
@@ -252,12 +259,12 @@ describe('refuses', () => {
     ['auth-token-ttl', '-1', 'strconv.ParseUint: parsing "-1": invalid syntax'],
     ['log-level', 'loud', 'loud is not one of debug, info, warn, error, panic, fatal'],
   ])('--%s=%s', (flag, text, problem) => {
-    const refused = () => settings({ [camelCase(flag)]: text })
-    expect(refused).toThrow(UsageError)
-    expect(refused).toThrow(`invalid value "${text}" for flag --${flag}: ${problem}`)
+    const parse = () => parseSettings({ [camelCase(flag)]: text })
+    expect(parse).toThrow(UsageError)
+    expect(parse).toThrow(`invalid value "${text}" for flag --${flag}: ${problem}`)
   })
 
-  test('words beside flags', () => {
+  test('positional arguments', () => {
     expect(() => resolveServerAction({}, ['word'], { env: {} })).toThrow(
       "'word' is not a valid flag",
     )

@@ -1,20 +1,21 @@
-// The log of a server as programs read it that collect it or wait for a message of etcd: standard
-// output and standard error in one stream, as containers, terminals and journals have them.
+// Tests the server log as it is read by log collectors and by scripts that wait for an etcd
+// message. Standard output and standard error form one stream here, as they do in containers,
+// terminals and journals.
 import { spawn } from 'node:child_process'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { createInterface } from 'node:readline'
 import { expect, test } from 'vitest'
-import { programWords } from '../../../support/program.js'
+import { programArgv } from '../../../support/program.js'
 import { startServerProcess } from '../../../support/server-process.js'
 
 type Line = Readonly<Record<string, unknown>>
 
-/** All lines of one run, which is stopped once it serves. */
+/** Starts a server, stops it once it serves clients, and returns all its log lines. */
 async function runToEnd(flags: readonly string[]): Promise<{ lines: Line[]; code: number | null }> {
-  const command = [...programWords(), 'server', ...flags]
-  // Both streams are one and the same pipe.
+  const command = [...programArgv(), 'server', ...flags]
+  // Both streams go to the same pipe.
   const child = spawn('sh', ['-c', 'exec "$0" "$@" 2>&1', ...command], {
     env: {},
     stdio: ['ignore', 'pipe', 'inherit'],
@@ -29,10 +30,10 @@ async function runToEnd(flags: readonly string[]): Promise<{ lines: Line[]; code
   return { lines, code: await ended }
 }
 
-const free = ['--listen-client-urls=http://127.0.0.1:0', '--listen-peer-urls=']
+const freePortFlags = ['--listen-client-urls=http://127.0.0.1:0', '--listen-peer-urls=']
 
-/** In this order. */
-const awaited = [
+/** The messages that the log must contain, in this order. */
+const expectedMessages = [
   /^--max-snapshots is deprecated in 3\.6 and will be decommissioned in 3\.8\.$/,
   /^raft\.node: \w+ elected leader \w+ at term 2$/,
   /^published local member to cluster through raft$/,
@@ -42,10 +43,15 @@ const awaited = [
   /^closed etcd server$/,
 ]
 
-test('every line is JSON, the configuration comes first, and messages are those of etcd', async () => {
+test('every line is JSON, the configuration comes first, and the messages match etcd', async () => {
   const dir = await mkdtemp(path.join(tmpdir(), 'log-lines-'))
   try {
-    const flags = [...free, `--data-dir=${dir}/m`, '--snapshot-count=77', '--max-snapshots=3']
+    const flags = [
+      ...freePortFlags,
+      `--data-dir=${dir}/m`,
+      '--snapshot-count=77',
+      '--max-snapshots=3',
+    ]
     const { lines, code } = await runToEnd(flags)
     expect(code).toBe(0)
     expect(lines[0]).toMatchObject({
@@ -59,15 +65,17 @@ test('every line is JSON, the configuration comes first, and messages are those 
       'listen-client-urls': ['http://127.0.0.1:0'],
     })
     for (const line of lines) expect(line.caller).toMatch(/./)
-    const places = awaited.map((msg) => lines.findIndex((line) => msg.test(String(line.msg))))
-    expect(places).toEqual(places.filter((at) => at >= 0).sort((a, b) => a - b))
+    const positions = expectedMessages.map((msg) =>
+      lines.findIndex((line) => msg.test(String(line.msg))),
+    )
+    expect(positions).toEqual(positions.filter((index) => index >= 0).sort((a, b) => a - b))
     expect((await runToEnd(flags)).lines[0]).toMatchObject({ 'member-initialized': true })
   } finally {
     await rm(dir, { recursive: true, force: true })
   }
 })
 
-test('what ends a server is a line of the level fatal, and the last one', async () => {
+test('an error that stops the server is logged last, at the fatal level', async () => {
   await using other = await startServerProcess(['--data-dir='])
   const flags = [`--listen-client-urls=http://${other.endpoint}`, '--listen-peer-urls=']
   const { lines, code } = await runToEnd([...flags, '--data-dir=', '--log-level=fatal'])

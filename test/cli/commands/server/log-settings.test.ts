@@ -1,5 +1,5 @@
-// Where a server's log goes: what the flags come to, what is refused in etcd's words, and the log
-// of a server that was told to write to a file.
+// Tests where the server log goes: how the flags resolve to outputs, which combinations are
+// rejected with etcd's messages, and logging to a file.
 import { mkdtemp, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
@@ -18,11 +18,11 @@ test.each([
   [['stdout', 'a.log', 'stderr'], { isToStderr: true, isToStdout: true, files: ['a.log'] }],
   [['systemd/journal'], { isToStderr: true, isToStdout: false, files: [] }],
   [['stderr', '/dev/null'], { isToStderr: false, isToStdout: false, files: [] }],
-])('the log goes to %j', (outputs, expected) => {
+])('resolves the log outputs %j', (outputs, expected) => {
   expect(plan({ outputs })).toMatchObject(expected)
 })
 
-test('rotation has the defaults of etcd, and keys in any case', () => {
+test('rotation has the defaults of etcd, and its keys are case-insensitive', () => {
   const outputs = ['a.log']
   const megabyte = 1024 * 1024
   expect(plan({ outputs, isRotated: true }).rotation).toEqual({
@@ -50,11 +50,11 @@ test.each<[Partial<LogSettings>, string]>([
   [{ isRotated: true, outputs: ['a'], rotation: '{' }, 'improperly formatted log rotation config'],
   [{ isRotated: true, outputs: ['a'], rotation: '{"maxsize":"1"}' }, 'maxsize must be a whole'],
   [{ isRotated: true, outputs: ['a'], rotation: '{"compress":1}' }, 'compress must be true or'],
-])('%j is refused', (settings, problem) => {
-  expect(() => plan(settings)).toThrow(problem)
+])('rejects %j', (settings, expectedError) => {
+  expect(() => plan(settings)).toThrow(expectedError)
 })
 
-test('lines for people have tabs between their parts', () => {
+test('the console format separates the parts of a line with tabs', () => {
   const lines: string[] = []
   const log = lineLog(
     'info',

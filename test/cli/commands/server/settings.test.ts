@@ -1,5 +1,5 @@
-// The list of settings: complete, as far as the releases of etcd go, and printed in the manual.
-// UPDATE_GOLDEN=1 writes the manual's page anew.
+// Tests that the list of server settings covers every etcd release and matches the manual.
+// UPDATE_GOLDEN=1 regenerates the page of the manual.
 import { readFileSync, writeFileSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
 import { readConfigFile } from '../../../../src/cli/commands/server/config-file.js'
@@ -14,23 +14,23 @@ import { formatDefault } from '../../../../src/cli/commands/server/setting-value
 import { settingGroups, settings } from '../../../../src/server/settings.js'
 
 const file = (name: string): URL => new URL(`../../../../${name}`, import.meta.url)
-const listed = (list: string): string[] =>
+const readFixtureList = (list: string): string[] =>
   readFileSync(file(`fixtures/settings/${list}.txt`), 'utf8')
     .split('\n')
     .filter(Boolean)
 
-describe.each(['3.5', '3.6', '3.7'])('of etcd %s', (release) => {
-  test('every flag is known', () => {
-    // These two are no settings but ask the command for something else.
+describe.each(['3.5', '3.6', '3.7'])('the settings of etcd %s', (release) => {
+  test('every flag is recognized', () => {
+    // --config-file and --version control the command itself and are not settings.
     const flags = allSettings.filter(({ isKeyOnly }) => !isKeyOnly)
     const known = ['config-file', 'version', ...flags.flatMap(allNames)]
-    expect(listed(`flags-${release}`).filter((name) => !known.includes(name))).toEqual([])
+    expect(readFixtureList(`flags-${release}`).filter((name) => !known.includes(name))).toEqual([])
   })
 
-  test('every key of a configuration file is known, in capitals, too', () => {
+  test('every configuration file key is recognized, including in upper case', () => {
     const content = (key: string): string =>
       key.split('.').reduceRight((value, part) => `{"${part}": ${value}}`, '"1"')
-    for (const key of listed(`keys-${release}`)) {
+    for (const key of readFixtureList(`keys-${release}`)) {
       expect(readConfigFile(content(key)).unknownKeys).toEqual([])
       expect(readConfigFile(content(key.toUpperCase())).unknownKeys).toEqual([])
     }
@@ -39,7 +39,7 @@ describe.each(['3.5', '3.6', '3.7'])('of etcd %s', (release) => {
 
 const allNames = ({ flag, former = [] }: SettingDescription): string[] => [flag, ...former]
 
-test('the manual has a table of them', () => {
+test('the settings tables in the manual are up to date', () => {
   const page = file('docs/server-flags.md')
   const text = pageText()
   if (process.env.UPDATE_GOLDEN === '1') writeFileSync(page, text)
@@ -86,7 +86,7 @@ function pageText(): string {
   })
   const head = ['setting', 'other names, keys in a file', 'why']
   const ignored = unsupportedSettings.filter(({ allowedValues }) => allowedValues === undefined)
-  const refused = unsupportedSettings.filter(({ allowedValues }) => allowedValues !== undefined)
+  const rejected = unsupportedSettings.filter(({ allowedValues }) => allowedValues !== undefined)
   return [
     introduction,
     ...groups,
@@ -94,14 +94,14 @@ function pageText(): string {
       'Ignored',
       'Any value is taken, and the log says that it sets nothing.',
       head,
-      alike(ignored),
+      rowsByReason(ignored),
     ),
     section(
       'Refused',
       'With any value but an empty one the server does not start, because ignoring it would let ' +
         'somebody in or split a cluster.',
       head,
-      alike(refused),
+      rowsByReason(rejected),
     ),
   ].join('\n')
 }
@@ -111,18 +111,18 @@ function section(title: string, text: string, head: string[], rows: string[][]):
   return [`## ${title}`, '', ...(text === '' ? [] : [text, '']), ...lines, ''].join('\n')
 }
 
-/** The flag, and other ways to it. */
+/** Returns two table cells: the flags, and their former names and configuration file keys. */
 function names(...settings: readonly SettingDescription[]): [string, string] {
   const flags = settings.filter(({ isKeyOnly }) => !isKeyOnly).map(({ flag }) => `--${flag}`)
   const others = settings.flatMap(({ flag, former = [], keys = [], isKeyOnly }) => {
-    const own = isKeyOnly && keys.length === 0 ? [flag] : keys
-    return [...former.map((each) => `--${each}`), ...own]
+    const fileKeys = isKeyOnly && keys.length === 0 ? [flag] : keys
+    return [...former.map((each) => `--${each}`), ...fileKeys]
   })
   return [quoted(flags), quoted(others)]
 }
 
-/** Settings of which the same is to be said share a row. */
-function alike(settings: readonly UnsupportedSetting[]): string[][] {
+/** Returns table rows in which settings with the same reason share one row. */
+function rowsByReason(settings: readonly UnsupportedSetting[]): string[][] {
   return [...new Set(settings.map(reason))].map((text) => {
     return [...names(...settings.filter((setting) => reason(setting) === text)), text]
   })

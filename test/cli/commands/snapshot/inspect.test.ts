@@ -1,21 +1,21 @@
-// snapshot status|verify|hashkv and get --snapshot: words, texts, exit codes, and what they make of
-// damage.
+// Tests `snapshot status`, `snapshot verify`, `snapshot hashkv` and `get --snapshot`: their
+// arguments, output and exit codes, and how they handle damaged files.
 import { readFile } from 'node:fs/promises'
 import { expect, test } from 'vitest'
 import type { Files } from '../../../../src/platform/files.js'
 import {
   database,
+  readRecordedResults,
   record,
-  recorded,
   recordedFile,
   snapshotOf,
-} from '../../../data/snapshot/files.js'
-import { inMemory } from '../../../storage/bbolt/databases.js'
+} from '../../../data/snapshot/snapshot-files.js'
+import { inMemoryFiles } from '../../../storage/bbolt/databases.js'
 import { startEmbedded } from '../../../support/embedded.js'
 import { FakeFiles, seededRandom } from '../../../support/fake-files.js'
 import { lastLine, type Run, run } from '../../framework/run.js'
 
-const snapshot = (...words: string[]): Promise<Run> => run(['snapshot', ...words])
+const snapshot = (...args: string[]): Promise<Run> => run(['snapshot', ...args])
 
 test.each([
   [['status'], 128, 'snapshot status requires exactly one argument'],
@@ -29,44 +29,44 @@ test.each([
   [['hashkv', '/nosuch.db'], 1, 'open /nosuch.db: no such file or directory'],
   [['status', recordedFile, '-w', 'protobuf'], 4, 'protobuf not supported as output format'],
   [['status', recordedFile, '-w', 'none'], 4, 'unsupported output format'],
-])('%j is refused', async (words, code, message) => {
-  const result = await snapshot(...words)
+])('rejects snapshot %j', async (args, code, message) => {
+  const result = await snapshot(...args)
   expect(result).toMatchObject({ code, dialled: [] })
   expect(lastLine(result)).toBe(`Error: ${message}`)
 })
 
-test('status prints what etcdctl does, with live keys counted', async () => {
-  const { status } = await recorded()
+test('status prints the same as etcdctl, but counts only live keys', async () => {
+  const { status } = await readRecordedResults()
   const { hash, revision, totalSize } = status
   const simple = await snapshot('status', recordedFile)
   expect(simple).toMatchObject({ code: 0, stderr: '' })
   expect(String(simple.stdout)).toBe(`${hash.toString(16)}, ${revision}, 54, 102 kB, \n`)
   const json = await snapshot('status', recordedFile, '-w', 'json')
-  const told = { hash, revision, totalKey: 54, totalSize, version: '' }
-  expect(String(json.stdout)).toBe(`${JSON.stringify(told)}\n`)
+  const expectedStatus = { hash, revision, totalKey: 54, totalSize, version: '' }
+  expect(String(json.stdout)).toBe(`${JSON.stringify(expectedStatus)}\n`)
 })
 
-test('hashkv prints hash, revision and compaction', async () => {
-  const { hashKv, hashKvAt90, revision } = await recorded()
+test('hashkv prints the hash, the revision and the compaction revision', async () => {
+  const { hashKv, hashKvAt90, revision } = await readRecordedResults()
   const now = await snapshot('hashkv', recordedFile)
   expect(String(now.stdout)).toBe(`${hashKv.hash}, ${revision}, ${hashKv.compactRevision}\n`)
-  const then = await snapshot('hashkv', recordedFile, '--rev', '90')
-  expect(String(then.stdout)).toBe(`${hashKvAt90.hash}, 90, 80\n`)
+  const older = await snapshot('hashkv', recordedFile, '--rev', '90')
+  expect(String(older.stdout)).toBe(`${hashKvAt90.hash}, 90, 80\n`)
   const compacted = await snapshot('hashkv', recordedFile, '--rev', '3')
   expect(compacted.code).toBe(1)
   expect(lastLine(compacted)).toContain('required revision has been compacted')
 })
 
-test('verify says that a sound file is sound', async () => {
+test('verify reports no problems for an intact file', async () => {
   const result = await snapshot('verify', recordedFile)
   expect(result).toMatchObject({ code: 0, stderr: '' })
   expect(String(result.stdout)).toBe('digest valid, 0 problems\n')
 })
 
-test('verify says what is wrong and where', async () => {
+test('verify reports each problem with its offset', async () => {
   const bytes = await readFile(recordedFile)
   bytes.writeUInt8(99, 6 * 4096)
-  const files = inMemory(bytes)
+  const files = inMemoryFiles(bytes)
   const result = await run(['snapshot', 'verify', 's'], { files })
   expect(result.code).toBe(1)
   expect(String(result.stdout)).toMatch(/^digest wrong, \d+ problems\nat 102400: expected sha256/)
@@ -76,17 +76,17 @@ test('verify says what is wrong and where', async () => {
   )
 })
 
-test('status of a file with a damaged value prints what is there, and fails', async () => {
+test('status prints its result and then fails for a file with a damaged value', async () => {
   const bytes = await readFile(recordedFile)
-  const at = bytes.indexOf('later 19')
-  bytes.write('LATER', at)
-  const result = await run(['snapshot', 'status', 's'], { files: inMemory(bytes) })
+  const offset = bytes.indexOf('later 19')
+  bytes.write('LATER', offset)
+  const result = await run(['snapshot', 'status', 's'], { files: inMemoryFiles(bytes) })
   expect(result.code).toBe(1)
   expect(String(result.stdout)).toMatch(/^[0-9a-f]+, 117, 54, 102 kB, \n$/)
   expect(lastLine(result)).toMatch(/^Error: expected sha256 \[.*\], got \[.*\]$/)
 })
 
-const known = [
+const knownErrors = [
   /^database s at \d+: .*, expected .*$/,
   /^snapshot file (integrity check|verification) failed\. \d+ (errors|problems) found\.$/,
   /^expected sha256 \[[\d ]+\], got \[[\d ]+\]$/,
@@ -95,76 +95,82 @@ const known = [
   /^etcdserver: mvcc: required revision has been compacted$/,
 ]
 
-/** Fails with a sentence that a person can use, or not at all; never by accident. */
-function expectClear({ code, stderr }: Run): void {
+/**
+ * Asserts that a command either succeeded or failed with a known, clear message rather than an
+ * internal error.
+ */
+function expectClearOutcome({ code, stderr }: Run): void {
   if (code === 0) return
   expect(code).toBe(1)
   const [, line = ''] = /^Error: (.*)$/m.exec(stderr) ?? []
-  expect(known.some((form) => form.test(line)) || line).toBe(true)
+  expect(knownErrors.some((form) => form.test(line)) || line).toBe(true)
 }
 
-/** A disk with one file, `s`, and nothing else. */
+/** Returns a file system that contains only the file `s`. */
 const diskWith = (bytes: Uint8Array): Files => ({
-  ...inMemory(bytes),
+  ...inMemoryFiles(bytes),
   exists: async (file) => file === 's',
 })
 
 const smallSnapshot = () =>
   snapshotOf(database([record(2, 'a', '1'), record(3, 'b', '2')]), { pageSizeBytes: 1024 })
 
-/** Wherever something is written, and here and there in the zeros between: they are nine in ten. */
-const offsetsIn = (bytes: Buffer): number[] =>
-  [...bytes.keys()].filter((at) => {
-    return at % 64 === 0 || bytes.subarray(at - 1, at + 2).some((byte) => byte !== 0)
+/**
+ * Returns every offset at or next to a non-zero byte, and a sample of the zero bytes, which make up
+ * nine tenths of the file.
+ */
+const offsetsToTest = (bytes: Buffer): number[] =>
+  [...bytes.keys()].filter((offset) => {
+    return offset % 64 === 0 || bytes.subarray(offset - 1, offset + 2).some((byte) => byte !== 0)
   })
 
-test('a change of any byte is told by each command', async () => {
+test('every command detects a flipped bit at any offset', async () => {
   const bytes = await smallSnapshot()
   const files = diskWith(bytes)
-  const sound = await run(['snapshot', 'status', 's'], { files })
-  expect(sound.code).toBe(0)
-  for (const at of offsetsIn(bytes)) {
-    const before = bytes.readUInt8(at)
-    bytes.writeUInt8(before ^ (1 << (at % 8)), at)
-    for (const words of [['status'], ['verify'], ['restore', '--data-dir=/data']]) {
-      const result = await run(['snapshot', ...words, 's'], { files })
+  const intact = await run(['snapshot', 'status', 's'], { files })
+  expect(intact.code).toBe(0)
+  for (const offset of offsetsToTest(bytes)) {
+    const before = bytes.readUInt8(offset)
+    bytes.writeUInt8(before ^ (1 << (offset % 8)), offset)
+    for (const args of [['status'], ['verify'], ['restore', '--data-dir=/data']]) {
+      const result = await run(['snapshot', ...args, 's'], { files })
       expect(result.code).toBe(1)
-      expectClear(result)
+      expectClearOutcome(result)
     }
-    expectClear(await run(['get', '--snapshot=s', '--prefix', ''], { files }))
-    bytes.writeUInt8(before, at)
+    expectClearOutcome(await run(['get', '--snapshot=s', '--prefix', ''], { files }))
+    bytes.writeUInt8(before, offset)
   }
 })
 
-test('a cut at any length is told by each command, a missing digest by those who need it', async () => {
+test('every command detects truncation at any length, and restore also detects a missing digest', async () => {
   const bytes = await smallSnapshot()
   const content = bytes.length - 32
-  for (const length of offsetsIn(bytes)) {
+  for (const length of offsetsToTest(bytes)) {
     const files = diskWith(bytes.subarray(0, length))
     const restored = await run(['snapshot', 'restore', 's', '--data-dir=/data'], { files })
     expect(restored.code).toBe(1)
-    expectClear(restored)
+    expectClearOutcome(restored)
     const verified = await run(['snapshot', 'verify', 's'], { files })
     expect(verified.code).toBe(length === content ? 0 : 1)
     const status = await run(['snapshot', 'status', 's'], { files })
     expect(status.code).toBe(length >= content ? 0 : 1)
-    for (const result of [verified, status]) expectClear(result)
+    for (const result of [verified, status]) expectClearOutcome(result)
   }
 })
 
-test('a damaged file is restored without its digest, or refused, and then nothing is left', async () => {
+test('with --skip-hash-check, a damaged file is either restored or rejected without leftovers', async () => {
   const bytes = await smallSnapshot()
   let restoredCount = 0
-  for (let at = 0; at < bytes.length; at += 7) {
-    const files = new FakeFiles({ random: seededRandom(at) })
+  for (let offset = 0; offset < bytes.length; offset += 7) {
+    const files = new FakeFiles({ random: seededRandom(offset) })
     const handle = await files.open('/s', 'create')
-    const before = bytes.readUInt8(at)
-    bytes.writeUInt8(before ^ 0x10, at)
+    const before = bytes.readUInt8(offset)
+    bytes.writeUInt8(before ^ 0x10, offset)
     await handle.write([bytes], 0)
     await handle.close()
-    bytes.writeUInt8(before, at)
-    const words = ['snapshot', 'restore', '/s', '--skip-hash-check', '--data-dir=/data']
-    const result = await run(words, { files })
+    bytes.writeUInt8(before, offset)
+    const args = ['snapshot', 'restore', '/s', '--skip-hash-check', '--data-dir=/data']
+    const result = await run(args, { files })
     if (result.code === 0) restoredCount++
     else expect(await files.list('/')).toEqual(['s'])
     expect(await files.exists('/data')).toBe(result.code === 0)
@@ -172,34 +178,34 @@ test('a damaged file is restored without its digest, or refused, and then nothin
   expect(restoredCount).toBeGreaterThan(0)
 })
 
-test('a file that may not be read is named', async () => {
+test('every command names a file that it may not read', async () => {
   const denied = Object.assign(new Error('EACCES'), { code: 'EACCES', syscall: 'open' })
   const files = { ...diskWith(Buffer.alloc(0)), open: () => Promise.reject(denied) }
-  for (const words of [
+  for (const args of [
     ['snapshot', 'status', 's'],
     ['snapshot', 'verify', 's'],
     ['snapshot', 'hashkv', 's'],
     ['snapshot', 'restore', 's', '--data-dir=/data'],
     ['get', 'k', '--snapshot=s'],
   ]) {
-    const result = await run(words, { files })
+    const result = await run(args, { files })
     expect(result.code).toBe(1)
     expect(lastLine(result)).toBe('Error: open s: permission denied')
   }
 })
 
-test('get looks into a file as it looks into a server', async () => {
+test('get --snapshot prints the same as get on the server', async () => {
   await using server = await startEmbedded()
-  const tool = (...words: string[]) =>
-    run(words, { env: { ETCDCTL_ENDPOINTS: server.endpoint }, connection: 'real' })
+  const tsctl = (...args: string[]) =>
+    run(args, { env: { ETCDCTL_ENDPOINTS: server.endpoint }, connection: 'real' })
   for (const [key, value] of ['b1', 'a2', 'b3', 'a1'].entries()) {
-    await tool('put', value, `${key}`)
+    await tsctl('put', value, `${key}`)
   }
-  await tool('del', 'b1')
-  await tool('put', 'a2', 'again')
+  await tsctl('del', 'b1')
+  await tsctl('put', 'a2', 'again')
   const file = `${server.dataDir}/../s.db`
-  await tool('snapshot', 'save', file)
-  for (const words of [
+  await tsctl('snapshot', 'save', file)
+  for (const args of [
     ['a1'],
     ['a', 'b'],
     ['--prefix', ''],
@@ -220,14 +226,14 @@ test('get looks into a file as it looks into a server', async () => {
     ['--prefix', 'a', '--count-only', '-w', 'fields'],
     ['a1', '-w', 'table'],
   ]) {
-    const asked = await tool('get', ...words)
-    const looked = await run(['get', ...words, '--snapshot', file])
-    expect(looked.dialled).toEqual([])
-    expect(withoutIds(looked)).toEqual(withoutIds(asked))
+    const fromServer = await tsctl('get', ...args)
+    const fromFile = await run(['get', ...args, '--snapshot', file])
+    expect(fromFile.dialled).toEqual([])
+    expect(withoutIds(fromFile)).toEqual(withoutIds(fromServer))
   }
 })
 
-/** A file has neither cluster nor member nor term. */
+/** Removes the cluster ID, member ID and Raft term, which a snapshot file does not have. */
 function withoutIds({ code, stdout, stderr }: Run) {
   const text = String(stdout).replace(/^"(ClusterID|MemberID|RaftTerm)" : \d+$/gm, '$1')
   return { code, stderr, text }

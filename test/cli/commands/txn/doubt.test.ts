@@ -1,4 +1,5 @@
-// What a line of a transaction loses is done as etcdctl does it, and told.
+// Tests the warnings about transaction input. Like etcdctl, `txn` ignores parts of some lines, but
+// it also reports what it ignored.
 import { describe, expect, test } from 'vitest'
 import { compareWarning, operationWarning } from '../../../../src/cli/commands/txn/operation.js'
 import { TxnResponse } from '../../../../src/protocol/etcd/gen/rpc.js'
@@ -14,8 +15,8 @@ test.each([
   ['val(“k”) = “v”', 'typographic quotes are treated as text; use "'],
   ['val("“k”") = "v"', undefined],
   ['nonsense', undefined],
-])('a comparison: %s', (line, doubt) => {
-  expect(compareWarning(line)).toBe(doubt)
+])('warns only if part of the comparison %s is misread or ignored', (line, warning) => {
+  expect(compareWarning(line)).toBe(warning)
 })
 
 test.each([
@@ -27,55 +28,52 @@ test.each([
   ["del 'a b", ['a', 'b'], 'ignoring an unclosed quote'],
   ['put a “b', ['a', '“b'], 'typographic quotes are treated as text; use "'],
   ['get a b', ['a', 'b'], undefined],
-])('a request: %s', (line, args, doubt) => {
-  expect(operationWarning(line, args)).toBe(doubt)
+])('warns only if part of the operation %s is misread or ignored', (line, args, warning) => {
+  expect(operationWarning(line, args)).toBe(warning)
 })
 
-describe('a file', () => {
+describe('transaction input', () => {
   const requests: unknown[] = []
   const txn = async (request: unknown) => {
     requests.push(request)
     return TxnResponse.fromPartial({ succeeded: true })
   }
-  const given = (stdin: string | Buffer, ...words: string[]) =>
-    run(['txn', ...words], { stdin, connection: () => ({ kv: { txn } }) })
+  const runTxn = (stdin: string | Buffer, ...flags: string[]) =>
+    run(['txn', ...flags], { stdin, connection: () => ({ kv: { txn } }) })
   const clean = 'mod("a") = "0"\n\nput a b\n\n\n'
 
-  test(
-    'with a third word and a second comparison makes the same request, and is ' + 'told',
-    async () => {
-      await given(clean)
-      const { code, stderr } = await given('mod("a") = "0" x\n\nput a b c\n\n\n')
-      expect(requests[1]).toEqual(requests[0])
-      expect([code, stderr]).toEqual([
-        0,
-        'txn, line 1: only one comparison is allowed per line; ignoring: x\n' +
-          'txn, line 3: put takes one value; ignoring: c\n',
-      ])
-    },
-  )
+  test('with an extra argument and a second comparison makes the same request, with warnings', async () => {
+    await runTxn(clean)
+    const { code, stderr } = await runTxn('mod("a") = "0" x\n\nput a b c\n\n\n')
+    expect(requests[1]).toEqual(requests[0])
+    expect([code, stderr]).toEqual([
+      0,
+      'txn, line 1: only one comparison is allowed per line; ignoring: x\n' +
+        'txn, line 3: put takes one value; ignoring: c\n',
+    ])
+  })
 
-  test('of Windows is like any other', async () => {
-    const { code, stderr } = await given(`\ufeff${clean.replaceAll('\n', '\r\n')}`)
+  test('is accepted with a BOM and CRLF, and rejected as UTF-16', async () => {
+    const { code, stderr } = await runTxn(`\ufeff${clean.replaceAll('\n', '\r\n')}`)
     expect([code, stderr]).toEqual([0, ''])
     expect(requests.at(-1)).toEqual(requests[0])
-    const utf16 = await given(Buffer.from(`\ufeff${clean}`, 'utf16le'))
+    const utf16 = await runTxn(Buffer.from(`\ufeff${clean}`, 'utf16le'))
     expect([utf16.code, utf16.stderr]).toEqual([
       3,
       'Error: standard input is UTF-16; save it as UTF-8\n',
     ])
   })
 
-  test('that ends too early says what is missing', async () => {
-    const { code, stderr } = await given('mod("a") = "0"\n\nput a b\n')
+  test('that ends too early is reported with a hint about the three sections', async () => {
+    const { code, stderr } = await runTxn('mod("a") = "0"\n\nput a b\n')
     expect([code, stderr]).toEqual([
       3,
       'a transaction has three sections, each ended by an empty line\nError: EOF\n',
     ])
   })
 
-  test('is not needed: flags are looked at, too', async () => {
-    const { stderr } = await given('', '--then', 'put a b c')
+  test('from flags gets the same warnings', async () => {
+    const { stderr } = await runTxn('', '--then', 'put a b c')
     expect(stderr).toBe('txn: put takes one value; ignoring: c\n')
   })
 })

@@ -1,5 +1,5 @@
-// watch --state as a process that is killed again and again while 10,000 keys are written: every
-// change is handled, in order, and at most the last answer before a kill twice.
+// Tests `watch --state` as a process that is killed repeatedly while 10,000 keys are written. Every
+// change must be handled in order, and only the last response before a kill may be handled twice.
 
 import { spawn } from 'node:child_process'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
@@ -8,52 +8,54 @@ import path from 'node:path'
 import { expect, test } from 'vitest'
 import { Etcd } from '../../../../src/sdk/client/client.js'
 import { startEmbedded } from '../../../support/embedded.js'
-import { programWords } from '../../../support/program.js'
+import { programArgv } from '../../../support/program.js'
 
-const kills = 20
-const writes = 10_000
-const [program = '', ...first] = programWords()
+const killCount = 20
+const writeCount = 10_000
+const [program = '', ...programArgs] = programArgv()
 
-test('a watch that is killed again and again handles every change, in order', async () => {
+test('a watch that is killed repeatedly handles every change in order', async () => {
   await using server = await startEmbedded({ storage: 'memory' })
   const etcd = new Etcd(server.endpoint)
   const dir = await mkdtemp(path.join(tmpdir(), 'killed-'))
   const state = path.join(dir, 'state')
   try {
-    // As an earlier run leaves it: the new server is at revision 1.
+    // Write the state file as an earlier run would leave it. The new server is at revision 1.
     await writeFile(state, '1\n')
     const env = { ...process.env, ETCDCTL_ENDPOINTS: server.endpoint }
-    const words = ['watch', 'k/', '--prefix', '--state', state, '-w', 'json']
-    /** Revisions of each run, an answer each. */
+    const args = ['watch', 'k/', '--prefix', '--state', state, '-w', 'json']
+    /** For each run, the revisions in each of its watch responses. */
     const runs: number[][][] = []
     let written = 0
     const write = async (upTo: number): Promise<void> => {
       while (written < upTo) {
-        const some = Array.from({ length: 50 }, () => `k/${written++}`)
-        await Promise.all(some.map((key) => etcd.put(key, value)))
+        const batch = Array.from({ length: 50 }, () => `k/${written++}`)
+        await Promise.all(batch.map((key) => etcd.put(key, value)))
       }
     }
-    for (let run = 0; run <= kills; run++) {
-      const child = spawn(program, [...first, ...words], {
+    for (let run = 0; run <= killCount; run++) {
+      const child = spawn(program, [...programArgs, ...args], {
         env,
         stdio: ['ignore', 'pipe', 'inherit'],
       })
-      const writing = write(Math.ceil((writes * (run + 1)) / (kills + 1)))
-      // Half of the runs die while nobody reads: what they could not print was not handled.
-      if (run % 2 === 1 && run < kills) {
+      const writing = write(Math.ceil((writeCount * (run + 1)) / (killCount + 1)))
+      // Half of the runs are killed while their output is not being read. A change that they could
+      // not print does not count as handled.
+      if (run % 2 === 1 && run < killCount) {
         await writing
         child.kill('SIGKILL')
       }
       let text = ''
-      for await (const piece of child.stdout) {
-        text += piece
-        // The last run sees all; the others die in the middle of their work.
-        const isWhole = text.includes(lastMark) && text.endsWith('\n')
-        if (run < kills || isWhole) child.kill('SIGKILL')
+      for await (const chunk of child.stdout) {
+        text += chunk
+        // The last run continues to the final key. The others are killed in the middle of their
+        // work.
+        const isComplete = text.includes(lastMark) && text.endsWith('\n')
+        if (run < killCount || isComplete) child.kill('SIGKILL')
       }
       await writing
-      if (run === kills - 1) await etcd.put('k/last', 'last')
-      runs.push(answersOf(text))
+      if (run === killCount - 1) await etcd.put('k/last', 'last')
+      runs.push(revisionsByResponse(text))
     }
     expectAllInOrder(runs)
   } finally {
@@ -62,14 +64,17 @@ test('a watch that is killed again and again handles every change, in order', as
   }
 })
 
-/** More of them than a pipe holds are written for each run. */
+/** The values written during each run exceed the capacity of a pipe. */
 const value = 'x'.repeat(300)
 
 /** The key k/last in base64. */
 const lastMark = Buffer.from('k/last').toString('base64')
 
-/** An answer that was cut off by the kill was not handled. */
-const answersOf = (text: string): number[][] =>
+/**
+ * Returns the revisions of each printed response. A response that was truncated by the kill does
+ * not count as handled.
+ */
+const revisionsByResponse = (text: string): number[][] =>
   text
     .slice(0, text.lastIndexOf('\n') + 1)
     .split('\n')
@@ -86,12 +91,12 @@ function expectAllInOrder(runs: readonly (readonly (readonly number[])[])[]): vo
   for (const run of runs) {
     const revisions = run.flat()
     const [start = next] = revisions
-    expect(revisions).toEqual(revisions.map((_, at) => start + at))
-    // Nothing is missing between two runs; what comes twice is of the last answer.
+    expect(revisions).toEqual(revisions.map((_, index) => start + index))
+    // No revision is missing between two runs, and only revisions of the last response may repeat.
     expect(start).toBeLessThanOrEqual(next)
     expect(start).toBeGreaterThanOrEqual(Math.min(next, before[0] ?? next))
     next = Math.max(next, (revisions.at(-1) ?? next - 1) + 1)
     before = run.at(-1) ?? before
   }
-  expect(next).toBe(2 + writes + 1)
+  expect(next).toBe(2 + writeCount + 1)
 }

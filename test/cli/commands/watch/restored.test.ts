@@ -1,5 +1,6 @@
-// watch --state --initial beside a restore: keys that have older values again are told, too,
-// whether the revisions were raised or not, by the bundled server and by etcd.
+// Tests `watch --state --initial` after the cluster was restored from a snapshot. Keys that
+// returned to older values must be reported, whether or not the revision was bumped, on the bundled
+// server and on etcd.
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
@@ -18,59 +19,57 @@ beforeAll(async () => {
   await tsctl(endpoint, 'put', 'w/b', 'same')
   await tsctl(endpoint, 'snapshot', 'save', path.join(dir, 'backup.db'))
   for (const value of ['1', '2', '3']) await tsctl(endpoint, 'put', 'w/a', value)
-  expect(await watched(endpoint, 'before', '2')).toEqual(['w/a=3', 'w/b=same'])
+  expect(await runWatch(endpoint, 'before', '2')).toEqual(['w/a=3', 'w/b=same'])
   state = await readFile(path.join(dir, 'before'), 'utf8')
 })
 afterAll(() => rm(dir, { recursive: true, force: true }))
 
-async function tsctl(endpoint: string, ...words: string[]): Promise<string> {
+async function tsctl(endpoint: string, ...args: string[]): Promise<string> {
   const env = { ETCDCTL_ENDPOINTS: endpoint }
-  const { code, stdout, stderr } = await run(words, { env, connection: 'real' })
+  const { code, stdout, stderr } = await run(args, { env, connection: 'real' })
   expect(code, stderr.toString()).toBe(0)
   return stdout.toString()
 }
 
-async function watched(endpoint: string, file: string, count: string): Promise<string[]> {
-  const words = ['--prefix', '--initial', '--state', path.join(dir, file), '--count', count]
-  const lines = (await tsctl(endpoint, 'watch', 'w/', ...words, '-w', 'jsonl'))
-    .trimEnd()
-    .split('\n')
+async function runWatch(endpoint: string, file: string, count: string): Promise<string[]> {
+  const args = ['--prefix', '--initial', '--state', path.join(dir, file), '--count', count]
+  const lines = (await tsctl(endpoint, 'watch', 'w/', ...args, '-w', 'jsonl')).trimEnd().split('\n')
   return lines.map((line) => JSON.parse(line)).map(({ key, value }) => `${key}=${value}`)
 }
 
-const raised = ['--bump-revision', '1000000000', '--mark-compacted']
+const bumpFlags = ['--bump-revision', '1000000000', '--mark-compacted']
 
-/** The data directory of a cluster that was restored from the backup. */
-async function restored(name: string, flags: readonly string[]): Promise<string> {
+/** Restores the snapshot and returns the new data directory. */
+async function restoreSnapshot(name: string, flags: readonly string[]): Promise<string> {
   const dataDir = path.join(dir, name)
-  const words = ['snapshot', 'restore', path.join(dir, 'backup.db'), '--data-dir', dataDir]
-  await tsctl('', ...words, ...flags)
+  const args = ['snapshot', 'restore', path.join(dir, 'backup.db'), '--data-dir', dataDir]
+  await tsctl('', ...args, ...flags)
   await writeFile(path.join(dir, `${name}.state`), state)
   return dataDir
 }
 
-async function expectAll(endpoint: string, name: string): Promise<void> {
-  expect(await watched(endpoint, `${name}.state`, '2')).toEqual(['w/a=old', 'w/b=same'])
+async function expectRestoredValues(endpoint: string, name: string): Promise<void> {
+  expect(await runWatch(endpoint, `${name}.state`, '2')).toEqual(['w/a=old', 'w/b=same'])
   await tsctl(endpoint, 'put', 'w/a', 'new')
-  expect(await watched(endpoint, `${name}.state`, '1')).toEqual(['w/a=new'])
+  expect(await runWatch(endpoint, `${name}.state`, '1')).toEqual(['w/a=new'])
 }
 
-const ways: [string, readonly string[]][] = [
+const restoreModes: [string, readonly string[]][] = [
   ['as they were', []],
-  ['raised', raised],
+  ['raised', bumpFlags],
 ]
 
 describe('the bundled server', () => {
-  test.each(ways)('with revisions %s', async (name, flags) => {
-    await using server = await startEmbedded({ dataDir: await restored(name, flags) })
-    await expectAll(server.endpoint, name)
+  test.each(restoreModes)('reports restored values with revisions %s', async (name, flags) => {
+    await using server = await startEmbedded({ dataDir: await restoreSnapshot(name, flags) })
+    await expectRestoredValues(server.endpoint, name)
   })
 })
 
 describeWithEtcd('etcd', () => {
-  test.each(ways)('with revisions %s', async (name, flags) => {
-    const dataDir = await restored(`etcd ${name}`, flags)
+  test.each(restoreModes)('reports restored values with revisions %s', async (name, flags) => {
+    const dataDir = await restoreSnapshot(`etcd ${name}`, flags)
     await using etcd = await startRealEtcd({ flags: [`--data-dir=${dataDir}`] })
-    await expectAll(etcd.endpoint, `etcd ${name}`)
+    await expectRestoredValues(etcd.endpoint, `etcd ${name}`)
   })
 })

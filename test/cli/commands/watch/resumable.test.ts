@@ -1,15 +1,15 @@
-// watch that remembers: what was there first, where an earlier run ended, and how it ends by
-// itself.
+// Tests the stateful options of `watch`: listing existing keys first (--initial), resuming where an
+// earlier run ended (--state), and exiting by itself (--count, --timeout).
 import { mkdtemp, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { Etcd } from '../../../../src/sdk/client/client.js'
-import { type Embedded, startEmbedded } from '../../../support/embedded.js'
+import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
 import { liveTsctl } from '../../framework/live-tsctl.js'
 import { run } from '../../framework/run.js'
 
-let server: Embedded
+let server: EmbeddedServer
 let etcd: Etcd
 let dir = ''
 beforeAll(async () => {
@@ -25,7 +25,10 @@ afterAll(async () => {
 
 const tsctl = liveTsctl(() => server)
 
-/** Writes one thing after the other until the command ends: a watch begins when it begins. */
+/**
+ * Writes repeatedly until the command exits, because the test cannot know when the watch has
+ * started.
+ */
 async function whileRunning<T>(
   running: Promise<T>,
   write: (value: string) => Promise<unknown>,
@@ -45,74 +48,74 @@ interface Row {
   modRevision: number
 }
 
-const rows = (answer: string): Row[] => {
-  expect(answer).toMatch(/^0 /)
-  return answer
+const parseRows = (output: string): Row[] => {
+  expect(output).toMatch(/^0 /)
+  return output
     .slice('0 | '.length)
     .split('\n')
     .map((line) => JSON.parse(line))
 }
 
-/** Nobody else writes, so that a revision that is not there was missed. */
+/** There is no other writer, so a gap in the revisions means that an event was missed. */
 function expectWithoutGap(revisions: readonly number[]): void {
   const [first = 0] = revisions
-  expect(revisions).toEqual(revisions.map((_, at) => first + at))
+  expect(revisions).toEqual(revisions.map((_, index) => first + index))
 }
 
-test('--initial begins with what is there, and misses nothing after it', async () => {
+test('--initial lists the existing keys first and misses no later change', async () => {
   await etcd.put('a/1', 'x')
   await etcd.put('a/2', 'x')
   const watching = tsctl('watch', 'a/', '--prefix', '--initial', '--count', '20', '-w', 'jsonl')
-  const seen = rows(await whileRunning(watching, (value) => etcd.put('a/1', value)))
+  const seen = parseRows(await whileRunning(watching, (value) => etcd.put('a/1', value)))
   expect(seen.slice(0, 2).map(({ key }) => key)).toEqual(['a/1', 'a/2'])
-  // Of the first two, a/1 was changed last.
+  // Of the two initial keys, a/1 was changed last.
   expectWithoutGap(seen.filter(({ key }) => key === 'a/1').map(({ modRevision }) => modRevision))
 })
 
-test('--state goes on behind the last change that was handled', async () => {
+test('--state resumes after the last handled change', async () => {
   const state = path.join(dir, 'state')
-  const words = ['watch', 's', '--state', state, '--initial', '--count', '20', '-w', 'jsonl']
+  const args = ['watch', 's', '--state', state, '--initial', '--count', '20', '-w', 'jsonl']
   await etcd.put('s', 'before')
   const seen: Row[] = []
   for (let run = 0; run < 3; run++) {
-    const watching = tsctl(...words)
-    seen.push(...rows(await whileRunning(watching, (value) => etcd.put('s', value))))
+    const watching = tsctl(...args)
+    seen.push(...parseRows(await whileRunning(watching, (value) => etcd.put('s', value))))
   }
   expectWithoutGap(seen.map(({ modRevision }) => modRevision))
 })
 
-test('--only and --timeout', async () => {
+test('--only filters events, and --timeout fails only if --count is not reached', async () => {
   const watching = tsctl('watch', 'o', '--only', 'delete', '--count', '1')
   const seen = whileRunning(watching, async (value) => {
     await etcd.put('o', value)
     await etcd.delete('o')
   })
   expect(await seen).toMatch(/^0 \| DELETE\no/)
-  const late = tsctl('watch', 'never', '--count', '2', '--timeout', '1s')
+  const counted = tsctl('watch', 'never', '--count', '2', '--timeout', '1s')
   const uncounted = tsctl('watch', 'never', '--timeout', '1s')
-  expect(await late).toBe('7 | Error: only 0 of 2 changes arrived')
+  expect(await counted).toBe('7 | Error: only 0 of 2 changes arrived')
   expect(await uncounted).toBe('0')
 })
 
 test.each([['--count', '1'], ['--timeout', '60s'], []])(
-  'a watch that the server cancels has not done its work: %s %s',
-  async (...ending) => {
+  'a watch that the server cancels fails, with the flags %s %s',
+  async (...endFlags) => {
     for (const value of ['1', '2', '3']) await etcd.put('gone', value)
     const { header } = JSON.parse((await tsctl('get', 'gone', '-w', 'json')).slice('0 | '.length))
     await tsctl('compaction', String(header.revision))
-    expect(await tsctl('watch', 'gone', '--rev', '1', ...ending)).toBe(
+    expect(await tsctl('watch', 'gone', '--rev', '1', ...endFlags)).toBe(
       '5 | Error: watch is canceled by the server',
     )
   },
 )
 
-test('--initial loses nothing between the list and the watch', async () => {
+test('--initial loses no change between the listing and the watch', async () => {
   const key = (i: number): string => `i/${(i * 7) % 40}`
   for (let i = 0; i < 40; i++) await etcd.put(key(i), 'before')
-  const words = ['watch', 'i/', '--prefix', '--initial', '--count', '160', '-w', 'jsonl']
+  const args = ['watch', 'i/', '--prefix', '--initial', '--count', '160', '-w', 'jsonl']
   const store = new Map<string, string>()
-  const watching = tsctl(...words)
-  const seen = rows(
+  const watching = tsctl(...args)
+  const seen = parseRows(
     await whileRunning(watching, (value) =>
       Number(value) % 3 === 0
         ? etcd.delete(key(Number(value)))
@@ -126,19 +129,19 @@ test('--initial loses nothing between the list and the watch', async () => {
   const revision = seen.at(-1)?.modRevision ?? 0
   const now = await tsctl('get', 'i/', '--prefix', '--rev', String(revision), '-w', 'jsonl')
   expect(Object.fromEntries(store)).toEqual(
-    Object.fromEntries(rows(now).map(({ key: one, value }) => [one, value])),
+    Object.fromEntries(parseRows(now).map(({ key: one, value }) => [one, value])),
   )
 })
 
 describe('--initial with --count and --state', () => {
   const keys = ['l/a', 'l/b', 'l/c', 'l/d', 'l/e']
   const watch = async (state: string, more: readonly string[] = []): Promise<string[]> => {
-    const words = ['watch', 'l/', '--prefix', '--initial', '--state', state, '-w', 'jsonl', ...more]
-    // What a compaction took is told on standard error.
-    const answer = (await tsctl(...words)).replace(/ \| .* compacted: .*$/, '')
-    return rows(answer).map(({ key, value }) => `${key}=${value}`)
+    const args = ['watch', 'l/', '--prefix', '--initial', '--state', state, '-w', 'jsonl', ...more]
+    // Remove the warning about compacted changes, which is printed on standard error.
+    const output = (await tsctl(...args)).replace(/ \| .* compacted: .*$/, '')
+    return parseRows(output).map(({ key, value }) => `${key}=${value}`)
   }
-  const two = ['--count', '2']
+  const countTwo = ['--count', '2']
   const compact = async (): Promise<void> => {
     const { header } = JSON.parse((await tsctl('get', 'l/a', '-w', 'json')).slice('0 | '.length))
     expect(await tsctl('compaction', String(header.revision))).toMatch(/^0 /)
@@ -148,20 +151,20 @@ describe('--initial with --count and --state', () => {
     for (const key of keys) await etcd.put(key, '1')
   })
 
-  test('goes on within the list where it was ended', async () => {
+  test('resumes in the middle of the initial listing', async () => {
     const state = path.join(dir, 'within')
-    expect(await watch(state, two)).toEqual(['l/a=1', 'l/b=1'])
+    expect(await watch(state, countTwo)).toEqual(['l/a=1', 'l/b=1'])
     await etcd.put('l/a', '2')
     await etcd.put('l/d', '2')
-    // The list is still that of its revision, and what happened since comes behind it.
-    expect(await watch(state, two)).toEqual(['l/c=1', 'l/d=1'])
-    expect(await watch(state, two)).toEqual(['l/e=1', 'l/a=2'])
+    // The listing continues at its original revision, and later changes follow it.
+    expect(await watch(state, countTwo)).toEqual(['l/c=1', 'l/d=1'])
+    expect(await watch(state, countTwo)).toEqual(['l/e=1', 'l/a=2'])
     expect(await watch(state, ['--count', '1'])).toEqual(['l/d=2'])
   })
 
-  test('begins the list anew when its revision was compacted', async () => {
+  test('restarts the listing if its revision was compacted', async () => {
     const state = path.join(dir, 'compacted')
-    await watch(state, two)
+    await watch(state, countTwo)
     await etcd.put('l/c', '2')
     await compact()
     expect(await watch(state, ['--count', '5'])).toEqual(
@@ -169,41 +172,41 @@ describe('--initial with --count and --state', () => {
     )
   })
 
-  test('goes on within the list of what was changed before a compaction', async () => {
+  test('resumes in the middle of the list of keys that changed before a compaction', async () => {
     const state = path.join(dir, 'caught-up')
     await watch(state, ['--count', '5'])
     for (const key of keys) if (key !== 'l/b') await etcd.put(key, '2')
     await etcd.put('other', '')
     await compact()
-    expect(await watch(state, two)).toEqual(['l/a=2', 'l/c=2'])
-    expect(await watch(state, two)).toEqual(['l/d=2', 'l/e=2'])
+    expect(await watch(state, countTwo)).toEqual(['l/a=2', 'l/c=2'])
+    expect(await watch(state, countTwo)).toEqual(['l/d=2', 'l/e=2'])
   })
 
-  test('ends with the only key of a list', async () => {
+  test('finishes a listing of a single key and then continues with changes', async () => {
     const state = path.join(dir, 'single')
-    const words = ['watch', 'l/a', '--initial', '--state', state, '--count', '1', '-w', 'jsonl']
-    expect(rows(await tsctl(...words))).toMatchObject([{ value: '1' }])
+    const args = ['watch', 'l/a', '--initial', '--state', state, '--count', '1', '-w', 'jsonl']
+    expect(parseRows(await tsctl(...args))).toMatchObject([{ value: '1' }])
     await etcd.put('l/a', '2')
-    expect(rows(await tsctl(...words))).toMatchObject([{ value: '2' }])
+    expect(parseRows(await tsctl(...args))).toMatchObject([{ value: '2' }])
   })
 })
 
-test('--count may end a run between keys of one transaction', async () => {
+test('--count can end a run between the keys of one transaction without losing any', async () => {
   const state = path.join(dir, 'between')
   const all = ['t/a', 't/b', 't/c', 't/d', 't/e']
   await tsctl('watch', 't/', '--prefix', '--state', state, '--timeout', '1s')
   await tsctl('txn', ...all.flatMap((key) => ['--then', `put ${key} 1`]))
   await etcd.put('t/f', '1')
-  const words = ['watch', 't/', '--prefix', '--state', state, '--count', '2', '-w', 'jsonl']
+  const args = ['watch', 't/', '--prefix', '--state', state, '--count', '2', '-w', 'jsonl']
   const seen = [
-    rows(await tsctl(...words)),
-    rows(await tsctl(...words)),
-    rows(await tsctl(...words)),
+    parseRows(await tsctl(...args)),
+    parseRows(await tsctl(...args)),
+    parseRows(await tsctl(...args)),
   ]
   expect(seen.flat().map(({ key }) => key)).toEqual([...all, 't/f'])
 })
 
-describe('the command of a watch reads', () => {
+describe('the command of a watch reads from stdin', () => {
   const command = ['--count', '2', '--', 'sh', '-c', 'cat >> "$FILE"']
   test.each([
     ['the event as a line of JSON with -w jsonl', ['-w', 'jsonl'], ['1', '2\n']],
@@ -212,9 +215,9 @@ describe('the command of a watch reads', () => {
     const file = path.join(dir, what)
     await etcd.deletePrefix('e/')
     await etcd.put('e/1', '1')
-    const [first] = rows(await tsctl('get', 'e/1', '-w', 'jsonl'))
+    const [first] = parseRows(await tsctl('get', 'e/1', '-w', 'jsonl'))
     await etcd.put('e/2', '2\n')
-    const words = [
+    const args = [
       ...format,
       'watch',
       'e/',
@@ -224,7 +227,7 @@ describe('the command of a watch reads', () => {
       ...command,
     ]
     const env = { ETCDCTL_ENDPOINTS: server.endpoint, FILE: file, PATH: process.env.PATH ?? '' }
-    expect((await run(words, { env, connection: 'real' })).code).toBe(0)
+    expect((await run(args, { env, connection: 'real' })).code).toBe(0)
     const lines = (await readFile(file, 'utf8')).split('\n').filter((line) => line !== '')
     expect(lines.map((line) => JSON.parse(line).value)).toEqual(expected)
   })

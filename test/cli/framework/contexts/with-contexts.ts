@@ -1,23 +1,24 @@
-// with-contexts.ts: command lines with a file of contexts, in a folder that goes away.
+// This helper runs commands with a contexts file in a temporary directory, which is removed on
+// disposal.
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { mkdir, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import type { ConnectOptions } from '../../../../src/connection/connect.js'
 import { RangeResponse } from '../../../../src/protocol/etcd/gen/rpc.js'
-import { type Run, run, type Surroundings } from '../run.js'
+import { type Run, type RunOptions, run } from '../run.js'
 
-export interface WithContexts {
+export interface ContextsFixture {
   readonly folder: string
   readonly file: string
   readonly env: Record<string, string>
   write(content: string | Buffer): Promise<void>
   text(): string
-  run(words: readonly string[], around?: Surroundings): Promise<Run>
+  run(args: readonly string[], options?: RunOptions): Promise<Run>
   [Symbol.dispose](): void
 }
 
-export async function withContexts(content?: string | Buffer): Promise<WithContexts> {
+export async function withContexts(content?: string | Buffer): Promise<ContextsFixture> {
   const folder = mkdtempSync(path.join(tmpdir(), 'contexts-'))
   const file = path.join(folder, 'tsctl', 'config.yaml')
   const env = { XDG_CONFIG_HOME: folder }
@@ -32,21 +33,21 @@ export async function withContexts(content?: string | Buffer): Promise<WithConte
     env,
     write,
     text: () => readFileSync(file, 'utf8'),
-    run: (words, around = {}) => run(words, { ...around, env: { ...env, ...around.env } }),
+    run: (args, options = {}) => run(args, { ...options, env: { ...env, ...options.env } }),
     [Symbol.dispose]: () => rmSync(folder, { recursive: true, force: true }),
   }
 }
 
-const answer = Buffer.from(RangeResponse.encode(RangeResponse.fromPartial({})).finish())
+const emptyResponse = Buffer.from(RangeResponse.encode(RangeResponse.fromPartial({})).finish())
 
-/** What a `get` asks for a connection with; a failure is its error line. */
-export async function dialled(
-  contexts: WithContexts,
-  words: readonly string[] = [],
+/** Runs a `get` and returns the options that it connects with, or its error message if it fails. */
+export async function connectOptionsFor(
+  contexts: ContextsFixture,
+  args: readonly string[] = [],
   env: Record<string, string> = {},
-  program: Surroundings['program'] = 'tsctl',
+  program: RunOptions['program'] = 'tsctl',
 ): Promise<Partial<ConnectOptions> & { error?: string }> {
-  const connection = () => ({ rangeRaw: async () => answer })
-  const got = await contexts.run(['get', 'k', ...words], { env, connection, program })
+  const connection = () => ({ rangeRaw: async () => emptyResponse })
+  const got = await contexts.run(['get', 'k', ...args], { env, connection, program })
   return got.code === 0 ? { ...got.dialled[0] } : { error: got.stderr.trimEnd() }
 }

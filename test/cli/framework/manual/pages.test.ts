@@ -1,15 +1,15 @@
-// The pages of the manual belong to the commands that there are. What the pages say is tested with
-// docs/commands.md, in test/docs/.
+// This test checks that the manual pages and the commands correspond one to one. The documentation
+// tests check the content of the pages, together with docs/commands.md.
 import { expect, test } from 'vitest'
 import { table } from '../../../../src/cli/commands/table.js'
 import { pages } from '../../../../src/cli/framework/manual/pages.js'
 
-test('every command has a page, and every page a command', async () => {
+test('every command has a manual page, and every page has a command', async () => {
   const names: string[] = []
   for (const { name, load } of table) {
-    const defined = await load()
-    const below = defined.kind === 'group' ? Object.keys(defined.commands) : []
-    names.push(name, ...below.map((word) => `${name} ${word}`))
+    const definition = await load()
+    const subcommands = definition.kind === 'group' ? Object.keys(definition.commands) : []
+    names.push(name, ...subcommands.map((subcommand) => `${name} ${subcommand}`))
   }
   expect(Object.keys(pages).sort()).toEqual(names.sort())
 })

@@ -1,4 +1,5 @@
-// What has changed on a large level: found little by little, and no longer than somebody waits.
+// These tests check that the changes in a large directory are reported incrementally, and that the
+// scan stops when the consumer does.
 import { expect, test } from 'vitest'
 import { streamChangedRows } from '../../../../src/cli/ui/model/rows.js'
 import { createKeyValue } from '../../../../src/data/keyspace/key-values.js'
@@ -6,7 +7,7 @@ import type { Source } from '../../../../src/data/keyspace/source.js'
 import type { KeyValueView } from '../../../../src/protocol/etcd/key-value-view.js'
 import { newManualClock } from '../../../support/manual-clock.js'
 
-/** Ten batches of a hundred keys, each of which takes a second. */
+/** Creates a source with ten batches of 100 keys. Each batch takes one second on a manual clock. */
 function slowSource(valueAt: (index: number) => string) {
   const clock = newManualClock()
   const seen = { batches: 0 }
@@ -28,28 +29,28 @@ function slowSource(valueAt: (index: number) => string) {
   return { source, seen, clock }
 }
 
-const asked = { prefix: '/a/', at: '5', after: undefined }
+const params = { prefix: '/a/', at: '5', after: undefined }
 
-test('few changes among many keys come as they are found, and the others are counted', async () => {
+test('reports sparse changes as they are found, with the number of keys scanned', async () => {
   const [older, now] = [slowSource(() => 'x'), slowSource((at) => (at % 600 === 50 ? 'y' : 'x'))]
-  const told: [lookedAt: number, keys: string[], hasMore: boolean][] = []
+  const reports: [lookedAt: number, keys: string[], hasMore: boolean][] = []
   const sources = { older: older.source, now: now.source }
   for await (const { scannedCount, rows, hasMore } of streamChangedRows(
     sources,
-    asked,
+    params,
     now.clock,
   )) {
-    told.push([scannedCount, rows.map(({ key }) => key), hasMore])
+    reports.push([scannedCount, rows.map(({ key }) => key), hasMore])
   }
-  expect(told[0]).toEqual([100, ['/a/0050'], true])
-  expect(told[5]).toEqual([600, ['/a/0050'], true])
-  expect(told.at(-1)).toEqual([1000, ['/a/0050', '/a/0650'], false])
+  expect(reports[0]).toEqual([100, ['/a/0050'], true])
+  expect(reports[5]).toEqual([600, ['/a/0050'], true])
+  expect(reports.at(-1)).toEqual([1000, ['/a/0050', '/a/0650'], false])
 })
 
-test('whoever goes on ends the reading', async () => {
+test('stops reading when the consumer stops iterating', async () => {
   const [older, now] = [slowSource(() => 'x'), slowSource(() => 'x')]
   const sources = { older: older.source, now: now.source }
-  for await (const { scannedCount } of streamChangedRows(sources, asked, now.clock)) {
+  for await (const { scannedCount } of streamChangedRows(sources, params, now.clock)) {
     if (scannedCount >= 300) break
   }
   expect(now.seen.batches).toBeLessThan(5)

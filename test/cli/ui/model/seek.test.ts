@@ -1,14 +1,15 @@
-// Rows by their number, in levels that nobody reads from the beginning.
+// These tests check that a row is located by its index in a large directory without reading the
+// directory from the beginning.
 import { expect, test } from 'vitest'
 import { seekToOffset } from '../../../../src/cli/ui/model/seek.js'
 import { type KeyRange, openEnd, prefixRange } from '../../../../src/connection/key-range.js'
 import type { Source } from '../../../../src/data/keyspace/source.js'
 import type { KeyValueView } from '../../../../src/protocol/etcd/key-value-view.js'
 
-/** Sorted keys, and how many were read of them. */
-function sourceOf(keys: readonly Buffer[]) {
-  const asked = { counts: 0, read: 0 }
-  /** Where a key stands, or would stand. */
+/** Creates a fake source over the sorted `keys` that counts its calls. */
+function fakeSource(keys: readonly Buffer[]) {
+  const calls = { counts: 0, read: 0 }
+  /** Returns the index of `key`, or its insertion point. */
   const indexOf = (key: Buffer): number => {
     let [from, to] = [0, keys.length]
     while (from < to) {
@@ -22,17 +23,17 @@ function sourceOf(keys: readonly Buffer[]) {
     keys.slice(indexOf(key), end.equals(openEnd) ? keys.length : indexOf(end))
   const source: Pick<Source, 'pairs' | 'counts'> = {
     async *pairs(range) {
-      asked.read++
+      calls.read++
       yield within(range)
         .slice(0, 1)
         .map((key) => ({ key }) as KeyValueView)
     },
     async counts(ranges) {
-      asked.counts++
+      calls.counts++
       return ranges.map((range) => within(range).length)
     },
   }
-  return { source, asked, within }
+  return { source, calls, within }
 }
 
 const digits = Array.from({ length: 5000 }, (_, at) => `/a/${String(at).padStart(7, '0')}`)
@@ -44,22 +45,22 @@ const raw = Array.from({ length: 5000 }, (_, at) => {
 
 test.each([
   ['numbers', digits.map((key) => Buffer.from(key)), 500],
-  ['a long common beginning', long.map((key) => Buffer.from(key)), 500],
-  ['keys that begin with others', nested.map((key) => Buffer.from(key)), 5000],
-  ['bytes that are no text', raw, 500],
-])('%s', async (_what, unsorted, readMax) => {
+  ['a long common prefix', long.map((key) => Buffer.from(key)), 500],
+  ['keys that are prefixes of others', nested.map((key) => Buffer.from(key)), 5000],
+  ['non-UTF-8 bytes', raw, 500],
+])('locates rows with few requests: %s', async (_what, unsorted, readMax) => {
   const keys = unsorted.sort(Buffer.compare)
   for (const prefix of ['/a/', '']) {
     for (const skip of [1, 499, 501, 1234, 2500, 4999, 5000, 6000]) {
-      const { source, asked, within } = sourceOf(keys)
+      const { source, calls, within } = fakeSource(keys)
       const all = prefixRange(Buffer.from(prefix))
-      const place = await seekToOffset(source, { range: all, skip })
-      const found = within(place.range)
-      expect(place.skip).toBeGreaterThan(0)
-      if (skip <= keys.length) expect(place.skip).toBeLessThanOrEqual(readMax)
-      expect(found[place.skip - 1]).toEqual(keys[skip - 1])
-      expect(found.at(-1) ?? keys.at(-1)).toEqual(keys.at(-1))
-      expect(asked.counts).toBeLessThan(50)
+      const position = await seekToOffset(source, { range: all, skip })
+      const keysInRange = within(position.range)
+      expect(position.skip).toBeGreaterThan(0)
+      if (skip <= keys.length) expect(position.skip).toBeLessThanOrEqual(readMax)
+      expect(keysInRange[position.skip - 1]).toEqual(keys[skip - 1])
+      expect(keysInRange.at(-1) ?? keys.at(-1)).toEqual(keys.at(-1))
+      expect(calls.counts).toBeLessThan(50)
     }
   }
 })

@@ -1,8 +1,8 @@
-// What takes the space on a level with more names than anybody sees.
+// This test checks the space usage of a directory that has more entries than can be displayed.
 import { expect, test } from 'vitest'
 import { loadSpaceUsage } from '../../../../src/cli/ui/model/space.js'
 
-test('small names are left out of the picture, and not out of the sum', async () => {
+test('omits small entries from the chart but includes them in the totals', async () => {
   const key = (at: number): string => `/big/${at + 1000}`
   const source = {
     async *usage() {
@@ -12,9 +12,11 @@ test('small names are left out of the picture, and not out of the sum', async ()
   const all = await loadSpaceUsage(source, '')
   const [big] = all.names
   expect([big?.name, big?.keyCount, all.rest.keyCount]).toEqual(['/big/', 400, 0])
-  // Eighty are drawn, each as large as it is.
+  // Eighty entries are drawn at their real size, and one more represents the rest.
   expect(big?.children?.length).toBe(81)
   expect(big?.children?.at(-1)).toMatchObject({ name: '', keyCount: 320, bytes: 3200 })
-  const level = await loadSpaceUsage(source, '/big/')
-  expect([level.names.length, level.rest.keyCount, level.rest.bytes]).toEqual([300, 100, 1000])
+  const directory = await loadSpaceUsage(source, '/big/')
+  expect([directory.names.length, directory.rest.keyCount, directory.rest.bytes]).toEqual([
+    300, 100, 1000,
+  ])
 })

@@ -1,6 +1,7 @@
-// Whole screens as text, at four sizes: fixtures/browse/SIZE.txt. UPDATE_GOLDEN=1 rewrites them;
-// look at each before it is committed. Answers are those of a running server, and a screen is
-// taken when it has all that it needs.
+// This test compares whole screens of the terminal UI, at four sizes, with the golden files
+// fixtures/browse/SIZE.txt. UPDATE_GOLDEN=1 rewrites the files; review each before committing it.
+// The data comes from a running server, and a screen is captured once all its requests have
+// completed.
 import { readFileSync, writeFileSync } from 'node:fs'
 import { PassThrough } from 'node:stream'
 import { expect, test } from 'vitest'
@@ -16,8 +17,8 @@ import { update } from '../../../../src/cli/ui/terminal/update.js'
 import { renderFrame } from '../../../../src/cli/ui/terminal/view.js'
 import { tsctl } from '../../../conformance/tools.js'
 import { startEmbedded } from '../../../support/embedded.js'
-import { type PageServer, startPageServer } from '../../../support/page-server.js'
-import { TerminalText } from './terminal.js'
+import { startWebUiServer, type WebUiServer } from '../../../support/web-ui-server.js'
+import { TerminalEmulator } from './terminal.js'
 
 const colorPaint = await loadPaint(true)
 
@@ -30,7 +31,7 @@ const sizes: readonly TerminalSize[] = [
   { columns: 200, rows: 60 },
 ]
 
-/** What is typed, and what is on the screen then. */
+/** Each step has the name of a screen and the keys that lead to it from the previous one. */
 const steps: readonly (readonly [name: string, ...keys: string[]])[] = [
   ['a level'],
   ['a value', 'down', 'enter'],
@@ -50,50 +51,50 @@ const keys = [
   ['/app/名前', 'テスト'],
 ] as const
 
-async function pressed(page: PageServer, before: State, key: string): Promise<State> {
+async function pressKey(page: WebUiServer, before: State, key: string): Promise<State> {
   const next = update(before, { what: 'key', key })
   const [state, act] = Array.isArray(next) ? next : [next]
-  if (act?.do !== 'plan') return settled(page, state)
-  const plan = await page.ask('plan', act.intent)
-  return settled(page, update(state, { what: 'planned', plan }) as State)
+  if (act?.do !== 'plan') return loadAll(page, state)
+  const plan = await page.call('plan', act.intent)
+  return loadAll(page, update(state, { what: 'planned', plan }) as State)
 }
 
-async function settled(page: PageServer, state: State): Promise<State> {
-  let now = state
-  for (let [need] = pendingQueries(now); need !== undefined; [need] = pendingQueries(now)) {
-    const answer = await page.ask(need.method, need.params)
-    now = update(now, { what: 'answered', query: need, result: answer }) as State
+async function loadAll(page: WebUiServer, state: State): Promise<State> {
+  let current = state
+  for (let [need] = pendingQueries(current); need !== undefined; [need] = pendingQueries(current)) {
+    const result = await page.call(need.method, need.params)
+    current = update(current, { what: 'answered', query: need, result }) as State
   }
-  return now
+  return current
 }
 
-function textOf(state: State, isColored: boolean): string {
-  const shown = new TerminalText(state.size)
-  new Terminal(new PassThrough(), (text) => shown.write(text)).draw(
+function renderScreen(state: State, isColored: boolean): string {
+  const terminal = new TerminalEmulator(state.size)
+  new Terminal(new PassThrough(), (text) => terminal.write(text)).draw(
     renderFrame(state, isColored ? colorPaint : noPaint),
   )
-  return shown.text()
+  return terminal.text()
 }
 
-test('every screen fits its terminal, with colours and without', async () => {
+test('every screen matches its golden file, with and without color', async () => {
   await using server = await startEmbedded({ storage: 'memory' })
   const env = { ETCDCTL_ENDPOINTS: server.endpoint }
-  for (const words of keys) expect((await tsctl.run(['put', ...words], env)).code).toBe(0)
-  await using page = await startPageServer(['ui', '/app/', '--write'], env)
-  const start = await page.ask('start', {})
-  // Neither says the same on every machine.
-  const steady = { ...start, name: 'localhost:2379', command: 'tsctl' }
+  for (const args of keys) expect((await tsctl.run(['put', ...args], env)).code).toBe(0)
+  await using page = await startWebUiServer(['ui', '/app/', '--write'], env)
+  const start = await page.call('start', {})
+  // The real name and command differ between machines.
+  const stableStart = { ...start, name: 'localhost:2379', command: 'tsctl' }
   for (const size of sizes) {
-    const shown: string[] = []
-    let state = await settled(page, initialState(steady, size, 0))
-    for (const [name, ...typed] of steps) {
-      for (const key of typed) state = await pressed(page, state, key)
-      const text = textOf(state, false)
-      expect(textOf(state, true)).toBe(text)
-      shown.push(`--- ${name}\n${text.replaceAll(server.endpoint, 'localhost:2379')}\n`)
+    const screens: string[] = []
+    let state = await loadAll(page, initialState(stableStart, size, 0))
+    for (const [name, ...keyPresses] of steps) {
+      for (const key of keyPresses) state = await pressKey(page, state, key)
+      const text = renderScreen(state, false)
+      expect(renderScreen(state, true)).toBe(text)
+      screens.push(`--- ${name}\n${text.replaceAll(server.endpoint, 'localhost:2379')}\n`)
     }
     const file = new URL(`${size.columns}x${size.rows}.txt`, folder)
-    if (process.env.UPDATE_GOLDEN === '1') writeFileSync(file, shown.join(''))
-    expect(shown.join('')).toBe(readFileSync(file, 'utf8'))
+    if (process.env.UPDATE_GOLDEN === '1') writeFileSync(file, screens.join(''))
+    expect(screens.join('')).toBe(readFileSync(file, 'utf8'))
   }
 })

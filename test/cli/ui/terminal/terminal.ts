@@ -1,5 +1,5 @@
-// terminal.ts: a terminal in memory, with `tsctl browse` on it: what is typed goes in, and the
-// screen is there as text.
+// This helper runs `tsctl browse` on an in-memory terminal. Tests send it keystrokes and read the
+// screen as text.
 import { PassThrough, Writable } from 'node:stream'
 import { main } from '../../../../src/cli/main.js'
 import { textWidth } from '../../../../src/cli/output/text-width.js'
@@ -7,24 +7,24 @@ import { systemClock } from '../../../../src/platform/clock.js'
 import { systemFiles } from '../../../../src/platform/files.js'
 import { systemRandom } from '../../../../src/platform/random.js'
 import { eventually } from '../../../support/cluster.js'
-import { patience } from '../../framework/run.js'
+import { longTimeoutEnv } from '../../framework/run.js'
 
 export interface Size {
   readonly columns: number
   readonly rows: number
 }
 
-// biome-ignore lint/suspicious/noControlCharactersInRegex: this is what terminals are told by.
-const commands = /\x1b\[([?<]?[\d;]*)([A-Za-z])|\x1b\]52;c;([^\x07]*)\x07|([^\x1b])/gu
+// biome-ignore lint/suspicious/noControlCharactersInRegex: terminal escape sequences contain them.
+const terminalTokenPattern = /\x1b\[([?<]?[\d;]*)([A-Za-z])|\x1b\]52;c;([^\x07]*)\x07|([^\x1b])/gu
 
-/** As much of a terminal as the screen makes use of. */
-export class TerminalText {
+/** A terminal emulator that supports only the escape sequences that the terminal UI uses. */
+export class TerminalEmulator {
   #cells: string[][] = []
   #size: Size
   #row = 0
   #column = 0
   clipboard = ''
-  /** Switches that are on: `1049`, the second screen. */
+  /** The private modes that are enabled, such as `1049` for the alternate screen. */
   readonly modes = new Set<string>()
 
   constructor(size: Size) {
@@ -38,10 +38,12 @@ export class TerminalText {
   }
 
   write(text: string): void {
-    for (const [, values = '', command, clipboard, character] of text.matchAll(commands)) {
+    for (const [, values = '', command, clipboard, character] of text.matchAll(
+      terminalTokenPattern,
+    )) {
       if (character !== undefined) this.#put(character)
       else if (clipboard !== undefined) this.clipboard = Buffer.from(clipboard, 'base64').toString()
-      else this.#obey(command ?? '', values)
+      else this.#executeCsi(command ?? '', values)
     }
   }
 
@@ -60,7 +62,7 @@ export class TerminalText {
     this.#column += width
   }
 
-  #obey(command: string, values: string): void {
+  #executeCsi(command: string, values: string): void {
     if (command === 'h') this.modes.add(values.slice(1))
     else if (command === 'l') this.modes.delete(values.slice(1))
     else if (command === 'J') this.resize(this.#size)
@@ -74,48 +76,53 @@ export class TerminalText {
   }
 }
 
-export interface Browsing {
-  /** Letters one by one; `\r` is Enter, `\x1b` Esc. */
+export interface BrowseSession {
+  /** Sends `text` one character at a time. `\r` is Enter and `\x1b` is Esc. */
   type(text: string): void
-  /** In one piece, as a terminal sends what is no letter. */
+  /** Sends `text` in one chunk, as a terminal sends an escape sequence. */
   paste(text: string): void
-  /** Resolves when the screen matches. */
-  shows(pattern: RegExp): Promise<string>
+  /** Resolves to the screen text once it matches `pattern`. */
+  waitForScreen(pattern: RegExp): Promise<string>
   text(): string
   resize(size: Size): void
-  readonly terminal: TerminalText
-  /** Whether single keys are handed over, as a shell does not want them. */
+  readonly terminal: TerminalEmulator
+  /**
+   * Returns whether the terminal is in raw mode, which must be off when the shell takes over again.
+   */
   isRaw(): boolean
-  /** As SIGTERM does; before the command catches signals, as soon as it does. */
+  /**
+   * Delivers SIGTERM. If the command has no signal handler yet, the signal is delivered as soon as
+   * it installs one.
+   */
   interrupt(): void
-  /** What is on the terminal behind the screen. */
-  said(): string
-  /** Bytes that went out. */
-  sent(): number
-  /** The exit code. */
+  /** Returns the text that was written outside of the alternate screen. */
+  normalScreenText(): string
+  /** Returns the number of bytes written to the terminal. */
+  bytesWritten(): number
+  /** Resolves to the exit code. */
   readonly ended: Promise<number>
 }
 
 export function browse(
-  words: readonly string[],
+  args: readonly string[],
   { size, env }: { size: Size; env: Record<string, string> },
-): Browsing {
-  const terminal = new TerminalText(size)
-  let sent = 0
-  let said = ''
+): BrowseSession {
+  const terminal = new TerminalEmulator(size)
+  let bytesWritten = 0
+  let normalScreenText = ''
   let isRaw = false
   const keyboard = Object.assign(new PassThrough(), {
     isTTY: true,
-    setRawMode: (wanted: boolean) => (isRaw = wanted),
+    setRawMode: (mode: boolean) => (isRaw = mode),
   })
   const screen = new Writable({
     decodeStrings: false,
-    write(piece, _encoding, done) {
-      const text = String(piece)
-      sent += Buffer.byteLength(text)
-      // What is said when the screen is gone is on the shell's.
+    write(chunk, _encoding, done) {
+      const text = String(chunk)
+      bytesWritten += Buffer.byteLength(text)
+      // Text written outside of the alternate screen appears on the shell's normal screen.
       if (terminal.modes.has('1049') || text.includes('1049h')) terminal.write(text)
-      else said += text
+      else normalScreenText += text
       done()
     },
   })
@@ -123,19 +130,19 @@ export function browse(
   const stdout = Object.assign(new PassThrough(), { isTTY: true, ...size })
   stdout.resume()
   const callbacks = new Set<(signal: 'SIGTERM') => void>()
-  let isSignalDue = false
-  const ended = main(['browse', ...words], {
+  let isSignalPending = false
+  const ended = main(['browse', ...args], {
     stdin: keyboard,
     stdout,
     stderr,
-    env: { ...patience, ...env },
+    env: { ...longTimeoutEnv, ...env },
     clock: systemClock,
     random: systemRandom,
     files: systemFiles,
     onInterrupt(callback) {
       callbacks.add(callback)
-      if (isSignalDue) queueMicrotask(() => callback('SIGTERM'))
-      isSignalDue = false
+      if (isSignalPending) queueMicrotask(() => callback('SIGTERM'))
+      isSignalPending = false
       return () => callbacks.delete(callback)
     },
     stayAwake: () => () => undefined,
@@ -145,7 +152,7 @@ export function browse(
       for (const character of text) keyboard.write(character)
     },
     paste: (text) => void keyboard.write(text),
-    async shows(pattern) {
+    async waitForScreen(pattern) {
       const text = async () => (pattern.test(terminal.text()) ? terminal.text() : undefined)
       return eventually(String(pattern), text).catch(() => {
         throw new Error(`${pattern} never came. The screen:\n${terminal.text()}`)
@@ -160,10 +167,10 @@ export function browse(
     ended,
     isRaw: () => isRaw,
     interrupt: () => {
-      isSignalDue = callbacks.size === 0
+      isSignalPending = callbacks.size === 0
       for (const callback of [...callbacks]) callback('SIGTERM')
     },
-    sent: () => sent,
-    said: () => said,
+    bytesWritten: () => bytesWritten,
+    normalScreenText: () => normalScreenText,
   }
 }

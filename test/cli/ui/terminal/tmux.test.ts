@@ -1,5 +1,5 @@
-// `tsctl browse` in a real terminal, driven by keys, as a person has it: tmux is that terminal.
-// Needs the build: `npm test` makes it first.
+// These tests drive `tsctl browse` with keystrokes in a real terminal, provided by tmux. They need
+// the build, which `npm test` creates first.
 import { execFileSync } from 'node:child_process'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -7,8 +7,8 @@ import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { tsctl } from '../../../conformance/tools.js'
 import { eventually } from '../../../support/cluster.js'
-import { type Embedded, startEmbedded } from '../../../support/embedded.js'
-import { programWords } from '../../../support/program.js'
+import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
+import { programArgv } from '../../../support/program.js'
 import { allowSlowTests } from '../../../support/timeouts.js'
 
 allowSlowTests()
@@ -27,26 +27,32 @@ function describeWithTmux(name: string, suite: () => void): void {
 }
 
 describeWithTmux('in a real terminal', () => {
-  let server: Embedded
+  let server: EmbeddedServer
   let folder: string
   let env: Record<string, string>
 
-  /** A tmux of our own, which knows nothing of other people's sessions and settings. */
-  const tmux = (...words: string[]): string =>
-    execFileSync('tmux', ['-S', path.join(folder, 'tmux'), '-f', '/dev/null', ...words], {
+  /**
+   * Runs tmux on a private socket and without a config file, so that it is isolated from the user's
+   * sessions and settings.
+   */
+  const tmux = (...args: string[]): string =>
+    execFileSync('tmux', ['-S', path.join(folder, 'tmux'), '-f', '/dev/null', ...args], {
       env: { PATH: process.env.PATH, LANG: 'C.UTF-8', HOME: folder, SHELL: '/bin/sh', ...env },
     }).toString()
   const press = (...keys: string[]): string => tmux('send-keys', ...keys)
-  const shows = (pattern: RegExp): Promise<string> =>
+  const waitForScreen = (pattern: RegExp): Promise<string> =>
     eventually(`${pattern}`, async () => {
       const screen = tmux('capture-pane', '-p')
       return pattern.test(screen) ? screen : undefined
     }).catch(() => {
       throw new Error(`${pattern} never came. The screen:\n${tmux('capture-pane', '-p')}`)
     })
-  /** Keys that are typed before the prompt may still go to the screen. */
-  const prompts = (): Promise<string> => shows(/^ready>\s*(?![\s\S])/m)
-  /** Whether the second screen, the mouse and the cursor are on. */
+  /**
+   * Waits for the shell prompt, because keys that are typed earlier may still reach the terminal
+   * UI.
+   */
+  const waitForPrompt = (): Promise<string> => waitForScreen(/^ready>\s*(?![\s\S])/m)
+  /** Returns whether the alternate screen, mouse reporting and the cursor are enabled. */
   const modes = (): string =>
     tmux('display-message', '-p', '#{alternate_on} #{mouse_any_flag} #{cursor_flag}').trim()
   const value = async (key: string): Promise<string> =>
@@ -55,10 +61,10 @@ describeWithTmux('in a real terminal', () => {
   beforeAll(async () => {
     server = await startEmbedded({ storage: 'memory' })
     folder = await mkdtemp(path.join(tmpdir(), 'tmux-'))
-    env = { ETCDCTL_ENDPOINTS: server.endpoint, TSCTL: programWords().join(' ') }
+    env = { ETCDCTL_ENDPOINTS: server.endpoint, TSCTL: programArgv().join(' ') }
     for (const mode of ['live', 'broken']) await tsctl.run(['put', '/app/mode', mode], env)
     tmux('new-session', '-d', '-x', '100', '-y', '24', "PS1='ready> ' exec /bin/sh")
-    await prompts()
+    await waitForPrompt()
   })
   afterAll(async () => {
     tmux('kill-server')
@@ -66,58 +72,58 @@ describeWithTmux('in a real terminal', () => {
     await rm(folder, { recursive: true })
   })
 
-  test('find a key, see when it changed, put the old value back, undo that', async () => {
+  test('finds a key, shows its history, restores the old value, and undoes the restore', async () => {
     press('$TSCTL browse', 'Enter')
-    await shows(/▸ \/app\//)
+    await waitForScreen(/▸ \/app\//)
     press('/', 'broken', 'Enter')
-    await shows(/▸ \/app\/mode +broken[\s\S]*History {2}2 changes/)
+    await waitForScreen(/▸ \/app\/mode +broken[\s\S]*History {2}2 changes/)
     press('h', 'Down')
-    await shows(/\+ live/)
+    await waitForScreen(/\+ live/)
     press('b')
-    await shows(/broken → live[\s\S]*Write 1 key\?/)
+    await waitForScreen(/broken → live[\s\S]*Write 1 key\?/)
     press('y')
-    await shows(/u undoes it/)
+    await waitForScreen(/u undoes it/)
     expect(await value('/app/mode')).toBe('live')
     press('u')
-    await shows(/live → broken[\s\S]*Write 1 key\?/)
+    await waitForScreen(/live → broken[\s\S]*Write 1 key\?/)
     press('y')
-    await shows(/Undo: .*u undoes it/)
+    await waitForScreen(/Undo: .*u undoes it/)
     expect(await value('/app/mode')).toBe('broken')
   })
 
-  test('Ctrl-Z leads to the shell and fg back, and at the end all is as it was', async () => {
+  test('suspends on Ctrl-Z, resumes on fg, and restores the terminal on exit', async () => {
     press('C-z')
-    await shows(/Stopped|Suspended/)
-    await prompts()
+    await waitForScreen(/Stopped|Suspended/)
+    await waitForPrompt()
     press('fg', 'Enter')
-    await shows(/▸ \/app\/mode/)
+    await waitForScreen(/▸ \/app\/mode/)
     press('q')
-    await shows(/undo: tsctl .* rollback \/app\/mode --changes \d+/)
-    await prompts()
+    await waitForScreen(/undo: tsctl .* rollback \/app\/mode --changes \d+/)
+    await waitForPrompt()
     press('clear; echo typed $((6 * 7))', 'Enter')
-    await shows(/^typed 42$/m)
+    await waitForScreen(/^typed 42$/m)
   })
 
-  test('Ctrl-Z does nothing where no shell waits', async () => {
+  test('ignores Ctrl-Z if there is no parent shell', async () => {
     tmux('new-window', 'exec $TSCTL browse /app/')
-    await shows(/▸ mode/)
+    await waitForScreen(/▸ mode/)
     press('C-z')
     press('Enter')
-    await shows(/▸ mode[\s\S]*live/)
+    await waitForScreen(/▸ mode[\s\S]*live/)
     press('q')
-    await shows(/typed 42/)
+    await waitForScreen(/typed 42/)
   })
 
-  test('SIGTERM gives the terminal back', async () => {
+  test('restores the terminal on SIGTERM', async () => {
     press('clear; $TSCTL browse', 'Enter')
-    await shows(/▸ \/app\//)
+    await waitForScreen(/▸ \/app\//)
     expect(modes()).toBe('1 1 0')
     const [, pid] = /(\d+)/.exec(tmux('list-panes', '-F', '#{pane_pid}')) ?? []
     const children = execFileSync('ps', ['-o', 'pid=', '--ppid', pid ?? '']).toString()
     for (const child of children.trim().split(/\s+/)) process.kill(Number(child), 'SIGTERM')
-    await prompts()
+    await waitForPrompt()
     expect(modes()).toBe('0 0 1')
     press('clear; echo typed $((6 * 8))', 'Enter')
-    await shows(/^typed 48$/m)
+    await waitForScreen(/^typed 48$/m)
   })
 })

@@ -1,4 +1,5 @@
-// What events make of the state of the screen: lists of events, without a terminal or a source.
+// These tests feed lists of events to the pure state update function of the terminal UI, without a
+// terminal or a data source.
 import { expect, test } from 'vitest'
 import { textWidth } from '../../../../src/cli/output/text-width.js'
 import type { Plan, SessionInfo } from '../../../../src/cli/ui/model/protocol.js'
@@ -40,8 +41,8 @@ const deletion: Plan = {
   command: 'tsctl del k',
 }
 
-/** None of them does anything outside. */
-function after(events: readonly Event[]): State {
+/** Applies `events` to the initial state. Throws if one of them requests a side effect. */
+function stateAfter(events: readonly Event[]): State {
   let state: State = initialState(start, { columns: 80, rows: 24 }, 0)
   for (const event of events) {
     const next = update(state, event)
@@ -51,82 +52,92 @@ function after(events: readonly Event[]): State {
   return state
 }
 
-/** A thousand names of the level that everything is in. */
-function page(after: string | undefined, first: number, hasMore: boolean): Event {
+/** Returns the result event for a page of 1000 entries of the root directory. */
+function pageEvent(afterKey: string | undefined, first: number, hasMore: boolean): Event {
   const names = Array.from({ length: 1000 }, (_, at) => ({
     path: `/${first + at}`,
     isLevel: false,
   }))
-  const need = { method: 'names', params: { prefix: '', after, at: undefined } } as const
+  const need = { method: 'names', params: { prefix: '', after: afterKey, at: undefined } } as const
   return { what: 'answered', query: need, result: { names, hasMore } }
 }
 
-test('a page down and up again, as in a pager', () => {
+test('scrolls down and up with the keys of a pager', () => {
   const keys = ['ctrl-f', 'ctrl-d', 'ctrl-b'].map((key): Event => ({ what: 'key', key }))
-  expect(after([page(undefined, 1000, true), ...keys]).cursor.index).toBe(20)
+  expect(stateAfter([pageEvent(undefined, 1000, true), ...keys]).cursor.index).toBe(20)
 })
 
-test('the last key of a large level is a question away, and the first one, too', () => {
-  const end = after([page(undefined, 1000, true), { what: 'key', key: 'G' }])
+test('jumps to the last or first key of a large directory with one request', () => {
+  const end = stateAfter([pageEvent(undefined, 1000, true), { what: 'key', key: 'G' }])
   const [need] = pendingQueries(end)
   expect(need?.params).toEqual({ prefix: '', after: undefined, at: undefined, before: '' })
-  // What was asked before comes in between.
-  const late = page('/1999', 2000, true)
+  // The result of an earlier request arrives in between.
+  const staleResult = pageEvent('/1999', 2000, true)
   const names = [
     { path: '/8', isLevel: true },
     { path: '/9', isLevel: false },
   ]
   const last = { what: 'answered', query: need, result: { names, hasMore: true } } as Event
   const next = (state: State, event: Event): State => update(state, event) as State
-  const there = [late, last].reduce(next, end)
-  expect(selectedEntry(there)?.path).toBe('/9')
-  // On the way up those before come in time, and move nothing.
-  const [more] = pendingQueries(there)
+  const afterJump = [staleResult, last].reduce(next, end)
+  expect(selectedEntry(afterJump)?.path).toBe('/9')
+  // The preceding entries are prefetched for scrolling up, and they do not move the selection.
+  const [more] = pendingQueries(afterJump)
   expect(more?.params).toMatchObject({ before: '/8' })
   const above = { names: [{ path: '/7', isLevel: false }], hasMore: false }
-  const up = next(there, { what: 'answered', query: more, result: above } as Event)
+  const up = next(afterJump, { what: 'answered', query: more, result: above } as Event)
   expect([
     selectedEntry(up)?.path,
     listedEntries(up).length,
     pendingQueries(up)[0]?.method,
   ]).toEqual(['/9', 3, 'value'])
-  const back = next(there, { what: 'key', key: 'g' })
+  const back = next(afterJump, { what: 'key', key: 'g' })
   expect(pendingQueries(back)[0]?.params).toEqual({ prefix: '', after: undefined, at: undefined })
-  expect(selectedEntry(next(back, page(undefined, 1000, true)))?.path).toBe('/1000')
+  expect(selectedEntry(next(back, pageEvent(undefined, 1000, true)))?.path).toBe('/1000')
 })
 
-test('what others write is in its place once, and not above a list that begins further down', () => {
-  const wrote = (key: string): Event => {
+test('inserts a concurrently written key once and in order, but not before the loaded range', () => {
+  const writeEvent = (key: string): Event => {
     const row = { key, size: 1, revision: 2, value: { text: '1', isDescription: false } }
     return { what: 'news', liveUpdate: { revision: 2, rows: [row] } }
   }
   const need = { method: 'names', params: { prefix: '', after: undefined, at: undefined } } as const
-  // In the order of bytes, which is not that of a text in memory.
+  // These paths are in UTF-8 byte order, which differs from the order of JavaScript strings.
   const names = ['/5', '/\uffff', '/😀'].map((path) => ({ path, isLevel: false }))
   const pathsAfter = (events: readonly Event[]) =>
-    listedEntries(after(events)).map(({ path }) => path)
+    listedEntries(stateAfter(events)).map(({ path }) => path)
   const read: Event = { what: 'answered', query: need, result: { names, hasMore: false } }
-  expect(pathsAfter([read, wrote('/😀'), wrote('/2')])).toEqual(['/2', '/5', '/\uffff', '/😀'])
+  expect(pathsAfter([read, writeEvent('/😀'), writeEvent('/2')])).toEqual([
+    '/2',
+    '/5',
+    '/\uffff',
+    '/😀',
+  ])
   const toEnd = { method: 'names', params: { ...need.params, before: '' } } as const
   const end: Event = { what: 'answered', query: toEnd, result: { names, hasMore: true } }
-  const there = [page(undefined, 1000, true), { what: 'key', key: 'G' } as const, end]
-  expect(pathsAfter([...there, wrote('/2')])).toEqual(['/5', '/\uffff', '/😀'])
+  const afterJump = [pageEvent(undefined, 1000, true), { what: 'key', key: 'G' } as const, end]
+  expect(pathsAfter([...afterJump, writeEvent('/2')])).toEqual(['/5', '/\uffff', '/😀'])
 })
 
-test('a path leads to a key far down, and g back to the first, as often as one likes', () => {
-  const first = page(undefined, 1000, true)
+test('repeatedly jumps to a distant key by its path and back to the first with g', () => {
+  const first = pageEvent(undefined, 1000, true)
   const jump = [...'//9500', 'enter'].map((key): Event => ({ what: 'key', key }))
-  const there = [first, ...jump, first, page('/950', 9500, false)]
+  const afterJump = [first, ...jump, first, pageEvent('/950', 9500, false)]
   const back: Event = { what: 'key', key: 'g' }
-  const asked = [[first, ...jump], there, [...there, back], [...there, back, first, ...jump]].map(
-    (events) => pendingQueries(after(events)).find(({ method }) => method === 'names')?.params,
+  const requests = [
+    [first, ...jump],
+    afterJump,
+    [...afterJump, back],
+    [...afterJump, back, first, ...jump],
+  ].map(
+    (events) => pendingQueries(stateAfter(events)).find(({ method }) => method === 'names')?.params,
   )
   const list = { prefix: '', after: undefined }
-  expect(asked).toMatchObject([list, { ...list, before: '/9500' }, list, list])
-  expect(selectedEntry(after(there))?.path).toBe('/9500')
+  expect(requests).toMatchObject([list, { ...list, before: '/9500' }, list, list])
+  expect(selectedEntry(stateAfter(afterJump))?.path).toBe('/9500')
 })
 
-test('a text is never wider than its room', () => {
+test('truncated text never exceeds the available width', () => {
   for (const text of ['plain', '漢字漢字', '🎉🎉']) {
     for (const columns of [0, 1, 2, 3, 5]) {
       expect(textWidth(truncateToWidth(text, columns)), `${text} ${columns}`).toBeLessThanOrEqual(
@@ -136,37 +147,37 @@ test('a text is never wider than its room', () => {
   }
 })
 
-test('a question that comes while something is typed is not answered by that', () => {
+test('a confirmation that appears during text input does not consume that input', () => {
   const events: Event[] = [
     { what: 'key', key: '/' },
     { what: 'planned', plan: deletion },
     { what: 'key', key: 'y' },
   ]
-  expect(after(events).input?.text).toBe('y')
+  expect(stateAfter(events).input?.text).toBe('y')
 })
 
-test('what this user may not read is asked for when a key is pressed, and else left alone', () => {
+test('retries a denied request only on a key press, and a transient failure on a tick', () => {
   const need = { method: 'names', params: { prefix: '', after: undefined, at: undefined } } as const
-  const isAsked = (isPassing: boolean, next: Event): boolean => {
+  const isRetried = (isTransient: boolean, next: Event): boolean => {
     const failed = {
       what: 'failed',
       query: need,
       problem: 'permission denied',
-      isTransient: isPassing,
+      isTransient,
     } as const
-    return pendingQueries(after([failed, next])).some(({ method }) => method === 'names')
+    return pendingQueries(stateAfter([failed, next])).some(({ method }) => method === 'names')
   }
   const tick = { what: 'tick', now: 2000 } as const
-  expect([isAsked(false, tick), isAsked(true, tick)]).toEqual([false, true])
-  expect(isAsked(false, { what: 'key', key: 'j' })).toBe(true)
+  expect([isRetried(false, tick), isRetried(true, tick)]).toEqual([false, true])
+  expect(isRetried(false, { what: 'key', key: 'j' })).toBe(true)
 })
 
-test('b puts back the moment that a value is compared with', () => {
+test('the b key restores the revision that the value is compared with', () => {
   const names = [{ path: '/k', isLevel: false }]
   const need = { method: 'names', params: { prefix: '', after: undefined, at: undefined } } as const
   const listed: Event = { what: 'answered', query: need, result: { names, hasMore: false } }
   const typed = ['D', '7', 'enter'].map((key): Event => ({ what: 'key', key }))
-  expect(update(after([listed, ...typed]), { what: 'key', key: 'b' })).toMatchObject([
+  expect(update(stateAfter([listed, ...typed]), { what: 'key', key: 'b' })).toMatchObject([
     {},
     { do: 'plan', intent: { what: 'putBack', key: '/k', at: '17' } },
   ])

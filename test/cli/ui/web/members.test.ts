@@ -1,39 +1,39 @@
-// The page of `tsctl ui` while a cluster loses its members.
+// This test checks the web UI (`tsctl ui`) while a cluster loses its members.
 import type { Browser } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { type RunningCluster, startCluster } from '../../../../src/sdk/test-server/cluster.js'
 import { describeWithBrowser, startBrowser } from '../../../support/browser.js'
-import { type PageServer, startPageServer } from '../../../support/page-server.js'
 import { allowSlowTests } from '../../../support/timeouts.js'
+import { startWebUiServer, type WebUiServer } from '../../../support/web-ui-server.js'
 
 allowSlowTests()
 
 describeWithBrowser('a cluster', () => {
   let cluster: RunningCluster
-  let served: PageServer
+  let uiServer: WebUiServer
   let browser: Browser
 
   beforeAll(async () => {
     cluster = await startCluster()
     const etcd = await cluster.etcd()
     await etcd.put('/app/mode', 'live')
-    served = await startPageServer(['ui'], { ETCDCTL_ENDPOINTS: cluster.endpoints.join(',') })
+    uiServer = await startWebUiServer(['ui'], { ETCDCTL_ENDPOINTS: cluster.endpoints.join(',') })
     browser = await startBrowser()
   })
   afterAll(async () => {
     await browser?.close()
-    await served?.[Symbol.asyncDispose]()
+    await uiServer?.[Symbol.asyncDispose]()
     await cluster?.[Symbol.asyncDispose]()
   })
 
-  test('that loses a member says so; without a majority its keys are still read', async () => {
+  test('that loses a member is shown as degraded, and its keys stay readable without a quorum', async () => {
     const page = await browser.newPage()
-    await page.goto(served.address)
+    await page.goto(uiServer.address)
     await page.getByText('live', { exact: true }).first().waitFor()
     await page.getByRole('button', { name: 'Cluster' }).click()
     await page.getByRole('heading', { name: '3 of 3 members healthy' }).waitFor()
     await page.getByText('checks are fine').waitFor()
-    // On a busy machine doctor rightly finds a read or a write slow.
+    // On a busy machine, doctor correctly reports slow reads or writes.
     const steps = await page.locator('.finding b').allTextContents()
     expect(steps.filter((step) => step !== 'read' && step !== 'write')).toEqual([])
     expect(await page.getByText('Nothing to do').isVisible()).toBe(steps.length === 0)
@@ -54,7 +54,7 @@ describeWithBrowser('a cluster', () => {
     await page.getByText('as at').waitFor()
     await page.reload()
     await page.getByRole('option', { name: /mode live/ }).waitFor()
-    const { rows } = await served.ask('rows', { prefix: '', after: undefined, at: undefined })
+    const { rows } = await uiServer.call('rows', { prefix: '', after: undefined, at: undefined })
     expect(rows.map(({ key }) => key)).toEqual(['/app/mode'])
   })
 })

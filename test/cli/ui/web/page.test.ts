@@ -1,5 +1,6 @@
-// The page of `tsctl ui` in a real browser, on a server with settings of a few services: what
-// people come for, with the mouse and with the keyboard alone.
+// These tests run the web UI (`tsctl ui`) in a real browser, against a server that holds the
+// settings of a few services. They cover the main user tasks, with the mouse and with the keyboard
+// alone.
 import { mkdir, mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
@@ -10,31 +11,31 @@ import type { Row, RowsParams } from '../../../../src/cli/ui/model/protocol.js'
 import { tsctl } from '../../../conformance/tools.js'
 import { describeWithBrowser, startBrowser } from '../../../support/browser.js'
 import { startCuttingProxy } from '../../../support/cutting-proxy.js'
-import { type Embedded, startEmbedded } from '../../../support/embedded.js'
-import { madeBackup } from '../../../support/made-backup.js'
-import { type PageServer, startPageServer } from '../../../support/page-server.js'
+import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
+import { startSyntheticBackup } from '../../../support/synthetic-backup.js'
 import { allowSlowTests } from '../../../support/timeouts.js'
+import { startWebUiServer, type WebUiServer } from '../../../support/web-ui-server.js'
 
 allowSlowTests()
 
-/** As much of an element as is looked at here. */
-interface Drawn {
+/** The members of a DOM element that these tests use. */
+interface DomElement {
   getBoundingClientRect(): { readonly top: number; readonly bottom: number }
   getAttribute(name: string): string | null
 }
 
-describeWithBrowser('the page', () => {
-  let server: Embedded
-  let served: PageServer
+describeWithBrowser('the web UI', () => {
+  let server: EmbeddedServer
+  let uiServer: WebUiServer
   let browser: Browser
   let page: Page
   let env: Record<string, string>
-  /** What the page said when something went wrong in it. */
-  const problems: string[] = []
+  /** The uncaught errors and console errors of the browser page. */
+  const browserErrors: string[] = []
 
-  const run = async (...words: string[]): Promise<string> => {
-    const { code, stdout, lastError } = await tsctl.run(words, env)
-    expect(`${code} ${lastError}`, words.join(' ')).toBe('0 ')
+  const run = async (...args: string[]): Promise<string> => {
+    const { code, stdout, lastError } = await tsctl.run(args, env)
+    expect(`${code} ${lastError}`, args.join(' ')).toBe('0 ')
     return stdout
   }
   const value = async (key: string): Promise<string> =>
@@ -43,12 +44,12 @@ describeWithBrowser('the page', () => {
   beforeAll(async () => {
     server = await startEmbedded({ storage: 'memory' })
     env = { ETCDCTL_ENDPOINTS: server.endpoint }
-    served = await startPageServer(['ui', '--write'], env)
+    uiServer = await startWebUiServer(['ui', '--write'], env)
     browser = await startBrowser()
   })
   afterAll(async () => {
     await browser?.close()
-    await served?.[Symbol.asyncDispose]()
+    await uiServer?.[Symbol.asyncDispose]()
     await server?.[Symbol.asyncDispose]()
   })
   beforeEach(async () => {
@@ -58,50 +59,59 @@ describeWithBrowser('the page', () => {
       await run('put', `/app/${service}/limits`, '{"burst":400}')
     }
     page = await browser.newPage({ viewport: { width: 1280, height: 800 } })
-    page.on('pageerror', (error) => problems.push(error.message))
-    // A browser tells of every refusal, and some are what a test is about.
+    page.on('pageerror', (error) => browserErrors.push(error.message))
+    // The browser logs every rejected request, and some tests provoke rejections on purpose.
     page.on('console', (line) => {
-      if (line.type() === 'error' && !line.text().includes('409')) problems.push(line.text())
+      if (line.type() === 'error' && !line.text().includes('409')) browserErrors.push(line.text())
     })
-    await page.goto(served.address)
+    await page.goto(uiServer.address)
     await page.getByRole('option').first().waitFor()
     return async () => {
       await page.close()
-      expect(problems.splice(0)).toEqual([])
+      expect(browserErrors.splice(0)).toEqual([])
     }
   })
 
   const row = (name: RegExp) =>
     page.getByRole('listbox', { name: 'Keys' }).getByRole('option', { name })
-  /** For a moment: so it is looked for before it is there. */
-  const says = async (text: string, act: () => Promise<void>): Promise<void> => {
-    const said = page.getByRole('status').getByText(text).waitFor()
-    await Promise.all([said, act()])
+  /**
+   * Runs `act` and waits for a status message. The message is shown only briefly, so the wait
+   * starts first.
+   */
+  const expectStatus = async (text: string, act: () => Promise<void>): Promise<void> => {
+    const statusShown = page.getByRole('status').getByText(text).waitFor()
+    await Promise.all([statusShown, act()])
   }
-  /** Keeps back the answers to a question until the result is called; resolves once it is asked. */
-  const held = async (question: string, act: () => Promise<void>): Promise<() => void> => {
+  /**
+   * Runs `act` and holds back the requests for `method`. Resolves, once such a request is sent, to
+   * a function that releases them.
+   */
+  const holdRequests = async (method: string, act: () => Promise<void>): Promise<() => void> => {
     let release = (): void => undefined
     const isReleased = new Promise<void>((resolve) => (release = resolve))
-    await page.route(`**/ask/${question}`, async (route) => {
+    await page.route(`**/ask/${method}`, async (route) => {
       await isReleased
       await route.continue()
     })
-    const isAsked = page.waitForRequest(`**/ask/${question}`)
+    const requestSent = page.waitForRequest(`**/ask/${method}`)
     await act()
-    await isAsked
+    await requestSent
     return release
   }
 
-  describe('what was changed since midnight', () => {
+  describe('a change made since midnight', () => {
     let home: string
-    let own: PageServer
+    let prodUiServer: WebUiServer
 
-    /** The backup says that `burst` was raised this morning; the cluster has forgotten it. */
+    /**
+     * The backup records that `burst` was raised this morning; the cluster has compacted that
+     * history.
+     */
     beforeEach(async () => {
       home = await mkdtemp(path.join(tmpdir(), 'page-'))
       const folder = path.join(home, 'backup')
       await mkdir(folder)
-      const backup = await madeBackup(folder, server.endpoint)
+      const backup = await startSyntheticBackup(folder, server.endpoint)
       await run('put', '/app/checkout/limits', '{"burst":1200}')
       const changed = JSON.parse(await run('get', 'nothing', '-w', 'json')).header.revision
       const midnight = new Date().setHours(0, 0, 0, 0)
@@ -111,23 +121,23 @@ describeWithBrowser('the page', () => {
       const contexts = { XDG_CONFIG_HOME: home, XDG_STATE_HOME: home }
       const set = ['context', 'set', 'prod', '--endpoints', server.endpoint, '--backup', folder]
       expect((await tsctl.run(set, contexts)).code).toBe(0)
-      own = await startPageServer(['--context', 'prod', 'ui', '--write'], contexts)
-      await page.goto(own.address)
+      prodUiServer = await startWebUiServer(['--context', 'prod', 'ui', '--write'], contexts)
+      await page.goto(prodUiServer.address)
       await page.getByRole('option').first().waitFor()
       return async () => {
         await page.goto('about:blank')
-        await own[Symbol.asyncDispose]()
+        await prodUiServer[Symbol.asyncDispose]()
         await rm(home, { recursive: true })
       }
     })
 
-    test('is found by its value, compared, put back, and that undone', async () => {
+    test('is found by its value, compared and reverted, and the revert is undone', async () => {
       await page.getByRole('searchbox').fill('1200')
       await row(/checkout\/ ?limits/).click()
       await page.getByText('burst 400 → 1200').first().click()
       await page.locator('.code .deleted', { hasText: '400' }).waitFor()
-      const shown = page.getByRole('region', { name: 'The value' })
-      expect(await shown.locator('.added').textContent()).toContain('1200')
+      const valuePanel = page.getByRole('region', { name: 'The value' })
+      expect(await valuePanel.locator('.added').textContent()).toContain('1200')
 
       await page.getByRole('searchbox').fill('')
       await page.getByTitle('Another moment (@)').click()
@@ -137,7 +147,9 @@ describeWithBrowser('the page', () => {
       await row(/cart/).first().waitFor({ state: 'detached' })
       await row(/checkout\/ ?limits/).waitFor()
       await page.getByRole('button', { name: 'Put back…' }).first().click()
-      await says('1 key written', () => page.getByRole('button', { name: 'Write 1 key' }).click())
+      await expectStatus('1 key written', () =>
+        page.getByRole('button', { name: 'Write 1 key' }).click(),
+      )
       expect(await value('/app/checkout/limits')).toBe('{"burst":400}')
 
       await page.getByRole('button', { name: 'Back to now' }).click()
@@ -147,12 +159,12 @@ describeWithBrowser('the page', () => {
       await expect.poll(() => value('/app/checkout/limits')).toBe('{"burst":1200}')
     })
 
-    test('the same with the keyboard alone', async () => {
+    test('is found, compared and reverted, and the revert undone, with the keyboard alone', async () => {
       const keys = async (...all: string[]): Promise<void> => {
         for (const key of all) await page.keyboard.press(key)
       }
       await keys('/')
-      // Letters that come faster than pictures are all there.
+      // No input is lost if characters arrive faster than frames are rendered.
       await page.evaluate(`(async () => {
         for (const letter of '1200') {
           document.activeElement.value += letter
@@ -160,14 +172,16 @@ describeWithBrowser('the page', () => {
           await undefined
         }
       })()`)
-      // The letters before have found something, too; the end of the list says when this is over.
+      // The shorter search terms have matches too; the list footer shows when the final search is
+      // complete.
       await page.waitForURL(/find=1200/)
       await page.getByText('1 key found among').waitFor()
       await keys('Enter', 'ArrowDown')
       await page.getByText('burst 400 → 1200').first().waitFor()
       await keys('h')
       await page.locator('.code .deleted', { hasText: '400' }).waitFor()
-      // What the last good change wrote, as in the terminal, and not what was there before it.
+      // As in the terminal UI, this restores the value that the selected change wrote, not the
+      // value before it.
       await keys('ArrowDown', 'b')
       await page.getByText('burst 1200 → 400').first().waitFor()
       await keys('Escape', 'Escape', 'Escape', '@')
@@ -178,7 +192,7 @@ describeWithBrowser('the page', () => {
       await page.getByText(': 1 changed').waitFor()
       await keys('b')
       await page.getByText('burst 1200 → 400').first().waitFor()
-      await says('written', () => keys('Control+Enter'))
+      await expectStatus('written', () => keys('Control+Enter'))
       expect(await value('/app/checkout/limits')).toBe('{"burst":400}')
       await keys('Escape', 'u')
       await page.getByText('burst 400 → 1200').first().waitFor()
@@ -187,50 +201,51 @@ describeWithBrowser('the page', () => {
     })
   })
 
-  test('a value is edited as it reads best, and written as it was', async () => {
-    const showValue = await held('value', () => row(/checkout\/ ?limits/).click())
+  test('edits a value pretty-printed and saves it in its original formatting', async () => {
+    const showValue = await holdRequests('value', () => row(/checkout\/ ?limits/).click())
     await page.keyboard.press('e')
     showValue()
     const field = page.getByRole('textbox', { name: 'Value' })
     expect(await field.inputValue()).toBe('{\n  "burst": 400\n}')
     await field.fill('{\n  "burst": 500\n}')
     await page.getByText('burst 400 → 500').waitFor()
-    // What is confirmed is what stands there, and neither what stood there before nor another key.
-    const showPlan = await held('plan', () => field.fill('{\n  "burst": 700\n}'))
+    // The confirmation applies to the current editor content, not to earlier content or to another
+    // key.
+    const showPlan = await holdRequests('plan', () => field.fill('{\n  "burst": 700\n}'))
     await page.keyboard.press('Control+Enter')
     showPlan()
     await row(/cart\/ ?mode/).click()
     await page.getByText('burst 400 → 700').waitFor()
-    await says('1 key written', () => page.keyboard.press('Control+Enter'))
+    await expectStatus('1 key written', () => page.keyboard.press('Control+Enter'))
     expect(await value('/app/checkout/limits')).toBe('{"burst":700}')
   })
 
-  test('what others write appears by itself', async () => {
+  test('shows writes of other clients without a reload', async () => {
     await run('put', '/app/cart/new', 'here')
     await row(/cart\/ ?new/)
       .getByText('here')
       .waitFor()
-    const level = page.getByRole('treeitem', { name: '/app' })
-    await level.getByText('5').waitFor()
+    const directory = page.getByRole('treeitem', { name: '/app' })
+    await directory.getByText('5').waitFor()
     await run('del', '/app/cart/new')
     await row(/cart\/ ?new/).waitFor({ state: 'detached' })
-    await level.getByText('4').waitFor()
+    await directory.getByText('4').waitFor()
   })
 
-  test('a browser that was asleep, or cut off, catches up', async () => {
-    const target = { host: '127.0.0.1', port: Number(new URL(served.origin).port) }
+  test('catches up after the browser was suspended or disconnected', async () => {
+    const target = { host: '127.0.0.1', port: Number(new URL(uiServer.origin).port) }
     await using proxy = await startCuttingProxy({ target })
-    await page.goto(`http://127.0.0.1:${proxy.port}/#token=${served.token}`)
+    await page.goto(`http://127.0.0.1:${proxy.port}/#token=${uiServer.token}`)
     await row(/cart\/ ?mode/).waitFor()
     proxy.refuse()
     await run('put', '/app/cart/new', 'here')
     proxy.resume()
     await row(/cart\/ ?new/).waitFor()
     await page.goto('about:blank')
-    problems.length = 0
+    browserErrors.length = 0
   })
 
-  test('a key that somebody else changes below an open editor is not written over', async () => {
+  test('asks before overwriting a key that another client changed during editing', async () => {
     await row(/cart\/ ?mode/).click()
     await page.getByRole('button', { name: 'Edit' }).click()
     await page.getByRole('textbox', { name: 'Value' }).fill('mine')
@@ -241,7 +256,7 @@ describeWithBrowser('the page', () => {
     await expect.poll(() => value('/app/cart/mode')).toBe('mine')
   })
 
-  test('text of users stays text', async () => {
+  test('renders markup in keys and values as text', async () => {
     const markup = '<img src=x onerror="document.title=1"><script>document.title=1</script>'
     await run('put', `/app/${markup}`, markup)
     await row(/onerror/).click()
@@ -250,9 +265,9 @@ describeWithBrowser('the page', () => {
     expect(await page.title()).toContain('<script>')
   })
 
-  test('of a long list and of a long value only what is in sight is drawn', async () => {
-    const asked: string[] = []
-    page.on('request', (request) => asked.push(new URL(request.url()).pathname))
+  test('renders only the visible part of a long list and of a long value', async () => {
+    const requested: string[] = []
+    page.on('request', (request) => requested.push(new URL(request.url()).pathname))
     const puts = Array.from({ length: 2500 }, (_, at) => `put long/${10_000 + at} ${at}`)
     for (let from = 0; from < puts.length; from += 125) {
       const some = `\n${puts.slice(from, from + 125).join('\n')}\n\n\n`
@@ -261,12 +276,12 @@ describeWithBrowser('the page', () => {
     const name = 'n'.repeat(10_000)
     const lines = Array.from({ length: 150_000 }, (_, at) => `line ${at % 10}`).join('\n')
     expect((await tsctl.run(['put', `long/${name}`], env, lines)).code).toBe(0)
-    await page.goto(`${served.origin}/#keys?in=long/`)
+    await page.goto(`${uiServer.origin}/#keys?in=long/`)
     await page.reload()
     await row(/10000/).waitFor()
-    asked.length = 0
-    // Whoever is faster than the rows gets to the last one all the same.
-    const release = await held('rows', () => page.keyboard.press('End'))
+    requested.length = 0
+    // Pressing End before the rows have loaded still selects the last row.
+    const release = await holdRequests('rows', () => page.keyboard.press('End'))
     release()
     await row(/nnnn/).and(page.locator('[aria-selected=true]')).waitFor()
     const list = page.locator('.rows')
@@ -278,45 +293,49 @@ describeWithBrowser('the page', () => {
       await row(new RegExp(key)).waitFor()
       expect(await row(/./).count()).toBeLessThan(80)
     }
-    // Two pages of a thousand were to come; what is here is not asked for again.
-    expect(asked.filter((path) => path === '/ask/rows')).toHaveLength(2)
+    // Only two pages of 1000 rows were missing; loaded pages are not requested again.
+    expect(requested.filter((path) => path === '/ask/rows')).toHaveLength(2)
     await page.getByText('The first').waitFor()
     expect(await page.locator('.code > div').count()).toBeLessThanOrEqual(2000)
-    // Another level begins at its top, and rows that did not come are asked for again.
-    await page.goto(`${served.origin}/#keys?in=long/1`)
+    // Another directory starts scrolled to the top, and a failed request for rows is retried.
+    await page.goto(`${uiServer.origin}/#keys?in=long/1`)
     await row(/^0000/).waitFor()
     expect(await list.evaluate(({ scrollTop }) => scrollTop)).toBe(0)
     await page.clock.install()
-    const isRefused = page.waitForResponse('**/ask/rows')
-    const refusal = { status: 502, contentType: 'application/json', body: '{"error":"no leader"}' }
-    await page.route('**/ask/rows', (route) => route.fulfill(refusal), { times: 1 })
+    const failedResponse = page.waitForResponse('**/ask/rows')
+    const errorResponse = {
+      status: 502,
+      contentType: 'application/json',
+      body: '{"error":"no leader"}',
+    }
+    await page.route('**/ask/rows', (route) => route.fulfill(errorResponse), { times: 1 })
     await list.evaluate((element) => element.scrollTo(0, 44_000))
-    await (await isRefused).finished()
+    await (await failedResponse).finished()
     expect(await row(/./).count()).toBe(0)
     await page.clock.runFor(3000)
     await row(/^1840/).waitFor()
-    expect(problems.splice(0)).toEqual([expect.stringContaining('502')])
-    // What this user may not read is asked for again when they say so.
-    await page.route('**/ask/rows', (route) => route.fulfill({ ...refusal, status: 409 }))
+    expect(browserErrors.splice(0)).toEqual([expect.stringContaining('502')])
+    // A denied request is retried only when the user asks for it.
+    await page.route('**/ask/rows', (route) => route.fulfill({ ...errorResponse, status: 409 }))
     await page.getByRole('button', { name: 'All keys' }).click()
     await page.getByRole('alert').getByText('no leader').waitFor()
-    asked.length = 0
+    requested.length = 0
     await page.clock.runFor(10_000)
-    expect(asked).not.toContain('/ask/rows')
+    expect(requested).not.toContain('/ask/rows')
     await page.unroute('**/ask/rows')
     await page.getByRole('button', { name: 'Try again' }).click()
     await row(/cart/).first().waitFor()
   })
 
-  test('a level of three million keys is scrolled from its first row to its last', async () => {
+  test('scrolls from the first to the last row of a directory with three million keys', async () => {
     const count = 3_000_000
     const nameAt = (index: number): string => `tall/${String(index).padStart(7, '0')}`
     const indexOf = (key: string): number => Number(key.slice('tall/'.length))
     const revision = 1
-    // A server answers like this; writing so many keys would take minutes.
-    let countings = 0
+    // The responses are faked, because writing this many keys would take minutes.
+    let countRequests = 0
     await page.route('**/ask/counts', (route) => {
-      countings++
+      countRequests++
       const { prefixes } = route.request().postDataJSON()
       return route.fulfill({ json: { counts: prefixes.map(() => count) } })
     })
@@ -326,27 +345,27 @@ describeWithBrowser('the page', () => {
       return at === undefined ? row : { ...row, oldValue: was }
     }
     await page.route('**/ask/rows', (route) => {
-      const asked = route.request().postDataJSON() as RowsParams
-      const { after, until, skip = 0, near } = asked
+      const requested = route.request().postDataJSON() as RowsParams
+      const { after, until, skip = 0, near } = requested
       const first = after === undefined ? 0 : indexOf(after) + 1
       const skipped = near === undefined ? skip : Math.max(0, indexOf(near) - first - 500)
       const from = first + skipped
       const end = until === undefined ? count : indexOf(until) + 1
       const rows = Array.from({ length: Math.min(1000, end - from) }, (_, at) =>
-        rowAt(from + at, asked.at),
+        rowAt(from + at, requested.at),
       )
       const hasMore = from + rows.length < end
       const before = skipped > 0 ? nameAt(from - 1) : after
       return route.fulfill({ json: { rows, hasMore, revision, skipped, after: before } })
     })
-    await page.goto(`${served.origin}/#keys?in=tall/`)
+    await page.goto(`${uiServer.origin}/#keys?in=tall/`)
     await page.reload()
     await page.locator('.tail', { hasText: '3,000,000 keys' }).waitFor()
     const list = page.locator('.rows')
-    /** The rows that are whole and in sight, by their numbers. */
-    const inSight = (): Promise<number[]> =>
+    /** Returns the indexes of the rows that are fully visible. */
+    const visibleRowIndexes = (): Promise<number[]> =>
       list.evaluate((element) => {
-        const [head, ...rows] = element.querySelectorAll('.heads, .row') as Iterable<Drawn>
+        const [head, ...rows] = element.querySelectorAll('.heads, .row') as Iterable<DomElement>
         const [top, end] = [head?.getBoundingClientRect().bottom, element.getBoundingClientRect()]
         return rows.flatMap((row) => {
           const box = row.getBoundingClientRect()
@@ -358,63 +377,63 @@ describeWithBrowser('the page', () => {
       list.evaluate((element, to) => element.scrollTo(0, element.scrollHeight * to), part)
 
     await scrollTo(1)
-    await expect.poll(async () => (await inSight()).at(-1)).toBe(count - 1)
-    // A screen reader would count the few rows that are drawn.
+    await expect.poll(async () => (await visibleRowIndexes()).at(-1)).toBe(count - 1)
+    // Without these attributes, a screen reader would count only the rendered rows.
     const last = list.getByRole('option').last()
     expect(await last.getAttribute('aria-posinset')).toBe(String(count))
     expect(await last.getAttribute('aria-setsize')).toBe(String(count))
     await scrollTo(0.5)
-    await expect.poll(async () => Math.round(((await inSight())[0] ?? 0) / 1e5)).toBe(15)
-    // Wheel and keys go on row by row.
-    const [middle = 0] = await inSight()
+    await expect.poll(async () => Math.round(((await visibleRowIndexes())[0] ?? 0) / 1e5)).toBe(15)
+    // The mouse wheel and the arrow keys still move row by row.
+    const [middle = 0] = await visibleRowIndexes()
     await list.hover()
     await page.mouse.wheel(0, 10 * 24)
-    await expect.poll(async () => (await inSight())[0]).toBe(middle + 10)
+    await expect.poll(async () => (await visibleRowIndexes())[0]).toBe(middle + 10)
     await row(new RegExp(String(middle + 12))).click()
     for (const key of ['ArrowDown', 'PageDown', 'ArrowUp']) await page.keyboard.press(key)
-    const rowsOfPage = (await inSight()).length - 1
-    const chosen = page.locator('.row[aria-selected=true]')
+    const rowsOfPage = (await visibleRowIndexes()).length - 1
+    const selectedRow = page.locator('.row[aria-selected=true]')
     await row(new RegExp(String(middle + 12 + rowsOfPage)))
-      .and(chosen)
+      .and(selectedRow)
       .waitFor()
-    // After a look at something else it is where it was.
-    const selected = Number((await chosen.getAttribute('title'))?.slice('tall/'.length))
+    // The scroll position is restored after switching to another view and back.
+    const selected = Number((await selectedRow.getAttribute('title'))?.slice('tall/'.length))
     for (const key of ['3', '1']) await page.keyboard.press(key)
-    await expect.poll(inSight).toContain(selected)
+    await expect.poll(visibleRowIndexes).toContain(selected)
     await page.keyboard.press('ArrowDown')
     await row(new RegExp(String(selected + 1)))
-      .and(chosen)
+      .and(selectedRow)
       .waitFor()
     await page.keyboard.press('g')
-    await expect.poll(async () => (await inSight())[0]).toBe(0)
+    await expect.poll(async () => (await visibleRowIndexes())[0]).toBe(0)
 
-    // Another moment is about the same keys.
+    // Switching to another revision keeps the same keys in view.
     const { header } = JSON.parse(await run('get', 'nothing', '-w', 'json'))
     await scrollTo(0.5)
     await row(/1500000/).waitFor()
-    await page.goto(`${served.origin}/#keys?in=tall/&at=${header.revision}`)
+    await page.goto(`${uiServer.origin}/#keys?in=tall/&at=${header.revision}`)
     await row(/then/).first().waitFor()
-    expect(Math.round(((await inSight())[0] ?? 0) / 1e5)).toBe(15)
+    expect(Math.round(((await visibleRowIndexes())[0] ?? 0) / 1e5)).toBe(15)
 
-    // Of those that have changed since a moment nobody knows the number before all are compared.
+    // The number of keys changed since a revision is unknown until all keys have been compared.
     await page.route('**/stream/changes', (route) => {
       const rows = Array.from({ length: 1000 }, (_, at) => ({ ...rowAt(at), mark: 'changed' }))
-      const found = { rows, hasMore: true, revision, skipped: 0, lookedAt: 2000 }
-      return route.fulfill({ body: `${JSON.stringify(found)}\n` })
+      const result = { rows, hasMore: true, revision, skipped: 0, lookedAt: 2000 }
+      return route.fulfill({ body: `${JSON.stringify(result)}\n` })
     })
-    await page.goto(`${served.origin}/#keys?in=tall/&at=${header.revision}&only=1`)
+    await page.goto(`${uiServer.origin}/#keys?in=tall/&at=${header.revision}&only=1`)
     const tail = page.locator('.tail')
     await tail.getByText('1,000 keys so far').waitFor()
-    countings = 0
+    countRequests = 0
     const isReadAgain = page.waitForResponse('**/stream/changes')
     await run('put', 'tall/new', 'v')
     await isReadAgain
-    expect(countings).toBe(0)
+    expect(countRequests).toBe(0)
     await page.getByRole('button', { name: 'Back to now' }).click()
     await tail.getByText('3,000,000 keys').waitFor()
   })
 
-  test('the last change is shown although what was before it is compacted', async () => {
+  test('shows the latest change even if the revision before it is compacted', async () => {
     const { header } = JSON.parse(await run('get', 'nothing', '-w', 'json'))
     await run('compact', String(header.revision))
     await row(/cart\/ ?limits/).click()
@@ -428,7 +447,7 @@ describeWithBrowser('the page', () => {
     await isSame.waitFor()
   })
 
-  test('the token leaves the address, and a reload works', async () => {
+  test('removes the token from the URL and still works after a reload', async () => {
     expect(page.url()).not.toContain('token')
     await page.reload()
     await page.getByRole('option').first().waitFor()
@@ -438,7 +457,7 @@ describeWithBrowser('the page', () => {
     ['light', 1280],
     ['dark', 400],
   ] as const)(
-    'nothing stands in the way of anybody, %s, %i pixels wide',
+    'has no accessibility violations in the %s theme at a width of %i pixels',
     async (colorScheme, width) => {
       await page.emulateMedia({ colorScheme })
       await page.setViewportSize({ width, height: 800 })
@@ -447,7 +466,7 @@ describeWithBrowser('the page', () => {
       for (const view of ['Keys', 'Space', 'Cluster', 'Access']) {
         await page.getByRole('button', { name: view, exact: true }).click()
         await page.locator('main').waitFor()
-        // The page runs no script of others, so this one goes in from outside.
+        // The page blocks third-party scripts, so axe is injected through the browser driver.
         const { violations } = (await page.evaluate(
           `(() => { ${axe.source}; return axe.run() })()`,
         )) as axe.AxeResults

@@ -1,4 +1,5 @@
-// The parts of the page that compute: the address, the command below it, text of users, areas.
+// These tests cover the pure functions of the web UI: URL fragments, the equivalent CLI command,
+// the escaping of user text, the treemap layout, JSON formatting and diffs.
 import { describe, expect, test } from 'vitest'
 import { toDiffLines, toSideBySide } from '../../../../src/cli/ui/model/diff-lines.js'
 import {
@@ -10,7 +11,7 @@ import { indentForEditing } from '../../../../src/cli/ui/model/json-layout.js'
 import { formatRoute, parseRoute, type Route } from '../../../../src/cli/ui/web/route.js'
 import { layOutTreemap } from '../../../../src/cli/ui/web/treemap.js'
 
-describe('an address', () => {
+describe('a URL fragment', () => {
   test.each<[string, Route]>([
     ['#keys', { view: 'keys', in: '' }],
     ['#keys?in=/app/&key=/app/mode', { view: 'keys', in: '/app/', key: '/app/mode' }],
@@ -18,17 +19,17 @@ describe('an address', () => {
     ['#keys?key=%ff/%C3%A4', { view: 'keys', in: '', key: '\udcff/ä' }],
     ['#space?in=/a/&at=12', { view: 'space', in: '/a/', at: '12' }],
     ['#keys?at=12&only=1', { view: 'keys', in: '', at: '12', isOnlyChanged: true }],
-  ])('%s', (text, address) => {
+  ])('round-trips: %s', (text, address) => {
     expect(parseRoute(text)).toEqual(address)
     expect(formatRoute(address)).toBe(text)
   })
 
-  test('that makes no sense shows all keys', () => {
+  test('falls back to showing all keys if it is invalid', () => {
     expect(parseRoute('#nothing?%&in')).toEqual({ view: 'keys', in: '' })
   })
 })
 
-describe('the command that shows the same', () => {
+describe('the equivalent CLI command', () => {
   const cluster = { command: 'tsctl --context prod', from: undefined }
   const keys = { view: 'keys', in: '' } as const
   test.each<[string, ViewLocation]>([
@@ -41,11 +42,11 @@ describe('the command that shows the same', () => {
     ["find /app --text 'a b'", { ...keys, in: '/app/', find: 'a b' }],
     ['du /app', { ...keys, view: 'space', in: '/app/' }],
     ['auth who-can write /a', { ...keys, view: 'access', who: '/a', may: 'write' }],
-  ])('%s', (words, looking) => {
-    expect(equivalentCommand(looking, cluster)).toBe(`tsctl --context prod ${words}`)
+  ])('is `%s`', (expected, view) => {
+    expect(equivalentCommand(view, cluster)).toBe(`tsctl --context prod ${expected}`)
   })
 
-  test('of a file', () => {
+  test('names the file if the source is a snapshot', () => {
     const file = { command: 'tsctl', from: 'backup.db' }
     expect(equivalentCommand({ ...keys, at: '9' }, file)).toBe('tsctl ls -l --from backup.db@9')
     const key = { ...keys, key: 'a', at: '9' }
@@ -53,7 +54,7 @@ describe('the command that shows the same', () => {
   })
 })
 
-test('what would be invisible, or turn the text around, is seen', () => {
+test('escapes invisible characters and bidirectional overrides', () => {
   expect(escapeInvisible('a\u202eb\u200bc\x1b[31m')).toBe('a\\u202eb\\u200bc\\x1b[31m')
   expect(escapeInvisible('\udcff 😀 <b>ä</b>')).toBe('\\xff 😀 <b>ä</b>')
 })
@@ -63,11 +64,11 @@ test.each([
   [1000, '1.0 kB'],
   [12_345, '12 kB'],
   [2.14e9, '2.1 GB'],
-])('%i bytes are %s', (bytes, text) => {
+])('formats %i bytes as %s', (bytes, text) => {
   expect(formatSize(bytes)).toBe(text)
 })
 
-test('areas are as large as what they stand for, and fill the room without touching', () => {
+test('treemap rectangles are proportional to their sizes and fill the area without overlap', () => {
   const sizes = [60, 25, 10, 3, 1, 1]
   const placed = layOutTreemap(sizes, (one) => one, { width: 400, height: 300 })
   expect(placed.map(([one]) => one)).toEqual(sizes)
@@ -86,9 +87,9 @@ test('areas are as large as what they stand for, and fill the room without touch
   }
 })
 
-describe('JSON on one line', () => {
-  const long = '{"id":12345678901234567890,"z":[],"a":{"x, y":"[1,2]"},"b":[1.50,null]}'
-  const laid = `{
+describe('single-line JSON', () => {
+  const compact = '{"id":12345678901234567890,"z":[],"a":{"x, y":"[1,2]"},"b":[1.50,null]}'
+  const pretty = `{
   "id": 12345678901234567890,
   "z": [],
   "a": {
@@ -100,23 +101,23 @@ describe('JSON on one line', () => {
   ]
 }`
 
-  test('is laid out to be edited, and goes back as it was, to the last digit', () => {
-    const found = indentForEditing(long)
-    expect(found?.text).toBe(laid)
-    expect(found?.toStored(laid)).toBe(long)
+  test('is pretty-printed for editing and restored exactly, including large numbers', () => {
+    const result = indentForEditing(compact)
+    expect(result?.text).toBe(pretty)
+    expect(result?.toStored(pretty)).toBe(compact)
     const spaced = '{"a": 1, "b": [2, 3]}'
     expect(indentForEditing(spaced)?.toStored(indentForEditing(spaced)?.text ?? '')).toBe(spaced)
   })
 
-  test('stays as it is typed when it is none, or has a layout of its own', () => {
-    expect(indentForEditing(long)?.toStored('{"a":')).toBe('{"a":')
-    expect([laid, 'text', '12', '{"a":1}\n'].map(indentForEditing)).toEqual([
+  test('is stored as typed if it is invalid, and is not reformatted if it has its own layout', () => {
+    expect(indentForEditing(compact)?.toStored('{"a":')).toBe('{"a":')
+    expect([pretty, 'text', '12', '{"a":1}\n'].map(indentForEditing)).toEqual([
       ...[undefined, undefined, undefined, undefined],
     ])
   })
 })
 
-test('lines that took the place of others stand beside them, and say what differs', () => {
+test('pairs replaced lines with their replacements and highlights the difference', () => {
   const lines = [
     ...['{', ' a', ' b', ' c', ' d'].map((text) => ({ mark: ' ' as const, text })),
     { mark: '-' as const, text: ' burst: 400,' },
@@ -125,17 +126,17 @@ test('lines that took the place of others stand beside them, and say what differ
     { mark: ' ' as const, text: '}' },
   ]
   expect(toDiffLines(lines).filter((line) => line?.pairedLine)).toEqual([])
-  const found = toDiffLines([...lines.slice(0, 7), ...lines.slice(8)])
-  expect(found.map((line) => line && line.mark + line.text)).toEqual([
+  const result = toDiffLines([...lines.slice(0, 7), ...lines.slice(8)])
+  expect(result.map((line) => line && line.mark + line.text)).toEqual([
     ...[undefined, '  b', '  c', '  d', '- burst: 400,', '+ burst: 1200,', ' }'],
   ])
-  const [before, after] = [found[4], found[5]]
+  const [before, after] = [result[4], result[5]]
   expect([before?.pairedLine, after?.pairedLine]).toEqual([after, before])
   expect([before, after].map((line) => line?.text.slice(...(line.changedRange ?? [])))).toEqual([
     ...['400', '1200'],
   ])
-  expect(toSideBySide(found)[4]).toEqual([before, after])
-  // What has not changed is there to be read.
+  expect(toSideBySide(result)[4]).toEqual([before, after])
+  // If nothing has changed, all lines are shown.
   expect(toDiffLines(lines.slice(0, 5)).map((line) => line?.text)).toEqual([
     ...['{', ' a', ' b', ' c', ' d'],
   ])

@@ -1,12 +1,13 @@
-// How calls end when a server, frame by frame, stops at every point of its answer: by RST_STREAM
-// with every code, by GOAWAY, by hanging up. What a status is by the standard of gRPC over HTTP/2.
+// Tests how calls end when a server interrupts its response at every possible point: with
+// RST_STREAM and each error code, with GOAWAY, or by closing the socket. The expected statuses are
+// those of the gRPC over HTTP/2 specification.
 import type net from 'node:net'
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { frameMessage } from '../../../../src/protocol/grpc/message-framing.js'
 import type { RpcError } from '../../../../src/protocol/grpc/status.js'
-import { failure, open, rawServer } from '../ends.js'
 import { frameBytes, literals, preface, readFrames } from '../h2/raw-peer.js'
+import { failure, open, rawServer } from '../harness.js'
 
 const hello = Buffer.from('hello')
 const type = { data: 0, headers: 1, reset: 3, settings: 4, goaway: 7 }
@@ -24,8 +25,8 @@ const goaway = (lastId: number, code: number) => {
   return frameBytes(type.goaway, 0, 0, uint32s(lastId, code))
 }
 
-/** The parts of a good answer; between any two of them something may go wrong. */
-function answerParts(stream: number): Buffer[] {
+/** Returns the frames of a valid response. The tests inject a fault between any two of them. */
+function responseFrames(stream: number): Buffer[] {
   const message = frameMessage(Buffer.from('fine'))
   const head = [[':status', '200'] as const, ['content-type', 'application/grpc'] as const]
   return [
@@ -36,10 +37,13 @@ function answerParts(stream: number): Buffer[] {
   ]
 }
 
-const partCount = answerParts(1).length
+const partCount = responseFrames(1).length
 
-/** Answers well, but the first request, which `spoil` answers. */
-async function spoiling(spoil: (stream: number, socket: net.Socket) => void) {
+/**
+ * Starts a server that lets `injectFault` handle the first request and responds normally to the
+ * others.
+ */
+async function startFaultyServer(injectFault: (stream: number, socket: net.Socket) => void) {
   let requests = 0
   let connections = 0
   const port = await rawServer((socket) => {
@@ -48,22 +52,23 @@ async function spoiling(spoil: (stream: number, socket: net.Socket) => void) {
     readFrames(socket, preface.length, ({ type: kind, flags, stream }) => {
       const isEnd = kind === type.data && (flags & 1) !== 0
       if (!isEnd) return
-      if (requests++ === 0) spoil(stream, socket)
-      else socket.write(Buffer.concat(answerParts(stream)))
+      if (requests++ === 0) injectFault(stream, socket)
+      else socket.write(Buffer.concat(responseFrames(stream)))
     })
   })
   return { port, requests: () => requests, connections: () => connections }
 }
 
-/** What a unary call and a stream come to. */
-async function outcomes(spoil: (stream: number, socket: net.Socket) => void) {
-  const unary = await spoiling(spoil)
+/** Runs a unary call and a streaming call against the fault, and returns their outcomes. */
+async function outcomes(injectFault: (stream: number, socket: net.Socket) => void) {
+  const unary = await startFaultyServer(injectFault)
   const channel = open({ host: '127.0.0.1', port: unary.port })
   const one = await channel.unary('/t.S/M', hello).then(String, (error: unknown) => error)
-  // The channel is of use afterwards; a connection that is about to go may be found out by a call.
-  const again = () => channel.unary('/t.S/M', hello)
-  expect(String(await again().catch(again))).toBe('fine')
-  const streamed = await spoiling(spoil)
+  // The channel must remain usable. One retry is allowed, because a call may be the first to detect
+  // a closing connection.
+  const callAgain = () => channel.unary('/t.S/M', hello)
+  expect(String(await callAgain().catch(callAgain))).toBe('fine')
+  const streamed = await startFaultyServer(injectFault)
   const stream = open({ host: '127.0.0.1', port: streamed.port }).stream('/t.S/M')
   void stream.write(hello).catch(() => {})
   stream.end()
@@ -79,11 +84,12 @@ async function outcomes(spoil: (stream: number, socket: net.Socket) => void) {
 
 const points = Array.from({ length: partCount + 1 }, (_, at) => at)
 
-/** Messages that a stream has seen by then. */
-const seenBy = (point: number) => (point >= 3 ? ['fine'] : [])
+/** Returns the messages that a stream has received after `point` frames. */
+const messagesReceivedBy = (point: number) => (point >= 3 ? ['fine'] : [])
 
 describe('RST_STREAM', () => {
-  // Statuses of gRPC over HTTP/2, "HTTP2 Transport Mapping"; names of RFC 9113 §7.
+  // The statuses are from "HTTP2 Transport Mapping" in gRPC over HTTP/2, and the names are from RFC
+  // 9113 §7.
   const codes: readonly (readonly [code: number, name: string, status: number])[] = [
     [0, 'NO_ERROR', 13],
     [1, 'PROTOCOL_ERROR', 13],
@@ -100,34 +106,40 @@ describe('RST_STREAM', () => {
     [99, '99', 13],
   ]
 
-  test.each(codes)('with code %i (%s) is status %i, at every point', async (code, name, status) => {
-    for (const point of points) {
-      const { one, seen, requests, connections } = await outcomes((stream, socket) => {
-        socket.write(Buffer.concat([...answerParts(stream).slice(0, point), reset(stream, code)]))
-      })
-      const where = `after ${point} parts`
-      const isWhole = point === partCount
-      const isAgain = code === 7 && point === 0
-      expect(connections, where).toBe(1)
-      expect(requests, where).toBe(isAgain ? 3 : 2)
-      if (isWhole || isAgain) {
-        expect(one, where).toBe('fine')
-        expect(seen, where).toEqual(['fine', 'end'])
-        continue
+  test.each(codes)(
+    'with code %i (%s) yields status %i at every point of the response',
+    async (code, name, status) => {
+      for (const point of points) {
+        const { one, seen, requests, connections } = await outcomes((stream, socket) => {
+          socket.write(
+            Buffer.concat([...responseFrames(stream).slice(0, point), reset(stream, code)]),
+          )
+        })
+        const where = `after ${point} parts`
+        const isComplete = point === partCount
+        const isRetried = code === 7 && point === 0
+        expect(connections, where).toBe(1)
+        expect(requests, where).toBe(isRetried ? 3 : 2)
+        if (isComplete || isRetried) {
+          expect(one, where).toBe('fine')
+          expect(seen, where).toEqual(['fine', 'end'])
+          continue
+        }
+        const details = `stream terminated by RST_STREAM with error code: ${name}`
+        // A server that sent any part of a response has processed the call, so it must not be
+        // retried.
+        expect(one, where).toMatchObject({ code: status, details, unprocessed: false })
+        expect(seen, where).toMatchObject([...messagesReceivedBy(point), { code: status, details }])
       }
-      const details = `stream terminated by RST_STREAM with error code: ${name}`
-      // Whoever said anything has looked at the call, which is not to be sent again.
-      expect(one, where).toMatchObject({ code: status, details, unprocessed: false })
-      expect(seen, where).toMatchObject([...seenBy(point), { code: status, details }])
-    }
-  })
+    },
+  )
 })
 
 describe('GOAWAY', () => {
-  test('that covers the call lets it finish, at every point', async () => {
+  test('that covers the call lets it finish, at every point of the response', async () => {
     for (const point of points) {
       const { one, seen, connections } = await outcomes((stream, socket) => {
-        const parts = answerParts(stream)
+        const parts = responseFrames(stream)
         const later = Buffer.concat(parts.slice(point))
         socket.write(Buffer.concat([...parts.slice(0, point), goaway(stream, 0), later]))
       })
@@ -135,30 +147,30 @@ describe('GOAWAY', () => {
     }
   })
 
-  test('that does not cover it sends it anew, unless it was answered already', async () => {
+  test('that does not cover the call causes a retry, unless the response has begun', async () => {
     for (const point of points) {
       for (const code of [0, 2]) {
         const { one, seen, requests, connections } = await outcomes((stream, socket) => {
-          const parts = answerParts(stream).slice(0, point)
+          const parts = responseFrames(stream).slice(0, point)
           socket.write(Buffer.concat([...parts, goaway(Math.max(0, stream - 2), code)]))
         })
         const where = `code ${code} after ${point} parts`
-        const isFine = point === 0 || point === partCount
+        const isSuccess = point === 0 || point === partCount
         expect(connections, where).toBe(2)
         expect(requests, where).toBe(point === 0 ? 3 : 2)
-        if (isFine) expect([one, seen], where).toEqual(['fine', ['fine', 'end']])
+        if (isSuccess) expect([one, seen], where).toEqual(['fine', ['fine', 'end']])
         else {
           expect(one, where).toMatchObject({ code: 14, unprocessed: false })
-          expect(seen, where).toMatchObject([...seenBy(point), { code: 14 }])
+          expect(seen, where).toMatchObject([...messagesReceivedBy(point), { code: 14 }])
         }
       }
     }
   })
 
-  test('with an error ends what it covers, at every point', async () => {
+  test('with an error code fails the calls that it covers, at every point of the response', async () => {
     for (const point of points) {
       const { one, seen, requests } = await outcomes((stream, socket) => {
-        const parts = answerParts(stream).slice(0, point)
+        const parts = responseFrames(stream).slice(0, point)
         socket.write(Buffer.concat([...parts, goaway(stream, 11)]))
       })
       const where = `after ${point} parts`
@@ -167,14 +179,14 @@ describe('GOAWAY', () => {
       else {
         expect(one, where).toMatchObject({ code: 14, unprocessed: false })
         expect((one as RpcError).details, where).toContain('GOAWAY with code 11')
-        expect(seen, where).toMatchObject([...seenBy(point), { code: 14 }])
+        expect(seen, where).toMatchObject([...messagesReceivedBy(point), { code: 14 }])
       }
     }
   })
 })
 
-test('a server that hangs up, at every point, and between any two bytes', async () => {
-  const bytes = Buffer.concat(answerParts(1))
+test('a call fails with Unavailable if the server closes the socket at any byte of the response', async () => {
+  const bytes = Buffer.concat(responseFrames(1))
   for (let point = 0; point <= bytes.length; point++) {
     const { one } = await outcomes((_stream, socket) => {
       socket.end(bytes.subarray(0, point))
@@ -185,7 +197,7 @@ test('a server that hangs up, at every point, and between any two bytes', async 
   }
 })
 
-test('bytes at random in the place of an answer end the call, and say of what', async () => {
+test('random bytes instead of a response fail the call with an error message', async () => {
   let garbage = Buffer.alloc(0)
   const port = await rawServer((socket) => {
     socket.write(frameBytes(type.settings, 0, 0, Buffer.alloc(0)))

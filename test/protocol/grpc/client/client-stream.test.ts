@@ -1,10 +1,10 @@
-// What becomes of the requests of a stream: those that wait for room, those that are written before
-// there is a connection, and those that are written while the call has to be sent anew.
+// Tests that a client stream delivers requests that are blocked by flow control, written before
+// there is a connection, or written while the call is being retried.
 import type net from 'node:net'
 import { expect, test } from 'vitest'
 import type { Handler } from '../../../../src/protocol/grpc/server/server.js'
-import { collect, gate, open, rawServer, serve } from '../ends.js'
 import { frameBytes, literals, preface, readFrames, settingsBytes } from '../h2/raw-peer.js'
+import { collect, gate, open, rawServer, serve } from '../harness.js'
 
 const count: Handler = {
   kind: 'stream',
@@ -15,7 +15,7 @@ const count: Handler = {
   },
 }
 
-test('a write that waits for room is done when all has gone, although end() was called', async () => {
+test('a write that is blocked by flow control completes even after end() is called', async () => {
   const { address } = await serve({ '/t.S/Count': count })
   const stream = open(address).stream('/t.S/Count')
   const written = stream.write(Buffer.alloc(1_000_000))
@@ -28,7 +28,7 @@ test('any number of requests may be written before there is a connection', async
   const { address } = await serve({ '/t.S/Count': count })
   const stream = open(address).stream('/t.S/Count')
   const message = Buffer.from('x')
-  const messages = 150_000 // more than a function takes as arguments
+  const messages = 150_000 // This is more than the maximum number of arguments of a function call.
   for (let i = 0; i < messages; i++) void stream.write(message)
   stream.end()
   expect(await collect(stream)).toEqual([`${messages}`])
@@ -37,7 +37,7 @@ test('any number of requests may be written before there is a connection', async
 const [data, headers, reset, ping, windowUpdate] = [0, 1, 3, 6, 8]
 const streamsMax = (value: number) => settingsBytes({ 3: value, 4: 2 ** 20 })
 
-test('requests that are written before a refused call is sent anew are all sent', async () => {
+test('requests that are written before a refused call is retried are all sent', async () => {
   const refused = gate<net.Socket>()
   let received = 0
   const port = await rawServer((socket) => {
@@ -45,11 +45,12 @@ test('requests that are written before a refused call is sent anew are all sent'
     socket.write(frameBytes(windowUpdate, 0, 0, Buffer.from([0, 1, 0, 0])))
     readFrames(socket, preface.length, ({ type, flags, stream, payload }) => {
       if (type === headers && stream === 1) {
-        const refusal = frameBytes(reset, 0, 1, Buffer.from([0, 0, 0, 7]))
-        const question = frameBytes(ping, 0, 0, Buffer.alloc(8))
-        socket.write(Buffer.concat([streamsMax(0), refusal, question]))
+        const refusedStreamFrame = frameBytes(reset, 0, 1, Buffer.from([0, 0, 0, 7]))
+        const pingFrame = frameBytes(ping, 0, 0, Buffer.alloc(8))
+        socket.write(Buffer.concat([streamsMax(0), refusedStreamFrame, pingFrame]))
       }
-      if (type === ping) refused.open(socket) // answered: all before it was read
+      // The ping acknowledgment shows that the client has read all earlier frames.
+      if (type === ping) refused.open(socket)
       if (type !== data || stream !== 3) return
       received += payload.length
       if ((flags & 1) === 0) return
@@ -60,7 +61,8 @@ test('requests that are written before a refused call is sent anew are all sent'
     })
   })
   const stream = open({ host: '127.0.0.1', port }).stream('/t.S/Count')
-  const sizes = [10, 30_000, 30_000, 30_000, 10] // more than is kept of a call under way
+  // The total is more than the client buffers for retrying a call in flight.
+  const sizes = [10, 30_000, 30_000, 30_000, 10]
   void stream.write(Buffer.alloc(10))
   const socket = await refused.opened
   const writes = sizes.map((size) => stream.write(Buffer.alloc(size)))

@@ -1,4 +1,5 @@
-// How a channel finds a server: several addresses, none, the wrong ones, and again after a loss.
+// Tests how a channel connects: with several addresses, with no reachable server, with the wrong
+// protocol, and after a lost connection.
 import { once } from 'node:events'
 import http2 from 'node:http2'
 import net from 'node:net'
@@ -7,12 +8,13 @@ import { describe, expect, test } from 'vitest'
 import { systemClock } from '../../../../src/platform/clock.js'
 import { silentLog } from '../../../../src/platform/log.js'
 import { newGrpcServer } from '../../../../src/protocol/grpc/server/server.js'
+import { settingsBytes } from '../h2/raw-peer.js'
 import {
-  chat,
   clientTls,
   collect,
   deadPort,
   echo,
+  echoStream,
   failure,
   gate,
   keepalive,
@@ -21,23 +23,23 @@ import {
   serve,
   serverTls,
   tempDir,
-} from '../ends.js'
-import { settingsBytes } from '../h2/raw-peer.js'
-import { answer, bareServer } from '../http2-server.js'
+} from '../harness.js'
+import { bareServer, sendResponse } from '../http2-server.js'
 import { ManualClock } from '../manual-clock.js'
 
 const hello = Buffer.from('hello')
 const host = '127.0.0.1'
-const steady = { below: () => 500, bytes: (count: number) => Buffer.alloc(count) }
+const fixedRandom = { below: () => 500, bytes: (count: number) => Buffer.alloc(count) }
 
-/** Lets sockets do their work until something is so. Bounded by the time limit of the test. */
-async function until(isSo: () => boolean): Promise<void> {
-  while (!isSo()) await new Promise((resolve) => setImmediate(resolve))
+/** Runs the event loop until `condition` holds. Only the test timeout limits the wait. */
+async function until(condition: () => boolean): Promise<void> {
+  while (!condition()) await new Promise((resolve) => setImmediate(resolve))
 }
 
 describe('several addresses', () => {
-  test('a dead one is passed over at once', async () => {
-    const clock = new ManualClock() // so that no stagger can help
+  test('an address that refuses the connection is skipped immediately', async () => {
+    // The clock never advances, so the timer for staggered attempts cannot start the second one.
+    const clock = new ManualClock()
     const { port } = await serve({ '/t.S/Echo': echo })
     const channel = open(
       [
@@ -51,7 +53,7 @@ describe('several addresses', () => {
     expect(channel.lastConnectError).toBeUndefined()
   })
 
-  test('a silent one holds up the next for a moment only', async () => {
+  test('an unresponsive address delays the next attempt only briefly', async () => {
     const clock = new ManualClock()
     const arrived = gate()
     const silent = await rawServer(() => arrived.open())
@@ -68,12 +70,12 @@ describe('several addresses', () => {
     clock.advance(250)
     expect(await call).toEqual(hello)
     expect(channel.peer).toBe(`${host}:${port}`)
-    clock.advance(300) // nobody waits for the winner, so nobody looks after it any more
+    clock.advance(300) // No call is waiting on the established connection, so its monitoring stops.
     await new Promise(setImmediate)
-    expect(clock.pendingCount).toBe(0) // the loser's time limit went with it
+    expect(clock.pendingCount).toBe(0) // The timeout of the abandoned attempt was canceled with it.
   })
 
-  test('when the one in use goes away calls move to another', async () => {
+  test('calls move to another address when the current server stops', async () => {
     const a = await serve({ '/t.S/Echo': echo })
     const b = await serve({ '/t.S/Echo': echo })
     const channel = open([a.address, b.address])
@@ -84,7 +86,7 @@ describe('several addresses', () => {
     expect(channel.peer).toBe(`${host}:${b.port}`)
   })
 
-  test('many calls are spread over all that answer, few are not', async () => {
+  test('calls are balanced across reachable servers only once there are many', async () => {
     const served = [0, 0, 0]
     const counting = (at: number) => ({
       kind: 'unary' as const,
@@ -103,44 +105,44 @@ describe('several addresses', () => {
     const before = [...served]
     for (let count = 0; count < 30; count++) await call()
     expect(served.map((count, at) => count - (before[at] ?? 0))).toEqual([10, 10, 10])
-    // One goes away: the others take over, and nothing is lost.
+    // When one server stops, the others take over and no call fails.
     await servers[0]?.server.close(0)
     for (let count = 0; count < 30; count++) await call()
     expect(served[0]).toBe((before[0] ?? 0) + 10)
   })
 
-  test('switchAddress() moves new calls and leaves those under way', async () => {
-    const a = await serve({ '/t.S/Chat': chat, '/t.S/Echo': echo })
+  test('switchAddress() moves new calls and leaves calls in flight alone', async () => {
+    const a = await serve({ '/t.S/Chat': echoStream, '/t.S/Echo': echo })
     const b = await serve({ '/t.S/Echo': echo })
     const channel = open([a.address, b.address])
     const stream = channel.stream('/t.S/Chat')
-    const answers = stream[Symbol.asyncIterator]()
+    const responses = stream[Symbol.asyncIterator]()
     await stream.write(hello)
-    await answers.next()
+    await responses.next()
     channel.switchAddress()
     await channel.unary('/t.S/Echo', hello)
     expect(channel.peer).toBe(`${host}:${b.port}`)
     await stream.write(Buffer.from('still here'))
-    expect(String((await answers.next()).value)).toBe('still here')
+    expect(String((await responses.next()).value)).toBe('still here')
     stream.end()
-    expect(await answers.next()).toMatchObject({ done: true })
+    expect(await responses.next()).toMatchObject({ done: true })
   })
 
-  test('calls that wait for room move, too', async () => {
+  test('switchAddress() also moves calls that wait for a stream slot', async () => {
     const arrived = gate()
     const a = await bareServer(() => arrived.open(), { maxConcurrentStreams: 1 })
     const b = await serve({ '/t.S/Echo': echo })
     const channel = open([a.address, b.address])
-    const kept = failure(channel.unary('/t.S/Echo', hello))
+    const callInFlight = failure(channel.unary('/t.S/Echo', hello))
     await arrived.opened
     const moved = channel.unary('/t.S/Echo', hello)
     channel.switchAddress()
     expect(await moved).toEqual(hello)
     await channel.close()
-    expect(await kept).toMatchObject({ code: 1 })
+    expect(await callInFlight).toMatchObject({ code: 1 })
   })
 
-  test('all reasons are told when none answers', async () => {
+  test('the error lists the failure of each address when none is reachable', async () => {
     const [one, two] = [await deadPort(), await deadPort()]
     const clock = new ManualClock()
     const channel = open(
@@ -163,21 +165,21 @@ describe('several addresses', () => {
 })
 
 describe('waiting for a server', () => {
-  test('rounds repeat after growing pauses until it is there', async () => {
+  test('connection attempts repeat with growing backoff', async () => {
     const clock = new ManualClock()
     let count = 0
     const port = await rawServer((socket) => {
       count++
       socket.destroy()
     })
-    const channel = open({ host, port }, { clock, random: steady })
+    const channel = open({ host, port }, { clock, random: fixedRandom })
     const call = failure(channel.unary('/t.S/Echo', hello))
     let last: Error | undefined
-    for (const [rounds, pauseMs] of [100, 160, 256, 409.6].entries()) {
+    for (const [rounds, backoffMs] of [100, 160, 256, 409.6].entries()) {
       await until(() => channel.lastConnectError !== last)
       last = channel.lastConnectError
-      clock.advance(pauseMs - 0.1)
-      expect(clock.pendingCount).toBe(1) // the pause
+      clock.advance(backoffMs - 0.1)
+      expect(clock.pendingCount).toBe(1) // This is the backoff timer.
       clock.advance(0.2)
       await until(() => count === rounds + 2)
     }
@@ -186,7 +188,7 @@ describe('waiting for a server', () => {
     expect(clock.pendingCount).toBe(0)
   })
 
-  test('a server that greets, takes no call and hangs up gets no more haste than none', async () => {
+  test('backoff also applies to a server that sends SETTINGS, accepts no call and disconnects', async () => {
     const clock = new ManualClock()
     let [count, closed] = [0, 0]
     const port = await rawServer((socket) => {
@@ -195,11 +197,12 @@ describe('waiting for a server', () => {
       socket.resume()
       socket.end(settingsBytes({ 3: 0 }))
     })
-    const channel = open({ host, port }, { clock, random: steady })
+    const channel = open({ host, port }, { clock, random: fixedRandom })
     const call = failure(channel.unary('/t.S/Echo', hello))
-    for (const [rounds, pauseMs] of [100, 160, 256, 409.6].entries()) {
-      await until(() => closed === rounds + 1 && clock.pendingCount === 1) // the pause
-      clock.advance(pauseMs - 0.1)
+    for (const [rounds, backoffMs] of [100, 160, 256, 409.6].entries()) {
+      // The pending timer is the backoff timer.
+      await until(() => closed === rounds + 1 && clock.pendingCount === 1)
+      clock.advance(backoffMs - 0.1)
       expect([count, clock.pendingCount]).toEqual([rounds + 1, 1])
       clock.advance(0.2)
       await until(() => count === rounds + 2)
@@ -208,9 +211,9 @@ describe('waiting for a server', () => {
     expect(await call).toMatchObject({ code: 1, unprocessed: true })
   })
 
-  test('a call that comes in a pause does not shorten it, and one that gives up ends it', async () => {
+  test('the backoff timer is canceled when the last waiting call times out', async () => {
     const clock = new ManualClock()
-    const channel = open({ host, port: await deadPort() }, { clock, random: steady })
+    const channel = open({ host, port: await deadPort() }, { clock, random: fixedRandom })
     const call = failure(channel.unary('/t.S/Echo', hello, { deadlineMs: 50 }))
     await until(() => channel.lastConnectError !== undefined)
     clock.advance(50)
@@ -218,7 +221,7 @@ describe('waiting for a server', () => {
     expect(clock.pendingCount).toBe(0)
   })
 
-  test('a server that comes up later serves the call that waited', async () => {
+  test('a waiting call succeeds when the server starts later', async () => {
     const port = await deadPort()
     const channel = open({ host, port })
     const call = channel.unary('/t.S/Echo', hello)
@@ -227,7 +230,7 @@ describe('waiting for a server', () => {
     expect(await call).toEqual(hello)
   })
 
-  test('an address that never answers fails after its time limit', async () => {
+  test('an address that never responds fails after the connect timeout', async () => {
     const clock = new ManualClock()
     const arrived = gate()
     const port = await rawServer(() => arrived.open())
@@ -238,8 +241,8 @@ describe('waiting for a server', () => {
     expect(channel.lastConnectError?.message).toBe(`${host}:${port}: does not answer`)
   })
 
-  test('nobody is dialed for nobody after a loss', async () => {
-    const server = await bareServer((stream) => answer(stream, 'x'))
+  test('a lost connection is not reopened until the next call', async () => {
+    const server = await bareServer((stream) => sendResponse(stream, 'x'))
     const channel = open(server.address)
     await channel.unary('/t.S/M', hello)
     const lost = once(server.sessions[0] ?? new net.Server(), 'close')
@@ -252,13 +255,13 @@ describe('waiting for a server', () => {
   })
 })
 
-describe('an eager call', () => {
-  test('is sent before the server has said a word', async () => {
+describe('sending before the HTTP/2 handshake completes', () => {
+  test('an idempotent call is sent before the server has sent anything', async () => {
     const bytes = gate<string>()
     let all = ''
     const port = await rawServer((socket) => {
-      socket.on('data', (piece) => {
-        all += piece.toString('latin1')
+      socket.on('data', (chunk) => {
+        all += chunk.toString('latin1')
         if (all.includes('hello')) bytes.open(all)
       })
     })
@@ -269,45 +272,45 @@ describe('an eager call', () => {
     expect(await call).toMatchObject({ code: 1 })
   })
 
-  test('others wait for it', async () => {
+  test('other calls wait for the handshake', async () => {
     const clock = new ManualClock()
     let all = ''
     const closed = gate()
     const port = await rawServer((socket) => {
-      socket.on('data', (piece) => {
-        all += piece.toString('latin1')
+      socket.on('data', (chunk) => {
+        all += chunk.toString('latin1')
       })
       socket.on('close', () => closed.open())
     })
     const channel = open({ host, port }, { clock })
     const call = failure(channel.unary('/t.S/M', hello, { deadlineMs: 30_000 }))
     await until(() => all.includes('PRI * HTTP/2.0'))
-    clock.advance(20_000) // the attempt is given up
+    clock.advance(20_000) // The connection attempt times out.
     await closed.opened
     expect(all).not.toContain('hello')
     await channel.close()
     expect(await call).toMatchObject({ unprocessed: true })
   })
 
-  test('is sent again when the peer did not speak HTTP/2', async () => {
+  test('an idempotent call is retried if the peer did not speak HTTP/2', async () => {
     let count = 0
-    const front = await serve({ '/t.S/Echo': echo })
+    const backend = await serve({ '/t.S/Echo': echo })
     const port = await rawServer((socket) => {
       if (count++ === 0) {
         socket.end('HTTP/1.1 400 Bad Request\r\n\r\n')
         return
       }
-      const onward = net.connect(front.port, host)
-      socket.pipe(onward).pipe(socket)
+      const upstream = net.connect(backend.port, host)
+      socket.pipe(upstream).pipe(socket)
     })
     const channel = open({ host, port })
-    const answered = await channel.unary('/t.S/Echo', hello, { idempotent: true })
-    expect(answered).toEqual(hello)
+    const response = await channel.unary('/t.S/Echo', hello, { idempotent: true })
+    expect(response).toEqual(hello)
     expect(count).toBe(2)
   })
 })
 
-describe('the wrong protocol is a connect error and calls wait', () => {
+describe('a protocol mismatch is a connect error, and calls keep waiting', () => {
   const cases: Record<string, [(socket: net.Socket) => void, boolean, string]> = {
     'HTTP/1.1 where HTTP/2 is expected': [
       (socket) => socket.once('data', () => socket.end('HTTP/1.1 400 Bad Request\r\n\r\n')),
@@ -347,7 +350,7 @@ describe('the wrong protocol is a connect error and calls wait', () => {
 describe('TLS', () => {
   const at = { host, port: 0, tls: { ...serverTls, requireClientCert: true } }
 
-  test('both sides prove themselves, and the handler sees the common name', async () => {
+  test('mutual authentication succeeds, and the handler sees the common name', async () => {
     let name: string | undefined
     const { address } = await serve(
       {
@@ -366,7 +369,7 @@ describe('TLS', () => {
     expect(name).toBe('root')
   })
 
-  test('localhost and another name are checked against the certificate', async () => {
+  test('the server name is verified against the certificate unless verification is skipped', async () => {
     const { port } = await serve({ '/t.S/Echo': echo }, { at: { ...at, host: 'localhost' } })
     const local = { host: 'localhost', port }
     expect(await open(local, { tls: clientTls }).unary('/t.S/Echo', hello)).toEqual(hello)
@@ -380,15 +383,15 @@ describe('TLS', () => {
   test('an unknown authority and a missing client certificate are connect errors', async () => {
     const { address } = await serve({ '/t.S/Echo': echo }, { at })
     const { ca: _, ...withoutCa } = clientTls
-    const stranger = open(address, { tls: withoutCa })
-    await until(() => stranger.lastConnectError !== undefined)
-    expect(stranger.lastConnectError?.message).toContain('signed by unknown authority')
-    const nameless = open(address, { tls: { ca: clientTls.ca } })
-    await until(() => nameless.lastConnectError !== undefined)
-    expect(nameless.lastConnectError?.message).toContain('asks for a client certificate')
+    const withoutCaChannel = open(address, { tls: withoutCa })
+    await until(() => withoutCaChannel.lastConnectError !== undefined)
+    expect(withoutCaChannel.lastConnectError?.message).toContain('signed by unknown authority')
+    const withoutCertChannel = open(address, { tls: { ca: clientTls.ca } })
+    await until(() => withoutCertChannel.lastConnectError !== undefined)
+    expect(withoutCertChannel.lastConnectError?.message).toContain('asks for a client certificate')
   })
 
-  test('a plain client of a TLS port and a TLS client of a plain port wait, and are told why', async () => {
+  test('a TLS mismatch in either direction is reported as a connect error', async () => {
     const secure = await serve({ '/t.S/Echo': echo }, { at: { host, port: 0, tls: serverTls } })
     const plain = await serve({ '/t.S/Echo': echo })
     const one = open(secure.address)
@@ -406,7 +409,7 @@ describe('unix sockets', () => {
     test(secure ? 'with TLS' : 'plain', async () => {
       const file = path.join(await tempDir(), 'grpc.sock')
       const at = { path: file, ...(secure ? { tls: serverTls } : {}) }
-      const { port } = await serve({ '/t.S/Chat': chat }, { at })
+      const { port } = await serve({ '/t.S/Chat': echoStream }, { at })
       expect(port).toBe(0)
       const channel = open({ path: file }, secure ? { tls: clientTls } : {})
       const stream = channel.stream('/t.S/Chat')
@@ -417,13 +420,13 @@ describe('unix sockets', () => {
     })
   }
 
-  test('its name is the :authority, as with clients of Go', async () => {
+  test('the socket file name is sent as :authority, as Go clients do', async () => {
     const file = path.join(await tempDir(), 'etcd.sock:0')
     const seen: unknown[] = []
     const server = http2.createServer()
     server.on('stream', (stream, headers) => {
       seen.push(headers[':authority'])
-      answer(stream, 'fine')
+      sendResponse(stream, 'fine')
     })
     await new Promise<void>((resolve) => server.listen(file, resolve))
     const channel = open({ path: file })
@@ -433,14 +436,14 @@ describe('unix sockets', () => {
     await new Promise((resolve) => server.close(resolve))
   })
 
-  test('a socket that is not there is named', async () => {
+  test('the error for a missing socket includes its path', async () => {
     const channel = open({ path: '/nonexistent/grpc.sock' })
     await until(() => channel.lastConnectError !== undefined)
     expect(channel.lastConnectError?.message).toBe('unix:/nonexistent/grpc.sock: no such socket')
   })
 })
 
-test('close() ends calls under way, waiting calls, and what comes after', async () => {
+test('close() fails calls in flight, waiting calls and later calls', async () => {
   const arrived = gate()
   const { address } = await serve({
     '/t.S/Hang': {
@@ -464,7 +467,7 @@ test('close() ends calls under way, waiting calls, and what comes after', async 
   expect(await failure(channel.unary('/t.S/Hang', hello))).toMatchObject({ code: 1, details })
 })
 
-test('close() is over for whoever asks for it, however often', async () => {
+test('concurrent close() calls all resolve', async () => {
   const { address } = await serve({ '/t.S/Echo': echo })
   const channel = open(address)
   await channel.unary('/t.S/Echo', hello)
@@ -482,7 +485,7 @@ test('close() does not wait for a handshake that never ends', async () => {
   }
 })
 
-test('two servers cannot take one port', async () => {
+test('listening on a port in use fails with EADDRINUSE', async () => {
   const { port } = await serve({ '/t.S/Echo': echo })
   const second = newGrpcServer({
     handlers: new Map(),

@@ -1,18 +1,22 @@
-// A server that takes calls and says nothing, as a host that hangs: the calls that may go elsewhere
-// do so, and later ones leave it out until it speaks again. On a clock that the tests move.
+// Tests failover from a stalled server, which accepts calls but never responds, like a hung host.
+// Repeatable calls are sent to another server, and later calls avoid the stalled one until it
+// responds again. The tests use a manual clock.
 import { expect, test } from 'vitest'
 import type { Handler } from '../../../../src/protocol/grpc/server/server.js'
 import { RpcError, Status } from '../../../../src/protocol/grpc/status.js'
-import { collect, echo, gate, open, serve } from '../ends.js'
+import { collect, echo, gate, open, serve } from '../harness.js'
 import { ManualClock } from '../manual-clock.js'
 
 const hello = Buffer.from('hello')
 
-/** Two servers; the first is silent until it is opened, and says to whom it spoke. */
-async function startPair(answer: () => Buffer = () => Buffer.from('second')) {
+/**
+ * Starts two servers and a channel to both. The first server stalls until `wake` is called, and
+ * each response identifies its server.
+ */
+async function startPair(respond: () => Buffer = () => Buffer.from('second')) {
   const arrived = gate()
   const wakes = gate()
-  const quiet: Handler = {
+  const stallingUnary: Handler = {
     kind: 'unary',
     async handle() {
       arrived.open()
@@ -20,7 +24,7 @@ async function startPair(answer: () => Buffer = () => Buffer.from('second')) {
       return Buffer.from('first')
     },
   }
-  const quietStream: Handler = {
+  const stallingStream: Handler = {
     kind: 'stream',
     async handle(stream) {
       arrived.open()
@@ -28,10 +32,14 @@ async function startPair(answer: () => Buffer = () => Buffer.from('second')) {
       await stream.write(Buffer.from('first'))
     },
   }
-  const first = await serve({ '/t.S/Ask': quiet, '/t.S/Stream': quietStream, '/t.S/Echo': echo })
+  const first = await serve({
+    '/t.S/Ask': stallingUnary,
+    '/t.S/Stream': stallingStream,
+    '/t.S/Echo': echo,
+  })
   const second = await serve({
-    '/t.S/Ask': { kind: 'unary', handle: answer },
-    '/t.S/Stream': { kind: 'stream', handle: (stream) => stream.write(answer()) },
+    '/t.S/Ask': { kind: 'unary', handle: respond },
+    '/t.S/Stream': { kind: 'stream', handle: (stream) => stream.write(respond()) },
     '/t.S/Echo': echo,
   })
   const clock = new ManualClock()
@@ -40,52 +48,52 @@ async function startPair(answer: () => Buffer = () => Buffer.from('second')) {
   return { channel, clock, arrived: arrived.opened, wake: wakes.open }
 }
 
-/** Until the answer is there, time goes by. */
-async function passing<T>(clock: ManualClock, work: Promise<T>): Promise<T> {
-  let isOver = false
-  const over = work.finally(() => {
-    isOver = true
+/** Advances the clock until `work` settles. */
+async function advanceUntilSettled<T>(clock: ManualClock, work: Promise<T>): Promise<T> {
+  let isSettled = false
+  const result = work.finally(() => {
+    isSettled = true
   })
-  while (!isOver) {
+  while (!isSettled) {
     clock.advance(100)
     await new Promise(setImmediate)
   }
-  return over
+  return result
 }
 
-test('a call that may be repeated is asked elsewhere, too, and the next ones go there', async () => {
+test('a repeatable call is also sent to another server, which then receives later calls', async () => {
   const { channel, clock, arrived } = await startPair()
-  const answer = channel.unary('/t.S/Ask', hello, { isRepeatable: true })
+  const response = channel.unary('/t.S/Ask', hello, { isRepeatable: true })
   await arrived
-  expect((await passing(clock, answer)).toString()).toBe('second')
+  expect((await advanceUntilSettled(clock, response)).toString()).toBe('second')
   expect((await channel.unary('/t.S/Ask', hello)).toString()).toBe('second')
 })
 
-test('an error of the other server counts, too: whoever asked can ask again', async () => {
-  const refusal = new RpcError(Status.unavailable, 'the leader has changed')
+test('an error from the other server ends the call, so that the caller can retry', async () => {
+  const rpcError = new RpcError(Status.unavailable, 'the leader has changed')
   const { channel, clock, arrived } = await startPair(() => {
-    throw refusal
+    throw rpcError
   })
-  const answer = channel.unary('/t.S/Ask', hello, { isRepeatable: true })
+  const response = channel.unary('/t.S/Ask', hello, { isRepeatable: true })
   await arrived
-  const error = answer.catch((reason) => reason)
-  expect(await passing(clock, error)).toMatchObject({ details: refusal.details })
+  const error = response.catch((reason) => reason)
+  expect(await advanceUntilSettled(clock, error)).toMatchObject({ details: rpcError.details })
 })
 
-test('a stream without a message begins anew elsewhere', async () => {
+test('a stream that has received no message restarts on another server', async () => {
   const { channel, clock, arrived } = await startPair()
   const stream = channel.stream('/t.S/Stream', { isRepeatable: true })
   stream.end()
   const messages = collect(stream)
   await arrived
-  expect(await passing(clock, messages)).toEqual(['second'])
+  expect(await advanceUntilSettled(clock, messages)).toEqual(['second'])
 })
 
-test('a call that must not be repeated waits for its answer', async () => {
+test('a non-repeatable call keeps waiting for the stalled server', async () => {
   const { channel, clock, arrived, wake } = await startPair()
   const write = channel.unary('/t.S/Ask', hello)
   await arrived
-  await passing(clock, channel.unary('/t.S/Ask', hello, { isRepeatable: true }))
+  await advanceUntilSettled(clock, channel.unary('/t.S/Ask', hello, { isRepeatable: true }))
   wake()
   expect((await write).toString()).toBe('first')
 })

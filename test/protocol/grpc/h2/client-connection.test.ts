@@ -1,17 +1,18 @@
-// The client's end of HTTP/2 against the rules of RFC 9113, frame by frame, without sockets.
+// Tests the HTTP/2 client connection against the rules of RFC 9113, frame by frame and without
+// sockets.
 import { describe, expect, test } from 'vitest'
 import { frameBytes, frameType } from '../../../support/raw-http2.js'
 import {
-  answerHead,
   type ClientInMemory,
   clientInMemory,
+  connectedClient,
   goaway,
-  greetedClient,
   request,
   requestFields,
+  responseHeaders,
   trailers,
 } from './client-in-memory.js'
-import { code, data, number, preface, setting, windowUpdate } from './wire.js'
+import { code, data, preface, setting, uint32Frame, windowUpdate } from './wire.js'
 
 const { headers, reset, settings, ping, continuation } = frameType
 const priority = 2
@@ -19,13 +20,15 @@ const pushPromise = 5
 const endStream = 1
 const settingId = { table: 1, push: 2, streams: 3, window: 4 }
 
-const kinds = (frames: readonly { type: number; stream: number }[]) =>
+const typesAndStreams = (frames: readonly { type: number; stream: number }[]) =>
   frames.map(({ type, stream }) => [type, stream])
 
 const text = (size: number, letter = 'x') => letter.repeat(size)
 
-/** By how much the window of a stream grew; 0: that of the connection. */
-function more(
+/**
+ * Returns the sum of the WINDOW_UPDATE increments for stream `id`, where 0 means the connection.
+ */
+function windowIncrement(
   frames: readonly { type: number; stream: number; payload: Buffer }[],
   id: number,
 ): number {
@@ -34,26 +37,27 @@ function more(
     .reduce((sum, { payload }) => sum + payload.readUInt32BE(0), 0)
 }
 
-test('the greeting and a first request leave in one write', async () => {
-  const end = clientInMemory({ connectionWindowBytes: 2 ** 20, streamWindowBytes: 2 ** 18 })
-  const pieces: Buffer[] = []
-  const write = end.write.bind(end)
-  end.write = (written) => {
-    pieces.push(...written)
+test('sends the preface, the settings and the first request in one write', async () => {
+  const client = clientInMemory({ connectionWindowBytes: 2 ** 20, streamWindowBytes: 2 ** 18 })
+  const chunks: Buffer[] = []
+  const write = client.write.bind(client)
+  client.write = (written) => {
+    chunks.push(...written)
     write(written)
   }
-  const { stream } = request(end)
+  const { stream } = request(client)
   stream.writeLast(Buffer.from('hello'))
-  const frames = await end.hears()
-  expect(end.writes).toBe(1)
-  expect(Buffer.concat(pieces).subarray(0, preface.length)).toEqual(preface)
-  expect(kinds(frames)).toEqual([
+  const frames = await client.takeFrames()
+  expect(client.writes).toBe(1)
+  expect(Buffer.concat(chunks).subarray(0, preface.length)).toEqual(preface)
+  expect(typesAndStreams(frames)).toEqual([
     [settings, 0],
     [windowUpdate, 0],
     [headers, 1],
     [frameType.data, 1],
   ])
-  // A window of 2^18, a list of 64 KiB, and no pushes.
+  // The settings are a stream window of 2^18 bytes, a header list limit of 64 KiB, and no server
+  // push.
   expect(frames[0]?.payload.toString('hex')).toBe('000400040000' + '000600010000' + '000200000000')
   expect(frames[1]?.payload.readUInt32BE(0)).toBe(2 ** 20 - 65_535)
   expect(frames[2]?.flags).toBe(4)
@@ -61,74 +65,75 @@ test('the greeting and a first request leave in one write', async () => {
   expect(frames[3]?.payload.toString()).toBe('hello')
 })
 
-test('requests that say the same take a byte a field', async () => {
-  const end = await greetedClient()
-  request(end)
-  request(end)
-  const frames = (await end.hears()).filter(({ type }) => type === headers)
-  expect(frames.map((frame) => end.headers(frame))).toEqual(
+test('encodes repeated request headers in one byte per field', async () => {
+  const client = await connectedClient()
+  request(client)
+  request(client)
+  const frames = (await client.takeFrames()).filter(({ type }) => type === headers)
+  expect(frames.map((frame) => client.headers(frame))).toEqual(
     Array(2).fill(Object.fromEntries(requestFields)),
   )
   expect(frames[1]?.payload.length).toBe(requestFields.length)
 })
 
-test('a timeout, which changes, pushes nothing out of the table', async () => {
-  const end = await greetedClient()
-  for (let i = 0; i < 300; i++) request(end, [...requestFields, ['grpc-timeout', `${5000 - i}m`]])
-  request(end)
-  const last = (await end.hears()).at(-1)
+test('changing grpc-timeout values evict nothing from the HPACK table', async () => {
+  const client = await connectedClient()
+  for (let i = 0; i < 300; i++)
+    request(client, [...requestFields, ['grpc-timeout', `${5000 - i}m`]])
+  request(client)
+  const last = (await client.takeFrames()).at(-1)
   expect(last?.payload.length).toBe(requestFields.length)
 })
 
-describe('an answer', () => {
-  const message = (end: ClientInMemory) => {
-    const { stream, seen } = request(end)
+describe('a response', () => {
+  const sendRequest = (client: ClientInMemory) => {
+    const { stream, seen } = request(client)
     stream.writeLast(Buffer.from('?'))
     seen.length = 0
     return seen
   }
 
-  test('is headers, data and trailers', async () => {
-    const end = await greetedClient()
-    const seen = message(end)
-    await end.says(answerHead(1), data(1, 'ab'), data(1, 'c'), trailers(1, '5'))
+  test('consists of headers, data and trailers', async () => {
+    const client = await connectedClient()
+    const seen = sendRequest(client)
+    await client.exchange(responseHeaders(1), data(1, 'ab'), data(1, 'c'), trailers(1, '5'))
     expect(seen).toEqual(['head 200', 'data ab', 'data c', 'trailers 5', 'end', 'close undefined'])
-    expect(end.connection.streamCount).toBe(0)
+    expect(client.connection.streamCount).toBe(0)
   })
 
-  test('may be trailers only', async () => {
-    const end = await greetedClient()
-    const seen = message(end)
+  test('may be trailers-only', async () => {
+    const client = await connectedClient()
+    const seen = sendRequest(client)
     const fields = [[':status', '200'] as const, ['grpc-status', '9'] as const]
-    await end.says(answerHead(1, { flags: 5, fields }))
+    await client.exchange(responseHeaders(1, { flags: 5, fields }))
     expect(seen).toEqual(['head 200', 'trailers 9', 'end', 'close undefined'])
   })
 
-  test('may come after headers that only inform', async () => {
-    const end = await greetedClient()
-    const seen = message(end)
+  test('may follow informational (1xx) headers', async () => {
+    const client = await connectedClient()
+    const seen = sendRequest(client)
     const early = [[':status', '103'] as const, ['link', '</a>'] as const]
-    const goOn = [[':status', '100'] as const]
-    await end.says(
-      answerHead(1, { fields: goOn }),
-      answerHead(1, { fields: early }),
-      answerHead(1),
+    const continueFields = [[':status', '100'] as const]
+    await client.exchange(
+      responseHeaders(1, { fields: continueFields }),
+      responseHeaders(1, { fields: early }),
+      responseHeaders(1),
       trailers(1),
     )
     expect(seen).toEqual(['head 200', 'trailers 0', 'end', 'close undefined'])
   })
 
-  test('may end with data, without trailers', async () => {
-    const end = await greetedClient()
-    const seen = message(end)
-    await end.says(answerHead(1), data(1, 'x', endStream))
+  test('may end with data and have no trailers', async () => {
+    const client = await connectedClient()
+    const seen = sendRequest(client)
+    await client.exchange(responseHeaders(1), data(1, 'x', endStream))
     expect(seen).toEqual(['head 200', 'data x', 'end', 'close undefined'])
   })
 
-  test('is the same byte by byte, padded, with priorities and in CONTINUATION frames', async () => {
-    const end = await greetedClient()
-    const seen = message(end)
-    const block = answerHead(1).subarray(9)
+  test('is read the same byte by byte, with padding, priorities and CONTINUATION frames', async () => {
+    const client = await connectedClient()
+    const seen = sendRequest(client)
+    const block = responseHeaders(1).subarray(9)
     const padded = Buffer.concat([
       Buffer.from([3, 0, 0, 0, 0, 7]),
       block.subarray(0, 5),
@@ -143,57 +148,51 @@ describe('an answer', () => {
       frameBytes(priority, { stream: 1, payload: Buffer.alloc(5) }),
       trailers(1),
     ])
-    for (const byte of bytes) end.connection.receive(Buffer.from([byte]))
+    for (const byte of bytes) client.connection.receive(Buffer.from([byte]))
     expect(seen).toEqual(['head 200', 'data ab', 'trailers 0', 'end', 'close undefined'])
   })
 
-  test('that is paused comes all the same, but no further than its window', async () => {
-    const end = await greetedClient({ streamWindowBytes: 1000 })
-    const { stream, seen } = request(end)
+  test('is still delivered on a paused stream, but the window is not replenished', async () => {
+    const client = await connectedClient({ streamWindowBytes: 1000 })
+    const { stream, seen } = request(client)
     stream.pause()
-    const frames = await end.says(answerHead(1), data(1, text(600)), data(1, 'ab'))
+    const frames = await client.exchange(responseHeaders(1), data(1, text(600)), data(1, 'ab'))
     expect(seen).toEqual(['head 200', `data ${text(600)}`, 'data ab'])
-    expect(more(frames, 1)).toBe(0)
+    expect(windowIncrement(frames, 1)).toBe(0)
     stream.resume()
-    expect(more(await end.hears(), 1)).toBe(602)
+    expect(windowIncrement(await client.takeFrames(), 1)).toBe(602)
   })
 
-  test('that is whole before its request is leaves the request open', async () => {
-    const end = await greetedClient()
-    const { stream, seen } = request(end)
-    await end.says(answerHead(1), trailers(1))
+  test('that completes before its request leaves the stream open', async () => {
+    const client = await connectedClient()
+    const { stream, seen } = request(client)
+    await client.exchange(responseHeaders(1), trailers(1))
     expect(seen).toEqual(['head 200', 'trailers 0', 'end'])
     stream.end(undefined)
     expect(seen.slice(3)).toEqual(['sent', 'close undefined'])
   })
 })
 
-describe('what ends the connection', () => {
+describe('connection errors', () => {
   const cases: Record<string, [Buffer[], number]> = {
     'a text of HTTP/1.1': [[Buffer.from('HTTP/1.1 400 Bad Request\r\n\r\n')], code.frameSize],
     'a frame larger than allowed': [[data(1, Buffer.alloc(16_385))], code.frameSize],
-    'a stream that the server opens': [[answerHead(2)], code.protocol],
-    'headers of a stream that nobody opened': [[answerHead(7)], code.protocol],
-    'data of a stream that nobody opened': [[answerHead(1), data(3, 'x')], code.protocol],
-    'a reset of a stream that nobody opened': [[number(reset, 3, 0)], code.protocol],
-    'a window of a stream that nobody opened': [[number(windowUpdate, 3, 1)], code.protocol],
+    'a stream that the server opens': [[responseHeaders(2)], code.protocol],
+    'HEADERS on an idle stream': [[responseHeaders(7)], code.protocol],
+    'DATA on an idle stream': [[responseHeaders(1), data(3, 'x')], code.protocol],
+    'RST_STREAM on an idle stream': [[uint32Frame(reset, 3, 0)], code.protocol],
+    'WINDOW_UPDATE on an idle stream': [[uint32Frame(windowUpdate, 3, 1)], code.protocol],
     'a push': [
       [frameBytes(pushPromise, { stream: 1, flags: 4, payload: Buffer.from([0, 0, 0, 2, 0x88]) })],
       code.protocol,
     ],
-    'a server that would be pushed to': [[setting(settingId.push, 1)], code.protocol],
-    'a window larger than windows may be': [
-      [number(windowUpdate, 0, 2 ** 31 - 1)],
-      code.flowControl,
-    ],
-    'a window of new streams larger than that': [
+    'ENABLE_PUSH of 1 from the server': [[setting(settingId.push, 1)], code.protocol],
+    'a window above 2^31 - 1': [[uint32Frame(windowUpdate, 0, 2 ** 31 - 1)], code.flowControl],
+    'an initial window size above 2^31 - 1': [
       [setting(settingId.window, 2 ** 31)],
       code.flowControl,
     ],
-    'a window of the connection that grows by nothing': [
-      [number(windowUpdate, 0, 0)],
-      code.protocol,
-    ],
+    'a connection WINDOW_UPDATE of 0': [[uint32Frame(windowUpdate, 0, 0)], code.protocol],
     'PING of 7 bytes': [[frameBytes(ping, { payload: Buffer.alloc(7) })], code.frameSize],
     'PRIORITY of 4 bytes': [
       [frameBytes(priority, { stream: 1, payload: Buffer.alloc(4) })],
@@ -215,345 +214,376 @@ describe('what ends the connection', () => {
       [frameBytes(headers, { stream: 1, flags: 4, payload: Buffer.from([0xff, 0xff]) })],
       code.compression,
     ],
-    'a header block that is never done': [
+    'a header block that never ends': [
       [
-        answerHead(1, { flags: 0 }),
+        responseHeaders(1, { flags: 0 }),
         ...Array<Buffer>(200).fill(frameBytes(continuation, { stream: 1 })),
       ],
-      code.calm,
+      code.enhanceYourCalm,
     ],
     'another frame within a header block': [
-      [answerHead(1, { flags: 0 }), data(1, 'x')],
+      [responseHeaders(1, { flags: 0 }), data(1, 'x')],
       code.protocol,
     ],
   }
 
-  test.each(Object.entries(cases))('%s', async (_name, [frames, expected]) => {
-    const end = await greetedClient()
-    const one = request(end)
-    await end.hears()
-    const answers = await end.says(...frames)
-    expect(answers.at(-1)?.type).toBe(frameType.goaway)
-    expect(answers.at(-1)?.payload.readUInt32BE(4)).toBe(expected)
-    expect(end.faults).toHaveLength(1)
-    expect(end.isDestroyed).toBe(true)
-    expect(one.seen.at(-1)).toBe('close undefined')
-    expect(end.connection.hasCapacity).toBe(false)
-  })
+  test.each(Object.entries(cases))(
+    'closes the connection on: %s',
+    async (_name, [frames, expected]) => {
+      const client = await connectedClient()
+      const one = request(client)
+      await client.takeFrames()
+      const replies = await client.exchange(...frames)
+      expect(replies.at(-1)?.type).toBe(frameType.goaway)
+      expect(replies.at(-1)?.payload.readUInt32BE(4)).toBe(expected)
+      expect(client.faults).toHaveLength(1)
+      expect(client.isDestroyed).toBe(true)
+      expect(one.seen.at(-1)).toBe('close undefined')
+      expect(client.connection.hasCapacity).toBe(false)
+    },
+  )
 
-  test('a first frame that is not SETTINGS', async () => {
-    const end = clientInMemory()
-    const answers = await end.says(frameBytes(ping, { payload: Buffer.alloc(8) }))
-    expect(answers.at(-1)?.payload.readUInt32BE(4)).toBe(code.protocol)
-    expect(end.events).toEqual(['fault'])
+  test('closes the connection if the first frame is not SETTINGS', async () => {
+    const client = clientInMemory()
+    const replies = await client.exchange(frameBytes(ping, { payload: Buffer.alloc(8) }))
+    expect(replies.at(-1)?.payload.readUInt32BE(4)).toBe(code.protocol)
+    expect(client.events).toEqual(['fault'])
   })
 
   const pings = Buffer.concat(
     Array<Buffer>(50_000).fill(frameBytes(ping, { payload: Buffer.alloc(8) })),
   )
-  const turn = () => new Promise((resolve) => setImmediate(resolve))
+  const nextTurn = () => new Promise((resolve) => setImmediate(resolve))
 
-  test('pings without end from a server that reads nothing', async () => {
-    const end = await greetedClient()
-    end.isStuck = true
+  test('closes the connection on a ping flood from a server that does not read', async () => {
+    const client = await connectedClient()
+    client.isStuck = true
     for (let i = 0; i < 5; i++) {
-      expect(end.faults).toEqual([])
-      end.connection.receive(pings)
-      await turn()
+      expect(client.faults).toEqual([])
+      client.connection.receive(pings)
+      await nextTurn()
     }
-    expect(end.faults.map((fault) => fault.code)).toEqual([code.calm])
+    expect(client.faults.map((fault) => fault.code)).toEqual([code.enhanceYourCalm])
   })
 
-  test('but not any number of them from one that reads', async () => {
-    const end = await greetedClient()
+  test('tolerates any number of pings from a server that reads', async () => {
+    const client = await connectedClient()
     for (let i = 0; i < 10; i++) {
-      end.connection.receive(pings)
-      await turn()
+      client.connection.receive(pings)
+      await nextTurn()
     }
-    expect(end.faults).toEqual([])
+    expect(client.faults).toEqual([])
   })
 })
 
-describe('what ends a stream alone', () => {
-  const status = (value: string) => answerHead(1, { fields: [[':status', value]] })
+describe('stream errors', () => {
+  const status = (value: string) => responseHeaders(1, { fields: [[':status', value]] })
   const cases: Record<string, [Buffer[], number]> = {
     'data before headers': [[data(1, 'x')], code.protocol],
-    'headers without :status': [[answerHead(1, { fields: [['a', 'b']] })], code.protocol],
+    'headers without :status': [[responseHeaders(1, { fields: [['a', 'b']] })], code.protocol],
     'a :status that is no number': [[status('2xx')], code.protocol],
     'a pseudo header of requests': [
-      [answerHead(1, { fields: [[':status', '200'] as const, [':path', '/'] as const] })],
+      [responseHeaders(1, { fields: [[':status', '200'] as const, [':path', '/'] as const] })],
       code.protocol,
     ],
-    'a field that is none': [
-      [answerHead(1, { fields: [[':status', '200'] as const, ['A', 'b'] as const] })],
+    'an invalid field name': [
+      [responseHeaders(1, { fields: [[':status', '200'] as const, ['A', 'b'] as const] })],
       code.protocol,
     ],
-    'headers that only inform, at the end': [
-      [answerHead(1, { flags: 5, fields: [[':status', '100']] })],
+    'informational headers with END_STREAM': [
+      [responseHeaders(1, { flags: 5, fields: [[':status', '100']] })],
       code.protocol,
     ],
-    'trailers that are not the end': [[answerHead(1), answerHead(1)], code.protocol],
-    'pseudo headers in trailers': [[answerHead(1), answerHead(1, { flags: 5 })], code.protocol],
-    'data behind the end': [[answerHead(1), data(1, '', 1), data(1, 'x')], code.streamClosed],
-    'trailers behind the end': [[answerHead(1), trailers(1), trailers(1)], code.streamClosed],
-    'a window that grows by nothing': [[number(windowUpdate, 1, 0)], code.protocol],
-    'a window larger than windows may be': [
-      [number(windowUpdate, 1, 2 ** 31 - 1)],
+    'trailers without END_STREAM': [[responseHeaders(1), responseHeaders(1)], code.protocol],
+    'pseudo headers in trailers': [
+      [responseHeaders(1), responseHeaders(1, { flags: 5 })],
+      code.protocol,
+    ],
+    'DATA after END_STREAM': [
+      [responseHeaders(1), data(1, '', 1), data(1, 'x')],
+      code.streamClosed,
+    ],
+    'trailers after END_STREAM': [
+      [responseHeaders(1), trailers(1), trailers(1)],
+      code.streamClosed,
+    ],
+    'a WINDOW_UPDATE of 0': [[uint32Frame(windowUpdate, 1, 0)], code.protocol],
+    'a window above 2^31 - 1': [[uint32Frame(windowUpdate, 1, 2 ** 31 - 1)], code.flowControl],
+    'more data than the stream window allows': [
+      [responseHeaders(1), ...Array<Buffer>(3).fill(data(1, text(400)))],
       code.flowControl,
     ],
-    'more data than it has room for': [
-      [answerHead(1), ...Array<Buffer>(3).fill(data(1, text(400)))],
-      code.flowControl,
-    ],
-    'another length than it said': [
+    'a body that does not match content-length': [
       [
-        answerHead(1, { fields: [[':status', '200'] as const, ['content-length', '3'] as const] }),
+        responseHeaders(1, {
+          fields: [[':status', '200'] as const, ['content-length', '3'] as const],
+        }),
         data(1, 'x', endStream),
       ],
       code.protocol,
     ],
-    // 64 KiB as lists count: 32 bytes for each, and its name; a byte on the wire.
-    'headers longer than we read': [
+    // Each field takes one byte on the wire but counts as its name plus 32 bytes, so the list
+    // exceeds 64 KiB.
+    'a header list over the size limit': [
       [frameBytes(headers, { stream: 1, flags: 4, payload: Buffer.alloc(1600, 0x9f) })],
-      code.calm,
+      code.enhanceYourCalm,
     ],
   }
 
-  test.each(Object.entries(cases))('%s', async (_name, [frames, expected]) => {
-    const end = await greetedClient({ streamWindowBytes: 1000 })
-    const { stream, seen } = request(end)
-    const other = request(end)
-    stream.pause()
-    await end.hears()
-    const answers = await end.says(...frames)
-    expect(kinds(answers)).toEqual([[reset, 1]])
-    expect(answers[0]?.payload.readUInt32BE(0)).toBe(expected)
-    expect(seen.at(-1)).toBe(`close ${expected}`)
-    await end.says(answerHead(3), trailers(3))
-    expect(other.seen).toEqual(['head 200', 'trailers 0', 'end'])
-  })
+  test.each(Object.entries(cases))(
+    'resets only the stream on: %s',
+    async (_name, [frames, expected]) => {
+      const client = await connectedClient({ streamWindowBytes: 1000 })
+      const { stream, seen } = request(client)
+      const other = request(client)
+      stream.pause()
+      await client.takeFrames()
+      const replies = await client.exchange(...frames)
+      expect(typesAndStreams(replies)).toEqual([[reset, 1]])
+      expect(replies[0]?.payload.readUInt32BE(0)).toBe(expected)
+      expect(seen.at(-1)).toBe(`close ${expected}`)
+      await client.exchange(responseHeaders(3), trailers(3))
+      expect(other.seen).toEqual(['head 200', 'trailers 0', 'end'])
+    },
+  )
 })
 
-describe('a stream that we reset', () => {
-  test('may still get all that was on its way, and nobody is told of it', async () => {
-    const end = await greetedClient()
-    const { stream, seen } = request(end)
-    await end.says(answerHead(1))
+describe('a stream that the client resets', () => {
+  test('silently ignores frames that were already in flight', async () => {
+    const client = await connectedClient()
+    const { stream, seen } = request(client)
+    await client.exchange(responseHeaders(1))
     stream.reset(code.cancel)
-    expect(kinds(await end.hears())).toEqual([[reset, 1]])
-    const late = [data(1, 'x'), number(windowUpdate, 1, 5), number(reset, 1, 0), trailers(1)]
-    expect(await end.says(...late)).toEqual([])
+    expect(typesAndStreams(await client.takeFrames())).toEqual([[reset, 1]])
+    const framesInFlight = [
+      data(1, 'x'),
+      uint32Frame(windowUpdate, 1, 5),
+      uint32Frame(reset, 1, 0),
+      trailers(1),
+    ]
+    expect(await client.exchange(...framesInFlight)).toEqual([])
     expect(seen).toEqual(['head 200', `close ${code.cancel}`])
-    expect(end.faults).toEqual([])
+    expect(client.faults).toEqual([])
   })
 
-  test('leaves a table that later headers are read with', async () => {
-    const end = await greetedClient()
-    const { stream } = request(end)
+  test('still has its header blocks decoded, so that the HPACK table stays in sync', async () => {
+    const client = await connectedClient()
+    const { stream } = request(client)
     stream.reset(code.cancel)
-    // Into the table with it: 01 and the name's number, then a text; then by its number alone.
+    // The first block adds a table entry (the bits 01, the name index, then the value). The second
+    // refers to it by index.
     const entry = Buffer.from([0x88, 0x5f, 16, ...Buffer.from('application/grpc')])
-    await end.says(frameBytes(headers, { stream: 1, flags: 4, payload: entry }))
-    const two = request(end)
+    await client.exchange(frameBytes(headers, { stream: 1, flags: 4, payload: entry }))
+    const two = request(client)
     const block = Buffer.from([0x88, 0xbe])
-    await end.says(frameBytes(headers, { stream: 3, flags: 4, payload: block }))
+    await client.exchange(frameBytes(headers, { stream: 3, flags: 4, payload: block }))
     expect(two.stream.headers).toEqual({ ':status': '200', 'content-type': 'application/grpc' })
   })
 
-  test('gives its window back to the connection', async () => {
-    const end = await greetedClient({ streamWindowBytes: 65_535 })
+  test('returns its bytes to the connection window', async () => {
+    const client = await connectedClient({ streamWindowBytes: 65_535 })
     for (let i = 0; i < 20; i++) {
-      const { stream } = request(end)
-      await end.says(answerHead(stream.id))
+      const { stream } = request(client)
+      await client.exchange(responseHeaders(stream.id))
       stream.pause()
-      await end.says(data(stream.id, text(10_000)))
+      await client.exchange(data(stream.id, text(10_000)))
       stream.reset(code.cancel)
-      await end.says(data(stream.id, text(10_000)))
+      await client.exchange(data(stream.id, text(10_000)))
     }
-    expect(end.faults).toEqual([])
+    expect(client.faults).toEqual([])
   })
 })
 
-describe('windows', () => {
+describe('flow control', () => {
   const sizes = (frames: readonly { type: number; stream: number; payload: Buffer }[]) =>
     frames
       .filter(({ type }) => type === frameType.data)
       .map(({ stream, payload }) => [stream, payload.length])
 
-  test('a large request waits for those of the server, and its end goes with its last data', async () => {
-    const end = await greetedClient()
-    const { stream, seen } = request(end)
+  test('a large request waits for the windows of the server and ends with its last DATA frame', async () => {
+    const client = await connectedClient()
+    const { stream, seen } = request(client)
     stream.writeLast(Buffer.alloc(100_000))
-    expect(sizes(await end.hears()).reduce((sum, [, size]) => sum + Number(size), 0)).toBe(65_535)
-    expect(sizes(await end.says(number(windowUpdate, 0, 1e6)))).toEqual([])
-    const frames = await end.says(number(windowUpdate, 1, 34_465))
+    expect(sizes(await client.takeFrames()).reduce((sum, [, size]) => sum + Number(size), 0)).toBe(
+      65_535,
+    )
+    expect(sizes(await client.exchange(uint32Frame(windowUpdate, 0, 1e6)))).toEqual([])
+    const frames = await client.exchange(uint32Frame(windowUpdate, 1, 34_465))
     expect(sizes(frames).map(([, size]) => size)).toEqual([16_384, 16_384, 1697])
     expect(frames.map(({ flags }) => flags)).toEqual([0, 0, endStream])
     expect(seen).toEqual(['sent'])
   })
 
-  test('one that shrinks under way is made up for first', async () => {
-    const end = await greetedClient()
-    const { stream } = request(end)
+  test('a window that becomes negative must be replenished before more data is sent', async () => {
+    const client = await connectedClient()
+    const { stream } = request(client)
     stream.write(Buffer.alloc(65_535))
-    await end.says(setting(settingId.window, 1000), number(windowUpdate, 0, 2 ** 20))
+    await client.exchange(setting(settingId.window, 1000), uint32Frame(windowUpdate, 0, 2 ** 20))
     stream.write(Buffer.alloc(10))
-    await end.hears()
-    expect(sizes(await end.says(number(windowUpdate, 1, 64_535)))).toEqual([])
-    expect(sizes(await end.says(number(windowUpdate, 1, 4)))).toEqual([[1, 4]])
+    await client.takeFrames()
+    expect(sizes(await client.exchange(uint32Frame(windowUpdate, 1, 64_535)))).toEqual([])
+    expect(sizes(await client.exchange(uint32Frame(windowUpdate, 1, 4)))).toEqual([[1, 4]])
   })
 
-  test('one answer that nobody reads does not hold up another', async () => {
-    const end = await greetedClient({ streamWindowBytes: 65_535, connectionWindowBytes: 65_535 })
-    const stalled = request(end)
-    const { seen } = request(end)
-    await end.says(answerHead(1), answerHead(3))
+  test('an unread response does not block another response', async () => {
+    const client = await connectedClient({
+      streamWindowBytes: 65_535,
+      connectionWindowBytes: 65_535,
+    })
+    const stalled = request(client)
+    const { seen } = request(client)
+    await client.exchange(responseHeaders(1), responseHeaders(3))
     stalled.stream.pause()
-    let room = 65_535
+    let windowBytes = 65_535
     for (let i = 0; i < 4; i++) {
-      const frames = await end.says(data(1, text(16_383)))
-      room += more(frames, 0) - 16_383
-      expect(more(frames, 1)).toBe(0)
+      const frames = await client.exchange(data(1, text(16_383)))
+      windowBytes += windowIncrement(frames, 0) - 16_383
+      expect(windowIncrement(frames, 1)).toBe(0)
     }
-    expect(room).toBeGreaterThan(30_000)
-    await end.says(data(3, 'read'))
+    expect(windowBytes).toBeGreaterThan(30_000)
+    await client.exchange(data(3, 'read'))
     expect(seen).toContain('data read')
   })
 
-  test('one is told of half a window that was read', async () => {
-    const end = await greetedClient({ streamWindowBytes: 1000, connectionWindowBytes: 65_535 })
-    request(end)
-    await end.says(answerHead(1))
-    expect(more(await end.says(data(1, text(499))), 1)).toBe(0)
-    expect(more(await end.says(data(1, 'x')), 1)).toBe(500)
-    // Padding counts, too: 255 bytes of it, and one that says so.
+  test('WINDOW_UPDATE is sent once half of the window has been consumed', async () => {
+    const client = await connectedClient({ streamWindowBytes: 1000, connectionWindowBytes: 65_535 })
+    request(client)
+    await client.exchange(responseHeaders(1))
+    expect(windowIncrement(await client.exchange(data(1, text(499))), 1)).toBe(0)
+    expect(windowIncrement(await client.exchange(data(1, 'x')), 1)).toBe(500)
+    // Padding counts too: 255 bytes of padding and one byte for its length.
     const padded = data(1, Buffer.concat([Buffer.from([255]), Buffer.alloc(255)]), 8)
-    expect(more(await end.says(padded, padded), 1)).toBe(512)
+    expect(windowIncrement(await client.exchange(padded, padded), 1)).toBe(512)
   })
 })
 
-describe('room for streams', () => {
-  test('is what the server says, and who asks in vain is told when there is some', async () => {
-    const end = await greetedClient()
-    await end.says(setting(settingId.streams, 2))
-    const [one] = [request(end), request(end)]
-    expect(end.connection.hasCapacity).toBe(false)
-    expect(end.events).toEqual(['ready'])
+describe('capacity for new streams', () => {
+  test('follows the stream limit of the server, and a blocked caller is notified when it frees up', async () => {
+    const client = await connectedClient()
+    await client.exchange(setting(settingId.streams, 2))
+    const [one] = [request(client), request(client)]
+    expect(client.connection.hasCapacity).toBe(false)
+    expect(client.events).toEqual(['ready'])
     one.stream.writeLast(Buffer.from('x'))
-    await end.says(answerHead(1), trailers(1))
-    expect(end.events).toEqual(['ready', 'room'])
-    expect(end.connection.hasCapacity).toBe(true)
-    request(end)
-    expect(end.connection.hasCapacity).toBe(false)
-    await end.says(setting(settingId.streams, 0))
-    expect(end.events).toEqual(['ready', 'room'])
-    await end.says(setting(settingId.streams, 10))
-    expect(end.events).toEqual(['ready', 'room', 'room'])
+    await client.exchange(responseHeaders(1), trailers(1))
+    expect(client.events).toEqual(['ready', 'room'])
+    expect(client.connection.hasCapacity).toBe(true)
+    request(client)
+    expect(client.connection.hasCapacity).toBe(false)
+    await client.exchange(setting(settingId.streams, 0))
+    expect(client.events).toEqual(['ready', 'room'])
+    await client.exchange(setting(settingId.streams, 10))
+    expect(client.events).toEqual(['ready', 'room', 'room'])
   })
 
-  test('is none while a quarter of a megabyte waits for the socket', async () => {
-    const end = await greetedClient()
-    end.isStuck = true
+  test('is zero while 256 KiB are waiting to be written to the socket', async () => {
+    const client = await connectedClient()
+    client.isStuck = true
     const fields = [...requestFields, ['x-long', text(10_000)] as const]
-    for (let i = 0; i < 27; i++) request(end, fields)
-    expect(end.connection.hasCapacity).toBe(false)
-    await end.hears()
-    expect(end.connection.hasCapacity).toBe(false)
-    end.drain()
-    expect(end.events).toEqual(['ready', 'room'])
-    expect(end.connection.hasCapacity).toBe(true)
+    for (let i = 0; i < 27; i++) request(client, fields)
+    expect(client.connection.hasCapacity).toBe(false)
+    await client.takeFrames()
+    expect(client.connection.hasCapacity).toBe(false)
+    client.drain()
+    expect(client.events).toEqual(['ready', 'room'])
+    expect(client.connection.hasCapacity).toBe(true)
   })
 })
 
-describe('parting', () => {
-  test('GOAWAY: streams behind the last are given back as refused, others go on', async () => {
-    const end = await greetedClient()
-    const [one, two, three] = [request(end), request(end), request(end)]
-    await end.says(goaway(3))
+describe('connection shutdown', () => {
+  test('GOAWAY refuses streams above the last stream ID and lets the others continue', async () => {
+    const client = await connectedClient()
+    const [one, two, three] = [request(client), request(client), request(client)]
+    await client.exchange(goaway(3))
     expect([one, two, three].map(({ seen }) => seen)).toEqual([[], [], [`close ${code.refused}`]])
-    expect(end.events).toEqual(['ready', 'draining'])
-    expect(end.connection.hasCapacity).toBe(false)
-    await end.says(goaway(1))
+    expect(client.events).toEqual(['ready', 'draining'])
+    expect(client.connection.hasCapacity).toBe(false)
+    await client.exchange(goaway(1))
     expect(two.seen).toEqual([`close ${code.refused}`])
     one.stream.writeLast(Buffer.from('x'))
-    expect(end.isDestroyed).toBe(false)
-    await end.says(answerHead(1), trailers(1))
+    expect(client.isDestroyed).toBe(false)
+    await client.exchange(responseHeaders(1), trailers(1))
     expect(one.seen).toEqual(['sent', 'head 200', 'trailers 0', 'end', 'close undefined'])
-    expect(end.isDestroyed).toBe(true)
-    expect(end.events).toEqual(['ready', 'draining'])
+    expect(client.isDestroyed).toBe(true)
+    expect(client.events).toEqual(['ready', 'draining'])
   })
 
-  test('GOAWAY without a last stream, as a warning, ends none', async () => {
-    const end = await greetedClient()
-    const { seen } = request(end)
-    await end.says(goaway(2 ** 31 - 1))
+  test('a warning GOAWAY with the maximum stream ID closes no stream', async () => {
+    const client = await connectedClient()
+    const { seen } = request(client)
+    await client.exchange(goaway(2 ** 31 - 1))
     expect(seen).toEqual([])
-    expect(end.events).toEqual(['ready', 'draining'])
+    expect(client.events).toEqual(['ready', 'draining'])
   })
 
-  test('GOAWAY with nothing under way hangs up', async () => {
-    const end = await greetedClient()
-    await end.says(goaway(0))
-    expect(end.isDestroyed).toBe(true)
+  test('GOAWAY closes an idle connection', async () => {
+    const client = await connectedClient()
+    await client.exchange(goaway(0))
+    expect(client.isDestroyed).toBe(true)
   })
 
-  test('GOAWAY with an error ends all, and says which were never looked at', async () => {
-    const end = await greetedClient()
-    const [one, two] = [request(end), request(end)]
-    await end.says(goaway(1, code.calm, 'too_many_pings'))
-    expect(end.events).toEqual(['ready', `goaway ${code.calm} too_many_pings`, 'draining'])
+  test('GOAWAY with an error closes all streams and marks the unprocessed ones as refused', async () => {
+    const client = await connectedClient()
+    const [one, two] = [request(client), request(client)]
+    await client.exchange(goaway(1, code.enhanceYourCalm, 'too_many_pings'))
+    expect(client.events).toEqual([
+      'ready',
+      `goaway ${code.enhanceYourCalm} too_many_pings`,
+      'draining',
+    ])
     expect(one.seen).toEqual(['close undefined'])
     expect(two.seen).toEqual([`close ${code.refused}`])
-    expect(end.isDestroyed).toBe(true)
+    expect(client.isDestroyed).toBe(true)
   })
 
-  test('drain() waits for what is under way', async () => {
-    const end = await greetedClient()
-    const { stream } = request(end)
-    end.connection.drain()
-    expect([end.isDestroyed, end.connection.hasCapacity]).toEqual([false, false])
+  test('drain() waits for open streams', async () => {
+    const client = await connectedClient()
+    const { stream } = request(client)
+    client.connection.drain()
+    expect([client.isDestroyed, client.connection.hasCapacity]).toEqual([false, false])
     stream.reset(code.cancel)
-    expect(end.isDestroyed).toBe(true)
-    expect(kinds(await end.hears()).at(-1)).toEqual([reset, 1])
+    expect(client.isDestroyed).toBe(true)
+    expect(typesAndStreams(await client.takeFrames()).at(-1)).toEqual([reset, 1])
   })
 
-  test('ids are odd, rise, and are used once: then it parts', async () => {
-    const end = await greetedClient({ maxStreamId: 5 })
-    const ids = [request(end), request(end), request(end)].map(({ stream }) => stream.id)
+  test('stream IDs are odd and increasing, and the connection drains when they run out', async () => {
+    const client = await connectedClient({ maxStreamId: 5 })
+    const ids = [request(client), request(client), request(client)].map(({ stream }) => stream.id)
     expect(ids).toEqual([1, 3, 5])
-    expect(end.events).toEqual(['ready', 'draining'])
-    expect(end.connection.hasCapacity).toBe(false)
+    expect(client.events).toEqual(['ready', 'draining'])
+    expect(client.connection.hasCapacity).toBe(false)
   })
 })
 
-test('headers that are none take no id, and leave both tables alike', async () => {
-  const end = await greetedClient()
+test('invalid headers consume no stream ID and keep the HPACK tables in sync', async () => {
+  const client = await connectedClient()
   const bad = [['x-new', 'entry'] as const, ['x-bad', 'a\nb'] as const]
-  expect(() => end.connection.open(bad)).toThrow(TypeError)
-  expect(end.connection.streamCount).toBe(0)
+  expect(() => client.connection.open(bad)).toThrow(TypeError)
+  expect(client.connection.streamCount).toBe(0)
   const fields = [...requestFields, ['x-new', 'entry'] as const]
   for (const id of [1, 3]) {
-    request(end, fields)
-    const [frame] = (await end.hears()).filter(({ type }) => type === headers)
+    request(client, fields)
+    const [frame] = (await client.takeFrames()).filter(({ type }) => type === headers)
     expect(frame?.stream).toBe(id)
-    expect(frame && end.headers(frame)).toEqual(Object.fromEntries(fields))
+    expect(frame && client.headers(frame)).toEqual(Object.fromEntries(fields))
   }
 })
 
-test('a table that the server makes smaller is emptied before the next request', async () => {
-  const end = await greetedClient()
-  request(end)
-  const seen = (await end.hears()).filter(({ type }) => type === headers)
+test('empties the HPACK table before the next request when the server changes its size', async () => {
+  const client = await connectedClient()
+  request(client)
+  const seen = (await client.takeFrames()).filter(({ type }) => type === headers)
   for (const bytes of [0, 100, 4096]) {
-    const frames = await end.says(setting(settingId.table, bytes))
-    request(end)
-    seen.push(...frames, ...(await end.hears()))
+    const frames = await client.exchange(setting(settingId.table, bytes))
+    request(client)
+    seen.push(...frames, ...(await client.takeFrames()))
   }
   const blocks = seen.filter(({ type }) => type === headers)
-  expect(blocks.map((frame) => end.headers(frame))).toEqual(
+  expect(blocks.map((frame) => client.headers(frame))).toEqual(
     Array(4).fill(Object.fromEntries(requestFields)),
   )
-  // 20 is the table without room; then its new size, from which the first five bits are missing.
+  // 0x20 sets the table size to 0. 0x3f begins the new size, which does not fit in the five-bit
+  // prefix.
   expect(blocks.map(({ payload }) => payload.subarray(0, 2).toString('hex'))).toEqual([
     '8386',
     '2083',
@@ -562,11 +592,11 @@ test('a table that the server makes smaller is emptied before the next request',
   ])
 })
 
-test('pings are answered, and ours are asked', async () => {
-  const end = await greetedClient()
+test('acknowledges pings and sends its own', async () => {
+  const client = await connectedClient()
   const payload = Buffer.from('12345678')
-  const frames = await end.says(frameBytes(ping, { payload }))
+  const frames = await client.exchange(frameBytes(ping, { payload }))
   expect(frames).toEqual([{ type: ping, flags: 1, stream: 0, payload }])
-  end.connection.ping()
-  expect(kinds(await end.hears())).toEqual([[ping, 0]])
+  client.connection.ping()
+  expect(typesAndStreams(await client.takeFrames())).toEqual([[ping, 0]])
 })

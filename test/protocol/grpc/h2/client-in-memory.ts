@@ -1,5 +1,5 @@
-// client-in-memory.ts: the client's end of a connection in a test's hand, and what servers say to
-// it.
+// This module creates an HTTP/2 client connection without a socket for tests, and builds the frames
+// that a server would send to it.
 import {
   ClientConnection,
   type ClientConnectionOptions,
@@ -33,13 +33,16 @@ export function clientInMemory(options: Partial<ClientConnectionOptions> = {}) {
   return Object.assign(wire, { events, faults })
 }
 
-/** After the greetings, which were read. */
-export async function greetedClient(
+/**
+ * Returns an in-memory client that has completed the SETTINGS exchange. The frames of that exchange
+ * are already consumed.
+ */
+export async function connectedClient(
   options: Partial<ClientConnectionOptions> = {},
 ): Promise<ClientInMemory> {
-  const end = clientInMemory(options)
-  await end.says(emptySettings)
-  return end
+  const client = clientInMemory(options)
+  await client.exchange(emptySettings)
+  return client
 }
 
 export const requestFields: readonly HeaderField[] = [
@@ -51,17 +54,20 @@ export const requestFields: readonly HeaderField[] = [
   ['te', 'trailers'],
 ]
 
-/** A request of which nothing is said yet but its headers, and what becomes of it, in order. */
-export function request(end: ClientInMemory, fields = requestFields) {
-  const stream = end.connection.open(fields)
-  return { stream, seen: followed(stream) }
+/**
+ * Opens a stream that has sent only its headers. `seen` records the events of the stream in order.
+ */
+export function request(client: ClientInMemory, fields = requestFields) {
+  const stream = client.connection.open(fields)
+  return { stream, seen: recordEvents(stream) }
 }
 
-export function followed(stream: Stream): string[] {
+/** Attaches listeners to `stream` and returns the array in which its events are recorded. */
+export function recordEvents(stream: Stream): string[] {
   const seen: string[] = []
   stream.reader = {
     onHeaders: (headers) => seen.push(`head ${headers[':status']}`),
-    onData: (piece) => seen.push(`data ${piece}`),
+    onData: (chunk) => seen.push(`data ${chunk}`),
     onTrailers: (headers) => seen.push(`trailers ${headers['grpc-status']}`),
     onEnd: () => seen.push('end'),
     onDrain: () => seen.push('drain'),
@@ -75,20 +81,21 @@ export function followed(stream: Stream): string[] {
 
 type Fields = readonly (readonly [string, string])[]
 
-const answerFields: Fields = [
+const responseFields: Fields = [
   [':status', '200'],
   ['content-type', 'application/grpc'],
 ]
 
-export function answerHead(
+/** Builds the HEADERS frame of a response. */
+export function responseHeaders(
   stream: number,
-  { flags = 4, fields = answerFields }: { flags?: number; fields?: Fields } = {},
+  { flags = 4, fields = responseFields }: { flags?: number; fields?: Fields } = {},
 ): Buffer {
   return frameBytes(frameType.headers, { flags, stream, payload: headerBlock(fields) })
 }
 
 export const trailers = (stream: number, status = '0'): Buffer =>
-  answerHead(stream, { flags: 5, fields: [['grpc-status', status]] })
+  responseHeaders(stream, { flags: 5, fields: [['grpc-status', status]] })
 
 export function goaway(lastId: number, code = 0, debug = ''): Buffer {
   const payload = Buffer.alloc(8 + debug.length)

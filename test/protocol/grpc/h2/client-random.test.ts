@@ -1,33 +1,34 @@
-// What servers say, at random: good answers in every form that the standard allows, cut anywhere;
-// and frames and bytes that make no sense, after which the connection goes on or ends.
+// Randomized tests of the HTTP/2 client connection. Valid responses arrive in every form that the
+// standard allows, split anywhere. After invalid frames or bytes, the connection must either
+// continue or close cleanly.
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { frameMessages, MessageReader } from '../../../../src/protocol/grpc/message-framing.js'
 import { frameBytes, frameType, headerBlock } from '../../../support/raw-http2.js'
 import {
-  answerHead,
   clientInMemory,
-  followed,
   goaway,
+  recordEvents,
   request,
   requestFields,
+  responseHeaders,
   trailers,
 } from './client-in-memory.js'
-import { data, emptySettings, number, setting, windowUpdate } from './wire.js'
+import { data, emptySettings, setting, uint32Frame, windowUpdate } from './wire.js'
 
 const { headers, reset, ping, continuation } = frameType
 const padded = 8
 const priority = 32
 const endHeaders = 4
 
-interface Form {
+interface Framing {
   padding: number | undefined
   hasPriority: boolean
-  /** Of the parts of a header block; the rest is the last. */
+  /** The sizes of the fragments of a header block. The remaining bytes form the last fragment. */
   parts: number[]
 }
 
-const form: fc.Arbitrary<Form> = fc.record({
+const framing: fc.Arbitrary<Framing> = fc.record({
   padding: fc.option(fc.constantFrom(0, 1, 30, 255), { nil: undefined }),
   hasPriority: fc.boolean(),
   parts: fc.array(fc.nat(20), { maxLength: 4 }),
@@ -36,63 +37,66 @@ const form: fc.Arbitrary<Form> = fc.record({
 const withPadding = (payload: Buffer, bytes: number | undefined): Buffer =>
   bytes === undefined ? payload : Buffer.concat([Buffer.of(bytes), payload, Buffer.alloc(bytes)])
 
-/** HEADERS with what may be around a block, and CONTINUATION behind it. */
-function inForm(
+/**
+ * Encodes a header block as a HEADERS frame, with optional padding and priority, followed by
+ * CONTINUATION frames.
+ */
+function encodeHeaderFrames(
   stream: number,
   block: Buffer,
   flags: number,
-  { padding, hasPriority, parts }: Form,
+  { padding, hasPriority, parts }: Framing,
 ) {
-  const pieces: Buffer[] = []
+  const chunks: Buffer[] = []
   let at = 0
   for (const size of parts) {
-    pieces.push(block.subarray(at, at + size))
+    chunks.push(block.subarray(at, at + size))
     at += size
   }
-  pieces.push(block.subarray(at))
+  chunks.push(block.subarray(at))
   return Buffer.concat(
-    pieces.map((piece, index) => {
-      const last = index === pieces.length - 1 ? endHeaders : 0
-      if (index > 0) return frameBytes(continuation, { stream, flags: last, payload: piece })
+    chunks.map((chunk, index) => {
+      const last = index === chunks.length - 1 ? endHeaders : 0
+      if (index > 0) return frameBytes(continuation, { stream, flags: last, payload: chunk })
       const front = hasPriority ? Buffer.from([0, 0, 0, 0, 7]) : Buffer.alloc(0)
-      const payload = withPadding(Buffer.concat([front, piece]), padding)
+      const payload = withPadding(Buffer.concat([front, chunk]), padding)
       const more = (padding === undefined ? 0 : padded) | (hasPriority ? priority : 0)
       return frameBytes(headers, { stream, flags: flags | last | more, payload })
     }),
   )
 }
 
-const between = fc.constantFrom(
+const unrelatedFrame = fc.constantFrom(
   Buffer.alloc(0),
   frameBytes(ping, { payload: Buffer.alloc(8) }),
   frameBytes(99, { stream: 1, payload: Buffer.from('?') }),
   setting(4, 1000),
   setting(77, 1),
-  number(windowUpdate, 1, 100),
-  number(windowUpdate, 0, 100),
-  answerHead(1, { fields: [[':status', '103']] }),
+  uint32Frame(windowUpdate, 1, 100),
+  uint32Frame(windowUpdate, 0, 100),
+  responseHeaders(1, { fields: [[':status', '103']] }),
 )
 
-test('an answer is the same in every form, wherever it is cut, and lasts', async () => {
-  const sizes = fc.array(fc.tuple(fc.nat(300), form), { maxLength: 5 })
+test('reads a response the same in every framing and chunking, even if the read buffer is reused', async () => {
+  const sizes = fc.array(fc.tuple(fc.nat(300), framing), { maxLength: 5 })
   await fc.assert(
     fc.asyncProperty(
-      fc.tuple(form, form),
+      fc.tuple(framing, framing),
       sizes,
-      between,
+      unrelatedFrame,
       fc.array(fc.integer({ min: 1, max: 40 }), { minLength: 1, maxLength: 5 }),
       fc.boolean(),
-      async ([headForm, endForm], pieces, other, cuts, pauses) => {
-        const end = clientInMemory()
-        const { stream, seen } = request(end)
+      async ([headForm, endForm], chunks, other, cuts, pauses) => {
+        const client = clientInMemory()
+        const { stream, seen } = request(client)
         stream.writeLast(Buffer.from('?'))
-        const messages = pieces.map(([size], at) => Buffer.alloc(size, 65 + at))
+        const messages = chunks.map(([size], at) => Buffer.alloc(size, 65 + at))
         const content = frameMessages(messages)
-        const got: Buffer[] = []
+        const received: Buffer[] = []
         const settings = { side: 'client', maxBytes: 300 } as const
-        const inside = new MessageReader(settings, (message) => got.push(message))
+        const frameReader = new MessageReader(settings, (message) => received.push(message))
         const { reader } = stream
-        if (reader !== undefined) reader.onData = (piece) => void inside.push(piece)
+        if (reader !== undefined) reader.onData = (chunk) => void frameReader.push(chunk)
         const head = headerBlock([
           [':status', '200'],
           ['content-type', 'application/grpc'],
@@ -101,28 +105,28 @@ test('an answer is the same in every form, wherever it is cut, and lasts', async
         const bytes = Buffer.concat([
           emptySettings,
           other,
-          inForm(1, head, 0, headForm),
-          ...pieces.map(([size, { padding }], index) => {
+          encodeHeaderFrames(1, head, 0, headForm),
+          ...chunks.map(([size, { padding }], index) => {
             const from = cutAt
-            cutAt = index === pieces.length - 1 ? content.length : from + size
+            cutAt = index === chunks.length - 1 ? content.length : from + size
             const part = withPadding(content.subarray(from, cutAt), padding)
             return data(1, part, padding === undefined ? 0 : padded)
           }),
-          inForm(1, headerBlock([['grpc-status', '0']]), 1, endForm),
+          encodeHeaderFrames(1, headerBlock([['grpc-status', '0']]), 1, endForm),
         ])
         let turn = 0
         for (let at = 0; at < bytes.length; turn++) {
           if (pauses && turn % 3 === 1) stream.pause()
           if (turn % 3 === 2) stream.resume()
           const size = cuts[turn % cuts.length] ?? 1
-          const lent = Buffer.from(bytes.subarray(at, at + size))
-          end.connection.receive(lent)
-          lent.fill('?') // as the next read of a socket would
+          const readBuffer = Buffer.from(bytes.subarray(at, at + size))
+          client.connection.receive(readBuffer)
+          readBuffer.fill('?') // Overwrite the buffer, as the next socket read would.
           at += size
         }
         stream.resume()
-        expect(end.faults).toEqual([])
-        expect(got.map(String)).toEqual(messages.map(String))
+        expect(client.faults).toEqual([])
+        expect(received.map(String)).toEqual(messages.map(String))
         const order = seen.filter((what) => !what.startsWith('close'))
         expect(order).toEqual(['sent', 'head 200', 'trailers 0', 'end'])
       },
@@ -137,52 +141,53 @@ const frame = fc.oneof(
   fc
     .record({ type: fc.nat(12), flags: fc.nat(255), stream: id, payload })
     .map(({ type, ...rest }) => frameBytes(type, rest)),
-  fc.tuple(id, fc.constantFrom(4, 5)).map(([stream, flags]) => answerHead(stream, { flags })),
+  fc.tuple(id, fc.constantFrom(4, 5)).map(([stream, flags]) => responseHeaders(stream, { flags })),
   id.map((stream) => trailers(stream)),
   fc.tuple(id, payload, fc.constantFrom(0, 1, 8)).map((parts) => data(...parts)),
   fc
     .tuple(fc.constantFrom(reset, windowUpdate), id, fc.nat(70_000))
-    .map((parts) => number(...parts)),
+    .map((parts) => uint32Frame(...parts)),
   fc.tuple(fc.nat(7), fc.nat(100_000)).map((parts) => setting(...parts)),
   fc.tuple(id, fc.nat(3)).map((parts) => goaway(...parts)),
   fc.constant(frameBytes(ping, { payload: Buffer.alloc(8) })),
   payload,
 )
 
-test('whatever comes, the connection goes on or ends, and leaves no stream', async () => {
+test('after arbitrary input, the connection continues or sends GOAWAY, and every stream closes once', async () => {
   await fc.assert(
     fc.asyncProperty(
       fc.array(frame, { maxLength: 30 }),
       fc.integer({ min: 1, max: 50 }),
       fc.boolean(),
-      async (frames, size, isGreeted) => {
-        const end = clientInMemory({
+      async (frames, size, hasSettings) => {
+        const client = clientInMemory({
           onCapacity: () => {
-            if (end.connection.hasCapacity) all.push(request(end).seen)
+            if (client.connection.hasCapacity) all.push(request(client).seen)
           },
         })
         const all: string[][] = []
         for (let i = 0; i < 3; i++) {
-          const stream = end.connection.open(requestFields)
-          all.push(followed(stream))
+          const stream = client.connection.open(requestFields)
+          all.push(recordEvents(stream))
           if (i > 0) stream.writeLast(Buffer.alloc(50_000))
           if (i === 1) stream.pause()
         }
-        const bytes = Buffer.concat([...(isGreeted ? [emptySettings] : []), ...frames])
+        const bytes = Buffer.concat([...(hasSettings ? [emptySettings] : []), ...frames])
         for (let at = 0; at < bytes.length; at += size) {
-          end.connection.receive(bytes.subarray(at, at + size))
-          void end.connection.hasCapacity
+          client.connection.receive(bytes.subarray(at, at + size))
+          void client.connection.hasCapacity
         }
-        const said = await end.hears()
-        const isTold = said.some(({ type }) => type === frameType.goaway)
-        if (end.faults.length > 0 && !isTold) throw new Error('a fault without a GOAWAY')
-        if (end.faults.length > 0 && !end.isDestroyed) throw new Error('a fault without an end')
-        end.connection.onTransportClose()
+        const sentFrames = await client.takeFrames()
+        const hasSentGoaway = sentFrames.some(({ type }) => type === frameType.goaway)
+        if (client.faults.length > 0 && !hasSentGoaway) throw new Error('a fault without a GOAWAY')
+        if (client.faults.length > 0 && !client.isDestroyed)
+          throw new Error('a fault without an end')
+        client.connection.onTransportClose()
         for (const seen of all) {
           const closes = seen.filter((what) => what.startsWith('close')).length
           if (closes !== 1) throw new Error(`a stream was closed ${closes} times`)
         }
-        if (end.connection.streamCount > 0) throw new Error('a stream is left')
+        if (client.connection.streamCount > 0) throw new Error('a stream is left')
       },
     ),
     { numRuns: 500 },

@@ -1,5 +1,5 @@
-// field-section.test.ts: what requests may have for headers and trailers, and what becomes of
-// fields of one name; beside node:http2 where that is the measure.
+// Tests which header and trailer fields are valid in a request, and how repeated fields are joined.
+// node:http2 is the reference for joining.
 import { describe, expect, test } from 'vitest'
 import {
   type FieldSection,
@@ -64,12 +64,12 @@ describe('a request is malformed', () => {
     ),
     ['with te other than trailers', [...post, ['te', 'gzip']], 'te is not trailers'],
     [
-      'that connects, with a path',
+      'with CONNECT and a :path',
       [[':method', 'CONNECT'], authority, path],
       'CONNECT must have :authority and neither :scheme nor :path',
     ],
     [
-      'that connects to nobody',
+      'with CONNECT and no :authority',
       [[':method', 'CONNECT']],
       'CONNECT must have :authority and neither :scheme nor :path',
     ],
@@ -78,7 +78,7 @@ describe('a request is malformed', () => {
     expect(validateRequestHeaders(sectionOf(fields))).toBe(fault)
   })
 
-  test('with the same from the table, too', () => {
+  test('also when the invalid field comes from the HPACK table', () => {
     const decoder = new HpackDecoder({ maxHeaderListBytes: 1000 })
     const [name, value] = ['keep-alive', 'x']
     const entry = Buffer.concat([
@@ -95,7 +95,7 @@ describe('a request is malformed', () => {
     for (const block of [indexed, named]) {
       expect(validateRequestHeaders(decoder.decode(block, 0, block.length))).toBe(fault)
     }
-    // Remembered blocks are not judged again, and none the better for it.
+    // A cached block is not validated again, but it must keep its error.
     for (const _ of [1, 2]) {
       expect(validateRequestHeaders(decoder.decode(indexed, 0, indexed.length))).toBe(fault)
       expect(validateRequestHeaders(decoder.decode(twice, 0, 4))).toBe('duplicate :path')
@@ -103,23 +103,26 @@ describe('a request is malformed', () => {
   })
 })
 
-describe('a request is fine', () => {
+describe('a request is valid', () => {
   test.each<readonly [name: string, fields: Fields]>([
-    ['as gRPC has it', [...post, ['te', 'trailers'], ['content-type', 'application/grpc']]],
+    [
+      'with the usual gRPC headers',
+      [...post, ['te', 'trailers'], ['content-type', 'application/grpc']],
+    ],
     ['with its pseudo headers in any order', [authority, path, scheme, method]],
     ['without an authority', [method, scheme, path]],
     ['with a URL for an authority', [method, scheme, path, [':authority', 'http://[::1]:2379/x']]],
     ['with an empty value', [...post, ['a', '']]],
     ['with a tab, and bytes over ASCII, in a value', [...post, ['a', 'x\ty\xff']]],
     ['with Trailers in capitals', [...post, ['te', 'Trailers']]],
-    ['that connects', [[':method', 'CONNECT'], authority]],
+    ['with CONNECT', [[':method', 'CONNECT'], authority]],
     ['with every character that a name may have', [...post, ["!#$%&'*+-.^_`|~09az", 'x']]],
   ])('%s', (_name, fields) => {
     expect(validateRequestHeaders(sectionOf(fields))).toBeUndefined()
   })
 })
 
-test('trailers have no pseudo headers, and otherwise the rules of headers', () => {
+test('trailers follow the rules for headers and must have no pseudo headers', () => {
   expect(validateTrailers(sectionOf([['a', 'b']]))).toBeUndefined()
   expect(validateTrailers(sectionOf([]))).toBeUndefined()
   expect(validateTrailers(sectionOf([['a', 'b'], path]))).toBe(':path after regular header fields')
@@ -127,8 +130,11 @@ test('trailers have no pseudo headers, and otherwise the rules of headers', () =
   expect(validateTrailers(sectionOf([['A', 'b']]))).toBe('invalid header field name "A"')
 })
 
-describe('fields of one name', () => {
-  /** What node:http2 knows of: names whose first value counts, and others. */
+describe('repeated fields', () => {
+  /**
+   * The first group has the names for which node:http2 keeps only the first value. The last two
+   * lines have other names.
+   */
   const names = [
     'access-control-allow-credentials access-control-max-age access-control-request-method age',
     'authorization content-encoding content-language content-length content-location content-md5',
@@ -142,7 +148,7 @@ describe('fields of one name', () => {
 
   test('are joined as node:http2 joins them', async () => {
     const values = (name: string) => (name === 'content-length' ? ['0', '0'] : ['a', 'b', 'a'])
-    // nghttp2 itself takes a request with two of these for malformed, and so do other tests here.
+    // nghttp2 rejects a request that repeats content-length or host, so those names are left out.
     const doubled = names.filter((name) => name !== 'content-length' && name !== 'host')
     const requests = doubled.map(
       (name): Fields => [...post, ...values(name).map((value) => [name, value] as const)],
@@ -154,7 +160,7 @@ describe('fields of one name', () => {
     })
   })
 
-  test('may be three of which others are between', () => {
+  test('are joined even when other fields come between them', () => {
     const { headers } = sectionOf([
       ['a', '1'],
       ['b', '2'],

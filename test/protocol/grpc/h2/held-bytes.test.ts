@@ -1,29 +1,30 @@
-// What a paused stream holds of its request: all of it, in order, and in little more memory.
+// Tests the buffer for the request data of a paused stream, which must keep all bytes in order with
+// little memory overhead.
 import { expect, test } from 'vitest'
 import { CoalescingBuffer } from '../../../../src/protocol/grpc/h2/stream.js'
 
-function taken(held: CoalescingBuffer): Buffer[] {
-  const pieces: Buffer[] = []
-  for (let piece = held.shift(); piece !== undefined; piece = held.shift()) pieces.push(piece)
-  return pieces
+function takeAll(held: CoalescingBuffer): Buffer[] {
+  const chunks: Buffer[] = []
+  for (let chunk = held.shift(); chunk !== undefined; chunk = held.shift()) chunks.push(chunk)
+  return chunks
 }
 
-test('a window in pieces of one byte, each of a large buffer, takes what it holds', () => {
+test('copies one-byte slices of a large buffer into compact chunks', () => {
   const held = new CoalescingBuffer()
   const count = 100_000
-  const socketPiece = Buffer.alloc(65_536, 'abcdefg')
-  for (let i = 0; i < count; i++) held.push(socketPiece.subarray(i % 7, (i % 7) + 1))
+  const socketChunk = Buffer.alloc(65_536, 'abcdefg')
+  for (let i = 0; i < count; i++) held.push(socketChunk.subarray(i % 7, (i % 7) + 1))
   expect(held.sizeBytes).toBe(count)
-  const pieces = taken(held)
-  expect(Buffer.concat(pieces)).toEqual(Buffer.alloc(count, 'abcdefg'))
-  const buffers = new Set(pieces.map(({ buffer }) => buffer))
-  expect(buffers.has(socketPiece.buffer)).toBe(false)
+  const chunks = takeAll(held)
+  expect(Buffer.concat(chunks)).toEqual(Buffer.alloc(count, 'abcdefg'))
+  const buffers = new Set(chunks.map(({ buffer }) => buffer))
+  expect(buffers.has(socketChunk.buffer)).toBe(false)
   const bytes = [...buffers].reduce((sum, { byteLength }) => sum + byteLength, 0)
   expect(bytes).toBeLessThan(count + 16 * 1024)
-  expect(pieces.length).toBeLessThan(20)
+  expect(chunks.length).toBeLessThan(20)
 })
 
-test('what comes between takings stands behind what was there', () => {
+test('data pushed between reads follows the data that is already buffered', () => {
   const held = new CoalescingBuffer()
   held.push(Buffer.alloc(300, 'a'))
   held.push(Buffer.alloc(100_000, 'b'))
@@ -31,7 +32,7 @@ test('what comes between takings stands behind what was there', () => {
   expect(first?.toString()).toBe('a'.repeat(300))
   held.push(Buffer.from('c'))
   expect(held.sizeBytes).toBe(100_001)
-  const rest = Buffer.concat(taken(held)).toString()
+  const rest = Buffer.concat(takeAll(held)).toString()
   expect(rest).toBe(`${'b'.repeat(100_000)}c`)
   expect(held.sizeBytes).toBe(0)
   held.push(Buffer.from('d'))

@@ -1,5 +1,5 @@
-// hpack-decoder.test.ts: the examples of RFC 7541 appendix C, blocks that break the rules, and
-// blocks that are made to cost.
+// Tests `HpackDecoder` with the examples of RFC 7541 appendix C, with invalid blocks, and with
+// blocks that are designed to exhaust resources.
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { HpackDecoder } from '../../../../src/protocol/grpc/h2/hpack-decoder.js'
@@ -14,7 +14,10 @@ const headersOf = (decoder: HpackDecoder, block: string) => ({
   ...decodeAll(decoder, hex(block)).headers,
 })
 
-/** Blocks one after the other, what they say, and the size of the table after each. */
+/**
+ * A sequence of header blocks, each with its decoded headers and the size of the dynamic table
+ * after it.
+ */
 interface Example {
   name: string
   tableBytesMax?: number
@@ -52,7 +55,7 @@ const steps = (blocks: readonly string[], lists: readonly object[], sizes: reado
 
 const examples: readonly Example[] = [
   {
-    name: 'C.2.1: a literal for the table',
+    name: 'C.2.1: a literal with indexing',
     steps: [
       [
         '400a 6375 7374 6f6d 2d6b 6579 0d63 7573 746f 6d2d 6865 6164 6572',
@@ -62,11 +65,11 @@ const examples: readonly Example[] = [
     ],
   },
   {
-    name: 'C.2.2: a literal not for the table',
+    name: 'C.2.2: a literal without indexing',
     steps: [['040c 2f73 616d 706c 652f 7061 7468', { ':path': '/sample/path' }, 0]],
   },
   {
-    name: 'C.2.3: a literal never for any table',
+    name: 'C.2.3: a never-indexed literal',
     steps: [['1008 7061 7373 776f 7264 0673 6563 7265 74', { password: 'secret' }, 0]],
   },
   { name: 'C.2.4: an indexed field', steps: [['82', { ':method': 'GET' }, 0]] },
@@ -138,7 +141,7 @@ describe('HpackDecoder reads the examples of RFC 7541,', () => {
     }
   })
 
-  test('C.1: numbers, here as sizes of the table', () => {
+  test('C.1: integers, here as table size updates', () => {
     const sizes: readonly (readonly [block: string, size: number])[] = [
       ['2a', 10],
       ['3f9a0a', 1337],
@@ -151,14 +154,15 @@ describe('HpackDecoder reads the examples of RFC 7541,', () => {
 })
 
 describe('HpackDecoder', () => {
-  const custom = '400a 6375 7374 6f6d 2d6b 6579 0d63 7573 746f 6d2d 6865 6164 6572' // 55 bytes
+  // This entry takes 55 bytes in the table.
+  const custom = '400a 6375 7374 6f6d 2d6b 6579 0d63 7573 746f 6d2d 6865 6164 6572'
 
   test.each([
     ['index 0', '80'],
-    ['an index behind the static table, when nothing is there', 'be'],
-    ['the name of such an index', '7e 01 61'],
+    ['an index into the empty dynamic table', 'be'],
+    ['a name index into the empty dynamic table', '7e 01 61'],
     ['dynamic table size update after a field', '82 20'],
-    ['such a change that could be taken for a field', '82 21 01 61'],
+    ['a late table size update that resembles a field', '82 21 01 61'],
     ['a table larger than allowed', '3f e2 1f'], // 4097
     ['a number without end', 'ff 80 80 80 80 80 80 80 80 80 80 00'],
     ['a number that is too large', 'ff ff ff ff ff 0f'],
@@ -167,38 +171,39 @@ describe('HpackDecoder', () => {
     ['a literal that is cut off', '40'],
     ['a name without a value', '40 01 61'],
     ['a string longer than the block', '40 01 61 05 61'],
-    ['a coded string with nothing but the end of a string', '40 01 61 84 ff ff ff ff'],
-  ])('refuses %s', (_name, block) => {
+    ['a Huffman string that contains only EOS', '40 01 61 84 ff ff ff ff'],
+  ])('rejects %s', (_name, block) => {
     expect(() => decodeAll(newDecoder(), hex(block))).toThrow(HpackError)
   })
 
-  test('knows which index is the last', () => {
+  test('rejects an index past the last table entry', () => {
     const decoder = newDecoder()
     headersOf(decoder, custom)
     expect(headersOf(decoder, 'be')).toEqual({ 'custom-key': 'custom-header' })
     expect(() => headersOf(decoder, 'bf')).toThrow(HpackError)
   })
 
-  test('forgets what no longer fits into a table made smaller, and not what does', () => {
+  test('evicts only the entries that no longer fit when the table shrinks', () => {
     const decoder = newDecoder()
     headersOf(decoder, custom)
-    headersOf(decoder, '3f18') // 55
+    headersOf(decoder, '3f18') // Set the table size to 55.
     expect(headersOf(decoder, 'be')).toEqual({ 'custom-key': 'custom-header' })
-    headersOf(decoder, '3f17') // 54
+    headersOf(decoder, '3f17') // Set the table size to 54.
     expect(decoder.tableBytes).toBe(0)
     expect(() => headersOf(decoder, 'be')).toThrow(HpackError)
   })
 
-  test('takes several sizes before the first field, of which the smallest counts', () => {
+  test('applies several size updates before the first field, including the smallest', () => {
     const decoder = newDecoder()
     headersOf(decoder, custom)
-    expect(headersOf(decoder, '20 3fe11f 82')).toEqual({ ':method': 'GET' }) // 0, then 4096
+    // Set the table size to 0, then to 4096.
+    expect(headersOf(decoder, '20 3fe11f 82')).toEqual({ ':method': 'GET' })
     expect(decoder.tableBytes).toBe(0)
     headersOf(decoder, custom)
     expect(decoder.tableBytes).toBe(55)
   })
 
-  test('empties the table for a field larger than it, and still reads that', () => {
+  test('empties the table for a field that is larger than the table, and still decodes the field', () => {
     const decoder = newDecoder(100)
     headersOf(decoder, custom)
     const large = Buffer.concat([hex('4001 61 64'), Buffer.alloc(100, 'x')])
@@ -206,7 +211,7 @@ describe('HpackDecoder', () => {
     expect(decoder.tableBytes).toBe(0)
   })
 
-  test('may take the name of a field that its own entry pushes out', () => {
+  test('lets a new entry use the name of the entry that it evicts', () => {
     const decoder = newDecoder(55)
     headersOf(decoder, custom)
     expect(headersOf(decoder, '7e 01 61')).toEqual({ 'custom-key': 'a' })
@@ -214,7 +219,7 @@ describe('HpackDecoder', () => {
     expect(decoder.tableBytes).toBe(43)
   })
 
-  test('numbers the fields of a full table anew with each that comes', () => {
+  test('renumbers the entries of a full table on each insertion', () => {
     const decoder = newDecoder(3 * 34)
     for (let n = 0; n < 1000; n++) {
       const value = String.fromCharCode(0x61 + (n % 26))
@@ -233,7 +238,7 @@ describe('HpackDecoder', () => {
     }
   })
 
-  test('does not take a block for one before it that came to another table', () => {
+  test('does not reuse a cached block after the table has changed', () => {
     const decoder = newDecoder()
     headersOf(decoder, '4001 61 01 31')
     expect(headersOf(decoder, 'be')).toEqual({ a: '1' })
@@ -244,7 +249,7 @@ describe('HpackDecoder', () => {
     expect(() => headersOf(decoder, 'be')).toThrow(HpackError)
   })
 
-  test('remembers what a block says, unless that is longer than what the table holds', () => {
+  test('caches a decoded block unless its result is larger than the table contents', () => {
     const decoder = newDecoder()
     headersOf(decoder, custom)
     expect(decodeAll(decoder, hex('82be'))).toBe(decodeAll(decoder, hex('82be')))
@@ -253,7 +258,7 @@ describe('HpackDecoder', () => {
     expect(decodeAll(decoder, hex('bebe'))).not.toBe(twice)
   })
 
-  test('reads where it is told to, and keeps nothing of the buffer', () => {
+  test('decodes only the given range and keeps no reference to the buffer', () => {
     const decoder = newDecoder()
     const bytes = hex(`ffff ${custom} be ffff`)
     decoder.decode(bytes, 2, bytes.length - 3)
@@ -263,7 +268,7 @@ describe('HpackDecoder', () => {
     expect(headersOf(decoder, 'be')).toEqual({ 'custom-key': 'custom-header' })
   })
 
-  test('has no names but those that came, whatever objects have', () => {
+  test('returns headers without inherited Object properties', () => {
     const { headers } = decodeAll(
       newDecoder(),
       Buffer.from('\0\x09__proto__\x011\0\x08toString\x012'),
@@ -276,11 +281,11 @@ describe('HpackDecoder', () => {
   })
 })
 
-describe('HpackDecoder, of blocks made to cost,', () => {
-  /** One field that fills most of the table. */
+describe('HpackDecoder, given hostile blocks,', () => {
+  /** A block with one field that fills most of the table. */
   const long = Buffer.concat([hex('4001 61 7f 811e'), Buffer.alloc(127 + 1 + 30 * 128, 'x')])
 
-  test('keeps no more of a list than the limit, and stays in step with the table', () => {
+  test('limits the size of the header list and keeps the table in sync', () => {
     const decoder = newDecoder()
     expect(decodeAll(decoder, long).isTooLarge).toBe(false)
     const many = Buffer.concat([Buffer.alloc(60_000, 0xbe), hex('4001 62 01 32')])
@@ -290,14 +295,15 @@ describe('HpackDecoder, of blocks made to cost,', () => {
     expect(headersOf(decoder, 'be')).toEqual({ b: '2' })
   })
 
-  test('counts a list as SETTINGS_MAX_HEADER_LIST_SIZE does, 32 bytes a field', () => {
-    const fields = (count: number) => Buffer.concat(Array(count).fill(hex('0001 61 01 31'))) // 34
+  test('counts 32 extra bytes per field, as SETTINGS_MAX_HEADER_LIST_SIZE does', () => {
+    // Each field counts as 34 bytes.
+    const fields = (count: number) => Buffer.concat(Array(count).fill(hex('0001 61 01 31')))
     const decoder = new HpackDecoder({ maxHeaderListBytes: 340 })
     expect(decodeAll(decoder, fields(10)).isTooLarge).toBe(false)
     expect(decodeAll(decoder, fields(11)).isTooLarge).toBe(true)
   })
 
-  test('never has more in its table than it said', () => {
+  test('never exceeds its maximum table size', () => {
     const field = fc.tuple(fc.constantFrom('a', 'bcd', 'e'.repeat(90)), fc.nat(126))
     fc.assert(
       fc.property(fc.array(field, { maxLength: 300 }), fc.nat(1000), (fields, tableBytesMax) => {
@@ -313,7 +319,9 @@ describe('HpackDecoder, of blocks made to cost,', () => {
     )
   })
 
-  /** A list or an HpackError; anything else is thrown on. */
+  /**
+   * Returns whether `block` yields a header list or an `HpackError`. Any other error is rethrown.
+   */
   const outcome = (decoder: HpackDecoder, block: Buffer): 'list' | 'error' => {
     try {
       decodeAll(decoder, block)
@@ -324,23 +332,23 @@ describe('HpackDecoder, of blocks made to cost,', () => {
     }
   }
 
-  test('ends a cut block with a list or an error, wherever it is cut', () => {
+  test('returns a header list or throws HpackError for a block truncated anywhere', () => {
     for (const { tableBytesMax, steps } of examples) {
       steps.forEach(([block], at) => {
         for (let end = 0; end <= hex(block).length; end++) {
           const decoder = newDecoder(tableBytesMax)
           for (const [earlier] of steps.slice(0, at)) headersOf(decoder, earlier)
           const isWhole = end === hex(block).length
-          const found = outcome(decoder, hex(block).subarray(0, end))
-          if (isWhole) expect(found).toBe('list')
+          const result = outcome(decoder, hex(block).subarray(0, end))
+          if (isWhole) expect(result).toBe('list')
         }
       })
     }
   })
 
-  test('ends any bytes with a list or an error', () => {
+  test('returns a header list or throws HpackError for arbitrary bytes', () => {
     const bytes = fc.uint8Array({ maxLength: 300 }).map((array) => Buffer.from(array))
-    // Single bytes changed in good blocks come further than chance does.
+    // Valid blocks with one changed byte reach deeper into the decoder than random bytes do.
     const good = fc.constantFrom(...examples.flatMap(({ steps }) => steps.map(([b]) => b)))
     const changed = fc.tuple(good, fc.nat(), fc.nat(255)).map(([block, at, byte]) => {
       const copy = hex(block)

@@ -1,5 +1,5 @@
-// hpack-encoder.test.ts: blocks of answers as bytes. That clients understand them is shown in
-// hpack-interop.test.ts.
+// Tests the exact bytes that `HpackEncoder` produces for response headers. The HPACK
+// interoperability tests check that real clients can decode them.
 import { describe, expect, test } from 'vitest'
 import { HpackEncoder } from '../../../../src/protocol/grpc/h2/hpack-encoder.js'
 import type { HeaderField } from '../../../../src/protocol/grpc/h2/literals.js'
@@ -14,21 +14,22 @@ const hex = (encoder: HpackEncoder, fields: readonly HeaderField[]): string =>
 
 const text = (value: string): string =>
   Buffer.concat([Buffer.from([value.length]), Buffer.from(value, 'latin1')]).toString('hex')
-const contentType = `5f${text('application/grpc')}` // name 31, into the table
+// This is a literal with indexing whose name is static entry 31.
+const contentType = `5f${text('application/grpc')}`
 const grpcStatus = `40${text('grpc-status')}${text('0')}`
 
 describe('HpackEncoder', () => {
-  test('says a field once, and its number from then on', () => {
+  test('sends a field as a literal once and as an index afterwards', () => {
     const encoder = new HpackEncoder()
     expect(hex(encoder, headers)).toBe(`88${contentType}`)
     expect(hex(encoder, headers)).toBe('88be')
     expect(hex(encoder, trailers)).toBe(grpcStatus)
-    // One number further, as grpc-status went in after it.
+    // The index has grown by one, because grpc-status was inserted after it.
     expect(hex(encoder, headers)).toBe('88bf')
     expect(hex(encoder, trailers)).toBe('be')
   })
 
-  test('gives the same bytes for the same array, as long as they are right', () => {
+  test('reuses the encoded block of an array until the table changes', () => {
     const encoder = new HpackEncoder()
     encoder.encode(headers)
     const once = encoder.encode(headers)
@@ -40,7 +41,7 @@ describe('HpackEncoder', () => {
     expect(hex(encoder, headers)).toBe(`200f10${text('application/grpc')}`.replace('20', '2088'))
   })
 
-  test('puts nothing into a table that the client has not', () => {
+  test('indexes nothing when the table size of the client is 0', () => {
     const encoder = new HpackEncoder()
     encoder.setMaxTableSize(0)
     const literal = `0f10${text('application/grpc')}`
@@ -48,13 +49,13 @@ describe('HpackEncoder', () => {
     expect(hex(encoder, headers)).toBe(`88${literal}`)
   })
 
-  test('begins anew when the client changes its table', () => {
+  test('empties the table when the client changes its size', () => {
     const encoder = new HpackEncoder()
     encoder.encode(headers)
     encoder.setMaxTableSize(1000)
     expect(hex(encoder, headers)).toBe(`203fc90788${contentType}`)
     expect(hex(encoder, headers)).toBe('88be')
-    // Smaller and back again between two blocks: the client has emptied it all the same.
+    // The size shrinks and is restored between two blocks. The client has still emptied its table.
     encoder.setMaxTableSize(0)
     encoder.setMaxTableSize(1000)
     expect(hex(encoder, headers)).toBe(`203fc90788${contentType}`)
@@ -62,24 +63,24 @@ describe('HpackEncoder', () => {
     expect(hex(encoder, headers)).toBe('88be')
   })
 
-  test('is content with the usual table when the client has a larger one', () => {
+  test('keeps the default table size when the client allows a larger one', () => {
     const encoder = new HpackEncoder()
     encoder.encode(headers)
     encoder.setMaxTableSize(65_536)
     expect(hex(encoder, headers)).toBe('88be')
   })
 
-  test('never pushes anything out of a table', () => {
+  test('never evicts table entries', () => {
     const encoder = new HpackEncoder()
     const [status, type] = headers as [HeaderField, HeaderField]
-    encoder.setMaxTableSize(60 + 43) // 60 for content-type, 44 for grpc-status
+    encoder.setMaxTableSize(60 + 43) // content-type takes 60 bytes, and grpc-status would need 44.
     expect(hex(encoder, [status, type])).toBe(`203f4888${contentType}`)
     expect(hex(encoder, trailers)).toBe(`00${text('grpc-status')}${text('0')}`)
     expect(hex(encoder, trailers)).toBe(`00${text('grpc-status')}${text('0')}`)
     expect(hex(encoder, headers)).toBe('88be')
   })
 
-  test('keeps out of the table what is different every time', () => {
+  test('does not index values that vary between calls', () => {
     const encoder = new HpackEncoder()
     for (const name of ['grpc-message', 'trace-bin']) {
       const literal = `00${text(name)}${text('x')}`
@@ -91,14 +92,14 @@ describe('HpackEncoder', () => {
     expect(encoder.encode([['a', 'x'.repeat(1000)]])).toEqual(long)
   })
 
-  test('takes the name of a status that is in no table from one that is', () => {
+  test('uses the static :status name for a status that is not in the static table', () => {
     const encoder = new HpackEncoder()
     expect(hex(encoder, [[':status', '415']])).toBe(`48${text('415')}`)
     expect(hex(encoder, [[':status', '415']])).toBe('be')
     expect(hex(encoder, [[':status', '404']])).toBe('8d')
   })
 
-  test('writes the lengths of strings as numbers of any size', () => {
+  test('encodes string lengths as variable-length integers', () => {
     for (const [size, number] of [
       [126, '7e'],
       [127, '7f00'],
@@ -116,8 +117,8 @@ describe('HpackEncoder', () => {
     ['an upper case name', 'Grpc-Status', '0'],
     ['an empty name', '', '0'],
     ['a line break', 'a', 'b\r\nc: d'],
-    ['more than a byte', 'a', '√'],
-  ])('does not write %s', (_what, name, value) => {
+    ['a character outside Latin-1', 'a', '√'],
+  ])('rejects %s', (_what, name, value) => {
     expect(() => new HpackEncoder().encode([[name, value]])).toThrow(TypeError)
   })
 })

@@ -1,12 +1,15 @@
-// huffman.test.ts: the Huffman code of HPACK, by codes as RFC 7541 prints them, and ends that are
-// no padding. For all bytes see hpack-interop.test.ts.
+// Tests the HPACK Huffman decoder with codes as RFC 7541 prints them, and with invalid padding. The
+// HPACK interoperability tests cover the other byte values.
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { decodeHuffman, HpackError } from '../../../../src/protocol/grpc/h2/huffman.js'
 
-const decoded = (bytes: Buffer): string => decodeHuffman(bytes, 0, bytes.length)
+const decode = (bytes: Buffer): string => decodeHuffman(bytes, 0, bytes.length)
 
-/** Some codes of RFC 7541 appendix B, by byte; of each length one at least. */
+/**
+ * A sample of the codes in RFC 7541 appendix B, keyed by byte value, with at least one code of each
+ * length.
+ */
 const codes: Readonly<Record<number, string>> = {
   48: '00000',
   97: '00011',
@@ -58,66 +61,70 @@ const codes: Readonly<Record<number, string>> = {
 }
 const endOfString = '1'.repeat(30)
 
-const packed = (bits: string): Buffer => {
-  const whole = bits.padEnd(Math.ceil(bits.length / 8) * 8, '1')
-  return Buffer.from((whole.match(/.{8}/g) ?? []).map((byte) => Number.parseInt(byte, 2)))
+const packBits = (bits: string): Buffer => {
+  const paddedBits = bits.padEnd(Math.ceil(bits.length / 8) * 8, '1')
+  return Buffer.from((paddedBits.match(/.{8}/g) ?? []).map((byte) => Number.parseInt(byte, 2)))
 }
 
-describe('a Huffman coded string', () => {
-  test('is read by the codes of the RFC, alone and in any order', () => {
+describe('a Huffman-coded string', () => {
+  test('is decoded with the codes of the RFC, singly and in any sequence', () => {
     for (const [byte, code] of Object.entries(codes)) {
-      expect(decoded(packed(code))).toBe(String.fromCharCode(Number(byte)))
+      expect(decode(packBits(code))).toBe(String.fromCharCode(Number(byte)))
     }
     const known = fc.constantFrom(...Object.keys(codes).map(Number))
     fc.assert(
       fc.property(fc.array(known, { maxLength: 400 }), (bytes) => {
         const bits = bytes.map((byte) => codes[byte]).join('')
-        expect(decoded(packed(bits))).toBe(String.fromCharCode(...bytes))
+        expect(decode(packBits(bits))).toBe(String.fromCharCode(...bytes))
       }),
     )
   })
 
   test('may be empty', () => {
-    expect(decoded(Buffer.alloc(0))).toBe('')
+    expect(decode(Buffer.alloc(0))).toBe('')
   })
 
   test('may be long', () => {
     const bits = (codes[0x30] ?? '').repeat(100_000)
-    expect(decoded(packed(bits))).toBe('0'.repeat(100_000))
+    expect(decode(packBits(bits))).toBe('0'.repeat(100_000))
   })
 
-  test('ends with less than a byte of ones', () => {
-    const letter = codes[0x61] ?? '' // five bits
+  test('may be padded with at most seven one bits', () => {
+    const letter = codes[0x61] ?? '' // This code has five bits.
     for (let padding = 0; padding < 40; padding++) {
       const bits = letter + '1'.repeat(padding)
       if (bits.length % 8 !== 0) continue
-      const read = () => decoded(packed(bits))
+      const read = () => decode(packBits(bits))
       if (padding < 8) expect(read()).toBe('a')
       else expect(read).toThrow(HpackError)
     }
-    expect(() => decoded(Buffer.from([0xff]))).toThrow(HpackError)
+    expect(() => decode(Buffer.from([0xff]))).toThrow(HpackError)
   })
 
-  test('may not end with zeros, or within a code', () => {
+  test('must not be padded with zero bits or end within a code', () => {
     const letter = codes[0x61] ?? ''
     for (const rest of ['000', '110', '101', '011']) {
-      expect(() => decoded(packed(letter + rest)), rest).toThrow(HpackError)
+      expect(() => decode(packBits(letter + rest)), rest).toThrow(HpackError)
     }
     const code = codes[0x0a] ?? ''
     for (let cut = 8; cut < code.length; cut += 8) {
-      expect(() => decoded(packed(code.slice(0, cut)))).toThrow(HpackError)
+      expect(() => decode(packBits(code.slice(0, cut)))).toThrow(HpackError)
     }
   })
 
-  test('may not hold the code for its end', () => {
+  test('must not contain the EOS code', () => {
     const letter = codes[0x61] ?? ''
     for (const bits of [endOfString, letter + endOfString, endOfString + letter]) {
-      expect(() => decoded(packed(bits)), bits).toThrow(HpackError)
+      expect(() => decode(packBits(bits)), bits).toThrow(HpackError)
     }
   })
 
-  test('is read from its place among other bytes', () => {
-    const bytes = Buffer.concat([Buffer.from([0xff]), packed(codes[0x26] ?? ''), Buffer.from([0])])
+  test('is decoded from a range within a larger buffer', () => {
+    const bytes = Buffer.concat([
+      Buffer.from([0xff]),
+      packBits(codes[0x26] ?? ''),
+      Buffer.from([0]),
+    ])
     expect(decodeHuffman(bytes, 1, 2)).toBe('&')
   })
 })

@@ -1,4 +1,5 @@
-// in-memory.ts: the server's end of a connection in a test's hand, and what clients say to it.
+// This module creates an HTTP/2 server connection without a socket for tests, and builds the frames
+// that a client would send to it.
 import type { Http2ConnectionError } from '../../../../src/protocol/grpc/h2/frames.js'
 import {
   ServerConnection,
@@ -9,9 +10,9 @@ import { frameBytes, frameType, headerBlock } from '../../../support/raw-http2.j
 import { ManualClock } from '../manual-clock.js'
 import { emptySettings, preface, Wire } from './wire.js'
 
-export type InMemory = ReturnType<typeof inMemory>
+export type ServerInMemory = ReturnType<typeof serverInMemory>
 
-export function inMemory(options: Partial<ServerConnectionOptions> = {}) {
+export function serverInMemory(options: Partial<ServerConnectionOptions> = {}) {
   const clock = new ManualClock()
   const streams: Stream[] = []
   const faults: Http2ConnectionError[] = []
@@ -23,35 +24,41 @@ export function inMemory(options: Partial<ServerConnectionOptions> = {}) {
       maxHeaderListBytes: 65_536,
       clock,
       onStream: (stream) => streams.push(stream),
-      onPing: () => end.pings++,
+      onPing: () => server.pings++,
       onConnectionError: (fault) => faults.push(fault),
       ...options,
     })
   })
-  const end = Object.assign(wire, { clock, streams, faults, pings: 0 })
-  return end
+  const server = Object.assign(wire, { clock, streams, faults, pings: 0 })
+  return server
 }
 
-/** After the greetings. */
-export async function greeted(options: Partial<ServerConnectionOptions> = {}): Promise<InMemory> {
-  const end = inMemory(options)
-  await end.says(preface, emptySettings)
-  return end
+/** Returns an in-memory server that has received the client preface and SETTINGS. */
+export async function connectedServer(
+  options: Partial<ServerConnectionOptions> = {},
+): Promise<ServerInMemory> {
+  const server = serverInMemory(options)
+  await server.exchange(preface, emptySettings)
+  return server
 }
 
-const base = [
+const defaultFields = [
   [':method', 'POST'],
   [':scheme', 'http'],
   [':path', '/t.S/Echo'],
   ['content-type', 'application/grpc'],
 ] as const
 
-/** HEADERS of a call. */
-export function head(
+/** Builds the HEADERS frame of a gRPC request. */
+export function requestHeaders(
   stream: number,
-  { flags = 4, fields = base as readonly (readonly [string, string])[] } = {},
+  { flags = 4, fields = defaultFields as readonly (readonly [string, string])[] } = {},
 ): Buffer {
   return frameBytes(frameType.headers, { flags, stream, payload: headerBlock(fields) })
 }
 
-export const withFields = (...more: readonly (readonly [string, string])[]) => [...base, ...more]
+/** Returns the default request header fields followed by `extraFields`. */
+export const withFields = (...extraFields: readonly (readonly [string, string])[]) => [
+  ...defaultFields,
+  ...extraFields,
+]

@@ -1,5 +1,6 @@
-// The head of an early call and what a whole client says after it: the client counts on a table at
-// the server that its own encoder would have made.
+// Tests the header block of the first call, which is sent before the full client is loaded. The
+// full client takes over the connection, so the HPACK table of the server must match the one that
+// its own encoder would have produced.
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { HpackDecoder } from '../../../../src/protocol/grpc/h2/hpack-decoder.js'
@@ -7,7 +8,7 @@ import { HpackEncoder } from '../../../../src/protocol/grpc/h2/hpack-encoder.js'
 import { encodeFirstHeaders } from '../../../../src/protocol/grpc/h2/literals.js'
 import { callFields, connectionFields } from '../../../../src/protocol/grpc/header-fields.js'
 
-test('a first head leaves the table as the encoder that goes on from there has it', () => {
+test('the first header block leaves the HPACK table in the state that the full encoder expects', () => {
   const token = fc.string({ unit: 'grapheme-ascii', maxLength: 600 }).filter(isPrintable)
   const head = fc.record({
     port: fc.integer({ min: 1, max: 65_535 }),
@@ -21,7 +22,8 @@ test('a first head leaves the table as the encoder that goes on from there has i
       const connection = connectionFields({ host: '127.0.0.1', port }, scheme)
       const fields = [...connection, ...callFields(first, 'agent')]
       const encoder = new HpackEncoder()
-      encoder.encode(fields) // what the client says, and nobody sends
+      // The full client encodes the same fields to update its table, and discards the result.
+      encoder.encode(fields)
       const decoder = new HpackDecoder({ maxHeaderListBytes: 10_000 })
       const read = (block: Buffer) => ({ ...decoder.decode(block, 0, block.length).headers })
       expect(read(encodeFirstHeaders(fields))).toEqual(Object.fromEntries(fields))
@@ -31,7 +33,7 @@ test('a first head leaves the table as the encoder that goes on from there has i
   )
 })
 
-test('a value that no header can have is refused', () => {
+test('rejects an invalid header value', () => {
   expect(() => encodeFirstHeaders([['token', 'a\nb']])).toThrow(TypeError)
 })
 

@@ -1,5 +1,5 @@
-// raw-peer.ts: the other end of a node:http2 session, made of a socket and of frames written by
-// hand, so that header blocks can be looked at as they travel. Knows nothing of src/.
+// This module implements the peer of a node:http2 session with a plain socket and hand-written
+// frames, so that tests can inspect header blocks on the wire. It uses no product code.
 import { once } from 'node:events'
 import http2 from 'node:http2'
 import net from 'node:net'
@@ -40,7 +40,7 @@ export function settingsBytes(settings: Readonly<Record<number, number>>): Buffe
   return frameBytes(4, 0, 0, Buffer.concat(entries))
 }
 
-/** Calls back for each frame that the socket brings. */
+/** Calls `onFrame` for each frame that arrives on `socket` after the first `skippedBytes` bytes. */
 export function readFrames(
   socket: net.Socket,
   skippedBytes: number,
@@ -48,8 +48,8 @@ export function readFrames(
 ): void {
   let skipped = skippedBytes
   let rest: Buffer = Buffer.alloc(0)
-  socket.on('data', (piece: Buffer) => {
-    rest = Buffer.concat([rest, piece])
+  socket.on('data', (chunk: Buffer) => {
+    rest = Buffer.concat([rest, chunk])
     if (rest.length < skipped) return
     rest = rest.subarray(skipped)
     skipped = 0
@@ -63,8 +63,8 @@ export function readFrames(
   socket.on('error', () => {})
 }
 
-/** A client of node:http2 whose server is `onFrame`. */
-export async function clientOfFrames(
+/** Connects a node:http2 client to a raw server that passes each frame to `onFrame`. */
+export async function connectToRawServer(
   options: http2.ClientSessionOptions,
   serverSettings: Readonly<Record<number, number>>,
   onFrame: (frame: Frame, socket: net.Socket) => void,
@@ -100,16 +100,19 @@ const text = (value: string): Buffer => {
   return Buffer.concat([Buffer.from([bytes.length]), bytes])
 }
 
-/** Fields as literals that nobody puts into a table. */
+/** Encodes `fields` as HPACK literals without indexing. */
 export const literals = (fields: Fields): Buffer =>
   Buffer.concat(fields.flatMap(([name, value]) => [Buffer.from([0]), text(name), text(value)]))
 
-/** What a server of node:http2 makes of a request with that header block: headers, or an error. */
+/**
+ * Sends each header block as a request to a node:http2 server. For each one, returns the headers
+ * that the server parsed or its reset code.
+ */
 export async function seenByServer(blocks: readonly Buffer[]): Promise<unknown[]> {
   const seen: unknown[] = []
   const server = http2.createServer()
   server.on('stream', (stream, headers) => {
-    // Without its symbols.
+    // The copy omits the symbol-keyed properties.
     seen[(Number(stream.id) - 1) / 2] = Object.fromEntries(Object.entries(headers))
     stream.on('error', () => {})
     stream.respond({ ':status': 200 }, { endStream: true })
@@ -117,12 +120,12 @@ export async function seenByServer(blocks: readonly Buffer[]): Promise<unknown[]
   server.listen(0, '127.0.0.1')
   await once(server, 'listening')
   const socket = net.connect((server.address() as net.AddressInfo).port, '127.0.0.1')
-  const over = new Set<number>()
-  const answered = new Promise<void>((resolve) => {
+  const finishedStreams = new Set<number>()
+  const allFinished = new Promise<void>((resolve) => {
     readFrames(socket, 0, ({ type, stream, payload }) => {
       if (type === 3) seen[(stream - 1) / 2] ??= `reset ${payload.readUInt32BE(0)}`
-      if (type === 1 || type === 3) over.add(stream)
-      if (type === 7 || over.size === blocks.length) resolve()
+      if (type === 1 || type === 3) finishedStreams.add(stream)
+      if (type === 7 || finishedStreams.size === blocks.length) resolve()
     })
   })
   socket.write(preface)
@@ -130,7 +133,7 @@ export async function seenByServer(blocks: readonly Buffer[]): Promise<unknown[]
   blocks.forEach((block, at) => {
     socket.write(frameBytes(1, 5, 2 * at + 1, block))
   })
-  await answered
+  await allFinished
   socket.destroy()
   server.close()
   await once(server, 'close')

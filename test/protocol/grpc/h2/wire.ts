@@ -1,4 +1,5 @@
-// wire.ts: an end of a connection without a socket: a test says bytes and sees frames.
+// `Wire` is an in-memory transport for one end of an HTTP/2 connection. A test feeds bytes to the
+// connection and inspects the frames that it writes.
 
 import type { Transport } from '../../../../src/protocol/grpc/h2/frame-dispatcher.js'
 import { HpackDecoder } from '../../../../src/protocol/grpc/h2/hpack-decoder.js'
@@ -10,7 +11,7 @@ export const preface = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n')
 export const emptySettings = frameBytes(frameType.settings)
 export const windowUpdate = 8
 
-/** Of errors: RFC 9113 §7. */
+/** The HTTP/2 error codes of RFC 9113 §7. */
 export const code = {
   none: 0,
   protocol: 1,
@@ -20,7 +21,7 @@ export const code = {
   refused: 7,
   cancel: 8,
   compression: 9,
-  calm: 11,
+  enhanceYourCalm: 11,
 } as const
 
 export class Wire<Connection extends SocketEndpoint> implements Transport {
@@ -28,54 +29,57 @@ export class Wire<Connection extends SocketEndpoint> implements Transport {
   isEnded = false
   isDestroyed = false
   isPaused = false
-  /** As if the peer read nothing: what was written stays pending. */
+  /** Simulates a peer that does not read: while this is true, written bytes stay pending. */
   isStuck = false
   pendingBytes = 0
   writes = 0
-  #held: Buffer = Buffer.alloc(0)
+  #output: Buffer = Buffer.alloc(0)
   readonly #decoder = new HpackDecoder({ maxHeaderListBytes: 2 ** 20 })
 
   constructor(make: (transport: Transport) => Connection) {
     this.connection = make(this)
   }
 
-  /** The frames that come in answer to these. */
-  async says(...frames: readonly Buffer[]): Promise<Frame[]> {
+  /** Feeds `frames` to the connection and returns the frames that it writes in response. */
+  async exchange(...frames: readonly Buffer[]): Promise<Frame[]> {
     this.connection.receive(Buffer.concat(frames))
-    return this.hears()
+    return this.takeFrames()
   }
 
-  /** The frames since last time; a client's preface is passed over. */
-  async hears(): Promise<Frame[]> {
+  /** Returns the frames that were written since the last call, skipping a client preface. */
+  async takeFrames(): Promise<Frame[]> {
     await new Promise((resolve) => setImmediate(resolve))
-    if (this.#held.subarray(0, preface.length).equals(preface)) {
-      this.#held = this.#held.subarray(preface.length)
+    if (this.#output.subarray(0, preface.length).equals(preface)) {
+      this.#output = this.#output.subarray(preface.length)
     }
     const frames: Frame[] = []
-    while (this.#held.length >= 9) {
-      const end = 9 + this.#held.readUIntBE(0, 3)
-      const [type = 0, flags = 0] = this.#held.subarray(3, 5)
-      const stream = this.#held.readUInt32BE(5)
-      frames.push({ type, flags, stream, payload: this.#held.subarray(9, end) })
-      this.#held = this.#held.subarray(end)
+    while (this.#output.length >= 9) {
+      const end = 9 + this.#output.readUIntBE(0, 3)
+      const [type = 0, flags = 0] = this.#output.subarray(3, 5)
+      const stream = this.#output.readUInt32BE(5)
+      frames.push({ type, flags, stream, payload: this.#output.subarray(9, end) })
+      this.#output = this.#output.subarray(end)
     }
     return frames
   }
 
-  /** The headers in a frame. Each must be read, in order: they share a table. */
+  /**
+   * Decodes the headers of a frame. Every HEADERS frame must be decoded in order, because they
+   * share one HPACK table.
+   */
   headers({ payload }: Frame): Record<string, string> {
     return { ...this.#decoder.decode(payload, 0, payload.length).headers }
   }
 
-  write(pieces: readonly Buffer[]): void {
+  write(chunks: readonly Buffer[]): void {
     this.writes++
-    const bytes = Buffer.concat(pieces)
-    this.#held = Buffer.concat([this.#held, bytes])
+    const bytes = Buffer.concat(chunks)
+    this.#output = Buffer.concat([this.#output, bytes])
     if (this.isStuck) this.pendingBytes += bytes.length
     else if (bytes.length > 16_384) setImmediate(() => this.connection.onTransportDrain())
   }
 
-  /** The peer has read everything. */
+  /** Simulates that the peer has read all pending bytes. */
   drain(): void {
     this.isStuck = false
     this.pendingBytes = 0
@@ -102,7 +106,8 @@ export class Wire<Connection extends SocketEndpoint> implements Transport {
 export const data = (stream: number, payload: Buffer | string, flags = 0): Buffer =>
   frameBytes(frameType.data, { stream, flags, payload: Buffer.from(payload) })
 
-export function number(type: number, stream: number, value: number): Buffer {
+/** Builds a frame whose payload is one 32-bit integer, such as RST_STREAM or WINDOW_UPDATE. */
+export function uint32Frame(type: number, stream: number, value: number): Buffer {
   const payload = Buffer.alloc(4)
   payload.writeUInt32BE(value)
   return frameBytes(type, { stream, payload })
@@ -115,12 +120,12 @@ export function setting(id: number, value: number): Buffer {
   return frameBytes(frameType.settings, { payload })
 }
 
-/** What is read of a request; sees its end. */
-export function recorded(stream: Stream) {
+/** Attaches listeners to `stream` and returns an object that records its data and events. */
+export function recordStream(stream: Stream) {
   const seen = { text: '', isEnded: false, isClosed: false, isSent: false, drains: 0 }
   stream.reader = {
-    onData: (piece) => {
-      seen.text += piece.toString()
+    onData: (chunk) => {
+      seen.text += chunk.toString()
     },
     onEnd: () => {
       seen.isEnded = true

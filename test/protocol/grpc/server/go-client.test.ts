@@ -1,5 +1,6 @@
-// Clients that open as Go's do, on the port: etcdctl 3.4 itself, whose :authority is a URL, and
-// its bytes by hand where time and pieces matter.
+// Tests the gRPC server with clients that open connections as grpc-go does. It uses etcdctl 3.4
+// itself, which sends a URL as :authority, and hand-written copies of its bytes where timing and
+// chunking matter.
 import { execFile, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import http2 from 'node:http2'
@@ -8,7 +9,7 @@ import path from 'node:path'
 import { describe, expect, test } from 'vitest'
 import type { ServerStream } from '../../../../src/protocol/grpc/server/server.js'
 import { startEmbedded } from '../../../support/embedded.js'
-import { echo, gate, onTestEnd, serve, tempDir } from '../ends.js'
+import { echo, gate, onTestEnd, serve, tempDir } from '../harness.js'
 import { ManualClock } from '../manual-clock.js'
 
 const host = '127.0.0.1'
@@ -16,10 +17,10 @@ const opening = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\x04\0\0\0\0\
 const ack = Buffer.from('000000040100000000', 'hex')
 const settingsType = 4
 
-const missing =
+const isEtcdctlMissing =
   process.env.INTEROP !== 'required' && spawnSync('etcdctl', ['version']).error !== undefined
 
-/** What it says, on whichever output: 3.4 reports health on standard error. */
+/** Runs etcdctl and returns stdout and stderr combined, because 3.4 reports health on stderr. */
 function etcdctl(endpoints: readonly string[], args: readonly string[]): Promise<string> {
   const all = [`--endpoints=${endpoints.join()}`, '--command-timeout=60s', ...args]
   const options = { env: { PATH: process.env.PATH, ETCDCTL_API: '3' }, timeout: 60_000 }
@@ -31,21 +32,21 @@ function etcdctl(endpoints: readonly string[], args: readonly string[]): Promise
   })
 }
 
-const title = missing ? 'etcdctl (SKIPPED: it is not installed)' : 'etcdctl'
+const title = isEtcdctlMissing ? 'etcdctl (SKIPPED: it is not installed)' : 'etcdctl'
 
-describe.skipIf(missing)(title, () => {
-  test('all commands that name an endpoint take it as a URL, and several of them', async () => {
+describe.skipIf(isEtcdctlMissing)(title, () => {
+  test('per-endpoint commands work with several endpoints given as URLs', async () => {
     await using one = await startEmbedded({ storage: 'memory' })
     await using two = await startEmbedded({ storage: 'memory' })
     const urls = [one, two].map(({ endpoint }) => `http://${endpoint}`)
-    for (const word of ['status', 'hashkv', 'health']) {
-      const answer = await etcdctl(urls, ['endpoint', word])
-      for (const url of urls) expect(answer).toMatch(new RegExp(`^${url}(,| is healthy)`, 'm'))
+    for (const subcommand of ['status', 'hashkv', 'health']) {
+      const reply = await etcdctl(urls, ['endpoint', subcommand])
+      for (const url of urls) expect(reply).toMatch(new RegExp(`^${url}(,| is healthy)`, 'm'))
     }
     expect(await etcdctl(urls, ['defrag'])).toContain(`member[${urls[1]}]`)
   })
 
-  test('a unix socket serves it as well', async () => {
+  test('works over a unix socket', async () => {
     const url = `unix://${path.join(await tempDir(), 'etcd')}`
     await using _server = await startEmbedded({
       storage: 'memory',
@@ -57,21 +58,23 @@ describe.skipIf(missing)(title, () => {
   })
 })
 
-/** The client's end, and all that it has read. */
+/**
+ * Connects a raw socket. `waitForBytes` waits until the bytes received so far satisfy a predicate.
+ */
 async function dial(port: number) {
   const socket = net.connect(port, host)
   socket.setNoDelay(true)
   socket.on('error', () => {})
   await once(socket, 'connect')
   let seen = Buffer.alloc(0)
-  socket.on('data', (piece) => {
-    seen = Buffer.concat([seen, piece])
+  socket.on('data', (chunk) => {
+    seen = Buffer.concat([seen, chunk])
   })
-  const sees = async (isEnough: (bytes: Buffer) => boolean) => {
+  const waitForBytes = async (isEnough: (bytes: Buffer) => boolean) => {
     while (!isEnough(seen)) await once(socket, 'data')
     return seen
   }
-  return { socket, sees }
+  return { socket, waitForBytes }
 }
 
 function frame(type: number, flags: number, payload: Buffer): Buffer {
@@ -80,7 +83,10 @@ function frame(type: number, flags: number, payload: Buffer): Buffer {
   return Buffer.concat([head, payload])
 }
 
-/** A field whose name is in the static table (up to 62), its value plain. */
+/**
+ * Encodes a header field with a name index from the static table (up to 62) and a value without
+ * Huffman coding.
+ */
 const field = (name: number, value: string) =>
   Buffer.concat([Buffer.from([0x40 | name, value.length]), Buffer.from(value)])
 
@@ -96,54 +102,57 @@ const headers = frame(
 )
 const data = frame(0, 1, Buffer.from([0, 0, 0, 0, 1, 65]))
 
-const answer = Buffer.from([0, 0, 0, 0, 1, 65])
+const reply = Buffer.from([0, 0, 0, 0, 1, 65])
 
-describe('the same by hand', () => {
+describe('a hand-written grpc-go handshake', () => {
   for (const [order, frames] of Object.entries({
     'ACK before HEADERS': [ack, headers, data],
     'ACK after HEADERS': [headers, ack, data],
     'ACK after DATA': [headers, data, ack],
   })) {
-    test(`${order}, a byte at a time: the call is answered`, async () => {
+    test(`${order}, one byte at a time: the call gets a response`, async () => {
       const { port } = await serve({ '/t.S/Echo': echo })
-      const { socket, sees } = await dial(port)
+      const { socket, waitForBytes } = await dial(port)
       socket.write(opening)
-      // grpc-go makes no call before it has seen SETTINGS.
-      expect((await sees((bytes) => bytes.length >= 9))[3]).toBe(settingsType)
+      // grpc-go makes no call before it has received SETTINGS.
+      expect((await waitForBytes((bytes) => bytes.length >= 9))[3]).toBe(settingsType)
       for (const byte of Buffer.concat(frames)) {
         socket.write(Buffer.from([byte]))
         await new Promise((resolve) => setImmediate(resolve))
       }
-      await sees((bytes) => bytes.includes(answer))
+      await waitForBytes((bytes) => bytes.includes(reply))
       socket.destroy()
     })
   }
 
-  test('a client that is silent after its preface stays; who does not come to its end is closed', async () => {
+  test('a client that is idle after its preface stays connected, but an incomplete preface times out', async () => {
     const clock = new ManualClock()
     const { port } = await serve({ '/t.S/Echo': echo }, { clock })
     const good = await dial(port)
     const bad = await dial(port)
     good.socket.write(opening)
     bad.socket.write(opening.subarray(0, 23))
-    await good.sees((bytes) => bytes.includes(ack))
+    await good.waitForBytes((bytes) => bytes.includes(ack))
     while (clock.pendingCount < 2) await new Promise((resolve) => setImmediate(resolve))
     const closed = once(bad.socket, 'close')
     clock.advance(120_000)
     await closed
     good.socket.write(Buffer.concat([ack, headers, data]))
-    await good.sees((bytes) => bytes.includes(answer))
+    await good.waitForBytes((bytes) => bytes.includes(reply))
     good.socket.destroy()
   })
 })
 
-describe('a connection whose calls name a URL', () => {
-  /** nghttp2 as the client: like grpc-go its SETTINGS are empty, but it waits for nobody. */
+describe('a connection whose :authority is a URL', () => {
+  /**
+   * Connects with nghttp2, which sends empty SETTINGS like grpc-go but does not wait for those of
+   * the server.
+   */
   function connect(port: number) {
     const session = http2.connect(`http://${host}:${port}`)
     session.on('error', () => {})
     onTestEnd(() => session.destroy())
-    const begin = (path: string, more = {}) => {
+    const startCall = (path: string, more = {}) => {
       const stream = session.request({
         ':method': 'POST',
         ':path': path,
@@ -154,24 +163,24 @@ describe('a connection whose calls name a URL', () => {
       stream.on('error', () => {})
       return stream
     }
-    return { session, begin }
+    return { session, startCall }
   }
 
   const message = (text: string) =>
     Buffer.concat([Buffer.from([0, 0, 0, 0, text.length]), Buffer.from(text)])
 
-  test('makes as many as it likes: fields push its :authority out of the table', async () => {
+  test('keeps working after other fields evict :authority from the HPACK table', async () => {
     const { port } = await serve({ '/t.S/Echo': echo })
-    const { begin } = connect(port)
+    const { startCall } = connect(port)
     for (let i = 0; i < 300; i++) {
-      const stream = begin('/t.S/Echo', { 'x-number': `a number that is not yet in it: ${i}` })
+      const stream = startCall('/t.S/Echo', { 'x-number': `a number that is not yet in it: ${i}` })
       stream.end(message(`${i}`))
-      const [answer] = await once(stream, 'data')
-      expect(answer).toEqual(message(`${i}`))
+      const [reply] = await once(stream, 'data')
+      expect(reply).toEqual(message(`${i}`))
     }
   })
 
-  test('carries large messages both ways, and waits for who does not read', async () => {
+  test('carries large messages in both directions and applies back-pressure', async () => {
     let written = 0
     const size = 1024 * 1024
     const handle = async (stream: ServerStream) => {
@@ -181,42 +190,42 @@ describe('a connection whose calls name a URL', () => {
       '/t.S/Echo': echo,
       '/t.S/Flood': { kind: 'stream', handle },
     })
-    const { begin } = connect(port)
+    const { startCall } = connect(port)
     const large = Buffer.alloc(size + 5, 7)
     large.writeUIntBE(size, 0, 5)
-    const call = begin('/t.S/Echo')
+    const call = startCall('/t.S/Echo')
     call.end(large)
     expect(large.equals(Buffer.concat(await call.toArray()))).toBe(true)
-    const flood = begin('/t.S/Flood')
+    const flood = startCall('/t.S/Flood')
     flood.end()
     await once(flood, 'response')
-    const other = begin('/t.S/Echo')
+    const other = startCall('/t.S/Echo')
     other.end(message('meanwhile'))
     expect(Buffer.concat(await other.toArray())).toEqual(message('meanwhile'))
     expect(written).toBeLessThan(12)
-    let got = 0
-    for await (const piece of flood) got += piece.length
-    expect(got).toBe(12 * (size + 5))
+    let receivedBytes = 0
+    for await (const chunk of flood) receivedBytes += chunk.length
+    expect(receivedBytes).toBe(12 * (size + 5))
   })
 
-  test('ends with its calls when the client goes, and when the server is closed', async () => {
+  test('aborts its calls when the client disconnects or the server closes', async () => {
     const arrived = [gate(), gate()]
     const aborted = [gate(), gate()]
     let count = 0
     const handle = async ({ signal }: ServerStream) => {
-      const mine = count++
-      signal.addEventListener('abort', () => aborted[mine]?.open())
-      arrived[mine]?.open()
-      await aborted[mine]?.opened
+      const index = count++
+      signal.addEventListener('abort', () => aborted[index]?.open())
+      arrived[index]?.open()
+      await aborted[index]?.opened
     }
     const { port, server } = await serve({ '/t.S/Watch': { kind: 'stream', handle } })
     const first = connect(port)
-    first.begin('/t.S/Watch')
+    first.startCall('/t.S/Watch')
     await arrived[0]?.opened
     first.session.destroy()
     await aborted[0]?.opened
     const second = connect(port)
-    second.begin('/t.S/Watch')
+    second.startCall('/t.S/Watch')
     await arrived[1]?.opened
     const closed = once(second.session, 'close')
     await server.close(0)
@@ -224,23 +233,23 @@ describe('a connection whose calls name a URL', () => {
     await closed
   })
 
-  test('lets its call finish before the server closes', async () => {
+  test('finishes its call during a graceful server shutdown', async () => {
     const arrived = gate()
-    const go = gate()
+    const release = gate()
     const handle = async (request: Buffer) => {
       arrived.open()
-      await go.opened
+      await release.opened
       return request
     }
     const { port, server } = await serve({ '/t.S/Slow': { kind: 'unary', handle } })
-    const { begin, session } = connect(port)
-    const stream = begin('/t.S/Slow')
+    const { startCall, session } = connect(port)
+    const stream = startCall('/t.S/Slow')
     stream.end(message('slow'))
     await arrived.opened
     const goneAway = once(session, 'goaway')
     const closed = server.close(60_000)
     await goneAway
-    go.open()
+    release.open()
     expect(Buffer.concat(await stream.toArray())).toEqual(message('slow'))
     await closed
   })

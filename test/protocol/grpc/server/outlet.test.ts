@@ -1,15 +1,16 @@
-// Connections that let nothing out any more, and those that only seem so.
+// Tests that the server closes connections whose output is stalled, and keeps those that are merely
+// idle.
 import { expect, test } from 'vitest'
-import { callHead, frameBytes, frameType, RawHttp2 } from '../../../support/raw-http2.js'
-import { gate, onTestEnd, serve, keepalive as usual } from '../ends.js'
+import { callHeadersFrame, frameBytes, frameType, RawHttp2 } from '../../../support/raw-http2.js'
+import { gate, onTestEnd, serve, keepalive as usual } from '../harness.js'
 import { ManualClock } from '../manual-clock.js'
 
 const { ping, goaway } = frameType
 
-/** Pings as often as it likes: this is not about those. */
+/** This policy allows any ping rate, because ping limits are not under test here. */
 const keepalive = { ...usual, minTimeMs: 0, permitWithoutStream: true }
 
-async function connected() {
+async function connectRawClient() {
   const clock = new ManualClock()
   const held = gate<Buffer>()
   const handle = () => held.opened
@@ -23,24 +24,26 @@ async function connected() {
   return { clock, server, client }
 }
 
-test('a client that takes nothing and says nothing is cut off', async () => {
-  const { clock, server, client } = await connected()
+test('disconnects a client that neither reads nor sends', async () => {
+  const { clock, server, client } = await connectRawClient()
   client.socket.pause()
   const pings = Buffer.concat(
     Array<Buffer>(10_000).fill(frameBytes(ping, { flags: 0, payload: Buffer.alloc(8) })),
   )
-  await client.send(callHead('/t.S/Held', 1))
-  // Until it is not listened to any more: then what it sends stays on its own side.
-  for (let isTaken = true; isTaken; ) {
+  await client.send(callHeadersFrame('/t.S/Held', 1))
+  // Send pings until the server stops reading, at which point they stay in the buffer of the
+  // client.
+  for (let isAccepted = true; isAccepted; ) {
     const sent = client.send(pings).then(() => true)
     const turns = async () => {
       for (let turn = 0; turn < 200; turn++) await new Promise((resolve) => setImmediate(resolve))
       return false
     }
-    isTaken = await Promise.race([sent, turns()])
+    isAccepted = await Promise.race([sent, turns()])
   }
   for (let minute = 0; server.open.connections > 0; minute++) {
-    expect(minute).toBeLessThan(100) // after two hours keepalive would notice
+    // The disconnect must come before keepalive would detect the stall, after two hours.
+    expect(minute).toBeLessThan(100)
     clock.advance(60_000)
     for (let turn = 0; turn < 50; turn++) await new Promise((resolve) => setImmediate(resolve))
   }
@@ -48,9 +51,12 @@ test('a client that takes nothing and says nothing is cut off', async () => {
   expect(clock.pendingCount).toBe(0)
 })
 
-test('one that broke the rules is told so, and gone', async () => {
-  const { clock, server, client } = await connected()
-  await client.send(callHead('/t.S/Held', 1), frameBytes(ping, { payload: Buffer.alloc(7) }))
+test('sends GOAWAY and disconnects a client after a protocol error', async () => {
+  const { clock, server, client } = await connectRawClient()
+  await client.send(
+    callHeadersFrame('/t.S/Held', 1),
+    frameBytes(ping, { payload: Buffer.alloc(7) }),
+  )
   expect((await client.frame(({ type }) => type === goaway))?.payload.readUInt32BE(4)).toBe(6)
   await client.frame(() => false)
   while (server.open.connections > 0) await new Promise((resolve) => setImmediate(resolve))
@@ -58,8 +64,8 @@ test('one that broke the rules is told so, and gone', async () => {
   expect(clock.pendingCount).toBe(0)
 })
 
-test('one that is only silent stays, and is sent one ping for its silence', async () => {
-  const { clock, server, client } = await connected()
+test('keeps an idle client connected and sends it a single ping', async () => {
+  const { clock, server, client } = await connectRawClient()
   const pings = () => client.received.filter(({ type, flags }) => type === ping && flags === 0)
   clock.advance(60_000)
   clock.advance(60_000)

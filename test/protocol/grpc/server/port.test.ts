@@ -1,5 +1,5 @@
-// One port of the server: HTTP/2 and HTTP/1.1 side by side, TLS with and without ALPN, and what
-// speaks neither. And how the server stops.
+// Tests a server port that serves both HTTP/2 and HTTP/1.1: in plaintext, over TLS with and without
+// ALPN, and with input that is neither protocol. It also tests server shutdown.
 import { once } from 'node:events'
 import http from 'node:http'
 import http2 from 'node:http2'
@@ -9,20 +9,20 @@ import tls from 'node:tls'
 import { describe, expect, test } from 'vitest'
 import type { Log } from '../../../../src/platform/log.js'
 import type { ServerStream } from '../../../../src/protocol/grpc/server/server.js'
-import { callHead, frameBytes, frameType } from '../../../support/raw-http2.js'
+import { callHeadersFrame, frameBytes, frameType } from '../../../support/raw-http2.js'
 import {
   ca,
-  chat,
   clientTls,
   collect,
   echo,
+  echoStream,
   failure,
   gate,
   onTestEnd,
   open,
   serve,
   serverTls,
-} from '../ends.js'
+} from '../harness.js'
 import { ManualClock } from '../manual-clock.js'
 
 const hello = Buffer.from('hello')
@@ -30,8 +30,8 @@ const host = '127.0.0.1'
 
 const http1 = (request: http.IncomingMessage, response: http.ServerResponse): void => {
   let body = ''
-  request.on('data', (piece) => {
-    body += piece
+  request.on('data', (chunk) => {
+    body += chunk
   })
   request.on('end', () => {
     response.setHeader('content-type', 'text/plain')
@@ -39,13 +39,13 @@ const http1 = (request: http.IncomingMessage, response: http.ServerResponse): vo
   })
 }
 
-function fetched(request: http.ClientRequest, body = ''): Promise<string> {
+function fetchText(request: http.ClientRequest, body = ''): Promise<string> {
   return new Promise((resolve, reject) => {
     request.on('error', reject)
     request.on('response', (response) => {
       let text = ''
-      response.on('data', (piece) => {
-        text += piece
+      response.on('data', (chunk) => {
+        text += chunk
       })
       response.on('end', () => resolve(text))
     })
@@ -55,8 +55,9 @@ function fetched(request: http.ClientRequest, body = ''): Promise<string> {
 
 function recordingLog() {
   const lines: string[] = []
-  const note = (msg: string, fields: object = {}) => lines.push(`${msg} ${JSON.stringify(fields)}`)
-  const log: Log = { debug: note, info: note, warn: note, error: note }
+  const record = (msg: string, fields: object = {}) =>
+    lines.push(`${msg} ${JSON.stringify(fields)}`)
+  const log: Log = { debug: record, info: record, warn: record, error: record }
   return { log, lines }
 }
 
@@ -68,23 +69,25 @@ async function dial(port: number): Promise<net.Socket> {
   return socket
 }
 
-describe('plain text', () => {
+describe('plaintext', () => {
   test('HTTP/1.1 and gRPC share a port', async () => {
     const { port, address } = await serve({ '/t.S/Echo': echo }, { http1 })
     const get = http.request({ host, port, path: '/health', agent: false })
-    expect(await fetched(get)).toBe('GET /health ')
+    expect(await fetchText(get)).toBe('GET /health ')
     expect(await open(address).unary('/t.S/Echo', hello)).toEqual(hello)
     const post = http.request({ host, port, path: '/v3/kv/put', method: 'POST', agent: false })
-    expect(await fetched(post, 'x'.repeat(100_000))).toBe(`POST /v3/kv/put ${'x'.repeat(100_000)}`)
+    expect(await fetchText(post, 'x'.repeat(100_000))).toBe(
+      `POST /v3/kv/put ${'x'.repeat(100_000)}`,
+    )
   })
 
-  test('first bytes that come one by one are sorted all the same', async () => {
+  test('detects HTTP/1.1 when the bytes arrive one at a time', async () => {
     const { port } = await serve({ '/t.S/Echo': echo }, { http1 })
     const socket = await dial(port)
     socket.setNoDelay(true)
     let text = ''
-    socket.on('data', (piece) => {
-      text += piece
+    socket.on('data', (chunk) => {
+      text += chunk
     })
     for (const byte of 'GET /slow HTTP/1.1\r\nhost: x\r\nconnection: close\r\n\r\n') {
       socket.write(byte)
@@ -94,21 +97,21 @@ describe('plain text', () => {
     expect(text).toContain('GET /slow ')
   })
 
-  test('HTTP/2 that comes one byte at a time works too', async () => {
+  test('detects HTTP/2 when the bytes arrive one at a time', async () => {
     const { port } = await serve({ '/t.S/Echo': echo }, { http1 })
-    const relay = net.createServer((near) => {
-      const far = net.connect(port, host).setNoDelay(true)
-      far.pipe(near)
-      for (const socket of [near, far]) socket.on('error', () => {})
-      near.on('data', async (piece: Buffer) => {
-        near.pause()
-        for (const byte of piece) {
-          far.write(Buffer.from([byte]))
+    const relay = net.createServer((clientSocket) => {
+      const serverSocket = net.connect(port, host).setNoDelay(true)
+      serverSocket.pipe(clientSocket)
+      for (const socket of [clientSocket, serverSocket]) socket.on('error', () => {})
+      clientSocket.on('data', async (chunk: Buffer) => {
+        clientSocket.pause()
+        for (const byte of chunk) {
+          serverSocket.write(Buffer.from([byte]))
           await new Promise((resolve) => setImmediate(resolve))
         }
-        near.resume()
+        clientSocket.resume()
       })
-      near.on('close', () => far.destroy())
+      clientSocket.on('close', () => serverSocket.destroy())
     })
     await new Promise<void>((resolve) => relay.listen(0, host, resolve))
     onTestEnd(() => relay.close())
@@ -118,10 +121,10 @@ describe('plain text', () => {
     expect(await channel.unary('/t.S/Echo', hello)).toEqual(hello)
   })
 
-  test('without a callback HTTP/1.1 is hung up on', async () => {
+  test('closes HTTP/1.1 connections if there is no HTTP handler', async () => {
     const { port } = await serve({ '/t.S/Echo': echo })
     const get = http.request({ host, port, path: '/health', agent: false })
-    await expect(fetched(get)).rejects.toThrow(/socket hang up|ECONNRESET/)
+    await expect(fetchText(get)).rejects.toThrow(/socket hang up|ECONNRESET/)
   })
 })
 
@@ -131,19 +134,19 @@ describe('TLS', () => {
   test('ALPN decides between gRPC and HTTP/1.1', async () => {
     const { port, address } = await serve({ '/t.S/Echo': echo }, { http1, at })
     const get = https.request({ host, port, path: '/version', ca, agent: false })
-    expect(await fetched(get)).toBe('GET /version ')
+    expect(await fetchText(get)).toBe('GET /version ')
     const channel = open(address, { tls: clientTls })
     expect(await channel.unary('/t.S/Echo', hello)).toEqual(hello)
   })
 
-  test('plain requests over h2 reach the HTTP callback: curl negotiates h2 under TLS', async () => {
+  test('non-gRPC requests over h2, which curl negotiates with TLS, reach the HTTP handler', async () => {
     const { port } = await serve({ '/t.S/Echo': echo }, { http1, at })
     const session = http2.connect(`https://localhost:${port}`, { ca })
     onTestEnd(() => session.destroy())
     const stream = session.request({ ':path': '/health' })
     stream.setEncoding('utf8')
     let text = ''
-    for await (const piece of stream) text += piece
+    for await (const chunk of stream) text += chunk
     expect(text).toBe('GET /health ')
   })
 
@@ -168,19 +171,21 @@ describe('TLS', () => {
     const socket = tls.connect({ host, port, ca })
     socket.write('GET /old HTTP/1.1\r\nhost: x\r\nconnection: close\r\n\r\n')
     let text = ''
-    for await (const piece of socket) text += piece
+    for await (const chunk of socket) text += chunk
     expect(text).toContain('GET /old ')
   })
 })
 
-describe('bad input is logged, closed, and hurts nobody else', () => {
+describe('invalid input is rejected without affecting other clients', () => {
   const inputs: Record<string, Buffer> = {
     noise: Buffer.from('\x00\x01\x02\x03 hello hello'),
     'a TLS hello on a plain port': Buffer.from([0x16, 3, 1, 0, 5, 1, 0, 0, 1, 3]),
     'a preface and then noise': Buffer.from(
       `PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n${'\xff'.repeat(100)}`,
     ),
-    'half a preface and another end': Buffer.from('PRI * HTTP/1.1\r\n\r\nSM\r\n\r\n0123456789'),
+    'a preface with the wrong HTTP version': Buffer.from(
+      'PRI * HTTP/1.1\r\n\r\nSM\r\n\r\n0123456789',
+    ),
     'a frame of an absurd size': Buffer.concat([
       Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n'),
       Buffer.from([0, 0, 0, 4, 0, 0, 0, 0, 0]),
@@ -192,10 +197,10 @@ describe('bad input is logged, closed, and hurts nobody else', () => {
       Buffer.from([0, 0, 0, 4, 0, 0, 0, 0, 0]),
       Buffer.from([0, 0, 3, 1, 5, 0, 0, 0, 1, 255, 255, 255]),
     ]),
-    'more empty frames than anybody sends': Buffer.concat([
+    'a flood of empty frames': Buffer.concat([
       Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n'),
       frameBytes(frameType.settings, { payload: Buffer.from([0, 2, 0, 0, 0, 0]) }),
-      callHead('/t.S/Echo', 1),
+      callHeadersFrame('/t.S/Echo', 1),
       ...Array<Buffer>(5000).fill(frameBytes(frameType.data, { stream: 1 })),
     ]),
     'no valid HTTP/1.1': Buffer.from('GET\r\n\r\n\r\n'),
@@ -204,22 +209,23 @@ describe('bad input is logged, closed, and hurts nobody else', () => {
     test(name, async () => {
       const { port, address } = await serve({ '/t.S/Echo': echo }, { http1 })
       const socket = await dial(port)
-      // Where the preface was right, HTTP/2 says GOAWAY and leaves the hanging up to the client.
-      const parted = new Promise<void>((resolve) => {
+      // After a valid preface, the server sends GOAWAY and leaves it to the client to close the
+      // socket.
+      const rejection = new Promise<void>((resolve) => {
         let seen = ''
-        socket.on('data', (piece) => {
-          seen += piece.toString('hex')
+        socket.on('data', (chunk) => {
+          seen += chunk.toString('hex')
           if (/(..){3}07000000000000/.test(seen)) resolve()
         })
         socket.on('close', () => resolve())
       })
       socket.write(bytes)
-      await parted
+      await rejection
       expect(await open(address).unary('/t.S/Echo', hello)).toEqual(hello)
     })
   }
 
-  test('a connection that is no HTTP is named in the log', async () => {
+  test('a connection that is not HTTP is logged with the reason', async () => {
     const { log, lines } = recordingLog()
     const { port } = await serve({ '/t.S/Echo': echo }, { log })
     const socket = await dial(port)
@@ -229,7 +235,7 @@ describe('bad input is logged, closed, and hurts nobody else', () => {
     expect(lines.join()).toContain('client speaks TLS to a plain port')
   })
 
-  test('a client that connects and hangs up, or half-closes, is forgotten', async () => {
+  test('a client that connects and then closes or half-closes leaves no timer behind', async () => {
     const clock = new ManualClock()
     const { port } = await serve({ '/t.S/Echo': echo }, { clock })
     const one = await dial(port)
@@ -243,7 +249,7 @@ describe('bad input is logged, closed, and hurts nobody else', () => {
     expect(clock.pendingCount).toBe(0)
   })
 
-  test('a client that connects and says nothing is closed after a while', async () => {
+  test('a client that connects and sends nothing is closed after a timeout', async () => {
     const clock = new ManualClock()
     const { port } = await serve({ '/t.S/Echo': echo }, { clock })
     const socket = await dial(port)
@@ -252,7 +258,7 @@ describe('bad input is logged, closed, and hurts nobody else', () => {
     await once(socket.resume(), 'close')
   })
 
-  test('an HTTP/2 request that is no gRPC is told so', async () => {
+  test('an HTTP/2 request that is not gRPC gets status 415', async () => {
     const { port } = await serve({ '/t.S/Echo': echo })
     const session = http2.connect(`http://${host}:${port}`)
     onTestEnd(() => session.destroy())
@@ -261,7 +267,7 @@ describe('bad input is logged, closed, and hurts nobody else', () => {
     expect(headers[':status']).toBe(415)
   })
 
-  test('a request without a message, and a timeout that is none, are refused', async () => {
+  test('a request without a message or with a malformed timeout is rejected', async () => {
     const { port } = await serve({ '/t.S/Echo': echo })
     const session = http2.connect(`http://${host}:${port}`)
     onTestEnd(() => session.destroy())
@@ -279,7 +285,7 @@ describe('bad input is logged, closed, and hurts nobody else', () => {
     })
   })
 
-  test('a compressed request is Unimplemented', async () => {
+  test('a request with an unsupported compression fails with Unimplemented', async () => {
     const { port } = await serve({ '/t.S/Echo': echo })
     const session = http2.connect(`http://${host}:${port}`)
     onTestEnd(() => session.destroy())
@@ -298,15 +304,15 @@ describe('bad input is logged, closed, and hurts nobody else', () => {
   })
 })
 
-test('the limit of concurrent streams holds and is told to the client', async () => {
+test('the concurrent stream limit is announced to the client and enforced', async () => {
   let running = 0
-  let most = 0
+  let maxRunning = 0
   const { address } = await serve(
     {
       '/t.S/Count': {
         kind: 'unary',
         handle: async (request) => {
-          most = Math.max(most, ++running)
+          maxRunning = Math.max(maxRunning, ++running)
           await new Promise((resolve) => setImmediate(resolve))
           running--
           return request
@@ -317,20 +323,20 @@ test('the limit of concurrent streams holds and is told to the client', async ()
   )
   const channel = open(address)
   await Promise.all(Array.from({ length: 200 }, () => channel.unary('/t.S/Count', hello)))
-  expect(most).toBeLessThanOrEqual(4)
-  expect(most).toBeGreaterThan(1)
+  expect(maxRunning).toBeLessThanOrEqual(4)
+  expect(maxRunning).toBeGreaterThan(1)
 })
 
 describe('close()', () => {
-  test('lets calls under way finish, and takes no new ones', async () => {
+  test('lets calls in flight finish and accepts no new ones', async () => {
     const arrived = gate()
-    const go = gate()
+    const release = gate()
     const { address, server } = await serve({
       '/t.S/Slow': {
         kind: 'unary',
         handle: async (request) => {
           arrived.open()
-          await go.opened
+          await release.opened
           return request
         },
       },
@@ -338,14 +344,14 @@ describe('close()', () => {
     const call = open(address).unary('/t.S/Slow', hello)
     await arrived.opened
     const closed = server.close(60_000)
-    const late = open(address)
-    while (late.lastConnectError === undefined) await new Promise((r) => setImmediate(r))
-    go.open()
+    const newChannel = open(address)
+    while (newChannel.lastConnectError === undefined) await new Promise((r) => setImmediate(r))
+    release.open()
     expect(await call).toEqual(hello)
     await closed
   })
 
-  test('cuts what is still running after the grace', async () => {
+  test('aborts calls that are still running after the grace period', async () => {
     const clock = new ManualClock()
     const aborted = gate()
     const handle = async (stream: ServerStream) => {
@@ -355,21 +361,21 @@ describe('close()', () => {
     }
     const { address, server } = await serve({ '/t.S/Watch': { kind: 'stream', handle } }, { clock })
     const stream = open(address).stream('/t.S/Watch')
-    const answers = stream[Symbol.asyncIterator]()
-    await answers.next()
+    const responses = stream[Symbol.asyncIterator]()
+    await responses.next()
     const closed = server.close(5000)
     clock.advance(5000)
     await closed
     await aborted.opened
-    await expect(answers.next()).rejects.toMatchObject({ code: 14 })
+    await expect(responses.next()).rejects.toMatchObject({ code: 14 })
     expect(clock.pendingCount).toBe(0)
   })
 
-  test('does not wait for connections that are kept alive, nor for silent ones', async () => {
-    const { address, port, server } = await serve({ '/t.S/Chat': chat }, { http1 })
+  test('does not wait for keep-alive or idle connections', async () => {
+    const { address, port, server } = await serve({ '/t.S/Chat': echoStream }, { http1 })
     const agent = new http.Agent({ keepAlive: true })
     onTestEnd(() => agent.destroy())
-    await fetched(http.request({ host, port, path: '/', agent }))
+    await fetchText(http.request({ host, port, path: '/', agent }))
     const stream = open(address).stream('/t.S/Chat')
     stream.end()
     await collect(stream)

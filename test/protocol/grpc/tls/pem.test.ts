@@ -1,4 +1,5 @@
-// PEM files as people have them: the same blocks come out, whatever an editor or a shell did.
+// Tests that PEM files yield the same blocks regardless of how an editor or a shell has changed
+// their encoding and whitespace.
 import { createPrivateKey, generateKeyPairSync } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import path from 'node:path'
@@ -14,31 +15,31 @@ const both = certificate + key
 const utf16be = (text: string): Buffer => Buffer.from(text, 'utf16le').swap16()
 
 test.each<[string, string | Buffer]>([
-  ['as it should be', both],
+  ['a well-formed file', both],
   ['a byte-order mark', `\uFEFF${both}`],
   ['a byte-order mark before each block', `\uFEFF${certificate}\uFEFF${key}`],
   ['UTF-16 with a byte-order mark', Buffer.from(`\uFEFF${both}`, 'utf16le')],
   ['UTF-16 without one', Buffer.from(both, 'utf16le')],
   ['UTF-16, the high byte first', utf16be(`\uFEFF${both}`)],
-  ['line ends of Windows', both.replaceAll('\n', '\r\n')],
-  ['line ends of old Macs', both.replaceAll('\n', '\r')],
+  ['CRLF line endings', both.replaceAll('\n', '\r\n')],
+  ['CR line endings', both.replaceAll('\n', '\r')],
   ['text before, between and after', `subject=/CN=é\n\n${certificate}and\n${key}\nthe end`],
   ['indented lines with blanks at their ends', both.replace(/^/gm, '    ').replaceAll('\n', ' \n')],
   ['no line end between the blocks', certificate.trimEnd() + key.trimEnd()],
   ['empty lines', both.replaceAll('\n', '\n\n')],
   ['a body on one line', both.replace(/([^-])\n(?!-)/g, '$1')],
   ['a block that was cut off before it', `${certificate.slice(0, 200)}\n${both}`],
-])('%s', (_name, file) => {
+])('extracts the same PEM blocks: %s', (_name, file) => {
   expect(normalizePem(Buffer.from(file))).toBe(both)
 })
 
-test('without any block there is nothing', () => {
+test('returns an empty string if there is no complete block', () => {
   expect(normalizePem(Buffer.from('no PEM'))).toBe('')
   expect(normalizePem(Buffer.from(certificate.slice(0, 300)))).toBe('')
   expect(normalizePem(Buffer.alloc(0))).toBe('')
 })
 
-test('a key that is encrypted in the old way keeps its header', () => {
+test('preserves the headers of a key with legacy PEM encryption', () => {
   const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'prime256v1' })
   const passphrase = 'secret'
   const cipher = 'aes-128-cbc'
@@ -48,8 +49,8 @@ test('a key that is encrypted in the old way keeps its header', () => {
   expect(createPrivateKey({ key: read, passphrase }).equals(privateKey)).toBe(true)
 })
 
-test('one malformed certificate spoils a list of them', () => {
+test('rejects a certificate list that contains one malformed certificate', () => {
   expect(parseCertificates(key + certificate + fixture('ca.crt'))).toHaveLength(2)
-  const unfit = '-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n'
-  expect(() => parseCertificates(certificate + unfit)).toThrow()
+  const malformed = '-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n'
+  expect(() => parseCertificates(certificate + malformed)).toThrow()
 })

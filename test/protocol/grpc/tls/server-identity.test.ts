@@ -1,23 +1,23 @@
-// Which servers a client takes for the ones that it means to reach: as strict as Go, no stricter.
-// Each server shows a chain of certificates; `ca` is what the client was told to trust.
+// Tests how the client verifies server certificates, which must be exactly as strict as in Go. Each
+// server presents a certificate chain, and `ca` holds the certificates that the client trusts.
 import { readFileSync } from 'node:fs'
 import path from 'node:path'
 import { expect, test } from 'vitest'
 import { systemClock } from '../../../../src/platform/clock.js'
-import { echo, failure, open, serve } from '../ends.js'
+import { echo, failure, open, serve } from '../harness.js'
 
 const chain = path.join(import.meta.dirname, '../../../../fixtures/tls/chain')
 const pem = (...names: readonly string[]): string =>
   names.map((name) => readFileSync(path.join(chain, `${name}.crt`), 'latin1')).join('')
 const key = readFileSync(path.join(chain, 'server.key'), 'latin1')
 
-/** Undefined: the call is served. Else why the connection does not stand. */
-async function refusal(
-  shown: readonly string[],
+/** Returns the reason why the connection fails, or undefined if the call succeeds. */
+async function verificationError(
+  presented: readonly string[],
   trusted: readonly string[],
   { year, serverName = '127.0.0.1' }: { serverName?: string; year?: number } = {},
 ): Promise<string | undefined> {
-  const at = { host: '127.0.0.1', port: 0, tls: { cert: pem(...shown), key } }
+  const at = { host: '127.0.0.1', port: 0, tls: { cert: pem(...presented), key } }
   const { address } = await serve({ '/t.S/Echo': echo }, { at })
   const wall = year === undefined ? systemClock.wall : () => Date.UTC(year, 0)
   const clock = { ...systemClock, wall }
@@ -42,10 +42,14 @@ test.each<[string, string[], string[]]>([
   ['an intermediate that the server shows, too', ['server', 'intermediate'], ['intermediate']],
   ['an intermediate below a root', ['server', 'intermediate', 'root'], ['intermediate']],
   ["the server's own certificate is enough", ['server'], ['server']],
-  ['its own, with the rest of its chain', ['server', 'intermediate'], ['server']],
-  ['one of several', ['server'], ['root', 'impostor', 'server-expired', 'intermediate']],
-])('taken: %s', async (_name, shown, trusted) => {
-  expect(await refusal(shown, trusted)).toBeUndefined()
+  ['a trusted server certificate sent with its chain', ['server', 'intermediate'], ['server']],
+  [
+    'one match among several trusted certificates',
+    ['server'],
+    ['root', 'impostor', 'server-expired', 'intermediate'],
+  ],
+])('accepts: %s', async (_name, presented, trusted) => {
+  expect(await verificationError(presented, trusted)).toBeUndefined()
 })
 
 const unknown = 'certificate signed by unknown authority'
@@ -54,38 +58,43 @@ const otherPurpose = 'certificate specifies an incompatible key usage'
 
 test.each<[string, string[], string[], string]>([
   ['an authority that did not sign it', ['server'], ['root'], unknown],
-  ['one of the same name with another key', ['server'], ['impostor'], unknown],
+  ['a CA with the same name but another key', ['server'], ['impostor'], unknown],
   ['another certificate of the same server', ['server'], ['server-other-name'], unknown],
-  ['nobody trusted', ['server', 'intermediate', 'root'], [], unknown],
+  ['an empty trust list', ['server', 'intermediate', 'root'], [], unknown],
   ['a certificate that a server signed', ['below-server', 'server'], ['server'], otherPurpose],
-  ['the same below a root', ['below-server', 'server', 'intermediate'], ['root'], otherPurpose],
-  ['an expired one', ['server-expired'], ['intermediate'], expired],
-  ['an expired one that is trusted itself', ['server-expired'], ['server-expired'], expired],
+  [
+    'a server-signed certificate below a trusted root',
+    ['below-server', 'server', 'intermediate'],
+    ['root'],
+    otherPurpose,
+  ],
+  ['an expired certificate', ['server-expired'], ['intermediate'], expired],
+  ['a directly trusted expired certificate', ['server-expired'], ['server-expired'], expired],
   ['an expired authority', ['server'], ['intermediate-expired'], unknown],
-  ['an expired one on the way', ['server', 'intermediate-expired'], ['root'], expired],
-  ['one for clients only', ['client-only'], ['intermediate'], otherPurpose],
-  ['one for clients only that is trusted itself', ['client-only'], ['client-only'], otherPurpose],
-])('refused: %s', async (_name, shown, trusted, reason) => {
-  expect(await refusal(shown, trusted)).toBe(reason)
+  ['an expired intermediate', ['server', 'intermediate-expired'], ['root'], expired],
+  ['a client-only certificate', ['client-only'], ['intermediate'], otherPurpose],
+  ['a directly trusted client-only certificate', ['client-only'], ['client-only'], otherPurpose],
+])('rejects: %s', async (_name, presented, trusted, reason) => {
+  expect(await verificationError(presented, trusted)).toBe(reason)
 })
 
-test('another name is refused', async () => {
+test('rejects a certificate for another host name', async () => {
   const serverName = 'localhost'
   const reason = 'certificate is valid for other.example, not localhost'
   for (const trusted of ['intermediate', 'server-other-name']) {
-    expect(await refusal(['server-other-name'], [trusted], { serverName })).toBe(reason)
+    expect(await verificationError(['server-other-name'], [trusted], { serverName })).toBe(reason)
   }
 })
 
-test('a common name is no name', async () => {
+test('rejects a certificate that has only a Common Name and no SAN', async () => {
   const serverName = 'localhost'
   const reason = 'certificate relies on legacy Common Name field, use SANs instead'
   for (const trusted of ['intermediate', 'server-no-names']) {
-    expect(await refusal(['server-no-names'], [trusted], { serverName })).toBe(reason)
+    expect(await verificationError(['server-no-names'], [trusted], { serverName })).toBe(reason)
   }
 })
 
-test('an authority that runs out while the client lives is trusted no longer', async () => {
+test('stops trusting a CA that expires during the lifetime of the client', async () => {
   const at = { host: '127.0.0.1', port: 0, tls: { cert: pem('server'), key } }
   const { address, server } = await serve({ '/t.S/Echo': echo }, { at })
   let year = 2026
@@ -102,7 +111,9 @@ test('an authority that runs out while the client lives is trusted no longer', a
   await call
 })
 
-test('a certificate that is trusted itself has to be valid now', async () => {
-  expect(await refusal(['server'], ['server'], { year: 2019 })).toBe('certificate is not yet valid')
-  expect(await refusal(['server'], ['server'], { year: 2121 })).toBe(expired)
+test('a directly trusted certificate must be within its validity period', async () => {
+  expect(await verificationError(['server'], ['server'], { year: 2019 })).toBe(
+    'certificate is not yet valid',
+  )
+  expect(await verificationError(['server'], ['server'], { year: 2121 })).toBe(expired)
 })

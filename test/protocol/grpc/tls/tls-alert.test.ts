@@ -1,4 +1,5 @@
-// What the other end says before it hangs up is understood whichever OpenSSL Node was built with.
+// Tests that a TLS alert from the peer is recognized regardless of the OpenSSL version that Node
+// was built with.
 import { expect, test } from 'vitest'
 import { toDialError } from '../../../../src/protocol/grpc/client/dial-error.js'
 import { alertText, parseTlsAlert } from '../../../../src/protocol/grpc/tls/tls-alert.js'
@@ -9,14 +10,14 @@ test.each([
   ['ERR_SSL_SSLV3_ALERT_BAD_CERTIFICATE', 'certificateRefused', 'bad certificate'],
   ['ERR_SSL_SSL/TLS_ALERT_BAD_CERTIFICATE', 'certificateRefused', 'bad certificate'],
   ['ERR_SSL_TLSV13_ALERT_CERTIFICATE_REQUIRED', 'certificateMissing', 'certificate required'],
-] as const)('%s', (code, fault, text) => {
+] as const)('recognizes %s', (code, fault, text) => {
   const error = Object.assign(new Error('tls'), { code })
   expect(toDialError(address, error, true).fault).toBe(fault)
   const alert = parseTlsAlert(error)
   expect(alert && alertText(alert)).toBe(`remote error: tls: ${text}`)
 })
 
-test('other errors are no alerts', () => {
+test('does not treat other errors as alerts', () => {
   expect(parseTlsAlert({ code: 'ERR_SSL_WRONG_VERSION_NUMBER' })).toBeUndefined()
   expect(parseTlsAlert({ code: 'ERR_SSL_X_ALERT_toString' })).toBeUndefined()
 })

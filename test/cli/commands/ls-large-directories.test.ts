@@ -1,0 +1,125 @@
+// Tests `ls` on directories with many keys, where it batches many range requests. The output must
+// be the same on every server, with a low limit of operations per transaction, and for a user who
+// may read only the listed prefix.
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import type { Connection } from '../../../src/connection/connect.js'
+import { open } from '../../data/keyspace/sample-history.js'
+import { type EmbeddedServer, startEmbedded } from '../../support/embedded.js'
+import { describeWithEtcd, startRealEtcd } from '../../support/real-etcd.js'
+import { run } from '../framework/run.js'
+
+const names = Array.from({ length: 30 }, (_, index) => `shard-${index}`)
+
+/**
+ * Writes forty keys into each directory. The neighboring keys show up if a listing reads outside
+ * `/app/`.
+ */
+async function fill({ kv }: Connection): Promise<void> {
+  for (const name of names) {
+    const keys = Array.from({ length: 40 }, (_, index) => `/app/${name}/${index}`)
+    const success = ['/ap', '/app', '/app0', '/application/x', ...keys].map((key) => ({
+      request_put: { key: Buffer.from(key), value: Buffer.from('x') },
+    }))
+    for (let index = 0; index < success.length; index += 9)
+      await kv.txn({ success: success.slice(index, index + 9) })
+  }
+}
+
+async function runLs(env: Record<string, string>, ...args: string[]): Promise<string> {
+  const { code, stdout, stderr } = await run(['ls', ...args], { connection: 'real', env })
+  expect([code, stderr]).toEqual([0, ''])
+  return stdout.toString()
+}
+
+const expected = names
+  .map((name) => `${name}/\n`)
+  .sort()
+  .join('')
+
+const serverConfigs = [
+  ['with default limits', {}, []],
+  ['limited to nine operations per transaction', { maxTxnOps: 9 }, ['--max-txn-ops=9']],
+] as const
+
+describe.each(serverConfigs)('a bundled server %s', (_what, config) => {
+  let server: EmbeddedServer
+  let connection: Connection
+  beforeAll(async () => {
+    server = await startEmbedded({ storage: 'memory', config })
+    connection = await open(server.endpoint)
+    await fill(connection)
+  })
+  afterAll(async () => {
+    await connection.close()
+    await server[Symbol.asyncDispose]()
+  })
+
+  test('lists directories at the current and at an older revision', async () => {
+    const env = { ETCDCTL_ENDPOINTS: server.endpoint }
+    const { header } = await connection.kv.deleteRange({
+      key: Buffer.from('/app/shard-7'),
+      range_end: Buffer.from('/app/shard-8'),
+    })
+    expect(await runLs(env, '/app')).toBe(expected.replace('shard-7/\n', ''))
+    expect(await runLs(env, '/app', '--from', String(Number(header?.revision) - 1))).toBe(expected)
+  })
+
+  test('counts the keys of each directory with few requests', async () => {
+    const put = (key: string) => connection.kv.put({ key: Buffer.from(key) })
+    const keys = Array.from({ length: 300 }, (_, index) => [
+      `/few/${index}`,
+      `/few/${index}/a`,
+      `/few/${index}/b`,
+    ])
+    await Promise.all(keys.flat().map(put))
+    let callCount = 0
+    const withCallCount =
+      <A extends unknown[], B>(call: (...args: A) => B) =>
+      (...args: A): B => {
+        callCount++
+        return call(...args)
+      }
+    const { rangeRaw, manyRanges, rangeStream } = connection
+    const countingConnection = {
+      ...connection,
+      rangeRaw: withCallCount(rangeRaw),
+      manyRanges: withCallCount(manyRanges),
+      rangeStream: withCallCount(rangeStream),
+      close: async () => {},
+    }
+    const { stdout } = await run(['ls', '-l', '/few'], { connection: () => countingConnection })
+    const lines = keys.flatMap((_, index) => [`       1 ${index}`, `       2 ${index}/`])
+    expect(stdout.toString().trimEnd().split('\n').sort()).toEqual(lines.sort())
+    // With a limit of nine operations per transaction, each directory costs one request.
+    expect(callCount).toBeLessThan('maxTxnOps' in config ? 330 : 30)
+  })
+
+  test('lists directories for a user who may read only that prefix', async () => {
+    const { auth } = connection
+    for (const name of ['root', 'reader']) {
+      await auth.userAdd({ name, password: 'p' })
+      await auth.roleAdd({ name })
+      await auth.userGrantRole({ user: name, role: name })
+    }
+    const perm = { key: Buffer.from('/app/'), range_end: Buffer.from('/app0') }
+    await auth.roleGrantPermission({ name: 'reader', perm: { permType: 0, ...perm } })
+    const changed = { key: Buffer.from('/app/shard-1/1'), value: Buffer.from('y') }
+    const { header } = await connection.kv.put(changed)
+    await auth.authEnable()
+    const env = { ETCDCTL_ENDPOINTS: server.endpoint, ETCDCTL_USER: 'reader:p' }
+    expect(await runLs(env, '/app')).toBe(expected.replace('shard-7/\n', ''))
+    const diff = ['diff', '/app', '--from', String(Number(header?.revision) - 1), '--keys-only']
+    const { stdout, stderr } = await run(diff, { connection: 'real', env })
+    expect([`${stdout}`, stderr]).toEqual(['~ /app/shard-1/1\n', ''])
+  })
+})
+
+describeWithEtcd('a real etcd', () => {
+  test.each(serverConfigs)('%s returns the same listing', async (_what, _config, flags) => {
+    await using etcd = await startRealEtcd({ flags })
+    const connection = await open(etcd.endpoint)
+    await fill(connection)
+    await connection.close()
+    expect(await runLs({ ETCDCTL_ENDPOINTS: etcd.endpoint }, '/app')).toBe(expected)
+  })
+})

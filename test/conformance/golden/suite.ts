@@ -1,0 +1,140 @@
+// This module declares the golden suite for one client and one server. Each recorded group runs on
+// fresh servers, with its cases in order. A case that only sets up state runs as part of the next
+// case that has expectations, always with the in-process tsctl.
+//
+// A group spends most of its time waiting for deadlines, so several groups run concurrently and
+// each test awaits the result of its case.
+import { mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { binary } from '../../support/program.js'
+import { isEtcdInstalled } from '../../support/real-etcd.js'
+import { type GoldenClient, tsctl } from './clients.js'
+import { type Comparable, expectedComparable, toComparable } from './comparison.js'
+import { type ClientServerPair, deviations } from './deviations.js'
+import { type GroupHooks, groupHooks } from './group-hooks.js'
+import { type CaseWithSetup, casesWithSetup, groups } from './recording.js'
+import { type ReplayContext, runCase } from './replay.js'
+import { type ServerKind, startServers } from './servers.js'
+
+/** The result of a case. An error is stored so that the test of that case can throw it. */
+type Result = { actual: Comparable; wanted: Comparable } | { failure: unknown }
+
+interface Group {
+  name: string
+  scenes: readonly CaseWithSetup[]
+  results: readonly Promise<Result>[]
+  settle: readonly ((result: Result) => void)[]
+}
+
+const groupsAtOnceMax = 4
+
+/** The slowest groups start first, so that none is still running alone at the end. */
+const slow = ['member', 'auth', 'endpoint', 'lock_elect', 'misc', 'watch']
+
+export function describeGolden(client: GoldenClient, server: ServerKind): void {
+  const pair: ClientServerPair = `${client.name} with ${server}`
+  const needsEtcd = client.name === 'etcdctl' || server === 'etcd'
+  const isMissing = needsEtcd && !isEtcdInstalled && process.env.INTEROP !== 'required'
+  const note = isMissing ? ' (SKIPPED: etcd and etcdctl are not installed)' : ''
+  const quick = groups.filter((name) => !slow.includes(name))
+  // With the single executable every command is a process, so only the quick groups run.
+  const names = binary === undefined ? [...slow, ...quick] : quick
+  const groupRuns = names.map(newGroup)
+
+  describe.skipIf(isMissing)(`${pair}${note}`, () => {
+    const home = process.cwd()
+    let cwd: string
+    let workersDone: Promise<unknown>
+    beforeAll(async () => {
+      // Commands refer to files in this directory. Only one group creates any.
+      cwd = await mkdtemp(path.join(tmpdir(), 'golden-'))
+      process.chdir(cwd)
+      const queue = [...groupRuns]
+      const workers = Array.from({ length: groupsAtOnceMax }, async () => {
+        for (let group = queue.shift(); group !== undefined; group = queue.shift()) {
+          await runGroup(group, { client, server, cwd })
+        }
+      })
+      workersDone = Promise.all(workers)
+    })
+    afterAll(async () => {
+      await workersDone
+      process.chdir(home)
+      await rm(cwd, { recursive: true, force: true })
+    })
+
+    for (const { name: group, scenes, results } of groupRuns) {
+      describe(group, () => {
+        scenes.forEach(({ expecting: { name } }, at) => {
+          const reason = deviations[pair][`${group}: ${name}`]
+          const title = reason === undefined ? name : `${name}: ${reason}`
+          test(title, async () => check(await results[at], reason !== undefined))
+        })
+      })
+    }
+
+    test('at least 99% of the outcomes match the recording', () => {
+      const count = groups.flatMap(casesWithSetup).length
+      expect(Object.keys(deviations[pair]).length).toBeLessThanOrEqual(count / 100)
+    })
+  })
+}
+
+function newGroup(name: string): Group {
+  const scenes = casesWithSetup(name)
+  const settle: ((result: Result) => void)[] = []
+  const results = scenes.map(() => new Promise<Result>((resolve) => settle.push(resolve)))
+  return { name, scenes, results, settle }
+}
+
+function check(result: Result | undefined, isDeviation: boolean): void {
+  if (result === undefined || 'failure' in result) throw result?.failure
+  const { actual, wanted } = result
+  if (isDeviation) expect(actual, 'the case no longer deviates').not.toEqual(wanted)
+  else expect(actual).toEqual(wanted)
+}
+
+async function runGroup(
+  { name, scenes, settle }: Group,
+  { client, server, cwd }: Pick<ReplayContext, 'client' | 'server' | 'cwd'>,
+): Promise<void> {
+  try {
+    await using servers = await startServers(server, scenes[0]?.expecting.server ?? '')
+    const { addresses } = servers
+    const stage: ReplayContext = {
+      client,
+      server,
+      addresses,
+      cwd,
+      hands: tsctl,
+      captured: new Map(),
+    }
+    const hooks = groupHooks(name, stage, servers)
+    await hooks.open()
+    for (const [at, scene] of scenes.entries()) {
+      settle[at]?.(await runScene(scene, stage, hooks).catch((failure) => ({ failure })))
+    }
+  } catch (failure) {
+    // Results that are already settled are unaffected.
+    for (const resolve of settle) resolve({ failure })
+  }
+}
+
+async function runScene(
+  { before, expecting }: CaseWithSetup,
+  stage: ReplayContext,
+  hooks: GroupHooks,
+): Promise<Result> {
+  for (const setupCase of before) {
+    await hooks.before(setupCase)
+    await runCase(setupCase, { ...stage, client: stage.hands })
+    await hooks.after(setupCase)
+  }
+  await hooks.before(expecting)
+  const outcome = await runCase(expecting, stage)
+  await hooks.after(expecting)
+  const actual = toComparable(outcome, expecting, stage)
+  return { actual, wanted: expectedComparable(expecting, stage) }
+}

@@ -1,0 +1,141 @@
+// This module defines the failure scenarios of the diagnosis tests: how one is described, the
+// loopback resources that it uses, and how the CLI is run in it.
+import { chmod, mkdtemp, readFile, rm } from 'node:fs/promises'
+import net from 'node:net'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import type { Symptom } from '../../../src/connection/diagnosis/diagnosis.js'
+import { startServer } from '../../../src/sdk/test-server/library.js'
+import { type Run, type RunOptions, run } from '../../cli/framework/run.js'
+import { tlsFixture } from '../../support/tls-fixture.js'
+
+export interface Scenario {
+  readonly name: string
+  /** The arguments of the command under test. The default is `get k`. */
+  readonly args?: readonly string[]
+  /**
+   * The problem that is explained above the error of the command, or undefined if the command
+   * succeeds.
+   */
+  readonly get: Symptom | undefined
+  /** The expected exit code of the command. The default is 1. */
+  readonly code?: number
+  /**
+   * Whether the command keeps trying until its timeout, because the server might start in the
+   * meantime.
+   */
+  readonly waits?: true
+  /** A problem that must be among the findings of `doctor`. */
+  readonly doctor: Symptom
+  /**
+   * Whether the finding is a warning, for which `doctor` exits with 0, or with 1 under --strict.
+   */
+  readonly isWarning?: true
+  /** Whether the scenario needs a real etcd. */
+  readonly needsEtcd?: true
+  /**
+   * Whether the command runs as an unprivileged user. This affects the whole process while the
+   * command runs.
+   */
+  readonly isUnprivileged?: true
+  readonly setUp: (resources: ScenarioResources) => Promise<ScenarioSetup>
+}
+
+/** How to run the CLI in a scenario, and what a user who follows the remedy knows or does. */
+export interface ScenarioSetup extends RunOptions {
+  readonly flags: readonly string[]
+  readonly isUnprivileged?: boolean
+  /**
+   * The values for flags that the remedy prints with a placeholder, such as `--cacert=FILE`, keyed
+   * by flag name.
+   */
+  readonly fill?: Readonly<Record<string, string>>
+  /**
+   * Applies a remedy that is not a shell command, such as starting a server, and returns the
+   * changes to the setup.
+   */
+  readonly fixManually?: () => Promise<Partial<ScenarioSetup> | undefined>
+  /** The reason why the test does not apply the remedy, or a note that there is none. */
+  readonly skipRemedyReason?: string
+}
+
+/**
+ * The servers and directories of one scenario, which are released in reverse order when the test
+ * ends.
+ */
+export class ScenarioResources implements AsyncDisposable {
+  readonly #cleanups: (() => unknown)[] = []
+
+  /** Registers `resource` for disposal at the end of the test, and returns it. */
+  own<T extends AsyncDisposable>(resource: T): T {
+    this.#cleanups.push(() => resource[Symbol.asyncDispose]())
+    return resource
+  }
+
+  /**
+   * Starts a healthy server, which stands for the one that the user meant to reach, and returns its
+   * endpoint.
+   */
+  async startHealthyServer(): Promise<string> {
+    return this.own(await startServer()).endpoint
+  }
+
+  async dir(): Promise<string> {
+    const dir = await mkdtemp(path.join(tmpdir(), 'situation-'))
+    this.#cleanups.push(() => rm(dir, { recursive: true }))
+    await chmod(dir, 0o755)
+    return dir
+  }
+
+  /** Listens on a free port, passes each connection to `onSocket`, and returns the endpoint. */
+  async port(onSocket: (socket: net.Socket) => void): Promise<string> {
+    return this.listening(net.createServer(onSocket))
+  }
+
+  async listening(server: net.Server, pathOrPort: string | number = 0): Promise<string> {
+    const sockets = new Set<net.Socket>()
+    server.on('connection', (socket: net.Socket) => {
+      sockets.add(socket.on('error', () => {}))
+    })
+    await new Promise<void>((resolve) => {
+      if (typeof pathOrPort === 'string') server.listen(pathOrPort, resolve)
+      else server.listen(pathOrPort, '127.0.0.1', resolve)
+    })
+    this.#cleanups.push(() => {
+      for (const socket of sockets) socket.destroy()
+      return new Promise((resolve) => server.close(resolve))
+    })
+    const address = server.address()
+    return address === null || typeof address === 'string' ? '' : `127.0.0.1:${address.port}`
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    for (const cleanup of this.#cleanups.reverse()) await cleanup()
+  }
+}
+
+export const endpointFlags = (...endpoints: string[]): readonly string[] => [
+  `--endpoints=${endpoints.join(',')}`,
+]
+
+export async function pem(...names: string[]): Promise<string> {
+  return (await Promise.all(names.map((name) => readFile(tlsFixture(name), 'utf8')))).join('')
+}
+
+/** The user ID of `nobody`, who can read only world-readable files. */
+const nobodyId = 65_534
+
+/**
+ * Runs the CLI with `setup`. If the scenario tests file permissions, it runs as an unprivileged
+ * user.
+ */
+export async function runIn(args: readonly string[], setup: ScenarioSetup): Promise<Run> {
+  const { flags, isUnprivileged, fill, fixManually, skipRemedyReason, ...environment } = setup
+  const isRoot = process.geteuid?.() === 0
+  if (isUnprivileged && isRoot) process.seteuid?.(nobodyId)
+  try {
+    return await run([...args, ...flags], { connection: 'real', ...environment })
+  } finally {
+    if (isUnprivileged && isRoot) process.seteuid?.(0)
+  }
+}

@@ -1,0 +1,73 @@
+// This module writes a backup of a running server as the backup agent would, but with timestamps
+// chosen by a test or a screenshot script.
+
+import { openEnd } from '../../src/connection/key-range.js'
+import { readChain } from '../../src/data/backup/chain.js'
+import { ChainWriter } from '../../src/data/backup/chain-writer.js'
+import { fetchClusterPosition } from '../../src/data/backup/cluster-queries.js'
+import { folderStore } from '../../src/data/backup/store.js'
+import { takeSnapshot } from '../../src/data/backup/take-snapshot.js'
+import { createClusterSource } from '../../src/data/keyspace/cluster-source.js'
+import { systemClock } from '../../src/platform/clock.js'
+import { systemFiles } from '../../src/platform/files.js'
+import { open } from '../data/keyspace/sample-history.js'
+
+export interface SyntheticBackup {
+  /**
+   * Writes every change since the snapshot. `timeOf` returns the time of a revision in milliseconds
+   * since the Unix epoch.
+   */
+  follow(timeOf: (revision: number) => number): Promise<void>
+}
+
+const compacted = -1
+const call = { deadlineMs: 60_000 }
+
+/** Takes the initial snapshot immediately. The folder must exist. */
+export async function startSyntheticBackup(
+  folder: string,
+  endpoint: string,
+): Promise<SyntheticBackup> {
+  const store = folderStore(folder, systemFiles)
+  const connection = await open(endpoint)
+  let now = 0
+  const writer = new ChainWriter(store, await readChain(store), () => now)
+  const file = await writer.create('db')
+  const { signal } = new AbortController()
+  const snapshot = await takeSnapshot(file, { store, connection, signal, wall: () => now })
+  const { revision: after } = snapshot
+  const followed = { connection, clock: systemClock }
+  const { cluster, appliedIndexOffset } = await fetchClusterPosition(followed, {
+    revision: after,
+    recorded: undefined,
+  })
+  return {
+    async follow(timeOf) {
+      const deps = { connection, clock: systemClock, call }
+      const source = createClusterSource(deps, { name: endpoint })
+      now = timeOf(after)
+      await writer.startSegment({
+        history: 'made up',
+        cluster,
+        appliedIndexOffset,
+        after,
+        snapshot,
+      })
+      await writer.appendSample({ time: now, revision: after, compacted })
+      const all = { key: openEnd, range_end: openEnd }
+      for await (const changes of source.changes(all)) {
+        for (const change of changes.filter(({ revision }) => revision > after)) {
+          const time = timeOf(change.revision)
+          // Record that the change had not yet happened one second earlier.
+          await writer.appendSample({ time: time - 1000, revision: change.revision - 1, compacted })
+          now = time
+          await writer.append([change], { isComplete: true })
+          await writer.appendSample({ time, revision: change.revision, compacted })
+        }
+      }
+      await writer.close()
+      await source.close()
+      await connection.close()
+    },
+  }
+}
