@@ -24,7 +24,7 @@ function builtFormatFor(): LoadFormat {
   const load = chooseLoader(chunks)
   const names = readdirSync(chunks).filter((name) => name.startsWith('format-'))
   return names
-    .map((name) => load(`./${name}`).formatFor)
+    .map((name) => load(`./${name}`).loadFormat)
     .find((candidate) => candidate !== undefined)
 }
 

@@ -51,7 +51,7 @@ export function toDiffLines(lines: Lines): (DiffLine | undefined)[] {
     }
   })
   for (const [index, partner] of partners)
-    Object.assign(diffLines[index] ?? {}, { beside: diffLines[partner] })
+    Object.assign(diffLines[index] ?? {}, { pairedLine: diffLines[partner] })
   if (lines.every(({ mark }) => mark === ' ')) return diffLines
   const isNearChange = diffLines.map((_, index) =>
     lines
