@@ -29,8 +29,11 @@ export const lazyBuiltins = (names) => ({
   name: 'lazy-builtins',
   setup(context) {
     const filter = new RegExp(`^(node:)?(${names.join('|')})$`)
-    context.onResolve({ filter }, ({ path: id, namespace }) =>
-      namespace === 'lazy' ? { path: id, external: true } : { path: id, namespace: 'lazy' },
+    // An `import()` is lazy already, and a chunk made from the proxy would have no named exports.
+    context.onResolve({ filter }, ({ path: id, namespace, kind }) =>
+      namespace === 'lazy' || kind === 'dynamic-import'
+        ? { path: id, external: true }
+        : { path: id, namespace: 'lazy' },
     )
     // The proxy is the prototype, because esbuild copies the own properties of an imported module.
     // An export becomes an own property of the importer's copy, so only its first use is slow.
