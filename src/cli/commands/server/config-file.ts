@@ -47,7 +47,7 @@ export function readConfigFile(content: string): { texts: FlagLookup; unknownKey
   const unknownKeys: string[] = []
   const readSection = (section: unknown, path: readonly string[]): void => {
     for (const [key, value] of Object.entries(
-      expectMapping(section, path.join('.') || 'the file'),
+      expectMapping(section, path.join('.') || 'configuration file'),
     )) {
       const keyPath = [...path, key]
       const dottedKey = keyPath.join('.').toLowerCase()

@@ -107,7 +107,7 @@ test('an empty file sets nothing', () => {
 
 test.each([
   ['name: [', 'error converting YAML to JSON: '],
-  ['- name', 'invalid the file: not a mapping'],
+  ['- name', 'invalid configuration file: not a mapping'],
   ['peer-transport-security: on', 'invalid peer-transport-security: not a mapping'],
   ['name: {m1: m2}', 'invalid name in the configuration file: not a string'],
   ['log-outputs: [{a: b}]', 'invalid log-outputs in the configuration file: not a string'],
@@ -129,7 +129,7 @@ describe('the encoding of the file', () => {
 
   test.each([
     ['UTF-16 without a mark', Buffer.from(text, 'utf16le'), 'UTF-16 without a byte-order mark'],
-    ['a code page', Buffer.from(`a: 1\n${text}`, 'latin1'), 'an older code page (see line 2)'],
+    ['a code page', Buffer.from(`a: 1\n${text}`, 'latin1'), 'a legacy code page (see line 2)'],
   ])('%s is rejected, and the error names the encoding', (_, content, expectedError) => {
     expect(() => decodeTextFile(content, 'c.yml')).toThrow('c.yml is not UTF-8 text')
     expect(() => decodeTextFile(content, 'c.yml')).toThrow(expectedError)
