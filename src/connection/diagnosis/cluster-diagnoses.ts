@@ -19,7 +19,7 @@ export const clusterDiagnoses = {
       'get a new one, or log in with --user=NAME instead of --auth-jwt-token',
     ),
     authOff: warning(
-      'authentication is off: all clients have full access, and --user has no effect',
+      'authentication is off: everybody may do everything, and --user has no effect',
       'leave out --user, or turn authentication on, which locks out every client without a ' +
         'user: {anyone} user add root && {anyone} auth enable',
     ),

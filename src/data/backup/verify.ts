@@ -80,7 +80,7 @@ async function indexProblem(store: Store, finished: FinishedFile): Promise<strin
   try {
     const isMatch = await index.matches(store, finished)
     const name = `${store.name}/${indexFileName(finished.name)}`
-    return isMatch ? undefined : `${name} does not match the file that it indexes`
+    return isMatch ? undefined : `${name} has other keys than the file that it is of`
   } finally {
     await index.close()
   }

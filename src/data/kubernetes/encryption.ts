@@ -68,7 +68,7 @@ export function decryptValue(value: Buffer, key: Buffer, keys: EncryptionKeys): 
   const header = value.toString('latin1', encryptedPrefix.length, encryptedPrefix.length + 300)
   const [provider = '', version = '', name = ''] = header.split(':')
   if (provider === 'kms') {
-    const advice = 'only the API server, which calls that service, can decrypt it'
+    const advice = 'only the API server, which asks that service, can read it'
     throw new RangeError(`it is encrypted by the key service ${name} (kms ${version}): ${advice}`)
   }
   const problem = `it is encrypted by ${provider} with the key ${name}`
@@ -88,7 +88,7 @@ export function decryptValue(value: Buffer, key: Buffer, keys: EncryptionKeys): 
     const plaintext = decrypters[candidate](ciphertext, secret, key)
     if (plaintext !== undefined) return plaintext
   }
-  throw new RangeError(`${problem}, and the key with that name in the configuration does not match`)
+  throw new RangeError(`${problem}, and the one of that name in the configuration is another`)
 }
 
 type Decrypt = (ciphertext: Buffer, secret: Buffer, key: Buffer) => Buffer | undefined

@@ -95,11 +95,11 @@ class S3Bucket implements Bucket {
     const request = { method: 'GET', name, headers, permission: 'GetObject' } as const
     const { status, body } = await this.#send(request, [200, 206, 404, 412, 416])
     if (status === 412) {
-      const problem = `${this.name}/${name} was overwritten while it was being read; try again`
+      const problem = `${this.name}/${name} was overwritten while it was read: try again`
       throw new BucketError(problem, { code: 'ESTALE' })
     }
     if (status === 404) {
-      throw new BucketError(`${this.name}/${name} does not exist`, { code: 'ENOENT' })
+      throw new BucketError(`${this.name}/${name} is not there`, { code: 'ENOENT' })
     }
     if (status === 416) return Buffer.alloc(0)
     // Some servers ignore the Range header and return the whole object.

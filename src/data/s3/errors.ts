@@ -62,10 +62,10 @@ export function toBucketError(failure: S3Failure): BucketError {
   if (isOutOfSpace(failure)) return new BucketError(`${bucket} is full`, { code: 'ENOSPC' })
   const details = [status || '', code, message].filter(Boolean).join(' ')
   if (transientStatuses.has(status)) {
-    const text = `${host} is unavailable for ${bucket}: ${details}`
+    const text = `${host} does not serve ${bucket}: ${details}`
     return new BucketError(text, { code: 'EAGAIN', isTransient: true })
   }
-  const cause = new Error(`${host} responded with ${details}`)
+  const cause = new Error(`${host} answers ${details}`)
   const formatMessage = messagesByCode[code] ?? messagesByCode[status]
   const text = formatMessage === undefined ? `${bucket}: ${cause.message}` : formatMessage(failure)
   const isTransient = code === 'ExpiredToken' && failure.hasRenewableCredentials === true
@@ -85,15 +85,16 @@ const messagesByCode: Readonly<Record<string, (failure: S3Failure) => string>> =
   NoSuchBucket: ({ bucket, host }) =>
     `bucket ${bucket} not found at ${host}: create it, or check its name and --s3-endpoint`,
   AccessDenied: ({ bucket, accessKeyId, permission }) =>
-    `access to ${bucket} denied: access key ${accessKeyId} needs the permission ${permission}`,
+    `the access key ${accessKeyId} may not do this in ${bucket}: it needs the right ${permission}`,
   403: ({ bucket, accessKeyId, permission }) =>
-    `${bucket} rejected access key ${accessKeyId}: check its secret and that it has ${permission}`,
+    `${bucket} refuses the access key ${accessKeyId}: ` +
+    `is its secret right, does it have ${permission}?`,
   InvalidAccessKeyId: ({ host, accessKeyId }) =>
     `${host} does not recognize access key ${accessKeyId}: check AWS_ACCESS_KEY_ID, AWS_PROFILE`,
   SignatureDoesNotMatch: ({ accessKeyId }) =>
     `the secret of the access key ${accessKeyId} is wrong: check AWS_SECRET_ACCESS_KEY`,
   ExpiredToken: ({ accessKeyId }) =>
-    `the session of the access key ${accessKeyId} has expired: get new credentials`,
+    `the session of the access key ${accessKeyId} has ended: get new credentials`,
   RequestTimeTooSkewed: clockSkewMessage,
   RequestExpired: clockSkewMessage,
   PermanentRedirect: wrongRegionMessage,

@@ -83,7 +83,7 @@ export class Upload {
     if (await this.#bucket.hasMarker(this.#name, this.#marker)) return
     const objectUrl = `${this.#bucket.name}/${this.#name}`
     const problem = xmlField(responseBody.toString(), 'Message') ?? status
-    const text = `${objectUrl} could not be assembled from its parts: ${problem}`
+    const text = `${objectUrl} could not be put together: ${problem}`
     throw new BucketError(text, { code: 'EIO', isTransient: status === 200 })
   }
 

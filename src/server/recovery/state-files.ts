@@ -177,7 +177,7 @@ export class StateFiles {
     const { revision } = state.store
     const isAppend = this.#canAppend && !(mayRewrite && this.needsRewrite)
     if (!isAppend && !mayRewrite && !this.isSmall) {
-      throw new TooLongError('the database needs a full rewrite')
+      throw new TooLongError('the database has to be written anew')
     }
     const saved = isAppend ? this.#savedFile : undefined
     const removedUpTo = (saved ?? state.store).finishedCompactRevision

@@ -93,12 +93,12 @@ describeWithS3('a bucket', () => {
     const below = bucket().upload('less/below')
     await below.append([Buffer.alloc(8_400_000)])
     await bucket().abortUploads('le')
-    await expect(left.finish()).rejects.toThrow('could not be assembled from its parts')
+    await expect(left.finish()).rejects.toThrow('could not be put together')
     await below.finish()
     const failing = bucket().upload('failing')
     await failing.append([Buffer.alloc(8_400_000)])
     proxy.fault = ({ method }) => (method === 'POST' ? 200 : 'none')
-    await expect(failing.finish()).rejects.toMatchObject({ isPassing: true })
+    await expect(failing.finish()).rejects.toMatchObject({ isTransient: true })
     proxy.fault = undefined
   })
 
@@ -134,7 +134,11 @@ describeWithS3('a bucket', () => {
     proxy.fault = () => (busyCount-- > 0 ? 503 : 'none')
     await bucket().write('busy', Buffer.from('x'))
     proxy.fault = () => 503
-    const error = { code: 'EAGAIN', isPassing: true, message: expect.stringContaining('SlowDown') }
+    const error = {
+      code: 'EAGAIN',
+      isTransient: true,
+      message: expect.stringContaining('SlowDown'),
+    }
     await expect(bucket().read('busy', 0, 1)).rejects.toMatchObject(error)
     proxy.fault = () => 507
     await expect(bucket().write('busy', Buffer.from('x'))).rejects.toMatchObject({
@@ -149,9 +153,9 @@ describeWithS3('a bucket', () => {
     await upload.append([Buffer.alloc(2 ** 23)])
     proxy.fault = () => 400
     const expired = { code: 'ExpiredToken', message: expect.stringContaining('session') }
-    await expect(upload.finish()).rejects.toMatchObject({ ...expired, isPassing: true })
+    await expect(upload.finish()).rejects.toMatchObject({ ...expired, isTransient: true })
     const once = bucket().write('session', Buffer.from('x'))
-    await expect(once).rejects.toMatchObject({ ...expired, isPassing: false })
+    await expect(once).rejects.toMatchObject({ ...expired, isTransient: false })
     proxy.fault = undefined
     await upload.finish()
     expect(await bucket().stat('session')).toMatchObject({ size: 2 ** 23 })
@@ -159,14 +163,14 @@ describeWithS3('a bucket', () => {
     proxy.fault = () => 403
     const credentials = async () => ({ ...keysOf(server.keys), sessionToken: 'ended' })
     const listing = bucket({ hasRenewableCredentials: true, credentials }).list('')
-    await expect(listing).rejects.toMatchObject({ ...expired, isPassing: true })
+    await expect(listing).rejects.toMatchObject({ ...expired, isTransient: true })
     // The session expires between a PUT whose response is lost and the HEAD that checks which
     // writer created the object.
     const writer = bucket({ hasRenewableCredentials: true })
     const write = () => writer.write('new', Buffer.from('x'), { ifAbsent: true })
     const lost = loseResponses('PUT', 1)
     proxy.fault = (request) => (request.method === 'PUT' ? lost?.(request) : 400) ?? 'none'
-    await expect(write()).rejects.toMatchObject({ ...expired, isPassing: true })
+    await expect(write()).rejects.toMatchObject({ ...expired, isTransient: true })
     let rejectionsLeft = 1
     proxy.fault = ({ method }) => (method === 'HEAD' && rejectionsLeft-- > 0 ? 400 : 'none')
     await write()
@@ -187,10 +191,7 @@ describeWithS3('a bucket', () => {
       [write(asUser('nobody', 'x')), /does not recognize access key nobody/],
       [write(asUser(writer, 'x')), /^the secret of the access key writer is wrong/],
       [write({ clock: { ...clock, wall: () => Date.now() - 3_600_000 } }), /^the local clock/],
-      [
-        write({ endpoint: 'http://127.0.0.1:9' }),
-        /^127.0.0.1:9 is unavailable for s3:\/\/objects: /,
-      ],
+      [write({ endpoint: 'http://127.0.0.1:9' }), /^127.0.0.1:9 does not serve s3:\/\/objects: /],
     ]
     await Promise.all(cases.map(([request, message]) => expect(request).rejects.toThrow(message)))
   })
