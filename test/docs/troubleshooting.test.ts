@@ -33,7 +33,7 @@ const fixedPlaceholders: Readonly<Record<string, string>> = {
   root: 'tsctl --user root',
   anyone: 'tsctl',
   what: 'read or write KEY',
-  whom: 'to all with the role ROLE',
+  whom: 'to all users with the role ROLE',
   grant: 'tsctl --user root role grant-permission ROLE readwrite KEY',
 }
 
