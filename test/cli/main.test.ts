@@ -97,7 +97,7 @@ describe('command lookup', () => {
     ['context', 'lst', '\nDid you mean this?\n\tset\n\tuse\n\tlist\n\n'],
     ['context', 'delete', '\nDid you mean this?\n\tremove\n\n'],
     ['lease', 'create', '\nDid you mean this?\n\tgrant\n\n'],
-    ['member', 'swap', 'It has: add, list, promote, replace, remove, update\n'],
+    ['member', 'swap', 'Available commands: add, list, promote, replace, remove, update\n'],
   ])('%s %s: rejects the unknown subcommand', async (group, subcommand, suggestion) => {
     expect(await run([group, subcommand])).toMatchObject({
       code: 1,
@@ -135,9 +135,9 @@ describe('help', () => {
     const text = `${stdout}`
     expect(text).toMatch(/^Prints keys and their values: /)
     expect(text).toMatch(/\n\nUsage:\n {2}tsctl get <key>/)
-    expect(text).toMatch(/\nExamples:\n {2}# one key\n {2}tsctl get /)
+    expect(text).toMatch(/\nExamples:\n {2}# get one key\n {2}tsctl get /)
     expect(text).toMatch(
-      /\n {6}--consistency string +l: linearizable, s: serializable \(default "l"\)\n/,
+      /\n {6}--consistency string +read consistency: l \(linearizable\) or s \(serializable\) \(default "l"\)\n/,
     )
     expect(text).not.toContain('--endpoints')
     expect(text).toMatch(/\nUse "tsctl options" for a list of global command-line options/)

@@ -13,7 +13,7 @@ test.each(['plan9-x64', 'linux-x64,toString', ''])('rejects the unknown target "
   const { status, stderr } = spawnSync(process.execPath, [script, '--target', target])
   expect(status).toBe(1)
   const known = 'linux-x64, linux-arm64, linux-x64-musl, linux-arm64-musl, '
-  const others = 'darwin-x64, darwin-arm64, windows-x64, windows-arm64, and all'
+  const others = 'darwin-x64, darwin-arm64, windows-x64, windows-arm64, or all'
   const name = target.split(',').at(-1)
-  expect(stderr.toString()).toBe(`unknown target ${name}; there are ${known}${others}\n`)
+  expect(stderr.toString()).toBe(`unknown target ${name}; use ${known}${others}\n`)
 })

@@ -162,7 +162,7 @@ test('a renewed certificate is presented on new connections to other members', a
     systemPlatform('error', () => {}),
     { signal: stop.signal },
   )
-  const ended = expect(starting).rejects.toThrow('given up')
+  const ended = expect(starting).rejects.toThrow('server startup was aborted')
   await eventually('a first visit', async () => presentedNames.includes('one') || undefined)
   await copyFile(memberFixture('two.crt'), certFile)
   await eventually('the new certificate', async () => presentedNames.at(-1) === 'two' || undefined)

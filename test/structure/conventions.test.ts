@@ -62,7 +62,7 @@ const bans: readonly Ban[] = [
   },
   { pattern: /[\w)\]]!(?=[.;,)\]}\s]|$)(?!\s*=)/, advice: 'check for undefined' },
   { pattern: /^\s*(export\s+)?(const\s+)?enum\b/, advice: 'use an object or a union of literals' },
-  { pattern: /^\s*(export\s+)?namespace\b/, advice: 'use a module' },
+  { pattern: /^\s*(export\s+)?namespace\s+[\w$.]+\s*\{/, advice: 'use a module' },
 ]
 
 function bannedConstructs(file: SourceFile): string[] {

@@ -1,4 +1,4 @@
-// timeouts.ts: the time limit for tests that legitimately take more than about ten seconds.
+// The time limit for tests that legitimately take more than about ten seconds.
 import { vi } from 'vitest'
 
 /** On a busy machine, a test of ten seconds can take minutes. */

@@ -149,7 +149,7 @@ describe('a command that must not be executed', () => {
     [
       'an expired lease',
       ['import', 'RUNOUT', '--prune', '--yes', '--leases', 'renew'],
-      /^1 .*how long the lease of app\/c lives is not known/,
+      /^1 .*the TTL of the lease on app\/c is unknown/,
     ],
   ])('fails and writes nothing, given %s', async (_what, args, expectedError) => {
     await writeFile(tempPath('a.json'), '{"a":"1"}')

@@ -219,7 +219,7 @@ test.each([
   [['find', '--from', 'none.db'], 1, 'Error: open none.db: no such file or directory'],
   [['history'], 128, /^Error: history takes one key, or a prefix that ends with the separator$/],
   [['diff', '/app'], 128, /^Error: diff needs --from or --to/],
-  [['diff', 'a', 'b', 'c'], 128, /^Error: diff takes one prefix or two/],
+  [['diff', 'a', 'b', 'c'], 128, /^Error: diff takes at most two prefixes/],
   [['ls', '--from', '999'], 1, /revision 999 does not exist yet; the newest is 12$/],
 ])('%j fails with exit code %i', async (args, code, message) => {
   const result = await run(args, { connection: 'real', env: env(server.endpoint) })
@@ -230,7 +230,7 @@ test('find rejects invalid patterns and sizes with the reason', async () => {
   const reasons = {
     '--regex': /Unterminated group/,
     '--name': /out of order/,
-    '--larger': /a size is/,
+    '--larger': /must be a size/,
   }
   for (const [flag, reason] of Object.entries(reasons)) {
     const { code, stderr } = await run(['find', flag, flag === '--regex' ? 'a(' : '[z-a]'])

@@ -42,13 +42,13 @@ test.each([
     128,
     'the context a needs endpoints: give --endpoints, or set ETCDCTL_ENDPOINTS',
   ],
-  ['context set 1800 --endpoints a:1', 128, '"1800" cannot name a context'],
-  ['context set a/b --endpoints a:1', 128, '"a/b" cannot name a context'],
+  ['context set 1800 --endpoints a:1', 128, '"1800" is not a valid context name'],
+  ['context set a/b --endpoints a:1', 128, '"a/b" is not a valid context name'],
   ['context use b', 1, 'no context b in FILE; it has x'],
   ['context remove b', 1, 'no context b in FILE'],
   ['context show', 1, 'no context is in use; specify a context name'],
   ['context set x', 128, 'nothing to change'],
-  ['context import helm', 128, 'context import reads the files of kubeadm'],
+  ['context import helm', 128, 'only kubeadm is supported'],
 ])('rejects %s and leaves the file unchanged', async (line, code, message) => {
   using contexts = await withContexts('contexts: { x: { endpoints: x:1 } }\n')
   const result = await contexts.run(splitArgs(line))
@@ -101,9 +101,9 @@ describe('a password command', () => {
   })
 
   test.each([
-    ['exit 3', 'ended with exit code 3'],
+    ['exit 3', 'failed with exit code 3'],
     ['true', 'printed nothing'],
-    ['kill -9 $$', 'ended with SIGKILL'],
+    ['kill -9 $$', 'failed with SIGKILL'],
   ])('%s is reported as a failure', async (command, reason) => {
     using contexts = await withContexts(file(command))
     const error = `Error: the passwordCommand of the context a ${reason}`

@@ -167,7 +167,7 @@ test('--debug names the context and masks secrets', async () => {
   const { stderr } = await contexts.run(['get', 'k', '--debug'], {
     connection: () => ({ rangeRaw: async () => Buffer.of() }),
   })
-  expect(stderr).toContain('the context dev counts\n')
+  expect(stderr).toContain('using context dev\n')
   expect(stderr).toContain('ETCDCTL_PASSWORD=***\n')
   expect(stderr).not.toContain('of-ann')
 })
@@ -288,7 +288,7 @@ describe('when running a command', () => {
     expect(lines).toContain('ETCDCTL_USER=me:***')
     expect(lines).toContain('ETCDCTL_PASSWORD=***')
     expect(lines).toContain('ETCDCTL_FOO is set, but is not the variable of a global flag')
-    expect(lines).toContain('--hex was given: ETCDCTL_HEX does not count')
+    expect(lines).toContain('--hex is set, so ETCDCTL_HEX is ignored')
     expect(stderr).not.toContain('pw')
     const names = lines.filter((line) => line.includes('=')).map((line) => line.split('=')[0])
     expect(names).toEqual([...names].sort())

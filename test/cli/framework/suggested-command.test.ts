@@ -113,7 +113,7 @@ const allowedCommands = [
 test('no string in the source suggests a command without connection flags', () => {
   const source = path.join(import.meta.dirname, '../../../src')
   const files = readdirSync(source, { recursive: true, encoding: 'utf8' })
-    .filter((name) => /\.tsx?$/.test(name) && !/^(command-line\/manual|page)\//.test(name))
+    .filter((name) => /\.tsx?$/.test(name) && !/^cli\/(framework\/manual|ui\/web)\//.test(name))
     .map((name) => [name, readFileSync(path.join(source, name), 'utf8')] as const)
   const violations = files.flatMap(([name, text]) =>
     text

@@ -58,5 +58,8 @@ test('watch --time works in row formats and is rejected in formats that print et
   const { stdout } = await run([...args, 'jsonl'], { env, connection: 'real' })
   expect(JSON.parse(`${stdout}`)).toMatchObject({ event: 'PUT', time: expect.stringMatching(/Z$/) })
   const rejected = await run([...args, 'json'], { env, connection: 'real' })
-  expect([rejected.code, rejected.stderr]).toEqual([128, expect.stringContaining('-w jsonl has')])
+  expect([rejected.code, rejected.stderr]).toEqual([
+    128,
+    expect.stringContaining('use -w jsonl to get'),
+  ])
 })

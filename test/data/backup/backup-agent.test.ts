@@ -1,5 +1,5 @@
-// backup-agent.test.ts: a backup holds what the cluster held at every revision, whatever became of
-// the follower, its disk, its connection and the cluster meanwhile.
+// Tests that a backup matches the cluster at every revision, despite failures of the agent, its
+// disk, its connection or the cluster.
 import { expect, test } from 'vitest'
 import type { Connection } from '../../../src/connection/connect.js'
 import { finishedFiles, readChain } from '../../../src/data/backup/chain.js'
@@ -274,7 +274,7 @@ test('a user without the root role gets an error that names the required role', 
   await using connection = await connected(server.endpoint, { user })
   const { store } = await newStore()
   const error = await startTestAgent(store, connection).ended
-  expect(String(error)).toContain('needs a user with the role root')
+  expect(String(error)).toContain('needs a user with the root role')
 })
 
 describeWithEtcd('a real etcd', () => {

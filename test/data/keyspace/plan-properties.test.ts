@@ -250,7 +250,7 @@ test('a concurrent writer loses none of its writes', async () => {
         },
       )
       expect([0, 7]).toContain(code)
-      if (code === 7) expect(stderr).toMatch(/changed meanwhile/)
+      if (code === 7) expect(stderr).toMatch(/modified concurrently/)
       if (output === 'nothing to change') expect(written).toEqual({})
       expect(await readState()).toEqual({ ...before, ...written })
     }),

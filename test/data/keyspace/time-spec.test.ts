@@ -1,4 +1,4 @@
-// time-spec.test.ts: the times behind an `@`, in a zone with summer time.
+// Tests the parsing of the time after an `@`, in a time zone with daylight saving time.
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import {
   formatLocalTime,

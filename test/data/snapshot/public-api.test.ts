@@ -1,4 +1,4 @@
-// public-api.test.ts: what the package offers to programs, from a server to a file and back to one.
+// Tests the public snapshot API by saving a snapshot from a server and restoring it to another.
 import { expect, test } from 'vitest'
 import {
   restoreSnapshot,

@@ -1,5 +1,5 @@
 // Tests saving a snapshot stream: the result is either a complete snapshot file or no file at all.
-import { mkdir, readdir, readFile, stat, writeFile } from 'node:fs/promises'
+import { mkdir, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { StreamingDigest } from '../../../src/data/snapshot/digest.js'
@@ -10,7 +10,7 @@ import {
 } from '../../../src/data/snapshot/save.js'
 import { type FileHandle, type Files, systemFiles } from '../../../src/platform/files.js'
 import { temporaryDir } from '../../storage/bbolt/databases.js'
-import { blobsOf, recordedFile, withDigest } from './snapshot-files.js'
+import { blobsOf, withDigest } from './snapshot-files.js'
 
 const files = systemFiles
 /** The content repeats with an odd period, so that a write at the wrong offset changes it. */
@@ -72,13 +72,16 @@ test('a target that is not a file receives every byte in order', async () => {
 
 test('the result does not depend on the blob size', async () => {
   await using tempDir = await temporaryDir()
-  const real = await readFile(recordedFile)
+  const file = tempDir.file('s.db')
+  const intact = withDigest(Buffer.alloc(2048, 'abcdefghijk'))
+  const damaged = Buffer.from(intact).fill(0, 77, 78)
   for (const size of [1, 31, 32, 33, 511, 100_000]) {
-    await saveSnapshot(blobsOf(real.subarray(0, 2048 + 32).fill(1), size), tempDir.file('s'), {
-      files,
-    }).catch((error) => expect(error.message).toContain('expected sha256'))
-    await saveSnapshot(blobsOf(real.subarray(4096), size * 50), tempDir.file('s'), { files }).catch(
-      (error) => expect(error.message).toContain('expected sha256'),
+    await rm(file, { force: true })
+    const saved = await saveSnapshot(blobsOf(intact, size), file, { files })
+    expect(saved.sizeBytes).toBe(intact.length)
+    expect(await readFile(file)).toEqual(intact)
+    await expect(saveSnapshot(blobsOf(damaged, size), file, { files })).rejects.toThrow(
+      'expected sha256',
     )
   }
   const sizes = fc.array(fc.integer({ min: 1, max: 5000 }), { minLength: 1, maxLength: 50 })

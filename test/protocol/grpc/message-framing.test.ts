@@ -1,4 +1,4 @@
-// message-framing.test.ts: messages in frames, cut at every offset and one byte at a time.
+// Tests gRPC message framing with input that is split at every offset or fed one byte at a time.
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import {

@@ -308,7 +308,7 @@ describe('errors belong to three classes and have a code and a hint', () => {
         'get "a": etcdserver: authentication failed',
       ],
       [() => etcd.put('', '1'), 'emptyKey', 'put "": etcdserver: key is not provided'],
-      [() => etcd.put('a', '1', { lease: '12' }), 'leaseNotFound', 'make a new one'],
+      [() => etcd.put('a', '1', { lease: '12' }), 'leaseNotFound', 'create a new one'],
       [() => etcd.put('a', 'x'.repeat(1.8e6)), 'requestTooLarge', '--max-request-bytes'],
       [() => etcd.put('a', 'x'.repeat(3e6)), 'requestTooLarge', '--max-request-bytes'],
       [() => etcd.getAll('a', { revision: 99 }), 'futureRevision', 'list "a": etcdserver: mvcc'],
@@ -331,7 +331,9 @@ describe('errors belong to three classes and have a code and a hint', () => {
     expect(timeoutError).toBeInstanceOf(TimeoutError)
     expect(timeoutError).toMatchObject({
       code: 'timeout',
-      message: expect.stringMatching('no answer arrives; it may have'),
+      message: expect.stringMatching(
+        'the server does not respond; the request may or may not have',
+      ),
     })
     const cut = errorOf(etcd.put('a', '1'))
     await etcd.get('b', { timeout: 100 }).catch(() => {})
@@ -365,7 +367,7 @@ describe('errors belong to three classes and have a code and a hint', () => {
       ],
       [async () => await wrongPasswordClient.watch('a').next(), /^watch "a": [^;]*; check[^;]*$/],
       [async () => await missingCaClient.get('a'), /^get "a": open \/no\/such\.pem/],
-      [async () => await etcd.getJson('a'), /^the value of "a" is no JSON: /],
+      [async () => await etcd.getJson('a'), /^the value of "a" is not valid JSON: /],
     ]
     for (const [call, message] of cases) {
       const error = (await errorOf(call())) as Error

@@ -108,7 +108,7 @@ async function outcomeOf(run: () => Promise<void>): Promise<Outcome> {
     const isKnown = [EtcdError, ConnectionError, TimeoutError].some((one) => error instanceof one)
     // A read is retried until it succeeds; a failed write must state that it may have been applied.
     const { message } = error as Error
-    if (isKnown && /^(put|delete|transaction)\b.*may have been done or not/s.test(message)) {
+    if (isKnown && /^(put|delete|transaction)\b.*may or may not have been applied/s.test(message)) {
       return 'unknown'
     }
     throw error

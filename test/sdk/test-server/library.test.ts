@@ -219,7 +219,7 @@ describe('faults', () => {
     expect(await responses[0]?.json()).toEqual({ code: 8, message: 'no room' })
     expect((await client.get('a').exec()).kvs).toHaveLength(1)
     expect(() => server.faults.fail('Put', { code: 'nonsense' })).toThrow(
-      "'nonsense' is no gRPC status",
+      "'nonsense' is not a gRPC status",
     )
   })
 

@@ -75,7 +75,9 @@ describe('a server in a worker thread', () => {
       fetch(`${server.endpoint}/v3/kv/put`, { method: 'POST', body: '{"key":"YQ=="}' })
     expect((await put()).status).toBe(429)
     expect((await put()).status).toBe(200)
-    expect(() => server.faults.fail('Put', { code: 'nonsense' })).toThrow("'nonsense' is no gRPC")
+    expect(() => server.faults.fail('Put', { code: 'nonsense' })).toThrow(
+      "'nonsense' is not a gRPC",
+    )
   })
 
   test('is not affected by fake timers', async () => {

@@ -1,5 +1,5 @@
-// reconcile-members.test.ts: the newest .snap file and the log behind it say who is a member, the
-// database only what else is known of them.
+// Tests that the newest .snap file and the log entries after it determine the membership, and that
+// the database supplies only the other attributes of each member.
 import { expect, test } from 'vitest'
 import {
   ConfChange,

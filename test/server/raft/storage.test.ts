@@ -36,7 +36,7 @@ test('compaction keeps the term of the last entry that it removes', () => {
   const storage = storageOf(1, 2, 3)
   storage.compact(2)
   expect([1, 2, 3, 4].map((index) => storage.term(index))).toEqual([undefined, 2, 3, undefined])
-  expect(() => storage.entries(2, 4, 1e9)).toThrow('entries [2, 4) asked, [3, 4) kept')
+  expect(() => storage.entries(2, 4, 1e9)).toThrow('entries [2, 4) requested, [3, 4) kept')
   expect(() => storage.compact(1)).toThrow('compact to 1')
   expect(() => storage.compact(4)).toThrow('compact to 4')
   storage.compact(3)

@@ -105,7 +105,10 @@ test('status works as a probe: it fails if the backup lags or is missing', async
   const lagging = await run(['backup', 'status', folder, '--max-lag', '1m'], { env, clock })
   expect([lagging.code, String(lagging.stderr)]).toEqual([1, expect.stringContaining('ends at')])
   const none = await cli('backup', 'status', tmpdir())
-  expect([none.code, none.stderr]).toEqual([1, expect.stringContaining('is not a folder of')])
+  expect([none.code, none.stderr]).toEqual([
+    1,
+    expect.stringContaining('is not a backup created by'),
+  ])
 })
 
 test('the metrics endpoint reports the stored status, and then the in-memory state of the agent', async () => {

@@ -20,7 +20,7 @@ test('completes keys from the cluster that the command line names', async () => 
   expect(`${(await run(args, { env: { TSCTL_COMPLETION: '60s' } })).stdout}`).toBe('/app/\n')
 })
 
-test('offers nothing if completion is off, the line is invalid, or the cluster is unreachable', async () => {
+test('offers nothing if disabled, for an invalid line, or without a cluster', async () => {
   const complete = async (args: string[], more = {}) => {
     const result = await run(['completion', 'offers', '--', ...args], {
       env: { ...env(), ...more },

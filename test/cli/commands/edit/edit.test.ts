@@ -153,7 +153,13 @@ describe('edit writes nothing', () => {
     ['when the file is gone', 'a', 'rm', /^1 .*the editor has removed the file$/, undefined],
     ['without an editor and a terminal', 'a', '', /^1 .*there is no terminal/, undefined],
     ['when JSON is broken', '{"a":1}', editorWriting('{"a":}'), /^1 .*not valid JSON/, '{"a":}'],
-    ['when YAML is broken', 'a: 1', editorWriting('a: b: c'), /^1 .*not valid YAML/, 'a: b: c'],
+    [
+      'when YAML is broken',
+      'a: 1',
+      editorWriting('a: b: c'),
+      /^1 .*no longer valid YAML/,
+      'a: b: c',
+    ],
     [
       'when the value is too large',
       'a',
@@ -186,7 +192,7 @@ describe('edit writes nothing', () => {
 
   test('for a key that does not exist', async () => {
     expect((await edit(editorWriting('b'))).said).toBe(
-      '1 Error: there is no key app/a; `tsctl put` makes one',
+      '1 Error: there is no key app/a; create it with `tsctl put`',
     )
   })
 })

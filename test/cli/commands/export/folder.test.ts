@@ -141,12 +141,12 @@ describe('import fails and changes nothing, given', () => {
     ],
     ['a link out of the folder', () => symlink('/etc/hostname', inFolder('link')), /a link to /],
     ['a link to a folder', () => symlink('.', inFolder('link')), /a link to a folder/],
-    ['a link to nothing', () => symlink('nothing', inFolder('link')), /leads nowhere/],
+    ['a link to nothing', () => symlink('nothing', inFolder('link')), /is a broken symbolic link/],
     ['a pipe', async () => execFileSync('mkfifo', [inFolder('pipe')]), /is not a file/],
     [
       'a file name that export would not produce',
       () => writeFile(inFolder('50%'), ''),
-      /a % in a name/,
+      /a % in a file name/,
     ],
     [
       'two files for one key',
@@ -206,7 +206,7 @@ describe('an export into a folder', () => {
     const { code, stderr } = await run(['export', '--from', from, '--to-dir', folder])
     expect([code, stderr]).toEqual([
       1,
-      'Error: these are 100001 keys, and a folder has room for 100000: export them to a single file\n',
+      'Error: there are 100001 keys, but --to-dir supports at most 100000: export them to a single file\n',
     ])
     expect(await systemFiles.exists(folder)).toBe(false)
   })

@@ -142,5 +142,5 @@ test('names an object that cannot be decrypted, and fails if there are no object
   expect([code, documents]).toEqual([1, []])
   expect(stderr).toContain('/registry/secrets/dark/a: it is encrypted by aescbc with the key old')
   const none = await exportManifest('/registry/nothing')
-  expect([none.code, none.stderr]).toEqual([1, expect.stringContaining('no objects of Kubernetes')])
+  expect([none.code, none.stderr]).toEqual([1, expect.stringContaining('no Kubernetes objects')])
 })

@@ -37,7 +37,10 @@ async function readAuthors(dataDir: string): Promise<unknown> {
     '-w',
     'jsonl',
   ])
-  expect([code, stderr]).toEqual([0, expect.stringMatching(/ names users from revision \d+ on\n$/)])
+  expect([code, stderr]).toEqual([
+    0,
+    expect.stringMatching(/ records users from revision \d+ on\n$/),
+  ])
   const rows = `${stdout}`
     .trimEnd()
     .split('\n')

@@ -126,7 +126,7 @@ test.each<[string, string, string]>([
   ['an anchor within itself', 'a: &x\n  b: *x', 'contains itself'],
   ['a merge of text', 'a:\n  <<: 1', 'line 2: the value of << must be a mapping'],
   ['a name that is a list', '? [a, b]\n: 1', 'line 1: a name must be text'],
-  ['aliases that expand exponentially', aliasBomb(), 'its aliases repeat more than'],
+  ['aliases that expand exponentially', aliasBomb(), 'aliases expand to more than'],
   ['a comment that YAML does not know', '{a: 1, // x\n b: 2}', 'line 1: a comment begins with #'],
   ['no base64', 'a: !!binary "-"', 'line 1: the value is not base64'],
   [
@@ -140,7 +140,7 @@ test.each<[string, string, string]>([
     'line 2: invalid JSON: expected the end of the input, found {"a":2}',
   ],
   ['half a character', '{"a":"\\ud83d"}', 'unpaired surrogate'],
-  ['excessive nesting', '['.repeat(100_000), 'levels deep'],
+  ['excessive nesting', '['.repeat(100_000), 'nesting exceeds 500 levels'],
   ['a list', '[\n1,2]', 'line 1: expected an object'],
   ['a list of something else', '[{"key":"a","value":"b"}]', 'only exports of Consul'],
 ])('rejects %s with a precise error', async (_what, text, expectedError) => {
@@ -148,7 +148,7 @@ test.each<[string, string, string]>([
 })
 
 test.each<[string, string, string]>([
-  ['text after a closing quote', 'A=1\nH="a"b\nC="d"', 'line 2: unexpected b after the quote'],
+  ['text after a closing quote', 'A=1\nH="a"b\nC="d"', 'line 2: there is b after the quote'],
   ['an unterminated quote', 'A=1\nB="c\n', 'line 2: missing closing quote'],
   ['a duplicate name', 'A=1\nA=2', 'line 2: the name "A" appears twice'],
   ['something else', 'A=1\n[b]', 'line 2: expected NAME=VALUE'],

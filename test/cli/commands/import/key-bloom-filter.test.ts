@@ -1,5 +1,4 @@
-// key-bloom-filter.test.ts: no key that comes twice is missed, and hardly any other is taken for
-// one.
+// Tests that the Bloom filter detects every duplicate key and has few false positives.
 import { expect, test } from 'vitest'
 import { KeyBloomFilter } from '../../../../src/cli/commands/import/key-bloom-filter.js'
 

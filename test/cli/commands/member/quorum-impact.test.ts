@@ -44,7 +44,7 @@ test.each<[string, MembershipChange, string, boolean]>([
     'With 2 voting members the quorum is 2, and 1 is healthy: the cluster cannot accept writes until',
     true,
   ],
-  ['h', { add: 'new', isLearner: true }, 'A learner has no vote', false],
+  ['h', { add: 'new', isLearner: true }, 'A learner does not vote', false],
   [
     'hh',
     add,
@@ -55,7 +55,7 @@ test.each<[string, MembershipChange, string, boolean]>([
   ['hhd', add, 'quorum is 3, and 2 are healthy: the cluster cannot accept writes', true],
   ['hhd', { removeId: '3' }, 'and 2 are healthy: tolerates no failure', false],
   ['hhd', { removeId: '2' }, 'and 1 is healthy: the cluster cannot accept writes', true],
-  ['hhl', { removeId: '3' }, 'It has no vote', false],
+  ['hhl', { removeId: '3' }, 'This member does not vote', false],
 ])('describes the quorum of the cluster %s after %j', (letters, change, text, isLost) => {
   const effect = quorumImpactOf(change, cluster(letters))
   expect(effect.text).toContain(text)

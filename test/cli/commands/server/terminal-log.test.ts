@@ -18,9 +18,9 @@ test('formats a log line in the short form', () => {
 
 test('the ready message names the address and the data directory', () => {
   expect(formatReadyMessage(['127.0.0.1:2379'], 'default.etcd')).toBe(
-    'Ready at http://127.0.0.1:2379, data in ./default.etcd, Ctrl-C ends\n',
+    'Ready at http://127.0.0.1:2379, data in ./default.etcd. Press Ctrl-C to stop.\n',
   )
-  expect(formatReadyMessage(['https://h:1'], undefined)).toContain('https://h:1, data in memory, ')
+  expect(formatReadyMessage(['https://h:1'], undefined)).toContain('https://h:1, data in memory. ')
 })
 
 test.each([true, false])(

@@ -33,7 +33,7 @@ const params = { prefix: '/a/', at: '5', after: undefined }
 
 test('reports sparse changes as they are found, with the number of keys scanned', async () => {
   const [older, now] = [slowSource(() => 'x'), slowSource((at) => (at % 600 === 50 ? 'y' : 'x'))]
-  const reports: [lookedAt: number, keys: string[], hasMore: boolean][] = []
+  const reports: [scannedCount: number, keys: string[], hasMore: boolean][] = []
   const sources = { older: older.source, now: now.source }
   for await (const { scannedCount, rows, hasMore } of streamChangedRows(
     sources,

@@ -86,9 +86,9 @@ describe('keys', () => {
     for (const key of ['a/b', 'a/b/1', 'a/b/2', 'a/c', 'ab']) await run('put', key, `of ${key}`)
     const below = { prefix: 'a/', at: now }
     const [b, directory, c] = [
-      { path: 'a/b', isLevel: false },
-      { path: 'a/b/', isLevel: true },
-      { path: 'a/c', isLevel: false },
+      { path: 'a/b', isDirectory: false },
+      { path: 'a/b/', isDirectory: true },
+      { path: 'a/c', isDirectory: false },
     ]
     const all = { names: [b, directory, c], hasMore: false }
     expect(await page.call('names', { ...below, after: undefined })).toEqual(all)
@@ -210,7 +210,7 @@ describe('a change', () => {
     expect(await value('mode')).toBe('live\n')
     const done = await page.call('write', { plan: plan.id })
     expect(await value('mode')).toBe('test\n')
-    await expect(page.call('write', { plan: plan.id })).rejects.toThrow('make a new one')
+    await expect(page.call('write', { plan: plan.id })).rejects.toThrow('preview the change again')
     await written({ what: 'undo', write: done.id })
     expect(await value('mode')).toBe('live\n')
   })
@@ -224,7 +224,7 @@ describe('a change', () => {
     expect([count, skippedKeys]).toEqual([0, [{ key: 'mode', reason: 'changed' }]])
     expect(await value('mode')).toBe('theirs\n')
     const stalePlan = createPlan({ what: 'put', key: 'mode', value: 'test', revision: at })
-    await expect(stalePlan).rejects.toThrow('somebody else')
+    await expect(stalePlan).rejects.toThrow('another client has changed')
   })
 
   test('restores a directory and keeps newer keys', async () => {
@@ -399,7 +399,7 @@ describe('a cluster and its backup', () => {
     ])
     const { rows } = await page.call('recent', { prefix: '/line/' }, folder)
     expect(rows.map(({ value }) => value?.text)).toEqual(['test'])
-    await expect(page.call('start', {}, '/etc')).rejects.toThrow('no context and no backup /etc')
+    await expect(page.call('start', {}, '/etc')).rejects.toThrow('no context or backup named /etc')
   })
 
   test('provide an equivalent CLI command for each view', async () => {
@@ -499,7 +499,7 @@ test('a user restricted to one prefix sees only that prefix, and no result conta
     command: expect.stringContaining('--user eva'),
   })
   expect(results[1].rows.map(({ key }) => key)).toEqual(['/app/mode'])
-  expect(results[3].problem).toContain('role root')
+  expect(results[3].problem).toContain('root role')
   expect(JSON.stringify(results)).not.toMatch(/hunter/)
   // Status 502 would mean that the request can be retried.
   const expectedError = { status: 409, message: expect.stringContaining('eva') }

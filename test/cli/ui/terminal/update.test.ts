@@ -56,7 +56,7 @@ function stateAfter(events: readonly Event[]): State {
 function pageEvent(afterKey: string | undefined, first: number, hasMore: boolean): Event {
   const names = Array.from({ length: 1000 }, (_, at) => ({
     path: `/${first + at}`,
-    isLevel: false,
+    isDirectory: false,
   }))
   const need = { method: 'names', params: { prefix: '', after: afterKey, at: undefined } } as const
   return { what: 'answered', query: need, result: { names, hasMore } }
@@ -74,8 +74,8 @@ test('jumps to the last or first key of a large directory with one request', () 
   // The result of an earlier request arrives in between.
   const staleResult = pageEvent('/1999', 2000, true)
   const names = [
-    { path: '/8', isLevel: true },
-    { path: '/9', isLevel: false },
+    { path: '/8', isDirectory: true },
+    { path: '/9', isDirectory: false },
   ]
   const last = { what: 'answered', query: need, result: { names, hasMore: true } } as Event
   const next = (state: State, event: Event): State => update(state, event) as State
@@ -84,7 +84,7 @@ test('jumps to the last or first key of a large directory with one request', () 
   // The preceding entries are prefetched for scrolling up, and they do not move the selection.
   const [more] = pendingQueries(afterJump)
   expect(more?.params).toMatchObject({ before: '/8' })
-  const above = { names: [{ path: '/7', isLevel: false }], hasMore: false }
+  const above = { names: [{ path: '/7', isDirectory: false }], hasMore: false }
   const up = next(afterJump, { what: 'answered', query: more, result: above } as Event)
   expect([
     selectedEntry(up)?.path,
@@ -103,7 +103,7 @@ test('inserts a concurrently written key once and in order, but not before the l
   }
   const need = { method: 'names', params: { prefix: '', after: undefined, at: undefined } } as const
   // These paths are in UTF-8 byte order, which differs from the order of JavaScript strings.
-  const names = ['/5', '/\uffff', '/😀'].map((path) => ({ path, isLevel: false }))
+  const names = ['/5', '/\uffff', '/😀'].map((path) => ({ path, isDirectory: false }))
   const pathsAfter = (events: readonly Event[]) =>
     listedEntries(stateAfter(events)).map(({ path }) => path)
   const read: Event = { what: 'answered', query: need, result: { names, hasMore: false } }
@@ -173,7 +173,7 @@ test('retries a denied request only on a key press, and a transient failure on a
 })
 
 test('the b key restores the revision that the value is compared with', () => {
-  const names = [{ path: '/k', isLevel: false }]
+  const names = [{ path: '/k', isDirectory: false }]
   const need = { method: 'names', params: { prefix: '', after: undefined, at: undefined } } as const
   const listed: Event = { what: 'answered', query: need, result: { names, hasMore: false } }
   const typed = ['D', '7', 'enter'].map((key): Event => ({ what: 'key', key }))

@@ -250,7 +250,7 @@ describeWithBrowser('the web UI', () => {
     await page.getByRole('button', { name: 'Edit' }).click()
     await page.getByRole('textbox', { name: 'Value' }).fill('mine')
     await run('put', '/app/cart/mode', 'theirs')
-    await page.getByRole('alert').getByText('Somebody else has changed this key').waitFor()
+    await page.getByRole('alert').getByText('Another client has changed this key').waitFor()
     await page.getByRole('button', { name: 'Write over it' }).click()
     await page.getByRole('button', { name: 'Write 1 key' }).click()
     await expect.poll(() => value('/app/cart/mode')).toBe('mine')
@@ -418,7 +418,7 @@ describeWithBrowser('the web UI', () => {
     // The number of keys changed since a revision is unknown until all keys have been compared.
     await page.route('**/stream/changes', (route) => {
       const rows = Array.from({ length: 1000 }, (_, at) => ({ ...rowAt(at), mark: 'changed' }))
-      const result = { rows, hasMore: true, revision, skipped: 0, lookedAt: 2000 }
+      const result = { rows, hasMore: true, revision, skipped: 0, scannedCount: 2000 }
       return route.fulfill({ body: `${JSON.stringify(result)}\n` })
     })
     await page.goto(`${uiServer.origin}/#keys?in=tall/&at=${header.revision}&only=1`)
