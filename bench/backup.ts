@@ -13,7 +13,7 @@ import { maxSegmentBytes } from '../src/data/backup/journal.js'
 import { openIndex, writeIndex } from '../src/data/backup/key-index.js'
 import { isChangesFrame, lastRevisionIn } from '../src/data/backup/records.js'
 import type { RevisionSample } from '../src/data/backup/segment-header.js'
-import { folderStore, type Store } from '../src/data/backup/store.js'
+import { createFolderStore, type Store } from '../src/data/backup/store.js'
 import { systemFiles as files } from '../src/platform/files.js'
 import { KeyValue } from '../src/protocol/etcd/gen/kv.js'
 import { type Change, KeyValueView } from '../src/protocol/etcd/key-value-view.js'
@@ -72,7 +72,7 @@ async function measureBackupAgent({ dir, print }: BenchContext, kind: typeof etc
   print(
     compareSamples(`${server.name}: server CPU time per put`, ...costs, { digits: 0, unit: 'us' }),
   )
-  const lag = Math.max(...(await measureLagsMs(folderStore(folder, files))))
+  const lag = Math.max(...(await measureLagsMs(createFolderStore(folder, files))))
   const lagText = `${(lag / 1000).toFixed(2)} s behind at most (goal: below 1 s)`
   const cost = `${costUs.toFixed(0)} us of CPU time per change, ${memory.toFixed(0)} MiB`
   print(`${server.name}: the backup agent was ${lagText}, and used ${cost}`)
@@ -82,7 +82,7 @@ async function measureBackupAgent({ dir, print }: BenchContext, kind: typeof etc
 export async function startBackupAgent(port: number, folder: string): Promise<AsyncDisposable> {
   const args = ['backup', 'follow', folder]
   const agent = startProgram(tsctl, args, { env: clientEnv(port), stdout: 'ignore' })
-  const store = folderStore(folder, files)
+  const store = createFolderStore(folder, files)
   const isReady = async (): Promise<boolean> => {
     if (!(await files.exists(folder))) return false
     const finishedFileList = finishedFiles((await readChain(store)).runs)
@@ -108,9 +108,9 @@ async function measureLagsMs(store: Store): Promise<number[]> {
   const lags: number[] = [0]
   let pendingSamples: RevisionSample[] = []
   let lastRevision = 0
-  for (const { name, end } of (await readChain(store)).runs.flatMap((run) => run.segments)) {
+  for (const { name, validSize } of (await readChain(store)).runs.flatMap((run) => run.segments)) {
     const handle = await store.open(name)
-    for await (const chunk of readFrameChunks(handle, { file: name, end })) {
+    for await (const chunk of readFrameChunks(handle, { file: name, end: validSize })) {
       for (const frame of chunk.frames) {
         if (frame.kind === frameKind.sample) {
           const sample = decodeSample(chunk.bytes, frame)
@@ -137,10 +137,10 @@ const batchSize = 1000
  */
 export async function writeLargeBackup(folder: string): Promise<string> {
   await mkdir(folder)
-  const store = folderStore(folder, files)
+  const store = createFolderStore(folder, files)
   let now = Date.now() - 3_600_000
   const writer = new ChainWriter(store, await readChain(store), () => now)
-  const snapshotFile = await writer.create('db')
+  const snapshotFile = await writer.createFile('db')
   await snapshotFile.close()
   const recordOf = (index: number) => {
     const { pair } = changeOf(index)
@@ -150,14 +150,14 @@ export async function writeLargeBackup(folder: string): Promise<string> {
   const { size } = await stat(path.join(folder, snapshotFile.name))
   const auth = { isEnabled: false, revision: 0 }
   const revision = million + 1
-  const snapshot = { file: snapshotFile.name, size, revision, compacted: -1, time: now, auth }
-  const identity = { history: 'large', cluster: '1' }
+  const snapshot = { file: snapshotFile.name, size, revision, compactRevision: -1, time: now, auth }
+  const identity = { history: 'large', clusterId: '1' }
   await writer.startSegment({ ...identity, after: revision, snapshot })
   for (let from = million; from < 2 * million; from += batchSize) {
     const changes = Array.from({ length: batchSize }, (_, offset) => changeOf(from + offset))
     await writer.append(changes, { isComplete: true })
     now += 1000
-    const sample = { time: now, revision: from + batchSize + 1, compacted: -1 }
+    const sample = { time: now, revision: from + batchSize + 1, compactRevision: -1 }
     await writer.appendSample(sample)
     if (writer.size > maxSegmentBytes)
       await writer.startSegment({ ...identity, after: sample.revision, sample })

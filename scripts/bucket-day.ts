@@ -45,11 +45,11 @@ const bucket: Bucket = {
     counts.sentBytes += content.length
     return trackInFlight(inMemory.write(name, content, options))
   },
-  upload(name) {
+  createUpload(name) {
     const parts: Uint8Array[] = []
     const append = async (chunks: readonly Uint8Array[]) => void parts.push(...chunks)
     const finish = () => bucket.write(name, Buffer.concat(parts))
-    return Object.assign(inMemory.upload(name), { append, finish })
+    return Object.assign(inMemory.createUpload(name), { append, finish })
   },
   remove(names) {
     counts.DELETE += names.length
@@ -67,7 +67,7 @@ const store = new BucketStore(bucket, 'day', {
   log: console.log,
 })
 const writer = new ChainWriter(store, await readChain(store), clock.wall)
-const startSegment = (after: number) => writer.startSegment({ history: 'h', cluster: 'c', after })
+const startSegment = (after: number) => writer.startSegment({ history: 'h', clusterId: 'c', after })
 await startSegment(1)
 let revision = 1
 for (let second = 0; second < 86_400; second++) {
@@ -75,7 +75,7 @@ for (let second = 0; second < 86_400; second++) {
     revision++
     await writer.append(changesFrom(revision, `k=${value}`), { isComplete: true })
   }
-  await writer.appendSample({ time: clock.wall(), revision, compacted: -1 })
+  await writer.appendSample({ time: clock.wall(), revision, compactRevision: -1 })
   if (writer.size > maxSegmentBytes) await startSegment(revision)
   clock.advance(1000)
   do await new Promise(setImmediate)

@@ -8,7 +8,7 @@
 //   - Setting process.title does not hide the arguments from the process list.
 import fs from 'node:fs'
 import { DescriptorOutput } from '../platform/descriptor-output.js'
-import { isTerminal, ownOutput } from '../platform/own-output-bun.js'
+import { createStdoutStream, isTerminal } from '../platform/own-output-bun.js'
 import { rethrowWithPath } from '../platform/system-error.js'
 import type { Io } from './framework/command-run.js'
 import { isEtcd } from './framework/program.js'
@@ -24,7 +24,8 @@ const jitDelayMs = 100
 
 /** Runs the command line of this process with the full CLI, and exits. */
 export async function start(fastPathResult?: Io['fastPathResult']): Promise<void> {
-  // The build disables further JIT compilation, so enable it for long-running commands.
+  // The build disables further JIT compilation, which short commands do not benefit from. Enable it
+  // once the command has run for `jitDelayMs`.
   setTimeout(() => Bun.unsafe.setJITPolicy(1), jitDelayMs).unref()
   // When invoked through a link named etcd, run the server.
   const command = isEtcd(process.argv0) ? ['server'] : []
@@ -52,9 +53,9 @@ const spawningArgs: ReadonlySet<string> = new Set([
 const maySpawnChild = (arg: string): boolean => spawningArgs.has(arg.split('=', 1)[0] ?? '')
 
 /**
- * Occupies the free descriptors up to 9 with a directory. A child inherits the descriptors 3 to 9
- * that the shell opened, and our own files and sockets must not be mistaken for those. Directories
- * are never inherited.
+ * Occupies the free descriptors up to 9 by opening a directory. A child process inherits the
+ * descriptors 3 to 9, which are assumed to come from the shell, so our own files and sockets must
+ * not get those numbers. Directories are never passed to a child.
  */
 function reserveShellDescriptors(): void {
   if (process.platform === 'win32') return
@@ -68,14 +69,14 @@ function executableIo(fastPathResult: Io['fastPathResult']): Io {
   const input = () => (isTerminal(0) || isStdinDirectory() ? undefined : stdinChunks())
   const overrides = {
     input: { value: input },
-    stdout: { value: ownOutput() },
+    stdout: { value: createStdoutStream() },
     stayAwake: { value: stayAwake },
   }
   const io = Object.defineProperties(processIo(fastPathResult), overrides)
   if (isTerminal(2)) return io
   // Write synchronously, so that no message is lost when the process exits.
-  const atOnceBytesMax = Number.POSITIVE_INFINITY
-  const stderr = new DescriptorOutput(2, { isTTY: false, immediateBytesMax: atOnceBytesMax })
+  const unlimitedBytes = Number.POSITIVE_INFINITY
+  const stderr = new DescriptorOutput(2, { isTTY: false, immediateBytesMax: unlimitedBytes })
   return Object.defineProperties(io, { stderr: { value: stderr } })
 }
 
@@ -84,7 +85,7 @@ async function* stdinChunks(): AsyncGenerator<Uint8Array> {
     // A reader is faster than the stream's async iterator.
     const reader = Bun.stdin.stream().getReader()
     for (let next = await reader.read(); !next.done; next = await reader.read()) yield next.value
-    reader.releaseLock() // lets a later prompt read, and find the end of the input
+    reader.releaseLock() // a later prompt can then read, and sees the end of the input
   } catch (error) {
     rethrowWithPath('/dev/stdin')(error)
   }

@@ -1,5 +1,6 @@
-// The entry point of the single executable, which Bun compiles: it tries the fast path, and then
-// loads the full CLI. bin/tsctl.js does the same on Node.
+// This module is the entry point of the single executable, which Bun compiles. It first tries the
+// fast path, which runs the simplest commands directly, and loads the full CLI only if that does
+// not complete the command. bin/tsctl.js does the same on Node.
 import { startFastPath } from './fast-path/start.js'
 
 void startFastPath(async (result) => (await import('./executable-cli.js')).start(result))

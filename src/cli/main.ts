@@ -1,12 +1,19 @@
 // This module runs one invocation of tsctl: it finds the command, builds its context and runs it.
-// It is the only place where an error becomes a message and an exit code:
+// It is also where an error becomes a message and an exit code:
 //
-//   0  success, or help            4  unsupported value
-//   1  general error               5  interrupted, or no snapshot saved
-//   2  no connection               6  I/O error
-//   3  bad txn or watch input    128  invalid arguments
+//   code  meaning
+//      0  success, or help
+//      1  general error
+//      2  no connection
+//      3  bad txn or watch input
+//      4  unsupported value, such as an output format
+//      5  interrupted, or no snapshot saved
+//      6  I/O error
+//      7  a condition was not met, or a change was declined or forbidden
+//    128  invalid arguments
 //
-// An error carries its code as `exitCode`; errors without one exit with 1.
+// An error carries its code as `exitCode`; errors without one exit with 1. A command that runs a
+// child process may exit with the child's code.
 import { fstatSync } from 'node:fs'
 import { constants } from 'node:os'
 import { Readable } from 'node:stream'
@@ -51,8 +58,8 @@ export type { Io } from './framework/command-run.js'
 const stderrBufferBytesMax = 1024 * 1024
 
 /**
- * Whether this process has caught a signal. If so, it does not wait indefinitely for a stalled
- * terminal.
+ * Whether this process has caught a signal. If so, it waits at most `flushTimeoutMs` for a stalled
+ * terminal to accept the remaining output.
  */
 let isInterrupted = false
 
@@ -113,8 +120,8 @@ async function runCommandLine(
     resolved.flags,
   )
   if (parsed.values.version === true && resolved.node === undefined) {
-    const { fullVersionText } = await import('./commands/version.js')
-    return output.writer.write(fullVersionText(io.program ?? 'tsctl'))
+    const { formatFullVersion } = await import('./commands/version.js')
+    return output.writer.write(formatFullVersion(io.program ?? 'tsctl'))
   }
   const [firstPositional] = parsed.positionals
   const isUnknownSubcommand = resolved.node?.kind === 'group' && firstPositional !== undefined
@@ -127,8 +134,8 @@ async function runCommandLine(
     if (parsed.values.noPager !== true) startPager(io, output)
   }
   if (isHelp) {
-    const { helpText } = await import('./framework/help.js')
-    return output.writer.write(await helpText(resolved, table))
+    const { formatHelp } = await import('./framework/help.js')
+    return output.writer.write(await formatHelp(resolved, table))
   }
   const { explicitFlags, values, positionalsBeforeSeparator, positionals } = parsed
   const { env, program = 'tsctl' } = io
@@ -141,8 +148,14 @@ async function runCommandLine(
     program,
   }
   const run = resolved.node.prepare(localFlags(resolved, values), positionals, line)
-  const context = isServer ? () => undefined : await loadCurrentContext({ parsed, env, program })
-  const { context: ctx, finish, close } = createCommandRun(parsed, io, { writing: output, context })
+  const getCurrentContext = isServer
+    ? () => undefined
+    : await loadCurrentContext({ parsed, env, program })
+  const {
+    context: ctx,
+    finish,
+    close,
+  } = createCommandRun(parsed, io, { output, getCurrentContext })
   const stopKeepingAlive = io.stayAwake()
   try {
     await run(ctx)
@@ -159,7 +172,10 @@ async function runCommandLine(
   }
 }
 
-/** Returns a human-readable explanation of an error. The code is loaded lazily. */
+/**
+ * Returns a human-readable explanation of an error, or '' if there is none. The code that builds it
+ * is loaded lazily.
+ */
 async function tryExplainError(error: unknown, context: CommandContext): Promise<string> {
   if (!(error instanceof Error) || error instanceof UsageError) return ''
   const { explainError } = await import('./framework/explain-error.js')
@@ -215,8 +231,8 @@ function formatCauseChain(error: unknown): string {
 }
 
 /**
- * Finds a `GuardError` in the chain of causes. It is reported directly, even if the command wrapped
- * it.
+ * Finds a `GuardError` (a write that the context's restrictions forbid) in the chain of causes. It
+ * is reported directly, even if the command wrapped it.
  */
 function findGuardError(error: unknown): Error | undefined {
   let next = error instanceof Error ? error : undefined
@@ -265,8 +281,8 @@ export function endProcess(code: number): void {
 const ignore = (): void => undefined
 
 /**
- * A signal that repeats within this time is treated as a duplicate, because `timeout` sends it
- * twice.
+ * A signal that repeats within this time is treated as a duplicate, because the `timeout` utility
+ * sends its signal twice.
  */
 const duplicateSignalMs = 200
 
@@ -399,8 +415,8 @@ export function processIo(fastPathResult?: Io['fastPathResult']): Io {
     },
     stayAwake() {
       const timer = setInterval(() => undefined, 2 ** 30)
-      // Node resets the ignored SIGHUP that nohup sets up. Ignore it again if no stream is a
-      // terminal, as is the case under nohup.
+      // nohup starts a process with SIGHUP ignored, but Node restores the default action. Ignore it
+      // again if no stream is a terminal, as is the case under nohup.
       const hasTerminal = [0, 1, 2].some((stream) => isatty(stream))
       if (!hasTerminal) process.on('SIGHUP', ignore)
       return () => {

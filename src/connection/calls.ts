@@ -52,9 +52,15 @@ export interface CallDeps {
 }
 
 /**
- * The effect of a call, which determines whether it may reach a server twice. A `read` and a
- * `repeatable` (idempotent) write may; a `write` may not. A `local` call may not either, and the
- * member executes it without a leader.
+ * The effect of a call, which determines how it is sent and retried:
+ *
+ *   effect       meaning                              may be sent twice   requires a leader
+ *   read         changes nothing                      yes                 no
+ *   repeatable   an idempotent write                  yes                 yes
+ *   write        any other write                      no                  yes
+ *   local        changes one member (Defragment)      no                  no
+ *
+ * "Requires a leader" means that the call carries `requireLeaderMetadata`.
  */
 export type CallEffect = 'read' | 'repeatable' | 'write' | 'local'
 
@@ -85,8 +91,8 @@ export interface Calls {
   /** Obtains a token for the user. Does nothing if there is no user. */
   login(): Promise<void>
   /**
-   * Handles an authentication error by logging in again. Returns true if the failed call can now be
-   * retried.
+   * Handles a rejected token by logging in again. Returns true if the failed call can now be
+   * retried, and false if the error is of another kind or cannot be remedied.
    */
   renewToken(error: unknown): Promise<boolean>
   /**
@@ -112,9 +118,9 @@ export function createCalls(deps: CallDeps): Calls {
 }
 
 /**
- * The timeout of the first attempt of an idempotent write; it doubles with each retry. A request
- * that a member forwards to a dead or hung leader is lost, and etcd takes seven seconds to report
- * that.
+ * The timeout of the first attempt of an idempotent write; it doubles with each retry. Attempts
+ * have their own timeout because a request that a member forwards to a dead or hung leader is lost,
+ * and etcd takes seven seconds to report that.
  */
 const firstAttemptTimeoutMs = 2000
 
@@ -128,18 +134,19 @@ interface Login {
  * all members accept the same token.
  */
 export interface SharedLogin {
-  last?: Login
+  lastLogin?: Login
 }
 
 /**
- * Only recent tokens are shared: after a restore, a cluster may wait forever for an older token's
- * revision instead of rejecting it.
+ * The age up to which another connection's login is reused. Older tokens are not shared because the
+ * cluster may have been restored since: it may then wait forever to reach the revision of the token
+ * instead of rejecting it.
  */
 const maxSharedLoginAgeMs = 10_000
 
 /**
- * How long to wait for another connection's login, which may be stuck on an unresponsive member
- * indefinitely.
+ * How long to wait for another connection's login before logging in separately. That login may be
+ * stuck on an unresponsive member indefinitely.
  */
 const sharedLoginWaitMs = 500
 
@@ -179,10 +186,10 @@ class Caller implements Calls {
   }
 
   /**
-   * Returns the signal for the transport. It omits the connection's own signal, since closing the
-   * channel cancels its calls anyway. Sharing that signal among thousands of calls would be slow,
-   * because adding a listener scans all others, and a signal retains every signal that is derived
-   * from it.
+   * Returns the signal option for the channel: the caller's signal combined with `CallDeps.signal`.
+   * It omits the signal of `#closeController`, since closing the channel cancels its calls anyway.
+   * Sharing that signal among thousands of calls would be slow, because adding a listener scans all
+   * other listeners, and a signal retains every signal that is derived from it.
    */
   #transportSignal(callerSignal: AbortSignal | undefined): { signal?: AbortSignal } {
     const { signal } = this.#deps
@@ -253,9 +260,10 @@ class Caller implements Calls {
     const { user } = this.#deps
     if (user === undefined) return
     const { sharedLogin = {} } = this.#deps
-    const lastLogin = sharedLogin.last
+    const lastLogin = sharedLogin.lastLogin
     const nowMs = this.clock.now()
-    // Reuse a recent login of another connection, but not our own, whose token was rejected.
+    // Reuse a recent login of another connection. If the last login is the one that we already use,
+    // its token has just been rejected, so a new login is needed.
     if (
       lastLogin !== undefined &&
       lastLogin !== this.#login &&
@@ -266,7 +274,7 @@ class Caller implements Calls {
       if (this.#token !== undefined) return
     }
     this.#login = { token: this.#authenticate(user), startedAtMs: nowMs }
-    sharedLogin.last = this.#login
+    sharedLogin.lastLogin = this.#login
     this.#token = await this.#login.token
   }
 
@@ -308,8 +316,10 @@ class Caller implements Calls {
 
   readonly renewToken = async (error: unknown): Promise<boolean> => {
     if (!isTokenRejected(error)) return false
-    // A client certificate is checked on every call. If users or roles changed between that check
-    // and the Raft log, the call had no effect, and a retry is checked against the new ones.
+    // Without a user there is no login to repeat, but a client that authenticates by certificate
+    // may still retry one error: users or roles changed between the check of the certificate and
+    // the Raft log. The call then had no effect, and the retry is checked against the new users and
+    // roles.
     if (this.#deps.user === undefined) return this.#token === undefined && isAuthOldRevision(error)
     // Calls that fail at the same time share one login.
     this.#pendingLogin ??= this.login().finally(() => {

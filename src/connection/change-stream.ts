@@ -11,14 +11,16 @@ import { openEnd } from './key-range.js'
 export interface ChangeStreamOptions {
   signal?: AbortSignal | undefined
   /**
-   * Lets the server split large responses into fragments. Otherwise responses above
-   * `answerMaxBytes` are rejected. Use it only when needed, because etcd's fragmenting takes
-   * quadratic time in the number of events.
+   * Lets the server split large responses into fragments. Otherwise a response above
+   * `answerMaxBytes` ends the stream with a `LargeAnswerError`. Use it only when needed, because
+   * etcd's fragmenting takes quadratic time in the number of events.
    */
   isFragmented: boolean
+  /** The size limit of one watch response. It is ignored if `isFragmented` is set. */
   answerMaxBytes: number
 }
 
+/** One gRPC stream that carries any number of watches, each of which covers all keys. */
 export interface ChangeStream {
   /** Starts a watch at revision `from`. The caller chooses the IDs, starting at 1. */
   watch(id: number, from: number): void

@@ -22,7 +22,10 @@ export interface OpenedChannel {
 const defaultMaxSendBytes = 2 * 1024 * 1024
 const defaultMaxReceiveBytes = 2 ** 31 - 1
 
-/** Servers treat more frequent pings as abuse. Go's transport enforces the same minimum. */
+/**
+ * The shortest interval between keepalive pings, because servers treat more frequent pings as
+ * abuse. Go's transport enforces the same minimum.
+ */
 const minKeepaliveTimeMs = 10_000
 
 export async function createChannel(
@@ -32,7 +35,7 @@ export async function createChannel(
   const { tls, maxSendBytes, maxReceiveBytes, keepaliveTimeMs, keepaliveTimeoutMs } = options
   const { clock, random, lookup } = deps
   const { addresses, secure, problems } = parseEndpoints(options.endpoints, tls)
-  // The files are read even for an http:// endpoint, because a bad file is a mistake either way.
+  // The TLS files are read even for an http:// endpoint, so that a bad file is reported either way.
   const files = await readTlsFiles(tls)
   const sendMaxBytes = maxSendBytes || defaultMaxSendBytes
   const receiveMaxBytes = maxReceiveBytes || defaultMaxReceiveBytes
@@ -50,7 +53,7 @@ export async function createChannel(
     addresses,
     isSpread: options.isSpread === true,
     ...(tlsOptions && { tls: tlsOptions }),
-    renewedTls: tlsOptions && deps.createTlsReloader?.(tls, tlsOptions),
+    getCurrentTls: tlsOptions && deps.createTlsReloader?.(tls, tlsOptions),
     sendMaxBytes,
     receiveMaxBytes,
     keepaliveTimeoutMs,
@@ -58,15 +61,15 @@ export async function createChannel(
     random,
     lookup,
     keepaliveTimeMs: keepaliveTimeMs > 0 ? Math.max(keepaliveTimeMs, minKeepaliveTimeMs) : 0,
-    ...(options.givesUp && { diagnose: dialFailureClassifier(tlsOptions, deps) }),
+    ...(options.givesUp && { diagnose: createDialDiagnoser(tlsOptions, deps) }),
   })
   return { channel: deps.wrapChannel?.(channel) ?? channel, ...endpointInfo }
 }
 
 const readTlsFiles = async (tls: TlsSettings): Promise<TlsOptions> =>
-  isTlsSet(tls) ? (await import('./tls.js')).readTls(tls) : {}
+  isTlsSet(tls) ? (await import('./tls.js')).readTlsOptions(tls) : {}
 
-const dialFailureClassifier =
+const createDialDiagnoser =
   (tls: TlsOptions | undefined, { clock, lookup }: ConnectDeps): DialDiagnoser =>
   async (failures) =>
     (await import('./diagnosis/diagnose-failure.js')).classifyDialFailures(failures, {

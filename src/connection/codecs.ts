@@ -16,7 +16,7 @@ interface MethodCodec<Request = unknown, Response = unknown> {
   readonly enums: EnumFields | undefined
 }
 
-/** Maps each field name to the numbers of its enum's names. */
+/** Maps the name of each enum field to its enum, which in turn maps value names to numbers. */
 type EnumFields = Readonly<Record<string, Readonly<Record<string, number>>>>
 
 /** Returns a factory for the codecs of methods with this effect. */
@@ -57,7 +57,7 @@ const withPeerUrlValidation = <Message extends { peerURLs: string[] }>(
   },
 })
 
-/** The codecs by service and method, named as in the clients of the etcd3 package. */
+/** The codecs by service and method, named as in the RPC clients of the npm package etcd3. */
 const services = {
   KV: {
     range: () => read(rpc.RangeRequest, rpc.RangeResponse, rangeEnums),
@@ -75,8 +75,9 @@ const services = {
     memberPromote: () => write(rpc.MemberPromoteRequest, rpc.MemberPromoteResponse),
   },
   Lease: {
-    // A repeated grant at worst leaves an unused lease that expires, and a repeated revoke reports
-    // that the lease does not exist. etcdctl accepts both outcomes too.
+    // Both calls are treated as idempotent. A repeated grant at worst leaves an unused lease that
+    // expires, and a repeated revoke reports that the lease does not exist. etcdctl accepts both
+    // outcomes too.
     leaseGrant: () => repeatable(rpc.LeaseGrantRequest, rpc.LeaseGrantResponse),
     leaseRevoke: () => repeatable(rpc.LeaseRevokeRequest, rpc.LeaseRevokeResponse),
     leaseTimeToLive: () => read(rpc.LeaseTimeToLiveRequest, rpc.LeaseTimeToLiveResponse),
@@ -128,8 +129,8 @@ type Services = Readonly<Record<string, Readonly<Record<string, () => MethodCode
 
 /**
  * A service client typed with the messages of etcd 3.7. At run time it is the etcd3 package's RPC
- * client, whose declarations stop at 3.4. A method whose request has no fields takes no request
- * argument.
+ * client, whose own type declarations cover only etcd 3.4. A method whose request has no fields
+ * takes no request argument.
  */
 type ServiceClient<Service extends keyof typeof services> = {
   readonly [Method in keyof (typeof services)[Service]]: UnaryMethod<
@@ -148,7 +149,7 @@ export type ClusterClient = ServiceClient<'Cluster'>
 export type MaintenanceClient = ServiceClient<'Maintenance'>
 export type AuthClient = ServiceClient<'Auth'>
 
-export function methodCodec(service: string, method: string): MethodCodec {
+export function getMethodCodec(service: string, method: string): MethodCodec {
   const codec = (services as Services)[service]?.[method]
   if (codec === undefined) throw new Error(`etcd has no unary RPC ${service}.${method}`)
   return codec()

@@ -1,10 +1,12 @@
 // This module writes one key in such a way that a duplicate or delayed request is harmless. If a
 // server dies or hangs, a write may or may not have been applied, and a hung server may still apply
 // it long after newer writes. Each request is therefore conditional on the modification revision
-// that was read before it:
+// that was read before it. For example:
 //
-//     read: revision 7      write if still 7: no response    write if still 7: applied at 8
-//                                      |______ processed late by a hung server: no longer 7
+//   1. The client reads the key, which is at revision 7.
+//   2. It sends "write if still at 7" to a server that hangs, and gets no response.
+//   3. It sends the same request to another server, which applies it at revision 8.
+//   4. The hung server wakes up. Its request fails, because the key is no longer at 7.
 import type { KeyValue } from '../protocol/etcd/gen/kv.js'
 import type { ResponseHeader } from '../protocol/etcd/gen/rpc.js'
 import type { CallOptions } from './calls.js'
@@ -41,7 +43,7 @@ interface CompareAndSwapResult {
 
 /**
  * Reads a key and writes the computed value if the key is unchanged, repeating until there is no
- * conflict.
+ * conflict. In the comparison, `target: 2` selects the modification revision (MOD).
  */
 export async function compareAndSwap(
   { kv }: Pick<Connection, 'kv'>,
@@ -54,8 +56,8 @@ export async function compareAndSwap(
     const [stored] = kvs
     const newValue = await computeValue(stored)
     if (newValue === undefined) return { isWritten: false, header, previous: stored }
-    // If the request was sent twice, the second one fails and finds the value that the first one
-    // wrote.
+    // If the previous request was sent twice, the second copy failed although the first one wrote
+    // the value. Finding our value in the key therefore counts as success.
     const isAlreadyWritten = isRetry && isRepeatable && matchesNewValue(stored, newValue)
     if (isAlreadyWritten) return { isWritten: true, header, previous }
     previous = stored

@@ -26,7 +26,7 @@ export async function connect(options: ConnectOptions, deps: ConnectDeps): Promi
   const channel = await createChannel(options, deps)
   const { user } = options
   const token = options.token || undefined
-  const unguarded = createCalls({
+  const unguardedCalls = createCalls({
     ...channel,
     clock: deps.clock,
     random: deps.random,
@@ -37,13 +37,14 @@ export async function connect(options: ConnectOptions, deps: ConnectDeps): Promi
     sharedLogin: deps.sharedLogin,
     dialTimeoutMs: options.dialTimeoutMs,
   })
-  const { guard, calls } = await applyGuard(unguarded, options)
+  const { guard, calls } = await applyGuard(unguardedCalls, options)
   const connection = createConnection(calls, channel, { ...options, guard })
   try {
     await calls.login()
   } catch (error) {
     await connection.close()
-    // A TLS file that was read only now is invalid.
+    // A ConnectionError, such as one for an invalid TLS file that was not read until the dial,
+    // already has the right message and exit code.
     if (error instanceof ConnectionError) throw error
     throw new ConnectionError((error as Error).message, { cause: error })
   }
@@ -66,8 +67,8 @@ function createConnection(
   { dialTimeoutMs, guard }: Pick<ConnectOptions, 'dialTimeoutMs'> & { guard: Guard | undefined },
 ): Connection {
   const callable = createCallable(calls)
-  // Service clients are created on access, because few are used. `Connection` declares their actual
-  // types.
+  // Service clients are created on access, because a command uses few of them. The cast is needed
+  // because `Connection` declares them with tsctl's message types instead of etcd3's.
   const client = (Client: new (on: ICallable<never>) => unknown) => new Client(callable) as never
   return {
     guard,
@@ -98,7 +99,7 @@ function createConnection(
       yield* streamRange(calls, { range, endpointCount }, options)
     },
     watch: (create, options) =>
-      lazyWatch(async () =>
+      createLazyWatch(async () =>
         (await import('./watch-stream.js')).createWatch(calls, create, options),
       ),
     async *pastEvents(span, options) {
@@ -129,7 +130,7 @@ function createConnection(
 }
 
 /** Returns a watch whose implementation is loaded on first use. */
-function lazyWatch(load: () => Promise<Watch>): Watch {
+function createLazyWatch(load: () => Promise<Watch>): Watch {
   let loading: Promise<Watch> | undefined
   const watch = () => {
     loading ??= load()
@@ -144,16 +145,17 @@ function lazyWatch(load: () => Promise<Watch>): Watch {
 }
 
 /**
- * Returns the transport for the etcd3 package's RPC clients. A client passes a service, a method
- * and a message in etcd3's shape (64-bit numbers as decimal strings, bytes as Buffers); this
- * encodes, sends and decodes it. etcd3's own transport is never loaded.
+ * Returns the transport for the RPC clients of the npm package etcd3. A client passes a service, a
+ * method and a message in etcd3's shape (64-bit numbers as decimal strings, bytes as Buffers); the
+ * transport encodes and sends the message and decodes the response. etcd3's own transport is never
+ * loaded.
  */
 function createCallable(calls: Calls): ICallable<never> {
   let codecs: typeof Codecs | undefined
   return {
     async exec<T>(service: string, method: string, message: unknown, options?: object): Promise<T> {
       codecs ??= await import('./codecs.js')
-      const { request, response, effect, enums } = codecs.methodCodec(service, method)
+      const { request, response, effect, enums } = codecs.getMethodCodec(service, method)
       const normalized = enums ? codecs.withEnumNumbers(message, enums) : message
       const bytes = request.encode(request.fromPartial(normalized ?? {})).finish()
       // Callers pass our CallOptions, although etcd3's declarations name those of another library.
@@ -176,6 +178,9 @@ function createCallable(calls: Calls): ICallable<never> {
   }
 }
 
-/** For example, ('KV', 'deleteRange') becomes /etcdserverpb.KV/DeleteRange. */
+/**
+ * Returns the gRPC path of a method. For example, ('KV', 'deleteRange') becomes
+ * /etcdserverpb.KV/DeleteRange.
+ */
 const methodPath = (service: string, method: string): string =>
   `/etcdserverpb.${service}/${method.charAt(0).toUpperCase()}${method.slice(1)}`

@@ -44,13 +44,17 @@ export interface ConnectOptions {
    * until their deadline.
    */
   givesUp?: boolean
-  /** The timeout of the authentication only, or 0 for none. */
+  /**
+   * The timeout of the login, or 0 for none. Despite its name, it does not limit dialing, for which
+   * each call waits until its own deadline.
+   */
   dialTimeoutMs: number
   /**
    * The interval between pings while a call is in progress. Values below 10 s are raised to 10 s,
    * and 0 disables pings.
    */
   keepaliveTimeMs: number
+  /** How long to wait for the response to a ping before the network connection counts as broken. */
   keepaliveTimeoutMs: number
   /** The maximum size of a request. 0 selects the default of 2 MiB. */
   maxSendBytes: number
@@ -94,7 +98,10 @@ export interface ConnectDeps {
   lookup?: LookupFunction | undefined
   /** Shared by all connections to one cluster as the same user, so that they log in only once. */
   sharedLogin?: SharedLogin | undefined
-  /** Reloads the TLS files, for programs that outlive a certificate. See `createTlsReloader`. */
+  /**
+   * Creates a function that rereads the TLS files before each dial, for programs that run for
+   * longer than a certificate is valid.
+   */
   createTlsReloader?: (tls: TlsSettings, first: TlsOptions) => () => TlsOptions
   /** Wraps the channel, for example to observe the calls. */
   wrapChannel?: ((channel: Channel) => Channel) | undefined
@@ -122,13 +129,14 @@ export interface Watch extends AsyncIterable<WatchResponse> {
 export interface WatchOptions {
   signal?: AbortSignal | undefined
   /**
-   * Resumes the watch when the cluster has a leader again. Otherwise the server cancels a watch
-   * after some time without a leader, as it does for etcdctl.
+   * Resumes the watch when the cluster has a leader again. Otherwise the watch ends with a
+   * `canceled` response after some time without a leader, as etcdctl's does.
    */
   waitsForLeader?: boolean
   /**
-   * Called when the watch resumes after `revision` on a new stream. If the cluster was restored in
-   * the meantime, its history may differ.
+   * Called when the watch resumes on a new stream, with the revision up to which it has delivered
+   * all events. If the cluster was restored from a backup in the meantime, its history up to that
+   * revision may differ from what was delivered.
    */
   onResume?: ((revision: bigint) => void) | undefined
   /**
@@ -169,7 +177,10 @@ export interface Connection {
     span: PastSpan,
     options?: PastOptions,
   ): AsyncGenerator<readonly Change[], void, undefined>
-  /** Opens a stream of every change to every key. It ends when its network connection does. */
+  /**
+   * Opens a stream of every change to every key. Unlike `watch`, it does not reconnect: it fails
+   * when its network connection breaks.
+   */
   changeStream(options: ChangeStreamOptions): Promise<ChangeStream>
   /**
    * Renews a lease immediately and then every third of its TTL, yielding each response. It survives
@@ -179,11 +190,11 @@ export interface Connection {
   keepAlive(leaseId: string, options?: KeepAliveOptions): AsyncIterable<LeaseKeepAliveResponse>
   snapshot(options?: StreamedOptions): AsyncIterable<SnapshotResponse>
   readonly clock: Clock
-  /** The reason why no endpoint could be reached, for use in messages. */
+  /** The error of the last failed attempt to reach an endpoint, if any, for use in messages. */
   readonly lastConnectError: Error | undefined
   /**
-   * Checks every request against `ConnectOptions.guard`. Callers that plan many writes can consult
-   * it before the first one.
+   * The guard that checks every request against the rules in `ConnectOptions.guard`, if there are
+   * any. Callers that plan many writes can consult it before the first one.
    */
   readonly guard?: Guard | undefined
   /**
@@ -205,8 +216,8 @@ export interface KeepAliveOptions {
    */
   ttlSeconds?: number | undefined
   /**
-   * The expiry tracker from the code that granted the lease, used instead of `ttlSeconds`. Each
-   * renewal extends it.
+   * The tracker of the lease's expiry, if the caller created one when it granted the lease. It then
+   * determines when the lease counts as lost, instead of `ttlSeconds`. Each renewal extends it.
    */
   life?: LeaseExpiry | undefined
 }

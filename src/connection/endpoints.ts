@@ -1,10 +1,12 @@
 // This module parses endpoints into addresses and decides whether to use TLS.
 //
-//   127.0.0.1:2379  [::1]:2379          TLS if a TLS setting is given
-//   http://host:2379/ignored            never TLS
-//   https://host:2379                   always TLS
-//   unix:a/b  unix://a/b  unix:///a/b   a/b, a/b, /a/b; TLS if a TLS setting is given
-//   unixs:…                             the same, always TLS
+//   endpoint                    address           uses TLS
+//   127.0.0.1:2379, [::1]:2379  as written        if a TLS setting is given
+//   http://host:2379/ignored    host:2379         never
+//   https://host:2379           host:2379         always
+//   unix:a/b, unix://a/b        the socket a/b    if a TLS setting is given
+//   unix:///a/b                 the socket /a/b   if a TLS setting is given
+//   unixs:…                     as for unix:      always
 //
 // The first endpoint decides on TLS for all of them. There is no default port. An invalid endpoint
 // is not an error here, because the others may work, and etcdctl does not fail before the first
@@ -20,7 +22,7 @@ export interface ParsedEndpoints {
   readonly problems: readonly string[]
 }
 
-/** Throws a ConnectionError when the list is empty. */
+/** Parses a list of endpoints. Throws a ConnectionError if the list is empty. */
 export function parseEndpoints(texts: readonly string[], tls: TlsSettings): ParsedEndpoints {
   const [first, ...others] = texts.map((text) => parseEndpoint(text.trim()))
   if (first === undefined) throw new ConnectionError('etcdclient: no available endpoints')
@@ -33,7 +35,10 @@ export function parseEndpoints(texts: readonly string[], tls: TlsSettings): Pars
   return { addresses, problems, secure: first.secure ?? isTlsSet(tls) }
 }
 
-/** Returns whether endpoints whose scheme does not decide should use TLS. */
+/**
+ * Returns whether any TLS setting is given, in which case endpoints without a scheme, and unix:
+ * endpoints, use TLS.
+ */
 export function isTlsSet(tls: TlsSettings): boolean {
   return (
     (tls.cert ?? tls.key ?? tls.cacert) !== undefined ||
@@ -46,13 +51,16 @@ export function isTlsSet(tls: TlsSettings): boolean {
 interface ParsedEndpoint {
   /** The address, or a description of why the endpoint is invalid. */
   target: Address | string
-  /** Undefined if the TLS settings decide. */
+  /**
+   * Whether the scheme requires TLS (true) or rules it out (false). Undefined if the TLS settings
+   * decide.
+   */
   secure: boolean | undefined
 }
 
 /**
- * Both letter cases are spelled out because compiling with the `i` flag would add a millisecond to
- * every command.
+ * Splits an endpoint into its optional scheme and the rest. Both letter cases are spelled out
+ * because compiling with the `i` flag would add a millisecond to every command.
  */
 const schemeAndRest = /^([Uu][Nn][Ii][Xx][Ss]?(?=:)|[A-Za-z][A-Za-z0-9+.-]*(?=:\/\/))?:?(.*)$/s
 
@@ -63,7 +71,7 @@ function parseEndpoint(text: string): ParsedEndpoint {
       return { target: parseHostPort(text, text), secure: undefined }
     case 'http':
     case 'https':
-      return { target: parseHostPort(authority(rest), text), secure: scheme.length === 5 }
+      return { target: parseHostPort(extractHostPort(rest), text), secure: scheme.length === 5 }
     case 'unix':
     case 'unixs': {
       const path = rest.replace(/^\/\//, '')
@@ -75,8 +83,8 @@ function parseEndpoint(text: string): ParsedEndpoint {
   }
 }
 
-/** `//user@host:port/path?query` → `host:port`. */
-function authority(rest: string): string {
+/** Extracts `host:port` from `//user@host:port/path?query`. */
+function extractHostPort(rest: string): string {
   const [host = ''] = rest.replace(/^\/\//, '').split(/[/?#]/, 1)
   return host.slice(host.lastIndexOf('@') + 1)
 }
@@ -89,6 +97,6 @@ function parseHostPort(text: string, endpoint: string): Address | string {
   }
   const port = Number(match[3])
   if (port > 65535) return `endpoint "${endpoint}" has the impossible port ${port}`
-  // Go dials an empty host as the local machine.
+  // An empty host means the local machine, as in Go.
   return { host: (match[1] ?? match[2]) || 'localhost', port }
 }

@@ -1,7 +1,7 @@
-// This module defines the errors of the connection layer and converts transport errors into them.
-// An error text that etcd defines becomes an EtcdError, whatever its status code. A call that timed
-// out or was canceled locally becomes a ContextError with Go's wording, which scripts match on.
-// Anything else stays an RpcError.
+// This module defines the errors of the connection layer and converts transport errors (`RpcError`)
+// into them. An error text that etcd defines becomes an EtcdError, whatever its status code, except
+// for the two in `codesUnknownToGo`. A call that timed out or was canceled locally becomes a
+// ContextError with Go's wording, which scripts match on. Anything else stays an RpcError.
 import type { WatchResponse } from '../protocol/etcd/gen/rpc.js'
 import { EtcdError, etcdErrorCode } from '../protocol/etcd/rpc-errors.js'
 import { RpcError, Status } from '../protocol/grpc/status.js'
@@ -48,8 +48,9 @@ export class ContextError extends Error {
 }
 
 /**
- * Returns the message of an RPC error that is not one of etcd's known errors, such as one from a
- * proxy.
+ * Returns the server's text from an RpcError, or undefined for any other error. After
+ * `convertCallError`, these are the errors that etcd's Go client does not recognize, such as one
+ * from a proxy.
  */
 export const serverMessageOf = (error: unknown): string | undefined =>
   error instanceof RpcError ? error.details : undefined
@@ -81,7 +82,7 @@ export class NoAddressError extends Error {
   override readonly name = 'NoAddressError'
 }
 
-/** The request that a server responded to with an error. */
+/** The method path and the encoded request of a call that failed. */
 export interface FailedCall {
   readonly path: string
   readonly request: Uint8Array
@@ -107,10 +108,11 @@ interface CallState {
 /** Converts a transport error into the error that etcd's Go client would report. */
 export function convertCallError(error: unknown, state: CallState): unknown {
   if (!(error instanceof RpcError)) return error
-  // Go's client does not recognize two of etcd's error texts, and therefore prints them in the long
-  // form.
+  // Go's client does not recognize two of etcd's error texts and prints them as "rpc error: code =
+  // … desc = …", so those two stay RpcErrors.
   const code = etcdErrorCode(error.details)
-  if (code !== undefined && !unknownToGo.has(code)) return new EtcdError(code, { cause: error })
+  if (code !== undefined && !codesUnknownToGo.has(code))
+    return new EtcdError(code, { cause: error })
   if (error.code === Status.canceled && state.aborted) {
     return new ContextError('canceled', { cause: error })
   }
@@ -122,12 +124,15 @@ export function convertCallError(error: unknown, state: CallState): unknown {
   return error
 }
 
-const unknownToGo: ReadonlySet<string> = new Set(['permissionNotGiven', 'timeoutWaitAppliedIndex'])
+const codesUnknownToGo: ReadonlySet<string> = new Set([
+  'permissionNotGiven',
+  'timeoutWaitAppliedIndex',
+])
 
 /**
- * Returns whether the channel failed the call early because no endpoint can ever work. (A server's
- * error with this code is not `unprocessed`.) It is reported as a timeout, because scripts expect
- * that text.
+ * Returns whether the channel failed the call early because no endpoint can ever work. A server can
+ * send the same status code, but its errors are not marked `unprocessed`. Such a failure is
+ * reported as a timeout, because scripts expect that text.
  */
 const isPermanentDialFailure = ({ code, unprocessed }: RpcError): boolean =>
   code === Status.failedPrecondition && unprocessed

@@ -9,7 +9,10 @@ import { type KeyRange, openEnd } from './key-range.js'
 export interface GuardRules {
   /** The name of the context, for messages. */
   readonly context: string
-  /** The command that changes these rules, without its flags, for hints. */
+  /**
+   * The CLI command, without its flags, with which the user can change these rules. It is quoted in
+   * hints.
+   */
   readonly change: string
   readonly isReadOnly: boolean
   readonly protected: readonly ProtectedKeys[]
@@ -34,10 +37,11 @@ export class GuardError extends Error {
   }
 }
 
+/** Decides whether the rules of a context allow a write. */
 export interface Guard {
   /**
-   * Returns the error if writes are forbidden or, when a range is given, if deleting that range is
-   * forbidden.
+   * Returns the error with which to reject a write, or undefined if the write is allowed. For a
+   * deletion, pass the range that it would delete.
    */
   refusal(deleted?: KeyRange): GuardError | undefined
 }
@@ -115,7 +119,8 @@ async function checkRequest(
   keysOfLease: (id: string) => Promise<readonly Buffer[]>,
 ): Promise<GuardError | undefined> {
   if (effect === 'read') return undefined
-  // Decoded byte fields have the same type as the input, and keys must be Buffers.
+  // Wrap the bytes in a Buffer, because the decoder returns byte fields of the same type as its
+  // input, and keys must be Buffers.
   const request = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
   switch (path) {
     case '/etcdserverpb.KV/Txn': {
@@ -144,7 +149,10 @@ async function checkRequest(
 
 const allKeys: KeyRange = { key: openEnd, range_end: openEnd }
 
-/** Checks the operations of a transaction. One that only reads is always allowed. */
+/**
+ * Returns the error for the first forbidden operation of a transaction. Operations that only read
+ * are always allowed.
+ */
 const checkOperations = (
   operations: readonly rpc.RequestOp[],
   guard: Guard,

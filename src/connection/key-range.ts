@@ -1,10 +1,11 @@
 // This module builds key ranges as etcd's API encodes them. An empty `range_end` selects a single
 // key, a single NUL byte selects everything from the key on, and any other end is exclusive.
 //
-//   one key       key "a"   end ""
-//   a prefix      key "a"   end "b"         from "a" up to but excluding "b"
-//   from a key    key "a"   end "\0"
-//   all keys      key "\0"  end "\0"        keys cannot be empty, so NUL is the first
+//   selection      key    range_end
+//   one key        "a"    ""
+//   a prefix       "a"    "b"          from "a" up to but excluding "b"
+//   from a key     "a"    "\0"
+//   all keys       "\0"   "\0"         keys cannot be empty, so NUL is the first key
 
 export const openEnd: Buffer = Buffer.of(0)
 
@@ -28,6 +29,7 @@ export function prefixRange(prefix: Buffer): KeyRange {
   return { key: prefix, range_end: prefixEnd(prefix) }
 }
 
+/** Returns the range of all keys from `key` on, as selected by etcdctl's --from-key. */
 export function fromKeyRange(key: Buffer): KeyRange {
   return { key: key.length === 0 ? openEnd : key, range_end: openEnd }
 }

@@ -3,10 +3,10 @@
 // Counted from a delayed response, it would let this client rely on a lock that another client
 // already holds.
 //
-//     request      granted for 10 s        response
-//     |------------|-----------------------|----------
-//     |<---------- 10 s: guaranteed ---------->|
-//                  |<---------- 10 s: on the server ------------->|
+//     request sent   server grants 10 s    response arrives
+//     |--------------|---------------------|-------------------------> time
+//     |<----- 10 s that the client relies on ----->|
+//                    |<------- 10 s that the server counts ------>|
 import type { Clock, Timer } from '../platform/clock.js'
 
 /** A timer delay must fit into 31 bits of milliseconds. */
@@ -26,25 +26,28 @@ export const readClocks = (clock: Clock): ClockReading => ({ now: clock.now(), w
 export class LeaseExpiry {
   readonly #clock: Clock
   readonly #expiredController = new AbortController()
-  #from: ClockReading
+  #ttlStart: ClockReading
   #ttlMs: number
   #timer: Timer | undefined
 
   constructor(clock: Clock, ttlMs: number, from: ClockReading = readClocks(clock)) {
     this.#clock = clock
-    this.#from = from
+    this.#ttlStart = from
     this.#ttlMs = ttlMs
     this.#scheduleTimer()
   }
 
-  /** Aborted when the lease may have expired. `isExpired` can detect that earlier. */
+  /**
+   * Aborted when the lease may have expired. It depends on a timer, which can fire late, so
+   * `isOver` may detect the expiry earlier.
+   */
   get signal(): AbortSignal {
     return this.#expiredController.signal
   }
 
   /**
-   * Checks the clock, because the timer may be late: after the process was suspended, other
-   * callbacks can run first.
+   * Whether the lease may have expired. It reads the clock instead of relying on the timer, because
+   * other callbacks can run before the timer after the process was suspended.
    */
   get isOver(): boolean {
     if (this.#remainingMs() <= 0) this.end()
@@ -52,16 +55,17 @@ export class LeaseExpiry {
   }
 
   /**
-   * Extends the lease after a successful renewal that was sent at `from`. It has no effect once the
-   * lease has expired.
+   * Extends the lease after a successful renewal that was sent at `sentAt`. It has no effect once
+   * the lease has expired.
    */
-  renew(ttlMs: number, from: ClockReading): void {
+  renew(ttlMs: number, sentAt: ClockReading): void {
     if (this.isOver) return
-    this.#from = from
+    this.#ttlStart = sentAt
     this.#ttlMs = ttlMs
     this.#scheduleTimer()
   }
 
+  /** Treats the lease as expired from now on, and aborts `signal`. */
   end(): void {
     this.#timer?.cancel()
     this.#expiredController.abort()
@@ -69,7 +73,7 @@ export class LeaseExpiry {
 
   #remainingMs(): number {
     const { now, wall } = readClocks(this.#clock)
-    return this.#ttlMs - Math.max(now - this.#from.now, wall - this.#from.wall)
+    return this.#ttlMs - Math.max(now - this.#ttlStart.now, wall - this.#ttlStart.wall)
   }
 
   #scheduleTimer(): void {

@@ -1,10 +1,14 @@
 // This module keeps one lease alive. It sends a renewal immediately and then every third of the
 // TTL, opening new streams as needed. A renewal that gets no response in time is retried on another
 // member, if there is one. The lease counts as lost when a response has no TTL left, or when the
-// last successful renewal was sent a full TTL ago, since the server may then have expired it.
+// last successful renewal was sent a full TTL ago, since the server may then have expired it. For
+// example, with a TTL of 60 s:
 //
-//     sent, TTL 60         20 s later      20 s later: connection lost, retried
-//     |--------------------|---------------|----------- … 60 s after the last success: lost
+//   time   event
+//    0 s   a renewal succeeds
+//   20 s   a renewal succeeds
+//   40 s   a renewal fails and is retried
+//   80 s   the lease counts as lost, unless a retry has succeeded
 import { LeaseKeepAliveRequest, LeaseKeepAliveResponse } from '../protocol/etcd/gen/rpc.js'
 import { EtcdError, etcdErrorCode } from '../protocol/etcd/rpc-errors.js'
 import { RpcError, Status } from '../protocol/grpc/status.js'
@@ -24,7 +28,7 @@ const retryDelayMs = 500
  */
 const maxRenewalTimeoutMs = 2000
 
-/** The timeout of the first response when --dial-timeout sets no limit. */
+/** The timeout of the first response if neither `ttlSeconds` nor `dialTimeoutMs` sets one. */
 const defaultFirstResponseMs = 5000
 
 type KeepAliveLoopOptions = Omit<KeepAliveOptions, 'once' | 'deadlineMs'> & {
@@ -47,7 +51,7 @@ export async function* keepLeaseAlive(
       const startedAt = clock.now()
       try {
         const options = { signal: stopSignal, timeoutMs: renewalTimeoutMs(ttlMs) }
-        for await (const { response, sentAt } of renewals(calls, leaseId, options)) {
+        for await (const { response, sentAt } of sendRenewals(calls, leaseId, options)) {
           ttlMs = Number(response.TTL) * 1000
           if (ttlMs <= 0) return
           expiry.renew(ttlMs, sentAt)
@@ -89,7 +93,7 @@ export async function renewLeaseOnce(
       throw calls.convertError(lastServerError, { signal })
     try {
       const options = { signal, deadlineMs: remainingMs, timeoutMs }
-      for await (const { response } of renewals(calls, leaseId, options)) {
+      for await (const { response } of sendRenewals(calls, leaseId, options)) {
         if (Number(response.TTL) <= 0) throw new EtcdError('leaseNotFound')
         return response
       }
@@ -117,7 +121,7 @@ interface Renewal {
 }
 
 /** Sends renewals on one stream and yields their responses. */
-async function* renewals(
+async function* sendRenewals(
   calls: Calls,
   leaseId: string,
   { timeoutMs, ...options }: RenewalOptions,
@@ -125,8 +129,8 @@ async function* renewals(
   const { clock } = calls
   const stream = calls.stream(keepAlivePath, { ...options, needsLeader: true })
   const responses = stream[Symbol.asyncIterator]()
-  // Create one signal for all delays, because a combined signal is retained for as long as its
-  // sources live.
+  // Create one signal for all delays instead of one for each, because a combined signal stays in
+  // memory for as long as the signals that it combines.
   const stopSignal = calls.signal(options.signal)
   const request = LeaseKeepAliveRequest.encode({ ID: leaseId }).finish()
   try {

@@ -24,7 +24,7 @@ export interface CallAttempt {
 type AttemptTraffic = Pick<CallAttempt, 'request' | 'sentBytes' | 'receivedBytes'>
 
 /** Returns a channel that forwards to `channel` and calls `onAttempt` after each attempt. */
-export function observedChannel(
+export function createObservedChannel(
   channel: Channel,
   { clock, onAttempt }: { clock: Clock; onAttempt(attempt: CallAttempt): void },
 ): Channel {

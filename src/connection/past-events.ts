@@ -1,21 +1,22 @@
-// This module reads the events of a key range between two past revisions, using a watch that starts
-// at the first one. A watch has no end, so the difficulty is knowing when all events have arrived:
-//
-//     watch from 10, up to 50      events 12, 13, 31, …      is 31 the last one before 50?
+// This module reads the events of a key range between two past revisions, using a watch (the main
+// watch) that starts at the first one. A watch has no end, so the difficulty is knowing when all
+// events have arrived. For example, a watch for revisions 10 to 50 has delivered events at 12, 13
+// and 31: is there another one before 50?
 //
 // An event at or after revision 50 settles it. Otherwise, whenever the stream is idle, a progress
 // notification is requested, which gives the revision up to which all events have been sent. Before
 // etcd 3.4.25 and 3.5.8, however, such a notification can overtake events.
 //
-// For those versions, probe watches are used instead. All watches of a stream share one response
-// queue, which the server fills in rounds that give every lagging watch a turn. A probe is a watch
-// that is certain to receive an event; when it has, the next probe starts. The order within a round
-// is random, so only the third probe event proves that the main watch received nothing for a whole
-// round:
+// For those versions, probe watches are used instead. A probe watches all keys from the last
+// revision, so it is certain to receive an event; when it has, the next probe starts. All watches
+// of a stream share one response queue, which the server fills in rounds that give every lagging
+// watch a turn. The order within a round is random, so only the third consecutive probe event
+// proves that the main watch received nothing for a whole round. Two are not enough, as this order
+// shows:
 //
-//     round 1      events 12, 13  │  probe
-//     round 2               probe │  events 31, 40        would be missed after two probes
-//     round 3               probe │  …
+//   round   first response              second response
+//   1       main watch: events 12, 13   probe 1
+//   2       probe 2                     main watch: events 31, 40
 //
 // A response contains all events of a revision, and of up to 1,000 revisions while the watch lags.
 // etcd can fragment it, but that takes quadratic time: 15 s for one deletion of 100,000 keys.
@@ -47,12 +48,13 @@ export interface PastSpan {
   from: number
   to: number
   /**
-   * Set this if an event is known to exist at or after `to`. It skips the expensive detection of
-   * the end.
+   * Set this if the range is known to have an event at or after `to`. That event then marks the
+   * end, so no progress requests or probes are needed.
    */
   isLastKnown?: boolean
   /**
-   * Throws if the end could only be guessed from an idle stream, in which case events might be
+   * Throws a `permissionDenied` error if the end cannot be confirmed because the user may not
+   * create probe watches. Otherwise an idle stream then counts as the end, and events might be
    * missing.
    */
   needsEnd?: boolean
@@ -65,8 +67,8 @@ export interface PastOptions {
 }
 
 /**
- * How long the stream is idle before the end is checked for. etcd serves lagging watches every 100
- * ms.
+ * How long the stream must be idle before a progress request or a probe is sent. etcd serves
+ * lagging watches every 100 ms.
  */
 const idleMs = 50
 
@@ -134,8 +136,8 @@ export async function* pastEvents(
         if (changes.length > 0) yield changes
         // The time spent in the consumer does not count against the server.
         lastResponseAt = clock.now()
-        // Read on only now, because the next response may be just as large and is already on its
-        // way.
+        // Request the next response only after the consumer has finished with this one, because it
+        // may be just as large and is already on its way.
         pending = next()
       }
     } catch (error) {
@@ -168,8 +170,8 @@ class SpanTracker {
   #isDone = false
   readonly #span: PastSpan
   /**
-   * The first revision that has not been delivered completely, and the number of its events that
-   * have been.
+   * `#nextRevision` is the revision from which a new stream must start, and `#deliveredCount` the
+   * number of events of that revision that have already been delivered.
    */
   #nextRevision: number
   #deliveredCount = 0
@@ -187,8 +189,8 @@ class SpanTracker {
   /** The last probe that received its event. It may receive more until it is canceled. */
   #lastProbeId: string | undefined
   /**
-   * The number of probes that received an event, and that were rejected, since the main watch's
-   * last event.
+   * These count the probes that received an event, and the probes that were rejected, since the
+   * main watch's last event.
    */
   #probeEventCount = 0
   #rejectedProbeCount = 0
@@ -264,7 +266,8 @@ class SpanTracker {
       this.#isProbePending = false
       this.#rejectedProbeCount++
       this.#isDone = this.#rejectedProbeCount >= maxRejectedProbes
-      // Do not throw earlier, because an event at the last revision may still mark the end.
+      // Throw only now and not at the first rejected probe, because until now an event at the last
+      // revision could still have marked the end.
       if (this.#isDone && this.#span.needsEnd) throw new EtcdError('permissionDenied')
     }
     if (!hasEvent || rest.watch_id === this.#lastProbeId) return
@@ -294,7 +297,10 @@ function cancellationError(response: WatchResponse): Error {
   return code === undefined ? new Error(reason) : new EtcdError(code)
 }
 
-/** Decides by the server's version. A server that does not report it is treated as an old one. */
+/**
+ * Returns whether the server's progress notifications never overtake events, judging by its
+ * version. A server that does not report its version is treated as an old one.
+ */
 async function isProgressInOrder(calls: Calls, deadlineMs: number): Promise<boolean> {
   const options = Number.isFinite(deadlineMs) ? { deadlineMs } : {}
   const path = '/etcdserverpb.Maintenance/Status'

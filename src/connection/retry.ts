@@ -1,13 +1,14 @@
-// This module decides which failed calls are retried, and after what delay. A read is retried
-// whenever the server was unavailable or timed out. A write is retried only if it certainly had no
-// effect, so that it is never applied twice:
+// This module decides which failed calls are retried, and after what delay. A read or an idempotent
+// write is retried whenever the server was unavailable or timed out. Any other write is retried
+// only if it certainly had no effect, so that it is never applied twice:
 //
 // - No handler saw it: the connection was refused, or the server rejected the call unread.
 // - The member had no leader. Writes send the `hasleader` header, so that such a member rejects
 //   them before appending anything to its log. They wait for a leader until their deadline.
-// - A learner, or a member with a full disk, rejected it.
+// - A learner, or a member with a full disk, rejected it, and there is another endpoint.
+// - Its auth token was rejected and has been renewed.
 //
-// The limits are those of etcd's Go client.
+// The number of attempts and the delay between them are those of etcd's Go client.
 
 import type { Clock } from '../platform/clock.js'
 import type { Random } from '../platform/random.js'
@@ -16,8 +17,8 @@ import { RpcError, Status } from '../protocol/grpc/status.js'
 import { ContextError, isDeadlineExceeded } from './errors.js'
 
 /**
- * The maximum number of attempts, including the first. With the delays, that is 2.5 s for one
- * endpoint.
+ * The maximum number of attempts, including the first but not those that were rejected for lack of
+ * a leader. With one endpoint, the delays between them add up to 2.5 s.
  */
 const maxAttempts = 100
 
@@ -25,8 +26,8 @@ const maxAttempts = 100
 const retryDelayMs = 25
 
 /**
- * The backoff limit while there is no leader. An election takes seconds, unless an operator has to
- * intervene.
+ * The longest delay between attempts while there is no leader. It is short because an election
+ * usually takes only seconds.
  */
 const maxLeaderBackoffMs = 400
 
@@ -123,8 +124,8 @@ function isRetryable(error: unknown, isRepeatable: boolean, endpointCount: numbe
   // These members reject the call before doing anything, and another endpoint may serve it.
   const reason = etcdErrorCode(error.details)
   if (reason === 'notSupportedForLearner' || reason === 'diskFull') return endpointCount > 1
-  // The server has its own timeouts, so the rest of the caller's time can be used for another
-  // attempt.
+  // A timeout is retried too, because it may be the server's own timeout or that of one attempt,
+  // which leaves the caller time for another.
   return isRepeatable && (error.code === Status.unavailable || isDeadlineExceeded(error))
 }
 
@@ -138,7 +139,10 @@ export function withJitter(ms: number, random: Random): number {
   return ms * (0.9 + (0.2 * random.below(steps + 1)) / steps)
 }
 
-/** A timer delay must fit into 31 bits, so longer waits end early. */
+/**
+ * The longest delay that `pause` supports, because a timer delay must fit into 31 bits. A longer
+ * wait ends early.
+ */
 const maxWaitMs = 2 ** 30
 
 /** Waits for `ms`, but not past the deadline. Throws a ContextError if the signal is aborted. */

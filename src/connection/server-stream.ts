@@ -9,7 +9,10 @@ import { withFailedCall } from './errors.js'
 import { withRetry } from './retry.js'
 
 export interface StreamedOptions extends CallOptions {
-  /** Reuses buffers: each chunk is then valid only until the next one is requested. */
+  /**
+   * Reuses buffers, so that each chunk is only lent to the consumer: it is valid until the next one
+   * is requested.
+   */
   isLent?: boolean
 }
 
@@ -17,7 +20,7 @@ export interface StreamedOptions extends CallOptions {
  * Yields the messages of a server-streaming call. Opening the stream is retried like a read. After
  * the first message it is not, because a new stream would start from the beginning.
  */
-async function* serverMessages(
+async function* readServerStream(
   calls: Calls,
   { path, request, endpointCount }: { path: string; request: Uint8Array; endpointCount: number },
   options: StreamedOptions = {},
@@ -71,12 +74,15 @@ export async function* streamRange(
 ): AsyncGenerator<Buffer, void, undefined> {
   const request = rpc.RangeRequest.encode(rpc.RangeRequest.fromPartial(range)).finish()
   const call = { path: '/etcdserverpb.KV/RangeStream', request, endpointCount }
-  for await (const message of serverMessages(calls, call, options)) {
+  for await (const message of readServerStream(calls, call, options)) {
     yield unwrapRangeResponse(message)
   }
 }
 
-/** Extracts `range_response` (field 1, the only one) from an encoded RangeStreamResponse. */
+/**
+ * Extracts `range_response` from an encoded RangeStreamResponse. It is the only field: number 1,
+ * with the tag 0x0a.
+ */
 function unwrapRangeResponse(message: Buffer): Buffer {
   if (message.length === 0) return message
   const offset = varintEnd(message, 1, message.length)
@@ -93,13 +99,13 @@ export async function* streamSnapshot(
 ): AsyncGenerator<rpc.SnapshotResponse, void, undefined> {
   const request = rpc.SnapshotRequest.encode({}).finish()
   const call = { path: '/etcdserverpb.Maintenance/Snapshot', request, endpointCount }
-  for await (const message of serverMessages(calls, call, options)) {
+  for await (const message of readServerStream(calls, call, options)) {
     yield rpc.SnapshotResponse.decode(message)
   }
 }
 
 /** The protobuf tags of TxnResponse.responses and ResponseOp.response_range. */
-const tags = { responses: 0x1a, range: 0x0a } as const
+const fieldTags = { responses: 0x1a, range: 0x0a } as const
 
 /**
  * Reads several ranges in one read-only transaction and returns their encoded responses. Throws a
@@ -118,9 +124,9 @@ export async function manyRanges(
   const ranges: Buffer[] = []
   for (let offset = 0; offset < response.length; offset = operation.to) {
     locateField(response, offset, response.length, operation)
-    if (operation.tag !== tags.responses) continue
+    if (operation.tag !== fieldTags.responses) continue
     locateField(response, operation.from, operation.to, range)
-    if (range.tag === tags.range) ranges.push(response.subarray(range.from, range.to))
+    if (range.tag === fieldTags.range) ranges.push(response.subarray(range.from, range.to))
   }
   if (ranges.length === requests.length) return ranges
   throw new RangeError(`got ${ranges.length} responses for ${requests.length} ranges`)

@@ -4,7 +4,7 @@
 // override them. On macOS and Windows, newer versions of Node.js can read the system store.
 import { readdir, readFile, readlink } from 'node:fs/promises'
 import path from 'node:path'
-import { normalizePem, pemBlocks } from '../protocol/grpc/tls/pem.js'
+import { findPemBlocks, normalizePem } from '../protocol/grpc/tls/pem.js'
 
 export type Environment = Readonly<Record<string, string | undefined>>
 
@@ -31,16 +31,17 @@ export async function loadSystemAuthorities(env: Environment): Promise<string | 
     await readFirstPem(file ? [file] : bundleFiles),
     ...(await Promise.all((dirs ? dirs.split(':') : certificateDirs).map(readPemDirectory))).flat(),
   ]
-  const certificates = new Set(texts.flatMap((text) => pemBlocks(text, 'CERTIFICATE')))
+  const certificates = new Set(texts.flatMap((text) => findPemBlocks(text, 'CERTIFICATE')))
   if (certificates.size === 0 && !isOverridden) return undefined
   // NODE_EXTRA_CA_CERTS extends Node's built-in list, so it extends the system's list too.
-  const extraCertificates = extra ? pemBlocks(await readPem(extra), 'CERTIFICATE') : []
+  const extraCertificates = extra ? findPemBlocks(await readPem(extra), 'CERTIFICATE') : []
   return [...new Set([...certificates, ...extraCertificates])].join('')
 }
 
 /**
- * Reads the macOS or Windows store, which needs Node.js 22.15. The function is looked up at run
- * time, because a bundle knows only the exports of the Node.js version that built it.
+ * Reads the certificate store of macOS or Windows. Returns undefined on other systems and before
+ * Node.js 22.15. `getCACertificates` is looked up at run time, because a bundle knows only the
+ * exports of the Node.js version that built it.
  */
 function readSystemStore(): string[] | undefined {
   if (process.platform !== 'darwin' && process.platform !== 'win32') return undefined

@@ -12,7 +12,7 @@ import { ConnectionError, FileError } from './errors.js'
 import type { Environment } from './system-authorities.js'
 
 /** Reads and validates the TLS files. Throws a ConnectionError with exit code 128. */
-export async function readTls(tls: TlsSettings): Promise<TlsOptions> {
+export async function readTlsOptions(tls: TlsSettings): Promise<TlsOptions> {
   for (const option of ['cert', 'key', 'cacert'] as const) {
     if (tls[option] === '') throw tlsError(`empty string is passed to --${option} option`)
   }
@@ -38,20 +38,21 @@ export async function withAuthorities(options: TlsOptions, env: Environment): Pr
 async function readKeyPair({ cert, key }: TlsSettings): Promise<Pick<TlsOptions, 'cert' | 'key'>> {
   if (cert === undefined && key === undefined) return {}
   if (cert === undefined || key === undefined) {
-    const pair = `[key: ${key ?? ''}, cert: ${cert ?? ''}]`
+    const keyPair = `[key: ${key ?? ''}, cert: ${cert ?? ''}]`
     const symptom = cert === undefined ? 'noCertificate' : 'noKey'
     const cause = fileError(symptom, cert ?? key)
-    throw tlsError(`KeyFile and CertFile must both be present${pair}`, cause)
+    throw tlsError(`KeyFile and CertFile must both be present${keyPair}`, cause)
   }
-  const pair = { cert: await readPem(cert), key: await readPem(key) }
-  const certificate = firstCertificate(pair.cert, cert)
-  if (pair.key === '') throw noPemError('key', key)
-  if (!/-----BEGIN (.* )?PRIVATE KEY-----/.test(pair.key)) throw wrongPemError(pair.key, 'key', key)
+  const keyPair = { cert: await readPem(cert), key: await readPem(key) }
+  const certificate = parseFirstCertificate(keyPair.cert, cert)
+  if (keyPair.key === '') throw noPemError('key', key)
+  if (!/-----BEGIN (.* )?PRIVATE KEY-----/.test(keyPair.key))
+    throw wrongPemError(keyPair.key, 'key', key)
   let isMatch: boolean
   try {
-    isMatch = certificate.checkPrivateKey(createPrivateKey(pair.key))
+    isMatch = certificate.checkPrivateKey(createPrivateKey(keyPair.key))
   } catch (error) {
-    const isEncrypted = /-----BEGIN ENCRYPTED |^Proc-Type: 4,ENCRYPTED/m.test(pair.key)
+    const isEncrypted = /-----BEGIN ENCRYPTED |^Proc-Type: 4,ENCRYPTED/m.test(keyPair.key)
     const cause = fileError(isEncrypted ? 'keyEncrypted' : 'noKeyInFile', key, error)
     throw tlsError('tls: failed to parse private key', cause)
   }
@@ -60,18 +61,18 @@ async function readKeyPair({ cert, key }: TlsSettings): Promise<Pick<TlsOptions,
     const cause = new FileError({ symptom: 'keyOfAnother', facts })
     throw tlsError('tls: private key does not match public key', cause)
   }
-  return pair
+  return keyPair
 }
 
 async function readAuthorities(file: string): Promise<string> {
   const pem = await readPem(file)
-  // Go treats a file without certificates as an empty list of authorities, so every call then times
-  // out. Report the real cause here instead.
-  firstCertificate(pem, file)
+  // Throw if the file has no certificate. Go would treat it as an empty list of authorities, so
+  // that every call times out without showing the real cause.
+  parseFirstCertificate(pem, file)
   return pem
 }
 
-function firstCertificate(pem: string, file: string): X509Certificate {
+function parseFirstCertificate(pem: string, file: string): X509Certificate {
   if (pem === '') throw noPemError('certificate', file)
   let certificates: readonly X509Certificate[]
   try {

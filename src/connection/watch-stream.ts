@@ -5,18 +5,19 @@
 // time when the response was built. While a watch catches up, that is ahead of events that are
 // still to come, so the header of a response with events is never used:
 //
-//     store at 5000, watch from 1
+//     the store is at revision 5000, and the watch starts at 1
 //     response: header 5000, events 1 … 1000      resume at 1001, not at 5001
 //
 // All events of a revision are in one response (fragments are joined here), so the last event's
-// revision + 1 is safe. Two responses without events are also safe: the first one of a watch from
-// "now", and a progress notification with this watch's ID, which the server sends only when no
-// events are pending.
+// revision + 1 is safe. The header is safe in two responses without events: the `created` response
+// of a watch without a start revision, and a progress notification with this watch's ID, which the
+// server sends only when no events are pending.
 //
-// The server sends those every ten minutes, but history may be compacted every five, so the watch
-// also requests progress itself in order to stay resumable. The reply has watch ID -1, and servers
-// before 3.4.25 send it while events are still pending. Its revision is therefore trusted only when
-// the next reply arrives, by which time those events have arrived too.
+// The server sends such a notification every ten minutes, but history may be compacted every five,
+// so the watch also requests progress itself in order to stay resumable. The reply has watch ID -1,
+// and servers before 3.4.25 send it while events are still pending. Its revision is therefore
+// trusted only when another reply arrives at least a second later, by which time those events have
+// arrived too.
 
 import type { Timer } from '../platform/clock.js'
 import { WatchRequest, WatchResponse } from '../protocol/etcd/gen/rpc.js'
@@ -59,7 +60,7 @@ export function createWatch(calls: Calls, create: WatchCreate, options: WatchOpt
 
 class WatchSession {
   readonly #calls: Calls
-  readonly #create: WatchCreate
+  readonly #createRequest: WatchCreate
   /**
    * Aborted when the caller cancels or the connection closes. The watch is not resumed after that.
    */
@@ -84,7 +85,7 @@ class WatchSession {
   /** The revision and arrival time of the last requested progress notification. */
   #lastProgress: { revision: bigint; receivedAt: number } | undefined
   #backoffMs = minBackoffMs
-  readonly #startedMs: number
+  readonly #startedAtMs: number
 
   constructor(
     calls: Calls,
@@ -92,8 +93,8 @@ class WatchSession {
     { signal, waitsForLeader, decodesLate, onResume }: WatchOptions,
   ) {
     this.#calls = calls
-    this.#startedMs = calls.clock.now()
-    this.#create = create
+    this.#startedAtMs = calls.clock.now()
+    this.#createRequest = create
     this.#signal = calls.signal(signal)
     this.#waitsForLeader = waitsForLeader === true
     this.#onResume = onResume
@@ -144,7 +145,7 @@ class WatchSession {
     const fragments: WatchResponse[] = []
     const progressTimer = this.#scheduleProgressRequests(stream)
     try {
-      const create = { ...this.#create, start_revision: this.#nextRevision.toString() }
+      const create = { ...this.#createRequest, start_revision: this.#nextRevision.toString() }
       // The write is not awaited: it only waits for buffer space, and a failure surfaces in the
       // iteration.
       stream.write(encodeCreateRequest({ ...create, progress_notify: true })).catch(() => {})
@@ -156,7 +157,7 @@ class WatchSession {
         if (response.created && response.canceled && (await this.#renewTokenIfRejected(response)))
           return false
         if (!this.#isForThisWatch(response)) continue
-        this.#advance(response)
+        this.#updateNextRevision(response)
         if (isProgress(response) && !this.#isRequestedProgress(response)) continue
         if (!response.created || response.canceled) yield response
         else if (this.#handleCreated(response)) yield response
@@ -193,7 +194,7 @@ class WatchSession {
     const { clock } = this.#calls
     let timer: Timer | undefined
     const schedule = (): void => {
-      const intervalMs = (clock.now() - this.#startedMs) / 30
+      const intervalMs = (clock.now() - this.#startedAtMs) / 30
       timer = clock.after(
         Math.min(maxProgressIntervalMs, Math.max(minProgressIntervalMs, intervalMs)),
         () => {
@@ -206,15 +207,19 @@ class WatchSession {
     return { cancel: () => timer?.cancel() }
   }
 
-  /** Returns whether the consumer requested this progress notification. */
+  /**
+   * Returns whether the consumer requested this progress notification, with `progress_notify` or
+   * `requestProgress()`. In the latter case, it counts that request as answered.
+   */
   #isRequestedProgress({ watch_id }: WatchResponse): boolean {
-    if (watch_id !== noWatchId) return this.#create.progress_notify === true
+    if (watch_id !== noWatchId) return this.#createRequest.progress_notify === true
     if (this.#pendingProgressCount === 0) return false
     this.#pendingProgressCount--
     return true
   }
 
-  #advance(response: WatchResponse): void {
+  /** Moves `#nextRevision` forward as far as the response proves to be safe. */
+  #updateNextRevision(response: WatchResponse): void {
     if (response.canceled) return
     // The server is responding, so reset the backoff.
     this.#backoffMs = minBackoffMs
@@ -261,7 +266,7 @@ class WatchSession {
     const { clock, random } = this.#calls
     const ms = withJitter(this.#backoffMs, random)
     this.#backoffMs = Math.min(this.#backoffMs * 2, maxBackoffMs)
-    // An abort is detected by the caller's loop.
+    // Ignore an abort here, because the loop in `responses` checks the signal.
     await pause({ clock }, ms, { signal: this.#signal }).catch(() => {})
   }
 }

@@ -1,8 +1,8 @@
 // This module reads a range of any size as a sequence of encoded RangeResponses. The first page is
 // small so that output appears immediately, and for most ranges it is the only one. The rest is
-// streamed if the server supports that (etcd 3.7 and later), which lets it fetch the next keys
-// while the client processes the last ones; otherwise it is read in pages. A broken stream resumes
-// after the last key.
+// streamed if the server supports that (etcd 3.7 and later), which lets the server fetch the next
+// keys while the client processes the previous ones; otherwise it is read in pages. A broken stream
+// resumes after the last key received.
 
 import type { Clock } from '../platform/clock.js'
 import { KeyValueView } from '../protocol/etcd/key-value-view.js'
@@ -15,8 +15,8 @@ import type { KeyRange } from './key-range.js'
 type RangeConnection = Pick<Connection, 'rangeRaw' | 'rangeStream'>
 
 /**
- * Yields the whole range. The given connection is responsible for making all calls read at the same
- * revision.
+ * Yields the whole range. This takes several calls, and `connection` must ensure that they all read
+ * at the same revision.
  */
 export async function* readWholeRange(
   connection: RangeConnection,
@@ -24,14 +24,13 @@ export async function* readWholeRange(
   options: PagesOptions,
 ): AsyncGenerator<Pick<RangePage, 'message'>, void, undefined> {
   let isFirst = true
-  for await (const page of rangePages(connection, range, options)) {
+  for await (const page of readRangePages(connection, range, options)) {
     yield page
     if (isFirst && page.metadata.more) {
       const isDone = yield* streamRemainder(connection, rangeAfterPage(range, page), options)
       if (isDone) return
     }
-    // The server cannot stream, so continue with pages, each of which determines the size of the
-    // next.
+    // If there are more keys, the server cannot stream them, so continue with pages.
     isFirst = false
   }
 }
@@ -42,11 +41,14 @@ async function* streamRemainder(
   range: KeyRange,
   options: PagesOptions,
 ): AsyncGenerator<Pick<RangePage, 'message'>, boolean, undefined> {
-  const { keysOnly: keys_only, call } = options
+  const { keysOnly: keys_only, callOptions } = options
   for (let remaining = range; ; ) {
     let lastMessage: Buffer | undefined
     try {
-      for await (const message of connection.rangeStream({ ...remaining, keys_only }, call)) {
+      for await (const message of connection.rangeStream(
+        { ...remaining, keys_only },
+        callOptions,
+      )) {
         yield { message }
         lastMessage = message
       }
@@ -55,11 +57,11 @@ async function* streamRemainder(
       if (error instanceof RpcError && error.code === Status.unimplemented) {
         if (remaining === range) return false
         // The stream resumed on an older member that cannot stream.
-        yield* rangePages(connection, remaining, options)
+        yield* readRangePages(connection, remaining, options)
         return true
       }
-      // Resume if there was progress, because the deadline is meant for one page and the whole
-      // range may take longer.
+      // Resume after any error if this stream delivered something. In particular, the deadline is
+      // meant for one page, so streaming the whole range may exceed it.
       if (lastMessage === undefined) throw error
       remaining = rangeAfterPage(remaining, {
         message: lastMessage,
@@ -71,10 +73,10 @@ async function* streamRemainder(
 
 function rangeAfterPage(
   range: KeyRange,
-  { message, count, lastFrom, lastTo }: RangePage,
+  { message, kvCount, lastKvFrom, lastKvTo }: RangePage,
 ): KeyRange {
-  if (count === 0) return range
-  const { key } = new KeyValueView(message, lastFrom, lastTo)
+  if (kvCount === 0) return range
+  const { key } = new KeyValueView(message, lastKvFrom, lastKvTo)
   return { ...range, key: Buffer.concat([key, Buffer.of(0)]) }
 }
 
@@ -84,40 +86,47 @@ interface PagesOptions {
    * The key limit of the first page. A caller that needs only one page never causes a second
    * request.
    */
-  maxKeys: number
+  firstPageMaxKeys: number
   clock: Clock
   /** The options for each page, including its deadline. */
-  call: CallOptions
+  callOptions: CallOptions
 }
 
 interface RangePage extends RangeSummary {
   message: Buffer
 }
 
-// The target size of a page. Servers before 3.7 count every key of the range for each response, so
-// a million keys must be read in few pages; yet output should start immediately, and pages of large
-// values must fit into memory. The first page is therefore small, and each page's size and extra
-// duration determine the key limit of the next. A page that turns out too large is rejected at its
-// first bytes and requested again with fewer keys.
+// The target size of a page. Servers before etcd 3.7 count every key of the range for each
+// response, so a million keys must be read in few pages; yet output should start immediately, and
+// pages of large values must fit into memory. The first page is therefore small, and the key limit
+// of each further page is derived from the size and duration of the previous one. A page that turns
+// out too large is rejected at its first bytes and requested again with fewer keys.
 
 const targetPageBytes = 16 * 1024 * 1024
-/** Twice the target size, plus the largest value that servers accept by default. */
+/**
+ * The size above which a page is rejected: twice the target size, plus the largest value that
+ * servers accept by default.
+ */
 const receiveMaxBytes = 2 * targetPageBytes + 2 * 1024 * 1024
-const maxGrowth = 16
-/** The next page is sized to take about this much longer than the first. */
+/** The largest factor by which the key limit grows from one page to the next. */
+const maxGrowthFactor = 16
+/**
+ * The target duration of a page, not counting the fixed cost of a request, for which the duration
+ * of the first page is the estimate.
+ */
 const targetPageMs = 500
 
 /**
  * Yields a range in pages. From the third page on, each is fetched while the previous one is
  * processed.
  */
-export async function* rangePages(
+export async function* readRangePages(
   connection: Pick<Connection, 'rangeRaw'>,
   range: KeyRange,
   options: PagesOptions,
 ): AsyncGenerator<RangePage, void, undefined> {
   const abortController = new AbortController()
-  const signals = [abortController.signal, options.call.signal].filter(
+  const signals = [abortController.signal, options.callOptions.signal].filter(
     (candidate) => candidate !== undefined,
   )
   const signal = AbortSignal.any(signals)
@@ -153,7 +162,7 @@ class PageReader {
     this.#connection = connection
     this.#options = options
     this.#range = range
-    this.#maxKeys = options.maxKeys
+    this.#maxKeys = options.firstPageMaxKeys
   }
 
   async nextPage(): Promise<RangePage> {
@@ -161,16 +170,16 @@ class PageReader {
     const start = clock.now()
     const message = await this.#fetchMessage()
     const page = { ...summarizeRange(message), message }
-    const { metadata, lastFrom, lastTo, count } = page
-    if (count === 0) return { ...page, metadata: { ...metadata, more: false } }
-    const { key } = new KeyValueView(message, lastFrom, lastTo)
+    const { metadata, lastKvFrom, lastKvTo, kvCount } = page
+    if (kvCount === 0) return { ...page, metadata: { ...metadata, more: false } }
+    const { key } = new KeyValueView(message, lastKvFrom, lastKvTo)
     this.#range = { ...this.#range, key: Buffer.concat([key, Buffer.of(0)]) }
     const durationMs = clock.now() - start
     this.#firstPageMs ??= durationMs
     const byTime = targetPageMs / Math.max(1, durationMs - this.#firstPageMs)
     const bySize = targetPageBytes / message.length
-    const growth = Math.min(maxGrowth, byTime, bySize)
-    this.#maxKeys = Math.max(1, Math.floor(count * growth))
+    const growth = Math.min(maxGrowthFactor, byTime, bySize)
+    this.#maxKeys = Math.max(1, Math.floor(kvCount * growth))
     return page
   }
 
@@ -179,12 +188,12 @@ class PageReader {
       // Kine, the etcd substitute of k3s, rejects a limit on a single-key request.
       const isSingleKey = (this.#range.range_end?.length ?? 0) === 0
       const limit = isSingleKey ? '0' : String(this.#maxKeys)
-      const { keysOnly: keys_only, call, signal } = this.#options
+      const { keysOnly: keys_only, callOptions, signal } = this.#options
       const request = { ...this.#range, limit, keys_only }
       // A single key-value must be accepted whatever its size.
       const sizeLimit = this.#maxKeys > 1 ? { receiveMaxBytes } : {}
       try {
-        return await this.#connection.rangeRaw(request, { ...call, signal, ...sizeLimit })
+        return await this.#connection.rangeRaw(request, { ...callOptions, signal, ...sizeLimit })
       } catch (error) {
         const isTooLarge = error instanceof RpcError && error.code === Status.resourceExhausted
         if (!isTooLarge || this.#maxKeys === 1) throw error

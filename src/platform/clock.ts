@@ -6,7 +6,7 @@ export interface Timer {
   cancel(): void
   /**
    * Keeps the process alive until the timer fires. Use it when a caller is waiting for the
-   * callback.
+   * callback. The system clock provides it only for timers from `after`.
    */
   hold?(): void
 }
@@ -34,8 +34,8 @@ const { hrtime } = process
 const wall = Date.now.bind(Date)
 
 /**
- * Avoids performance.now(), because the first use of `performance` loads modules and would slow
- * down a short command such as `get`.
+ * Returns monotonic milliseconds. It avoids performance.now(), because the first use of
+ * `performance` loads modules and would slow down a short command such as `get`.
  */
 function now(): number {
   const [seconds, nanoseconds] = hrtime()

@@ -37,7 +37,10 @@ const retryMs = 5
 
 interface DescriptorOutputOptions {
   isTTY: boolean
-  /** The total number of bytes that `write` may write immediately, at the risk of blocking. */
+  /**
+   * The number of initial bytes that are written synchronously, at the risk of blocking. The
+   * default is `pipeBufferBytes`.
+   */
   immediateBytesMax?: number
   /** Replaces fs.writeSync() for those immediate writes, because node:fs is slow to load. */
   writeSmall?: (data: Uint8Array) => Promise<number>
@@ -60,7 +63,10 @@ export class DescriptorOutput implements OutputStream {
   #queuedBytes = 0
   #immediateBytes = 0
 
-  /** Reading the width loads `process.stdout`, a delay that is acceptable when printing a table. */
+  /**
+   * The width of the terminal, or 0 if the output is not one. Reading it loads `process.stdout`, a
+   * delay that is acceptable when printing a table.
+   */
   get columns(): number {
     return this.isTTY ? process.stdout.columns : 0
   }
@@ -72,7 +78,7 @@ export class DescriptorOutput implements OutputStream {
     this.#descriptor = descriptor
     this.isTTY = isTTY
     this.#writeSmall = writeSmall
-    // Ctrl-S can block any write to a terminal.
+    // Never write synchronously to a terminal, because Ctrl-S can block any write to it.
     this.#immediateBytesMax = isTTY ? 0 : immediateBytesMax
   }
 
@@ -90,12 +96,12 @@ export class DescriptorOutput implements OutputStream {
     this.#queuedBytes += data.length
     if (this.#queue.length > 1) return this.#queuedBytes <= queuedBytesMax
     this.#immediateBytes += data.length
-    if (this.#immediateBytes > this.#immediateBytesMax) this.#writeNext()
-    else this.#writeNow(data)
+    if (this.#immediateBytes > this.#immediateBytesMax) this.#writeNextAsync()
+    else this.#writeImmediately(data)
     return this.#queuedBytes <= queuedBytesMax
   }
 
-  #writeNow(data: Uint8Array): void {
+  #writeImmediately(data: Uint8Array): void {
     if (this.#writeSmall !== undefined) {
       this.#writeSmall(data).then(
         (bytesWritten) => this.#onWritten(bytesWritten),
@@ -110,7 +116,7 @@ export class DescriptorOutput implements OutputStream {
     }
   }
 
-  #writeNext(): void {
+  #writeNextAsync(): void {
     const [queuedWrite] = this.#queue
     if (queuedWrite === undefined) return
     fs.write(this.#descriptor, queuedWrite.data, (error, bytesWritten) => {
@@ -132,12 +138,12 @@ export class DescriptorOutput implements OutputStream {
         for (const listener of this.#listeners.drain) listener(undefined as never)
       }
     }
-    this.#writeNext()
+    this.#writeNextAsync()
   }
 
   #onError(error: NodeJS.ErrnoException): void {
     if (error.code === 'EAGAIN') {
-      setTimeout(() => this.#writeNext(), retryMs)
+      setTimeout(() => this.#writeNextAsync(), retryMs)
       return
     }
     for (const listener of this.#listeners.error) listener(error)

@@ -28,7 +28,7 @@ export interface FileHandle extends AsyncDisposable {
 
 /**
  * `read` opens an existing file read-only, `write` opens an existing file for reading and writing,
- * and `create` creates a new file with mode 0600.
+ * and `create` creates a new file with mode 0600 and fails if it exists.
  */
 export type OpenMode = 'read' | 'write' | 'create'
 
@@ -63,8 +63,8 @@ async function openDescriptor(file: string, mode: OpenMode): Promise<number> {
   return open(file, openFlags[mode], 0o600).catch(rethrowWithPath(file))
 }
 
-// Use raw descriptors. A write and a sync through fs.promises take 30 µs longer, which is a quarter
-// of the sync time of a fast disk.
+// These functions use raw descriptors instead of fs.promises, through which a write and a sync take
+// 30 µs longer. That is a quarter of the sync time of a fast disk.
 const open = promisify(callbackFs.open)
 const close = promisify(callbackFs.close)
 const read = promisify(callbackFs.read)
@@ -76,8 +76,9 @@ const fstat = promisify(callbackFs.fstat)
 
 /**
  * Writes up to this size are synchronous, because copying them to the page cache is faster than
- * waking another thread. A 16 KiB write with its sync uses a fifth less CPU time this way, and the
- * sync can start without waiting for the event loop. Most log batches are smaller than this.
+ * waking another thread. A 16 KiB write with its fdatasync uses a fifth less CPU time this way, and
+ * the fdatasync can start without waiting for the event loop. Most writes to the write-ahead log
+ * are smaller than this.
  */
 const blockingWriteBytesMax = 64 * 1024
 

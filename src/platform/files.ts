@@ -75,8 +75,8 @@ export const systemFiles: Files = {
   realPath: (file) => fs.realpath(file),
   makeDir,
   async rename(from, to) {
-    // Without this check, saving a snapshot to /dev/null as root would replace the device for the
-    // whole system.
+    // Refuse to replace a device. Otherwise, saving a snapshot to /dev/null as root would replace
+    // that device for the whole system.
     const targetStats = await fs.lstat(to).catch(() => undefined)
     if (targetStats?.isCharacterDevice() || targetStats?.isBlockDevice())
       throw new Error(`${to} is a device`)
@@ -94,8 +94,8 @@ export const systemFiles: Files = {
 }
 
 /**
- * Creates `dir` and its parents. It avoids mkdir's `recursive` option, which reports ENOENT for a
- * read-only file system.
+ * Creates `dir` and its parents. It avoids mkdir's `recursive` option, which misreports a read-only
+ * file system as ENOENT.
  */
 async function makeDir(dir: string): Promise<void> {
   try {

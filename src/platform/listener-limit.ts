@@ -1,5 +1,5 @@
-// Removes Node's limit on the listeners of an AbortSignal, above which it prints a warning. The
-// single executable uses listener-limit-bun.ts instead of this file.
+// `allowManyListeners` removes Node's limit on the listeners of an AbortSignal, above which Node
+// prints a warning. The build of the single executable replaces this module with a version for Bun.
 import { setMaxListeners } from 'node:events'
 
 export const allowManyListeners = (signal: AbortSignal): void => setMaxListeners(0, signal)

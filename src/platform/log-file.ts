@@ -2,7 +2,9 @@
 // lost. With rotation enabled, a full file is renamed to include a timestamp and a new one is
 // started:
 //
-//     etcd.log   etcd-2026-12-18T17-16-41.123.log   etcd-2026-12-17T09-00-12.004.log.gz
+//     etcd.log                              the current file
+//     etcd-2026-12-18T17-16-41.123.log      a rotated file (a backup)
+//     etcd-2026-12-17T09-00-12.004.log.gz   a rotated file that has been compressed
 //
 // The names, order and limits match those of lumberjack, the library that etcd uses, so the same
 // log collectors work for both.
@@ -19,12 +21,14 @@ export interface LogRotation {
   backupsMax: number
   /** Whether rotated files are named with local time instead of UTC. */
   isLocalTime: boolean
+  /** Whether rotated files are compressed with gzip. */
   isCompressed: boolean
 }
 
 export interface LogFileOptions {
   /** The rotation settings, or undefined to let the file grow without limit. */
   rotation: LogRotation | undefined
+  /** Returns the Unix time in milliseconds. */
   wall: () => number
   /**
    * Reports an error with the log file itself, which cannot be logged. It is called once per
@@ -130,6 +134,7 @@ export class LogFile {
   }
 }
 
+/** A rotated file, with the time of its rotation in Unix milliseconds. */
 interface Backup {
   file: string
   ms: number

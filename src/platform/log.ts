@@ -19,7 +19,7 @@ export interface Log {
 }
 
 /**
- * The log of the process's entry point, which alone may log a fatal error as its reason for
+ * A `Log` that also has `fatal`. Only the entry point of the process uses it, to log its reason for
  * exiting.
  */
 export interface ProcessLog extends Log {
@@ -32,15 +32,15 @@ export type LogFormat = 'json' | 'console'
 
 /**
  * Creates a log that passes each line at or above `level` to `write`, including the trailing
- * newline.
+ * newline. `wall` returns the Unix time in milliseconds.
  */
-export function lineLog(
+export function createLineLog(
   level: LogLevel,
-  write: (formatLine: string) => void,
+  write: (line: string) => void,
   wall: () => number,
   format: LogFormat = 'json',
 ): ProcessLog {
-  const formatLine = format === 'json' ? jsonLine : consoleLine
+  const formatLine = format === 'json' ? formatJsonLine : formatConsoleLine
   const createLogMethod = (eventLevel: LogLevel) => {
     const log = (msg: string, fields: LogFields = {}) => {
       if (severity[eventLevel] < severity[level]) return
@@ -62,7 +62,7 @@ export function lineLog(
 
 /**
  * Returns the name of the function that called `callee`, or its source location if it has no name.
- * A build preserves names but not line numbers.
+ * The name is preferred because bundling preserves names but not line numbers.
  */
 function callerName(callee: (msg: string) => void): string {
   const holder: { stack?: string } = {}
@@ -83,14 +83,14 @@ interface LineHeader {
   msg: string
 }
 
-function jsonLine({ level, ts, caller, msg }: LineHeader, fields: LogFields): string {
+function formatJsonLine({ level, ts, caller, msg }: LineHeader, fields: LogFields): string {
   const headerFields = [`"level":"${level}"`, `"ts":"${ts}"`, `"caller":${JSON.stringify(caller)}`]
   headerFields.push(`"msg":${JSON.stringify(msg)}`)
   return `{${[...headerFields, ...formatFields(fields, '')].join(',')}}\n`
 }
 
 /** Formats a human-readable line: tab-separated columns, followed by the fields as JSON. */
-function consoleLine({ level, ts, msg }: LineHeader, fields: LogFields): string {
+function formatConsoleLine({ level, ts, msg }: LineHeader, fields: LogFields): string {
   const fieldTexts = formatFields(fields, ' ')
   const columns = [ts, level, msg, ...(fieldTexts.length > 0 ? [`{${fieldTexts.join(', ')}}`] : [])]
   return `${columns.join('\t')}\n`

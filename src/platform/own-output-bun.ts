@@ -1,11 +1,11 @@
-// This module is the Bun version of `ownOutput`, which the single executable uses for standard
-// output. Bun's `process.stdout` is slow to load and leaves pipes in non-blocking mode; node:fs and
-// node:tty are slow to load too.
+// This module provides standard output in the single executable, which runs on Bun. It avoids Bun's
+// `process.stdout`, which is slow to load and leaves pipes in non-blocking mode. Where possible it
+// also avoids node:fs and node:tty, which are slow to load too.
 import fs from 'node:fs'
 import { DescriptorOutput, type OutputStream } from './descriptor-output.js'
 
 /** Returns a stream that writes directly to standard output, bypassing `process.stdout`. */
-export const ownOutput = (): OutputStream =>
+export const createStdoutStream = (): OutputStream =>
   new DescriptorOutput(1, { isTTY: !isStdoutFile() && isTerminal(1), writeSmall: writeToStdout })
 
 interface NativeFile {
@@ -29,9 +29,10 @@ declare const Bun: {
 const isStdoutFile = (): boolean => Bun.stdout.size !== Number.POSITIVE_INFINITY
 
 /**
- * Writes with Bun.write, avoiding node:fs, where that is safe: a pipe accepts all or none of a
- * small write, and a file never returns EAGAIN. A socket might accept only a part, which the retry
- * would then duplicate. An empty write would truncate a file.
+ * Writes with Bun.write where that is safe, and otherwise with node:fs. It is safe for a pipe,
+ * which accepts all or none of a small write, and for a file, which never returns EAGAIN. It is
+ * unsafe for a socket, which might accept a part that Bun's retry would then duplicate, and for
+ * empty data, which would truncate a file.
  */
 async function writeToStdout(data: Uint8Array): Promise<number> {
   const { stdout, write } = Bun

@@ -5,4 +5,4 @@ import { isatty } from 'node:tty'
 import { DescriptorOutput, type OutputStream } from './descriptor-output.js'
 
 /** Returns a stream that writes directly to standard output, bypassing `process.stdout`. */
-export const ownOutput = (): OutputStream => new DescriptorOutput(1, { isTTY: isatty(1) })
+export const createStdoutStream = (): OutputStream => new DescriptorOutput(1, { isTTY: isatty(1) })

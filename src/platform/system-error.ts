@@ -1,7 +1,10 @@
 // This module formats system call errors with the same wording as etcd's tools.
 import { constants } from 'node:os'
 
-/** The texts that Go programs print for system call errors, by error code. */
+/**
+ * The texts that Go programs print for system call errors, by error code. The exception is ESPIPE,
+ * for which Go's "illegal seek" is replaced with an explanation.
+ */
 const goErrorTexts: Readonly<Record<string, string>> = {
   EACCES: 'permission denied',
   EAGAIN: 'resource temporarily unavailable',
@@ -55,7 +58,8 @@ export const systemErrorText = (error: unknown): string | undefined =>
  * denied`.
  */
 export function formatSystemError(syscall: string, target: string, error: unknown): string {
-  // A BucketError's message is more specific than an error code, and already names the object.
+  // A BucketError comes from S3 storage. Its message is more specific than an error code, and
+  // already names the object.
   if (error instanceof Error && error.name === 'BucketError') return error.message
   // Go checks the target before it renames, and reports an existing directory as "file exists".
   const isTargetDirectory = syscall === 'rename' && errorCode(error) === 'EISDIR'
@@ -85,7 +89,7 @@ export const rethrowWithPath =
     if (error instanceof Error && 'syscall' in error) {
       error.message = formatSystemError(String(error.syscall), file, error)
       const code = errorCode(error)
-      // Report an exceeded quota as ENOSPC, so that code that handles a full disk handles both.
+      // Report an exceeded disk quota as ENOSPC, so that callers treat it like a full disk.
       Object.assign(error, { path: file, code: code === 'EDQUOT' ? 'ENOSPC' : code })
     }
     throw error

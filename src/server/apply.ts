@@ -2,10 +2,10 @@
 // the individual requests. This module tracks the applied position, applies membership changes, and
 // delivers each outcome, by request ID, to the caller that waits for it on this member.
 //
-// An entry at or below the index of the checkpoint (the database file) has already taken effect. Of
-// those entries, only membership changes are passed to Raft again, because Raft keeps its
-// configuration separately. They are validated against the membership as it was at that time, so
-// that a change that was rejected then is rejected again.
+// After a restart, Raft replays entries that the database file already reflects. Such entries are
+// skipped, except that membership changes are passed to Raft again, because Raft keeps its
+// configuration separately. A replayed change is validated against the membership as it was at that
+// time, so that a change that was rejected then is rejected again.
 import { ConfChange, type Entry, EntryType } from '../protocol/etcd/gen/raft.js'
 import { InternalRaftRequest } from '../protocol/etcd/gen/raft_internal.js'
 import { EtcdError } from '../protocol/etcd/rpc-errors.js'
@@ -18,12 +18,13 @@ import { applyMemberAttributes, applyV2Request } from './membership/member-attri
 import type { Membership } from './membership/membership.js'
 import type { MemberStats } from './metrics/member-stats.js'
 import { requestCost } from './request-cost.js'
-import { goName, type SlowRequests } from './slow-requests.js'
+import { type SlowRequests, toGoName } from './slow-requests.js'
 import type { RequestWait } from './wait.js'
 
 /**
  * The result of applying a request. The service that proposed the request builds its response from
- * it.
+ * it. For a compaction, `removed` resolves when the compacted records have been removed from
+ * memory.
  */
 export type Outcome =
   | Exclude<ApplyResult, { kind: 'compaction' }>
@@ -32,6 +33,7 @@ export type Outcome =
 
 export interface ApplierDeps extends AppliedState {
   membership: Membership
+  /** The requests that were proposed on this member and wait for their outcome. */
   wait: RequestWait<Outcome>
   /** Passes a membership change to Raft. A `node_id` of 0n marks a change that has no effect. */
   applyConfChange(change: ConfChange): void
@@ -39,10 +41,14 @@ export interface ApplierDeps extends AppliedState {
   onConfChange(change: ConfChange): void
   /** Removes compacted revisions incrementally, and resolves when all of them are gone. */
   removeCompacted(): Promise<void>
-  /** Called after a batch of entries if at least one of them added data to the store. */
+  /**
+   * Called after a batch of entries if at least one successful request in it counts toward the
+   * quota (a put, a transaction that contains one, or a lease grant).
+   */
   onGrown(): void
   /** Records statistics. They do not affect the result of applying. */
   stats: ApplyStats
+  /** Logs a warning for each request that is slow to apply. */
   slow: Pick<SlowRequests, 'applyThresholdMs' | 'onApplied'>
 }
 
@@ -55,8 +61,8 @@ export class Applier {
   readonly #deps: ApplierDeps
   readonly #replayMembership: Membership
   /** The index of the last entry that the state reflects. */
-  #index: number
-  #term: number
+  #appliedIndex: number
+  #appliedTerm: number
   #hasGrown = false
 
   /**
@@ -71,33 +77,33 @@ export class Applier {
   ) {
     this.#deps = deps
     this.#replayMembership = replayMembership
-    this.#index = consistent.index
-    this.#term = consistent.term
+    this.#appliedIndex = consistent.index
+    this.#appliedTerm = consistent.term
   }
 
   /** The position of the last applied entry. A checkpoint taken now records this position. */
   get position(): { index: number; term: number } {
-    return { index: this.#index, term: this.#term }
+    return { index: this.#appliedIndex, term: this.#appliedTerm }
   }
 
   /**
    * Moves the applied position after the state was replaced by a snapshot taken at that position.
    */
   jumpTo({ index, term }: { index: number; term: number }): void {
-    this.#index = index
-    this.#term = term
+    this.#appliedIndex = index
+    this.#appliedTerm = term
   }
 
   apply(entries: readonly Entry[]): void {
     this.#deps.stats.startApplying()
     for (const entry of entries) {
-      const isNew = entry.Index > this.#index
+      const isNew = entry.Index > this.#appliedIndex
       if (entry.Type === EntryType.EntryConfChange) this.#applyConfChangeEntry(entry, isNew)
       else if (isNew && entry.Data !== undefined && entry.Data.length > 0)
         this.#applyNormalEntry(entry.Data, entry.Index)
       if (isNew) {
-        this.#index = entry.Index
-        this.#term = entry.Term
+        this.#appliedIndex = entry.Index
+        this.#appliedTerm = entry.Term
       }
     }
     if (this.#hasGrown) this.#deps.onGrown()
@@ -181,9 +187,10 @@ export class Applier {
 const idHeaderTags = [0xa2, 0x06, 0x08] as const
 
 /**
- * Returns the request ID of an entry and the offset at which the request before the header ends.
- * This fast path handles headers that contain only the ID, as nearly all do. It returns undefined
- * for any other entry, which must be decoded in full.
+ * Returns the request ID of an entry, and the offset at which the request ends and the header
+ * begins. This fast path handles a request whose field tag takes one byte, followed by a header
+ * that contains only the ID, as in nearly all entries. It returns undefined for any other entry,
+ * which must be decoded in full.
  */
 export function parseIdHeader(data: Buffer): { id: bigint; requestEnd: number } | undefined {
   const lengthEnd = varintEnd(data, 1, data.length)
@@ -211,5 +218,5 @@ function operationName(request: InternalRaftRequest): string {
   const isOperation = (name: string, value: unknown) =>
     name !== 'header' && typeof value === 'object'
   const [field] = Object.entries(request).find(([name, value]) => isOperation(name, value)) ?? []
-  return field === undefined ? 'Unknown' : goName(field)
+  return field === undefined ? 'Unknown' : toGoName(field)
 }

@@ -12,7 +12,7 @@ import type { Platform } from './platform.js'
  * Creates the configured token provider.
  * @throws ConfigError if a key cannot be read or the JWT options are invalid
  */
-export async function newTokens(
+export async function createTokenProvider(
   { authToken, authTokenTtlSeconds }: ServerConfig,
   { files, clock, random }: Platform,
 ): Promise<TokenProvider> {

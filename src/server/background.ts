@@ -1,5 +1,5 @@
 // This module starts the periodic tasks of a member: request timeouts, detection of a missing
-// leader, watcher synchronization, lease expiry and checkpoints, auto-compaction, and corruption
+// leader, watcher synchronization, lease expiry, lease checkpoints, auto-compaction, and corruption
 // checks.
 
 import type { Clock, Timer } from '../platform/clock.js'
@@ -10,7 +10,11 @@ import type { LeaseCheckpoint, Lessor } from '../storage/lease/lessor.js'
 import type { WatchHub } from '../storage/mvcc/watch-hub.js'
 import type { Outcome } from './apply.js'
 import { startAutoCompaction } from './compactor.js'
-import { CompactionCheck, corruptionCheckDeps, runPeriodicCorruptionCheck } from './corruption.js'
+import {
+  CompactionCheck,
+  createCorruptionCheckDeps,
+  runPeriodicCorruptionCheck,
+} from './corruption.js'
 import { type Proposer, requestField } from './proposer.js'
 import type { ServiceDeps } from './rpc/service-deps.js'
 import type { RequestWait } from './wait.js'
@@ -23,6 +27,9 @@ interface BackgroundDeps extends ServiceDeps {
   wait: RequestWait<Outcome>
   /** Returns the error that explains why a request with this deadline timed out. */
   timeoutReason(deadlineMs: number): Error
+  /**
+   * The `VersionMonitor`, which is already running and is cancelled together with the other tasks.
+   */
   versions: Cancellable
 }
 
@@ -34,7 +41,7 @@ const watcherSyncIntervalMs = 100
 const leaseCheckIntervalMs = 500
 
 /** Starts all periodic tasks, and returns the handles that cancel them. */
-export function startBackground(deps: BackgroundDeps): readonly Cancellable[] {
+export function startBackgroundTasks(deps: BackgroundDeps): readonly Cancellable[] {
   const { clock, wait, config, node, store, hub, leaderless, versions } = deps
   const timers = [
     clock.every(expireIntervalMs, () => wait.expire(clock.now(), deps.timeoutReason)),
@@ -61,7 +68,7 @@ export function startBackground(deps: BackgroundDeps): readonly Cancellable[] {
 function startCorruptionChecks(deps: BackgroundDeps): (Timer | undefined)[] {
   const { config, node, store } = deps
   const checkDeps = {
-    ...corruptionCheckDeps(deps),
+    ...createCorruptionCheckDeps(deps),
     linearizable: () => node.linearizable(),
     alarm: (id: bigint) => raiseCorruptAlarm(deps, id),
   }
@@ -140,12 +147,12 @@ function raiseCorruptAlarm({ proposer }: BackgroundDeps, id: bigint): Promise<un
 }
 
 /** The maximum number of expired leases that the leader handles in one check, as in etcd. */
-const leasesPerCheck = 500
+const leasesPerCheckMax = 500
 const concurrentRevocationsMax = 16
 
 /**
- * Periodically revokes expired leases. Only the leader's clock decides expiry, and the leader only
- * proposes the revocation: a lease is gone once that entry is applied.
+ * Periodically revokes expired leases. Only the leader's clock decides when a lease expires. The
+ * leader then proposes the revocation, and the lease is gone once that entry is applied.
  */
 function startLeaseExpiry(deps: ServiceDeps): Timer {
   const { lessor, auth, proposer, node, clock, log, stats } = deps
@@ -158,8 +165,8 @@ function startLeaseExpiry(deps: ServiceDeps): Timer {
     pending.add(id)
     try {
       const revocation = rpc.LeaseRevokeRequest.encode({ ID: id.toString() })
-      // A former leader must not forward this proposal, because the new leader has extended the
-      // lease.
+      // `asLeader` keeps a former leader from forwarding this proposal, because the new leader has
+      // extended the lease.
       await proposer.propose(requestField.leaseRevoke, revocation.finish(), {
         identity: auth.rootIdentity,
         asLeader: true,
@@ -175,7 +182,7 @@ function startLeaseExpiry(deps: ServiceDeps): Timer {
     // While the disk is full, every proposal would be rejected and would log a warning.
     if (node.isDiskFull) return
     const freeSlots = concurrentRevocationsMax - pending.size
-    const expiredIds = lessor.takeExpired(leasesPerCheck).filter((id) => !pending.has(id))
+    const expiredIds = lessor.takeExpired(leasesPerCheckMax).filter((id) => !pending.has(id))
     const queue = expiredIds.values()
     for (let worker = 0; worker < freeSlots; worker++) void runRevocationWorker(queue, revoke)
   })
@@ -238,7 +245,7 @@ export async function writeLeaseCheckpoints(
       remaining_TTL: remainingTtlSeconds.toString(),
     })),
   })
-  // A former leader must not forward this proposal, because the new leader tracks lease expiry
-  // itself.
+  // `asLeader` keeps a former leader from forwarding this proposal, because the new leader tracks
+  // lease expiry itself.
   await proposer.propose(requestField.leaseCheckpoint, request.finish(), { asLeader: true })
 }

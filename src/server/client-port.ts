@@ -1,6 +1,6 @@
 // `ClientPort` owns the client listeners of a member. Each URL in `--listen-client-urls` serves
 // gRPC, plain HTTP and the JSON gateway, or only gRPC if `--listen-client-http-urls` names separate
-// URLs for HTTP. The URLs in `--listen-metrics-urls` serve Prometheus metrics.
+// URLs for HTTP. The URLs in `--listen-metrics-urls` serve Prometheus metrics and health checks.
 
 import type { Clock } from '../platform/clock.js'
 import {
@@ -54,8 +54,9 @@ const stopGraceMsDefault = 500
 const serverStoppedError = new RpcError(Status.unavailable, 'error reading from server: EOF')
 
 /**
- * Returns the keepalive settings. As in etcd, zero selects the default of the gRPC library and does
- * not disable keepalive.
+ * Returns the keepalive settings. As in etcd, zero does not disable keepalive but selects the
+ * default of Go's gRPC library. If either the interval or the timeout is zero, both get their
+ * defaults.
  */
 function keepaliveOptions(config: ServerConfig): ServerKeepalive {
   const { grpcKeepaliveMinTimeMs: min, grpcKeepaliveIntervalMs: interval } = config
@@ -70,7 +71,10 @@ function keepaliveOptions(config: ServerConfig): ServerKeepalive {
 }
 
 export class ClientPort {
-  /** The method handlers by full path, without `wrap` and without metrics. */
+  /**
+   * The RPC handlers by full method path, before `EmbedOptions.wrap` and the call metrics are
+   * added.
+   */
   readonly methods: ReadonlyMap<string, Handler>
   readonly #service: ServiceDeps
   readonly #isBackground: boolean
@@ -134,7 +138,10 @@ export class ClientPort {
     }
     for (const address of groupByAddress(listenClientUrls)) {
       const flag = '--listen-client-urls'
-      const { port } = await withFlagError(flag, this.#grpc.listen(toListenAt(address, flag, tls)))
+      const { port } = await withFlagError(
+        flag,
+        this.#grpc.listen(toListenTarget(address, flag, tls)),
+      )
       endpoints.push(...address.urls.map((url) => url.replace(/:0\/?$/, `:${port}`)))
       this.#recordAddress(address, port, listenClientHttpUrls.length > 0 ? 'grpc' : 'grpc+http')
     }
@@ -156,8 +163,9 @@ export class ClientPort {
     return endpoints
   }
 
+  /** The counts of what clients currently have open on the gRPC listeners. */
   get open(): OpenCounts {
-    return this.#grpc.open
+    return this.#grpc.openCounts
   }
 
   /**
@@ -198,7 +206,7 @@ export class ClientPort {
   ): Promise<number> {
     const { log } = this.#service
     const { clock } = this.#http
-    const listenerOptions = toListenAt(address, flag, tls)
+    const listenerOptions = toListenTarget(address, flag, tls)
     const listener = await withFlagError(
       flag,
       listenHttp(listenerOptions, { ...service, clock, log }),
@@ -283,7 +291,11 @@ const metricsTlsRequired =
  * Returns the listener options for an address.
  * @throws ConfigError if a URL requires TLS and none is configured
  */
-function toListenAt(address: AddressGroup, flag: string, tls: ServerTls | undefined): ListenTarget {
+function toListenTarget(
+  address: AddressGroup,
+  flag: string,
+  tls: ServerTls | undefined,
+): ListenTarget {
   const { at, urls, isTls, isPlain } = address
   if (!isTls) return at
   if (tls !== undefined) return { ...at, tls, allowsPlaintext: isPlain }

@@ -1,5 +1,5 @@
 // This module disposes of old revisions. A compaction takes effect when it is applied, and
-// `CompactionRemover` then frees the memory in short slices, so that requests are served in
+// `CompactionRemover` then frees the memory in short time slices, so that requests are served in
 // between. `startAutoCompaction` makes the leader compact periodically, by age or by number of
 // revisions.
 
@@ -141,8 +141,9 @@ function startPeriodicCompactor(retentionMs: number, deps: AutoCompactorDeps): T
 }
 
 /**
- * Returns a function that makes the leader compact up to a revision, unless the previous compaction
- * was at the same revision.
+ * Returns a function that compacts up to a revision. The function does nothing if this member is
+ * not the leader, the revision is not positive, or the previous compaction was at the same
+ * revision.
  */
 function newCompactionRunner(
   mode: ServerConfig['autoCompactionMode'],

@@ -18,12 +18,12 @@ export class ConfigError extends Error {
   }
 }
 
-/** The quota that applies if none is configured: 2 GiB, as in etcd. */
+/** The backend quota that applies if `--quota-backend-bytes` is 0: 2 GiB, as in etcd. */
 export const defaultQuotaBytes = 2 * 1024 * 1024 * 1024
 
 /**
  * How many bytes the gRPC layer accepts beyond `maxRequestBytes`, so that a slightly oversized
- * request is rejected by the server itself.
+ * request gets etcd's "request is too large" error rather than a gRPC size error.
  */
 export const requestOverheadBytes = 512 * 1024
 
@@ -33,7 +33,7 @@ export const requestOverheadBytes = 512 * 1024
  * client URLs from the listen URLs.
  * @throws ConfigError
  */
-export function serverConfig(overrides: Partial<ServerConfig>): ServerConfig {
+export function resolveServerConfig(overrides: Partial<ServerConfig>): ServerConfig {
   const name = overrides.name ?? defaultConfig.name
   const peerUrls = overrides.initialAdvertisePeerUrls ?? defaultConfig.initialAdvertisePeerUrls
   const config = normalizeConfig({
@@ -59,8 +59,8 @@ export function serverConfig(overrides: Partial<ServerConfig>): ServerConfig {
 }
 
 /**
- * The minimum interval between progress notifications, as in etcd. More frequent ones would make up
- * most of what a watcher receives.
+ * The minimum interval between watch progress notifications, as in etcd. More frequent ones would
+ * make up most of what a watcher receives.
  */
 const progressIntervalMinMs = 100
 

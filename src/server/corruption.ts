@@ -5,8 +5,8 @@
 //     periodic     run by the leader, over all revisions up to its latest one
 //     compaction   run by the leader, with the hashes that compactions computed anyway
 //
-// On a mismatch the leader raises the CORRUPT alarm, which stops all writes so that the difference
-// cannot grow. The rules are the same as in etcd.
+// If one of the leader's checks finds a mismatch, the leader raises the CORRUPT alarm, which stops
+// writes so that the difference cannot grow. The rules are the same as in etcd.
 
 import type { Clock } from '../platform/clock.js'
 import type { Log, LogFields } from '../platform/log.js'
@@ -14,7 +14,7 @@ import { EtcdError } from '../protocol/etcd/rpc-errors.js'
 import type { RevisionHash } from '../storage/mvcc/hash.js'
 import type { Store } from '../storage/mvcc/store.js'
 import { formatMemberHex, type MemberRecord } from '../storage/schema.js'
-import { peerHashKv } from './peer/client.js'
+import { fetchPeerHashKv } from './peer/client.js'
 import type { PeerHashKv } from './peer/transport.js'
 import type { ServiceDeps } from './rpc/service-deps.js'
 
@@ -42,14 +42,14 @@ export interface LeaderCheckDeps extends CorruptionCheckDeps {
 }
 
 /** Builds the dependencies of the corruption checks from those of a member's services. */
-export function corruptionCheckDeps(deps: ServiceDeps): CorruptionCheckDeps {
+export function createCorruptionCheckDeps(deps: ServiceDeps): CorruptionCheckDeps {
   const { memberId, log, membership, store, clock, peerRequestOptions } = deps
   return {
     memberId,
     log,
     members: () => membership.list(),
     hashKv: (revision) => hashStore(store, clock, revision),
-    fetchPeerHash: (url, revision) => peerHashKv(url, revision, peerRequestOptions),
+    fetchPeerHash: (url, revision) => fetchPeerHashKv(url, revision, peerRequestOptions),
   }
 }
 
@@ -166,8 +166,9 @@ export async function runPeriodicCorruptionCheck(deps: LeaderCheckDeps): Promise
 }
 
 /**
- * Returns the log message for a follower that is inconsistent with the leader, or undefined. The
- * leader was hashed `before` and `after` its followers, so no follower may be ahead of `after`.
+ * Returns the log message for a follower that is inconsistent with the leader, or undefined.
+ * `before` and `after` are the leader's own hashes from before and after it queried the followers,
+ * so no follower may be ahead of `after`.
  */
 function findInconsistency(
   peerHash: PeerHashKv,
@@ -224,8 +225,9 @@ export class CompactionCheck {
   }
 
   /**
-   * Returns false if the result is inconclusive: some peers could not be compared, and none of the
-   * others differed.
+   * Compares the peers' hashes with the local one, and raises alarms on a mismatch. Returns false
+   * if the result is inconclusive: some peers could not be compared, and none of the others
+   * differed.
    */
   async #compare(localHash: RevisionHash, results: readonly PeerHashResult[]): Promise<boolean> {
     const { memberId, log } = this.#deps

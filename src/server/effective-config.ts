@@ -11,7 +11,10 @@ import { defaultQuotaBytes } from './config.js'
 import type { Setting } from './setting.js'
 import { type ServerConfig, settings } from './settings.js'
 
-export async function effectiveConfig(config: ServerConfig, files: Files): Promise<LogFields> {
+export async function effectiveConfigLogFields(
+  config: ServerConfig,
+  files: Files,
+): Promise<LogFields> {
   const { dataDir = '', walDir = '' } = config
   const memberDir = dataDir === '' ? '' : `${dataDir}/member`
   return {
@@ -21,7 +24,8 @@ export async function effectiveConfig(config: ServerConfig, files: Files): Promi
     'member-dir': memberDir,
     ...Object.fromEntries(Object.entries(settings).flatMap(toLogEntries(config))),
     'quota-backend-bytes': config.quotaBackendBytes || defaultQuotaBytes,
-    'v2-deprecation': 'write-only', // The v2 API cannot be read on this server.
+    // etcd's value for a server whose v2 API cannot be read, as is always the case here.
+    'v2-deprecation': 'write-only',
   }
 }
 
@@ -42,7 +46,7 @@ const toLogEntries =
   (config: ServerConfig) =>
   ([name, { flag, kind, log }]: [string, Setting]): [string, LogValue][] => {
     if (log === undefined) return []
-    // No setting with an object value is logged.
+    // The cast is safe, because the table marks no setting of another type for logging.
     const value = config[name as keyof ServerConfig] as LogValue
     return [[log === true ? flag : log, formatSettingValue(kind, value, config) ?? '']]
   }

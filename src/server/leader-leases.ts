@@ -13,14 +13,14 @@ import type { LeaseCheckpoint, Lessor } from '../storage/lease/lessor.js'
 import type { Store } from '../storage/mvcc/store.js'
 import type { Membership } from './membership/membership.js'
 import type { Node } from './node.js'
-import { leaseTimeToLive, type PeerRequestOptions, renewLease } from './peer/client.js'
+import { fetchLeaseTimeToLive, type PeerRequestOptions, renewLease } from './peer/client.js'
 import type { LeaseTtl } from './peer/transport.js'
 
 /** The delay between two attempts to reach the leader, as in etcd. */
 const retryDelayMs = 50
 /**
- * Added to the election timeout to form the timeout of a forwarded request. A leader that is silent
- * for longer has been replaced.
+ * The timeout of a forwarded request is the election timeout plus this margin. A leader that is
+ * silent for longer has probably been replaced.
  */
 const forwardTimeoutMarginMs = 1_000
 
@@ -63,8 +63,9 @@ export class LeaderLeases {
    * exist or `signal` was aborted.
    * @throws EtcdError noLeader, timeout
    */
-  timeToLive(id: bigint, keys: boolean, signal: AbortSignal): Promise<LeaseTtl | undefined> {
-    const remote = (url: string) => leaseTimeToLive(url, id, keys, this.#forwardOptions())
+  timeToLive(id: bigint, includeKeys: boolean, signal: AbortSignal): Promise<LeaseTtl | undefined> {
+    const remote = (url: string) =>
+      fetchLeaseTimeToLive(url, id, includeKeys, this.#forwardOptions())
     return this.#callLeader(signal, () => this.timeToLiveAsLeader(id), remote)
   }
 
@@ -75,8 +76,9 @@ export class LeaderLeases {
   async renewAsLeader(id: bigint): Promise<number | undefined> {
     await this.#confirmLeadership()
     const { lessor, writeCheckpoint } = this.#deps
-    // Clear any checkpointed TTL as part of the renewal, so that no other checkpoint can be
-    // proposed in between.
+    // A renewal restores the full TTL, so any checkpointed remaining TTL must be cleared through
+    // the log. Doing so as part of the renewal keeps another checkpoint from being proposed in
+    // between.
     const clearingCheckpoint =
       writeCheckpoint === undefined ? undefined : lessor.prepareCheckpointReset(id)
     if (clearingCheckpoint !== undefined) await writeCheckpoint?.(clearingCheckpoint)
@@ -138,7 +140,8 @@ export class LeaderLeases {
           lastError = new EtcdError('timeout', { cause: error })
         }
       }
-      // A leader that did not respond may have gone away in the meantime.
+      // Report `noLeader` rather than a timeout if the leader that did not respond has gone away in
+      // the meantime.
       if (clock.now() >= deadlineMs)
         throw node.leader === 0n ? new EtcdError('noLeader') : lastError
       await new Promise<void>((resolve) => clock.after(retryDelayMs, resolve).hold?.())

@@ -1,7 +1,7 @@
 // `Leadership` tracks the current leader and the time of the last election. From these it derives
-// why a request timed out, so that the client can do better than retry immediately. It also
-// transfers leadership, either at a client's request or before the leader stops, so that the other
-// members do not have to wait for an election timeout.
+// why a request timed out (a leader failure or a lost connection), so that the client gets a
+// specific error. It also transfers leadership, either at a client's request or before the leader
+// stops, so that the other members do not have to wait for an election timeout.
 
 import type { Clock } from '../platform/clock.js'
 import type { Log } from '../platform/log.js'
@@ -82,7 +82,7 @@ export class Leadership {
    * Tries to transfer leadership before this member stops. This is best effort: the member also
    * stops if there is no successor or the transfer fails.
    */
-  async beforeStop(): Promise<void> {
+  async transferBeforeStop(): Promise<void> {
     const { node, log } = this.#deps
     if (!node.isLeader || node.hasFailed) return
     const target = chooseSuccessor(this.#deps, node.status().progress)
@@ -128,8 +128,9 @@ export class Leadership {
 
 /**
  * Chooses the next leader: the voter that has been connected longest. Shortly after startup, peers
- * may respond although no stream is established yet. In that case it chooses the voter that is
- * known to have the most log entries.
+ * may respond although no stream to them is established yet. If no voter is connected, it therefore
+ * chooses the one with the most log entries among those that Raft is replicating to. Returns
+ * undefined if there is no candidate.
  */
 export function chooseSuccessor(
   { memberId, membership, transport }: ClusterView,

@@ -2,6 +2,7 @@
 // periodically while it lasts, and when it ends.
 import type { Clock } from '../platform/clock.js'
 
+/** How often a lasting problem is logged again. */
 const intervalMs = 10 * 60 * 1000
 
 export class LogThrottle {

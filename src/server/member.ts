@@ -1,11 +1,12 @@
-// `Member` composes a running member without its listeners: the state, the log, Raft and the
-// background tasks. It starts from the result of recovery. It becomes ready once it knows the
-// leader (which may be itself) and has applied the entries that the leader's first entry commits.
+// `Member` composes a running member without its listeners: the state, the Raft log, the Raft node
+// and the background tasks. It starts from the result of recovery. It becomes ready once it knows
+// the leader (which may be itself), has applied an entry of that leader's term, and has published
+// its name and client URLs.
 import { type ConfChange, ConfChangeType } from '../protocol/etcd/gen/raft.js'
 import { EtcdError } from '../protocol/etcd/rpc-errors.js'
 import type { LeaseCheckpoint } from '../storage/lease/lessor.js'
 import { Applier, type Outcome } from './apply.js'
-import { type Cancellable, startBackground, writeLeaseCheckpoints } from './background.js'
+import { type Cancellable, startBackgroundTasks, writeLeaseCheckpoints } from './background.js'
 import { CompactionRemover } from './compactor.js'
 import type { ServerConfig } from './config.js'
 import { LeaderLeases } from './leader-leases.js'
@@ -20,7 +21,7 @@ import type { Network } from './network.js'
 import { Node, type NodeDeps } from './node.js'
 import type { PeerRequestOptions } from './peer/client.js'
 import type { PeerHandlers, PeerTransport } from './peer/transport.js'
-import { PeerLink, peerHandlers } from './peer-link.js'
+import { createPeerHandlers, PeerLink } from './peer-link.js'
 import type { Platform } from './platform.js'
 import { Proposer, RequestIds } from './proposer.js'
 import { DatabaseSize, MemoryBudget, newQuotaCheck } from './quota.js'
@@ -42,8 +43,8 @@ const removedGraceMs = 1_000
 const requestTimeoutMs = (config: ServerConfig) => 5_000 + 2 * config.electionTimeoutMs
 
 /**
- * A member runs from `start` until `close`. The listeners pass requests to `service`, and requests
- * that arrive before the member is ready wait.
+ * A member runs from `start` until `close`. The RPC handlers use the components in `service`, and
+ * most requests that arrive before the member is ready wait for it.
  */
 export class Member {
   readonly service: ServiceDeps
@@ -60,7 +61,7 @@ export class Member {
   readonly #appliedWait = new IndexWait()
   readonly #leaderless = new NoLeaderMonitor()
   readonly #raft: RawNode
-  readonly #remover: CompactionRemover
+  readonly #compactionRemover: CompactionRemover
   readonly #applier: Applier
   readonly #checkpointer: Checkpointer | undefined
   readonly #node: Node
@@ -70,15 +71,15 @@ export class Member {
   readonly #versionMonitor: VersionMonitor
   readonly #publication: Publication
   /**
-   * Undefined if this member has taken part in a cluster before, or has no peer network to check
-   * that with.
+   * The check that a member without any history is really new and has not lost its data. Undefined
+   * if this member has taken part in a cluster before, or has no peer network.
    */
-  readonly #firstStart: FirstStartCheck | undefined
+  readonly #firstStartCheck: FirstStartCheck | undefined
   /**
    * The transport between this member and its peers. Undefined for a member without a peer network.
    */
   readonly transport: PeerTransport | undefined
-  readonly #peers: PeerLink | undefined
+  readonly #peerLink: PeerLink | undefined
   #isAbandoned = false
   #clientUrls: readonly string[] = []
   #fail: (error: Error) => void = () => {}
@@ -101,7 +102,7 @@ export class Member {
     })
     recovered.state.auth.expireLoginsUpTo(recovered.log.lastIndex())
     this.#raft = newRaft(config, recovered, platform)
-    this.#remover = new CompactionRemover(recovered.state.store, platform, this.#stats)
+    this.#compactionRemover = new CompactionRemover(recovered.state.store, platform, this.#stats)
     this.#applier = this.#newApplier()
     this.#checkpointer = newCheckpointer(config, recovered, platform, {
       applier: this.#applier,
@@ -111,7 +112,7 @@ export class Member {
     this.#node = this.#newNode(isFirstStart)
     this.#leases = this.#newLeases()
     this.transport = network?.newTransport(this.#newPeerHandlers())
-    this.#peers = this.#linkPeers()
+    this.#peerLink = this.#linkPeers()
     this.#leadership = new Leadership(this.#sharedDeps())
     this.service = this.#newService()
     this.#publication = new Publication({
@@ -121,11 +122,13 @@ export class Member {
       retryMs: config.heartbeatIntervalMs,
       fetchVersions: async () => [
         ...(await fetchPeerVersions(this.#sharedDeps())),
-        config.maxClusterVersion, // Older members may join later.
+        // Count `--max-cluster-version` as a member's version, because members of that version may
+        // join later.
+        config.maxClusterVersion,
       ],
     })
     this.ready = this.#publication.ready
-    if (isFirstStart) this.#firstStart = this.#newFirstStart(network)
+    if (isFirstStart) this.#firstStartCheck = this.#newFirstStart(network)
     this.#versionMonitor = newVersionMonitor({
       ...this.#sharedDeps(),
       maxVersion: config.maxClusterVersion,
@@ -182,14 +185,14 @@ export class Member {
     this.#resumeCompaction()
     this.#node.start()
     this.#campaignIfAlone()
-    this.#firstStart?.attempt()
+    this.#firstStartCheck?.attempt()
   }
 
   /** Stops the member, and writes a final checkpoint unless the member failed or was abandoned. */
   async close(): Promise<void> {
     for (const timer of this.#timers) timer.cancel()
-    this.#firstStart?.cancel()
-    if (!this.#isAbandoned) await this.#leadership.beforeStop()
+    this.#firstStartCheck?.cancel()
+    if (!this.#isAbandoned) await this.#leadership.transferBeforeStop()
     await this.transport?.close()
     await this.#node.close()
     this.#wait.rejectAll(new EtcdError('stopped'))
@@ -204,7 +207,7 @@ export class Member {
   }
 
   /**
-   * Campaigns immediately if the membership contains no other member, because there are no votes to
+   * Campaigns immediately if there is no leader and no other member, because there are no votes to
    * wait for.
    */
   #campaignIfAlone(): void {
@@ -213,9 +216,9 @@ export class Member {
   }
 
   #onApplied(): void {
-    this.#appliedWait.onApplied(this.#node.applied)
+    this.#appliedWait.onApplied(this.#node.appliedIndex)
     this.#campaignIfAlone()
-    this.#firstStart?.attempt()
+    this.#firstStartCheck?.attempt()
     this.#startServingIfCaughtUp()
   }
 
@@ -230,7 +233,7 @@ export class Member {
       this.#versionMonitor.check()
     }
     // A member that may have lost its data directory must not publish itself or become ready.
-    if (this.#firstStart?.isNew !== false) this.#publication.attempt(this.#clientUrls)
+    if (this.#firstStartCheck?.isNew !== false) this.#publication.attempt(this.#clientUrls)
   }
 
   #onLeader(leader: bigint, isLeader: boolean): void {
@@ -245,7 +248,7 @@ export class Member {
     const { memberId } = this.#recovered
     const { msg, fields } = confChangeLogLine(change, this.#recovered)
     this.#platform.log.info(msg, fields)
-    this.#peers?.onConfChange(change)
+    this.#peerLink?.onConfChange(change)
     const isRemoved = change.type === ConfChangeType.ConfChangeRemoveNode
     if (isRemoved && change.node_id === memberId) this.#onRemoved()
     // The removed member may have been the one that kept the cluster version low.
@@ -271,7 +274,7 @@ export class Member {
   }
 
   #newPeerHandlers(): PeerHandlers {
-    return peerHandlers({
+    return createPeerHandlers({
       ...this.#recovered,
       node: this.#node,
       leases: this.#leases,
@@ -288,7 +291,7 @@ export class Member {
     this.#applier.jumpTo(position)
     this.#checkpointer?.jumpTo(position.index)
     this.#resumeCompaction()
-    this.#peers?.connectAll()
+    this.#peerLink?.syncPeers()
   }
 
   #newApplier(): Applier {
@@ -314,13 +317,13 @@ export class Member {
   /** Resumes a compaction that the database records as scheduled but not finished. */
   #resumeCompaction(): void {
     const { scheduledCompactRevision, finishedCompactRevision } = this.#recovered.state.store
-    if (scheduledCompactRevision > finishedCompactRevision) void this.#remover.remove()
+    if (scheduledCompactRevision > finishedCompactRevision) void this.#compactionRemover.remove()
   }
 
   /** Resolves when all records that are compacted so far have been removed. */
   async #removeCompacted(): Promise<void> {
-    await this.#checkpointer?.beforeRemoval()
-    await this.#remover.remove()
+    await this.#checkpointer?.saveBeforeRemoval()
+    await this.#compactionRemover.remove()
   }
 
   #newNode(isIsolated: boolean): Node {
@@ -334,9 +337,10 @@ export class Member {
       clock,
       logger,
       apply: (entries) => {
-        // Trim only up to the entry before this batch, because Raft may read any of these entries
-        // until they are applied. The applier's position is no substitute: after a stop between two
-        // steps of a checkpoint, the state is ahead of these entries.
+        // Trim the in-memory log only up to the entry before this batch, because Raft may read the
+        // entries of the batch until they are applied. The applier's position cannot serve as the
+        // limit: it is ahead of these entries while Raft replays entries that the database already
+        // reflects.
         const lastAppliedIndex = (entries[0]?.Index ?? 1) - 1
         trimLog(log, lastAppliedIndex, state.membership, snapshotCatchupEntries)
         this.#applier.apply(entries)
@@ -344,7 +348,7 @@ export class Member {
       },
       send: (messages) => {
         this.#stats.lateHeartbeats.onSend(messages)
-        this.#peers?.send(messages)
+        this.#peerLink?.send(messages)
       },
       saveSnapshot: async (snapshot) => {
         await this.#checkpointer?.suspend()
@@ -379,7 +383,7 @@ export class Member {
       { node, wait: this.#wait, ids, clock },
       { requestBytesMax: config.maxRequestBytes, timeoutMs: sharedDeps.requestTimeoutMs },
     )
-    const size = new DatabaseSize(() => state.store.bytes)
+    const size = new DatabaseSize(() => state.store.sizeBytes)
     const memory = new MemoryBudget(() => state.store.memory)
     return {
       ...sharedDeps,
@@ -412,7 +416,7 @@ export class Member {
   }
 
   #startTimers(): readonly Cancellable[] {
-    return startBackground({
+    return startBackgroundTasks({
       ...this.service,
       wait: this.#wait,
       timeoutReason: (deadlineMs) => this.#leadership.timeoutReason(deadlineMs),

@@ -1,17 +1,20 @@
 // `Node` drives the Raft core, which does no I/O itself. It ticks the core, passes proposals to it,
-// and executes each `Ready` that the core produces, one at a time in a single loop.
+// and executes each `Ready` (a batch of entries to save, messages to send and entries to apply)
+// that the core produces, one at a time in a single loop.
 //
-// The order of the steps for a `Ready` is the safety argument. A message may promise only what is
+// Safety depends on the order of the steps for a `Ready`. A message may acknowledge only what is
 // already on disk, so saving comes before sending. Only a leader sends first, because its own
-// entries count towards the quorum only in `advance`. Committed entries were saved with an earlier
-// `Ready`, so they are applied while the current one is being written, as are entries that a quorum
-// acknowledges in the meantime. No response therefore waits for the sync of a later batch.
-// Everything that is proposed in the meantime is written with the next sync.
+// entries count toward the quorum only in `advance`, after the save. Committed entries were saved
+// with an earlier `Ready`, so they are applied while the current one is being written, as are
+// entries that a quorum acknowledges in the meantime. A response therefore does not have to wait
+// for the sync of a later batch. Everything that is proposed in the meantime is written with the
+// next sync.
 //
 // A membership change takes effect only after its commit index is on disk, which costs an extra
-// sync. Other entries do not need this, because the same members commit them again after a crash.
-// But if the leader of four members was removed and has stopped, two members that forgot the
-// removal would wait for a third vote.
+// sync. Other entries do not need this, because the same members commit them again after a crash. A
+// membership change may make that impossible: if the leader of four members was removed and has
+// stopped, two members that forgot the removal in a crash would wait for a third vote, although
+// they are a quorum of the remaining three.
 
 import type { Clock, Timer } from '../platform/clock.js'
 import type { Log } from '../platform/log.js'
@@ -50,7 +53,7 @@ export interface NodeDeps {
   applySnapshot(snapshot: Snapshot): Promise<void>
   /**
    * Called when the leader changes, before any entry of the new term is applied. A `leader` of 0n
-   * means that none is known.
+   * means that none is known. `isLeader` is true if this member is the new leader.
    */
   onLeader(leader: bigint, isLeader: boolean): void
   /** Called after entries were applied, with the index of the last one. */
@@ -95,9 +98,9 @@ export class Node {
   readonly #deps: NodeDeps
   readonly #options: NodeOptions
   #ticker: Timer | undefined
-  #applied: number
+  #appliedIndex: number
   /** A lower bound of the commit index that is stored on disk. */
-  #durableCommit: number
+  #durableCommitIndex: number
   /**
    * The proposals that no leader has accepted yet. Each belongs to a pending request, so the limit
    * on those also bounds this list.
@@ -112,25 +115,26 @@ export class Node {
   #isOnlySavePending = false
   #isIsolated: boolean
   #wake: () => void = () => {}
-  #stopping = false
+  #isStopping = false
   #hasFailed = false
   #leader = 0n
-  #leadersSeen = 0
+  #leaderChangeCount = 0
   #isLeader = false
   readonly #reads: ReadRounds
   #running: Promise<void> = Promise.resolve()
 
-  constructor(deps: NodeDeps, options: NodeOptions, applied: number) {
+  constructor(deps: NodeDeps, options: NodeOptions, appliedIndex: number) {
     this.#deps = deps
     this.#options = options
-    this.#applied = applied
+    this.#appliedIndex = appliedIndex
     this.#isIsolated = options.isIsolated ?? false
     const { clock, raft, log, logger } = deps
-    this.#durableCommit = log.initialState().hardState.commit
+    this.#durableCommitIndex = log.initialState().hardState.commit
     this.#fullDiskLogThrottle = new LogThrottle(clock)
     const sendReadIndex = (context: Buffer) => {
       raft.readIndex(context)
-      // A single member needs neither a peer nor the disk to confirm a read.
+      // With a full disk the loop is blocked, so deliver the result here. A single member needs
+      // neither a peer nor the disk to confirm a read.
       if (this.#isDiskFull) {
         this.#deliverReadStates(raft.takeReadStates())
         // The loop is waiting for disk space, so it cannot start a round for the reads that arrived
@@ -139,12 +143,12 @@ export class Node {
       }
       this.#wake()
     }
-    this.#reads = new ReadRounds({ clock, log: logger, ...options, sendReadIndex }, applied)
+    this.#reads = new ReadRounds({ clock, log: logger, ...options, sendReadIndex }, appliedIndex)
   }
 
   /** The index of the last entry that was passed to `apply`. */
-  get applied(): number {
-    return this.#applied
+  get appliedIndex(): number {
+    return this.#appliedIndex
   }
 
   /**
@@ -166,8 +170,8 @@ export class Node {
   }
 
   /** The number of leader changes, including the first leader. */
-  get leadersSeen(): number {
-    return this.#leadersSeen
+  get leaderChangeCount(): number {
+    return this.#leaderChangeCount
   }
 
   get isLeader(): boolean {
@@ -185,8 +189,9 @@ export class Node {
   }
 
   /**
-   * Ends the isolation that `isIsolated` set up. The peers have already responded, so any leader
-   * will make contact soon and the election wait can be shortened.
+   * Ends the isolation that the `isIsolated` option set up. The peers are known to be running by
+   * then, so an existing leader will make contact soon, and the wait for the first election is
+   * shortened.
    */
   endIsolation(): void {
     this.#isIsolated = false
@@ -231,9 +236,9 @@ export class Node {
    * instead of throwing to the caller.
    */
   step(message: Message): void {
-    // With a full disk, any response would have to wait for it. Raft tolerates lost messages, and
-    // the leader sends them again.
-    if (this.#stopping || this.#isDiskFull || this.#isIsolated) return
+    // Drop messages while the disk is full, because a response could not be sent before the next
+    // save succeeds. Raft tolerates lost messages, and the leader sends them again.
+    if (this.#isStopping || this.#isDiskFull || this.#isIsolated) return
     try {
       this.#deps.raft.step(message)
       if (this.#isOnlySavePending) this.#applyDuringSave()
@@ -264,7 +269,7 @@ export class Node {
    * @throws EtcdError timeout, stopped
    */
   linearizable(): Promise<void> {
-    if (this.#stopping) return Promise.reject(new EtcdError('stopped'))
+    if (this.#isStopping) return Promise.reject(new EtcdError('stopped'))
     return this.#reads.join()
   }
 
@@ -272,7 +277,7 @@ export class Node {
    * Stops the loop after the current `Ready`. Pending reads are rejected with the `stopped` error.
    */
   async close(): Promise<void> {
-    this.#stopping = true
+    this.#isStopping = true
     this.#ticker?.cancel()
     this.#wake()
     await this.#running
@@ -292,7 +297,7 @@ export class Node {
   async #run(): Promise<void> {
     const { raft } = this.#deps
     try {
-      while (!this.#stopping) {
+      while (!this.#isStopping) {
         this.#proposeQueued()
         if (raft.hasReady()) await this.#handleReady(raft.ready())
         else await new Promise<void>((resolve) => (this.#wake = resolve))
@@ -304,7 +309,7 @@ export class Node {
 
   #failWith(error: Error): void {
     if (this.#hasFailed) return
-    this.#stopping = true
+    this.#isStopping = true
     this.#hasFailed = true
     this.#ticker?.cancel()
     this.#reads.fail(new EtcdError('stopped'))
@@ -316,13 +321,13 @@ export class Node {
    * not accept it.
    */
   #submit(tryPropose: () => boolean, conditions: ProposalConditions): void {
-    if (this.#stopping) throw new EtcdError('stopped')
+    if (this.#isStopping) throw new EtcdError('stopped')
     if (this.#isDiskFull) throw new EtcdError('diskFull')
     const isLeader = this.#deps.raft.role === 'leader'
     if (conditions.asLeader === true && !isLeader) throw new EtcdError('notLeader')
-    // A follower forwards the proposal in the next iteration of its loop, and only if the caller is
-    // still waiting then. After a stall, the follower reads requests together with their
-    // cancellations, and the current save may last until the disk has free space again.
+    // A follower queues the proposal, and forwards it in the next iteration of its loop only if the
+    // caller is still waiting then. The caller may be gone by that time: after a stall, requests
+    // arrive together with their cancellations, and the current save may be waiting for disk space.
     const isAccepted = isLeader && tryPropose()
     if (!isAccepted && conditions.asLeader === true) throw new EtcdError('notLeader')
     if (!isAccepted) this.#queuedProposals.push({ ...conditions, tryPropose })
@@ -351,7 +356,7 @@ export class Node {
     if (this.#isLeader && messages.length > 0) send(messages)
     const { snapshot } = ready
     if (snapshot) await this.#retryWhileDiskFull(() => this.#deps.saveSnapshot(snapshot))
-    const changesMembers = lastConfChangeIndex(ready.committedEntries) > this.#durableCommit
+    const changesMembers = lastConfChangeIndex(ready.committedEntries) > this.#durableCommitIndex
     const savePromise = this.#save(changesMembers ? this.#withSyncedCommit(ready) : ready)
     if (changesMembers) await savePromise
     if (ready.snapshot === undefined) this.#apply(ready.committedEntries)
@@ -393,10 +398,10 @@ export class Node {
   async #applySnapshot(snapshot: Snapshot, entries: readonly Entry[]): Promise<void> {
     this.#deps.log.applySnapshot(snapshot)
     await this.#deps.applySnapshot(snapshot)
-    this.#applied = snapshot.metadata?.index ?? this.#applied
+    this.#appliedIndex = snapshot.metadata?.index ?? this.#appliedIndex
     this.#apply(entries)
-    this.#deps.onApplied(this.#applied)
-    this.#reads.onApplied(this.#applied)
+    this.#deps.onApplied(this.#appliedIndex)
+    this.#reads.onApplied(this.#appliedIndex)
   }
 
   /**
@@ -407,7 +412,7 @@ export class Node {
     if (hardState === undefined && entries.length === 0) return undefined
     return this.#retryWhileDiskFull(async () => {
       await this.#deps.wal.save(hardState, entries, mustSync && this.#options.sync)
-      if (mustSync && hardState !== undefined) this.#durableCommit = hardState.commit
+      if (mustSync && hardState !== undefined) this.#durableCommitIndex = hardState.commit
     })
   }
 
@@ -433,7 +438,7 @@ export class Node {
         if (this.#fullDiskLogThrottle.shouldLogRecovery()) logger.info('the log has room again')
         return
       } catch (error) {
-        if (!isDiskFullError(error) || this.#stopping) throw error
+        if (!isDiskFullError(error) || this.#isStopping) throw error
         if (!this.#isDiskFull) {
           this.#isDiskFull = true
           this.#reads.resend()
@@ -452,16 +457,16 @@ export class Node {
     const last = entries.at(-1)
     if (last === undefined) return
     this.#deps.apply(entries)
-    this.#applied = last.Index
+    this.#appliedIndex = last.Index
     this.#deps.onApplied(last.Index)
-    this.#reads.onApplied(this.#applied)
+    this.#reads.onApplied(this.#appliedIndex)
   }
 
   #onSoftState({ leader, role }: SoftState): void {
     this.#isLeader = role === 'leader'
     if (leader === this.#leader) return
     this.#leader = leader
-    if (leader !== 0n) this.#leadersSeen++
+    if (leader !== 0n) this.#leaderChangeCount++
     this.#deps.onLeader(leader, this.#isLeader)
     // A ReadIndex request that was sent to the previous leader may have been lost with it.
     if (leader !== 0n) this.#reads.resend()

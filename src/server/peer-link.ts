@@ -22,15 +22,17 @@ import {
   captureBuckets,
   type LogPosition,
   type MemberState,
-  snapTree,
+  toSnapTree,
 } from './recovery/checkpoint.js'
-import { databaseReceiver } from './recovery/received-snapshot.js'
+import { createDatabaseReceiver } from './recovery/received-snapshot.js'
 
 interface PeerLinkDeps {
   memberId: bigint
   state: MemberState
   transport: PeerTransport
-  /** Members that other members reported, which `state` may not contain yet. */
+  /**
+   * The members that a joining member learned of from its peers, which `state` may not contain yet.
+   */
   remotes: readonly Pick<MemberRecord, 'id' | 'peerUrls'>[]
   /** Returns the log position of the currently applied state. */
   position(): LogPosition
@@ -44,7 +46,7 @@ export class PeerLink {
 
   constructor(deps: PeerLinkDeps) {
     this.#deps = deps
-    this.connectAll()
+    this.syncPeers()
     this.#connectRemotes(deps.remotes)
   }
 
@@ -60,7 +62,7 @@ export class PeerLink {
   }
 
   /** Syncs the transport's peers with the membership, keeping existing connections open. */
-  connectAll(): void {
+  syncPeers(): void {
     const { memberId, state, transport } = this.#deps
     const others = state.membership.list().filter(({ id }) => id !== memberId)
     const ids = new Set(others.map(({ id }) => id))
@@ -101,7 +103,11 @@ export class PeerLink {
   async #sendSnapshot(message: raft.Message): Promise<void> {
     const { state, position, transport, reportSnapshot } = this.#deps
     const confState = state.membership.confState()
-    const snapshot = toRaftSnapshot({ ...position(), confState, tree: snapTree(state.membership) })
+    const snapshot = toRaftSnapshot({
+      ...position(),
+      confState,
+      tree: toSnapTree(state.membership),
+    })
     const buckets = captureBuckets(state, position())
     try {
       transport.sendSnapshot({ ...message, snapshot }, await planDatabase(buckets))
@@ -126,10 +132,10 @@ interface PeerHandlerDeps {
 }
 
 /** Returns the handlers for Raft messages and requests from other members. */
-export function peerHandlers(deps: PeerHandlerDeps): PeerHandlers {
+export function createPeerHandlers(deps: PeerHandlerDeps): PeerHandlers {
   const { node, log, snapDir, files, clock, leases, stats } = deps
   const { membership, store } = deps.state
-  const receive = snapDir === undefined ? undefined : databaseReceiver(snapDir, files)
+  const receive = snapDir === undefined ? undefined : createDatabaseReceiver(snapDir, files)
   return {
     step: (message) => node.step(message),
     isRemoved: (id) => membership.isRemoved(id),
@@ -141,7 +147,7 @@ export function peerHandlers(deps: PeerHandlerDeps): PeerHandlers {
       if (receive === undefined) throw new Error('this member has no directory')
       await stats.timed(stats.databasesReceived, () => receive(message, body))
     },
-    members: () => membersWithUnappliedAttributes(membership, entriesAfter(node.applied, log)),
+    members: () => membersWithUnappliedAttributes(membership, entriesAfter(node.appliedIndex, log)),
     version: () => ({
       etcdserver: etcdVersion,
       etcdcluster: membership.agreedVersion ?? undecidedVersion,

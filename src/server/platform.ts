@@ -3,10 +3,10 @@
 import { type Clock, systemClock } from '../platform/clock.js'
 import { type Files, systemFiles } from '../platform/files.js'
 import {
+  createLineLog,
   type Log,
   type LogFormat,
   type LogLevel,
-  lineLog,
   type ProcessLog,
 } from '../platform/log.js'
 import { type Random, systemRandom } from '../platform/random.js'
@@ -21,11 +21,11 @@ export interface Platform {
 /**
  * Returns the platform of the real machine. Log lines at or above `level` are passed to `write`.
  */
-export function systemPlatform(
+export function createSystemPlatform(
   level: LogLevel,
   write: (line: string) => void,
   format: LogFormat = 'json',
 ): Platform & { log: ProcessLog } {
-  const log = lineLog(level, write, systemClock.wall, format)
+  const log = createLineLog(level, write, systemClock.wall, format)
   return { files: systemFiles, clock: systemClock, random: systemRandom, log }
 }

@@ -2,7 +2,7 @@
 // module also generates request IDs and encodes log entries.
 
 import type { Clock } from '../platform/clock.js'
-import { fieldSize, writeField } from '../protocol/etcd/field-writer.js'
+import { bytesFieldSize, writeBytesField } from '../protocol/etcd/field-writer.js'
 import type { ConfChange } from '../protocol/etcd/gen/raft.js'
 import { type InternalRaftRequest, RequestHeader } from '../protocol/etcd/gen/raft_internal.js'
 import { EtcdError } from '../protocol/etcd/rpc-errors.js'
@@ -46,7 +46,7 @@ export const requestField = {
 
 export type RequestField = (typeof requestField)[keyof typeof requestField]
 
-/** The options of a proposal, which identify the user on whose behalf it is made. */
+/** The options of a proposal. */
 export interface ProposeOptions extends Pick<ProposalConditions, 'caller' | 'asLeader'> {
   /** The authenticated user. Permissions are checked when the entry is applied. */
   identity?: Identity | undefined
@@ -114,7 +114,7 @@ export class Proposer {
   }
 
   /** The number of requests that timed out. */
-  get failedCount(): number {
+  get timedOutCount(): number {
     return this.#deps.wait.timedOutCount
   }
 
@@ -194,17 +194,18 @@ export class RequestIds {
   }
 
   /** Returns a lease ID. It is positive, so that it prints without a sign, and never 0. */
-  nextLease(): bigint {
+  nextLeaseId(): bigint {
     return this.next() & positiveInt64Mask
   }
 }
 
+/** The protobuf tag of the header: field 100 with wire type 2 (length-delimited). */
 const headerTag = 100 * 8 + 2
 
 /**
  * Encodes a request as a log entry. The client's message is copied unchanged into the field for its
  * type, so that it is not encoded twice. It is followed by a header with the request ID and the
- * user:
+ * user. The numbers below are protobuf field numbers:
  *
  *     InternalRaftRequest{<field> message, 100 RequestHeader{1 ID, 2 username, 3 auth_revision}}
  */
@@ -216,11 +217,11 @@ export function encodeLogEntry(
   const header = identity === undefined ? undefined : encodeHeader(id, identity)
   const headerSize = header?.length ?? idHeaderSizeMax
   const tag = field * 8 + 2
-  const size = fieldSize(message.length, tag) + fieldSize(headerSize, headerTag)
+  const size = bytesFieldSize(message.length, tag) + bytesFieldSize(headerSize, headerTag)
   const data = Buffer.allocUnsafe(size)
-  const offset = writeField(data, 0, tag, message)
+  const offset = writeBytesField(data, 0, tag, message)
   if (header === undefined) return data.subarray(0, writeIdHeader(data, offset, id))
-  writeField(data, offset, headerTag, header)
+  writeBytesField(data, offset, headerTag, header)
   return data
 }
 
@@ -232,7 +233,7 @@ function encodeHeader(id: bigint, identity: Identity): Uint8Array {
   }).finish()
 }
 
-/** The size of one tag byte plus a 64-bit varint. */
+/** The maximum size of a header that contains only the ID: one tag byte plus a 64-bit varint. */
 const idHeaderSizeMax = 11
 
 /**

@@ -1,6 +1,6 @@
-// This module tracks the size of the database and checks whether a request still fits within the
-// quota. The size is an estimate of the file that a checkpoint would write. Like a real bbolt file,
-// it only grows until a defragmentation releases the freed pages.
+// This module checks whether a request still fits within the backend quota and in memory. The size
+// of the database is an estimate, calculated from the in-memory state, of the size of its file.
+// Like a real bbolt file, it only grows until a defragmentation releases the freed pages.
 
 import { totalmem } from 'node:os'
 import { getHeapStatistics } from 'node:v8'
@@ -82,9 +82,9 @@ interface QuotaDeps {
 
 /**
  * Creates the quota check. A request that does not fit raises the NOSPACE alarm for this member and
- * is then rejected. Each member also runs the check after applying entries, because other members
- * may have a larger quota or more memory. Those entries stay applied, but the member with the least
- * capacity raises the alarm for the whole cluster.
+ * is then rejected. Each member also runs the check after applying entries, because they may have
+ * been accepted by a member with a larger quota or more memory. Those entries stay applied, but the
+ * member with the least capacity raises the alarm for the whole cluster.
  */
 export function newQuotaCheck(config: ServerConfig, deps: QuotaDeps): QuotaCheck {
   const quota = new Quota(config.quotaBackendBytes || defaultQuotaBytes, deps.size)
@@ -134,9 +134,10 @@ function logMemoryFull({ log, memory }: QuotaDeps): void {
 // The rest of this module checks whether the keys still fit in memory. All of them are held there,
 // mostly on the V8 heap, whose limit is fixed when the process starts. A process that reaches the
 // limit crashes immediately, and again on every restart. Writes are therefore rejected while there
-// is still enough memory to restart and to delete every key:
+// is still enough memory to restart and to delete every key, which adds a tombstone for each. The
+// memory is divided as follows:
 //
-//     0 ........ keys and records ........|.. a deletion of each ..|.. reserve ..| limit
+//     0 |.. keys and their revisions ..|.. one tombstone per key ..|.. reserve ..| limit
 //
 // The memory of the store is calculated rather than measured, because a measurement would include
 // garbage. The object sizes are those of 64-bit V8, as measured by the store-memory test of the
@@ -149,7 +150,10 @@ interface MemoryLimits {
   readonly totalBytes: number
 }
 
-/** V8 includes the young generation in its heap limit, but no long-lived object stays there. */
+/**
+ * The size of V8's young generation. It is subtracted from the heap limit, which includes it,
+ * because no long-lived object stays there.
+ */
 const youngGenerationBytes = 48 * 1024 * 1024
 
 function memoryLimits(): MemoryLimits {
@@ -191,7 +195,7 @@ export class MemoryBudget {
   }
 
   /**
-   * Returns whether the keys, plus a deletion of each, need more than `fraction` of either limit.
+   * Returns whether the keys, plus a tombstone for each, need more than `fraction` of either limit.
    */
   #exceeds(fraction: number): boolean {
     const { heapBytes, bufferBytes, deletionHeapBytes, deletionBufferBytes } = this.#memory()

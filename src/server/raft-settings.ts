@@ -1,5 +1,6 @@
 // This module configures the Raft core of a member and limits how much of the Raft log stays in
-// memory. A follower that is further behind receives a snapshot of the state instead.
+// memory. A follower that needs entries that are no longer in memory receives a snapshot of the
+// state instead.
 
 import type { ServerConfig } from './config.js'
 import type { Membership } from './membership/membership.js'
@@ -41,19 +42,19 @@ export function newRaft(
 }
 
 /**
- * How much of the log a single member retains. A second member may join, but it receives a snapshot
- * anyway.
+ * How much of the log a single-member cluster retains. It needs little, because a member that joins
+ * later receives a snapshot anyway.
  */
 const singleMemberRetention = { entries: 100, bytes: 1024 * 1024 }
 
 /**
  * Discards old entries once the log holds twice the number of entries or twice the bytes that it
- * should retain, so that most calls do nothing. `index` is the last entry that Raft knows to be
- * applied. No entry after it is discarded, however large the log is.
+ * should retain, so that most calls do nothing. `appliedIndex` is the last entry that Raft knows to
+ * be applied. No entry after it is discarded, however large the log is.
  */
 export function trimLog(
   log: MemoryStorage,
-  index: number,
+  appliedIndex: number,
   membership: Membership,
   catchUpEntries: number,
 ): void {
@@ -62,13 +63,16 @@ export function trimLog(
   const clusterRetention = { entries: catchUpEntries, bytes: inflightBytesMax }
   const { entries, bytes } = membership.size > 1 ? clusterRetention : singleMemberRetention
   const retainedEntries = Math.min(entries, catchUpEntries)
-  const hasTooManyEntries = index - log.firstIndex() >= 2 * retainedEntries
+  const hasTooManyEntries = appliedIndex - log.firstIndex() >= 2 * retainedEntries
   if (!hasTooManyEntries && log.bytes <= 2 * bytes) return
   const compactIndex = Math.min(
-    index,
-    Math.max(hasTooManyEntries ? index - retainedEntries : 0, log.tailWithin(bytes) - 1),
+    appliedIndex,
+    Math.max(
+      hasTooManyEntries ? appliedIndex - retainedEntries : 0,
+      log.firstIndexWithinBytes(bytes) - 1,
+    ),
   )
   if (compactIndex < log.firstIndex()) return
-  log.createSnapshot(index, membership.confState(), Buffer.alloc(0))
+  log.createSnapshot(appliedIndex, membership.confState(), Buffer.alloc(0))
   log.compact(compactIndex)
 }

@@ -6,9 +6,9 @@
 //     in flight        share the current request, which is resent if its response may be lost
 //     awaiting apply   have their read index, and wait until it is applied
 //
-// No read waits longer than the request timeout. If the leader changes, the request is resent to
-// the new leader. That is safe, because any index that comes back was determined after the reads
-// began.
+// A batch is rejected once it is older than the request timeout. If the leader changes, the request
+// is resent to the new leader. That is safe, because any index that comes back was determined after
+// the reads began.
 
 import type { Clock } from '../platform/clock.js'
 import type { Log } from '../platform/log.js'

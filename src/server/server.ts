@@ -5,7 +5,7 @@ import { clusterVersion, etcdVersion } from '../protocol/etcd/version.js'
 import type { Handler, OpenCounts } from '../protocol/grpc/server/server.js'
 import { openDataDir } from '../storage/data-dir.js'
 import { formatMemberHex } from '../storage/schema.js'
-import { newTokens } from './auth-tokens.js'
+import { createTokenProvider } from './auth-tokens.js'
 import { ClientPort, type EmbedOptions } from './client-port.js'
 import {
   ConfigError,
@@ -13,13 +13,13 @@ import {
   parseListenAddress,
   type ServerConfig,
 } from './config.js'
-import { corruptionCheckDeps, runInitialCorruptionCheck } from './corruption.js'
+import { createCorruptionCheckDeps, runInitialCorruptionCheck } from './corruption.js'
 import { Member } from './member.js'
 import { compareVersions } from './membership/cluster-version.js'
 import { fetchPeerMembers, joinCluster } from './membership/join.js'
 import { registerPeerMetrics } from './metrics/peers.js'
 import { MetricsRegistry } from './metrics/registry.js'
-import { timedWal } from './metrics/timed-wal.js'
+import { createTimedWal } from './metrics/timed-wal.js'
 import type { Network } from './network.js'
 import { HttpTransport } from './peer/http-transport.js'
 import { PeerTraffic } from './peer/traffic.js'
@@ -27,13 +27,13 @@ import type { PeerTransport } from './peer/transport.js'
 import type { Platform } from './platform.js'
 import {
   bootstrapInMemory,
-  emptyState,
+  createEmptyState,
   type RecoveredMember,
   recoverMember,
 } from './recovery/recover.js'
 import { defragmentAtStart } from './recovery/state-files.js'
 import type { ServiceDeps } from './rpc/service-deps.js'
-import { clientTls, type PortTls, peerTls } from './tls/port.js'
+import { loadClientTls, loadPeerTls, type PortTls } from './tls/port.js'
 
 export interface Server {
   /** The client URLs that the server listens on, each with its actual port. */
@@ -63,7 +63,8 @@ export interface Server {
 
 /**
  * Starts one member, and resolves when it is serving clients.
- * @throws ConfigError, DataDirError, CorruptionError, or the error of a listener
+ * @throws ConfigError, DataDirError, CorruptionError; an error if a listener or the initial
+ * corruption check fails, or if the startup is aborted
  */
 export async function startServer(
   config: ServerConfig,
@@ -80,12 +81,12 @@ export async function startServer(
   }
   try {
     const metrics = new MetricsRegistry()
-    const peerPortTls = await peerTls(config, platform)
+    const peerPortTls = await loadPeerTls(config, platform)
     const recovered = await recoverOrBootstrap(config, platform, peerPortTls, track)
     track(recovered.wal)
     checkLearners(recovered)
     checkVersion(recovered)
-    recovered.wal = timedWal(recovered.wal, metrics, platform)
+    recovered.wal = createTimedWal(recovered.wal, metrics, platform)
     const { isBackground = false } = options
     const network = newPeerNetwork(config, recovered, platform, {
       identity: peerPortTls,
@@ -95,9 +96,9 @@ export async function startServer(
     const member = track(new Member(config, recovered, platform, network))
     await listenForPeers(config, member.transport, peerPortTls)
     const port = track(new ClientPort(member.service, metrics, options))
-    const endpoints = await port.listen(options.tls ?? (await clientTls(config, platform)))
+    const endpoints = await port.listen(options.tls ?? (await loadClientTls(config, platform)))
     if (config.initialCorruptCheck)
-      await runInitialCorruptionCheck(corruptionCheckDeps(member.service))
+      await runInitialCorruptionCheck(createCorruptionCheckDeps(member.service))
     member.start(advertisedClientUrls(config, endpoints))
     await waitUntilReady(member, options.signal)
     const { memberId, clusterId } = recovered
@@ -161,8 +162,9 @@ async function recoverOrBootstrap(
   track: <T extends { close(): Promise<void> }>(resource: T) => T,
 ): Promise<RecoveredMember> {
   const { files, log } = platform
-  const tokens = await newTokens(config, platform)
-  const newState = (clusterId: bigint) => emptyState(config, clusterId, { ...platform, tokens })
+  const tokens = await createTokenProvider(config, platform)
+  const newState = (clusterId: bigint) =>
+    createEmptyState(config, clusterId, { ...platform, tokens })
   if (config.dataDir === undefined) return bootstrapInMemory(config, newState)
   const { walDir = `${config.dataDir}/member/wal` } = config
   // Validate the initial cluster of a new member before anything is written. Once a WAL exists, the
@@ -176,8 +178,8 @@ async function recoverOrBootstrap(
 }
 
 /**
- * Checks `--max-learners`, because members with different limits would disagree on whether a
- * learner was added.
+ * Checks that the cluster has no more learners than `--max-learners` allows, because members with
+ * different limits would disagree on whether a learner was added.
  * @throws ConfigError
  */
 function checkLearners({ state, remotes }: RecoveredMember): void {
@@ -215,8 +217,8 @@ function advertisedClientUrls(
 }
 
 /**
- * Creates the peer network. A member without a data directory cannot receive a snapshot, so it has
- * no peer network.
+ * Creates the peer network. Returns undefined for a member without peer URLs to listen on, and for
+ * one without a data directory, which could not receive a snapshot.
  */
 function newPeerNetwork(
   config: ServerConfig,

@@ -10,7 +10,7 @@ export interface SettingValues {
   file: string | undefined
   urls: readonly string[]
   names: readonly string[]
-  /** A list of names, or one comma-separated string. */
+  /** A list of certificate common names, or one comma-separated string. */
   commonNames: string | readonly string[]
   /**
    * The origins or host names that a browser or another HTTP client may send. An empty string is a
@@ -19,6 +19,7 @@ export interface SettingValues {
   origins: readonly string[]
   /** A non-negative integer. */
   int: number
+  /** An integer that may be negative. */
   signed: number
   /**
    * Milliseconds. An `ms` setting is written as a plain number, and a `duration` setting as a Go
@@ -47,7 +48,10 @@ export type TokenConfig =
       publicKeyFile?: string
     }
 
-/** The names and the help text of a setting, whether or not it has any effect on this server. */
+/**
+ * The names and the help text of a setting. Settings of etcd that have no effect on this server
+ * have a description too.
+ */
 export interface SettingDescription {
   readonly flag: string
   /** The help text. */
@@ -70,13 +74,13 @@ interface SettingOptions extends Partial<SettingDescription> {
   readonly options?: readonly string[]
   /** If true, an empty string selects the default. */
   readonly isEmptyDefault?: boolean
-  /** If true, zero selects the default, because zero itself is not a usable value. */
+  /** If true, zero or a negative number selects the default, because it is not a usable value. */
   readonly isZeroDefault?: boolean
   /** The name of the gate in `--feature-gates` that also sets this setting. */
   readonly gate?: string
   /**
-   * Includes the setting in the first log line, under its flag name (`true`) or under the given
-   * name.
+   * Includes the setting in the configuration that is logged at startup, under its flag name
+   * (`true`) or under the given name.
    */
   readonly log?: true | string
 }
@@ -104,19 +108,23 @@ export type WithFlags<T extends SettingRows> = {
 }
 
 /**
- * Derives the flag name from a setting's key. For example, `heartbeatIntervalMs` becomes
- * `heartbeat-interval`.
+ * Derives the flag name from a setting's key, without its unit. For example, `heartbeatIntervalMs`
+ * becomes `heartbeat-interval`.
  */
 const defaultFlagName = (name: string): string =>
   name.replace(/(Ms|Seconds|Years)$/, '').replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)
 
 /** Turns rows into settings by filling in each flag name and any former `experimental-` name. */
 export function withFlags<T extends SettingRows>(rows: T): WithFlags<T> {
-  const settings = Object.entries(rows).map(([name, { wasExperimental, ...row }]) => {
-    const { flag = defaultFlagName(name) } = row
-    return [name, { flag, ...(wasExperimental && { former: [`experimental-${flag}`] }), ...row }]
+  const settings = Object.entries(rows).map(([name, { wasExperimental, ...rowFields }]) => {
+    const { flag = defaultFlagName(name) } = rowFields
+    return [
+      name,
+      { flag, ...(wasExperimental && { former: [`experimental-${flag}`] }), ...rowFields },
+    ]
   })
-  return Object.fromEntries(settings) as WithFlags<T> // The keys and the value types are unchanged.
+  // The cast is safe, because the keys and the value types are unchanged.
+  return Object.fromEntries(settings) as WithFlags<T>
 }
 
 type RowFactory<T> = (value: T, about: string, extraOptions?: SettingOptions) => SettingRow<T>
@@ -129,7 +137,7 @@ const kind =
   (value, about, extraOptions) => ({ kind, value, about, ...kindOptions, ...extraOptions })
 
 /** The constructors for the rows of a settings table, one for each kind. */
-export const row: { readonly [K in keyof SettingValues]: RowFactory<SettingValues[K]> } = {
+export const rowFactories: { readonly [K in keyof SettingValues]: RowFactory<SettingValues[K]> } = {
   text: kind('text'),
   directory: kind('directory'),
   file: kind('file'),

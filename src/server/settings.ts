@@ -1,7 +1,10 @@
 // This module lists every setting of the server, with etcd's names and defaults. Everything else is
-// derived from this table: the configuration type, the flags and their environment variables, the
-// keys of configuration files, the help, the manual page and the first log line. Unless a row names
-// its flag, the flag name follows from the key: `heartbeatIntervalMs` is `--heartbeat-interval`.
+// derived from these tables: the configuration type, the flags and their environment variables, the
+// keys of configuration files, the help, the manual page and the configuration that is logged at
+// startup.
+//
+// A row has the form `key: kind(default value, help text, options)`. Unless its options name the
+// flag, the flag name follows from the key: `heartbeatIntervalMs` is `--heartbeat-interval`.
 //
 // Settings of etcd that have no effect on this server are declared separately, as
 // `UnsupportedSetting` values.
@@ -10,32 +13,32 @@ import {
   type ConfigOf,
   choice,
   defaultsOf,
-  row,
+  rowFactories,
   type SettingRows,
   type Settings,
   type WithFlags,
   withFlags,
 } from './setting.js'
 
-const { commonNames, directory, duration, file, int, json, level, ms, names } = row
-const { origins, retention, signed, text, toggle, token, urls, version } = row
+const { commonNames, directory, duration, file, int, json, level, ms, names } = rowFactories
+const { origins, retention, signed, text, toggle, token, urls, version } = rowFactories
 
 const peerUrl = 'http://localhost:2380'
 const clientUrl = 'http://localhost:2379'
 
-const log = { log: true } as const
+const logged = { log: true } as const
 const nonEmptyAndLogged = { isEmptyDefault: true, log: true } as const
 const zeroIsDefault = { isZeroDefault: true } as const
 const experimental = { wasExperimental: true } as const
 
 const member = withFlags({
-  name: text('default', 'name of this member', log),
+  name: text('default', 'name of this member', logged),
   dataDir: directory(
     'default.etcd',
     'data directory of this member; empty: keep data in memory only',
-    log,
+    logged,
   ),
-  walDir: directory(undefined, 'directory of the write-ahead log', log),
+  walDir: directory(undefined, 'directory of the write-ahead log', logged),
   listenClientUrls: urls(
     [clientUrl],
     'URLs to listen on for clients; port 0 selects a free port',
@@ -43,36 +46,39 @@ const member = withFlags({
   ),
   listenClientHttpUrls: urls([], 'URLs to serve HTTP on, separately from gRPC'),
   /** If this is empty, no peer can reach the member, so it stays a single-member cluster. */
-  listenPeerUrls: urls([peerUrl], 'URLs to listen on for peers; empty: do not listen', log),
+  listenPeerUrls: urls([peerUrl], 'URLs to listen on for peers; empty: do not listen', logged),
   /** This is also the length of one Raft tick. */
-  heartbeatIntervalMs: ms(100, 'milliseconds between heartbeats', log),
+  heartbeatIntervalMs: ms(100, 'milliseconds between heartbeats', logged),
   /** It must be at least five heartbeat intervals and at most 50 seconds. */
-  electionTimeoutMs: ms(1000, 'milliseconds without a leader before an election starts', log),
-  /** Entries that are applied while a checkpoint is being written do not count. */
+  electionTimeoutMs: ms(1000, 'milliseconds without a leader before an election starts', logged),
+  /**
+   * Entries that are applied while the database file is being written do not count toward this
+   * number.
+   */
   snapshotCount: int(10_000, 'applied entries that trigger a snapshot to disk', {
     ...zeroIsDefault,
-    ...log,
+    ...logged,
   }),
   /** The number of entries before the applied index that stay in memory. */
   snapshotCatchupEntries: int(5_000, 'entries kept for slow followers', {
     ...zeroIsDefault,
-    ...log,
+    ...logged,
     ...experimental,
     keys: ['experimental-snapshot-catch-up-entries'],
   }),
   /** A negative value disables the quota. */
-  quotaBackendBytes: signed(0, 'database size in bytes that raises an alarm; 0: 2 GiB', log),
+  quotaBackendBytes: signed(0, 'database size in bytes that raises an alarm; 0: 2 GiB', logged),
   bootstrapDefragThresholdMegabytes: signed(
     0,
     'defragment at startup if this many MB can be freed; 0: never',
     experimental,
   ),
   /** The limit applies to the request as it is encoded in the Raft log. */
-  maxRequestBytes: int(1.5 * 1024 * 1024, 'maximum request size in bytes', log),
+  maxRequestBytes: int(1.5 * 1024 * 1024, 'maximum request size in bytes', logged),
   maxTxnOps: int(128, 'maximum number of operations in a transaction'),
   maxConcurrentStreams: int(4_294_967_295, 'maximum concurrent calls per connection; 0: no limit', {
     ...zeroIsDefault,
-    ...log,
+    ...logged,
   }),
   /** A client that pings more often than this is disconnected. */
   grpcKeepaliveMinTimeMs: duration(5_000, 'minimum interval between pings from a client'),
@@ -99,7 +105,7 @@ const cluster = withFlags({
   ),
   advertiseClientUrls: urls([clientUrl], 'client URLs to advertise to clients', nonEmptyAndLogged),
   /** The list includes this member. */
-  initialCluster: text(`default=${peerUrl}`, 'members of a new cluster: name=url,...', log),
+  initialCluster: text(`default=${peerUrl}`, 'members of a new cluster: name=url,...', logged),
   // An empty value is an error, because a user who left it empty by mistake may have meant to join
   // a cluster.
   initialClusterState: choice(['new', 'existing'])(
@@ -107,32 +113,39 @@ const cluster = withFlags({
     'new, or existing to join a running cluster',
     {
       isEmptyDefault: false,
-      ...log,
+      ...logged,
     },
   ),
   initialClusterToken: text(
     'etcd-cluster',
     'token that distinguishes this cluster from others',
-    log,
+    logged,
   ),
   /** The members never agree on a cluster version that is newer than this. */
   maxClusterVersion: version(
     clusterVersion,
     'highest cluster version, so that older members can join: 3.4, 3.5 ...',
   ),
-  preVote: toggle(true, 'run a pre-vote before starting an election', log),
-  forceNewCluster: toggle(false, 'remove all other members and start as a one-member cluster', log),
+  preVote: toggle(true, 'run a pre-vote before starting an election', logged),
+  forceNewCluster: toggle(
+    false,
+    'remove all other members and start as a one-member cluster',
+    logged,
+  ),
   initialCorruptCheck: toggle(false, 'check for data corruption before serving', {
     flag: 'experimental-initial-corrupt-check',
     gate: 'InitialCorruptCheck',
     log: 'initial-corrupt-check',
   }),
-  /** Writes the remaining TTL of long leases to the Raft log, for the next leader. */
+  /**
+   * If enabled, the leader writes the remaining TTL of long leases to the Raft log, so that the
+   * next leader can resume from it.
+   */
   leaseCheckpoint: toggle(false, 'preserve the remaining TTL of leases across leader changes', {
     flag: 'experimental-enable-lease-checkpoint',
     gate: 'LeaseCheckpoint',
   }),
-  /** This server always persists lease checkpoints. */
+  /** This setting exists for compatibility: this server always persists lease checkpoints. */
   leaseCheckpointPersist: toggle(false, 'also persist the remaining TTL of leases to disk', {
     flag: 'experimental-enable-lease-checkpoint-persist',
     gate: 'LeaseCheckpointPersist',
@@ -144,13 +157,13 @@ const cluster = withFlags({
   strictReconfigCheck: toggle(true, 'reject membership changes that would cause a loss of quorum'),
   maxLearners: int(1, 'maximum number of learners; must be the same on all members', {
     ...experimental,
-    ...log,
+    ...logged,
   }),
 })
 
 const compaction = withFlags({
-  autoCompactionMode: choice(['periodic', 'revision'])('periodic', 'periodic or revision', log),
-  autoCompactionRetention: retention(0, 'hours, a duration, or revisions; 0: off', log),
+  autoCompactionMode: choice(['periodic', 'revision'])('periodic', 'periodic or revision', logged),
+  autoCompactionRetention: retention(0, 'hours, a duration, or revisions; 0: off', logged),
   compactHashCheck: toggle(false, 'make the leader compare the compaction hashes of all members', {
     flag: 'experimental-compact-hash-check-enabled',
     former: ['compact-hash-check-enabled'],
@@ -163,15 +176,16 @@ const compaction = withFlags({
 })
 
 /**
- * Adds each row's key within `section` of a configuration file. There is one section per port, and
- * its keys omit the prefix that names the port.
+ * Gives each row a key within `section` of a configuration file. The key is the flag name without
+ * the prefix that names the port: `--peer-cert-file` is `peer-transport-security.cert-file`.
  */
 function inSection<T extends SettingRows>(section: string, rows: T): WithFlags<T> {
   const entries = Object.entries(withFlags(rows)).map(([name, setting]) => {
     const key = setting.flag.replace(/^(client-cert-(?=allowed)|peer-(cert-(?=allowed))?)/, '')
     return [name, { keys: [`${section}.${key}`], ...setting }]
   })
-  return Object.fromEntries(entries) as WithFlags<T> // The keys and the value types are unchanged.
+  // The cast is safe, because the keys and the value types are unchanged.
+  return Object.fromEntries(entries) as WithFlags<T>
 }
 
 const pemFile = (about: string) => file(undefined, about)
@@ -223,7 +237,8 @@ export const portTlsSettings = withFlags({
   tlsMinVersion: tlsVersion('TLS1.2', 'TLS1.2 or TLS1.3'),
   /** Undefined selects the newest supported version. */
   tlsMaxVersion: tlsVersion(undefined, 'TLS1.2 or TLS1.3'),
-  // etcd treats 0 in a configuration file as the default, but exits if the flag is 0.
+  // Zero selects the default. etcd does the same for a configuration file, but exits if the flag is
+  // 0.
   selfSignedCertValidityYears: int(
     1,
     'validity of self-signed certificates in years',
@@ -233,8 +248,8 @@ export const portTlsSettings = withFlags({
 
 const access = withFlags({
   ...portTlsSettings,
-  cors: origins(['*'], 'origins allowed to make cross-origin requests; *: all', log),
-  hostWhitelist: origins(['*'], 'host names accepted in HTTP requests without TLS; *: all', log),
+  cors: origins(['*'], 'origins allowed to make cross-origin requests; *: all', logged),
+  hostWhitelist: origins(['*'], 'host names accepted in HTTP requests without TLS; *: all', logged),
   authToken: token({ kind: 'simple' }, 'kind of token: simple, or jwt,sign-method=...'),
   authTokenTtlSeconds: int(300, 'seconds until an unused simple token expires', zeroIsDefault),
   /**
@@ -246,7 +261,7 @@ const access = withFlags({
 
 const monitoring = withFlags({
   metrics: choice(['basic', 'extensive'])('basic', 'basic, or extensive to include call durations'),
-  listenMetricsUrls: urls([], 'URLs that serve only metrics and health checks', log),
+  listenMetricsUrls: urls([], 'URLs that serve only metrics and health checks', logged),
   warningApplyDurationMs: duration(
     100,
     'warn about requests that take longer to apply or read',

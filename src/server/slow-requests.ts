@@ -1,6 +1,7 @@
 // `SlowRequests` logs warnings about slow requests. It uses etcd's messages and fields, because
 // operators search for those first when a cluster is slow:
 //
+//     message                       duration that it reports
 //     apply request took too long   the time to apply a write, or the whole time of a read
 //     request stats                 a whole call, including the wait for the log and for peers
 //
@@ -80,7 +81,7 @@ export class SlowRequests {
 
   onCall(call: FinishedCall): void {
     const { tookMs, error } = call
-    const readFields = tookMs > this.applyThresholdMs ? readLogFields(call) : undefined
+    const readFields = tookMs > this.applyThresholdMs ? logFieldsForRead(call) : undefined
     if (readFields !== undefined) this.#logSlowApply(tookMs, { ...readFields, error })
     if (tookMs > this.#deps.config.warningUnaryRequestDurationMs) this.#logRequestStats(call)
   }
@@ -111,7 +112,7 @@ export class SlowRequests {
  * Returns the log fields that describe a read and its result. Returns undefined for any other call,
  * because writes are reported when they are applied.
  */
-function readLogFields({ path, request, response }: FinishedCall): LogFields | undefined {
+function logFieldsForRead({ path, request, response }: FinishedCall): LogFields | undefined {
   const size = response === undefined ? '' : `size:${response.length}`
   if (path === '/etcdserverpb.KV/Range') {
     const count = response === undefined ? '' : `range_response_count:${countKvs(response)} `
@@ -210,7 +211,7 @@ function* iterateFields(message: Uint8Array): Generator<FieldSpan> {
 function formatRaftRequest(id: bigint, { header, ...request }: InternalRaftRequest): string {
   const fieldTexts = Object.entries(request).flatMap(([field, message]) =>
     isMessage(message)
-      ? [`${field}:<${formatMessage(`etcdserverpb.${goName(field)}Request`, message)}>`]
+      ? [`${field}:<${formatMessage(`etcdserverpb.${toGoName(field)}Request`, message)}>`]
       : [],
   )
   return [`header:<ID:${id}>`, ...fieldTexts].join(' ')
@@ -220,7 +221,7 @@ function formatRaftRequest(id: bigint, { header, ...request }: InternalRaftReque
  * Converts a protobuf field name to its Go name, such as `range_end` to `RangeEnd` and `peerURLs`
  * to `PeerURLs`.
  */
-export const goName = (name: string): string =>
+export const toGoName = (name: string): string =>
   name.replace(/(?:^|_)(\w)/g, (_, letter: string) => letter.toUpperCase())
 
 const secretFields: ReadonlySet<string> = new Set(['password', 'hashedPassword', 'simple_token'])

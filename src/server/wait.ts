@@ -29,8 +29,8 @@ interface Waiter<T> {
  */
 export class RequestWait<T> {
   /**
-   * The waiters, keyed by the counter in their ID. That is also the order of their deadlines,
-   * because all have the same timeout.
+   * The waiters, keyed by the low 48 bits of their request ID, which increase with each request.
+   * That is also the order of their deadlines, because all have the same timeout.
    */
   readonly #waiters = new SortedIdMap<Waiter<T>>()
   #timedOutCount = 0
@@ -98,7 +98,10 @@ export class RequestWait<T> {
   }
 }
 
-/** Strips the member bits from a request ID. The remaining 48 bits fit in a number. */
+/**
+ * Returns the increasing part of a request ID, without the 16 bits that identify the member. The
+ * remaining 48 bits fit in a number.
+ */
 const counterOf = (id: bigint): number => Number(id & 0xffff_ffff_ffffn)
 
 /** Lets callers wait until this member has applied a given log index. */
@@ -131,10 +134,13 @@ export class IndexWait {
   }
 }
 
-/** An election takes time, so only the third consecutive check without a leader counts. */
+/**
+ * The number of consecutive checks without a leader after which streams are notified. One check is
+ * not enough, because an election takes time.
+ */
 const leaderlessChecksMax = 3
 
-/** Notifies streams when there has been no leader for too long. */
+/** Notifies the streams whose clients require a leader when there has been none for too long. */
 export class NoLeaderMonitor {
   readonly #subscribers = new Set<(error: EtcdError) => void>()
   #leaderlessChecks = 0

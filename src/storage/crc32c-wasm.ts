@@ -8,7 +8,8 @@
 //         $at += 16, repeat while $at < $end
 //       $crc)
 
-const [crc, at, end, ...words] = [0, 1, 2, 3, 4, 5, 6]
+// The indexes of the function's three parameters and four local variables.
+const [crcLocal, atLocal, endLocal, ...wordLocals] = [0, 1, 2, 3, 4, 5, 6]
 
 const opcode = { loop: 0x03, end: 0x0b, branchIf: 0x0d, get: 0x20, set: 0x21, tee: 0x22 } as const
 const i32 = {
@@ -22,8 +23,10 @@ const i32 = {
   shiftLeft: 0x74,
   shiftRight: 0x76,
 } as const
+/** The block type of a loop that leaves no value on the stack. */
 const noType = 0x40
 
+/** A sequence of bytes in the WebAssembly binary format. */
 type Code = number[]
 
 const localGet = (local: number): Code => [opcode.get, local]
@@ -32,14 +35,22 @@ const constant = (value: number): Code => [i32.const, ...signedLeb128(value)]
 const loadAt = (offset: number): Code => [i32.load, 2, ...unsignedLeb128(offset)]
 
 /**
- * Emits the table lookup for the byte of `word` that starts at bit `fromBit`. `bytesAfter` is the
- * number of bytes that follow it in the 16-byte step.
+ * Emits the table lookup for one byte: the byte that starts at bit `fromBit` of the local variable
+ * with the index `word`. `bytesAfter` is the number of bytes that follow it in the 16-byte step,
+ * which selects the table (1024 bytes each).
  */
-function byteLookup(bytesAfter: number, word: number, fromBit: number): Code {
-  const shift = fromBit - 2 // A table entry has four bytes.
+function byteLookup(bytesAfter: number, wordLocal: number, fromBit: number): Code {
+  // Shifting by two bits less multiplies the byte by 4, the size of a table entry.
+  const shift = fromBit - 2
   const [count, direction] =
     shift < 0 ? [-shift, i32.shiftLeft] : ([shift, i32.shiftRight] as const)
-  const address = [...localGet(word), ...constant(count), direction, ...constant(0x3fc), i32.and]
+  const address = [
+    ...localGet(wordLocal),
+    ...constant(count),
+    direction,
+    ...constant(0x3fc),
+    i32.and,
+  ]
   return [...address, ...loadAt(bytesAfter * 1024)]
 }
 
@@ -54,9 +65,9 @@ const wordLookups = (bytesAfter: number, word: number): Code => [
 ]
 
 function functionBody(): Code {
-  const [first = 0, ...others] = words
+  const [first = 0, ...others] = wordLocals
   const load = others.flatMap((word, i) => [
-    ...localGet(at),
+    ...localGet(atLocal),
     ...loadAt(4 * (i + 1)),
     ...localSet(word),
   ])
@@ -69,27 +80,27 @@ function functionBody(): Code {
   return [
     opcode.loop,
     noType,
-    ...localGet(at),
+    ...localGet(atLocal),
     ...loadAt(0),
-    ...localGet(crc),
+    ...localGet(crcLocal),
     i32.xor,
     ...localSet(first),
     ...load,
     ...sum,
     ...wordLookups(12, first),
     i32.xor,
-    ...localSet(crc),
-    ...localGet(at),
+    ...localSet(crcLocal),
+    ...localGet(atLocal),
     ...constant(16),
     i32.add,
     opcode.tee,
-    at,
-    ...localGet(end),
+    atLocal,
+    ...localGet(endLocal),
     i32.lessUnsigned,
     opcode.branchIf,
     0,
     opcode.end,
-    ...localGet(crc),
+    ...localGet(crcLocal),
     opcode.end,
   ]
 }
@@ -106,9 +117,13 @@ const exportEntry = (name: string, ...descriptor: Code): Code => [
   ...descriptor,
 ]
 
-function moduleBytes(pages: number): Uint8Array<ArrayBuffer> {
+/**
+ * Assembles the binary module. The magic number "\0asm" and the version 1 are followed by these
+ * sections: 1 (types), 3 (functions), 5 (memory), 7 (exports) and 10 (code).
+ */
+function moduleBytes(pageCount: number): Uint8Array<ArrayBuffer> {
   const { type } = i32
-  const locals = vector([words.length, type])
+  const locals = vector([wordLocals.length, type])
   return new Uint8Array([
     0x00,
     0x61,
@@ -120,7 +135,7 @@ function moduleBytes(pages: number): Uint8Array<ArrayBuffer> {
     0,
     ...section(1, vector([0x60, ...vector([type], [type], [type]), ...vector([type])])),
     ...section(3, vector([0])),
-    ...section(5, vector([0, pages])),
+    ...section(5, vector([0, pageCount])),
     ...section(7, vector(exportEntry('memory', 2, 0), exportEntry('sum', 0, 0))),
     ...section(10, vector(lengthPrefixed([...locals, ...functionBody()]))),
   ])
@@ -139,7 +154,7 @@ export interface WasmCrc {
   /**
    * Continues `crc` over `memory` from `at` to `end`. The length must be a positive multiple of 16.
    */
-  sum(crc: number, at: number, end: number): number
+  sum(crcLocal: number, atLocal: number, endLocal: number): number
 }
 
 const wasmPageBytes = 65536

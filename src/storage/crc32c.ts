@@ -12,11 +12,14 @@ const polynomial = 0x82f63b78
 const sliceCount = 16
 const table = buildTable()
 
-/** For shorter inputs, copying the data into WebAssembly memory costs more than it saves. */
+/**
+ * The minimum input size for `WasmCrc`. For shorter inputs, copying the data into WebAssembly
+ * memory costs more than it saves.
+ */
 const wasmInputBytesMin = 512
 /**
- * The number of bytes that are copied at a time. It is small enough to stay in the CPU cache
- * together with the tables.
+ * The number of bytes that are copied into WebAssembly memory at a time. It is small enough to stay
+ * in the CPU cache together with the tables.
  */
 const wasmChunkBytes = 64 * 1024
 const isLittleEndian = new Uint8Array(new Uint32Array([1]).buffer)[0] === 1
@@ -68,7 +71,7 @@ function updateCrc(initialCrc: number, data: Uint8Array, from: number, end: numb
   return crc
 }
 
-// The indexes in these two functions are always in bounds, which the type checker cannot verify.
+// The indexes in `lookup` and `byteAt` are always in bounds, which the type checker cannot verify.
 function lookup(slice: number, value: number): number {
   return table[slice * 256 + value] as number
 }

@@ -1,16 +1,16 @@
 // This module opens a member's data directory: it validates the layout, creates missing directories
 // and takes the lock.
 //
-//     DATA/                       mode 0700
+//     DATA/                       the data directory, mode 0700
 //     DATA/member/tsctl.lock      exists while a tsctl server is running
-//     DATA/member/snap/db         the checkpoint; required once the WAL cannot rebuild it
+//     DATA/member/snap/db         the bbolt database; required once the WAL cannot rebuild it
 //     DATA/member/snap/*.snap     cluster membership
 //     DATA/member/wal/*.wal       the WAL, unless --wal-dir names another location
 //
-// The checks use file names only, and establish that the directory is writable, not in use and
-// complete. File contents are validated elsewhere: the WAL reader checks the WAL, and the server
-// checks that the database matches the WAL, because only the server has the index at which the
-// database was written.
+// The checks establish that the directory is writable, not in use and complete, without reading the
+// WAL or the database. Their contents are validated elsewhere: the WAL reader checks the WAL, and
+// the server checks that the database matches the WAL, because only the server has the index at
+// which the database was written.
 import path from 'node:path'
 import type { Files } from '../platform/files.js'
 import type { Log } from '../platform/log.js'
@@ -28,7 +28,7 @@ export { DataDirError } from './errors.js'
 interface DataDirOptions {
   files: Files
   log: Log
-  /** The WAL directory. Defaults to DIR/member/wal. */
+  /** The WAL directory. Defaults to DATA/member/wal. */
   walDir?: string
   /** The owner of the directory lock. Defaults to the current process. */
   owner?: LockOwner
@@ -36,20 +36,21 @@ interface DataDirOptions {
 
 export interface DataDir {
   /** True if there is no WAL, database or snapshot, which means that the member has never run. */
-  readonly fresh: boolean
-  readonly hasLog: boolean
+  readonly isFresh: boolean
+  readonly hasWal: boolean
   /**
-   * Whether the database file exists. If there is a WAL but no database, the WAL reaches back to
-   * its first entry and can rebuild the database. If there is a database but no WAL, either the
-   * first start was interrupted or the WAL was lost; the database's consistent index shows which.
+   * Whether the database file exists. If there is a WAL but no database, either the WAL is complete
+   * from its first entry and can rebuild the database, or a database received from the leader
+   * (*.snap.db) exists. If there is a database but no WAL, either the first start was interrupted
+   * or the WAL was lost; the database's consistent index shows which.
    */
   readonly hasDb: boolean
   /** True if there is no WAL, but one was being created when the previous start was interrupted. */
-  readonly hasUnfinishedLog: boolean
+  readonly hasUnfinishedWal: boolean
   readonly dir: string
   readonly snapDir: string
   readonly walDir: string
-  /** The path of the checkpoint database, member/snap/db. */
+  /** The path of the bbolt database, member/snap/db. */
   readonly dbFile: string
   /** Releases the directory lock. */
   close(): Promise<void>
@@ -188,7 +189,7 @@ async function removeLeftovers({ snapDir }: Paths, files: Files): Promise<void> 
 async function checkComplete(
   paths: Paths,
   { files, log }: DataDirOptions,
-): Promise<Pick<DataDir, 'fresh' | 'hasLog' | 'hasDb' | 'hasUnfinishedLog'>> {
+): Promise<Pick<DataDir, 'isFresh' | 'hasWal' | 'hasDb' | 'hasUnfinishedWal'>> {
   const { dir, memberDir, snapDir, walDir, dbFile } = paths
   const segments = await segmentNames(walDir, files)
   const snapDirNames = await files.list(snapDir)
@@ -203,13 +204,13 @@ async function checkComplete(
       throw new DataDirError(`data-dir "${dir}" holds data but no log in ${walDir}${hint}`)
     }
     return {
-      fresh: !hasDb,
-      hasLog: false,
+      isFresh: !hasDb,
+      hasWal: false,
       hasDb,
-      hasUnfinishedLog: await hasPartialWal(walDir, files),
+      hasUnfinishedWal: await hasPartialWal(walDir, files),
     }
   }
-  const contents = { fresh: false, hasLog: true, hasDb, hasUnfinishedLog: false }
+  const contents = { isFresh: false, hasWal: true, hasDb, hasUnfinishedWal: false }
   if (hasDb || snapDirNames.some((name) => name.endsWith('.snap.db'))) return contents
   const first = parseSegmentName(segments[0] ?? '')
   if (hasSnap || first?.sequence !== 0) {

@@ -20,7 +20,8 @@ export async function acquireLock(
     await removeStaleLock(file, owner, files)
     if (!(await createLock(file, owner.identity, files))) throw inUseError(file, 'another process')
   }
-  // A concurrent start may have read the file while it was still empty and removed it as stale.
+  // Check that the lock is still ours: another server that is starting may have read the file while
+  // it was still empty and removed it as stale.
   if ((await readTrimmedFile(file, files)) !== owner.identity)
     throw inUseError(file, 'another process')
   return async () => {
@@ -52,8 +53,9 @@ async function removeStaleLock(file: string, owner: LockOwner, files: Files): Pr
   if (holderIdentity === undefined) return
   if (holderIdentity !== '' && (await owner.isAlive(holderIdentity)))
     throw inUseError(file, `process ${pidFromIdentity(holderIdentity)}`)
-  // A concurrent start may have found the same stale lock and already replaced it. Move the file
-  // aside, check that it is the one that was inspected, and move it back if it is not.
+  // Another server that is starting may have found the same stale lock and already replaced it.
+  // Move the file aside, check that it is the one that was inspected, and move it back if it is
+  // not.
   const asidePath = `${file}.${pidFromIdentity(owner.identity)}`
   await files.rename(file, asidePath)
   if ((await readTrimmedFile(asidePath, files)) !== holderIdentity) {
@@ -114,7 +116,8 @@ function parseLocks(text: string): Map<bigint, string> {
   return pidsByInode
 }
 
-// A killed process stays visible in /proc for a while, in one of two states:
+// The lock of a killed process is stale only once that process has exited. A killed process stays
+// visible in /proc for a while, in one of two states:
 //
 //     dying    It has received the signal, but a thread is still in a write or its memory is being
 //              released. Its files and ports are still open, so a new server has to wait.
@@ -124,7 +127,10 @@ function parseLocks(text: string): Map<bigint, string> {
 // On systems without /proc, only the process ID is checked.
 
 export interface LockOwner {
-  /** Persisted format: the lock file's only line, `PID START_TIME BOOT_ID`, unique to a process. */
+  /**
+   * Persisted format: the lock file's only line, `PID START_TIME BOOT_ID`, or just `PID` without
+   * /proc.
+   */
   identity: string
   /**
    * Returns whether the process with this identity is running. If it is dying, waits for it to exit
@@ -138,8 +144,8 @@ const exitTimeoutMs = 10_000
 const pollIntervalMs = 20
 
 /**
- * Returns the `LockOwner` for the current process. Its identity consists of the process ID, the
- * start time and the boot ID.
+ * Returns the `LockOwner` for the current process. Its identity includes the start time and the
+ * boot ID, so that a later process with the same process ID is not mistaken for it.
  */
 export async function currentProcessOwner(files: Files): Promise<LockOwner> {
   const ownIdentity = await readProcessIdentity(process.pid, files)
@@ -214,7 +220,10 @@ async function readProcessStat(procDir: string, files: Files): Promise<ProcessSt
   return { state, startTime, isExiting: (Number(flags) & exitingFlag) !== 0 }
 }
 
-/** Returns whether the process has a pending SIGKILL. */
+/**
+ * Returns whether the process has a pending SIGKILL, which is signal 9 and therefore bit 8 of the
+ * signal masks.
+ */
 async function hasPendingKill(procDir: string, files: Files): Promise<boolean> {
   const status = (await readTrimmedFile(`${procDir}/status`, files)) ?? ''
   const pending = [...status.matchAll(/^(?:SigPnd|ShdPnd):\s*([0-9a-f]+)/gm)]

@@ -5,7 +5,7 @@
 
 /**
  * Reports a damaged file, with a message such as `wal 0000-0000.wal at 4096: checksum 1a2b,
- * expected 3c4d`. The `what` argument names the kind of file.
+ * expected 3c4d`. The `fileKind` argument is the start of the message, here `wal`.
  */
 export class CorruptionError extends Error {
   /** The path of the damaged file. */
@@ -15,9 +15,9 @@ export class CorruptionError extends Error {
   readonly expected: string
   readonly found: string
 
-  constructor(what: string, where: Omit<CorruptionError, keyof Error>, cause?: unknown) {
-    const { file, offset, expected, found } = where
-    super(`${what} ${file} at ${offset}: ${found}, expected ${expected}`, { cause })
+  constructor(fileKind: string, details: Omit<CorruptionError, keyof Error>, cause?: unknown) {
+    const { file, offset, expected, found } = details
+    super(`${fileKind} ${file} at ${offset}: ${found}, expected ${expected}`, { cause })
     this.name = 'CorruptionError'
     this.file = file
     this.offset = offset

@@ -146,9 +146,9 @@ function formatCluster(members: readonly (readonly [string, readonly string[]])[
 }
 
 /**
- * Computes the ID of the member with these peer URLs. For a member that joins later,
- * `joinedSeconds` is hashed too, so that reusing a URL does not recreate the ID of a removed
- * member.
+ * Computes the ID of the member with these peer URLs. For a member that is added to a running
+ * cluster, `joinedSeconds` (the Unix time at which it is added) is hashed too, so that reusing a
+ * URL does not recreate the ID of a removed member.
  */
 export function memberId(
   peerUrls: readonly string[],

@@ -1,12 +1,19 @@
 // This module encodes and decodes the keys and values in the ten buckets of etcd's database.
-// Encoders assert that their input is valid. Decoders return undefined for malformed bytes, because
-// only the caller has the file and offset to report.
+// Encoders assert that their input is valid. Decoders return undefined for malformed bytes instead
+// of throwing, because only the caller has the file and offset to report. In the table, i64 BE is a
+// big-endian 64-bit integer.
 //
-//     bucket   key                                                      value
-//     key      i64 BE main, '_', i64 BE sub (, 't' for a deletion)      mvccpb.KeyValue
-//     lease    i64 BE ID                                                leasepb.Lease
-//     alarm    AlarmMember                                              empty
-//     members  ID in hexadecimal, no leading zeros                      JSON
+//     bucket           key                                                value
+//     key              i64 BE main, '_', i64 BE sub, 't' if a deletion    mvccpb.KeyValue
+//     lease            i64 BE lease ID                                    leasepb.Lease
+//     alarm            AlarmMember                                        empty
+//     members          member ID in hexadecimal                           JSON
+//     members_removed  member ID in hexadecimal                           "removed"
+//     authUsers        user name                                          authpb.User
+//     authRoles        role name                                          authpb.Role
+//     auth             see `authKey`                                      depends on the key
+//     cluster          see `clusterKey`                                   depends on the key
+//     meta             see `metaKey`                                      depends on the key
 import assert from 'node:assert'
 import { encodeJsonString, type Json, parseJson } from '../protocol/etcd/exact-json.js'
 import { Role, User } from '../protocol/etcd/gen/auth.js'
@@ -29,7 +36,10 @@ export const bucketNames = [
 
 export type BucketName = (typeof bucketNames)[number]
 
-/** A key of the `key` bucket. `main` and `sub` are non-negative safe integers. */
+/**
+ * A key of the `key` bucket. `main` is the revision of a transaction, and `sub` is the position of
+ * the change within it. Both are non-negative safe integers.
+ */
 export interface RevisionKey {
   main: number
   sub: number
@@ -42,7 +52,8 @@ const separator = 0x5f
 const tombstoneMark = 0x74
 
 export function encodeRevision(main: number, sub: number, tombstone = false): Buffer {
-  // `assert()` is avoided here because it would build the message for every record.
+  // `assert(condition, message)` is avoided here because it would build the message for every
+  // record.
   if (!isNonNegativeInteger(main) || !isNonNegativeInteger(sub))
     assert.fail(`revision ${main}/${sub}`)
   const key = Buffer.allocUnsafe(tombstone ? tombstoneKeySize : revisionKeySize)
@@ -154,7 +165,7 @@ export interface LeaseRecord {
   remainingTtlSeconds: number
 }
 
-export function leaseKey(id: bigint): Buffer {
+export function encodeLeaseKey(id: bigint): Buffer {
   const key = Buffer.allocUnsafe(8)
   key.writeBigInt64BE(id)
   return key
@@ -187,7 +198,7 @@ export interface AlarmRecord {
   alarm: AlarmMember['alarm']
 }
 
-export function alarmKey({ memberId, alarm }: AlarmRecord): Buffer {
+export function encodeAlarmKey({ memberId, alarm }: AlarmRecord): Buffer {
   return asBuffer(AlarmMember.encode({ memberID: memberId.toString(), alarm }).finish())
 }
 

@@ -1,7 +1,7 @@
 // This module reads and writes member/snap/TERM-INDEX.snap, which records the cluster membership as
-// of one log entry. (WAL segments, by contrast, are named SEQUENCE-INDEX.)
+// of one log entry. The file has three nested layers:
 //
-//     SnapFile { crc, data }               crc: CRC-32C of data
+//     SnapFileMessage { crc, data }        crc: CRC-32C of data
 //       data: raftpb.Snapshot              metadata: index, term, Raft configuration
 //         data: JSON of the v2 store tree
 //           /0/members/HEXID/raftAttributes     {"peerURLs":[...],"isLearner":true}
@@ -34,7 +34,7 @@ export interface SnapMember {
 /** The membership data in the v2 store tree of a .snap file. */
 interface SnapTree {
   members: readonly SnapMember[]
-  removed: readonly bigint[]
+  removedIds: readonly bigint[]
   /** The cluster version, such as 3.4.0. It is absent until the cluster has determined it. */
   version?: string
 }
@@ -100,22 +100,23 @@ export async function writeRaftSnapshot(
 }
 
 /**
- * Returns the newest snapshot that has a record in the WAL. The membership normally comes from its
- * .snap file. etcd 3.8 and later write no such file, so the WAL record is used instead. The record
- * has only the IDs of the current members; the removed members that it lacks would matter only if
- * an ID were reused.
+ * Returns the newest snapshot that has a record in the WAL; `walRecords` are the WAL's snapshot
+ * records, oldest first. The membership normally comes from the snapshot's .snap file. etcd 3.8 and
+ * later write no such file, so the result is then built from the WAL record, with an empty `tree`.
+ * Its `confState` has the IDs of the current members. The IDs of removed members are missing, which
+ * would matter only if an ID were reused.
  */
 export async function findNewestSnapshot(
   dir: string,
-  records: readonly SnapshotPosition[],
+  walRecords: readonly SnapshotPosition[],
   options: SnapOptions,
 ): Promise<SnapFile | undefined> {
-  const isListed = ({ index, term }: SnapshotPosition) =>
-    records.some((record) => record.index === index && record.term === term)
-  const snap = await readNewestSnapFile(dir, isListed, options)
-  const { index = 0, term = 0, confState } = records.at(-1) ?? {}
+  const isInWal = ({ index, term }: SnapshotPosition) =>
+    walRecords.some((record) => record.index === index && record.term === term)
+  const snap = await readNewestSnapFile(dir, isInWal, options)
+  const { index = 0, term = 0, confState } = walRecords.at(-1) ?? {}
   if (confState === undefined || index <= (snap?.index ?? 0)) return snap
-  return { index, term, confState, tree: { members: [], removed: [] } }
+  return { index, term, confState, tree: { members: [], removedIds: [] } }
 }
 
 /**
@@ -143,8 +144,8 @@ export async function readNewestSnapFile(
 }
 
 /**
- * Deletes all but the newest .snap files, and the databases received from a leader that are older
- * than the newest .snap file.
+ * Deletes all but the newest `snapFilesKept` .snap files. Also deletes the databases received from
+ * a leader (INDEX.snap.db) that are older than the newest .snap file.
  */
 export async function purgeSnapFiles(dir: string, { files, log }: SnapOptions): Promise<void> {
   const names = await listSnapFiles(dir, files)
@@ -223,16 +224,17 @@ function decodeOrThrow<T>(
 }
 
 /**
- * Encodes the v2 store as JSON, with only the fields that etcd reads back. An event history that
- * does not match its declared capacity would crash etcd.
+ * Encodes the v2 store as JSON, with only the fields that etcd reads back. In particular, the
+ * store's event history is omitted, because one that does not match its declared capacity would
+ * crash etcd.
  */
-function encodeTree({ members, removed, version }: SnapTree, index: number): string {
+function encodeTree({ members, removedIds, version }: SnapTree, index: number): string {
   const memberNodes = members.map(
     (member): NamedNode => [formatMemberHex(member.id), memberNode(member)],
   )
   const children: NamedNode[] = [['members', (nodePath) => dirNode(nodePath, memberNodes)]]
-  if (removed.length > 0) {
-    const nodes = removed.map(
+  if (removedIds.length > 0) {
+    const nodes = removedIds.map(
       (id): NamedNode => [formatMemberHex(id), (nodePath) => fileNode(nodePath, '')],
     )
     children.push(['removed_members', (nodePath) => dirNode(nodePath, nodes)])
@@ -291,12 +293,12 @@ const encodeNode = (path: string, value: string, children: string): string =>
   `"ExpireTime":"0001-01-01T00:00:00Z","Value":${JSON.stringify(value)},"Children":${children}}`
 
 function parseTree(text: Buffer): SnapTree {
-  if (text.length === 0) return { members: [], removed: [] }
+  if (text.length === 0) return { members: [], removedIds: [] }
   const cluster = childOf(getField(JSON.parse(text.toString()), 'Root'), '0')
   const version = childOf(cluster, 'version')
   return {
     members: childrenOf(childOf(cluster, 'members')).map(parseMember).sort(compareById),
-    removed: childrenOf(childOf(cluster, 'removed_members'))
+    removedIds: childrenOf(childOf(cluster, 'removed_members'))
       .map(([name]) => parseId(name))
       .sort((a, b) => (a < b ? -1 : 1)),
     ...(version !== undefined && { version: nodeValue(version) }),

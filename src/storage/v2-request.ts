@@ -1,8 +1,9 @@
 // This module encodes and decodes v2 API requests in the Raft log. etcd up to 3.5 publishes member
 // attributes and the cluster version through the v2 API, so its logs contain two kinds of entries:
 //
-//     v2 Request            08 ID 12 Method 1a Path ...   always all of its fields, in this order
-//     InternalRaftRequest   one field numbered 3 or higher, and a header in field 100
+//     message                    protobuf encoding
+//     Request (v2)               always all fields, in order: 1 ID (tag 0x08), 2 Method (0x12), ...
+//     InternalRaftRequest (v3)   one field numbered 3 or higher, and a header in field 100
 //
 // A v3 request may have an ID in field 1 but never has a field 2, which distinguishes the two
 // kinds.

@@ -146,10 +146,10 @@ describe('help', () => {
   test('lists the commands by group, sorted by name', async () => {
     const text = `${(await run(['help'])).stdout}`
     const titles = text.split('\n').filter((line) => / commands$/.test(line))
-    const usedGroups = table.map(({ group }) => group)
+    const usedGroups = table.map(({ helpSection }) => helpSection)
     expect(titles).toEqual(helpSections.filter((group) => usedGroups.includes(group)))
     const kv = /Key-value commands\n((?: .*\n)*)/.exec(text)?.[1]?.match(/^ {2}\S+/gm)
-    const kvCommands = table.filter(({ group }) => group === 'Key-value commands')
+    const kvCommands = table.filter(({ helpSection }) => helpSection === 'Key-value commands')
     expect(kv).toEqual(kvCommands.map(({ name }) => `  ${name}`).sort())
   })
 

@@ -10,9 +10,9 @@ import path from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { systemClock } from '../../src/platform/clock.js'
 import { systemFiles } from '../../src/platform/files.js'
-import { lineLog } from '../../src/platform/log.js'
+import { createLineLog } from '../../src/platform/log.js'
 import { systemRandom } from '../../src/platform/random.js'
-import { serverConfig } from '../../src/server/config.js'
+import { resolveServerConfig } from '../../src/server/config.js'
 import { startServer } from '../../src/server/server.js'
 import { run } from '../cli/framework/run.js'
 import {
@@ -50,7 +50,7 @@ async function inThisProcess(): Promise<FullDiskCluster> {
   const logs: string[][] = [[], [], []]
   const servers = await Promise.all(
     names.map((name, at) => {
-      const config = serverConfig({
+      const config = resolveServerConfig({
         name,
         dataDir: path.join(dir, name),
         listenClientUrls: [`http://127.0.0.1:${ports[at]}`],
@@ -60,7 +60,7 @@ async function inThisProcess(): Promise<FullDiskCluster> {
         heartbeatIntervalMs: 50,
         electionTimeoutMs: 500,
       })
-      const log = lineLog('warn', (line) => logs[at]?.push(line), systemClock.wall)
+      const log = createLineLog('warn', (line) => logs[at]?.push(line), systemClock.wall)
       const files = at === 0 ? disk : systemFiles
       return startServer(config, { files, clock: systemClock, random: systemRandom, log })
     }),

@@ -169,11 +169,11 @@ describeWithEtcd('a directory', () => {
     await using bundled = await startEmbedded({ clock })
     const waitForCheckpoint = async () => {
       clock.shift(1_000)
-      clock.runDue()
-      const { applied } = bundled.server.service.node
+      clock.runDueTimers()
+      const { appliedIndex } = bundled.server.service.node
       await eventually(
         'a checkpoint',
-        async () => (await readConsistentIndex(bundled.dbFile)) === applied || undefined,
+        async () => (await readConsistentIndex(bundled.dbFile)) === appliedIndex || undefined,
       )
     }
     await using first = await connected(bundled.endpoint)

@@ -2,7 +2,7 @@
 // larger than planned, even when large values follow small ones.
 import { expect, test } from 'vitest'
 import { openEnd } from '../../src/connection/key-range.js'
-import { rangePages } from '../../src/connection/whole-range.js'
+import { readRangePages } from '../../src/connection/whole-range.js'
 import { systemClock as clock } from '../../src/platform/clock.js'
 import { open } from '../data/keyspace/sample-history.js'
 import { startEmbedded } from '../support/embedded.js'
@@ -20,11 +20,11 @@ test('large values after many small ones do not produce an oversized page', asyn
   for (const at of puts.slice(0, 32))
     await connection.kv.put({ key: Buffer.from(`b/${at}`), value })
   const all = { key: openEnd, range_end: openEnd }
-  const options = { keysOnly: false, maxKeys: 100, clock, call: {} }
+  const options = { keysOnly: false, firstPageMaxKeys: 100, clock, callOptions: {} }
   const counts: number[] = []
   let sizeMax = 0
-  for await (const { count, message } of rangePages(connection, all, options)) {
-    counts.push(count)
+  for await (const { kvCount, message } of readRangePages(connection, all, options)) {
+    counts.push(kvCount)
     sizeMax = Math.max(sizeMax, message.length)
   }
   expect(counts.reduce((sum, count) => sum + count)).toBe(4032)

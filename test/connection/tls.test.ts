@@ -7,7 +7,7 @@ import path from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { createChannel } from '../../src/connection/channel.js'
 import type { TlsSettings } from '../../src/connection/connect.js'
-import { readTls } from '../../src/connection/tls.js'
+import { readTlsOptions } from '../../src/connection/tls.js'
 import { systemClock } from '../../src/platform/clock.js'
 import { systemRandom } from '../../src/platform/random.js'
 import { rawServer } from '../protocol/grpc/harness.js'
@@ -34,14 +34,14 @@ afterAll(() => rm(dir, { recursive: true }))
 
 test('reads the files and keeps the other settings', async () => {
   const options = { ...none, cert: crt, key, cacert: ca, serverName: 'x', insecureSkipVerify: true }
-  expect(await readTls(options)).toEqual({
+  expect(await readTlsOptions(options)).toEqual({
     cert: await readFile(crt, 'utf8'),
     key: await readFile(key, 'utf8'),
     ca: await readFile(ca, 'utf8'),
     serverName: 'x',
     insecureSkipVerify: true,
   })
-  expect(await readTls({ ...none, insecureTransport: false })).toEqual({})
+  expect(await readTlsOptions({ ...none, insecureTransport: false })).toEqual({})
 })
 
 test('a certificate file can be a pipe', async () => {
@@ -58,7 +58,7 @@ test('a certificate file can be a pipe', async () => {
 })
 
 test('finds a certificate that follows other PEM blocks', async () => {
-  const { cert } = await readTls({ ...none, cert: inDir('both.crt'), key })
+  const { cert } = await readTlsOptions({ ...none, cert: inDir('both.crt'), key })
   expect(cert).toContain('BEGIN CERTIFICATE')
 })
 
@@ -92,6 +92,6 @@ test.each(tlsCases)('%j fails with: %s', async (settings, message) => {
   const inTestDir = Object.fromEntries(
     Object.entries(settings).map(([name, file]) => [name, String(file).replace('DIR', dir)]),
   )
-  const error = await failure(readTls({ ...none, ...inTestDir }))
+  const error = await failure(readTlsOptions({ ...none, ...inTestDir }))
   expect(error).toMatchObject({ exitCode: 128, message: message.replace('DIR', dir) })
 })

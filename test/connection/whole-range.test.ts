@@ -51,7 +51,7 @@ function fakeConnection(streams: readonly { chunks: number; failure: Error }[]) 
 }
 
 async function read(connection: ReturnType<typeof fakeConnection>): Promise<string[]> {
-  const options = { keysOnly: true, maxKeys: 5, clock, call: {} }
+  const options = { keysOnly: true, firstPageMaxKeys: 5, clock, callOptions: {} }
   const found: string[] = []
   for await (const { message } of readWholeRange(connection, everything, options)) {
     found.push(...RangeResponse.decode(message).kvs.map(({ key }) => String(key)))

@@ -28,7 +28,7 @@ export async function commandsPage(
 ): Promise<string> {
   const sections: string[] = [preamble, tableOfContents(), globalFlagsSection()]
   for (const group of helpSections) {
-    const entries = table.filter((entry) => entry.group === group)
+    const entries = table.filter((entry) => entry.helpSection === group)
     if (entries.length === 0) continue
     sections.push(`## ${group}\n`)
     for (const entry of entries) {
@@ -42,7 +42,7 @@ export async function commandsPage(
 
 function tableOfContents(): string {
   const rows = helpSections.flatMap((group) => {
-    const names = table.filter((entry) => entry.group === group).map(({ name }) => name)
+    const names = table.filter((entry) => entry.helpSection === group).map(({ name }) => name)
     const links = names.sort().map((name) => `[${name}](#${name})`)
     return links.length === 0 ? [] : [`| ${group} | ${links.join(', ')} |\n`]
   })
@@ -100,7 +100,7 @@ async function section(
 
 async function examplesOf({ examples = [] }: ManualPage, previousText: string): Promise<string[]> {
   const run = examples.filter(({ skipReason }) => skipReason === undefined)
-  const lines = run.flatMap(({ setup = [], commands }) => [setup, commands])
+  const lines = run.flatMap(({ setupCommands = [], commands }) => [setupCommands, commands])
   const printed = run.length === 0 ? [] : await recordTranscripts(lines)
   return examples.map((example) => {
     const commandText = example.commands.map((line) => `$ ${line}\n`).join('')

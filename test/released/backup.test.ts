@@ -12,7 +12,7 @@ import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { finishedFiles, readChain } from '../../src/data/backup/chain.js'
 import { openIndex } from '../../src/data/backup/key-index.js'
 import { decodeSegmentHeader, encodeSegmentHeader } from '../../src/data/backup/segment-header.js'
-import { folderStore } from '../../src/data/backup/store.js'
+import { createFolderStore } from '../../src/data/backup/store.js'
 import { readVerification, writeVerification } from '../../src/data/backup/verification-record.js'
 import { systemFiles } from '../../src/platform/files.js'
 import { currentProcessOwner } from '../../src/storage/dir-lock.js'
@@ -129,7 +129,7 @@ describe.each(withBackup)('the backup of $name', ({ folder }) => {
 
     // Readers silently ignore an index that they cannot open, so the output does not show this.
     test('has key indexes that open and match their files', async () => {
-      const store = folderStore(await unpack('folder'), systemFiles)
+      const store = createFolderStore(await unpack('folder'), systemFiles)
       const files = finishedFiles((await readChain(store)).runs)
       expect(files.length).toBeGreaterThanOrEqual(6)
       for (const file of files) {
@@ -141,11 +141,11 @@ describe.each(withBackup)('the backup of $name', ({ folder }) => {
 
     test('has a verification result that re-encodes byte for byte', async () => {
       const backup = await unpack('folder')
-      const verification = await readVerification(folderStore(backup, systemFiles))
+      const verification = await readVerification(createFolderStore(backup, systemFiles))
       if (verification === undefined) throw new Error('the verification result was not read')
       const copy = path.join(dir, 'copy')
       await mkdir(copy)
-      await writeVerification(folderStore(copy, systemFiles), verification)
+      await writeVerification(createFolderStore(copy, systemFiles), verification)
       const [name = ''] = await readdir(copy)
       expect(await readFile(`${copy}/${name}`, 'utf8')).toBe(
         await readFile(`${backup}/${name}`, 'utf8'),

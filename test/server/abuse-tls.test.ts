@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import net from 'node:net'
 import tls from 'node:tls'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import { createSelfSigned } from '../../src/server/tls/self-signed.js'
+import { createSelfSignedCertificate } from '../../src/server/tls/self-signed.js'
 import { run } from '../cli/framework/run.js'
 import { eventually } from '../support/cluster.js'
 import { type EmbeddedServer, startEmbedded } from '../support/embedded.js'
@@ -122,7 +122,10 @@ test('rejects and logs plain text on a metrics port', async () => {
 
 describe('a client certificate', () => {
   const selfSignedIn = (year: number) =>
-    createSelfSigned(['localhost'], { nowMs: Date.UTC(year, 0, 2), serial: Buffer.alloc(15, 7) })
+    createSelfSignedCertificate(['localhost'], {
+      nowMs: Date.UTC(year, 0, 2),
+      serial: Buffer.alloc(15, 7),
+    })
   const year = new Date().getUTCFullYear()
   const notVerified = 'tls: failed to verify client certificate: x509: certificate '
 

@@ -1,7 +1,7 @@
 // Tests the validation and defaults of the server configuration. The error messages are etcd's
 // (server/embed/config.go: Validate).
 import { expect, test } from 'vitest'
-import { ConfigError, type ServerConfig, serverConfig } from '../../src/server/config.js'
+import { ConfigError, resolveServerConfig, type ServerConfig } from '../../src/server/config.js'
 
 const invalidConfigs: readonly (readonly [given: Partial<ServerConfig>, problem: string])[] = [
   [{ heartbeatIntervalMs: 0 }, '--heartbeat-interval must be >0 (set to 0ms)'],
@@ -42,12 +42,12 @@ const invalidConfigs: readonly (readonly [given: Partial<ServerConfig>, problem:
 ]
 
 test.each(invalidConfigs)('%o is rejected', (settings, problem) => {
-  expect(() => serverConfig(settings)).toThrow(new ConfigError(problem))
+  expect(() => resolveServerConfig(settings)).toThrow(new ConfigError(problem))
 })
 
 test('ignores whitespace around a URL and a trailing slash', () => {
   const listenClientUrls = ['http://127.0.0.1:2379/', ' http://[::1]:2379']
-  expect(serverConfig({ listenClientUrls })).toMatchObject({
+  expect(resolveServerConfig({ listenClientUrls })).toMatchObject({
     listenClientUrls: ['http://127.0.0.1:2379', 'http://[::1]:2379'],
     advertiseClientUrls: ['http://127.0.0.1:2379', 'http://[::1]:2379'],
   })
@@ -55,7 +55,7 @@ test('ignores whitespace around a URL and a trailing slash', () => {
 
 test('derives defaults from related settings', () => {
   const settings = { name: 'm1', initialAdvertisePeerUrls: ['http://a:1', 'http://b:2'] }
-  expect(serverConfig({ ...settings, listenClientUrls: ['http://c:3'] })).toMatchObject({
+  expect(resolveServerConfig({ ...settings, listenClientUrls: ['http://c:3'] })).toMatchObject({
     dataDir: 'm1.etcd',
     initialCluster: 'm1=http://a:1,m1=http://b:2',
     advertiseClientUrls: ['http://c:3'],
@@ -71,8 +71,8 @@ test('zero selects the default for settings where zero is unusable', () => {
     authTokenTtlSeconds: 0,
     selfSignedCertValidityYears: 0,
   }
-  expect(serverConfig(zeros)).toEqual(serverConfig({}))
-  expect(serverConfig({ watchProgressNotifyIntervalMs: 1 })).toMatchObject({
+  expect(resolveServerConfig(zeros)).toEqual(resolveServerConfig({}))
+  expect(resolveServerConfig({ watchProgressNotifyIntervalMs: 1 })).toMatchObject({
     watchProgressNotifyIntervalMs: 100,
   })
 })

@@ -157,13 +157,13 @@ test('of 1000 leases, the renewed ones keep their keys and the others expire', a
   clock.shift((ttlSeconds * 1_000 * 2) / 3)
   expect(await keepAlive.round()).toEqual([])
   clock.shift((ttlSeconds * 1_000 * 2) / 3)
-  clock.runDue()
+  clock.runDueTimers()
   await call.waitForEvents(2500 + 500)
 
   // Each lease deletes its keys in one revision, so there are 500 revisions in addition to those of
   // the puts.
   await until(() => lessor.size === 500)
-  expect(lessor.leases().toSorted()).toEqual(renewed.toSorted())
+  expect(lessor.leaseIds().toSorted()).toEqual(renewed.toSorted())
   expect(store.keyCount).toBe(2500)
   expect(store.revision).toBe(1 + 5500 + 500)
   expect(await keepAlive.round()).toEqual([])

@@ -2,7 +2,7 @@
 // leader, while a WAL save is slow, and while the disk is full. A request must never be proposed
 // after its caller has received an error, because it would then take effect after it had failed.
 import { describe, expect, test } from 'vitest'
-import { lineLog } from '../../src/platform/log.js'
+import { createLineLog } from '../../src/platform/log.js'
 import {
   ConfChangeType,
   ConfState,
@@ -83,7 +83,7 @@ class NodeHarness implements AsyncDisposable {
       log,
       wal: this.disk,
       clock: this.clock,
-      logger: lineLog(
+      logger: createLineLog(
         'info',
         (line) => this.logMessages.push(JSON.parse(line).msg),
         this.clock.wall,

@@ -8,10 +8,10 @@ import tls from 'node:tls'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { systemFiles } from '../../src/platform/files.js'
 import { PutRequest, RangeRequest, RangeResponse } from '../../src/protocol/etcd/gen/rpc.js'
-import { type ServerConfig, serverConfig } from '../../src/server/config.js'
+import { resolveServerConfig, type ServerConfig } from '../../src/server/config.js'
 import { getMembers } from '../../src/server/peer/client.js'
 import type { PeerTls } from '../../src/server/peer/peer-url.js'
-import { systemPlatform } from '../../src/server/platform.js'
+import { createSystemPlatform } from '../../src/server/platform.js'
 import { type Server, startServer } from '../../src/server/server.js'
 import { newAdmission } from '../../src/server/tls/admission.js'
 import { eventually } from '../support/cluster.js'
@@ -38,10 +38,10 @@ afterEach(async () => {
 })
 
 async function start(settings: Partial<ServerConfig>): Promise<Server> {
-  const config = serverConfig({ listenClientUrls: ['http://127.0.0.1:0'], ...settings })
+  const config = resolveServerConfig({ listenClientUrls: ['http://127.0.0.1:0'], ...settings })
   const server = await startServer(
     config,
-    systemPlatform('error', () => {}),
+    createSystemPlatform('error', () => {}),
   )
   running.push(server)
   return server
@@ -149,7 +149,7 @@ test('a renewed certificate is presented on new connections to other members', a
   const url = `https://127.0.0.1:${ownPort}`
   const stop = new AbortController()
   const starting = startServer(
-    serverConfig({
+    resolveServerConfig({
       ...certSettingsFor('one'),
       peerCertFile: certFile,
       name: 'm0',
@@ -159,7 +159,7 @@ test('a renewed certificate is presented on new connections to other members', a
       initialAdvertisePeerUrls: [url],
       initialCluster: `m0=${url},m1=https://127.0.0.1:${port}`,
     }),
-    systemPlatform('error', () => {}),
+    createSystemPlatform('error', () => {}),
     { signal: stop.signal },
   )
   const ended = expect(starting).rejects.toThrow('server startup was aborted')

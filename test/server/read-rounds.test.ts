@@ -1,7 +1,7 @@
 // Tests how linearizable reads share ReadIndex requests: which reads wait for which response, and
 // for how long.
 import { expect, test } from 'vitest'
-import { lineLog } from '../../src/platform/log.js'
+import { createLineLog } from '../../src/platform/log.js'
 import { EtcdError } from '../../src/protocol/etcd/rpc-errors.js'
 import { ReadRounds } from '../../src/server/read-rounds.js'
 import { newManualClock } from '../support/manual-clock.js'
@@ -12,7 +12,7 @@ function newRounds(applied = 10) {
   const clock = newManualClock()
   const requests: Buffer[] = []
   const lines: string[] = []
-  const log = lineLog('warn', (line) => lines.push(JSON.parse(line).msg), clock.wall)
+  const log = createLineLog('warn', (line) => lines.push(JSON.parse(line).msg), clock.wall)
   const ask = (context: Buffer) => void requests.push(Buffer.from(context))
   const rounds = new ReadRounds({ clock, log, requestTimeoutMs, sendReadIndex: ask }, applied)
   const outcomes: string[] = []

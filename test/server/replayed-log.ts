@@ -8,11 +8,11 @@ import { systemRandom } from '../../src/platform/random.js'
 import { EntryType } from '../../src/protocol/etcd/gen/raft.js'
 import { InternalRaftRequest } from '../../src/protocol/etcd/gen/raft_internal.js'
 import { Applier, type Outcome } from '../../src/server/apply.js'
-import { newTokens } from '../../src/server/auth-tokens.js'
-import { serverConfig } from '../../src/server/config.js'
+import { createTokenProvider } from '../../src/server/auth-tokens.js'
+import { resolveServerConfig } from '../../src/server/config.js'
 import { Membership } from '../../src/server/membership/membership.js'
 import { MemberStats } from '../../src/server/metrics/member-stats.js'
-import { emptyState } from '../../src/server/recovery/recover.js'
+import { createEmptyState } from '../../src/server/recovery/recover.js'
 import { RequestWait } from '../../src/server/wait.js'
 import type { Store } from '../../src/storage/mvcc/store.js'
 import { readWal } from '../../src/storage/wal/reader.js'
@@ -34,9 +34,9 @@ export async function replayedLog(walDir: string): Promise<ReplayedLog> {
   const platform = { clock: systemClock, random: systemRandom, files: systemFiles, log: silentLog }
   const options = { files: systemFiles, log: silentLog }
   const { entries, metadata } = await readWal(walDir, { index: 0, term: 0 }, options)
-  const config = serverConfig({ dataDir: undefined })
-  const tokens = await newTokens(config, platform)
-  const state = emptyState(config, metadata.clusterId, { ...platform, tokens })
+  const config = resolveServerConfig({ dataDir: undefined })
+  const tokens = await createTokenProvider(config, platform)
+  const state = createEmptyState(config, metadata.clusterId, { ...platform, tokens })
   const applier = new Applier(
     {
       ...state,
@@ -59,7 +59,7 @@ export async function replayedLog(walDir: string): Promise<ReplayedLog> {
   for (const entry of entries) {
     applier.apply([entry])
     const { revision } = state.store
-    add(leases, revision, state.lessor.leases().sort().join())
+    add(leases, revision, state.lessor.leaseIds().sort().join())
     if (entry.Type !== EntryType.EntryNormal || !entry.Data?.length) continue
     add(revisions, requestName(InternalRaftRequest.decode(entry.Data)), revision)
   }

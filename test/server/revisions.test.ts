@@ -6,7 +6,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { parseJson } from '../../src/protocol/etcd/exact-json.js'
 import { methods } from '../../src/protocol/etcd/gen/schema.js'
 import type { Channel } from '../../src/protocol/grpc/client/channel.js'
-import { rpcPath } from '../../src/server/http/gateway-paths.js'
+import { toRpcPath } from '../../src/server/http/gateway-paths.js'
 import { decodeToJson, encodeFromJson } from '../../src/server/http/json.js'
 import { type EmbeddedServer, startEmbedded } from '../support/embedded.js'
 import { openPlainChannel } from '../support/open-plain-channel.js'
@@ -96,7 +96,7 @@ class Client {
   }
 
   async #call(path: string, body: string): Promise<string> {
-    const method = rpcPath(`/v3/${path}`) ?? ''
+    const method = toRpcPath(`/v3/${path}`) ?? ''
     const { request = '', response = '' } = methods[method] ?? {}
     const metadata = this.token === undefined ? {} : { token: this.token }
     const message = encodeFromJson(request, parseJson(body) ?? null)

@@ -8,7 +8,7 @@ import path from 'node:path'
 import { type ConnectionOptions, connect } from 'node:tls'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import type { ServerConfig } from '../../src/server/config.js'
-import { createSelfSigned } from '../../src/server/tls/self-signed.js'
+import { createSelfSignedCertificate } from '../../src/server/tls/self-signed.js'
 import { run } from '../cli/framework/run.js'
 import { type EmbeddedServer, startEmbedded } from '../support/embedded.js'
 import { describeWithEtcd, startRealEtcd } from '../support/real-etcd.js'
@@ -137,7 +137,10 @@ describe('--auto-tls', () => {
   test('generates a certificate that parses and is valid for DNS names, IPv4 and IPv6 addresses', () => {
     const hosts = ['localhost', '127.0.0.1', '::1', '2001:db8::7']
     const serial = Buffer.alloc(15, 7)
-    const { cert, key } = createSelfSigned(hosts, { nowMs: Date.UTC(2026, 0, 2), serial })
+    const { cert, key } = createSelfSignedCertificate(hosts, {
+      nowMs: Date.UTC(2026, 0, 2),
+      serial,
+    })
     const parsed = new X509Certificate(cert)
     expect(key).toMatch(/^-----BEGIN PRIVATE KEY-----/)
     expect(parsed.verify(parsed.publicKey)).toBe(true)

@@ -71,13 +71,14 @@ export class InvariantChecker {
 
   #checkApplied(running: RunningMember, id: bigint): void {
     const { log, service, snapshotIndex } = running
-    const { applied } = service.node
+    const { appliedIndex } = service.node
     const from = this.#checkedIndex.get(running) ?? snapshotIndex
-    if (applied === from) return
-    assert(applied > from, `${id} falls back from ${from} to ${applied}`)
-    this.#checkedIndex.set(running, applied)
+    if (appliedIndex === from) return
+    assert(appliedIndex > from, `${id} falls back from ${from} to ${appliedIndex}`)
+    this.#checkedIndex.set(running, appliedIndex)
     const first = Math.max(from + 1, log.firstIndex())
-    const entries = first > applied ? [] : log.entries(first, applied + 1, Number.MAX_SAFE_INTEGER)
+    const entries =
+      first > appliedIndex ? [] : log.entries(first, appliedIndex + 1, Number.MAX_SAFE_INTEGER)
     for (const { Index, Term, Type, Data } of entries) {
       const actual = `${Term} ${Type} ${crc32c(Data ?? emptyBuffer)}`
       const known = this.#applied[Index]
@@ -88,9 +89,9 @@ export class InvariantChecker {
       this.#applied[Index] = actual
       this.#committedBy[Index] ??= service.node.status().term
     }
-    const isExact = applied >= Math.max(running.installing, running.consistentIndex)
-    if (applied % hashedEvery === 0 && isExact) {
-      this.#checkHash(service, { applied, id })
+    const isExact = appliedIndex >= Math.max(running.installing, running.consistentIndex)
+    if (appliedIndex % hashedEvery === 0 && isExact) {
+      this.#checkHash(service, { applied: appliedIndex, id })
     }
   }
 

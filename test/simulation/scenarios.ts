@@ -204,8 +204,8 @@ export function* lateRevocation(cluster: SimulatedCluster): ReturnType<Scenario>
   const old = yield* waitForNewLeader(cluster, 0)
   const others = without(members, old)
   const lessor = old.running?.service.lessor
-  yield () => (lessor?.leases().length ?? 0) > 0
-  const [lease = 0n] = lessor?.leases() ?? []
+  yield () => (lessor?.leaseIds().length ?? 0) > 0
+  const [lease = 0n] = lessor?.leaseIds() ?? []
   network.separate(ids(old), ids(...others))
   const isExpired = (): boolean => (lessor?.timeToLive(lease)?.remainingSeconds ?? 0) < 0
   for (let round = 0; round < handoversMax && !isExpired(); round++) {
@@ -304,7 +304,7 @@ function lastTerm({ running }: SimulatedMember): number {
 }
 
 function appliedTerm({ running }: SimulatedMember): number {
-  return running?.log.term(running.service.node.applied) ?? 0
+  return running?.log.term(running.service.node.appliedIndex) ?? 0
 }
 
 function matchOf({ running }: SimulatedMember, { id }: SimulatedMember): number {

@@ -4,14 +4,14 @@
 import type { Log } from '../../src/platform/log.js'
 import type { Random } from '../../src/platform/random.js'
 import type { Entry, HardState } from '../../src/protocol/etcd/gen/raft.js'
-import { newTokens } from '../../src/server/auth-tokens.js'
-import { type ServerConfig, serverConfig } from '../../src/server/config.js'
+import { createTokenProvider } from '../../src/server/auth-tokens.js'
+import { resolveServerConfig, type ServerConfig } from '../../src/server/config.js'
 import { Member } from '../../src/server/member.js'
 import type { JoinResult } from '../../src/server/membership/join.js'
 import { describeEntry, describeHardState } from '../../src/server/raft/describe.js'
 import type { MemoryStorage } from '../../src/server/raft/storage.js'
 import {
-  emptyState,
+  createEmptyState,
   type RecoveredMember,
   recoverMember,
 } from '../../src/server/recovery/recover.js'
@@ -107,7 +107,7 @@ export class SimulatedMember {
     this.#joined = joined
     this.id = joined?.memberId
     this.files = new FakeFiles({ random: environment.random })
-    this.#config = serverConfig({
+    this.#config = resolveServerConfig({
       name: identity.name,
       dataDir: '/data',
       initialAdvertisePeerUrls: [identity.url],
@@ -222,9 +222,9 @@ export class SimulatedMember {
     }
     const { files } = this
     const platform = { files, clock, random: seededBytes(this.#environment.random), log }
-    const tokens = await newTokens(this.#config, platform)
+    const tokens = await createTokenProvider(this.#config, platform)
     const deps = { ...platform, tokens }
-    const newState = (clusterId: bigint) => emptyState(this.#config, clusterId, deps)
+    const newState = (clusterId: bigint) => createEmptyState(this.#config, clusterId, deps)
     const owner = { identity: this.name, isAlive: async () => false }
     const dataDir = await openDataDir('/data', { files, log, owner })
     const join = async () => this.#joined

@@ -250,7 +250,7 @@ class Simulation {
     if (leader === undefined) return false
     const isDone = ({ id }: { id: bigint }): boolean => {
       const service = this.#cluster.members.find((each) => each.id === id)?.running?.service
-      return service?.node.applied === appliedIndex && service.lessor.size === 0
+      return service?.node.appliedIndex === appliedIndex && service.lessor.size === 0
     }
     const { membership, store } = leader
     return (

@@ -44,8 +44,8 @@ test('creates a new data directory with its subdirectories, which survive a cras
   const files = await diskWith('/')
   const opened = await open(files)
   expect(opened).toMatchObject({
-    fresh: true,
-    hasLog: false,
+    isFresh: true,
+    hasWal: false,
     hasDb: false,
     snapDir: '/data/member/snap',
     walDir: '/data/member/wal',
@@ -96,31 +96,31 @@ for (const [name, present, message] of rejectedCases) {
 }
 
 const acceptedCases: [name: string, present: string[], found: Partial<DataDir>][] = [
-  ['that is empty', ['/data/'], { fresh: true }],
-  ['at the top of a file system', ['/data/lost+found/'], { fresh: true }],
-  ['with other entries next to member', ['/data/member/snap/', '/data/notes'], { fresh: true }],
-  ['whose first start was interrupted', ['/data/member/wal/0.tmp'], { hasUnfinishedLog: true }],
-  ['left by an earlier release', ['/data/member/wal.tmp/x'], { hasUnfinishedLog: true }],
-  ['of something else', ['/data/package.json', '/data/src/', '/data/member/x'], { fresh: true }],
+  ['that is empty', ['/data/'], { isFresh: true }],
+  ['at the top of a file system', ['/data/lost+found/'], { isFresh: true }],
+  ['with other entries next to member', ['/data/member/snap/', '/data/notes'], { isFresh: true }],
+  ['whose first start was interrupted', ['/data/member/wal/0.tmp'], { hasUnfinishedWal: true }],
+  ['left by an earlier release', ['/data/member/wal.tmp/x'], { hasUnfinishedWal: true }],
+  ['of something else', ['/data/package.json', '/data/src/', '/data/member/x'], { isFresh: true }],
   [
     'with only a db, which the server validates later,',
     ['/data/member/snap/db'],
-    { fresh: false, hasDb: true, hasLog: false },
+    { isFresh: false, hasDb: true, hasWal: false },
   ],
   [
     'with only a complete log',
     [`/data/member/wal/${walName}`],
-    { fresh: false, hasDb: false, hasLog: true },
+    { isFresh: false, hasDb: false, hasWal: true },
   ],
   [
     'with log and db',
     [`/data/member/wal/${laterWalName}`, '/data/member/snap/db', `/data/member/snap/${snapName}`],
-    { fresh: false, hasDb: true, hasLog: true },
+    { isFresh: false, hasDb: true, hasWal: true },
   ],
   [
     'with a received db that has not been renamed yet',
     [`/data/member/wal/${laterWalName}`, '/data/member/snap/0000000000000200.snap.db'],
-    { fresh: false, hasDb: false, hasLog: true },
+    { isFresh: false, hasDb: false, hasWal: true },
   ],
 ]
 
@@ -135,7 +135,7 @@ for (const [name, present, expected] of acceptedCases) {
 test('finds a WAL in a separate directory, and explains when it is missing there', async () => {
   const files = await diskWith(`/elsewhere/${walName}`, '/data/member/snap/db')
   const opened = await open(files, { walDir: '/elsewhere' })
-  expect(opened).toMatchObject({ hasLog: true, walDir: '/elsewhere' })
+  expect(opened).toMatchObject({ hasWal: true, walDir: '/elsewhere' })
   await opened.close()
   const other = await diskWith(`/data/member/wal/${walName}`, '/data/member/snap/db')
   await expect(open(other, { walDir: '/elsewhere' })).rejects.toThrow(
@@ -294,7 +294,7 @@ describeWithEtcd('a real etcd', () => {
     )
     await etcd.stop()
     const opened = await openDataDir(data, { files: systemFiles, log: silentLog })
-    expect(opened).toMatchObject({ fresh: false, hasDb: true, hasLog: true })
+    expect(opened).toMatchObject({ isFresh: false, hasDb: true, hasWal: true })
     await opened.close()
     await etcd.start()
   })

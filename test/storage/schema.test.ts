@@ -5,7 +5,6 @@ import { expect, test } from 'vitest'
 import { systemFiles } from '../../src/platform/files.js'
 import { openDatabase } from '../../src/storage/bbolt/reader.js'
 import {
-  alarmKey,
   authKey,
   bucketNames,
   clusterKey,
@@ -17,15 +16,16 @@ import {
   decodeRole,
   decodeUint64,
   decodeUser,
+  encodeAlarmKey,
   encodeFlag,
   encodeLease,
+  encodeLeaseKey,
   encodeMember,
   encodeRevision,
   encodeRole,
   encodeUint64,
   encodeUser,
   formatMemberHex,
-  leaseKey,
   metaKey,
   parseMemberHex,
 } from '../../src/storage/schema.js'
@@ -87,11 +87,11 @@ test('8-byte integers and 1-byte flags round-trip', () => {
 
 test('an alarm is encoded entirely in its key', () => {
   const alarm = { memberId: 2n ** 64n - 1n, alarm: 1 as const }
-  expect(decodeAlarm(alarmKey(alarm))).toEqual(alarm)
+  expect(decodeAlarm(encodeAlarmKey(alarm))).toEqual(alarm)
   const recorded = Buffer.from('08e8e9fee582bfe2883b1001', 'hex')
   const decoded = decodeAlarm(recorded)
   expect(decoded?.alarm).toBe(1)
-  expect(decoded && alarmKey(decoded).equals(recorded)).toBe(true)
+  expect(decoded && encodeAlarmKey(decoded).equals(recorded)).toBe(true)
   expect(decodeAlarm(Buffer.from('ff', 'hex'))).toBeUndefined()
 })
 
@@ -99,7 +99,7 @@ test('a lease ID keeps all 64 bits, even if it is negative', () => {
   for (const id of [1n, 2n ** 63n - 1n, -(2n ** 63n), 0x4e94a20c27400305n]) {
     const lease = { id, ttlSeconds: 60, remainingTtlSeconds: 0 }
     expect(decodeLease(encodeLease(lease))).toEqual(lease)
-    expect(leaseKey(id).readBigInt64BE()).toBe(id)
+    expect(encodeLeaseKey(id).readBigInt64BE()).toBe(id)
   }
   expect(decodeLease(Buffer.from('0a', 'hex'))).toBeUndefined()
 })
@@ -173,7 +173,10 @@ test('every item thon a real etcd wrote re-encodes to the same bytes', async () 
   const file = 'fixtures/disk/bbolt/etcd-3.4.23.snapshot'
   const database = await openDatabase(file, { files: systemFiles })
   const reencoders: Record<string, (key: Buffer, value: Buffer) => [Buffer, Buffer] | undefined> = {
-    alarm: (key) => [alarmKey(decodeAlarm(key) ?? { memberId: 0n, alarm: 0 }), Buffer.alloc(0)],
+    alarm: (key) => [
+      encodeAlarmKey(decodeAlarm(key) ?? { memberId: 0n, alarm: 0 }),
+      Buffer.alloc(0),
+    ],
     auth: (key, value) => {
       if (key.equals(authKey.enabled)) return [key, encodeFlag(decodeFlag(value) === true)]
       return [authKey.revision, encodeUint64(decodeUint64(value) ?? 0)]
@@ -193,7 +196,7 @@ test('every item thon a real etcd wrote re-encodes to the same bytes', async () 
     },
     lease(_, value) {
       const lease = decodeLease(value)
-      return lease && [leaseKey(lease.id), encodeLease(lease)]
+      return lease && [encodeLeaseKey(lease.id), encodeLease(lease)]
     },
     members(_, value) {
       const decoded = decodeMember(value.toString())

@@ -43,7 +43,7 @@ const fullSnapshot: SnapFile = {
         attributes: { name: '', clientUrls: [] },
       },
     ],
-    removed: [0x8000_0000_0000_0001n],
+    removedIds: [0x8000_0000_0000_0001n],
     version: '3.4.0',
   },
 }
@@ -52,7 +52,7 @@ const at = (index: number, term = 1): SnapFile => ({
   ...fullSnapshot,
   index,
   term,
-  tree: { members: [], removed: [] },
+  tree: { members: [], removedIds: [] },
 })
 
 async function createDisk(seed = 3) {

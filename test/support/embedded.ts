@@ -6,9 +6,9 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { type Clock, systemClock } from '../../src/platform/clock.js'
 import { type FileHandle, type Files, systemFiles } from '../../src/platform/files.js'
-import { type Log, lineLog } from '../../src/platform/log.js'
+import { createLineLog, type Log } from '../../src/platform/log.js'
 import { systemRandom } from '../../src/platform/random.js'
-import { type ServerConfig, serverConfig } from '../../src/server/config.js'
+import { resolveServerConfig, type ServerConfig } from '../../src/server/config.js'
 import { type Server, startServer } from '../../src/server/server.js'
 import { checkDatabase } from '../../src/storage/bbolt/check.js'
 import { freePorts } from './free-ports.js'
@@ -55,12 +55,12 @@ export async function startEmbedded(options: EmbeddedOptions = {}): Promise<Embe
   const log: string[] = []
   const tracker = trackingPlatform(
     options,
-    lineLog('debug', (line) => log.push(line), systemClock.wall),
+    createLineLog('debug', (line) => log.push(line), systemClock.wall),
   )
   // Reserve a port, because another process could take a system-assigned one as soon as this server
   // stops.
   const [port] = await freePorts(1)
-  const config = serverConfig({
+  const config = resolveServerConfig({
     listenClientUrls: [`http://127.0.0.1:${port}`],
     listenPeerUrls: [],
     ...options.config,

@@ -74,7 +74,7 @@ export class FakeBucket {
           if (ifAbsent && objects.has(name)) fail('EEXIST', name)
           objects.set(name, Buffer.from(content))
         }),
-      upload: (name) => {
+      createUpload: (name) => {
         const target = { ...bucket, hasMarker: async () => false }
         return new Upload(target, { name, marker: '' }, async () => fail('EFBIG', name))
       },

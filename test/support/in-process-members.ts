@@ -7,7 +7,7 @@ import { systemClock } from '../../src/platform/clock.js'
 import { systemFiles } from '../../src/platform/files.js'
 import { silentLog } from '../../src/platform/log.js'
 import { systemRandom } from '../../src/platform/random.js'
-import { type ServerConfig, serverConfig } from '../../src/server/config.js'
+import { resolveServerConfig, type ServerConfig } from '../../src/server/config.js'
 import { type Server, startServer } from '../../src/server/server.js'
 import { freePorts } from './free-ports.js'
 
@@ -37,7 +37,7 @@ export async function createInProcessMembers(count: number): Promise<InProcessMe
     dirOf,
     async start(at, config = {}) {
       const memberPeerUrls = peerUrls.slice(at, at + 1)
-      const memberConfig = serverConfig({
+      const memberConfig = resolveServerConfig({
         name: `m${at}`,
         dataDir: dirOf(at),
         initialCluster,

@@ -5,7 +5,7 @@ import { openEnd } from '../../src/connection/key-range.js'
 import { readChain } from '../../src/data/backup/chain.js'
 import { ChainWriter } from '../../src/data/backup/chain-writer.js'
 import { fetchClusterPosition } from '../../src/data/backup/cluster-queries.js'
-import { folderStore } from '../../src/data/backup/store.js'
+import { createFolderStore } from '../../src/data/backup/store.js'
 import { takeSnapshot } from '../../src/data/backup/take-snapshot.js'
 import { createClusterSource } from '../../src/data/keyspace/cluster-source.js'
 import { systemClock } from '../../src/platform/clock.js'
@@ -28,16 +28,16 @@ export async function startSyntheticBackup(
   folder: string,
   endpoint: string,
 ): Promise<SyntheticBackup> {
-  const store = folderStore(folder, systemFiles)
+  const store = createFolderStore(folder, systemFiles)
   const connection = await open(endpoint)
   let now = 0
   const writer = new ChainWriter(store, await readChain(store), () => now)
-  const file = await writer.create('db')
+  const file = await writer.createFile('db')
   const { signal } = new AbortController()
   const snapshot = await takeSnapshot(file, { store, connection, signal, wall: () => now })
   const { revision: after } = snapshot
   const followed = { connection, clock: systemClock }
-  const { cluster, appliedIndexOffset } = await fetchClusterPosition(followed, {
+  const { clusterId, appliedIndexOffset } = await fetchClusterPosition(followed, {
     revision: after,
     recorded: undefined,
   })
@@ -48,21 +48,25 @@ export async function startSyntheticBackup(
       now = timeOf(after)
       await writer.startSegment({
         history: 'made up',
-        cluster,
+        clusterId,
         appliedIndexOffset,
         after,
         snapshot,
       })
-      await writer.appendSample({ time: now, revision: after, compacted })
+      await writer.appendSample({ time: now, revision: after, compactRevision: compacted })
       const all = { key: openEnd, range_end: openEnd }
       for await (const changes of source.changes(all)) {
         for (const change of changes.filter(({ revision }) => revision > after)) {
           const time = timeOf(change.revision)
           // Record that the change had not yet happened one second earlier.
-          await writer.appendSample({ time: time - 1000, revision: change.revision - 1, compacted })
+          await writer.appendSample({
+            time: time - 1000,
+            revision: change.revision - 1,
+            compactRevision: compacted,
+          })
           now = time
           await writer.append([change], { isComplete: true })
-          await writer.appendSample({ time, revision: change.revision, compacted })
+          await writer.appendSample({ time, revision: change.revision, compactRevision: compacted })
         }
       }
       await writer.close()

@@ -5,7 +5,8 @@ import { defineGroup, subcommand, UsageError } from '../framework/command.js'
 const getAction: AlarmRequest['action'] = 0
 const deactivateAction: AlarmRequest['action'] = 2
 
-function noArguments(commandName: string) {
+/** Returns the `options` function of a subcommand that takes no arguments. */
+function createNoArgsParser(commandName: string) {
   return (_flags: unknown, args: readonly string[]): undefined => {
     if (args.length > 0) throw new UsageError(`alarm ${commandName} command accepts no arguments`)
   }
@@ -13,9 +14,9 @@ function noArguments(commandName: string) {
 
 export const alarmCommand = defineGroup({
   list: subcommand('Lists the active alarms', {
-    options: noArguments('list'),
+    options: createNoArgsParser('list'),
     async run(ctx) {
-      const budget = ctx.commandBudget()
+      const budget = ctx.startCommandTimeout()
       const { maintenance } = await ctx.connect()
       await ctx.print({
         kind: 'alarm',
@@ -24,10 +25,10 @@ export const alarmCommand = defineGroup({
     },
   }),
   disarm: subcommand('Disarms all alarms', {
-    options: noArguments('disarm'),
+    options: createNoArgsParser('disarm'),
     /** Disarms every active alarm and prints those that were disarmed. */
     async run(ctx) {
-      const budget = ctx.commandBudget()
+      const budget = ctx.startCommandTimeout()
       const { maintenance } = await ctx.connect()
       const { alarms } = await maintenance.alarm({ action: getAction }, budget())
       const disarmed: AlarmMember[] = []

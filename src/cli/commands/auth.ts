@@ -8,7 +8,8 @@ import { requireSingleCluster } from '../framework/single-cluster.js'
 import { canICommand } from './auth/can-i.js'
 import { whoCanCommand } from './auth/who-can.js'
 
-function noArguments(commandName: string) {
+/** Returns the `options` function of a subcommand that takes no arguments. */
+function createNoArgsParser(commandName: string) {
   return (_flags: unknown, args: readonly string[]): undefined => {
     if (args.length === 0) return
     throw new UsageError(`auth ${commandName} command does not accept any arguments`)
@@ -16,15 +17,17 @@ function noArguments(commandName: string) {
 }
 
 /**
- * Creates the root role if necessary and grants it to root. etcdctl fails if the role exists but is
- * not granted.
+ * Grants the root role to the root user, and creates the role first if it does not exist. An
+ * existing role is accepted here, whereas etcdctl fails on it.
  */
 async function grantRootRole(auth: Connection['auth'], budget: () => CallOptions): Promise<void> {
   await succeeds('roleAlreadyExist', () => auth.roleAdd({ name: 'root' }, budget()))
   await auth.userGrantRole({ user: 'root', role: 'root' }, budget())
 }
 
-/** Returns whether `call` succeeds, or false if it fails with `code`. Other errors are rethrown. */
+/**
+ * Returns true if `call` succeeds, and false if it fails with `code`. Other errors are rethrown.
+ */
 async function succeeds(code: EtcdError['code'], call: () => Promise<unknown>): Promise<boolean> {
   try {
     await call()
@@ -41,24 +44,24 @@ export const authCommand = defineGroup({
     command: canICommand,
   },
   disable: subcommand('Disables authentication', {
-    options: noArguments('disable'),
+    options: createNoArgsParser('disable'),
     async run(ctx) {
       await requireSingleCluster(ctx)
-      const budget = ctx.commandBudget()
+      const budget = ctx.startCommandTimeout()
       const { auth } = await ctx.connect()
       await auth.authDisable(budget())
       await ctx.write('Authentication Disabled\n')
     },
   }),
   enable: subcommand('Enables authentication', {
-    options: noArguments('enable'),
+    options: createNoArgsParser('enable'),
     /**
-     * Grants the root role to the root user if it is missing, because authentication could not be
-     * disabled again without it.
+     * Enables authentication. If the root user lacks the root role, this grants it first: etcd
+     * requires the role, because authentication could not be disabled again without it.
      */
     async run(ctx) {
       await requireSingleCluster(ctx)
-      const budget = ctx.commandBudget()
+      const budget = ctx.startCommandTimeout()
       const { auth } = await ctx.connect()
       const isEnabled = await succeeds('rootRoleNotExist', () => auth.authEnable(budget()))
       if (!isEnabled) {
@@ -69,9 +72,9 @@ export const authCommand = defineGroup({
     },
   }),
   status: subcommand('Prints whether authentication is enabled', {
-    options: noArguments('status'),
+    options: createNoArgsParser('status'),
     async run(ctx) {
-      const budget = ctx.commandBudget()
+      const budget = ctx.startCommandTimeout()
       const { auth } = await ctx.connect()
       await ctx.print({ kind: 'authStatus', response: await auth.authStatus(budget()) })
     },

@@ -18,11 +18,18 @@ import { startProgressLine } from '../framework/progress-line.js'
 import { humanSize } from '../output/numbers.js'
 import { openBackupStore, requireFolderArg } from './backup/folder.js'
 import { followCommand } from './backup/follow.js'
-import { statusCommand } from './backup/status.js'
+import { backupStatusCommand } from './backup/status.js'
 
+/**
+ * The interval at which `verify --live` checks whether the backup has caught up with the cluster.
+ */
 const pollIntervalMs = 200
 
-async function compare(
+/**
+ * Compares the hash of the backup with that of the running cluster. Throws if they differ or if the
+ * backup does not catch up.
+ */
+async function compareWithLiveCluster(
   ctx: CommandContext,
   deps: Omit<Parameters<typeof compareWithCluster>[0], 'connection'>,
 ): Promise<void> {
@@ -43,17 +50,17 @@ export const backupCommand = defineGroup({
   },
   status: {
     summary: 'Prints how current a backup is and whether it has gaps',
-    command: statusCommand,
+    command: backupStatusCommand,
   },
   verify: subcommand('Checks that a backup can be read and matches the cluster', {
     declareArgs: (command) =>
       command
         .argument('<folder>')
-        .option('--live', 'also compare its hash with that of the running cluster', false),
+        .option('--live', 'also compare the backup with the running cluster by hash', false),
     options: ({ live }, args) => ({ folder: requireFolderArg(args, 'verify'), isLive: live }),
     /**
-     * Reads the whole backup and rebuilds each snapshot from the previous one. With --live, also
-     * compares the backup with the running cluster.
+     * Reads the whole backup, and checks each snapshot by rebuilding it from the previous snapshot
+     * and the recorded changes. With --live, also compares the backup with the running cluster.
      */
     async run(ctx, options) {
       const { folder, isLive } = options
@@ -74,7 +81,11 @@ export const backupCommand = defineGroup({
       const snapshots = `${snapshotCount} snapshot${snapshotCount === 1 ? '' : 's'}`
       await ctx.write(`${snapshots}, ${rebuiltText}, ${problems.length} problems\n`)
       if (isLive)
-        await compare(ctx, { store, wall: clock.wall, pause: () => pause(ctx, pollIntervalMs) })
+        await compareWithLiveCluster(ctx, {
+          store,
+          wall: clock.wall,
+          pause: () => pause(ctx, pollIntervalMs),
+        })
       if (problems.length === 0) return
       throw new CommandError(`${problems.length} problems found in ${folder}`, { exitCode: 1 })
     },
@@ -91,11 +102,11 @@ export const backupCommand = defineGroup({
       if (keepMs === undefined)
         throw new UsageError('a retention period is required: --keep-for 14d')
       if (keepMs < 0) throw new UsageError('--keep-for cannot be negative')
-      return { folder, keepMs, isDry: isDryRun }
+      return { folder, keepMs, isDryRun }
     },
     /** Removes old snapshots, each together with the changes up to the next snapshot. */
     async run(ctx, options) {
-      const { folder, keepMs, isDry: isDryRun } = options
+      const { folder, keepMs, isDryRun } = options
       const store = await openBackupStore(ctx, folder)
       const chain = await readChain(store)
       const time = ctx.clock.wall() - keepMs

@@ -32,7 +32,8 @@ export const browseCommand = defineCommand({
       throw new CommandError(message, { exitCode: 1 })
     }
     ctx.catchInterrupts()
-    // Hold warnings, such as the undo command, and print them after the terminal UI has closed.
+    // The terminal UI occupies the screen, so messages for standard error, such as the command that
+    // undoes a change, are collected and printed after it has closed.
     const deferredWarnings = new Set<string>()
     const quietCtx: CommandContext = Object.create(ctx, {
       warn: { value: (text: string): void => void deferredWarnings.add(text) },

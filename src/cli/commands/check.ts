@@ -40,33 +40,33 @@ const declareCheckFlags = (prefix: string) => (command: ArgsDeclaration) =>
   command
     .option('--load <string>', 'workload size: s(mall), m(edium), l(arge) or xl (xLarge)', 's')
     .option('--prefix <string>', 'prefix of the keys that the check writes', prefix)
-    .option('--auto-compact', 'compact the history of these keys afterwards', false)
+    .option('--auto-compact', 'compact the history of the whole cluster afterwards', false)
     .option('--auto-defrag', 'defragment the endpoints afterwards', false)
 
-/** Returns the load that --load selects. As in etcdctl, extra positional arguments are ignored. */
+/** Returns the load that --load selects. An unknown name is an error with exit code 4. */
 function selectLoad<L>(loads: Readonly<Record<LoadName, L>>, text: string): L {
   const name = loadNames.get(text)
   if (name === undefined) throw new UsageError(`unknown load option ${text}`, 4)
   return loads[name]
 }
 
-export function perfOptions({ load, ...checkOptions }: CheckFlags): PerfOptions {
+export function parsePerfOptions({ load, ...checkOptions }: CheckFlags): PerfOptions {
   return { ...selectLoad(perfLoads, load), ...checkOptions }
 }
 
-export function datascaleOptions({ load, ...checkOptions }: CheckFlags): DatascaleOptions {
+export function parseDatascaleOptions({ load, ...checkOptions }: CheckFlags): DatascaleOptions {
   return { ...selectLoad(datascaleLoads, load), ...checkOptions }
 }
 
 export const checkCommand = defineGroup({
   datascale: subcommand('Checks how much memory the server needs for a number of keys', {
     declareArgs: declareCheckFlags('/etcdctl-check-datascale/'),
-    options: datascaleOptions,
+    options: parseDatascaleOptions,
     run: runDatascale,
   }),
   perf: subcommand('Checks the write throughput and latency of the cluster', {
     declareArgs: declareCheckFlags('/etcdctl-check-perf/'),
-    options: perfOptions,
+    options: parsePerfOptions,
     run: runPerf,
   }),
 })

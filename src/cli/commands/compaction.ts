@@ -11,6 +11,7 @@ export interface CompactionOptions {
    * The number of revisions to keep before the current one. If it is set, `revision` is ignored.
    */
   keep?: bigint
+  /** Whether to wait until the old revisions are physically removed. */
   physical: boolean
 }
 
@@ -20,18 +21,19 @@ export const compactionCommand = defineCommand({
       .argument('[revision]')
       .option('--physical', 'wait until the old revisions are physically removed', false)
       .option('--keep <revisions>', 'keep this many revisions before the newest one', parseInt64),
-  options: compactionOptions,
+  options: parseCompactionOptions,
   async run(ctx, { revision: requestedRevision, keep, physical }) {
     await requireSingleCluster(ctx)
     const { kv } = await ctx.connect()
-    const revision = keep === undefined ? requestedRevision : await revisionForKeep(ctx, kv, keep)
+    const revision =
+      keep === undefined ? requestedRevision : await computeRevisionForKeep(ctx, kv, keep)
     if (revision === undefined) return
-    await kv.compact({ revision: String(revision), physical }, ctx.commandBudget()())
+    await kv.compact({ revision: String(revision), physical }, ctx.startCommandTimeout()())
     await ctx.write(`compacted revision ${revision}\n`)
   },
 })
 
-export function compactionOptions(
+export function parseCompactionOptions(
   { physical, keep }: { physical: boolean; keep?: bigint | undefined },
   args: readonly string[],
 ): CompactionOptions {
@@ -56,14 +58,14 @@ export function compactionOptions(
  * Computes and reports the compaction revision for --keep. Returns undefined if there is nothing to
  * compact.
  */
-async function revisionForKeep(
+async function computeRevisionForKeep(
   ctx: CommandContext,
   kv: KvClient,
   keep: bigint,
 ): Promise<bigint | undefined> {
   const { header } = await kv.range(
     { key: argToBytes('\0'), count_only: true },
-    ctx.commandBudget()(),
+    ctx.startCommandTimeout()(),
   )
   const currentRevision = BigInt(header?.revision ?? '0')
   const revision = currentRevision - keep

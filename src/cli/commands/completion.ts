@@ -1,5 +1,6 @@
-// `completion bash|zsh|fish|powershell` prints a shell completion script. The script gets its
-// candidates from a hidden form of this command: `completion offers -- get --context prod '/ap*'`.
+// `completion bash|zsh|fish|powershell` prints a shell completion script. To get its candidates,
+// the script calls the hidden subcommand `completion offers` with the arguments typed so far, for
+// example `completion offers -- get --context prod '/ap*'`.
 
 import { defineCommand, goQuote } from '../framework/command.js'
 import { shellNames } from '../framework/completion-candidates.js'
@@ -9,7 +10,7 @@ import type { CommandEntry } from '../framework/resolve-command.js'
 
 const scripts = { bash, zsh, fish, powershell }
 
-export const completionCommand = (table: readonly CommandEntry[]) =>
+export const createCompletionCommand = (table: readonly CommandEntry[]) =>
   defineCommand({
     declareArgs: (command) => command.argument('<bash|zsh|fish|powershell>'),
     options(_flags: unknown, args, { program }) {

@@ -12,7 +12,7 @@ import { formatMaskedValue } from '../framework/settings.js'
 import { formatSuggestedCommand } from '../framework/suggested-command.js'
 import type { Column } from '../output/column.js'
 import { fieldsFromEnv, fieldsFromFlags } from './context/fields.js'
-import { kubeadmFields, kubeadmFolder } from './context/kubeadm.js'
+import { kubeadmFolder, readKubeadmFields } from './context/kubeadm.js'
 
 interface ContextFlags {
   readOnly: boolean | undefined
@@ -31,7 +31,7 @@ const declareContextFlags = <Flags>(command: ArgsDeclaration<Flags>) =>
     .option('--read-only', 'reject all writes to this cluster')
     .option('--protect <prefix>', 'reject deletions under this prefix (repeatable)', appendPrefixes)
     .option('--password-command <command>', 'command that prints the password of the user')
-    .option('--backup <folder>', 'continuous backup of this cluster, used by --from @20m')
+    .option('--backup <folder>', 'continuous backup of this cluster, for reads like --from @20m')
 
 /** Persisted format: the fields of a saved context that are not global flags. */
 type StoredContextFields = {
@@ -41,6 +41,10 @@ type StoredContextFields = {
   readonly backup?: string | undefined
 }
 
+/**
+ * Converts the flags that were given to stored fields. A field that is present but undefined is
+ * removed from the context.
+ */
 function toStoredFields({
   readOnly,
   protect,
@@ -93,7 +97,7 @@ async function saveContext(
   }
   await updateContextsFile(locateContextsFile(ctx.env), { kind: 'set', name, fields })
   await ctx.write(`context ${name} saved\n`)
-  const isCurrent = contexts.current === name
+  const isCurrent = contexts.currentName === name
   if (ctx.stderr.isTTY && !isCurrent) {
     const useCommand = formatSuggestedCommand(['context', 'use', name])
     ctx.warn(`use it with --context ${name}, or make it the default: ${useCommand}\n`)
@@ -106,7 +110,7 @@ interface ListRow {
   endpoints: readonly string[]
   user: string
   isReadOnly: boolean
-  protected: readonly string[]
+  protectedPrefixes: readonly string[]
 }
 
 const listColumns: readonly Column<ListRow>[] = [
@@ -120,20 +124,20 @@ const listColumns: readonly Column<ListRow>[] = [
   { name: 'endpoints', isLeftAligned: true, value: ({ endpoints }) => endpoints },
   { name: 'user', isLeftAligned: true, value: ({ user }) => user },
   { name: 'readOnly', isLeftAligned: true, value: ({ isReadOnly }) => isReadOnly },
-  { name: 'protect', isLeftAligned: true, value: (row) => row.protected },
+  { name: 'protect', isLeftAligned: true, value: (row) => row.protectedPrefixes },
 ]
 
 async function runList(ctx: CommandContext): Promise<void> {
   const contexts = await loadContexts(ctx)
   const rows = contexts.names.map((name): ListRow => {
-    const { values, guard } = contexts.context(name, true)
+    const { values, guard } = contexts.getContext(name, true)
     return {
       name,
-      isCurrent: name === contexts.current,
+      isCurrent: name === contexts.currentName,
       endpoints: Array.isArray(values.endpoints) ? values.endpoints : [],
       user: String(values.user ?? ''),
       isReadOnly: guard?.isReadOnly === true,
-      protected: (guard?.protected ?? []).map(({ prefix }) => prefix),
+      protectedPrefixes: (guard?.protected ?? []).map(({ prefix }) => prefix),
     }
   })
   await ctx.printRows(listColumns, [rows], (out, { name }) => out.text(`${name}\n`))
@@ -141,7 +145,7 @@ async function runList(ctx: CommandContext): Promise<void> {
   if (rows.length === 0) {
     const createCommand = formatSuggestedCommand(['context', 'set', 'NAME', '--endpoints', 'URL'])
     ctx.warn(`no contexts yet: ${createCommand}\n`)
-  } else if (contexts.current !== undefined) ctx.warn(`in use: ${contexts.current}\n`)
+  } else if (contexts.currentName !== undefined) ctx.warn(`in use: ${contexts.currentName}\n`)
 }
 
 interface ShowOptions {
@@ -169,7 +173,7 @@ const sourceColumn: Column<ShowRow> = {
 
 async function runShow(ctx: CommandContext, { name, isEffective }: ShowOptions): Promise<void> {
   if (isEffective) {
-    const rows = effectiveRows(ctx)
+    const rows = buildEffectiveRows(ctx)
     return ctx.printRows(
       [...showColumns, sourceColumn],
       [rows],
@@ -180,7 +184,7 @@ async function runShow(ctx: CommandContext, { name, isEffective }: ShowOptions):
   const contextName = name ?? ctx.settings.context?.name
   if (contextName === undefined)
     throw new UsageError('no context is in use; specify a context name', 1)
-  const context = contexts.context(contextName, true)
+  const context = contexts.getContext(contextName, true)
   const rows = [
     { setting: 'name', value: contextName },
     ...ctx.settings.all.flatMap(({ flag }) => {
@@ -189,7 +193,7 @@ async function runShow(ctx: CommandContext, { name, isEffective }: ShowOptions):
         ? []
         : [{ setting: flag.name, value: formatMaskedValue(flag, value) }]
     }),
-    ...contextOnlyRows(context),
+    ...buildContextOnlyRows(context),
   ]
   await ctx.printRows(showColumns, [rows], (out, { setting, value }) =>
     out.text(`${setting}: ${value}\n`),
@@ -199,14 +203,19 @@ async function runShow(ctx: CommandContext, { name, isEffective }: ShowOptions):
     ctx.warn(`fields unknown to this version: ${unknownFields.join(', ')}\n`)
 }
 
-function contextOnlyRows({ guard, passwordCommand, backup }: ReturnType<Contexts['context']>) {
+/** Returns the rows for the settings of a context that have no corresponding global flag. */
+function buildContextOnlyRows({
+  guard,
+  passwordCommand,
+  backupLocation,
+}: ReturnType<Contexts['getContext']>) {
   const protectedPrefixes = (guard?.protected ?? []).map(({ prefix }) => prefix)
   return [
     // Mask the command, because it may be `echo secret`.
     ...(passwordCommand === undefined ? [] : [{ setting: 'password-command', value: '***' }]),
-    ...(backup === undefined
+    ...(backupLocation === undefined
       ? []
-      : [{ setting: 'backup', value: backup.replace(/\?endpoint=.*/, '') }]),
+      : [{ setting: 'backup', value: backupLocation.replace(/\?endpoint=.*/, '') }]),
     ...(guard?.isReadOnly ? [{ setting: 'read-only', value: 'true' }] : []),
     ...(protectedPrefixes.length === 0
       ? []
@@ -214,7 +223,7 @@ function contextOnlyRows({ guard, passwordCommand, backup }: ReturnType<Contexts
   ]
 }
 
-function effectiveRows({ settings }: CommandContext): ShowRow[] {
+function buildEffectiveRows({ settings }: CommandContext): ShowRow[] {
   const { all, context } = settings
   const contextLabel = `context ${context?.name}`
   const describeOrigin = ({ flag, origin }: Setting): string => {
@@ -231,11 +240,13 @@ function effectiveRows({ settings }: CommandContext): ShowRow[] {
     }
   })
   const extraRows =
-    context === undefined ? [] : contextOnlyRows({ ...context, ...settings, guard: context.guard })
+    context === undefined
+      ? []
+      : buildContextOnlyRows({ ...context, ...settings, guard: context.guard })
   return [...rows, ...extraRows.map((row) => ({ ...row, source: contextLabel }))]
 }
 
-const noOptions = (_flags: unknown, args: readonly string[]): undefined => {
+const parseNoOptions = (_flags: unknown, args: readonly string[]): undefined => {
   if (args.length > 0) throw new UsageError('this command takes no arguments')
 }
 
@@ -267,8 +278,8 @@ export const contextCommand = defineGroup({
     },
     async run(ctx, { name }) {
       const contexts = await loadContexts(ctx)
-      if (name !== undefined) contexts.context(name, true)
-      else if (contexts.current === undefined) return ctx.write('no context is in use\n')
+      if (name !== undefined) contexts.getContext(name, true)
+      else if (contexts.currentName === undefined) return ctx.write('no context is in use\n')
       await updateContextsFile(locateContextsFile(ctx.env), { kind: 'use', name })
       await ctx.write(name === undefined ? 'no context is in use\n' : `context ${name} is in use\n`)
       const overridingVariable = ['TSCTL_CONTEXT', 'ETCDCTL_ENDPOINTS'].find(
@@ -282,7 +293,7 @@ export const contextCommand = defineGroup({
     },
   }),
   list: subcommand('Prints the names of all contexts', {
-    options: noOptions,
+    options: parseNoOptions,
     run: (ctx) => runList(ctx),
   }),
   show: subcommand('Prints the settings of a context, or where each setting comes from', {
@@ -306,11 +317,11 @@ export const contextCommand = defineGroup({
     declareArgs: (command) => command.argument('<name>'),
     options: (_flags: unknown, args) => ({ name: requireContextName(args) }),
     async run(ctx, { name }) {
-      const { names, current, file } = await loadContexts(ctx)
+      const { names, currentName, file } = await loadContexts(ctx)
       if (!names.includes(name)) throw new UsageError(`no context ${name} in ${file}`, 1)
       await updateContextsFile(locateContextsFile(ctx.env), { kind: 'remove', name })
       await ctx.write(`context ${name} removed\n`)
-      if (current === name && ctx.stderr.isTTY) ctx.warn('no context is in use now\n')
+      if (currentName === name && ctx.stderr.isTTY) ctx.warn('no context is in use now\n')
     },
   }),
   import: subcommand('Creates a context from kubeadm files on a control plane node', {
@@ -332,7 +343,7 @@ export const contextCommand = defineGroup({
       return { name: parseNewContextName([name]), folder, fields }
     },
     async run(ctx, { name, folder, fields }) {
-      await saveContext(ctx, name, { ...(await kubeadmFields(folder, ctx.files)), ...fields })
+      await saveContext(ctx, name, { ...(await readKubeadmFields(folder, ctx.files)), ...fields })
     },
   }),
 })

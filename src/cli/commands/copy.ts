@@ -27,10 +27,15 @@ import {
 } from '../framework/sources.js'
 
 export interface CopyOptions extends PlanFlags {
+  /** The prefix whose keys are copied. */
   source: KeyDirectory
+  /** The prefix under which the copies are written. */
   destination: KeyDirectory
+  /** The cluster, revision or file to read (--from), or undefined for the current cluster. */
   from: SourceSpec | undefined
+  /** The cluster to write to (--to), or undefined for the current cluster. */
   to: SourceSpec | undefined
+  /** Whether to skip keys that already exist (--if-absent). */
   onlyNew: boolean
   prune: boolean
 }
@@ -63,7 +68,8 @@ export const copyCommand = defineCommand({
       prefix: destinationPrefix(source.prefix, argToBytes(newPrefix), separator),
       separator,
     }
-    // The prefixes may overlap if the source is a file, because writes do not change it.
+    // The prefixes can conflict only within one cluster. With --to, or when reading from a file,
+    // the writes do not change what is being copied.
     const isSameCluster = to === undefined && from?.kind !== 'path'
     if (isSameCluster && (prefix === newPrefix || (prune && areNested(prefix, newPrefix)))) {
       throw new UsageError('the prefixes overlap: the copy would modify its own source')
@@ -89,11 +95,11 @@ export const copyCommand = defineCommand({
           planSync({ current: target, desired }, directoryRanges(destination), rules)
         const ttlOf = (lease: bigint) => origin.ttlOf(lease)
         const plan = {
-          target: target.name,
+          targetName: target.name,
           otherCluster: otherClusterOf(to),
           connection,
           changes,
-          ttlOf,
+          fetchLeaseTtl: ttlOf,
         }
         await executePlan(ctx, plan, options)
       }),
@@ -105,8 +111,8 @@ const areNested = (first: string, second: string): boolean =>
   first.startsWith(second) || second.startsWith(first)
 
 /**
- * Narrows both prefixes to the keys that the source covers. If it is a partial export, destination
- * keys outside it are left unchanged.
+ * Narrows both prefixes to the keys that `origin` covers. If `origin` is an export of a longer
+ * prefix, destination keys outside that prefix are left unchanged.
  */
 function narrowToSource(
   origin: Source,

@@ -1,12 +1,12 @@
 // `defrag` shrinks the database file of each endpoint to the size of its contents. A member serves
-// no other requests meanwhile, so endpoints are processed one at a time. With --data-dir, it
-// defragments the file of a stopped member.
+// no other requests while it is being defragmented, so endpoints are processed one at a time. With
+// --data-dir, the command defragments the file of a stopped member.
 import { formatGoDuration } from '../../protocol/etcd/duration.js'
 import { CommandError, defineCommand, UsageError } from '../framework/command.js'
 import {
   elapsedNs,
   errorMessage,
-  isFatal,
+  isFatalError,
   listEndpoints,
   withEndpoint,
 } from '../framework/endpoints.js'
@@ -36,11 +36,11 @@ export const defragCommand = defineCommand({
     for (const endpoint of await listEndpoints(ctx, options)) {
       const startMs = ctx.clock.now()
       const failure = await withEndpoint(ctx, endpoint, ({ maintenance }) =>
-        maintenance.defragment(ctx.commandBudget()()),
+        maintenance.defragment(ctx.startCommandTimeout()()),
       ).then(
         () => undefined,
         (error) => {
-          if (isFatal(error)) throw error
+          if (isFatalError(error)) throw error
           return errorMessage(error)
         },
       )

@@ -34,7 +34,7 @@ const declareArgs = (command: ArgsDeclaration) =>
 
 export const delCommand = defineCommand({
   declareArgs,
-  options: delOptions,
+  options: parseDelOptions,
   async run(ctx, options) {
     const { range, prevKv, isDryRun, isConfirmed } = options
     if (isDryRun) return (await import('./del/many-keys.js')).printKeys(ctx, range)
@@ -44,11 +44,12 @@ export const delCommand = defineCommand({
         throw new CommandError('nothing deleted', { exitCode: 7 })
     }
     await warnAndDelay(ctx, options)
-    const budget = ctx.commandBudget()
+    const budget = ctx.startCommandTimeout()
     const { kv } = await ctx.connect()
     const response = await kv.deleteRange({ ...range, prev_kv: prevKv }, budget())
     await ctx.print({ kind: 'del', response })
-    // Print the undo command now, while it is still known what was deleted.
+    // After deleting several keys, save their old values and print the command that restores them.
+    // This must happen now, before a compaction discards those values.
     if (ctx.isInteractive && ctx.program === 'tsctl' && Number(response.deleted) > 1) {
       await (await import('./del/many-keys.js')).printUndoCommand(ctx, range, response)
     }
@@ -58,7 +59,7 @@ export const delCommand = defineCommand({
 /** The time that the user has to cancel a range deletion. */
 const delayMs = 2000
 
-export function delOptions(flags: DelFlags, args: readonly string[]): DelOptions {
+export function parseDelOptions(flags: DelFlags, args: readonly string[]): DelOptions {
   checkRangeFlags(flags)
   const [key, end, ...rest] = args
   if (key === undefined || rest.length > 0) {
@@ -68,11 +69,11 @@ export function delOptions(flags: DelFlags, args: readonly string[]): DelOptions
   const range = keyRangeFromArgs(flags, key, end)
   const isImplicitRange = end !== undefined && !flags.range
   const { prevKv, dryRun: isDryRun = false, yes: isConfirmed = false } = flags
-  const warning = isImplicitRange ? rangeWarning(key, end) : undefined
+  const warning = isImplicitRange ? formatRangeWarning(key, end) : undefined
   return { range, prevKv, isDryRun, isConfirmed, warning }
 }
 
-const rangeWarning = (key: string, end: string): string =>
+const formatRangeWarning = (key: string, end: string): string =>
   `Warning: Keys between ${goQuote(key)} and ${goQuote(end)} will be deleted. ` +
   'Please interrupt the command within next 2 seconds to cancel. ' +
   'You can provide `--range` flag to avoid the delay.\n'

@@ -14,9 +14,9 @@ import type { SourceSpec } from '../../data/keyspace/source-spec.js'
 import { argToBytes, CommandError, defineCommand, UsageError } from '../framework/command.js'
 import {
   type DecodeOptions,
-  decodeOptions,
   encryptionConfigFlag,
-  loadDecoding,
+  loadValueDecoder,
+  parseDecodeOptions,
 } from '../framework/decode-flags.js'
 import { parseSeparator, parseSourceFlag, withSource } from '../framework/sources.js'
 import { changeColumns, newChangeWriter } from '../output/change-rows.js'
@@ -24,10 +24,13 @@ import type { Decode } from '../output/value.js'
 import type { ValueChange, ValueDiff } from '../output/value-diff.js'
 
 export interface DiffOptions extends DecodeOptions {
+  /** The prefix on the new side, and also on the old side unless `before` is set. */
   directory: KeyDirectory
-  /** The prefix on the old side, if it differs from `directory`. */
+  /** The prefix on the old side. It is set only if two prefixes were given. */
   before?: KeyDirectory
+  /** The old side, or undefined for the current state of the cluster. */
   from: SourceSpec | undefined
+  /** The new side, or undefined for the current state of the cluster. */
   to: SourceSpec | undefined
   keysOnly: boolean
   /** Whether to exit with code 7 if there is a difference. */
@@ -47,7 +50,7 @@ export const diffCommand = defineCommand({
       )
       .option(
         '--to <source>',
-        'new side; like --from, it defaults to the current cluster state',
+        'new side, in the same forms; each side defaults to the cluster now',
         parseSourceFlag,
       )
       .option('--keys-only', 'print only the keys that differ', false)
@@ -72,24 +75,31 @@ export const diffCommand = defineCommand({
     }
     const separator = parseSeparator(flags.separator)
     const directory = { prefix: argToBytes(prefix), separator }
-    const options = { directory, from, to, keysOnly, failsOnDifference, ...decodeOptions(flags) }
+    const options = {
+      directory,
+      from,
+      to,
+      keysOnly,
+      failsOnDifference,
+      ...parseDecodeOptions(flags),
+    }
     return otherPrefix === undefined
       ? options
-      : { ...options, ...prefixPair(directory, argToBytes(otherPrefix)) }
+      : { ...options, ...pairPrefixes(directory, argToBytes(otherPrefix)) }
   },
   async run(ctx, options) {
     const { keysOnly, failsOnDifference } = options
-    const decode = (await loadDecoding(ctx.files, options))?.decode
+    const decode = (await loadValueDecoder(ctx.files, options))?.decode
     const valueDiff = keysOnly ? undefined : await loadValueDiff({ decode })
     let count = 0
     await withSource(ctx, options.from, (before) =>
       withSource(ctx, options.to, async (after) => {
         async function* rows(): AsyncGenerator<readonly ValueChange[]> {
-          const { known: coveredDirectory, ...sides } = alignSources({ before, after }, options)
-          for (const range of directoryRanges(coveredDirectory)) {
+          const { commonDirectory, ...sides } = alignSources({ before, after }, options)
+          for (const range of directoryRanges(commonDirectory)) {
             for await (const batch of compareSources(sides, range, { keysOnly })) {
               count += batch.length
-              yield batch.map(toVersions)
+              yield batch.map(toValueChange)
             }
           }
         }
@@ -105,7 +115,7 @@ export const diffCommand = defineCommand({
  * Returns the two prefixes to compare. `/app` includes the key `/app` itself and `/app/` does not;
  * if either prefix excludes that key, both do.
  */
-function prefixPair(
+function pairPrefixes(
   before: KeyDirectory,
   prefix: Buffer,
 ): Pick<DiffOptions, 'before' | 'directory'> {
@@ -133,16 +143,16 @@ function alignSources(
 ) {
   const suffix = coveredDirectory(before, oldDirectory).prefix.subarray(oldDirectory.prefix.length)
   const prefix = Buffer.concat([directory.prefix, suffix])
-  const known = coveredDirectory(after, { ...directory, prefix })
-  if (oldDirectory === directory) return { known, before, after }
+  const commonDirectory = coveredDirectory(after, { ...directory, prefix })
+  if (oldDirectory === directory) return { commonDirectory, before, after }
   const relocatedSource = withReplacedPrefix(before, {
     from: oldDirectory.prefix,
     to: directory.prefix,
   })
-  return { known, before: relocatedSource, after }
+  return { commonDirectory, before: relocatedSource, after }
 }
 
-const toVersions = ({ key, before, after }: Difference): ValueChange => ({
+const toValueChange = ({ key, before, after }: Difference): ValueChange => ({
   key,
   before: before?.value,
   after: after?.value,

@@ -19,7 +19,7 @@ import { checkCluster } from './doctor/cluster.js'
 import { checkEndpoint } from './doctor/endpoint.js'
 import { checkFiles } from './doctor/files.js'
 import { type Finding, okFileFinding, problemFinding } from './doctor/finding.js'
-import { checkMember, upgradeAdvice } from './doctor/member.js'
+import { checkMember, getUpgradeAdvice } from './doctor/member.js'
 import { checkStoredTypes } from './doctor/stored-types.js'
 
 /** The fields that `Finding` and `FileFinding` have in common, as they are printed. */
@@ -35,7 +35,7 @@ export const doctorCommand = defineCommand({
     command
       .option(
         '--from <source>',
-        'check a data directory, a snapshot, a backup, or the objects in a cluster',
+        'check a data directory, snapshot, backup, or Kubernetes objects in a cluster',
       )
       .option('--strict', 'also exit with code 1 on warnings', false)
       .addOption<{ timeout: number }>(
@@ -48,12 +48,10 @@ export const doctorCommand = defineCommand({
     if (args.length > 0) throw new UsageError('doctor takes no arguments')
     if (flags.from === '') throw new UsageError('--from needs a directory, a file or a cluster')
     const { strict, from, timeout: timeoutMs } = flags
-    return from === undefined
-      ? { strict, limitMs: timeoutMs }
-      : { strict, limitMs: timeoutMs, from }
+    return from === undefined ? { strict, timeoutMs } : { strict, timeoutMs, from }
   },
   async run(ctx, options) {
-    const { strict, from, limitMs: timeoutMs } = options
+    const { strict, from, timeoutMs } = options
     const pendingFindings =
       from === undefined ? runAllChecks(ctx, timeoutMs) : checkSource(ctx, from)
     const findings = (await pendingFindings).map((finding: FindingRow): FindingRow => {
@@ -86,6 +84,10 @@ export const doctorCommand = defineCommand({
  */
 const defaultTimeoutMs = 1000
 
+/**
+ * Runs the checks of --from: on the Kubernetes objects if `from` names a cluster, and otherwise on
+ * the files at that path.
+ */
 async function checkSource(ctx: CommandContext, from: string): Promise<readonly FindingRow[]> {
   const spec = await resolveContextName(ctx, parseSourceFlag(from))
   if (spec?.kind !== 'cluster') return checkFiles(ctx, from)
@@ -116,13 +118,14 @@ export async function runAllChecks(
   const clusterMismatch = detectMixedClusters(reports.map(({ view }) => view))
   if (clusterMismatch !== undefined)
     return sortByStep([...endpointFindings, problemFinding(clusterMismatch)])
-  // Commands fail over to the endpoints that work, so a failing endpoint is only a warning.
+  // At least one endpoint was reached, and commands fail over to it, so the failure of another
+  // endpoint is only a warning.
   const downgradedFindings = endpointFindings.map((finding) =>
     finding.result === 'failure' ? { ...finding, result: 'warning' as const } : finding,
   )
   const cluster = await checkCluster(ctx, reachedReports, probeDeps)
   const upgrades = reachedReports.flatMap(({ endpoint, view }) =>
-    upgradeAdvice(endpoint, view.result?.status.version ?? ''),
+    getUpgradeAdvice(endpoint, view.result?.status.version ?? ''),
   )
   return sortByStep([
     ...downgradedFindings,

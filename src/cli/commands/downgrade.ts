@@ -12,7 +12,7 @@ export interface DowngradeOptions {
 const actions = { validate: Action.VALIDATE, enable: Action.ENABLE, cancel: Action.CANCEL }
 
 /** Returns the `options` function of a subcommand that takes a target version. */
-export function targetOptions(action: 'validate' | 'enable') {
+export function createDowngradeOptionsParser(action: 'validate' | 'enable') {
   return (_flags: unknown, args: readonly string[]): DowngradeOptions => {
     const [version, ...rest] = args
     if (version === undefined) throw new UsageError('TARGET_VERSION not provided')
@@ -24,7 +24,7 @@ export function targetOptions(action: 'validate' | 'enable') {
 
 export async function runDowngrade(ctx: CommandContext, options: DowngradeOptions): Promise<void> {
   const { action, version } = options
-  const budget = ctx.commandBudget()
+  const budget = ctx.startCommandTimeout()
   const { maintenance } = await ctx.connect()
   const response = await maintenance.downgrade({ action: actions[action], version }, budget())
   await ctx.print({ kind: 'downgrade', action, response })
@@ -37,12 +37,12 @@ export const downgradeCommand = defineGroup({
   }),
   enable: subcommand('Allows members of an older version to join', {
     declareArgs: (command) => command.argument('<TARGET_VERSION>'),
-    options: targetOptions('enable'),
+    options: createDowngradeOptionsParser('enable'),
     run: runDowngrade,
   }),
   validate: subcommand('Checks whether the cluster can be downgraded to a version', {
     declareArgs: (command) => command.argument('<TARGET_VERSION>'),
-    options: targetOptions('validate'),
+    options: createDowngradeOptionsParser('validate'),
     run: runDowngrade,
   }),
 })

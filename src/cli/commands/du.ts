@@ -1,5 +1,6 @@
-// `du [prefix]` prints the space used by each entry directly under a prefix, largest first. For a
-// file, it also prints the space used by old revisions, which a compaction would free.
+// `du [prefix]` prints the space used by each key or directory directly under a prefix, largest
+// first. When --from names a database file, it also prints the space used by old revisions, which a
+// compaction would free.
 
 import { type EntryUsage, measureDirectory } from '../../data/keyspace/directory-usage.js'
 import { argToBytes, defineCommand, UsageError } from '../framework/command.js'
@@ -27,12 +28,14 @@ export const duCommand = defineCommand({
     const { depth: depthMax, from } = flags
     if (depthMax < 1) throw new UsageError(`--depth must be at least 1, not ${depthMax}`)
     const directory = { prefix: argToBytes(prefix), separator: parseSeparator(flags.separator) }
-    return { level: directory, depthMax, from }
+    return { directory, depthMax, from }
   },
   async run(ctx, options) {
-    const { level: directory, depthMax } = options
+    const { directory, depthMax } = options
     await withSource(ctx, options.from, async (source) => {
-      const { names, omittedCount, total } = await measureDirectory(source, directory, { depthMax })
+      const { entries, omittedCount, total } = await measureDirectory(source, directory, {
+        depthMax,
+      })
       const hasOldRevisions = total.pastBytes !== undefined
       const columns = [
         nameColumn,
@@ -40,7 +43,7 @@ export const duCommand = defineCommand({
         bytesColumn,
         ...(hasOldRevisions ? [oldRevisionsColumn] : []),
       ]
-      await ctx.printRows(columns, [names], (out, { path, keyCount, ...sizes }) => {
+      await ctx.printRows(columns, [entries], (out, { path, keyCount, ...sizes }) => {
         const cells = [
           formatOptionalSize(sizes.bytes),
           formatOptionalSize(sizes.pastBytes),
@@ -50,7 +53,7 @@ export const duCommand = defineCommand({
         out.text(' ').line(path)
       })
       if (omittedCount > 0) ctx.warn(`${omittedCount} smaller entries are not listed\n`)
-      if (names.length === 0) await reportNoKeys(ctx, source, directory)
+      if (entries.length === 0) await reportNoKeys(ctx, source, directory)
       else if (ctx.stderr.isTTY) ctx.warn(`${formatTotal(total)}\n`)
     })
   },

@@ -14,7 +14,7 @@ import { quoteForLocalShell } from '../framework/suggested-command.js'
 import { kubectlEditHint } from '../output/decode.js'
 import { displayText } from '../output/display-text.js'
 import { createDraft, type Draft } from './edit/draft.js'
-import { detectSyntax, jsonLayout, type ValueSyntax } from './edit/value-syntax.js'
+import { createJsonLayout, detectSyntax, type ValueSyntax } from './edit/value-syntax.js'
 
 export const editCommand = defineCommand({
   declareArgs: (command) =>
@@ -34,7 +34,7 @@ export const editCommand = defineCommand({
     const { key: name, isDecoded } = options
     const key = argToBytes(name)
     const connection = await ctx.connect()
-    const { kvs } = await connection.kv.range({ key }, ctx.commandBudget()())
+    const { kvs } = await connection.kv.range({ key }, ctx.startCommandTimeout()())
     const [kv] = kvs
     if (kv === undefined) {
       throw new CommandError(
@@ -52,11 +52,11 @@ export const editCommand = defineCommand({
       }
       const lease = BigInt(kv.lease)
       const before = { value: kv.value, lease }
-      const change = { key, before, expected: Number(kv.mod_revision), value, lease }
+      const change = { key, before, expectedModRevision: Number(kv.mod_revision), value, lease }
       const plan = {
-        target: (await ctx.endpoints()).join(','),
+        targetName: (await ctx.endpoints()).join(','),
         connection,
-        ttlOf: undefined,
+        fetchLeaseTtl: undefined,
         expectsOverwrites: true,
         async *changes() {
           yield [change]
@@ -68,8 +68,9 @@ export const editCommand = defineCommand({
 })
 
 /**
- * Opens a value in the editor and passes the result to `save`. If that fails, the edit is kept in
- * its temporary file.
+ * Opens a value in the editor and passes the result to `save`. If editing or saving fails, a
+ * modified value is kept in its temporary file. With `isDecoded` (--decode), single-line JSON is
+ * pretty-printed for editing and saved on one line again.
  */
 export async function editValue<T>(
   ctx: CommandContext,
@@ -78,7 +79,7 @@ export async function editValue<T>(
 ): Promise<T> {
   const syntax = await detectSyntax(value)
   const isJson = isDecoded && syntax?.name === 'JSON'
-  const layout = isJson ? jsonLayout(value.toString()) : undefined
+  const layout = isJson ? createJsonLayout(value.toString()) : undefined
   const initialContent = layout === undefined ? value : Buffer.from(layout.prettyText)
   const draft = await createDraft(ctx, { key, value: initialContent, extension: syntax?.extension })
   let result: T
@@ -125,10 +126,11 @@ function requireEditable({ key, value }: { key: Buffer; value: Buffer }): void {
 }
 
 /**
- * Runs the editor until the value has valid syntax, and throws if the user declines to try again.
+ * Runs the editor repeatedly until the value has valid syntax. After a syntax error, it throws
+ * unless an interactive user chooses to edit again.
  */
 async function editUntilValid(ctx: CommandContext, draft: Draft, syntax: ValueSyntax | undefined) {
-  const editor = editorCommand(ctx)
+  const editor = resolveEditorCommand(ctx)
   for (;;) {
     await runEditor(ctx, editor, draft.file)
     const value = await draft.read()
@@ -147,7 +149,7 @@ async function editUntilValid(ctx: CommandContext, draft: Draft, syntax: ValueSy
  * Returns the user's editor as a shell command without the file name. VISUAL and EDITOR may contain
  * arguments and quotes: `code --wait`, `"/opt/my editor/bin/ed" -n`.
  */
-function editorCommand({
+function resolveEditorCommand({
   env,
   isInteractive,
 }: Pick<CommandContext, 'env' | 'isInteractive'>): string {

@@ -35,7 +35,7 @@ export const electCommand = defineCommand({
       .argument('<election-name>')
       .argument('[proposal]')
       .option('-l, --listen', 'print each leader instead of campaigning', false),
-  options: electOptions,
+  options: parseElectOptions,
   async run(ctx, { name, proposal }) {
     const connection = await ctx.connect()
     if (proposal === undefined) return runListen(ctx, connection, argToBytes(name))
@@ -49,7 +49,7 @@ export const electCommand = defineCommand({
   },
 })
 
-export function electOptions(
+export function parseElectOptions(
   { listen }: { listen: boolean },
   args: readonly string[],
 ): ElectOptions {
@@ -82,18 +82,18 @@ async function runCampaign(
     await ctx.print({ kind: 'get', response: await connection.kv.range({ key: candidacy.key }) })
     await waitForAbort(stopSignal)
   } catch (error) {
-    if (session.lost.aborted) throw sessionExpired()
+    if (session.lost.aborted) throw sessionExpiredError()
     // Report the original error. If resigning fails too, the key is deleted when the lease ends.
-    await candidacy.resign(ctx.commandBudget()()).catch(() => undefined)
+    await candidacy.resign(ctx.startCommandTimeout()()).catch(() => undefined)
     throw error
   } finally {
     interrupts.stop()
   }
-  if (!interrupts.signal.aborted) throw sessionExpired()
-  await candidacy.resign(ctx.commandBudget()())
+  if (!interrupts.signal.aborted) throw sessionExpiredError()
+  await candidacy.resign(ctx.startCommandTimeout()())
 }
 
-const sessionExpired = (): CommandError =>
+const sessionExpiredError = (): CommandError =>
   new CommandError('elect: session expired', { exitCode: 1 })
 
 async function runListen(ctx: CommandContext, connection: Connection, name: Buffer): Promise<void> {

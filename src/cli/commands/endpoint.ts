@@ -16,7 +16,7 @@ import {
 import {
   elapsedNs,
   errorMessage,
-  isFatal,
+  isFatalError,
   listEndpoints,
   withEndpoint,
 } from '../framework/endpoints.js'
@@ -25,11 +25,17 @@ import { parseEnvVariable } from '../framework/settings.js'
 import type { EndpointHealth, EndpointResponse } from '../output/result.js'
 
 export interface EndpointOptions {
+  /**
+   * Whether to query the endpoints of all cluster members instead of those given by --endpoints.
+   */
   cluster: boolean
 }
 
-/** Reads --cluster, the only non-global flag that has an environment variable. */
-function endpointOptions({ explicitFlags, values, env }: CommandLine): EndpointOptions {
+/**
+ * Reads --cluster or, if that flag is absent, ETCDCTL_CLUSTER. The variable is read here because
+ * the framework reads such variables only for global flags.
+ */
+function parseEndpointOptions({ explicitFlags, values, env }: CommandLine): EndpointOptions {
   const flagValue = explicitFlags.has('cluster') ? values.cluster : undefined
   return {
     cluster: (flagValue ?? parseEnvVariable({ name: 'cluster', parse: parseBool }, env)) === true,
@@ -51,7 +57,7 @@ async function checkHealth(
     onFailure(error)
     return { endpoint, health: false, tookNs: undefined, error: error.message }
   }
-  const budget = ctx.commandBudget()
+  const budget = ctx.startCommandTimeout()
   const startMs = ctx.clock.now()
   const failure = await probeRead(connection, budget)
   const tookNs = elapsedNs(ctx, startMs)
@@ -81,6 +87,10 @@ const alarmNames = new Map<AlarmMember['alarm'], string>([
   [2, 'CORRUPT'],
 ])
 
+/**
+ * Returns etcdctl's text for the active alarms, or an empty string if there are none. Alarm action
+ * 0 is GET.
+ */
 async function describeAlarms({ maintenance }: Connection, budget: Budget): Promise<string> {
   try {
     const { alarms } = await maintenance.alarm({ action: 0 }, budget())
@@ -93,13 +103,14 @@ async function describeAlarms({ maintenance }: Connection, budget: Budget): Prom
 }
 
 interface EndpointQuery<T> {
+  /** What is requested, such as `status` or `hash`, for error messages. */
   subject: string
   send(connection: Connection, budget: Budget): Promise<T>
 }
 
 /**
  * Sends a request to each endpoint in turn. A failure is reported immediately and does not stop the
- * loop.
+ * loop, unless `isFatal` classifies it as fatal.
  */
 async function queryEachEndpoint<T>(
   ctx: CommandContext,
@@ -111,11 +122,11 @@ async function queryEachEndpoint<T>(
   for (const endpoint of await listEndpoints(ctx, options)) {
     try {
       const response = await withEndpoint(ctx, endpoint, (connection) =>
-        send(connection, ctx.commandBudget()),
+        send(connection, ctx.startCommandTimeout()),
       )
       rows.push({ endpoint, response })
     } catch (error) {
-      if (isFatal(error)) throw error
+      if (isFatalError(error)) throw error
       ctx.warn(`Failed to get the ${subject} of endpoint ${endpoint} (${errorMessage(error)})\n`)
       failures.push(error)
     }
@@ -138,7 +149,7 @@ export const endpointCommand = defineGroup(
             '--local checks only the given endpoints, so it cannot be used with --cluster',
           )
         }
-        return { ...endpointOptions(line), isLocal }
+        return { ...parseEndpointOptions(line), isLocal }
       },
       async run(ctx, options) {
         if (options.isLocal) return (await import('./endpoint/local-health.js')).runLocalHealth(ctx)
@@ -157,7 +168,7 @@ export const endpointCommand = defineGroup(
       },
     }),
     status: subcommand('Prints version, size, leader and log position of each endpoint', {
-      options: (_flags, _args, line) => endpointOptions(line),
+      options: (_flags, _args, line) => parseEndpointOptions(line),
       async run(ctx, options) {
         const { rows, failures } = await queryEachEndpoint<StatusResponse>(ctx, options, {
           subject: 'status',
@@ -171,7 +182,7 @@ export const endpointCommand = defineGroup(
     hashkv: subcommand('Prints the hash of the key-value history of each endpoint', {
       declareArgs: (command) =>
         command.option('--rev <int>', 'last revision to hash (0 means all)', parseInt64, 0n),
-      options: ({ rev: revision }, _args, line) => ({ ...endpointOptions(line), revision }),
+      options: ({ rev: revision }, _args, line) => ({ ...parseEndpointOptions(line), revision }),
       async run(ctx, options) {
         const request = { revision: String(options.revision) }
         const { rows, failures } = await queryEachEndpoint<HashKVResponse>(ctx, options, {

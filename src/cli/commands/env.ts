@@ -22,10 +22,10 @@ export const envCommand = defineCommand({
       )
     }
     const directory = { prefix: argToBytes(prefix), separator: parseSeparator(flags.separator) }
-    return { level: directory, from: flags.from, command }
+    return { directory, from: flags.from, command }
   },
   async run(ctx, options) {
-    const { level: directory, from, command } = options
+    const { directory, from, command } = options
     const variables = await withSource(ctx, from, async (source) => {
       const keyVariables = await readEnvVariables(source, coveredDirectory(source, directory))
       if (keyVariables.size > 0) return keyVariables

@@ -44,28 +44,28 @@ export const exportCommand = defineCommand({
     if (folder === '') throw new UsageError('--to-dir needs a directory name')
     if (isManifest) {
       if (format !== undefined) throw new UsageError('--manifest always writes YAML')
-      return { level: directory, from, to: { manifest: { namespace, encryptionConfig, folder } } }
+      return { directory, from, to: { manifest: { namespace, encryptionConfig, folder } } }
     }
     if (namespace !== undefined || encryptionConfig !== undefined) {
       const flag = namespace === undefined ? '--encryption-provider-config' : '--namespace'
       throw new UsageError(`${flag} needs --manifest`)
     }
-    if (folder === undefined) return { level: directory, from, to: { format: format ?? 'jsonl' } }
+    if (folder === undefined) return { directory, from, to: { format: format ?? 'jsonl' } }
     if (format !== undefined)
       throw new UsageError(
         '--format cannot be used with --to-dir, which writes a file for each key',
       )
-    return { level: directory, from, to: { folder } }
+    return { directory, from, to: { folder } }
   },
   async run(ctx, options) {
     const { from, to } = options
     await withSource(ctx, from, async (source) => {
-      // The header must name only the prefix that the source covers, because the source may itself
-      // be a partial export.
-      const directory = coveredDirectory(source, options.level)
+      // The source may itself be an export of a longer prefix. Narrow the prefix to what the source
+      // covers, so that the header of this export does not claim more.
+      const directory = coveredDirectory(source, options.directory)
       if ('manifest' in to) {
         const { exportManifests } = await import('./export/manifest.js')
-        return exportManifests(ctx, source, { ...to.manifest, level: directory })
+        return exportManifests(ctx, source, { ...to.manifest, directory })
       }
       const format = 'format' in to ? to.format : undefined
       if (format === 'env') {
@@ -77,9 +77,12 @@ export const exportCommand = defineCommand({
         )
       }
       const ranges = directoryRanges(directory)
-      // Count first, which also determines the revision: the user may not be allowed to read any
-      // other key.
-      const count = (await source.counts(ranges)).reduce((sum, rangeCount) => sum + rangeCount, 0)
+      // Count the keys before reading the revision. The first request pins the source's revision,
+      // and it must be for these keys, because the user may have no permission to read any others.
+      const count = (await source.countKeys(ranges)).reduce(
+        (sum, rangeCount) => sum + rangeCount,
+        0,
+      )
       const revision = await source.revision()
       const header: StoredExportHeader = {
         tsctlExport: exportVersion,
@@ -127,7 +130,7 @@ async function* readExportRows(
 ): AsyncGenerator<readonly StoredExportRow[], void, undefined> {
   const ttls: LeaseTtls = new Map()
   for (const range of ranges) {
-    for await (const kvs of source.pairs(range, { detail: 'values' })) {
+    for await (const kvs of source.keyValues(range, { detail: 'values' })) {
       const leases = kvs.map(({ lease }) => lease)
       await fetchTtls(ttls, leases, (lease) => source.ttlOf(lease))
       yield kvs.map(({ key, value }, index): StoredExportRow => {

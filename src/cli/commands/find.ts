@@ -2,7 +2,7 @@
 // only if they are needed.
 
 import { directoryRanges } from '../../data/keyspace/key-directory.js'
-import { globPattern, type Pattern, regexPattern } from '../../data/keyspace/pattern.js'
+import { compileGlob, compileRegex, type Pattern } from '../../data/keyspace/pattern.js'
 import { createMatcher, requiredDetail, type Search } from '../../data/keyspace/search-filter.js'
 import {
   type FoundKey,
@@ -12,7 +12,11 @@ import {
 } from '../../data/keyspace/sort-results.js'
 import { KeyValueView } from '../../protocol/etcd/key-value-view.js'
 import { argToBytes, defineCommand, parseLeaseId, UsageError } from '../framework/command.js'
-import { decodeOptions, encryptionConfigFlag, loadDecoding } from '../framework/decode-flags.js'
+import {
+  encryptionConfigFlag,
+  loadValueDecoder,
+  parseDecodeOptions,
+} from '../framework/decode-flags.js'
 import { parseSafeInt, ValueError } from '../framework/flag-values.js'
 import {
   fromFlagHelp,
@@ -69,26 +73,26 @@ export const findCommand = defineCommand({
       largerThan,
       separator,
       valueRegex: flags.valueRegex,
-      name: globMatchesWholeKey ? undefined : name?.pattern,
-      regexes: [globMatchesWholeKey ? name?.pattern : undefined, flags.regex].filter(
+      namePattern: globMatchesWholeKey ? undefined : name?.pattern,
+      keyRegexes: [globMatchesWholeKey ? name?.pattern : undefined, flags.regex].filter(
         (candidate) => candidate !== undefined,
       ),
-      value: value === undefined ? undefined : argToBytes(value),
-      text: flags.text === undefined ? undefined : argToBytes(flags.text),
+      valueSubstring: value === undefined ? undefined : argToBytes(value),
+      keyOrValueSubstring: flags.text === undefined ? undefined : argToBytes(flags.text),
       lease: lease === undefined ? undefined : parseLeaseId(lease),
     }
     const directory = { prefix: argToBytes(prefix), separator }
     const { null: endsWithNul, long: isLong = false, sortBy: order } = flags
-    return { level: directory, search, endsWithNul, ...decodeOptions(flags), isLong, from, order }
+    return { directory, search, endsWithNul, ...parseDecodeOptions(flags), isLong, from, order }
   },
   async run(ctx, options) {
-    const { level: directory, endsWithNul, isLong, order } = options
-    const decoding = await loadDecoding(ctx.files, options)
+    const { directory, endsWithNul, isLong, order } = options
+    const decoding = await loadValueDecoder(ctx.files, options)
     let unreadableCount = 0
     const onUnreadable = (): number => unreadableCount++
-    const read: Search['read'] =
-      decoding && ((value, key) => decoding.text(value, key, onUnreadable))
-    const search = { ...options.search, read }
+    const read: Search['decodeValue'] =
+      decoding && ((value, key) => decoding.renderText(value, key, onUnreadable))
+    const search = { ...options.search, decodeValue: read }
     const outputColumns = [
       ...columns,
       ...(isLong ? [sizeColumn] : []),
@@ -109,7 +113,7 @@ export const findCommand = defineCommand({
       async function* matchingKeys(): AsyncGenerator<Iterable<KeyValueView>> {
         for (const range of directoryRanges(directory)) {
           const options = { detail, isWanted }
-          yield* source.transientPairs?.(range, options) ?? source.pairs(range, options)
+          yield* source.transientKeyValues?.(range, options) ?? source.keyValues(range, options)
         }
       }
       const rows: Batches<FoundKey> =
@@ -132,8 +136,8 @@ export const findCommand = defineCommand({
   },
 })
 
-const parseGlob = (text: string) => ({ text, pattern: compilePattern(globPattern, text) })
-const parseRegex = (text: string): Pattern => compilePattern(regexPattern, text)
+const parseGlob = (text: string) => ({ text, pattern: compilePattern(compileGlob, text) })
+const parseRegex = (text: string): Pattern => compilePattern(compileRegex, text)
 
 function compilePattern(compile: (text: string) => Pattern, text: string): Pattern {
   try {
@@ -150,15 +154,16 @@ function parseSortOrder(text: string): SortOrder {
   throw new ValueError(`must be one of ${sortOrders.join(', ')}`)
 }
 
-const units: Readonly<Record<string, number>> = { '': 1, k: 1e3, m: 1e6, g: 1e9 }
+const bytesPerUnit: Readonly<Record<string, number>> = { '': 1, k: 1e3, m: 1e6, g: 1e9 }
 
 /**
- * Parses a size in bytes, with the units that the output uses: 10k is 10,000 and 10Ki is 10,240.
+ * Parses a size such as `500`, `10k` or `1M` into bytes. As in the output, units are decimal (10k
+ * is 10,000), unless an `i` follows (10Ki is 10,240).
  */
 export function parseSizeBytes(text: string): number {
   const [, digits, unit = '', binary] = /^(\d+(?:\.\d+)?)\s*([kmg]?)(i?)b?$/i.exec(text) ?? []
   if (digits === undefined) throw new ValueError('must be a size, such as 500, 10k or 1M')
-  const factor = units[unit.toLowerCase()] ?? 1
+  const factor = bytesPerUnit[unit.toLowerCase()] ?? 1
   return Number(digits) * (binary ? 1024 ** Math.round(Math.log10(factor) / 3) : factor)
 }
 

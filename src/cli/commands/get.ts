@@ -1,6 +1,6 @@
 // `get <key> [range_end]` prints a key or a range of keys from a server or a snapshot file. The
-// response stays encoded if the output format can print it directly, so that large ranges are
-// limited only by the network.
+// response is left in its protobuf encoding if the output format can print that directly, so that
+// the speed of a large read is limited by the network and not by decoding.
 
 import type { CallOptions } from '../../connection/calls.js'
 import type { Connection } from '../../connection/connect.js'
@@ -8,12 +8,12 @@ import { type DeepPartial, type RangeRequest, RangeResponse } from '../../protoc
 import { locateField, rangeTag } from '../../protocol/etcd/wire.js'
 import {
   type CommandContext,
-  decodeHelp,
+  decodeFlagHelp,
   defineCommand,
   goQuote,
   UsageError,
 } from '../framework/command.js'
-import { decodeOptions, encryptionConfigFlag } from '../framework/decode-flags.js'
+import { encryptionConfigFlag, parseDecodeOptions } from '../framework/decode-flags.js'
 import { parseInt64 } from '../framework/flag-values.js'
 import type { ArgsDeclaration, FlagsOf } from '../framework/parse.js'
 import { checkRangeFlags, keyRangeFromArgs } from '../framework/range-flags.js'
@@ -43,7 +43,7 @@ const declareArgs = (command: ArgsDeclaration) =>
     .option('--from-key', 'select all keys greater than or equal to the given key', false)
     .option('--rev <int>', 'read the keys at this revision', parseInt64, 0n)
     .option('--keys-only', 'print only the keys', false)
-    .option('--count-only', 'print only the number of keys', false)
+    .option('--count-only', 'print only the number of keys (use with -w fields)', false)
     .option('--print-value-only', 'print only values (simple format)', false)
     .option('--min-create-rev <int>', 'only keys created at this revision or later', parseInt64, 0n)
     .option(
@@ -65,19 +65,19 @@ const declareArgs = (command: ArgsDeclaration) =>
       0n,
     )
     .option('--stream', 'stream the response from the server in chunks', false)
-    .option('--decode', decodeHelp, false)
+    .option('--decode', decodeFlagHelp, false)
     .option(...encryptionConfigFlag)
     .option('--snapshot <file>', 'read from this snapshot file or backup instead of a server', '')
 
 export const getCommand = defineCommand({
   declareArgs,
-  options: getOptions,
+  options: parseGetOptions,
   async run(ctx, options) {
     const { request, valuesOnly, countOnly } = options
     const printOptions = { valuesOnly, countOnly, keysOnly: request.keys_only === true }
     let isEmpty = true
     async function* trackedMessages(): AsyncGenerator<Buffer> {
-      for await (const message of responseMessages(ctx, options)) {
+      for await (const message of readResponseMessages(ctx, options)) {
         yield message
         isEmpty &&= !hasKeyValues(message)
       }
@@ -93,14 +93,14 @@ export const getCommand = defineCommand({
   },
 })
 
-export function getOptions(flags: GetFlags, args: readonly string[]): GetOptions {
+export function parseGetOptions(flags: GetFlags, args: readonly string[]): GetOptions {
   const [key, end] = args
   if (key === undefined) {
     const message = 'get command needs one argument as key and an optional argument as range_end'
     throw new UsageError(message)
   }
   checkRangeFlags(flags)
-  decodeOptions(flags) // only validates; the output format applies these flags
+  parseDecodeOptions(flags) // This only validates; the output format applies these flags.
   if (flags.keysOnly && flags.countOnly) {
     const message = '`--keys-only` and `--count-only` cannot be set at the same time, choose one'
     throw new UsageError(message)
@@ -110,12 +110,12 @@ export function getOptions(flags: GetFlags, args: readonly string[]): GetOptions
   const request = {
     ...range,
     serializable,
-    ...sortFields(flags),
+    ...parseSortFields(flags),
     limit: String(flags.limit),
     revision: revisionOrZero(flags.rev),
     keys_only: flags.keysOnly,
     count_only: flags.countOnly,
-    ...revisionFilters(flags),
+    ...parseRevisionFilters(flags),
   }
   const snapshot = flags.snapshot === '' ? undefined : flags.snapshot
   const { stream, countOnly, printValueOnly: valuesOnly } = flags
@@ -128,12 +128,14 @@ function isSerializable(consistency: string): boolean {
   throw new UsageError(`unknown consistency flag "${consistency}"`, 4)
 }
 
+/** The values of --order, mapped to the protobuf enum RangeRequest.SortOrder. */
 const sortOrders = new Map([
   ['', 0],
   ['ASCEND', 1],
   ['DESCEND', 2],
 ] as const)
 
+/** The values of --sort-by, mapped to the protobuf enum RangeRequest.SortTarget. */
 const sortTargets = new Map([
   ['', 0],
   ['KEY', 0],
@@ -143,7 +145,10 @@ const sortTargets = new Map([
   ['VALUE', 4],
 ] as const)
 
-function sortFields({ order, sortBy }: GetFlags): Pick<RangeRequest, 'sort_order' | 'sort_target'> {
+function parseSortFields({
+  order,
+  sortBy,
+}: GetFlags): Pick<RangeRequest, 'sort_order' | 'sort_target'> {
   const sortOrder = lookup(sortOrders, order)
   if (sortOrder === undefined) throw new UsageError(`bad sort order ${order}`, 4)
   const target = lookup(sortTargets, sortBy)
@@ -156,10 +161,10 @@ function sortFields({ order, sortBy }: GetFlags): Pick<RangeRequest, 'sort_order
 const lookup = <V>(values: ReadonlyMap<string, V>, name: string): V | undefined =>
   values.get(name.toUpperCase())
 
-function revisionFilters(flags: GetFlags): DeepPartial<RangeRequest> {
+function parseRevisionFilters(flags: GetFlags): DeepPartial<RangeRequest> {
   const { minCreateRev, maxCreateRev, minModRev, maxModRev } = flags
-  checkRevisions('CreateRev', minCreateRev, maxCreateRev)
-  checkRevisions('ModRev', minModRev, maxModRev)
+  checkRevisionBounds('CreateRev', minCreateRev, maxCreateRev)
+  checkRevisionBounds('ModRev', minModRev, maxModRev)
   return {
     min_create_revision: revisionOrZero(minCreateRev),
     max_create_revision: revisionOrZero(maxCreateRev),
@@ -168,7 +173,7 @@ function revisionFilters(flags: GetFlags): DeepPartial<RangeRequest> {
   }
 }
 
-function checkRevisions(name: string, min: bigint, max: bigint): void {
+function checkRevisionBounds(name: string, min: bigint, max: bigint): void {
   if (max > 0n && min > max) {
     throw new UsageError(`getMin${name}(=${min}) > getMax${name}(=${max})`, 4)
   }
@@ -187,10 +192,13 @@ function hasKeyValues(message: Buffer): boolean {
 }
 
 /**
- * Yields the encoded response as one or more messages. The output format is validated only once a
- * message has arrived.
+ * Yields the encoded response as one or more messages. As in etcdctl, the flags are checked against
+ * the output format only once a message has arrived.
  */
-async function* responseMessages(ctx: CommandContext, options: GetOptions): AsyncGenerator<Buffer> {
+async function* readResponseMessages(
+  ctx: CommandContext,
+  options: GetOptions,
+): AsyncGenerator<Buffer> {
   for await (const message of await fetchMessages(ctx, options)) {
     checkFormat(ctx, options)
     yield message
@@ -205,13 +213,15 @@ async function fetchMessages(
     const { openBackupRecords, parseBackupSpec } = await import(
       '../../data/keyspace/save-source.js'
     )
-    const { recordsRangeChunks, snapshotRangeChunks } = await import('../../data/snapshot/range.js')
+    const { serveRangeFromRecords, snapshotRangeChunks } = await import(
+      '../../data/snapshot/range.js'
+    )
     const backupSpec = await parseBackupSpec(snapshot, ctx)
     if (backupSpec !== undefined)
-      return recordsRangeChunks(await openBackupRecords(backupSpec, ctx), request)
+      return serveRangeFromRecords(await openBackupRecords(backupSpec, ctx), request)
     return snapshotRangeChunks(snapshot, request, { files: ctx.files })
   }
-  const budget = ctx.commandBudget()
+  const budget = ctx.startCommandTimeout()
   const connection = await ctx.connect()
   if (!stream) return [await connection.rangeRaw(request, budget())]
   if (!beginsWithHeader(ctx.globals.writeOut)) return connection.rangeStream(request, budget())

@@ -8,11 +8,15 @@ import type { Change, KeyValueView } from '../../protocol/etcd/key-value-view.js
 import {
   argToBytes,
   CommandError,
-  decodeHelp,
+  decodeFlagHelp,
   defineCommand,
   UsageError,
 } from '../framework/command.js'
-import { decodeOptions, encryptionConfigFlag, loadDecoding } from '../framework/decode-flags.js'
+import {
+  encryptionConfigFlag,
+  loadValueDecoder,
+  parseDecodeOptions,
+} from '../framework/decode-flags.js'
 import {
   fromFlagHelp,
   parseSeparator,
@@ -35,7 +39,7 @@ export const historyCommand = defineCommand({
     command
       .argument('<key|prefix/>')
       .option('--diff', 'print a diff of the value for each change', false)
-      .option('--decode', decodeHelp, false)
+      .option('--decode', decodeFlagHelp, false)
       .option(...encryptionConfigFlag)
       .option('--from <source>', fromFlagHelp, parseSourceFlag)
       .option('--who', 'print who made each change (user names need --from DIR)')
@@ -51,13 +55,13 @@ export const historyCommand = defineCommand({
     const isPrefix = keyArg.endsWith(separator.toString())
     const range = isPrefix ? prefixRange(name) : { key: name, range_end: Buffer.alloc(0) }
     const { diff: withDiff, who: withAuthors, from } = flags
-    return { name, separator, range, withDiff, ...decodeOptions(flags), from, withAuthors }
+    return { name, separator, range, withDiff, ...parseDecodeOptions(flags), from, withAuthors }
   },
   async run(ctx, options) {
     const { name, separator, range, withDiff } = options
     const isPrefix = range.range_end.length > 0
-    const decoding = await loadDecoding(ctx.files, options)
-    const terminal = await loadTerminal(ctx.width)
+    const decoding = await loadValueDecoder(ctx.files, options)
+    const terminal = await loadTerminal(ctx.terminalWidth)
     const paint = await ctx.loadPaint()
     const decode = decoding?.decode
     const diff = withDiff ? await loadValueDiff({ decode }) : undefined
@@ -73,19 +77,19 @@ export const historyCommand = defineCommand({
       }
       const columns = eventColumns({
         withPrevious: withDiff,
-        withTime: source.hasTimes === true,
+        withTime: source.hasChangeTimes === true,
         decode,
       })
       await ctx.printRows(
         authorOf === undefined ? columns : [...columns, authorColumn(authorOf)],
         rows(),
         (out, row) => {
-          const { event, kv, previous, time } = row
+          const { event, kv, previousKv, time } = row
           if (kv === undefined) return
           const { key, value, modRevision } = kv
           const isPut = event === 'PUT'
           const size = isPut ? humanSize(value.length) : ''
-          const timeSuffix = source.hasTimes === true ? ` ${formatChangeTime(time)}` : ''
+          const timeSuffix = source.hasChangeTimes === true ? ` ${formatChangeTime(time)}` : ''
           const revisionText = `${String(modRevision).padStart(10)}${timeSuffix}`
           const summary = `${revisionText} ${event.padEnd(6)} ${size.padStart(7)}`
           const showsValue = isPut && diff === undefined
@@ -104,8 +108,9 @@ export const historyCommand = defineCommand({
           // Writing one string is faster than writing its parts.
           if (isPrefix) out.text(`${summary}  `).keyOrValue(key).text(`${suffix}\n`)
           else out.text(`${isPut ? summary : summary.trimEnd()}${suffix}\n`)
-          if (showsValue && decoding !== undefined) out.text(indent(decoding.text(value, key)))
-          const versions = { key, before: previous?.value, after: isPut ? value : undefined }
+          if (showsValue && decoding !== undefined)
+            out.text(indent(decoding.renderText(value, key)))
+          const versions = { key, before: previousKv?.value, after: isPut ? value : undefined }
           for (const line of diff?.(versions) ?? []) {
             out.text(`    ${paintDiffLine(paint, line)}\n`)
           }
@@ -142,8 +147,8 @@ function previewValue(
 }
 
 /**
- * Formats the time of a change. If the backup agent was offline, only an upper bound is known,
- * which is shown as "by TIME".
+ * Formats the time of a change, which a backup records as an interval. If the interval is long, as
+ * when the backup agent was offline, its end is shown as "by TIME".
  */
 function formatChangeTime(time: Change['time']): string {
   if (time === undefined) return ' '.repeat(timeWidth)
@@ -152,6 +157,7 @@ function formatChangeTime(time: Change['time']): string {
 }
 
 const timeWidth = 'by 2026-12-23 14:05:01'.length
+/** The time of a change is shown as exact if it is known to within this interval. */
 const exactTimeToleranceMs = 10_000
 
 /** Indents text to go under the line of its change. */
@@ -173,15 +179,20 @@ function toEventRow(change: Change, previousValues: PreviousValues | undefined):
   const { key } = pair
   const rowKv = isDeletion ? { ...tombstoneFields, key, modRevision: revision } : pair
   const previous = previousValues?.exchange(key, isDeletion ? undefined : pair)
-  return { event: isDeletion ? 'DELETE' : 'PUT', kv: rowKv, previous, ...(time && { time }) }
+  return {
+    event: isDeletion ? 'DELETE' : 'PUT',
+    kv: rowKv,
+    previousKv: previous,
+    ...(time && { time }),
+  }
 }
 
 /** The field values of a deleted key. */
 const tombstoneFields = { value: Buffer.alloc(0), createRevision: 0, version: 0, lease: 0n }
 
 /**
- * The memory limit for the previous values that --diff keeps. More than this is the history of a
- * whole database rather than of a few keys.
+ * The memory limit for the previous values that --diff keeps. Only a prefix that covers much of a
+ * database reaches it, and the command then fails with a request for a narrower one.
  */
 const previousValuesBytesMax = 256 * 1024 * 1024
 

@@ -9,7 +9,7 @@ import {
   type ExportSource,
 } from '../../data/keyspace/export-source.js'
 import { destinationPrefix, directoryRanges } from '../../data/keyspace/key-directory.js'
-import { batchMax, createKeyValue, decodeKeyValues } from '../../data/keyspace/key-values.js'
+import { batchKeysMax, createKeyValue, decodeKeyValues } from '../../data/keyspace/key-values.js'
 import { openExport, openExportFromBuffer } from '../../data/keyspace/open-export.js'
 import {
   type DesiredSource,
@@ -35,7 +35,12 @@ import type { ImportEntry } from './import/document.js'
 
 export interface ImportOptions extends PlanFlags {
   file: string
+  /**
+   * The prefix that replaces the original prefix of the keys, or undefined to keep the keys as they
+   * are.
+   */
   toPrefix: string | undefined
+  /** Whether to skip keys that already exist (--if-absent). */
   onlyNew: boolean
   prune: boolean
   /**
@@ -74,7 +79,7 @@ export const importCommand = defineCommand({
 
 async function importFrom(ctx: CommandContext, input: ExportSource, options: ImportOptions) {
   const { prune, onlyNew, leases, toPrefix } = options
-  const { directory, count } = input
+  const { directory, keyCount } = input
   const { prefix: from, separator } = directory
   const to =
     toPrefix === undefined ? from : destinationPrefix(from, argToBytes(toPrefix), separator)
@@ -82,31 +87,37 @@ async function importFrom(ctx: CommandContext, input: ExportSource, options: Imp
     throw new UsageError('--prune needs a prefix: without one it could delete every key')
   }
   if (prune)
-    await requireNonEmptySource({ name: input.name, counts: async () => [count] }, directory)
+    await requireNonEmptySource({ name: input.name, countKeys: async () => [keyCount] }, directory)
   const connection = await ctx.connect({ isSpread: true })
   await withSource(ctx, undefined, async (current) => {
     const relocatedInput = to.equals(from) ? input : withReplacedPrefix(input, { from, to })
     const ranges = directoryRanges({ prefix: to, separator })
-    // Without --prune, reading one of the file's keys is enough to pin the revision. The prefix may
-    // contain millions of other keys.
-    await pinRevision(current, prune ? ranges : await firstKeyRange(relocatedInput, ranges))
+    // Pin the revision, so that all later reads see the same state of the cluster. Without --prune,
+    // do so by reading just one of the file's keys, because the prefix may contain millions of
+    // other keys.
+    await pinRevision(current, prune ? ranges : await findFirstKeyRange(relocatedInput, ranges))
     const rules = { prune, onlyNew, leases }
     const sides = { current, desired: relocatedInput }
     const changes = (): AsyncIterable<readonly PlanItem[]> =>
       prune
         ? planSync(sides, ranges, rules)
-        : changesWithoutPruning({ ...sides, count }, ranges, rules)
+        : planChangesWithoutPruning({ ...sides, count: keyCount }, ranges, rules)
     const ttlOf = (lease: bigint) => input.ttlOf(lease)
-    await executePlan(ctx, { target: current.name, connection, changes, ttlOf }, options)
+    await executePlan(
+      ctx,
+      { targetName: current.name, connection, changes, fetchLeaseTtl: ttlOf },
+      options,
+    )
   })
 }
 
-async function firstKeyRange(
+/** Returns a range for only the first key of `input`, or no range if it has no keys. */
+async function findFirstKeyRange(
   input: DesiredSource,
   ranges: readonly KeyRange[],
 ): Promise<KeyRange[]> {
   for (const range of ranges) {
-    for await (const [kv] of input.pairs(range)) {
+    for await (const [kv] of input.keyValues(range)) {
       if (kv !== undefined) return [{ key: kv.key, range_end: Buffer.alloc(0) }]
     }
   }
@@ -123,7 +134,7 @@ async function openInput(ctx: CommandContext, options: ImportOptions): Promise<E
   const openOtherFormat = prune ? undefined : (await import('./import/json-lines.js')).openJsonLines
   const exportFile =
     pipedBytes === undefined
-      ? await openExport(file, { files: ctx.files, mayLackFiles: !prune, others: openOtherFormat })
+      ? await openExport(file, { files: ctx.files, mayLackFiles: !prune, openOtherFormat })
       : await openExportFromBuffer(name, pipedBytes, openOtherFormat)
   if (exportFile !== undefined) return exportFile
   // The remaining formats are read into memory in full.
@@ -138,7 +149,7 @@ async function openInput(ctx: CommandContext, options: ImportOptions): Promise<E
   }
   const { parseEntries } = await import('./import/entries.js')
   const entries = await parseEntries(text, { file: name, separator: options.separator })
-  return inMemoryExport(name, entries, separator)
+  return createInMemoryExport(name, entries, separator)
 }
 
 /**
@@ -156,16 +167,20 @@ async function readIfPipe(ctx: CommandContext, file: string): Promise<Buffer | u
  * Presents parsed entries as an export. They are held as encoded bytes, because objects would use
  * ten times as much memory.
  */
-function inMemoryExport(name: string, entries: ImportEntry[], separator: Buffer): ExportSource {
+function createInMemoryExport(
+  name: string,
+  entries: ImportEntry[],
+  separator: Buffer,
+): ExportSource {
   const messages = encodeSortedBatches(entries, name)
   return createExportSource({
     name,
     directory: { prefix: Buffer.alloc(0), separator },
     revision: 0,
-    count: entries.length,
+    keyCount: entries.length,
     ttls: new Map(),
     close: async () => undefined,
-    async *pairs(range) {
+    async *keyValues(range) {
       for (const message of messages)
         yield* decodeKeyValues(message, ({ key }) => compareToRange(key, range) === 0)
     },
@@ -180,15 +195,17 @@ function encodeSortedBatches(entries: ImportEntry[], name: string): Buffer[] {
     throw new UsageError(`${name}, line ${duplicate.line}: ${duplicate.key} appears twice`, 1)
   }
   const messages: Buffer[] = []
-  for (let index = 0; index < entries.length; index += batchMax) {
-    messages.push(encodeRangeResponse(entries.slice(index, index + batchMax).map(createKeyValue)))
+  for (let index = 0; index < entries.length; index += batchKeysMax) {
+    messages.push(
+      encodeRangeResponse(entries.slice(index, index + batchKeysMax).map(createKeyValue)),
+    )
   }
   return messages
 }
 
 /**
- * From this number of keys on, it is worth checking first whether the target ranges are empty,
- * which makes the per-key lookups unnecessary.
+ * If the input has at least this many keys, the import first checks whether the target ranges are
+ * empty, which makes the per-key lookups unnecessary.
  */
 const emptinessCheckKeysMin = 100_000
 
@@ -196,22 +213,22 @@ const emptinessCheckKeysMin = 100_000
  * Yields the changes to write, in file order (which need not be key order). Only the keys in the
  * file are looked up, because the cluster may have millions of others.
  */
-async function* changesWithoutPruning(
+async function* planChangesWithoutPruning(
   {
     current,
     desired: input,
     count,
-  }: { current: Pick<Source, 'get' | 'counts'>; desired: DesiredSource; count: number },
+  }: { current: Pick<Source, 'get' | 'countKeys'>; desired: DesiredSource; count: number },
   ranges: readonly KeyRange[],
   rules: PlanRules,
 ): AsyncGenerator<readonly PlanItem[], void, undefined> {
   const isTargetEmpty =
     count >= emptinessCheckKeysMin &&
-    (await current.counts(ranges)).every((keyCount) => keyCount === 0)
+    (await current.countKeys(ranges)).every((keyCount) => keyCount === 0)
   for (const range of ranges) {
-    for await (const kvs of input.pairs(range, { detail: 'values' })) {
-      for (let index = 0; index < kvs.length; index += batchMax) {
-        const batch = kvs.slice(index, index + batchMax)
+    for await (const kvs of input.keyValues(range, { detail: 'values' })) {
+      for (let index = 0; index < kvs.length; index += batchKeysMax) {
+        const batch = kvs.slice(index, index + batchKeysMax)
         const existingKvs = isTargetEmpty ? [] : await current.get(batch.map(({ key }) => key))
         const changes: PlanItem[] = []
         for (const [batchIndex, after] of batch.entries()) {

@@ -18,13 +18,13 @@ interface LeaseOptions {
 }
 
 /** Parses the lease ID, which is the only argument of most lease commands. */
-function leaseOptions(args: readonly string[], usageMessage: string): LeaseOptions {
+function parseLeaseOptions(args: readonly string[], usageMessage: string): LeaseOptions {
   const [id, ...rest] = args
   if (id === undefined || rest.length > 0) throw new UsageError(usageMessage)
   return { leaseId: parseLeaseId(id).toString() }
 }
 
-export function grantOptions(args: readonly string[]): { ttlSeconds: string } {
+export function parseGrantOptions(args: readonly string[]): { ttlSeconds: string } {
   const [ttl, ...rest] = args
   if (ttl === undefined || rest.length > 0) {
     throw new UsageError('lease grant command needs TTL argument')
@@ -37,11 +37,11 @@ export function grantOptions(args: readonly string[]): { ttlSeconds: string } {
   }
 }
 
-const grant = defineCommand({
+const grantCommand = defineCommand({
   declareArgs: (command) => command.argument('<ttl>'),
-  options: (_flags, args) => grantOptions(args),
+  options: (_flags, args) => parseGrantOptions(args),
   async run(ctx, { ttlSeconds }) {
-    const budget = ctx.commandBudget()
+    const budget = ctx.startCommandTimeout()
     const { lease } = await ctx.connect()
     const response = await withErrorPrefix('failed to grant lease', () =>
       lease.leaseGrant({ TTL: ttlSeconds }, budget()),
@@ -50,11 +50,11 @@ const grant = defineCommand({
   },
 })
 
-const revoke = defineCommand({
+const revokeCommand = defineCommand({
   declareArgs: (command) => command.argument('<leaseID>'),
-  options: (_flags, args) => leaseOptions(args, 'lease revoke command needs 1 argument'),
+  options: (_flags, args) => parseLeaseOptions(args, 'lease revoke command needs 1 argument'),
   async run(ctx, { leaseId }) {
-    const budget = ctx.commandBudget()
+    const budget = ctx.startCommandTimeout()
     const { lease } = await ctx.connect()
     const response = await withErrorPrefix('failed to revoke lease', () =>
       lease.leaseRevoke({ ID: leaseId }, budget()),
@@ -74,11 +74,11 @@ async function withErrorPrefix<T>(prefix: string, call: () => Promise<T>): Promi
   }
 }
 
-const timeToLive = defineCommand({
+const timeToLiveCommand = defineCommand({
   declareArgs: (command) =>
     command.argument('<leaseID>').option('--keys', 'print the keys attached to the lease', false),
   options: ({ keys }: { keys: boolean }, args) => ({
-    ...leaseOptions(args, 'lease timetolive command needs lease ID as argument'),
+    ...parseLeaseOptions(args, 'lease timetolive command needs lease ID as argument'),
     keys,
   }),
   async run(ctx, { leaseId, keys }) {
@@ -89,7 +89,7 @@ const timeToLive = defineCommand({
   },
 })
 
-const list = defineCommand({
+const listCommand = defineCommand({
   options: () => undefined,
   async run(ctx) {
     const response = await connectAndCall(ctx, ({ lease }, options) => lease.leaseLeases(options))
@@ -106,7 +106,7 @@ async function connectAndCall<T>(
 ): Promise<T> {
   const connection = await ctx.connect()
   try {
-    return await call(connection, ctx.commandBudget()())
+    return await call(connection, ctx.startCommandTimeout()())
   } catch (error) {
     throw new CommandError((error as Error).message, { exitCode: 2, cause: error })
   }
@@ -116,11 +116,11 @@ interface KeepAliveOptions extends LeaseOptions {
   once: boolean
 }
 
-const keepAlive = defineCommand({
+const keepAliveCommand = defineCommand({
   declareArgs: (command) =>
     command.argument('<leaseID>').option('--once', 'renew the lease once and exit', false),
   options: ({ once }: { once: boolean }, args): KeepAliveOptions => ({
-    ...leaseOptions(args, 'lease keep-alive command needs lease ID as argument'),
+    ...parseLeaseOptions(args, 'lease keep-alive command needs lease ID as argument'),
     once,
   }),
   run: runKeepAlive,
@@ -133,8 +133,9 @@ const keepAlive = defineCommand({
 const pendingLinesMax = 16
 
 /**
- * Renews the lease until the command is interrupted. If the lease expires or is revoked, the
- * command exits successfully, except with --once.
+ * Renews the lease until the command is interrupted or the lease expires or is revoked; none of
+ * these is an error. With --once, it renews the lease one time and fails if the lease does not
+ * exist.
  */
 async function runKeepAlive(ctx: CommandContext, { leaseId, once }: KeepAliveOptions) {
   if (once) {
@@ -151,8 +152,9 @@ async function runKeepAlive(ctx: CommandContext, { leaseId, once }: KeepAliveOpt
   const connection = await ctx.connect()
   let pendingCount = 0
   for await (const response of connection.keepAlive(leaseId, { signal: ctx.signal })) {
-    // Renewal must not wait for a slow reader, so lines are dropped while the queue is full. If the
-    // output is closed, `ctx.signal` ends the loop and the entry point reports the reason.
+    // Renewal must not wait for a slow reader of standard output, so lines are dropped while the
+    // queue is full. Write errors are ignored here: if the output is closed, `ctx.signal` ends the
+    // loop and the CLI's entry point reports the reason.
     if (pendingCount >= pendingLinesMax) continue
     pendingCount++
     const onWritten = () => {
@@ -164,9 +166,12 @@ async function runKeepAlive(ctx: CommandContext, { leaseId, once }: KeepAliveOpt
 }
 
 export const leaseCommand = defineGroup({
-  grant: { summary: 'Creates a lease', command: grant },
-  'keep-alive': { summary: 'Keeps a lease alive by renewing it', command: keepAlive },
-  list: { summary: 'Prints the IDs of all leases', command: list },
-  revoke: { summary: 'Revokes a lease and deletes its keys', command: revoke },
-  timetolive: { summary: 'Prints the remaining time to live of a lease', command: timeToLive },
+  grant: { summary: 'Creates a lease', command: grantCommand },
+  'keep-alive': { summary: 'Keeps a lease alive by renewing it', command: keepAliveCommand },
+  list: { summary: 'Prints the IDs of all leases', command: listCommand },
+  revoke: { summary: 'Revokes a lease and deletes its keys', command: revokeCommand },
+  timetolive: {
+    summary: 'Prints the remaining time to live of a lease',
+    command: timeToLiveCommand,
+  },
 })

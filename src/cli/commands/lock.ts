@@ -35,7 +35,7 @@ export interface LockOptions {
    * The command to run while the lock is held. If empty, the lock is held until a signal arrives.
    */
   command: readonly string[]
-  /** The value of --ttl. Zero or a negative value selects the default. */
+  /** The value of --ttl. Zero or a negative value selects `defaultSessionTtlSeconds`. */
   ttlSeconds: number
 }
 
@@ -50,7 +50,7 @@ export const lockCommand = defineCommand({
         parseSafeInt,
         10,
       ),
-  options: lockOptions,
+  options: parseLockOptions,
   async run(ctx, options) {
     const { name, command, ttlSeconds } = options
     const connection = await ctx.connect()
@@ -79,7 +79,7 @@ export const lockCommand = defineCommand({
   },
 })
 
-export function lockOptions({ ttl }: { ttl: number }, args: readonly string[]): LockOptions {
+export function parseLockOptions({ ttl }: { ttl: number }, args: readonly string[]): LockOptions {
   const [name, ...command] = args
   if (name === undefined) {
     throw new UsageError('lock takes a lock name argument and an optional command to execute')
@@ -106,7 +106,8 @@ async function unlockOnFailure<T>(
   try {
     return await work()
   } catch (error) {
-    if (!session.lost.aborted) await mutex.unlock(ctx.commandBudget()()).catch(() => undefined)
+    if (!session.lost.aborted)
+      await mutex.unlock(ctx.startCommandTimeout()()).catch(() => undefined)
     throw error
   }
 }
@@ -119,8 +120,8 @@ async function holdLock(ctx: CommandContext, lockState: LockState): Promise<void
     await ctx.print({ kind: 'get', response })
   })
   await waitForAbort(interrupts.signal, session.lost)
-  if (!interrupts.signal.aborted) throw sessionExpired()
-  await mutex.unlock(ctx.commandBudget()())
+  if (!interrupts.signal.aborted) throw sessionExpiredError()
+  await mutex.unlock(ctx.startCommandTimeout()())
 }
 
 async function runLocked(
@@ -133,8 +134,8 @@ async function runLocked(
   const child = startChild(command, env)
   interrupts.redirectTo((signal) => forwardSignal(signal, child, ctx))
   const exitStatus = await waitForChild(ctx, child, session)
-  if (session.lost.aborted) throw sessionExpired()
-  const unlockPromise = mutex.unlock(ctx.commandBudget()())
+  if (session.lost.aborted) throw sessionExpiredError()
+  const unlockPromise = mutex.unlock(ctx.startCommandTimeout()())
   const failure = describeChildFailure(exitStatus)
   if (failure === undefined) return unlockPromise
   await unlockPromise.catch(() => undefined)
@@ -163,12 +164,12 @@ async function waitForChild(
 }
 
 /**
- * Returns the exit code for a failed child process. A process that is killed by a signal has no
- * exit code of its own.
+ * Returns the exit code for a failed child process: its own code, 255 if a signal killed it, or 1
+ * if it could not be started.
  */
 function exitCodeOf(exitStatus: ChildExit): number {
   if (exitStatus.kind === 'exit') return exitStatus.code
   return exitStatus.kind === 'signal' ? 255 : 1
 }
 
-const sessionExpired = (): CommandError => new CommandError('session expired', { exitCode: 1 })
+const sessionExpiredError = (): CommandError => new CommandError('session expired', { exitCode: 1 })

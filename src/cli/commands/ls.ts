@@ -32,26 +32,31 @@ export const lsCommand = defineCommand({
     const { depth, from } = flags
     if (depth < 1) throw new UsageError(`--depth must be at least 1, not ${depth}`)
     const directory = { prefix: argToBytes(prefix), separator: parseSeparator(flags.separator) }
-    return { level: directory, depthMax: depth, withCounts: flags.long, from }
+    return { directory, depthMax: depth, withCounts: flags.long, from }
   },
   async run(ctx, options) {
-    const { level: directory, depthMax, withCounts } = options
+    const { directory, depthMax, withCounts } = options
     await withSource(ctx, options.from, async (source) => {
       let isEmpty = true
       async function* rows(): AsyncGenerator<readonly ListingRow[]> {
-        for await (const names of listDirectory(source, directory, { depthMax })) {
+        for await (const entries of listDirectory(source, directory, { depthMax })) {
           isEmpty = false
-          yield withCounts ? await withKeyCounts(source, names) : names
+          yield withCounts ? await withKeyCounts(source, entries) : entries
         }
       }
       const columns = withCounts ? [nameColumn, countColumn] : [nameColumn]
       const [styleStart = '', styleEnd = ''] = (await ctx.loadPaint())('heading', ' ').split(' ')
-      await ctx.printRows(columns, rows(), (out, { path, start, depth, keyCount, hasMore }) => {
-        if (keyCount !== undefined) out.text(`${String(keyCount).padStart(8)} `)
-        out.text('  '.repeat(depth - 1))
-        if (hasMore) out.text(styleStart).keyOrValue(path.subarray(start)).text(`${styleEnd}\n`)
-        else out.line(path.subarray(start))
-      })
+      await ctx.printRows(
+        columns,
+        rows(),
+        (out, { path, nameOffset, depth, keyCount, isDirectory }) => {
+          if (keyCount !== undefined) out.text(`${String(keyCount).padStart(8)} `)
+          out.text('  '.repeat(depth - 1))
+          if (isDirectory)
+            out.text(styleStart).keyOrValue(path.subarray(nameOffset)).text(`${styleEnd}\n`)
+          else out.line(path.subarray(nameOffset))
+        },
+      )
       if (isEmpty) await reportNoKeys(ctx, source, directory)
     })
   },
@@ -66,12 +71,12 @@ const countColumn: Column<ListingRow> = { name: 'keys', value: ({ keyCount }) =>
 
 async function withKeyCounts(
   source: Source,
-  names: readonly DirectoryEntry[],
+  entries: readonly DirectoryEntry[],
 ): Promise<ListingRow[]> {
-  const directories = names.filter(({ hasMore }) => hasMore)
-  const counts = (await source.counts(directories.map(({ range }) => range))).values()
-  return names.map((name) => ({
-    ...name,
-    keyCount: name.hasMore ? (counts.next().value ?? 0) : 1,
+  const directories = entries.filter(({ isDirectory }) => isDirectory)
+  const counts = (await source.countKeys(directories.map(({ range }) => range))).values()
+  return entries.map((entry) => ({
+    ...entry,
+    keyCount: entry.isDirectory ? (counts.next().value ?? 0) : 1,
   }))
 }

@@ -6,7 +6,7 @@
 import type { Connection, ConnectOptions } from '../../connection/connect.js'
 import { cancelReason } from '../../connection/errors.js'
 import { prefixRange } from '../../connection/key-range.js'
-import { transactionBatches } from '../../data/keyspace/apply.js'
+import { splitIntoTransactions } from '../../data/keyspace/apply.js'
 import { createClusterSource } from '../../data/keyspace/cluster-source.js'
 import { type Event, Event_EventType, type KeyValue } from '../../protocol/etcd/gen/kv.js'
 import type { DeepPartial, RequestOp } from '../../protocol/etcd/gen/rpc.js'
@@ -34,7 +34,7 @@ export interface MakeMirrorOptions {
    * The destination credentials, interpreted like --user and --password. A missing password is
    * prompted for.
    */
-  identity: { user: string; password: string }
+  credentials: { user: string; password: string }
 }
 
 const declareFlags = (command: ArgsDeclaration) =>
@@ -63,20 +63,20 @@ const declareFlags = (command: ArgsDeclaration) =>
 
 export const makeMirrorCommand = defineCommand({
   declareArgs: declareFlags,
-  options: makeMirrorOptions,
+  options: parseMakeMirrorOptions,
   async run(ctx, options) {
     const destination = await connectToDestination(ctx, options)
     const source = await ctx.connect({ isSpread: true })
     const { failure, report, stop } = startProgressReports(ctx)
     try {
-      await Promise.race([mirror(ctx, { source, destination, report }, options.mirror), failure])
+      await Promise.race([runMirror(ctx, { source, destination, report }, options.mirror), failure])
     } finally {
       stop()
     }
   },
 })
 
-export function makeMirrorOptions(
+export function parseMakeMirrorOptions(
   flags: MakeMirrorFlags,
   args: readonly string[],
 ): MakeMirrorOptions {
@@ -96,12 +96,12 @@ export function makeMirrorOptions(
       fromRevision: rev > 1n ? rev : 0n,
       opsMax: Number(maxTxnOps),
     },
-    destination: { endpoints: [endpoint], tls: destinationTls(flags) },
-    identity: { user: flags.destUser, password: flags.destPassword },
+    destination: { endpoints: [endpoint], tls: parseDestinationTls(flags) },
+    credentials: { user: flags.destUser, password: flags.destPassword },
   }
 }
 
-function destinationTls(flags: MakeMirrorFlags): ConnectOptions['tls'] {
+function parseDestinationTls(flags: MakeMirrorFlags): ConnectOptions['tls'] {
   return {
     cert: flags.destCert || undefined,
     key: flags.destKey || undefined,
@@ -114,12 +114,12 @@ function destinationTls(flags: MakeMirrorFlags): ConnectOptions['tls'] {
 const reportIntervalMs = 30_000
 
 /**
- * Connects to the destination. If it names a context and no flag provides credentials, the
- * context's endpoints and credentials are used.
+ * Connects to the destination. If it names a context and none of --dest-user, --dest-cert and
+ * --dest-cacert is given, the context's endpoints and credentials are used.
  */
 async function connectToDestination(
   ctx: CommandContext,
-  { destination, identity: credentials }: MakeMirrorOptions,
+  { destination, credentials }: MakeMirrorOptions,
 ): Promise<Connection> {
   const { endpoints, tls } = destination
   const [name = ''] = endpoints
@@ -143,9 +143,10 @@ interface MirrorDeps {
 
 /**
  * Copies all keys at one revision, then every change from the next revision on, so that no change
- * is missed. Leases are not copied, because a lease ID is meaningless in another cluster.
+ * is missed. With `fromRevision`, the initial copy is skipped. Leases are not copied, because a
+ * lease ID is meaningless in another cluster.
  */
-async function mirror(
+async function runMirror(
   { clock, signal }: CommandContext,
   { source, destination, report }: MirrorDeps,
   options: MirrorOptions,
@@ -159,14 +160,14 @@ async function mirror(
   if (startRevision === 0n) {
     const deps = { connection: source, clock, call: { signal } }
     const keyspace = createClusterSource(deps, { name: 'the source' })
-    const kvs = keyspace.pairs(prefixRange(prefix), { detail: 'values' })
-    for await (const batch of transactionBatches(kvs, opsMax || undefined)) {
-      await write(batch.map((kv) => putOperation(kv, options)))
+    const kvs = keyspace.keyValues(prefixRange(prefix), { detail: 'values' })
+    for await (const batch of splitIntoTransactions(kvs, opsMax || undefined)) {
+      await write(batch.map((kv) => toPutOperation(kv, options)))
     }
     startRevision = BigInt(await keyspace.revision()) + 1n
   }
-  const create = { ...prefixRange(prefix), start_revision: String(startRevision) }
-  for await (const response of source.watch(create, { signal, waitsForLeader: true })) {
+  const watchRequest = { ...prefixRange(prefix), start_revision: String(startRevision) }
+  for await (const response of source.watch(watchRequest, { signal, waitsForLeader: true })) {
     for (const success of groupIntoTransactions(response.events, options)) await write(success)
     if (response.canceled) throw new Error(cancelReason(response))
   }
@@ -195,13 +196,13 @@ function* groupIntoTransactions(
     operations.push(
       isDeletion
         ? { request_delete_range: { key: destinationKey(kv.key, options) } }
-        : putOperation(kv, options),
+        : toPutOperation(kv, options),
     )
   }
   if (operations.length > 0) yield operations
 }
 
-const putOperation = (
+const toPutOperation = (
   { key, value }: Pick<KeyValue, 'key' | 'value'>,
   options: MirrorOptions,
 ): DeepPartial<RequestOp> => ({ request_put: { key: destinationKey(key, options), value } })

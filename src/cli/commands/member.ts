@@ -26,8 +26,9 @@ function parsePeerUrls(peerUrls: string): readonly string[] {
 }
 
 /**
- * Shows an interactive user the impact on the quorum, and throws if they decline. Does nothing in a
- * script, with --yes, or when invoked as `etcdctl`.
+ * Shows an interactive user the impact on the quorum. If the quorum would be lost, it prompts for
+ * confirmation and throws if the user declines. Does nothing in a script, with --yes, or when
+ * invoked as `etcdctl`.
  */
 async function confirmIfInteractive(
   ctx: CommandContext,
@@ -40,7 +41,11 @@ async function confirmIfInteractive(
     throw new CommandError('nothing changed', { exitCode: 7 })
 }
 
-function memberOptions(_flags: unknown, args: readonly string[], line: CommandLine): MemberRef {
+function parseMemberOptions(
+  _flags: unknown,
+  args: readonly string[],
+  line: CommandLine,
+): MemberRef {
   const [text, ...rest] = args
   if (text === undefined || rest.length > 0) throw new UsageError('member ID is not provided')
   return parseMemberRef(text, line, invalidIdError)
@@ -54,11 +59,11 @@ async function resolveTargetMember(ctx: CommandContext, options: MemberRef): Pro
   return resolveMemberId(ctx, options, invalidIdError)
 }
 
-const memberRemoveOptions = (
+const parseMemberRemoveOptions = (
   { yes: skipConfirmation }: { yes: boolean },
   args: readonly string[],
   line: CommandLine,
-) => ({ ...memberOptions(undefined, args, line), skipConfirmation })
+) => ({ ...parseMemberOptions(undefined, args, line), skipConfirmation })
 
 const withYesFlag = <Flags>(command: ArgsDeclaration<Flags>) =>
   command.option('--yes', 'do not prompt if the change would lose the quorum', false)
@@ -97,7 +102,7 @@ export const memberCommand = defineGroup({
       await requireSingleCluster(ctx)
       const { name, peerUrls, peerUrlList, isLearner } = options
       await confirmIfInteractive(ctx, { add: name, isLearner }, options)
-      const budget = ctx.commandBudget()
+      const budget = ctx.startCommandTimeout()
       const { cluster } = await ctx.connect()
       const response = await cluster.memberAdd({ peerURLs: [...peerUrlList], isLearner }, budget())
       await ctx.print({ kind: 'memberAdd', response, name, peerUrls })
@@ -105,14 +110,18 @@ export const memberCommand = defineGroup({
   }),
   list: subcommand('Prints the members of the cluster', {
     declareArgs: (command) =>
-      command.option('--consistency <string>', 'l: linearizable, s: serializable', 'l'),
+      command.option(
+        '--consistency <string>',
+        'read consistency: l for linearizable, s for serializable',
+        'l',
+      ),
     options({ consistency }) {
       if (consistency === 'l') return { linearizable: true }
       if (consistency === 's') return { linearizable: false }
       throw new UsageError(`unknown consistency flag "${consistency}"`, 4)
     },
     async run(ctx, options) {
-      const budget = ctx.commandBudget()
+      const budget = ctx.startCommandTimeout()
       const { cluster } = await ctx.connect()
       const response = await cluster.memberList(options, budget())
       await ctx.print({ kind: 'memberList', response })
@@ -120,10 +129,10 @@ export const memberCommand = defineGroup({
   }),
   promote: subcommand('Promotes a learner to a voting member', {
     declareArgs: (command) => command.argument('<memberID>'),
-    options: memberOptions,
+    options: parseMemberOptions,
     async run(ctx, options) {
       const memberId = await resolveTargetMember(ctx, options)
-      const budget = ctx.commandBudget()
+      const budget = ctx.startCommandTimeout()
       const { cluster } = await ctx.connect()
       const response = await cluster.memberPromote({ ID: memberId }, budget())
       await ctx.print({ kind: 'memberPromote', response, memberId })
@@ -141,7 +150,7 @@ export const memberCommand = defineGroup({
         ),
       options(flags, args, line) {
         const peerUrlList = flags.peerUrls === '' ? [] : parsePeerUrls(flags.peerUrls)
-        return { ...memberRemoveOptions(flags, args, line), peerUrlList }
+        return { ...parseMemberRemoveOptions(flags, args, line), peerUrlList }
       },
       async run(ctx, options) {
         const memberId = await resolveTargetMember(ctx, options)
@@ -153,11 +162,11 @@ export const memberCommand = defineGroup({
   },
   remove: subcommand('Removes a member from the cluster', {
     declareArgs: (command) => withYesFlag(command.argument('<memberID>')),
-    options: memberRemoveOptions,
+    options: parseMemberRemoveOptions,
     async run(ctx, options) {
       const memberId = await resolveTargetMember(ctx, options)
       await confirmIfInteractive(ctx, { removeId: memberId }, options)
-      const budget = ctx.commandBudget()
+      const budget = ctx.startCommandTimeout()
       const { cluster } = await ctx.connect()
       const response = await cluster.memberRemove({ ID: memberId }, budget())
       await ctx.print({ kind: 'memberRemove', response, memberId })
@@ -166,12 +175,15 @@ export const memberCommand = defineGroup({
   update: subcommand('Changes the peer URLs of a member', {
     declareArgs: (command) => withPeerUrlsFlag(command.argument('<memberID>')),
     options(flags, args, line) {
-      return { ...memberOptions(flags, args, line), peerUrlList: parsePeerUrls(flags.peerUrls) }
+      return {
+        ...parseMemberOptions(flags, args, line),
+        peerUrlList: parsePeerUrls(flags.peerUrls),
+      }
     },
     async run(ctx, options) {
       const memberId = await resolveTargetMember(ctx, options)
       const { peerUrlList } = options
-      const budget = ctx.commandBudget()
+      const budget = ctx.startCommandTimeout()
       const { cluster } = await ctx.connect()
       const request = { ID: memberId, peerURLs: [...peerUrlList] }
       const response = await cluster.memberUpdate(request, budget())

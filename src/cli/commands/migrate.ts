@@ -10,7 +10,7 @@ import {
   checkRequiredFlags,
   declareDataDirFlag,
   type OfflineFlags,
-  offlineOptions,
+  parseOfflineOptions,
   withStoppedMember,
 } from './defrag/offline.js'
 
@@ -22,7 +22,7 @@ export const migrateCommand = defineCommand({
   options(flags: OfflineFlags & { targetVersion: string; force: boolean }) {
     const { dataDir, targetVersion, force } = flags
     checkRequiredFlags({ 'data-dir': dataDir, 'target-version': targetVersion })
-    return { ...offlineOptions(flags), target: parseTargetVersion(targetVersion), force }
+    return { ...parseOfflineOptions(flags), target: parseTargetVersion(targetVersion), force }
   },
   async run(ctx, { dataDir, timeoutMs = 0, target, force }) {
     const migration = await withStoppedMember(ctx, { dataDir, timeoutMs }, (deps) =>

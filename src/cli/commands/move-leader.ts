@@ -16,7 +16,7 @@ export const moveLeaderCommand = defineCommand({
   },
   async run(ctx, options) {
     const toId = await resolveMemberId(ctx, options, invalidIdError)
-    const budget = ctx.commandBudget()
+    const budget = ctx.startCommandTimeout()
     const { endpoints } = ctx.globals
     for (const endpoint of endpoints) {
       const isDone = await withEndpoint(ctx, endpoint, async ({ maintenance }) => {

@@ -28,7 +28,7 @@ export interface PutOptions {
   ttlSeconds: number | undefined
   /** Extra arguments after the value, which etcdctl ignores. */
   ignoredArgs?: readonly string[]
-  /** The command given with --while. The key exists for as long as it runs. */
+  /** The command given with --while. The key exists for as long as the command runs. */
   command?: readonly string[]
 }
 
@@ -40,7 +40,7 @@ const declareFlags = (command: ArgsDeclaration) =>
     .option('--prev-kv', 'print the previous key and value', false)
     .option('--ignore-value', 'keep the current value', false)
     .option('--ignore-lease', 'keep the current lease', false)
-    .option('--if-absent', 'write only if the key does not exist; otherwise exit code 7', false)
+    .option('--if-absent', 'write only if the key does not exist; else exit with code 7', false)
     .option(
       '--if-rev <revision>',
       'write only if the key was last modified at this revision',
@@ -52,7 +52,7 @@ const declareFlags = (command: ArgsDeclaration) =>
 
 export const putCommand = defineCommand({
   declareArgs: declareFlags,
-  options: putOptions,
+  options: parsePutOptions,
   async run(ctx, options) {
     const { command, key, value } = options
     if (command !== undefined && value !== undefined) {
@@ -60,8 +60,8 @@ export const putCommand = defineCommand({
       const { ttlSeconds = 10 } = options
       return putWhile(ctx, { key, value, ttlSeconds, command })
     }
-    const request = putRequest(options, await valueToStore(ctx, options))
-    const budget = ctx.commandBudget()
+    const request = buildPutRequest(options, await readValueToStore(ctx, options))
+    const budget = ctx.startCommandTimeout()
     const connection = await ctx.connect()
     const { condition, ttlSeconds, ignoredArgs } = options
     if (ignoredArgs !== undefined && ctx.stderr.isTTY) {
@@ -72,7 +72,7 @@ export const putCommand = defineCommand({
       !isAbsent && [revision, expected, ttlSeconds].every((option) => option === undefined)
     const response = isSimplePut
       ? await connection.kv.put(request, budget())
-      : await (await import('./put/conditional.js')).conditionalPut(
+      : await (await import('./put/conditional.js')).putConditionally(
           connection,
           { ...options, request },
           budget,
@@ -92,7 +92,7 @@ export const missingValueMessage =
   'put command needs 1 argument and input from stdin or 2 arguments'
 
 /** Validates the flags and arguments of `put`. Extra arguments are ignored, as in etcdctl. */
-export function putOptions(
+export function parsePutOptions(
   flags: PutFlags,
   args: readonly string[],
   line?: Pick<CommandLine, 'positionalsBeforeSeparator' | 'explicitFlags'>,
@@ -109,7 +109,7 @@ export function putOptions(
   }
   const condition = { isAbsent: ifAbsent, revision: ifRev, value: ifValue }
   const options = { ...otherFlags, key, value, leaseId, condition, ttlSeconds }
-  if (isWhile === true) return { ...options, command: whileCommand(ignoredArgs, line) }
+  if (isWhile === true) return { ...options, command: parseWhileCommand(ignoredArgs, line) }
   return ignoredArgs.length === 0 ? options : { ...options, ignoredArgs }
 }
 
@@ -123,7 +123,7 @@ const flagsConflictingWithWhile = [
   'if-value',
 ]
 
-function whileCommand(
+function parseWhileCommand(
   command: readonly string[],
   line: Pick<CommandLine, 'positionalsBeforeSeparator' | 'explicitFlags'> | undefined,
 ): readonly string[] {
@@ -138,7 +138,7 @@ function whileCommand(
   throw new UsageError('--while needs a value and a command: put <key> <value> --while -- command')
 }
 
-export function putRequest(
+export function buildPutRequest(
   { key, leaseId, prevKv, ignoreValue, ignoreLease }: PutOptions,
   value: Buffer,
 ): DeepPartial<PutRequest> {
@@ -152,7 +152,7 @@ export function putRequest(
   }
 }
 
-async function valueToStore(ctx: CommandContext, { value, ignoreValue }: PutOptions) {
+async function readValueToStore(ctx: CommandContext, { value, ignoreValue }: PutOptions) {
   if (ignoreValue) return argToBytes('')
   if (value !== undefined) return argToBytes(value)
   const input = await ctx.readStdin()

@@ -11,7 +11,7 @@ export interface RoleOptions {
   role: string
 }
 
-function roleOptions(commandName: string) {
+function createRoleOptionsParser(commandName: string) {
   return (_flags: unknown, args: readonly string[]): RoleOptions => ({
     role: requireNameArg(args, `role ${commandName} command requires role name as its argument`),
   })
@@ -24,7 +24,7 @@ const permissionTypes: ReadonlyMap<string, Permission_Type> = new Map([
 ])
 
 /** Parses the arguments of `role grant-permission`. Extra arguments are ignored, as in etcdctl. */
-export function grantPermissionOptions(flags: RangeFlags, args: readonly string[]) {
+export function parseGrantPermissionOptions(flags: RangeFlags, args: readonly string[]) {
   const [role, type, key, end] = args
   if (role === undefined || type === undefined || key === undefined) {
     const expectedArgs = 'role name, permission type, and key [endkey]'
@@ -32,26 +32,26 @@ export function grantPermissionOptions(flags: RangeFlags, args: readonly string[
   }
   const permType = permissionTypes.get(type.toLowerCase())
   if (permType === undefined) throw new UsageError(`invalid permission type: ${type}`)
-  return { role: requireUtf8(role), permType, range: permissionRange(flags, key, end) }
+  return { role: requireUtf8(role), permType, range: parsePermissionRange(flags, key, end) }
 }
 
-export function revokePermissionOptions(flags: RangeFlags, args: readonly string[]) {
+export function parseRevokePermissionOptions(flags: RangeFlags, args: readonly string[]) {
   const [role, key, end] = args
   if (role === undefined || key === undefined) {
     const expectedArgs = 'role name and key [endkey]'
     throw new UsageError(`role revoke-permission command requires ${expectedArgs} as its argument`)
   }
-  const range = permissionRange(flags, key, end)
+  const range = parsePermissionRange(flags, key, end)
   // The output shows the key exactly as the user typed it.
   const typedKey = argToBytes(key)
   return { role: requireUtf8(role), range, typedKey }
 }
 
 /**
- * Returns the key range of a permission. The empty string is not a valid key, so it stands for the
- * smallest valid key, a NUL byte.
+ * Returns the key range of a permission. etcd does not accept an empty key, so an empty argument is
+ * replaced with the smallest valid key, a NUL byte (`openEnd`).
  */
-function permissionRange(flags: RangeFlags, key: string, end: string | undefined): KeyRange {
+function parsePermissionRange(flags: RangeFlags, key: string, end: string | undefined): KeyRange {
   const { prefix, fromKey } = flags
   if (end !== undefined && (prefix || fromKey)) {
     const flag = prefix ? '--prefix' : '--from-key'
@@ -68,42 +68,42 @@ function permissionRange(flags: RangeFlags, key: string, end: string | undefined
 export const roleCommand = defineGroup({
   add: subcommand('Creates a role', {
     declareArgs: (command) => command.argument('<role name>'),
-    options: roleOptions('add'),
+    options: createRoleOptionsParser('add'),
     async run(ctx, { role }) {
       await requireSingleCluster(ctx)
       const { auth } = await ctx.connect()
-      const response = await auth.roleAdd({ name: role }, ctx.commandBudget()())
+      const response = await auth.roleAdd({ name: role }, ctx.startCommandTimeout()())
       await ctx.print({ kind: 'roleAdd', role, response })
     },
   }),
   delete: subcommand('Deletes a role', {
     declareArgs: (command) => command.argument('<role name>'),
-    options: roleOptions('delete'),
+    options: createRoleOptionsParser('delete'),
     async run(ctx, { role }) {
       await requireSingleCluster(ctx)
       const { auth } = await ctx.connect()
-      const response = await auth.roleDelete({ role }, ctx.commandBudget()())
+      const response = await auth.roleDelete({ role }, ctx.startCommandTimeout()())
       await ctx.print({ kind: 'roleDelete', role, response })
     },
   }),
   get: subcommand('Prints the permissions of a role', {
     declareArgs: (command) => command.argument('<role name>'),
-    options: roleOptions('get'),
+    options: createRoleOptionsParser('get'),
     async run(ctx, { role }) {
       const { auth } = await ctx.connect()
-      const response = await auth.roleGet({ role }, ctx.commandBudget()())
+      const response = await auth.roleGet({ role }, ctx.startCommandTimeout()())
       await ctx.print({ kind: 'roleGet', role, response })
     },
   }),
   'grant-permission': subcommand('Allows a role to read or write a key, or a range of keys', {
     declareArgs: (command) =>
       declareRangeArgs(command.argument('<role name>').argument('<permission type>'), '[endkey]'),
-    options: grantPermissionOptions,
+    options: parseGrantPermissionOptions,
     async run(ctx, { role, permType, range }) {
       await requireSingleCluster(ctx)
       const { auth } = await ctx.connect()
       const request = { name: role, perm: { permType, ...range } }
-      const response = await auth.roleGrantPermission(request, ctx.commandBudget()())
+      const response = await auth.roleGrantPermission(request, ctx.startCommandTimeout()())
       await ctx.print({ kind: 'roleGrantPermission', role, response })
     },
   }),
@@ -113,16 +113,22 @@ export const roleCommand = defineGroup({
     },
     async run(ctx) {
       const { auth } = await ctx.connect()
-      await ctx.print({ kind: 'roleList', response: await auth.roleList(ctx.commandBudget()()) })
+      await ctx.print({
+        kind: 'roleList',
+        response: await auth.roleList(ctx.startCommandTimeout()()),
+      })
     },
   }),
   'revoke-permission': subcommand('Removes a permission from a role', {
     declareArgs: (command) => declareRangeArgs(command.argument('<role name>'), '[endkey]'),
-    options: revokePermissionOptions,
+    options: parseRevokePermissionOptions,
     async run(ctx, { role, range, typedKey: key }) {
       await requireSingleCluster(ctx)
       const { auth } = await ctx.connect()
-      const response = await auth.roleRevokePermission({ role, ...range }, ctx.commandBudget()())
+      const response = await auth.roleRevokePermission(
+        { role, ...range },
+        ctx.startCommandTimeout()(),
+      )
       const rangeEnd = range.range_end
       await ctx.print({ kind: 'roleRevokePermission', role, key, rangeEnd, response })
     },

@@ -33,6 +33,7 @@ import {
 import { parseRevisionRanges, type RevisionRange, undoLocation } from '../framework/undo.js'
 import { hexId } from '../output/numbers.js'
 
+/** The state of the keys just before a range of revisions (`older`) and at its end (`newer`). */
 type StatePair = Pick<Parameters<typeof planRevert>[0], 'older' | 'newer'>
 
 export const rollbackCommand = defineCommand({
@@ -55,17 +56,17 @@ export const rollbackCommand = defineCommand({
     if (rest.length > 0) throw new UsageError('rollback takes one key or prefix')
     const directory = { prefix: argToBytes(prefix), separator: parseSeparator(separator) }
     if (changes !== undefined && from === undefined && !prune)
-      return { ...planFlags, level: directory, to: { changes } }
+      return { ...planFlags, directory, to: { changes } }
     if (from === undefined || changes !== undefined) {
       throw new UsageError('specify either --from @20m [--prune] or --changes 1835')
     }
     if (args.length === 0) {
       throw new UsageError('rollback --from needs a key or prefix; use "" for all keys')
     }
-    return { ...planFlags, level: directory, to: { from, prune } }
+    return { ...planFlags, directory, to: { from, prune } }
   },
   async run(ctx, options) {
-    const { level: directory, to, leases } = options
+    const { directory, to, leases } = options
     const connection = await ctx.connect()
     const ranges = directoryRanges(directory)
     await withSource(ctx, undefined, async (current) => {
@@ -74,33 +75,44 @@ export const rollbackCommand = defineCommand({
       if ('changes' in to) {
         const savedChanges = await loadCompactedChanges(ctx, directory, to.changes)
         const states =
-          savedChanges === undefined ? await statesAroundRevisions(ctx, to.changes, ranges) : []
+          savedChanges === undefined ? await openStatesAroundRevisions(ctx, to.changes, ranges) : []
         const changes = () =>
           savedChanges?.planRevert(current, ranges, leases) ??
-          revertAll(states, (statePair) => planRevert({ ...statePair, current }, ranges, leases))
+          planAllReverts(states, (statePair) =>
+            planRevert({ ...statePair, current }, ranges, leases),
+          )
         const ttlOf = (lease: bigint) => current.ttlOf(lease)
-        return executePlan(ctx, { connection, ttlOf, target, changes }, options)
+        return executePlan(
+          ctx,
+          { connection, fetchLeaseTtl: ttlOf, targetName: target, changes },
+          options,
+        )
       }
       await withSource(ctx, to.from, async (source) => {
-        const known = coveredDirectory(source, directory)
-        // An empty source is suspicious only if it is a file or another cluster. An older revision
-        // of this cluster may legitimately have no keys.
+        const restorableDirectory = coveredDirectory(source, directory)
+        // Pruning against an empty source would delete every key, so reject that if the source is a
+        // file or another cluster. An older revision of this cluster may legitimately have no keys.
         const isExternalSource = to.from.kind === 'path' || to.from.endpoints !== undefined
-        if (to.prune && isExternalSource) await requireNonEmptySource(source, known)
+        if (to.prune && isExternalSource) await requireNonEmptySource(source, restorableDirectory)
         const rules = { prune: to.prune, onlyNew: false, leases }
-        const changes = () => planSync({ current, desired: source }, directoryRanges(known), rules)
+        const changes = () =>
+          planSync({ current, desired: source }, directoryRanges(restorableDirectory), rules)
         const ttlOf = (lease: bigint) => source.ttlOf(lease)
-        await executePlan(ctx, { connection, ttlOf, target, changes }, options)
+        await executePlan(
+          ctx,
+          { connection, fetchLeaseTtl: ttlOf, targetName: target, changes },
+          options,
+        )
       })
     })
   },
 })
 
 /**
- * Returns the state before and after each revision range, narrowed to the keys that the range
- * changed.
+ * Returns the state before and after each revision range. If the events of the ranges can be read,
+ * each state is narrowed to the keys that its range changed.
  */
-async function statesAroundRevisions(
+async function openStatesAroundRevisions(
   ctx: CommandContext,
   revisions: readonly RevisionRange[],
   ranges: readonly KeyRange[],
@@ -121,8 +133,9 @@ async function statesAroundRevisions(
   })
   const outerStates = await openStatePair(outerSpan(revisions))
   const keys = ranges.slice(0, 1).map(({ key }) => key)
-  // If either revision is unreadable, there are no events to watch. The comparison will report the
-  // error later.
+  // The changed keys are found by watching past events, which is impossible if the oldest or newest
+  // revision is unreadable. Test both with a small read, and ignore its error, which the later
+  // comparison of the states reports.
   const probe = Promise.all([outerStates.newer.get(keys), outerStates.older.get(keys)])
   const probeResult = await probe.catch(() => undefined)
   const options = { deadlineMs: ctx.globals.commandTimeoutMs }
@@ -138,7 +151,7 @@ async function statesAroundRevisions(
   )
 }
 
-async function* revertAll(
+async function* planAllReverts(
   states: readonly StatePair[],
   changes: (states: StatePair) => AsyncIterable<readonly PlanItem[]>,
 ): AsyncGenerator<readonly PlanItem[], void, undefined> {
@@ -157,7 +170,8 @@ async function loadCompactedChanges(
   const folder = undoLocation(ctx)
   if (folder === undefined) return undefined
   const { kv } = await ctx.connect()
-  // Probe with a key in the prefix, because the user may not have permission to read any other.
+  // Test whether the revision is compacted by reading a key in the prefix, because the user may
+  // have no permission to read any other.
   const key = prefix.length === 0 ? Buffer.of(0) : prefix
   const call = { deadlineMs: ctx.globals.commandTimeoutMs }
   const oldestRevision = Math.min(...revisions.map(({ first }) => first)) - 1

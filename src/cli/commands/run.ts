@@ -30,8 +30,8 @@ export interface RunOptions {
 const flagName = ({ flag }: SettingDescription): string => flag
 
 /**
- * The server flags that `run` does not accept, because it chooses the server's addresses and
- * storage itself.
+ * The server flags that `run` does not accept. It chooses the temporary server's name, addresses,
+ * storage and log output itself, and offers no TLS, feature gates or corruption checks.
  */
 const excludedFlags = [
   'name',
@@ -59,8 +59,8 @@ const excludedFlags = [
   'log-format',
   'enable-log-rotation',
   'log-rotation-config-json',
-  // An ETCD_* variable for an unsupported setting is meant for another server, and this server
-  // might reject it.
+  // Exclude the unsupported settings too, so that their ETCD_* variables are ignored. Such a
+  // variable is meant for another server, and this server might reject it.
   ...unsupportedSettings.map(flagName),
 ]
 
@@ -70,7 +70,7 @@ const noSlowRequestWarnings = {
   warningUnaryRequestDurationMs: Number.POSITIVE_INFINITY,
 } as const satisfies Partial<ServerConfig>
 
-export function runOptions(
+export function parseRunOptions(
   flags: { port: number; members?: number } & Readonly<Record<string, unknown>>,
   args: readonly string[],
   { env }: Pick<CommandLine, 'env'>,
@@ -139,7 +139,7 @@ export const runCommand = defineCommand({
         ),
       { except: excludedFlags },
     ),
-  options: runOptions,
+  options: parseRunOptions,
   async run(ctx, options) {
     await using server = await startTemporaryServer(ctx, options)
     await runInForeground(ctx, options.command, {

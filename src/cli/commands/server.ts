@@ -9,10 +9,10 @@ import { systemClock } from '../../platform/clock.js'
 import type { Log } from '../../platform/log.js'
 import { formatSystemError } from '../../platform/system-error.js'
 import { etcdVersion } from '../../protocol/etcd/version.js'
-import { type ServerConfig, serverConfig } from '../../server/config.js'
-import { effectiveConfig } from '../../server/effective-config.js'
+import { resolveServerConfig, type ServerConfig } from '../../server/config.js'
+import { effectiveConfigLogFields } from '../../server/effective-config.js'
 import { openLogOutputs } from '../../server/log-outputs.js'
-import { type Platform, systemPlatform } from '../../server/platform.js'
+import { createSystemPlatform, type Platform } from '../../server/platform.js'
 import { startServer } from '../../server/server.js'
 import { describeChildFailure, startChild } from '../framework/child-process.js'
 import {
@@ -29,8 +29,8 @@ import { type LogConfig, resolveLogConfig } from './server/log-settings.js'
 import { createFlagLookup, type FlagLookup, unsupportedSettings } from './server/setting.js'
 
 /**
- * `run` is exported from here so that both commands share a bundle, which then contains the server
- * only once.
+ * The `run` command is exported from here so that it shares a bundle with `server`. Otherwise the
+ * build would contain the server's code twice.
  */
 export { runCommand }
 
@@ -38,8 +38,8 @@ export interface ServerOptions {
   config: ServerConfig
   log: LogConfig
   /**
-   * Whether the user chose a log format or output explicitly. If so, a terminal does not get the
-   * short form.
+   * Whether the user chose a log format or output explicitly. If so, the log is not converted to
+   * the short form on a terminal.
    */
   hasExplicitLogFlags: boolean
   /** The warnings to log once the logger has been created. */
@@ -60,17 +60,17 @@ export const serverCommand = defineCommand({
   options: (flags: Readonly<Record<string, unknown>>, args, line) => () =>
     resolveServerAction(flags, args, line),
   /**
-   * The settings are parsed here, by `resolveAction`, so that an invalid setting also reaches the
-   * log collector.
+   * The settings are parsed here instead of in `options`, which only returns `resolveAction`. An
+   * invalid setting can then be reported as a JSON log line, like any other reason for exiting.
    */
   async run(ctx, resolveAction) {
     let options: ServerOptions
     try {
       const action = resolveAction()
-      if (action.kind === 'version') return await ctx.write(versionText())
+      if (action.kind === 'version') return await ctx.write(formatVersionText())
       options =
         action.kind === 'file'
-          ? await optionsFromConfigFile(ctx, action.configFile)
+          ? await readConfigFileOptions(ctx, action.configFile)
           : action.options
     } catch (error) {
       throw reportInvalidSettings(ctx, error as Error)
@@ -95,29 +95,29 @@ export function resolveServerAction(
 ): ServerAction {
   if (args.length > 0) throw new UsageError(`'${args[0]}' is not a valid flag`, 1)
   if (flags.version === true) return { kind: 'version' }
-  const texts = createFlagLookup(flags, env)
-  const configFile = texts('config-file')
+  const flagLookup = createFlagLookup(flags, env)
+  const configFile = flagLookup('config-file')
   if (configFile !== undefined && configFile !== '') return { kind: 'file', configFile }
-  return { kind: 'serve', options: serverOptions(texts, []) }
+  return { kind: 'serve', options: parseServerOptions(flagLookup, []) }
 }
 
-function serverOptions(texts: FlagLookup, unknownKeys: readonly string[]): ServerOptions {
-  const { overrides, log, ignored } = parseServerSettings(texts, { logLevel: 'info' })
-  const config = serverConfig(overrides)
+function parseServerOptions(flagLookup: FlagLookup, unknownKeys: readonly string[]): ServerOptions {
+  const { overrides, log, ignored } = parseServerSettings(flagLookup, { logLevel: 'info' })
+  const config = resolveServerConfig(overrides)
   const warnings = [
-    // etcd would use its default directory here, so warn in case a variable was left empty by
-    // mistake.
+    // With an empty --data-dir, etcd uses its default directory, but this server keeps its data in
+    // memory. Warn in case a variable was left empty by mistake.
     ...(config.dataDir === undefined ? ['data-dir was empty; nothing is kept on disk'] : []),
     ...ignored.map((name) => etcdWarningFor(name) ?? `--${name} has no effect in this server`),
     ...unknownKeys.map((key) => `${key} in the configuration file is not a setting of a server`),
   ]
   const hasExplicitLogFlags = ['log-format', 'log-outputs'].some(
-    (name) => texts(name) !== undefined,
+    (name) => flagLookup(name) !== undefined,
   )
   return { config, log: resolveLogConfig(log), hasExplicitLogFlags, warnings }
 }
 
-async function optionsFromConfigFile(
+async function readConfigFileOptions(
   ctx: CommandContext,
   configFile: string,
 ): Promise<ServerOptions> {
@@ -125,19 +125,20 @@ async function optionsFromConfigFile(
     throw new UsageError(formatSystemError('open', configFile, error), 1)
   })
   const { decodeTextFile } = await import('../framework/file-text.js')
-  const { readConfigFile } = await import('./server/config-file.js')
-  const { texts, unknownKeys } = readConfigFile(decodeTextFile(content, configFile))
-  return serverOptions(texts, unknownKeys)
+  const { parseConfigFile } = await import('./server/config-file.js')
+  const { flagLookup, unknownKeys } = parseConfigFile(decodeTextFile(content, configFile))
+  return parseServerOptions(flagLookup, unknownKeys)
 }
 
 /**
- * Returns the error to throw for invalid settings. As in etcd, a flag that cannot be parsed is
- * reported as plain text, and any other rejected setting is logged.
+ * Returns the error to throw for invalid settings. As in etcd, a flag value that cannot be parsed
+ * (exit code 2) is reported as plain text, and any other rejected setting is logged. On a terminal,
+ * every error is plain text.
  */
 function reportInvalidSettings(ctx: CommandContext, error: Error): Error {
   const isParseError = error instanceof UsageError && error.exitCode === 2
   if (isParseError || ctx.stderr.isTTY) return error
-  const { log } = systemPlatform('info', (line) => ctx.warn(line), 'json')
+  const { log } = createSystemPlatform('info', (line) => ctx.warn(line), 'json')
   log.fatal('failed to verify flags', { error: error.message })
   return new CommandError('', { exitCode: 1, cause: error })
 }
@@ -158,7 +159,7 @@ async function serve(ctx: CommandContext, options: ServerOptions): Promise<void>
     wall: systemClock.wall,
     onProblem: (text) => ctx.warn(text),
   })
-  const platform = systemPlatform(log.level, (line) => outputs.write(line), log.format)
+  const platform = createSystemPlatform(log.level, (line) => outputs.write(line), log.format)
   try {
     await runServer(ctx, options, platform)
   } catch (error) {
@@ -219,7 +220,8 @@ function createStdoutWriter(ctx: CommandContext): (line: string) => void {
     const settle = () => {
       pendingBytes -= line.length
     }
-    // Write errors can be ignored: if standard output is closed, a signal stops the server.
+    // Write errors can be ignored: if standard output is closed, `ctx.signal` is aborted, which
+    // stops the server.
     ctx.write(line).then(settle, settle)
   }
 }
@@ -227,7 +229,10 @@ function createStdoutWriter(ctx: CommandContext): (line: string) => void {
 async function runServer(ctx: CommandContext, options: ServerOptions, platform: Platform) {
   const { config, log, warnings } = options
   ctx.catchInterrupts()
-  platform.log.info('starting an etcd server', await effectiveConfig(config, platform.files))
+  platform.log.info(
+    'starting an etcd server',
+    await effectiveConfigLogFields(config, platform.files),
+  )
   for (const warning of warnings) platform.log.warn(warning)
   const { signal } = ctx
   disableParallelScavenge()
@@ -264,7 +269,7 @@ function disableParallelScavenge(): void {
 }
 
 /** Returns the same lines as `etcd --version`. Scripts parse the first one. */
-function versionText(): string {
+function formatVersionText(): string {
   const { version, platform, arch } = process
   const goArch = arch === 'x64' ? 'amd64' : arch
   const lines = [

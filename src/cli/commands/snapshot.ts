@@ -2,7 +2,7 @@
 // the offline subcommands that etcdctl had up to 3.5 and that later releases moved to etcdutl.
 
 import { awaitBoth } from '../../data/snapshot/await-both.js'
-import { digestProblem } from '../../data/snapshot/digest.js'
+import { findDigestProblem } from '../../data/snapshot/digest.js'
 import { snapshotHashKv } from '../../data/snapshot/hashkv.js'
 import { snapshotStatus } from '../../data/snapshot/status.js'
 import { verifySnapshot } from '../../data/snapshot/verify.js'
@@ -12,7 +12,7 @@ import { withSpinner } from '../framework/progress-line.js'
 import { restoreCommand } from './snapshot/restore.js'
 import { saveCommand } from './snapshot/save.js'
 
-function fileOptions(commandName: string, args: readonly string[]) {
+function parseFileOptions(commandName: string, args: readonly string[]) {
   const [file, ...rest] = args
   if (file === undefined || rest.length > 0) {
     throw new UsageError(`${commandName} requires exactly one argument`)
@@ -20,24 +20,24 @@ function fileOptions(commandName: string, args: readonly string[]) {
   return { file }
 }
 
-export const statusCommand = defineCommand({
+export const snapshotStatusCommand = defineCommand({
   declareArgs: (command) => command.argument('<filename>'),
-  options: (_flags, args) => fileOptions('snapshot status', args),
+  options: (_flags, args) => parseFileOptions('snapshot status', args),
   async run(ctx, { file }) {
     const { files } = ctx
     const [status, problem] = await withSpinner(ctx, `Reading ${file}`, (progress) =>
-      awaitBoth(snapshotStatus(file, { files, progress }), digestProblem(file, { files })),
+      awaitBoth(snapshotStatus(file, { files, progress }), findDigestProblem(file, { files })),
     )
     await ctx.print({ kind: 'snapshotStatus', status })
-    // A value can be corrupt even if the pages are valid. Print the status of the file as it is,
-    // then report the digest mismatch.
+    // The file's SHA-256 digest can reveal a corrupt value even if all database pages are valid.
+    // The status has been printed regardless; now report the mismatch.
     if (problem !== undefined) throw new CommandError(problem, { exitCode: 1 })
   },
 })
 
 const verifyCommand = defineCommand({
   declareArgs: (command) => command.argument('<filename>'),
-  options: (_flags, args) => fileOptions('snapshot verify', args),
+  options: (_flags, args) => parseFileOptions('snapshot verify', args),
   async run(ctx, { file }) {
     const { files } = ctx
     const report = await withSpinner(ctx, `Verifying ${file}`, (progress) =>
@@ -72,7 +72,7 @@ export const hashKvCommand = defineCommand({
 const offlineCommands = {
   status: {
     summary: 'Prints the hash, revision, key count, size and version of a snapshot file',
-    command: statusCommand,
+    command: snapshotStatusCommand,
   },
   restore: {
     summary: 'Creates the data directory of a new member from a snapshot file',
@@ -97,4 +97,4 @@ export const snapshotCommand = defineGroup({
 })
 
 /** The subcommands that need no server, which make up `etcdutl snapshot`. */
-export const snapshotFileCommand = defineGroup(offlineCommands)
+export const offlineSnapshotCommand = defineGroup(offlineCommands)

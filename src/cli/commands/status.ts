@@ -24,8 +24,8 @@ export const statusCommand = defineCommand({
           .default(defaultTimeoutMs, '800ms')
           .argParser(parseShortDurationMs),
       ),
-  options: ({ watch: isWatch, timeout: timeoutMs }) => ({ isWatch, limitMs: timeoutMs }),
-  async run(ctx, { isWatch, limitMs: timeoutMs }) {
+  options: ({ watch: isWatch, timeout: timeoutMs }) => ({ isWatch, timeoutMs }),
+  async run(ctx, { isWatch, timeoutMs }) {
     if (isWatch) return watchStatus(ctx, timeoutMs)
     const reports = await surveyMembers(ctx, { timeoutMs })
     await printStatus(ctx, reports)
@@ -57,8 +57,8 @@ async function watchStatus(ctx: CommandContext, timeoutMs: number): Promise<void
 const clearScreen = '\x1b[H\x1b[2J'
 
 /**
- * Returns whether the output format ends with the health summary. Human-readable formats do; the
- * others contain only rows.
+ * Returns whether the output format ends with the health summary. The human-readable formats do;
+ * the others contain only rows.
  */
 const printsHealthSummary = ({ globals: { writeOut } }: CommandContext): boolean =>
   ['simple', 'table', 'markdown'].includes(writeOut)
@@ -67,10 +67,11 @@ async function printStatus(ctx: CommandContext, reports: readonly MemberView[]):
   const rows = buildStatusRows(reports)
   const paint = await ctx.loadPaint()
   if (ctx.globals.writeOut === 'simple') {
-    const terminal = await loadTerminal(ctx.width)
-    const { text, omitted } = renderStatusTable(rows, { terminal, paint })
+    const terminal = await loadTerminal(ctx.terminalWidth)
+    const { text, omittedTitles } = renderStatusTable(rows, { terminal, paint })
     await ctx.write(text)
-    if (omitted.length > 0) ctx.warn(`columns hidden: ${omitted.join(', ')}; use -w table\n`)
+    if (omittedTitles.length > 0)
+      ctx.warn(`columns hidden: ${omittedTitles.join(', ')}; use -w table\n`)
   } else await ctx.printRows(statusColumns, [rows], () => undefined)
   if (!printsHealthSummary(ctx)) return
   // In Markdown, a line directly below a table would become a row of that table.
@@ -98,7 +99,7 @@ const cellFormatter = newTableCellRenderer({ hex: false })
 interface StatusText {
   readonly text: string
   /** The titles of the columns that did not fit. */
-  readonly omitted: readonly string[]
+  readonly omittedTitles: readonly string[]
 }
 
 interface RenderOptions {
@@ -107,7 +108,11 @@ interface RenderOptions {
   readonly paint: Paint
 }
 
-/** Renders the status table to fit the terminal. Optional columns without any value are omitted. */
+/**
+ * Renders the status table to fit the terminal. Optional columns without any value are omitted. If
+ * the table is still too wide, the problems move to lines below it, and then `droppableColumns` are
+ * dropped.
+ */
 function renderStatusTable(
   rows: readonly StatusRow[],
   { terminal, paint }: RenderOptions,
@@ -119,10 +124,10 @@ function renderStatusTable(
   let columns = allColumnsFit
     ? visibleColumns
     : visibleColumns.filter(({ name }) => name !== 'problem')
-  const omitted: string[] = []
+  const omittedTitles: string[] = []
   for (const name of droppableColumns) {
     if (fitsTerminal(padCells(columns, rows), terminal)) break
-    omitted.push(...columns.filter((column) => column.name === name).map(columnTitle))
+    omittedTitles.push(...columns.filter((column) => column.name === name).map(columnTitle))
     columns = columns.filter((column) => column.name !== name)
   }
   const lines = padCells(columns, rows).map((cells, position) => {
@@ -133,7 +138,7 @@ function renderStatusTable(
   })
   const problems =
     allColumnsFit || !terminal ? [] : rows.flatMap((row) => problemLines(row, terminal))
-  return { text: [...lines, ...problems].map((line) => `${line}\n`).join(''), omitted }
+  return { text: [...lines, ...problems].map((line) => `${line}\n`).join(''), omittedTitles }
 }
 
 const colorHealthCell = (cell: string, paint: Paint): string => {

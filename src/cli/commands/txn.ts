@@ -17,7 +17,7 @@ import {
 import { readLines } from '../framework/input-lines.js'
 import type { ArgsDeclaration, FlagsOf } from '../framework/parse.js'
 import { goWhitespaceClass, parseCompare } from './txn/compare.js'
-import { compareWarning, parseOperation } from './txn/operation.js'
+import { findCompareWarning, parseOperation } from './txn/operation.js'
 
 type TxnFlags = FlagsOf<typeof declareFlags>
 
@@ -42,11 +42,16 @@ const declareFlags = (command: ArgsDeclaration) =>
       [],
     )
     .option('--then <request>', 'operation to run if all comparisons succeed', appendValue, [])
-    .option('--else <request>', 'operation to run otherwise; default: exit code 7', appendValue, [])
+    .option(
+      '--else <request>',
+      'operation to run if a comparison fails; without it, exit code 7',
+      appendValue,
+      [],
+    )
 
 export const txnCommand = defineCommand({
   declareArgs: declareFlags,
-  options: txnOptions,
+  options: parseTxnOptions,
   async run(ctx, options) {
     const { interactive, fromFlags } = options
     if (fromFlags !== undefined) return runFromFlags(ctx, fromFlags)
@@ -61,7 +66,7 @@ export const txnCommand = defineCommand({
       return readSection(input, parseLine)
     }
     const parseOperationLine = (line: string) =>
-      parseOperation({ ...operationContext(ctx), onWarning }, line)
+      parseOperation({ ...toOperationContext(ctx), onWarning }, line)
     const request = {
       compare: await promptAndReadSection('compares', (line) =>
         parseCompareWithWarning(line, onWarning),
@@ -78,7 +83,7 @@ const appendValue = (text: string, previous: readonly string[] | undefined): rea
   text,
 ]
 
-function txnOptions(flags: TxnFlags, args: readonly string[]): TxnOptions {
+function parseTxnOptions(flags: TxnFlags, args: readonly string[]): TxnOptions {
   if (args.length > 0) throw new UsageError('txn command does not accept argument')
   const { interactive, if: compares = [], then: success = [], else: failure = [] } = flags
   if (compares.length + success.length + failure.length === 0) {
@@ -96,7 +101,7 @@ async function runFromFlags(
   const parseOperations = async (lines: readonly string[]) => {
     const parsed = []
     for (const line of lines)
-      parsed.push(await parseOperation({ ...operationContext(ctx), onWarning }, line))
+      parsed.push(await parseOperation({ ...toOperationContext(ctx), onWarning }, line))
     return parsed
   }
   const request = {
@@ -105,18 +110,18 @@ async function runFromFlags(
     failure: await parseOperations(failure),
   }
   const { kv } = await ctx.connect()
-  const response = await kv.txn(request, ctx.commandBudget()())
+  const response = await kv.txn(request, ctx.startCommandTimeout()())
   await ctx.print({ kind: 'txn', response })
   if (!response.succeeded && failure.length === 0) throw new CommandError('', { exitCode: 7 })
 }
 
-const operationContext = ({ warn, clock }: CommandContext) => ({ warn, clock })
+const toOperationContext = ({ warn, clock }: CommandContext) => ({ warn, clock })
 
 function parseCompareWithWarning(
   line: string,
   onWarning: (text: string) => void,
 ): ReturnType<typeof parseCompare> {
-  const text = compareWarning(line)
+  const text = findCompareWarning(line)
   if (text !== undefined) onWarning(text)
   return parseCompare(line)
 }

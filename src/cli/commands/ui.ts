@@ -36,7 +36,8 @@ export const uiCommand = defineCommand({
     const server = await serveWebUi(ctx, { sessions, page, port: options.port })
     try {
       await ctx.write(`${server.url}\n`)
-      // Prefetch the result of the first request while the browser is starting.
+      // While the browser is starting, prefetch the result of the web UI's first request. An error
+      // is ignored here, because the web UI makes the same request.
       const { methods } = await sessions.get(undefined)
       methods.start({ includeRows: true }).catch(() => undefined)
       if (ctx.isInteractive) ctx.warn('Press Ctrl-C to stop. The URL works only on this machine.\n')

@@ -10,15 +10,16 @@ export interface UserOptions {
   user: string
 }
 
-function userOptions(commandName: string) {
+function createUserOptionsParser(commandName: string) {
   return (_flags: unknown, args: readonly string[]): UserOptions => ({
     user: requireNameArg(args, `user ${commandName} command requires user name as its argument`),
   })
 }
 
 /**
- * Where a user's password comes from. `input` reads the first word of a line from standard input
- * without a prompt, and `nowhere` means that the user has no password.
+ * Where a user's password comes from. `{ known }` holds a password from the command line, `prompt`
+ * prompts for it twice, `input` reads the first word of a line from standard input without a
+ * prompt, and `nowhere` means that the user has no password.
  */
 export type PasswordSource = { known: string } | 'nowhere' | 'prompt' | 'input'
 
@@ -35,7 +36,7 @@ interface AddFlags extends InteractiveFlags {
   noPassword: boolean
 }
 
-export function userAddOptions(flags: AddFlags, args: readonly string[]): UserAddOptions {
+export function parseUserAddOptions(flags: AddFlags, args: readonly string[]): UserAddOptions {
   const name = requireNameArg(args, 'user add command requires user name as its argument')
   if (flags.noPassword) return { user: name, password: 'nowhere' }
   const { newUserPassword } = flags
@@ -74,7 +75,7 @@ async function promptWithConfirmation(ctx: CommandContext, user: string): Promis
   return first
 }
 
-function userRoleOptions(usageMessage: string) {
+function createUserRoleOptionsParser(usageMessage: string) {
   return (_flags: unknown, args: readonly string[]): UserOptions & { role: string } => {
     const [user, role, ...rest] = args
     if (user === undefined || role === undefined || rest.length > 0)
@@ -83,18 +84,18 @@ function userRoleOptions(usageMessage: string) {
   }
 }
 
-const withName = <Flags>(command: ArgsDeclaration<Flags>) => command.argument('<user name>')
+const withUserNameArg = <Flags>(command: ArgsDeclaration<Flags>) => command.argument('<user name>')
 
-const withInteractive = <Flags>(command: ArgsDeclaration<Flags>) =>
+const withInteractiveFlag = <Flags>(command: ArgsDeclaration<Flags>) =>
   command.option('--interactive', 'prompt for the password; if false, read it from stdin', true)
 
 export const userCommand = defineGroup({
   add: subcommand('Creates a user', {
     declareArgs: (command) =>
-      withInteractive(command.argument('<user name or user:password>'))
+      withInteractiveFlag(command.argument('<user name or user:password>'))
         .option('--new-user-password <string>', 'the password of the new user', '')
         .option('--no-password', 'create a user without a password (certificate login)', false),
-    options: userAddOptions,
+    options: parseUserAddOptions,
     async run(ctx, options) {
       await requireSingleCluster(ctx)
       const { user } = options
@@ -102,30 +103,30 @@ export const userCommand = defineGroup({
       const noPassword = options.password === 'nowhere'
       const { auth } = await ctx.connect()
       const request = { name: user, password, options: { no_password: noPassword } }
-      const response = await auth.userAdd(request, ctx.commandBudget()())
+      const response = await auth.userAdd(request, ctx.startCommandTimeout()())
       await ctx.print({ kind: 'userAdd', user, response })
     },
   }),
   delete: subcommand('Deletes a user', {
-    declareArgs: withName,
-    options: userOptions('delete'),
+    declareArgs: withUserNameArg,
+    options: createUserOptionsParser('delete'),
     async run(ctx, { user }) {
       await requireSingleCluster(ctx)
       const { auth } = await ctx.connect()
-      const response = await auth.userDelete({ name: user }, ctx.commandBudget()())
+      const response = await auth.userDelete({ name: user }, ctx.startCommandTimeout()())
       await ctx.print({ kind: 'userDelete', user, response })
     },
   }),
   get: subcommand('Prints the roles of a user', {
     declareArgs: (command) =>
-      withName(command).option('--detail', 'print the permissions of each role', false),
+      withUserNameArg(command).option('--detail', 'print the permissions of each role', false),
     options({ detail }, args) {
-      return { ...userOptions('get')(undefined, args), detail }
+      return { ...createUserOptionsParser('get')(undefined, args), detail }
     },
     async run(ctx, options) {
       const { user, detail } = options
       const { auth } = await ctx.connect()
-      const budget = ctx.commandBudget()
+      const budget = ctx.startCommandTimeout()
       const response = await auth.userGet({ name: user }, budget())
       if (!detail) return ctx.print({ kind: 'userGet', user, response })
       const roles: RoleResponse[] = []
@@ -136,13 +137,15 @@ export const userCommand = defineGroup({
     },
   }),
   'grant-role': subcommand('Grants a role to a user', {
-    declareArgs: (command) => withName(command).argument('<role name>'),
-    options: userRoleOptions('user grant command requires user name and role name as its argument'),
+    declareArgs: (command) => withUserNameArg(command).argument('<role name>'),
+    options: createUserRoleOptionsParser(
+      'user grant command requires user name and role name as its argument',
+    ),
     async run(ctx, options) {
       await requireSingleCluster(ctx)
       const { user, role } = options
       const { auth } = await ctx.connect()
-      const response = await auth.userGrantRole({ user, role }, ctx.commandBudget()())
+      const response = await auth.userGrantRole({ user, role }, ctx.startCommandTimeout()())
       await ctx.print({ kind: 'userGrantRole', user, role, response })
     },
   }),
@@ -152,13 +155,20 @@ export const userCommand = defineGroup({
     },
     async run(ctx) {
       const { auth } = await ctx.connect()
-      await ctx.print({ kind: 'userList', response: await auth.userList(ctx.commandBudget()()) })
+      await ctx.print({
+        kind: 'userList',
+        response: await auth.userList(ctx.startCommandTimeout()()),
+      })
     },
   }),
   passwd: subcommand('Changes the password of a user', {
     declareArgs: (command) =>
-      withInteractive(withName(command))
-        .option('--data-dir <string>', 'change it offline in this data directory', parseLocalPath)
+      withInteractiveFlag(withUserNameArg(command))
+        .option(
+          '--data-dir <string>',
+          'data directory of a stopped member, for an offline change',
+          parseLocalPath,
+        )
         .option(
           '--wal-dir <string>',
           'WAL directory; default: member/wal in --data-dir',
@@ -171,7 +181,7 @@ export const userCommand = defineGroup({
       if (dataDir === undefined && walDir !== undefined) {
         throw new UsageError('--wal-dir requires --data-dir')
       }
-      const user = userOptions('passwd')(undefined, args)
+      const user = createUserOptionsParser('passwd')(undefined, args)
       return { ...user, password: passwordSourceOf(flags), dataDir, walDir }
     },
     async run(ctx, options) {
@@ -184,18 +194,20 @@ export const userCommand = defineGroup({
       }
       const { auth } = await ctx.connect()
       const request = { name: options.user, password }
-      const response = await auth.userChangePassword(request, ctx.commandBudget()())
+      const response = await auth.userChangePassword(request, ctx.startCommandTimeout()())
       await ctx.print({ kind: 'userPasswd', response })
     },
   }),
   'revoke-role': subcommand('Removes a role from a user', {
-    declareArgs: (command) => withName(command).argument('<role name>'),
-    options: userRoleOptions('user revoke-role requires user name and role name as its argument'),
+    declareArgs: (command) => withUserNameArg(command).argument('<role name>'),
+    options: createUserRoleOptionsParser(
+      'user revoke-role requires user name and role name as its argument',
+    ),
     async run(ctx, options) {
       await requireSingleCluster(ctx)
       const { user, role } = options
       const { auth } = await ctx.connect()
-      const response = await auth.userRevokeRole({ name: user, role }, ctx.commandBudget()())
+      const response = await auth.userRevokeRole({ name: user, role }, ctx.startCommandTimeout()())
       await ctx.print({ kind: 'userRevokeRole', user, role, response })
     },
   }),

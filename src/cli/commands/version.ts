@@ -1,5 +1,6 @@
-// `tsctl version` prints the version of the etcd tool that this build is compatible with, because
-// scripts make decisions based on that number. `--version` also prints the version of tsctl.
+// `tsctl version` prints the version of etcdctl (or etcdutl) that this build is compatible with,
+// because scripts make decisions based on that number. `--version` also prints the version of
+// tsctl.
 import { apiVersion, etcdVersion, tsctlVersion } from '../../protocol/etcd/version.js'
 import { defineCommand } from '../framework/command.js'
 import type { ProgramName } from '../framework/program.js'
@@ -7,7 +8,7 @@ import type { ProgramName } from '../framework/program.js'
 export const versionCommand = defineCommand({
   options: () => undefined,
   async run(ctx) {
-    await ctx.write(versionText(ctx.program))
+    await ctx.write(formatEtcdVersion(ctx.program))
     // Scripts parse etcdctl's lines on standard output. An interactive user also gets the tsctl
     // version.
     if (ctx.stderr.isTTY && ctx.program === 'tsctl') ctx.warn(tsctlVersionLine)
@@ -18,12 +19,12 @@ export const versionCommand = defineCommand({
  * Returns the output of --version. The lines of `version` come first, because scripts read the
  * number from there.
  */
-export const fullVersionText = (program: ProgramName): string =>
-  `${versionText(program)}${tsctlVersionLine}`
+export const formatFullVersion = (program: ProgramName): string =>
+  `${formatEtcdVersion(program)}${tsctlVersionLine}`
 
 const tsctlVersionLine = `tsctl version: ${tsctlVersion}\n`
 
-function versionText(program: ProgramName): string {
+function formatEtcdVersion(program: ProgramName): string {
   const tool = program === 'etcdutl' ? program : 'etcdctl'
   return `${tool} version: ${etcdVersion}\nAPI version: ${apiVersion}\n`
 }

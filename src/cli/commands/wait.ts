@@ -47,8 +47,8 @@ export const waitCommand = defineCommand({
   async run(ctx, options) {
     const { key, until, timeoutMs } = options
     const timeoutController = new AbortController()
-    // Connecting can take longer than a short --timeout, so the first read is allowed the full dial
-    // timeout.
+    // Connecting can take longer than a short --timeout. If no response has arrived when the
+    // timeout expires, the abort is therefore postponed until the dial timeout has passed too.
     const progress = { hasResponse: false, isTimedOut: false }
     let timer: Timer | undefined
     if (timeoutMs > 0) {

@@ -9,19 +9,19 @@ import { scheduleWaitingNotice } from '../framework/waiting-notice.js'
 import {
   declareWatchFlags,
   followWatch,
-  watchEnvironment,
-  watchOptions,
+  parseWatchEnvironment,
+  parseWatchOptions,
 } from './watch/single-watch.js'
 
 export const watchCommand = defineCommand({
   declareArgs: declareWatchFlags,
   options(flags, args, { positionalsBeforeSeparator, env }) {
-    const environment = watchEnvironment(env)
+    const environment = parseWatchEnvironment(env)
     if (flags.interactive) return { interactive: environment }
     return {
-      watch: watchOptions(
+      watch: parseWatchOptions(
         flags,
-        { args, beforeSeparator: positionalsBeforeSeparator },
+        { args, countBeforeSeparator: positionalsBeforeSeparator },
         environment,
       ),
     }
@@ -31,26 +31,32 @@ export const watchCommand = defineCommand({
       const { runInteractiveWatch } = await import('./watch/interactive.js')
       return runInteractiveWatch(ctx, options.interactive)
     }
-    const { create, command, resumable, withTime } = options.watch
+    const { createRequest, command, resumable, withTime } = options.watch
     if (withTime) checkFormatSupportsTime(ctx.globals.writeOut)
     const connection = await ctx.connect()
     const isSimpleWatch = !Object.values(resumable).some(
       (option) => option !== undefined && option !== false,
     )
     const watch = isSimpleWatch
-      ? connection.watch(create, { signal: ctx.signal })
-      : (await import('./watch/resumable.js')).resumableWatch(
+      ? connection.watch(createRequest, { signal: ctx.signal })
+      : (await import('./watch/resumable.js')).startResumableWatch(
           ctx,
-          { connection, create },
+          { connection, createRequest },
           resumable,
         )
     const cancelWaitingNotice = scheduleWaitingNotice(ctx, 'waiting for changes')
     const onResponse = ({ events }: WatchResponse): void => {
       if (events.length > 0) cancelWaitingNotice()
     }
-    const followOptions = { command, withPrevious: create.prev_kv === true, withTime, onResponse }
+    const followOptions = {
+      command,
+      withPrevious: createRequest.prev_kv === true,
+      withTime,
+      onResponse,
+    }
     const { isCanceled } = await followWatch(ctx, watch, followOptions).finally(cancelWaitingNotice)
-    // A simple watch never finishes by itself, so the server must have canceled it.
+    // A watch with --count or --timeout can finish normally. A simple watch, which has none of the
+    // `resumable` options, ends only if it is interrupted or the server cancels it.
     if (ctx.signal.aborted || !(isSimpleWatch || isCanceled)) return
     throw new CommandError('watch is canceled by the server', { exitCode: 5 })
   },

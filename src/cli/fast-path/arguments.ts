@@ -1,5 +1,6 @@
-// Splits a command line for the fast path. Only unambiguous spellings are accepted; everything else
-// is left to the parser of the full CLI.
+// This module splits a command line for the fast path, which runs the simplest commands without
+// loading the full CLI. Only unambiguous spellings are accepted; everything else is left to the
+// parser of the full CLI.
 
 /** The flags with a value that the fast path understands. */
 const valueFlags = [
@@ -20,20 +21,26 @@ export type FlagName = (typeof valueFlags)[number] | (typeof booleanFlags)[numbe
 export interface SimpleArguments {
   /** The command name and its arguments. */
   readonly positionals: readonly string[]
-  /** The value of each flag that was given. A boolean flag has the value `true`. */
+  /** The value of each flag that was given. A boolean flag has the string `'true'`. */
   readonly flags: ReadonlyMap<FlagName, string>
 }
 
-/** A key and a value of this many characters fit into one HTTP/2 frame together. */
+/**
+ * The maximum length of an argument. A key and a value of this many characters each fit into one
+ * HTTP/2 frame together.
+ */
 const argumentLengthMax = 2048
 
-/** Returns undefined if the command line needs the full parser. */
+/**
+ * Splits `args` into positional arguments and flags. Returns undefined if the command line needs
+ * the full parser.
+ */
 export function splitArguments(args: readonly string[]): SimpleArguments | undefined {
   const positionals: string[] = []
   const flags = new Map<FlagName, string>()
   for (let index = 0; index < args.length; index++) {
     const arg = args[index] ?? ''
-    // Node puts the replacement character in the place of bytes that are not UTF-8.
+    // Node replaces bytes that are not UTF-8 with U+FFFD, and only the full CLI can recover them.
     if (arg === '' || arg.length > argumentLengthMax || arg.includes('\ufffd')) return undefined
     if (!arg.startsWith('-')) {
       positionals.push(arg)
@@ -41,7 +48,8 @@ export function splitArguments(args: readonly string[]): SimpleArguments | undef
     }
     const booleanFlag = booleanFlags.find((name) => arg === `--${name}`)
     if (booleanFlag !== undefined) {
-      // Before the command name, pflag would take the next argument for the value of this flag.
+      // Before the command name, the full parser (like etcdctl) does not know this flag yet and
+      // treats the next argument as its value. Leave that case to it.
       if (positionals.length === 0) return undefined
       flags.set(booleanFlag, 'true')
       continue

@@ -1,5 +1,6 @@
-// Converts the end of a fast-path call to the gRPC status that the full CLI's transport would
-// report. It is loaded lazily, because a call that succeeds in the usual way does not need it.
+// This module converts the end of a call on the fast path (which runs the simplest commands without
+// loading the full CLI) to the gRPC status that the full CLI's transport would report. It is loaded
+// lazily, because a call that succeeds in the usual way does not need it.
 
 import {
   errorFromReset,
@@ -19,7 +20,10 @@ export interface CompletedStream {
   readonly body: Buffer
 }
 
-/** The ways in which a call can end without a status from the server. */
+/**
+ * The ways in which a call can end without a status from the server: our timer fired, the server
+ * reset the stream with an HTTP/2 error code, or the connection was lost.
+ */
 export type CallFailure =
   | { readonly kind: 'timeout' }
   | { readonly kind: 'reset'; readonly code: number; readonly isDeadlineNear: boolean }
@@ -36,7 +40,7 @@ const deadlineExceeded: CallStatus = {
 }
 
 /** The limit for the decoded size of one header block. */
-const listBytesMax = 64 * 1024
+const headerListBytesMax = 64 * 1024
 
 /** Returns the error with which a call ended, or undefined if its status is OK. */
 export function callError(end: CompletedStream | CallFailure): CallStatus | undefined {
@@ -56,7 +60,7 @@ export function callError(end: CompletedStream | CallFailure): CallStatus | unde
 
 function decodeStatus(headerBlocks: readonly Buffer[]): CallStatus | undefined {
   try {
-    const decoder = new HpackDecoder({ maxHeaderListBytes: listBytesMax })
+    const decoder = new HpackDecoder({ maxHeaderListBytes: headerListBytesMax })
     const sections = headerBlocks.map((block) => decoder.decode(block, 0, block.length).headers)
     return nonGrpcResponseError(sections[0] ?? {}) ?? errorFromTrailers(sections.at(-1) ?? {})
   } catch {

@@ -1,4 +1,5 @@
-// The commands of the fast path, each with its request and its output:
+// This module defines the request and the output of each command that the fast path can run without
+// loading the full CLI:
 //
 //     get KEY [--print-value-only] [--keys-only] [--rev=REVISION] [--consistency=l|s]
 //     put KEY VALUE [--lease=ID]
@@ -37,10 +38,13 @@ const connectionFlags: readonly FlagName[] = [
   'command-timeout',
 ]
 
-/** A longer wait needs the keepalive pings of the full CLI, which begin after 10 seconds. */
+/**
+ * Matches the values of --command-timeout that the fast path accepts: 1s to 10s. A longer wait
+ * needs the keepalive pings of the full CLI, which begin after 10 seconds.
+ */
 const timeoutPattern = /^([1-9]|10)s$/
 
-/** Returns undefined if the command line needs the full CLI. */
+/** Converts a command line to a fast-path command. Returns undefined if it needs the full CLI. */
 export function parseFastCommand(
   args: readonly string[],
   environment: FastPathEnvironment,
@@ -62,10 +66,11 @@ export function parseFastCommand(
 function findOperation({ positionals, flags }: SimpleArguments): Operation | undefined {
   const [name, key, value] = positionals
   if (key === undefined || positionals.length > 3) return undefined
-  if (value !== undefined) return name === 'put' ? put({ key, value }, flags) : undefined
-  if (name === 'get') return get(key, flags)
-  if (name === 'del') return del(key)
-  return name === 'member' && key === 'list' ? memberList() : undefined
+  if (value !== undefined)
+    return name === 'put' ? createPutOperation({ key, value }, flags) : undefined
+  if (name === 'get') return createGetOperation(key, flags)
+  if (name === 'del') return createDeleteOperation(key)
+  return name === 'member' && key === 'list' ? createMemberListOperation() : undefined
 }
 
 /** The protobuf tags of the numeric fields that these commands write or read. */
@@ -78,7 +83,7 @@ const tag = {
   memberListLinearizable: 0x08,
 } as const
 
-function get(key: string, flags: SimpleArguments['flags']): Operation | undefined {
+function createGetOperation(key: string, flags: SimpleArguments['flags']): Operation | undefined {
   const fields = [encodeBytesField(1, Buffer.from(key))]
   const revision = flags.get('rev')
   if (revision !== undefined) {
@@ -99,7 +104,7 @@ function get(key: string, flags: SimpleArguments['flags']): Operation | undefine
   }
 }
 
-function put(
+function createPutOperation(
   { key, value }: { key: string; value: string },
   flags: SimpleArguments['flags'],
 ): Operation | undefined {
@@ -120,17 +125,17 @@ function put(
   }
 }
 
-function del(key: string): Operation {
+function createDeleteOperation(key: string): Operation {
   return {
     flags: [],
     path: '/etcdserverpb.KV/DeleteRange',
     message: encodeBytesField(1, Buffer.from(key)),
     isRead: false,
-    format: async (response) => Buffer.from(`${deletedCount(response)}\n`),
+    format: async (response) => Buffer.from(`${readDeletedCount(response)}\n`),
   }
 }
 
-function deletedCount(response: Buffer): number {
+function readDeletedCount(response: Buffer): number {
   const field: FieldSpan = { tag: 0, from: 0, to: 0 }
   let count = 0
   for (let offset = 0; offset < response.length; offset = field.to) {
@@ -140,7 +145,7 @@ function deletedCount(response: Buffer): number {
   return count
 }
 
-function memberList(): Operation {
+function createMemberListOperation(): Operation {
   return {
     flags: [],
     path: '/etcdserverpb.Cluster/MemberList',

@@ -1,4 +1,5 @@
-// Opens the TLS connection of a fast-path call. It is loaded lazily, together with the TLS code.
+// This module opens the TLS connection for the fast path, which runs the simplest commands without
+// loading the full CLI. It is loaded lazily, together with the TLS code.
 
 import type { Clock } from '../../platform/clock.js'
 import type { Address } from '../../protocol/grpc/address.js'
@@ -6,7 +7,10 @@ import { SecureDialer, type SecureSocket } from '../../protocol/grpc/tls/secure-
 import { readPemFile } from './pem-file.js'
 import type { TlsFiles } from './target.js'
 
-/** Throws if a file cannot be read or is obviously not a PEM file. */
+/**
+ * Starts a TLS connection to `address`. Throws if a certificate or key file cannot be read or is
+ * obviously not a PEM file.
+ */
 export function dialTls(
   address: Address,
   { cacert, cert, key }: TlsFiles,

@@ -1,5 +1,6 @@
-// This module formats the output of `member list` on the fast path. It decodes the response
-// directly, because loading the generated message codecs takes longer than the whole call.
+// This module formats the output of `member list` on the fast path, which runs the simplest
+// commands without loading the full CLI. It decodes the response directly, because loading the
+// generated message codecs takes longer than the whole call.
 import type { Member } from '../../protocol/etcd/gen/rpc.js'
 import { readVarint64 } from '../../protocol/etcd/varint.js'
 import { type FieldSpan, locateField } from '../../protocol/etcd/wire.js'

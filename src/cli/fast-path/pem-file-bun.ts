@@ -1,5 +1,6 @@
-// This is the single executable's version of `readPemFile`. Bun's sockets can read such files
-// themselves, which avoids loading node:fs.
+// This is the version of `readPemFile` for the single executable, which is built with Bun. It
+// returns a reference to the file instead of its contents: Bun's sockets can read certificate and
+// key files themselves, which avoids loading node:fs.
 
 declare const Bun: { file(name: string): { readonly size: number } }
 

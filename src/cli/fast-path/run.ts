@@ -1,5 +1,6 @@
-// Runs a fast-path command: sends its request and prints a successful response. Error messages,
-// retries and hints are left to the full CLI.
+// This module runs a simple command on the fast path, without loading the full CLI: it sends the
+// request and prints a successful response. Error messages, retries and hints are left to the full
+// CLI.
 
 import type { Clock } from '../../platform/clock.js'
 import type { OutputStream } from '../../platform/descriptor-output.js'
@@ -15,7 +16,10 @@ export interface FastPathIo extends FastPathEnvironment {
   openStdout(): OutputStream
 }
 
-/** If the command is not complete, the full CLI must run it, using `result` if there is one. */
+/**
+ * The outcome of the fast path. If the command is not complete, the full CLI must run it. If
+ * `result` is set, the full CLI uses it instead of sending the request again.
+ */
 export type FastPathOutcome =
   | { readonly isComplete: true }
   | { readonly isComplete: false; readonly result: FastPathResult | undefined }
@@ -27,18 +31,25 @@ export async function runFastCommand(
 ): Promise<FastPathOutcome> {
   const result = await callOnce(command.request, io.clock)
   const isComplete =
-    result !== undefined && 'response' in result && (await print(command, result.response, io))
+    result !== undefined &&
+    'response' in result &&
+    (await printResponse(command, result.response, io))
   return isComplete ? { isComplete } : { isComplete, result }
 }
 
 /**
- * Returns false if the response is malformed or standard output cannot be written. The full CLI
- * then meets the same failure and reports it.
+ * Prints a response and returns whether that completes the command. Returns false if the response
+ * is malformed or standard output cannot be written. The full CLI then encounters the same failure
+ * and reports it.
  */
-async function print(command: FastCommand, response: Buffer, io: FastPathIo): Promise<boolean> {
+async function printResponse(
+  command: FastCommand,
+  response: Buffer,
+  io: FastPathIo,
+): Promise<boolean> {
   const text = await command.format(response).catch(() => undefined)
   if (text === undefined) return false
-  // On a terminal, the full CLI explains an empty result.
+  // On a terminal, an empty result is left to the full CLI, which explains it.
   if (text.length === 0) return !io.isInteractive()
   const error = await new Promise<unknown>((resolve) => io.openStdout().write(text, resolve))
   return !error

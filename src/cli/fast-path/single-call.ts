@@ -1,8 +1,11 @@
-// Makes one unary gRPC call on a connection of its own, with as little code as that takes.
+// This module makes one unary gRPC call on its own connection, with a minimal HTTP/2 client that
+// loads much faster than the full CLI. To abandon a call means to close the connection and let the
+// full CLI run the command from the start.
 //
-// A read is sent as soon as the socket is connected, and is abandoned at any difficulty, because
-// the full CLI can repeat it. A write is sent only after the server's SETTINGS have shown that it
-// speaks HTTP/2. From then on the call is never abandoned: it ends with a response or an error.
+// A read is sent as soon as the socket is connected, and is abandoned after any transport problem,
+// because the full CLI can repeat it. A write is sent only after the server's SETTINGS have shown
+// that it speaks HTTP/2. After that, the write is abandoned only if the server guarantees that it
+// has not processed it (GOAWAY or REFUSED_STREAM). Otherwise it ends with a response or an error.
 
 import type { Clock, Timer } from '../../platform/clock.js'
 import { apiVersion } from '../../protocol/etcd/version.js'
@@ -38,12 +41,15 @@ export interface SingleRequest extends Target {
   readonly path: string
   /** The encoded request message. It must fit into one HTTP/2 frame. */
   readonly message: Buffer
-  /** A read may reach the server twice without harm. */
+  /** Whether the request only reads, so that it may reach the server twice without harm. */
   readonly isRead: boolean
   readonly timeoutMs: number
 }
 
-/** After this time, a read or an unsent write is left to the full CLI, which can fail over. */
+/**
+ * After this time, a read or an unsent write is left to the full CLI, which can try other
+ * endpoints.
+ */
 const fallbackAfterMs = 300
 
 /** The server's timer for the deadline of a call may fire this much earlier than ours. */
@@ -58,7 +64,8 @@ const noFlags = 0
 const messagePrefixBytes = 5
 
 /**
- * Resolves to undefined if no write was sent, so that the full CLI may start from the beginning.
+ * Sends the request at most once and resolves to its result. Resolves to undefined if the call was
+ * abandoned, in which case nothing was changed and the full CLI may run the command from the start.
  */
 export async function callOnce(
   request: SingleRequest,
@@ -72,10 +79,10 @@ export async function callOnce(
     return undefined // The full CLI reports what is wrong with the certificate files.
   }
   const end = await new Promise<CallEnd>(
-    (onEnd) => new SingleCall(request, { secure, clock, onEnd }),
+    (onEnd) => new SingleCall(request, { secureSocket: secure, clock, onEnd }),
   )
   if (end.kind === 'abandoned') return undefined
-  const response = end.kind === 'complete' ? singleMessage(end.body) : undefined
+  const response = end.kind === 'complete' ? extractSingleMessage(end.body) : undefined
   const isOk = end.kind === 'complete' && hasOkTrailers(end.headerBlocks)
   if (isOk && response !== undefined) return { path, response }
   const { callError, malformedResponse } = await import('./call-status.js')
@@ -89,9 +96,9 @@ type CallEnd = { readonly kind: 'abandoned' } | CompletedStream | CallFailure
 
 interface SingleCallDeps {
   /** The TLS connection, if the target has one. */
-  readonly secure: SecureSocket | undefined
+  readonly secureSocket: SecureSocket | undefined
   readonly clock: Clock
-  /** Is called exactly once. */
+  /** Receives the outcome of the call. It is called exactly once. */
   onEnd(end: CallEnd): void
 }
 
@@ -102,7 +109,10 @@ class SingleCall {
   readonly #splitter: FrameSplitter
   #timer: Timer
   #state: 'connecting' | 'connected' | 'sent' | 'ended' = 'connecting'
-  /** Over TLS, the server's SETTINGS can arrive before its certificate has been verified. */
+  /**
+   * The data that arrived before the TLS certificate was verified, such as the server's SETTINGS.
+   * It is processed after the verification.
+   */
   readonly #unverifiedChunks: Buffer[] = []
   readonly #headerBlocks: Buffer[] = []
   readonly #bodyChunks: Buffer[] = []
@@ -120,13 +130,13 @@ class SingleCall {
         return this.#state !== 'ended'
       },
     })
-    const { secure, clock } = deps
+    const { secureSocket, clock } = deps
     this.#timer = clock.after(fallbackAfterMs, () => this.#fail({ kind: 'timeout' }))
-    const socket = secure?.socket ?? dial(request.address)
+    const socket = secureSocket?.socket ?? dial(request.address)
     this.#socket = socket
     socket.setNoDelay(true)
-    socket.once(secure === undefined ? 'connect' : 'secureConnect', () => {
-      if (secure?.verifyServer(clock.wall()) === undefined) this.#onConnect()
+    socket.once(secureSocket === undefined ? 'connect' : 'secureConnect', () => {
+      if (secureSocket?.verifyServer(clock.wall()) === undefined) this.#onConnect()
       else this.#end({ kind: 'abandoned' })
     })
     socket.on('data', (chunk) => this.#onData(chunk))
@@ -229,7 +239,8 @@ class SingleCall {
       const body = Buffer.concat(this.#bodyChunks)
       this.#end({ kind: 'complete', headerBlocks: this.#headerBlocks, body })
     } else if (this.#bodyBytes >= defaultWindowBytes) {
-      // This class sends no WINDOW_UPDATE. Only the response to a read can be so large.
+      // The server has used up its flow control window, and this class sends no WINDOW_UPDATE, so
+      // give up. Only the response to a read can be so large, and the full CLI repeats the read.
       this.#onLost('the response is too large')
     }
   }
@@ -260,7 +271,10 @@ class SingleCall {
 
 const settingId = { headerTableSize: 1, maxConcurrentStreams: 3, initialWindowSize: 4 } as const
 
-/** Returns false if the server's SETTINGS restrict a default that the request relies on. */
+/**
+ * Returns false if the server's SETTINGS change a default that the request relies on. Each setting
+ * is a 2-byte ID followed by a 4-byte value.
+ */
 function allowsRequest(settings: Buffer): boolean {
   for (let offset = 0; offset < settings.length; offset += 6) {
     const id = readUint32(settings, offset) >>> 16
@@ -273,8 +287,9 @@ function allowsRequest(settings: Buffer): boolean {
 }
 
 /**
- * Recognizes trailers that begin with `grpc-status: 0` as Go's servers and the bundled server
- * encode it, so that a successful call does not have to load the HPACK decoder.
+ * Returns whether the HPACK-encoded trailers begin with `grpc-status: 0`, so that a successful call
+ * does not have to load the HPACK decoder. It recognizes the encodings of Go's servers and of the
+ * bundled server, with and without Huffman coding.
  */
 function hasOkTrailers(headerBlocks: readonly Buffer[]): boolean {
   const trailers = headerBlocks[1]?.toString('latin1') ?? ''
@@ -285,7 +300,7 @@ function hasOkTrailers(headerBlocks: readonly Buffer[]): boolean {
 }
 
 /** Returns the message in `body` if the body consists of exactly one uncompressed message. */
-function singleMessage(body: Buffer): Buffer | undefined {
+function extractSingleMessage(body: Buffer): Buffer | undefined {
   const isWhole = body[0] === 0 && readUint32(body, 1) === body.length - messagePrefixBytes
   return isWhole ? body.subarray(messagePrefixBytes) : undefined
 }

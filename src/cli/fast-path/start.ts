@@ -1,11 +1,13 @@
-// The entry point of the fast path, which runs the simplest forms of `get`, `put`, `del` and
-// `member list` without loading the full CLI. Loading it takes longer than such a call does.
+// This module is the entry point of the fast path, which runs the simplest forms of `get`, `put`,
+// `del` and `member list` without loading the full CLI. Loading the full CLI takes longer than such
+// a call does.
 //
-// The fast path is an optimization only. It completes the command, or it falls back to the full CLI
-// before it has sent a write, or it passes the result of its call to the full CLI to report.
+// The fast path is an optimization only, and has three outcomes. It completes the command; or it
+// falls back to the full CLI without having changed anything; or it passes the result of its call
+// to the full CLI, which reports it.
 
 import { systemClock } from '../../platform/clock.js'
-import { ownOutput } from '../../platform/own-output.js'
+import { createStdoutStream } from '../../platform/own-output.js'
 import { hasContextsFile } from '../framework/contexts/location.js'
 import type { FastPathResult } from '../framework/fast-path-result.js'
 import { isEtcd, programName } from '../framework/program.js'
@@ -22,13 +24,13 @@ export async function startFastPath(runFullCli: (result?: FastPathResult) => voi
     hasContexts: () => program !== 'etcdctl' && hasContextsFile(env),
     clock: systemClock,
     isInteractive: () => program === 'tsctl' && process.stderr.isTTY === true,
-    openStdout: ownOutput,
+    openStdout: createStdoutStream,
   })
   if (outcome.isComplete) process.exit(0)
   runFullCli(outcome.result)
 }
 
-/** Runs `args` if they are a fast-path command. The code for the call is loaded only then. */
+/** Runs `args` if they are a fast-path command. The networking code is loaded only in that case. */
 export async function tryFastPath(
   args: readonly string[],
   io: FastPathIo,

@@ -1,15 +1,22 @@
-// Finds the server that a fast-path command connects to. The rules are those of parseEndpoints(),
-// restricted to the most common forms:
+// This module finds the server to connect to on the fast path, which runs the simplest commands
+// without loading the full CLI. The rules are those of `parseEndpoints()`, restricted to the most
+// common forms:
 //
+//     endpoint              transport
 //     HOST:PORT             plain text, or TLS if certificate files are given
 //     http://HOST:PORT      plain text
 //     https://HOST:PORT     TLS
+//
+// TLS is supported only with --cacert.
 import type { Address } from '../../protocol/grpc/address.js'
 import type { FlagName, SimpleArguments } from './arguments.js'
 
 export interface FastPathEnvironment {
   readonly env: Readonly<Record<string, string | undefined>>
-  /** Returns true if a contexts file exists, which may name another cluster than the default. */
+  /**
+   * Returns true if there is a contexts file (saved cluster configurations), which may select a
+   * cluster other than the default.
+   */
   hasContexts(): boolean
 }
 
@@ -46,7 +53,8 @@ export function findTarget(
   const { scheme, address } = endpoint
   const hasFiles = cacert !== undefined || cert !== undefined || key !== undefined
   if (!hasFiles && scheme !== 'https') return { address }
-  // The full CLI validates certificate files even for an http:// endpoint.
+  // Leave two cases to the full CLI: TLS without --cacert, and certificate files with an http://
+  // endpoint, because it validates them even then.
   if (cacert === undefined || scheme === 'http') return undefined
   if ((cert === undefined) !== (key === undefined)) return undefined
   const hasInlinePem = `${cacert}${cert}${key}`.includes('-----')
@@ -78,7 +86,10 @@ interface Endpoint {
 
 const endpointPattern = /^(?:(https?):\/\/)?([\w.-]+):([0-9]{1,5})$/
 
-/** Returns undefined unless every endpoint of the list has a supported form and the same scheme. */
+/**
+ * Returns the first of the comma-separated endpoints, or undefined unless all of them have a
+ * supported form and the same scheme.
+ */
 function firstEndpoint(endpoints: string): Endpoint | undefined {
   let first: Endpoint | undefined
   for (const endpoint of endpoints.split(',')) {

@@ -48,9 +48,9 @@ function utf8CharLength(data: Buffer, offset: number): number {
 export const goQuote = (text: string): string => quoteGoString(argToBytes(text))
 
 /**
- * Returns the last `args.length` arguments of this process with invalid UTF-8 escaped for
- * `argToBytes`. Node replaces invalid bytes with U+FFFD, but Linux keeps the originals in
- * /proc/self/cmdline. On other systems, `args` is returned unchanged.
+ * Returns `args`, the last arguments of this process, with their invalid UTF-8 bytes recovered and
+ * escaped for `argToBytes`. Node replaces invalid bytes with U+FFFD, but Linux keeps the originals
+ * in /proc/self/cmdline. On other systems, `args` is returned unchanged.
  */
 export function recoverRawArgs(
   args: readonly string[],
@@ -85,6 +85,7 @@ function splitAtNul(data: Buffer): Buffer[] {
   return parts
 }
 
+/** The flags whose value may contain a password or a token. */
 const secretFlags = [
   '--user',
   '--password',
@@ -101,18 +102,19 @@ const secretFlags = [
  * passwords visible there.
  */
 export function titleWithoutSecrets(args: readonly string[]): string | undefined {
-  // Also detect `user add name:password`, where `user` may be abbreviated.
+  // Besides the secret flags, detect `user add name:password`. The command name `user` may be
+  // abbreviated to `us`.
   let isUserCommand = false
   let hasColon = false
-  let isSecret = false
+  let hasSecretFlag = false
   let mayBeFlag = true
   for (const arg of args) {
-    isSecret ||= isSecretFlag(arg)
+    hasSecretFlag ||= isSecretFlag(arg)
     isUserCommand ||= arg.startsWith('us')
     mayBeFlag &&= arg !== '--'
     hasColon ||= !(mayBeFlag && arg.startsWith('-')) && arg.includes(':')
   }
-  return isSecret || (isUserCommand && hasColon) ? 'tsctl (arguments hidden)' : undefined
+  return hasSecretFlag || (isUserCommand && hasColon) ? 'tsctl (arguments hidden)' : undefined
 }
 
 const isSecretFlag = (arg: string): boolean =>

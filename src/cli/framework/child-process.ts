@@ -1,7 +1,9 @@
 // This module runs a command on behalf of the user, as in `watch … -- command` and `lock NAME
-// command`. The child shares our standard output and error, and gets no input by default. A failure
-// is reported with Go's error text for commands that etcdctl also has, and with a shell's exit
-// codes otherwise.
+// command`. The child shares our standard output and error, and gets no input by default.
+//
+// There are two ways to report that the child failed. `describeChildFailure` returns Go's error
+// text, for the commands that etcdctl also has. `runInForeground` exits with the code that a shell
+// would use, for tsctl's own commands.
 import { type StdioOptions, spawn } from 'node:child_process'
 import { fstatSync, type Stats } from 'node:fs'
 import { constants } from 'node:os'
@@ -53,15 +55,20 @@ export function startChild(
   return { exited, kill: (signal) => void child.kill(signal) }
 }
 
-/** An upper bound on the file descriptors in use once Node has opened its own. */
+/**
+ * The number of file descriptors to inspect. Those that are open at startup, including Node's own,
+ * are all below it.
+ */
 const startupDescriptorsMax = 32
 
 /**
  * Returns the `stdio` entries for descriptors 3 to 9, so that the child inherits those that the
- * shell opened for us (`3>&1`, `9<file`); Node does not pass them on by default. Node's own
- * descriptors are excluded: they have no file type, or are pipes with both ends in this process.
- * They fill the unused low numbers before we open any file, and the single executable fills them
- * likewise.
+ * shell opened for us (`3>&1`, `9<file`). Node does not pass them on by default.
+ *
+ * Node's own descriptors must not be inherited. They are recognized by having no file type, or by
+ * being pipes with both ends in this process. Files that tsctl opens never get one of these
+ * numbers, because Node's own descriptors occupy the free ones at startup. The single executable
+ * reserves them too.
  */
 function inheritedDescriptors(): (number | 'ignore')[] {
   const descriptorStats = Array.from({ length: startupDescriptorsMax }, (_, descriptor) => {
@@ -73,11 +80,13 @@ function inheritedDescriptors(): (number | 'ignore')[] {
   })
   return descriptorStats.slice(3, 10).map((stats, index) => {
     if (stats === undefined) return 'ignore'
-    const isSame = (other: Stats | undefined) => other?.ino === stats.ino && other.dev === stats.dev
-    const isPipe =
+    const isSameFile = (other: Stats | undefined) =>
+      other?.ino === stats.ino && other.dev === stats.dev
+    const isInheritedPipe =
       stats.isFIFO() &&
-      (descriptorStats.findIndex(isSame) < 3 || descriptorStats.filter(isSame).length === 1)
-    const isInherited = isPipe || stats.isFile() || stats.isCharacterDevice() || stats.isSocket()
+      (descriptorStats.findIndex(isSameFile) < 3 || descriptorStats.filter(isSameFile).length === 1)
+    const isInherited =
+      isInheritedPipe || stats.isFile() || stats.isCharacterDevice() || stats.isSocket()
     return isInherited ? index + 3 : 'ignore'
   })
 }

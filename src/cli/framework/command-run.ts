@@ -50,15 +50,18 @@ export interface Io extends HostDeps {
   /** Keeps the process alive while it is idle, until the returned function is called. */
   stayAwake(): () => void
   /**
-   * Whether to skip closing connections because the process exits after the run. The kernel closes
-   * them faster, and the server sees no difference.
+   * Whether connections are left open at the end of the run, because the process is about to exit.
+   * The kernel closes them faster than tsctl would, and the server sees no difference.
    */
   readonly leavesConnections?: boolean
-  /** The result of the command's request, if the fast path has already sent it. */
+  /**
+   * The result of the command's request, if the fast path (a shortcut that runs simple commands
+   * before the full CLI is loaded) has already sent it.
+   */
   readonly fastPathResult?: FastPathResult | undefined
-  /** Replaces the DNS SRV lookup in tests. */
+  /** A replacement for the DNS SRV lookup. Only tests set it. */
   resolveSrv?(name: string): Promise<readonly SrvRecord[]>
-  /** Replaces the function that opens connections in tests. */
+  /** A replacement for the function that opens connections. Only tests set it. */
   readonly connect?: typeof connect
 }
 
@@ -67,6 +70,7 @@ export interface OutputState {
   /** Writes to standard output or to the pager. */
   writer: OutputWriter
   isPaged?: boolean
+  /** Writes text to standard error, or holds it back while a pager is open. */
   warn(text: string): void
   /** Whether --debug is on. It is set when the command first reads the global flags. */
   isDebug: boolean
@@ -81,26 +85,34 @@ export interface CommandRun {
   readonly context: CommandContext
   /** Prints the output format's trailer, if any. Call it only after the command has succeeded. */
   finish(): Promise<void>
+  /**
+   * Releases standard input and the signal handlers, and closes the connections unless
+   * `Io.leavesConnections` is set.
+   */
   close(): Promise<void>
 }
 
+/**
+ * Creates the context in which one command runs. Nothing is opened or resolved until the command
+ * uses it.
+ */
 export function createCommandRun(
   parsed: ParsedArgs,
   io: Io,
-  { writing: output, context: getCurrentContext }: { writing: OutputState; context: ContextGetter },
+  { output, getCurrentContext }: { output: OutputState; getCurrentContext: ContextGetter },
 ): CommandRun {
   const { env, clock, random, lookup, onInterrupt } = io
   const { writer, warn } = output
   const abortController = new AbortController()
   // Every in-flight RPC adds a listener, and their number is unbounded.
   allowManyListeners(abortController.signal)
-  writer.closed.addEventListener('abort', () => abortController.abort())
+  writer.closedSignal.addEventListener('abort', () => abortController.abort())
   const openConnections = new Set<Promise<Connection>>()
-  let stopCatching: (() => void) | undefined
+  let stopCatchingInterrupts: (() => void) | undefined
   let isStdinUsed = false
 
-  // Settings are resolved lazily, because commands without a connection must not depend on
-  // variables or formats.
+  // Settings are resolved lazily, so that an invalid ETCDCTL_ variable or --write-out value does
+  // not break a command that never uses it.
   const settingsInput = { parsed, env }
   const resolvedSettings = once(() => {
     const resolved = resolveSettings(settingsInput, getCurrentContext())
@@ -128,13 +140,14 @@ export function createCommandRun(
     isStdinUsed = true
     return io.stdin
   }
-  // After a prompt, `stdin` may have buffered further input, so keep reading from it.
+  // Once `stdin` has been used, for example by a prompt, it may have buffered further input. Keep
+  // reading from it then, instead of from the faster `io.input()`.
   const input = () => (isStdinUsed ? undefined : io.input?.()) ?? stdin()
   const writeToStderr = async (text: string): Promise<void> => warn(text)
   const promptPassword = async (prompt?: string): Promise<string> => {
     const { promptPassword: readPassword } = await import('./prompt.js')
-    // With a pager, prompt on standard error: the pager would show the prompt too late and consume
-    // the reply.
+    // With a pager, prompt on standard error. A prompt on standard output would reach the pager,
+    // which would show it too late and consume the reply.
     const write = output.isPaged ? writeToStderr : writer.write
     const runPrompt = (): Promise<string> =>
       readPassword(prompt, { stdin: stdin(), write, onInterrupt })
@@ -164,9 +177,12 @@ export function createCommandRun(
    * clusters.
    */
   const sharedLogin = {}
-  /** Only the first connection receives the result of the fast path. */
+  /**
+   * The result of the request that the fast path has already sent. Only the first connection
+   * receives it.
+   */
   let { fastPathResult } = io
-  async function open(
+  async function openConnection(
     overrides: Partial<ConnectOptions>,
     getOptions: () => Promise<ConnectOptions> = defaultConnectOptions,
   ): Promise<Connection> {
@@ -202,7 +218,7 @@ export function createCommandRun(
       throw error
     }
   }
-  const sharedConnection = once(() => open({}))
+  const sharedConnection = once(() => openConnection({}))
 
   const otherConnections = new Map<string, Promise<Connection>>()
   const otherClusterOptions = new Map<string, Promise<ConnectOptions>>()
@@ -216,8 +232,8 @@ export function createCommandRun(
       otherClusterOptions.set(cacheKey, options)
       return options
     }
-    if (overrides !== undefined) return open(overrides, getOptions)
-    const connection = otherConnections.get(cacheKey) ?? open({}, getOptions)
+    if (overrides !== undefined) return openConnection(overrides, getOptions)
+    const connection = otherConnections.get(cacheKey) ?? openConnection({}, getOptions)
     otherConnections.set(cacheKey, connection)
     return connection
   }
@@ -236,17 +252,18 @@ export function createCommandRun(
   }
 
   const context: CommandContext = {
-    connect: (overrides) => (overrides === undefined ? sharedConnection() : open(overrides)),
+    connect: (overrides) =>
+      overrides === undefined ? sharedConnection() : openConnection(overrides),
     connectTo: connectToOther,
     async endpoints() {
       const { discoverySrv, endpoints } = globals()
       return discoverySrv === '' ? endpoints : (await defaultConnectOptions()).endpoints
     },
-    bucket,
+    openBucket: bucket,
     async hasContext(name) {
       return (await import('./other-cluster.js')).hasContext(name, env)
     },
-    commandBudget() {
+    startCommandTimeout() {
       const end = clock.now() + globals().commandTimeoutMs
       return () => ({ deadlineMs: Math.max(0, end - clock.now()) })
     },
@@ -258,7 +275,7 @@ export function createCommandRun(
       await writeOutput((await format()).print(result), write)
     },
     async printRange(messages, options) {
-      const printer = (await format()).range(options)
+      const printer = (await format()).createRangePrinter(options)
       for await (const message of messages) {
         for (const chunk of printer.add(message)) await writer.writeThrough(chunk)
       }
@@ -266,7 +283,7 @@ export function createCommandRun(
     },
     async printRows(columns, batches, simple) {
       const { formatRowList } = await import('../output/row-list.js')
-      const list = { columns, batches, simple }
+      const list = { columns, batches, writeSimpleRow: simple }
       for await (const chunk of formatRowList(list, globals().writeOut, await formatSettings())) {
         await writer.writeThrough(chunk)
       }
@@ -278,7 +295,7 @@ export function createCommandRun(
     get isInteractive() {
       return io.stdin.isTTY === true && io.stdout.isTTY === true && io.stderr.isTTY === true
     },
-    get width() {
+    get terminalWidth() {
       return terminalWidth(io)
     },
     loadPaint: paint,
@@ -300,8 +317,8 @@ export function createCommandRun(
     },
     signal: abortController.signal,
     catchInterrupts() {
-      stopCatching ??= onInterrupt(() => {
-        stopCatching?.() // a second Ctrl-C terminates the process immediately
+      stopCatchingInterrupts ??= onInterrupt(() => {
+        stopCatchingInterrupts?.() // a second Ctrl-C terminates the process immediately
         abortController.abort()
       })
     },
@@ -326,7 +343,7 @@ export function createCommandRun(
   }
 
   async function close(): Promise<void> {
-    stopCatching?.()
+    stopCatchingInterrupts?.()
     if (isStdinUsed) io.stdin.destroy()
     if (io.leavesConnections) return
     for (const connection of await Promise.allSettled(openConnections)) {
@@ -355,17 +372,20 @@ async function resolveFormatSettings(
   io: Io,
 ): Promise<FormatSettings> {
   const { hex, tableStyle, writeOut } = globals
-  // Formats without columns reject --columns, but ignore its variable, which may be set for other
-  // commands.
+  // A format without columns rejects an explicit --columns. It ignores a value from ETCDCTL_COLUMNS
+  // or a context, which may be meant for other commands.
   const columns = explicitFlags.has('columns') || hasColumns(writeOut) ? globals.columns : []
   const isTerminal = io.stdout.isTTY === true
   const color = shouldUseColor(globals, io)
   const paint = await loadPaint(color && isTsctl(io))
   const settings = { hex, tableStyle, columns, isTerminal, color, width: terminalWidth(io), paint }
   if (values.decode !== true) return settings
-  const { decodeOptions, loadDecoding } = await import('./decode-flags.js')
-  const decoding = await loadDecoding(io.files, decodeOptions(values as DecodeFlags))
-  return { ...settings, ...(decoding && { decode: decoding.decode, decodedText: decoding.text }) }
+  const { parseDecodeOptions, loadValueDecoder } = await import('./decode-flags.js')
+  const decoding = await loadValueDecoder(io.files, parseDecodeOptions(values as DecodeFlags))
+  return {
+    ...settings,
+    ...(decoding && { decode: decoding.decode, decodedText: decoding.renderText }),
+  }
 }
 
 /**
@@ -379,8 +399,8 @@ function terminalWidth(io: Io): number | undefined {
 }
 
 /**
- * Returns whether the CLI was invoked as tsctl. Under other names, its output matches those
- * programs exactly.
+ * Returns whether the CLI was invoked as tsctl. When it is invoked as etcdctl or etcdutl, its
+ * output must match that program's exactly.
  */
 const isTsctl = ({ program = 'tsctl' }: Io): boolean => program === 'tsctl'
 

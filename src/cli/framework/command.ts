@@ -27,16 +27,17 @@ export interface HostDeps {
   readonly random: Random
   /** The file system, used for files such as snapshots and data directories. */
   readonly files: Files
-  /** Replaces the system's host name lookup in tests. */
+  /** A replacement for the system's host name lookup. Only tests set it. */
   readonly lookup?: LookupFunction | undefined
   /**
    * Calls `callback` on each SIGINT and SIGTERM instead of exiting, until the returned function is
-   * called. It is for commands that must release something first: `signal` is not aborted, so the
-   * connection stays usable.
+   * called. It is for commands that must release something before they exit:
+   * `CommandContext.signal` is not aborted, so the connection stays usable.
    */
   onInterrupt(callback: (signal: Interrupt) => void): () => void
 }
 
+/** Everything that a running command may use: connections, output, input, signals and settings. */
 export interface CommandContext extends HostDeps {
   /**
    * Returns the shared connection that the global flags describe, opening it on first use. With
@@ -51,10 +52,11 @@ export interface CommandContext extends HostDeps {
   /** Returns the endpoints from --endpoints, or those that --discovery-srv finds. */
   endpoints(): Promise<readonly string[]>
   /**
-   * Opens an S3 bucket without sending a request. The server is taken from --s3-endpoint, else
-   * `endpoint`, else the context or the AWS environment variables.
+   * Opens an S3 bucket without sending a request. The server's URL is the first of these that is
+   * set: the --s3-endpoint flag, `endpoint`, ETCDCTL_S3_ENDPOINT or the context, and the AWS
+   * environment variables.
    */
-  bucket(name: string, endpoint?: string): Promise<Bucket>
+  openBucket(name: string, endpoint?: string): Promise<Bucket>
   /** Returns whether the user has a context (a saved cluster configuration) with this name. */
   hasContext(name: string): Promise<boolean>
   /**
@@ -62,13 +64,14 @@ export interface CommandContext extends HostDeps {
    * remaining time. Call it before `connect()` to include connecting and authenticating in the
    * timeout, or after it to cover only the RPCs.
    */
-  commandBudget(): () => { deadlineMs: number }
+  startCommandTimeout(): () => { deadlineMs: number }
   /**
    * Prints a result in the --write-out format. Resolves when standard output can accept more data.
    */
   print(result: Result): Promise<void>
   /**
-   * Like `print()`, but for results that arrive far apart in time. See `OutputWriter.writeLines()`.
+   * Like `print()`, but for results that arrive far apart in time, such as watch events. It notices
+   * sooner that the reader has closed the pipe; see `OutputWriter.writeLines()`.
    */
   printLines(result: Result): Promise<void>
   /**
@@ -81,13 +84,13 @@ export interface CommandContext extends HostDeps {
   ): Promise<void>
   /**
    * Prints any number of rows in the --write-out format, streaming each batch as it arrives.
-   * `simple` writes one row in the simple format, including the newline: `(out, { key }) =>
+   * `writeSimpleRow` writes one row in the simple format, including the newline: `(out, { key }) =>
    * out.line(key)`.
    */
   printRows<Row>(
     columns: readonly Column<Row>[],
     batches: Batches<Row>,
-    simple: SimpleRowWriter<Row>,
+    writeSimpleRow: SimpleRowWriter<Row>,
   ): Promise<void>
   /** Writes raw data to standard output. Resolves when the stream can accept more data. */
   write(data: string | Uint8Array): Promise<void>
@@ -108,16 +111,17 @@ export interface CommandContext extends HostDeps {
    * The terminal width in columns. It is undefined if standard output is not a terminal, or if the
    * output must match etcdctl's regardless of width.
    */
-  readonly width: number | undefined
+  readonly terminalWidth: number | undefined
   /**
-   * Returns the function that colors text for standard output. It changes nothing if color is off.
+   * Returns the function that colors text for standard output. If color is off, that function
+   * returns the text unchanged.
    */
   loadPaint(): Promise<Paint>
   /** Whether standard output and standard error go to the same destination. */
   readonly isOneOutput: boolean
   /**
-   * Set by a command that takes over the terminal. It releases the terminal while `prompt` reads a
-   * password.
+   * A hook that a command sets if it takes over the terminal, as `browse` does. The hook releases
+   * the terminal while `prompt` reads a password.
    */
   withTerminalReleased?: <T>(prompt: () => Promise<T>) => Promise<T>
   /** Prompts for yes or no on standard error. */
@@ -138,7 +142,9 @@ export interface CommandContext extends HostDeps {
    * immediately.
    */
   readonly signal: AbortSignal
+  /** Makes the first SIGINT or SIGTERM abort `signal` instead of terminating the process. */
   catchInterrupts(): void
+  /** The effective values of the global flags. */
   readonly globals: GlobalOptions
   /** The value and origin of each global flag. */
   readonly settings: Settings
@@ -146,8 +152,9 @@ export interface CommandContext extends HostDeps {
   readonly program: ProgramName
 }
 
-/** The description of --decode, which every command that prints values has. */
-export const decodeHelp = 'decode values: Kubernetes objects as YAML, JSON, text'
+/** The description of --decode, which is shared by the commands that have that flag. */
+export const decodeFlagHelp =
+  'print Kubernetes objects as YAML, JSON indented, binary as a hex dump'
 
 export type Stdin = Readable & { readonly isTTY?: boolean; setRawMode?(isRaw: boolean): unknown }
 
@@ -157,8 +164,8 @@ export type Interrupt = 'SIGINT' | 'SIGTERM'
 export type Environment = Readonly<Record<string, string | undefined>>
 
 /**
- * The parts of the command line that `options()` may use besides its flags and positional
- * arguments.
+ * The parts of the command line that `CommandSpec.options()` may use besides its flags and
+ * positional arguments.
  */
 export interface CommandLine {
   /** All arguments after the program name, as typed. */
@@ -178,8 +185,9 @@ export interface CommandLine {
 }
 
 /**
- * Invalid arguments or flags. It is thrown before the command does anything, except where etcdctl
- * also checks later.
+ * An error for invalid arguments or flags. It is thrown before the command does anything, unless
+ * etcdctl also detects that error only later. The default exit code, 128, is etcdctl's code for
+ * invalid arguments.
  */
 export class UsageError extends Error {
   override readonly name = 'UsageError'
@@ -219,6 +227,10 @@ export interface CommandSpec<Flags, Options> {
   readonly isPaged?: boolean
   /** Declares the positional arguments and flags. Omit it if the command has neither. */
   declareArgs?(command: ArgsDeclaration): ArgsDeclaration<Flags>
+  /**
+   * Validates the flags and arguments and converts them to the input of `run()`. It must not do
+   * I/O.
+   */
   options(flags: Flags, args: readonly string[], line: CommandLine): Options
   run(ctx: CommandContext, options: Options): Promise<void>
 }
@@ -253,7 +265,7 @@ export type CommandNode = DefinedCommand | DefinedGroup
 
 export interface Subcommand {
   readonly summary: string
-  /** Whether etcdctl lacks this subcommand. */
+  /** Whether only tsctl has this subcommand, and etcdctl does not. */
   readonly isTsctlOnly?: boolean
   readonly command: DefinedCommand
 }
@@ -303,7 +315,7 @@ export function defineGroup(
  * which differs between etcdctl's commands.
  */
 export function parseLeaseId(text: string, errorPrefix = 'bad lease ID arg'): bigint {
-  const parseError = hexParseError(text, 'signed')
+  const parseError = describeHexParseError(text, 'signed')
   if (parseError === undefined) return parseHex(text)
   throw new UsageError(`${errorPrefix} (${parseError}), expecting ID in Hex`)
 }
@@ -312,7 +324,10 @@ export function parseLeaseId(text: string, errorPrefix = 'bad lease ID arg'): bi
  * Returns the error text of Go's strconv for an invalid 64-bit hexadecimal number, or undefined if
  * `text` is valid.
  */
-export function hexParseError(text: string, sign: 'signed' | 'unsigned'): string | undefined {
+export function describeHexParseError(
+  text: string,
+  sign: 'signed' | 'unsigned',
+): string | undefined {
   const isSigned = sign === 'signed'
   const prefix = `strconv.${isSigned ? 'ParseInt' : 'ParseUint'}: parsing ${goQuote(text)}`
   if (!(isSigned ? /^[+-]?[0-9a-f]+$/i : /^[0-9a-f]+$/i).test(text))
@@ -322,7 +337,7 @@ export function hexParseError(text: string, sign: 'signed' | 'unsigned'): string
   return fits ? undefined : `${prefix}: value out of range`
 }
 
-/** Parses a hexadecimal number that `hexParseError` has accepted. */
+/** Parses a hexadecimal number that `describeHexParseError` has found to be valid. */
 export function parseHex(text: string): bigint {
   const magnitude = BigInt(`0x${text.replace(/^[+-]/, '')}`)
   return text.startsWith('-') ? -magnitude : magnitude

@@ -1,6 +1,6 @@
 // This module computes the shell completion candidates for the last argument of a command line.
-// Commands and flags come from the same declarations that the parser and help use, so every
-// candidate exists.
+// Commands and flags come from the same declarations that the parser and help use, so completion
+// never suggests one that does not exist.
 import { Command } from 'commander'
 import { globalFlags } from './global-flags.js'
 import type { Flag } from './parse.js'
@@ -23,6 +23,7 @@ export interface Completions {
    * value.
    */
   readonly flagPrefix: string
+  /** The candidates, or the kind of candidate that the caller has to look up. */
   readonly candidates: readonly Candidate[] | CandidateLookup
   /** The command that the preceding arguments resolve to. */
   readonly resolved: ResolvedCommand
@@ -31,10 +32,10 @@ export interface Completions {
 export const shellNames = ['bash', 'zsh', 'fish', 'powershell'] as const
 
 /**
- * The values of flags that take one of a fixed set, by flag name. They apply to every command that
- * declares the flag.
+ * The possible values of each flag that takes one of a fixed set, by flag name. They apply to every
+ * command that declares the flag, unless `flagChoicesByCommand` overrides them.
  */
-export const flagValues: Readonly<Record<string, readonly string[]>> = {
+export const flagChoices: Readonly<Record<string, readonly string[]>> = {
   'write-out': [
     'csv',
     'fields',
@@ -58,10 +59,10 @@ export const flagValues: Readonly<Record<string, readonly string[]>> = {
 }
 
 /**
- * Overrides of `flagValues` for flags whose meaning depends on the command, by command and flag
+ * Overrides of `flagChoices` for flags whose meaning depends on the command, by command and flag
  * name.
  */
-export const commandFlagValues: Readonly<
+export const flagChoicesByCommand: Readonly<
   Record<string, Readonly<Record<string, readonly string[]>>>
 > = {
   export: { format: ['env', 'jsonl', 'yaml'] },
@@ -72,14 +73,14 @@ export const commandFlagValues: Readonly<
  * Returns the candidates for the last of `args`, which is being typed and may be empty. `args` does
  * not include the program name.
  */
-export async function completionsFor(
+export async function findCompletions(
   args: readonly string[],
   table: readonly CommandEntry[],
   program: ProgramName,
 ): Promise<Completions> {
   const partial = args.at(-1) ?? ''
   const resolved = await resolveCommand(args.slice(0, -1), table, program)
-  const { isAfterSeparator, pendingFlag, operandCount } = scanArgs(resolved)
+  const { isAfterSeparator, pendingFlag, positionalCount } = scanArgs(resolved)
   const flagPrefix = pendingFlag === undefined ? (/^--[^=]+=/.exec(partial)?.[0] ?? '') : ''
   const flag = pendingFlag ?? findFlag(flagPrefix.slice(0, -1), resolved)
   if (isAfterSeparator) return { resolved, flagPrefix, candidates: [] }
@@ -87,7 +88,7 @@ export async function completionsFor(
     return { resolved, flagPrefix, candidates: flagValueCandidates(flag.name, resolved) }
   const candidates = partial.startsWith('-')
     ? flagCandidates(resolved)
-    : operandCandidates(resolved, operandCount, table)
+    : positionalCandidates(resolved, positionalCount, table)
   return { resolved, flagPrefix, candidates }
 }
 
@@ -99,23 +100,23 @@ interface ScanState {
   readonly isAfterSeparator: boolean
   /** The flag whose value is the next argument, if any. */
   readonly pendingFlag: Flag | undefined
-  readonly operandCount: number
+  readonly positionalCount: number
 }
 
 function scanArgs(resolved: ResolvedCommand): ScanState {
   let pendingFlag: Flag | undefined
-  let operandCount = 0
+  let positionalCount = 0
   for (const arg of resolved.remainingArgs) {
     if (pendingFlag !== undefined) {
       pendingFlag = undefined
       continue
     }
-    if (arg === '--') return { isAfterSeparator: true, pendingFlag, operandCount }
+    if (arg === '--') return { isAfterSeparator: true, pendingFlag, positionalCount }
     const flag = findFlag(arg, resolved)
     if (flag?.isBoolean === false) pendingFlag = flag
-    if (!arg.startsWith('-')) operandCount++
+    if (!arg.startsWith('-')) positionalCount++
   }
-  return { isAfterSeparator: false, pendingFlag, operandCount }
+  return { isAfterSeparator: false, pendingFlag, positionalCount }
 }
 
 const toCandidates = (values: readonly string[] = []): Candidate[] =>
@@ -127,7 +128,7 @@ function flagValueCandidates(
 ): Completions['candidates'] {
   if (flag === 'context') return 'contexts'
   if (flag === 'from' || flag === 'to') return 'sources'
-  return toCandidates(commandFlagValues[command]?.[flag] ?? flagValues[flag])
+  return toCandidates(flagChoicesByCommand[command]?.[flag] ?? flagChoices[flag])
 }
 
 function flagCandidates({ program, group, node, flags }: ResolvedCommand): readonly Candidate[] {
@@ -145,7 +146,7 @@ function flagCandidates({ program, group, node, flags }: ResolvedCommand): reado
 /**
  * Returns the subcommands, or the candidates for the positional argument at the zero-based `index`.
  */
-function operandCandidates(
+function positionalCandidates(
   { path, node, program }: ResolvedCommand,
   index: number,
   table: readonly CommandEntry[],

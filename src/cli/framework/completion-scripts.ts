@@ -1,7 +1,8 @@
 // This module holds the completion script for each shell. A script passes the arguments typed so
-// far to `completion offers` and reads one candidate per line, optionally followed by a tab and a
-// description. A line with only `*` requests file completion as well. The script appends `*` to the
-// argument being typed, because some shells drop empty arguments.
+// far to the internal command `tsctl completion offers`, which prints one candidate per line,
+// optionally followed by a tab and a description. A line with only `*` makes the script complete
+// file names as well. Separately, the script appends `*` to the argument being typed, because some
+// shells would drop that argument if it were empty.
 import type { ProgramName } from './program.js'
 
 /**
@@ -52,6 +53,7 @@ compdef _${name} ${name}
 if [[ $funcstack[1] == _${name} ]]; then _${name} "$@"; fi
 `
 
+/** Returns the fish script. */
 export const fish = (name: ProgramName): string =>
   `# fish completion for ${name}: ${name} completion fish | source
 function __${name}_offers
@@ -67,8 +69,8 @@ complete -c ${name} -f -a '(__${name}_offers)'
 `
 
 /**
- * Returns the PowerShell script. It needs `@()` because a single result is not an array and would
- * be passed character by character.
+ * Returns the PowerShell script. The script wraps the arguments in `@()`, because a single argument
+ * would otherwise be a string instead of an array, and would be passed character by character.
  */
 export const powershell = (name: ProgramName): string =>
   `# PowerShell completion for ${name}:

@@ -28,7 +28,7 @@ export async function resolveConnectOptions(
     maxSendBytes: globals.maxRequestBytes,
     maxReceiveBytes: globals.maxRecvBytes,
     tls: {
-      ...tlsSettings(globals),
+      ...tlsSettingsFromFlags(globals),
       // DNS records can be forged, so the server must have a certificate for the discovery domain.
       serverName: usesDiscovery && !insecureDiscovery ? discoverySrv : undefined,
     },
@@ -37,7 +37,8 @@ export async function resolveConnectOptions(
   }
 }
 
-export const tlsSettings = (globals: GlobalOptions): TlsSettings => ({
+/** Returns the TLS settings that the global flags describe. */
+export const tlsSettingsFromFlags = (globals: GlobalOptions): TlsSettings => ({
   cert: globals.cert,
   key: globals.key,
   cacert: globals.cacert,
@@ -55,7 +56,7 @@ async function discoverLazily(
 
 /**
  * Returns the user name and password, prompting for the password if necessary. Returns undefined if
- * either is empty, because etcdctl does not authenticate in that case.
+ * --user or the password is empty, because etcdctl does not authenticate in that case.
  */
 export async function resolveCredentials(
   { user, password }: Pick<GlobalOptions, 'user' | 'password'>,

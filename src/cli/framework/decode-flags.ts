@@ -1,6 +1,6 @@
-// This module implements --decode and --encryption-provider-config for every command that prints
-// values. The second flag names the Kubernetes API server configuration that is needed to decrypt
-// encrypted values.
+// This module implements --decode and --encryption-provider-config for the commands that have these
+// flags. The second flag names the Kubernetes API server's configuration file, which holds the keys
+// for decrypting encrypted values.
 
 import type { Files } from '../../platform/files.js'
 import type { ValueDecoder } from '../output/decode.js'
@@ -14,7 +14,7 @@ export interface DecodeFlags {
 export interface DecodeOptions {
   shouldDecode: boolean
   /** The path of the API server's EncryptionConfiguration file. */
-  encryptionConfig?: string
+  encryptionConfigPath?: string
 }
 
 /** The arguments of `option()` that declare --encryption-provider-config. */
@@ -24,26 +24,26 @@ export const encryptionConfigFlag = [
 ] as const
 
 /** Validates the decode flags and converts them to options. */
-export function decodeOptions({
+export function parseDecodeOptions({
   decode = false,
   encryptionProviderConfig,
 }: DecodeFlags): DecodeOptions {
   if (encryptionProviderConfig === undefined) return { shouldDecode: decode }
   if (!decode) throw new UsageError('--encryption-provider-config needs --decode')
-  return { shouldDecode: true, encryptionConfig: encryptionProviderConfig }
+  return { shouldDecode: true, encryptionConfigPath: encryptionProviderConfig }
 }
 
 /**
  * Loads the value decoder, or returns undefined without --decode.
  * @throws UsageError if the encryption configuration is invalid
  */
-export async function loadDecoding(
+export async function loadValueDecoder(
   files: Files,
-  { shouldDecode, encryptionConfig }: DecodeOptions,
+  { shouldDecode, encryptionConfigPath }: DecodeOptions,
 ): Promise<ValueDecoder | undefined> {
   if (!shouldDecode) return undefined
   const { newValueDecoder } = await import('../output/decode.js')
-  if (encryptionConfig === undefined) return newValueDecoder([])
+  if (encryptionConfigPath === undefined) return newValueDecoder([])
   const { readEncryptionKeys } = await import('./encryption-config.js')
-  return newValueDecoder(await readEncryptionKeys(files, encryptionConfig))
+  return newValueDecoder(await readEncryptionKeys(files, encryptionConfigPath))
 }

@@ -1,7 +1,9 @@
-// This module discovers endpoints through DNS (--discovery-srv). It queries two SRV records:
+// This module discovers endpoints through DNS. With --discovery-srv example.com, it queries two SRV
+// names:
 //
+//   SRV name                            resulting endpoints
 //   _etcd-client-ssl._tcp.example.com   https://host:port
-//   _etcd-client._tcp.example.com       http://host:port, unless --insecure-discovery=false
+//   _etcd-client._tcp.example.com       http://host:port (ignored with --insecure-discovery=false)
 //
 // With --discovery-srv-name N, the services are _etcd-client-ssl-N and _etcd-client-N.
 import { CommandError } from './command.js'
@@ -10,7 +12,7 @@ import type { GlobalOptions } from './global-flags.js'
 export interface SrvRecord {
   readonly name: string
   readonly port: number
-  /** Records with a lower priority are tried first. */
+  /** Records with a lower number are tried first. */
   readonly priority: number
 }
 

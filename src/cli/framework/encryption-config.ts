@@ -1,6 +1,6 @@
 // This module reads the keys that Kubernetes encrypts values with from the API server's
-// configuration file. It is separate from `loadDecoding` so that an ordinary `get` does not load
-// it.
+// configuration file. It is separate from `loadValueDecoder` so that it is loaded only with
+// --encryption-provider-config.
 
 import type { Files } from '../../platform/files.js'
 import { type EncryptionKeys, parseEncryptionKeys } from '../output/manifest.js'

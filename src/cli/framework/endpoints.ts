@@ -21,12 +21,12 @@ export async function listEndpoints(
   if (!cluster) return ctx.globals.endpoints
   const connection = await ctx.connect().catch((error) => {
     if (!(error instanceof ConnectionError)) throw error
-    // This is the only case in which etcdctl exits with 1 instead of 2 for a connection failure.
+    // etcdctl exits with 1 here, although it exits with 2 for other connection failures.
     throw new CommandError(error.message, { exitCode: 1, cause: error })
   })
   try {
     const request = { linearizable: true }
-    const { members } = await connection.cluster.memberList(request, ctx.commandBudget()())
+    const { members } = await connection.cluster.memberList(request, ctx.startCommandTimeout()())
     return members.flatMap(({ clientURLs }) => clientURLs)
   } catch (error) {
     const reason = errorMessage(error)
@@ -51,10 +51,12 @@ export async function withEndpoint<T>(
 }
 
 /**
- * Returns whether an error has its own exit code and should end the command. A connection that
- * cannot be set up (bad TLS files, a wrong password) would fail for every endpoint.
+ * Returns whether an error should end the command instead of being reported for one endpoint. That
+ * is the case for errors with their own exit code: a connection that cannot be set up (bad TLS
+ * files, a wrong password) would fail for every endpoint.
  */
-export const isFatal = (error: unknown): boolean => error instanceof Error && 'exitCode' in error
+export const isFatalError = (error: unknown): boolean =>
+  error instanceof Error && 'exitCode' in error
 
 export const errorMessage = (error: unknown): string =>
   error instanceof Error ? error.message : String(error)
@@ -93,7 +95,7 @@ async function listMembers(
   { timeoutMs, fallbackMembers }: SurveyOptions,
 ): Promise<readonly Member[]> {
   const callOptions =
-    fallbackMembers === undefined ? ctx.commandBudget()() : { deadlineMs: timeoutMs }
+    fallbackMembers === undefined ? ctx.startCommandTimeout()() : { deadlineMs: timeoutMs }
   const listAs = async (credentials: Partial<ConnectOptions>): Promise<readonly Member[]> => {
     const connection = await ctx.connect(credentials)
     try {
@@ -103,7 +105,8 @@ async function listMembers(
     }
   }
   try {
-    // Authentication needs a leader, so log in only if the anonymous request is rejected.
+    // List the members anonymously first, and log in only if that is rejected, because logging in
+    // needs a leader.
     return await listAs({ user: undefined, token: undefined }).catch((error) => {
       if (error instanceof EtcdError && error.code === 'userEmpty') return listAs({})
       throw error

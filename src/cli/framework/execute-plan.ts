@@ -1,6 +1,9 @@
 // This module executes a plan: the set of changes that a bulk command such as `import`, `copy` or
-// `rollback` wants to make. It validates the plan or prints it for --dry-run, confirms deletions,
-// writes without overwriting concurrent changes, and prints the command that undoes the result.
+// `rollback` is about to make. It validates the plan (and prints it for --dry-run), confirms
+// deletions, and writes without overwriting concurrent changes. On a terminal, it then prints the
+// command that undoes the result.
+//
+// The command exits with code 7 if deletions were not confirmed or keys were modified concurrently.
 import type { Connection } from '../../connection/connect.js'
 import type { KeyRange } from '../../connection/key-range.js'
 import { applyChanges, findDeniedKey } from '../../data/keyspace/apply.js'
@@ -24,6 +27,7 @@ import type { ArgsDeclaration } from './parse.js'
 import { startProgressLine } from './progress-line.js'
 import { requireSingleCluster } from './single-cluster.js'
 
+/** The flags that are shared by the commands that execute a plan. */
 export interface PlanFlags {
   dryRun: boolean
   diff?: boolean
@@ -50,10 +54,10 @@ function parseLeaseRule(text: string): LeaseRule {
   throw new ValueError(`must be one of ${leaseRules.join(', ')}`)
 }
 
-/** The changes that a bulk command wants to make, and the cluster to make them in. */
+/** The changes that a bulk command is about to make, and the cluster to make them in. */
 export interface Plan {
   /** The name of the target cluster, for the confirmation prompt. */
-  target: string
+  targetName: string
   /** The target cluster, if it is not the one that the global flags describe. */
   otherCluster?: OtherCluster | undefined
   connection: Connection
@@ -63,15 +67,16 @@ export interface Plan {
    */
   expectsOverwrites?: boolean
   /**
-   * Yields the planned changes in batches. It is called several times and must yield the same
-   * changes each time.
+   * Yields the planned changes in batches, with a `SkipReason` in place of each key that is
+   * skipped. It is called several times and must yield the same items each time.
    */
   changes(): AsyncIterable<readonly PlanItem[]>
   /**
-   * Returns the TTL in seconds of a lease in the source, or undefined if it is unknown. If the
-   * function itself is undefined, the leases belong to the target and the keys keep them.
+   * Returns the TTL in seconds of a lease in the source, so that an equivalent lease can be granted
+   * in the target. It resolves to undefined if the TTL is unknown. This field is undefined if the
+   * leases already belong to the target, in which case the keys keep them.
    */
-  ttlOf: ((lease: bigint) => Promise<number | undefined>) | undefined
+  fetchLeaseTtl: ((lease: bigint) => Promise<number | undefined>) | undefined
 }
 
 interface PlanSummary {
@@ -81,8 +86,11 @@ interface PlanSummary {
   deleted: number
   omitted: Record<SkipReason, number>
   /** The first `listedKeysMax` keys that would be deleted. */
-  deletions: Buffer[]
-  /** The error from the context's guard, if it forbids the plan. */
+  listedDeletions: Buffer[]
+  /**
+   * The error from the guard (the read-only and protected-prefix rules of a context), if the guard
+   * forbids the plan.
+   */
   guardError: Error | undefined
 }
 
@@ -105,7 +113,7 @@ export async function executePlan(
   await requireSingleCluster(ctx, plan.otherCluster)
   if (flags.dryRun) await printPlan(ctx, plan, flags)
   const summary = await summarizePlan(ctx, plan)
-  reportOmitted(ctx, summary)
+  reportSkipped(ctx, summary)
   if (flags.dryRun) return
   const { written, replaced, deleted } = summary
   if (written + deleted === 0) return ctx.write('nothing to change\n')
@@ -120,14 +128,15 @@ export async function executePlan(
   await applyPlan(ctx, plan, written + deleted)
 }
 
+/** Yields the batches of a plan without the skipped keys, which are passed to `onSkipped`. */
 async function* effectiveChanges(
   plan: Plan,
-  onOmitted: (reason: SkipReason) => void = () => undefined,
+  onSkipped: (reason: SkipReason) => void = () => undefined,
 ): AsyncGenerator<readonly PlannedChange[], void, undefined> {
   for await (const batch of plan.changes()) {
     const changes: PlannedChange[] = []
     for (const change of batch) {
-      if (typeof change === 'string') onOmitted(change)
+      if (typeof change === 'string') onSkipped(change)
       else changes.push(change)
     }
     if (changes.length > 0) yield changes
@@ -149,13 +158,13 @@ async function printPlan(ctx: CommandContext, plan: Plan, { diff }: PlanFlags): 
 }
 
 /**
- * Counts the changes. It throws, before anything is written, if a value is too large or the TTL of
- * a lease is unknown.
+ * Counts the changes. It throws, before anything is written, if a key and its value exceed the
+ * request size limit or the TTL of a lease is unknown.
  */
 async function summarizePlan(ctx: CommandContext, plan: Plan): Promise<PlanSummary> {
   const omitted = { leased: 0, extra: 0, there: 0, newer: 0 }
   const counts = { written: 0, replaced: 0, deleted: 0, omitted }
-  const summary: PlanSummary = { ...counts, deletions: [], guardError: undefined }
+  const summary: PlanSummary = { ...counts, listedDeletions: [], guardError: undefined }
   const { guard } = plan.connection
   const limit = ctx.globals.maxRequestBytes || requestBytesMax
   const leases = new Map<bigint, Buffer>()
@@ -166,7 +175,7 @@ async function summarizePlan(ctx: CommandContext, plan: Plan): Promise<PlanSumma
       summary.guardError ??= guard?.refusal(deletion)
       if (value === undefined) {
         summary.deleted++
-        if (summary.deletions.length < listedKeysMax) summary.deletions.push(key)
+        if (summary.listedDeletions.length < listedKeysMax) summary.listedDeletions.push(key)
         continue
       }
       summary.written++
@@ -179,7 +188,7 @@ async function summarizePlan(ctx: CommandContext, plan: Plan): Promise<PlanSumma
       })
     }
   }
-  const ttls = plan.ttlOf && (await fetchTtls(new Map(), leases.keys(), plan.ttlOf))
+  const ttls = plan.fetchLeaseTtl && (await fetchTtls(new Map(), leases.keys(), plan.fetchLeaseTtl))
   for (const [lease, key] of leases) {
     if (ttls === undefined || ttls.get(lease) !== undefined) continue
     const message = `nothing written: the TTL of the lease on ${displayText(key)} is unknown`
@@ -189,12 +198,13 @@ async function summarizePlan(ctx: CommandContext, plan: Plan): Promise<PlanSumma
 }
 
 /**
- * Throws unless the user may write every key of the plan, so that a plan is never partly applied
- * for lack of permission.
+ * Throws unless the user may write every key of the plan, so that a missing permission is found
+ * before the first write.
  */
 async function requireWritePermission(ctx: CommandContext, plan: Plan): Promise<void> {
   const callOptions = { deadlineMs: ctx.globals.commandTimeoutMs }
-  // With authentication enabled, only administrators may call AuthStatus, so a failure is ignored.
+  // The check is unnecessary if authentication is disabled. With authentication enabled, only
+  // administrators may call AuthStatus, so a failure of this call just means that the check runs.
   const authStatus = await plan.connection.auth.authStatus(callOptions).catch(() => undefined)
   if (authStatus?.enabled === false) return
   const deniedKey = await findDeniedKey(plan.connection, effectiveChanges(plan), callOptions)
@@ -205,14 +215,14 @@ async function requireWritePermission(ctx: CommandContext, plan: Plan): Promise<
 
 /**
  * Pins the revision of a source (a cluster or file to read keys from), so that every pass over a
- * plan sees the same state. It queries only `ranges`, because the user may not be allowed to read
- * other keys.
+ * plan sees the same state. A source keeps the revision of its first read, so any query pins it.
+ * This one covers only `ranges`, because the user may not be allowed to read other keys.
  */
 export async function pinRevision(
-  source: Pick<Source, 'counts'>,
+  source: Pick<Source, 'countKeys'>,
   ranges: readonly KeyRange[],
 ): Promise<void> {
-  await source.counts(ranges)
+  await source.countKeys(ranges)
 }
 
 /**
@@ -220,10 +230,10 @@ export async function pinRevision(
  * for example) would delete every key in the target.
  */
 export async function requireNonEmptySource(
-  source: Pick<Source, 'name' | 'counts'>,
+  source: Pick<Source, 'name' | 'countKeys'>,
   directory: KeyDirectory,
 ): Promise<void> {
-  const counts = await source.counts(directoryRanges(directory))
+  const counts = await source.countKeys(directoryRanges(directory))
   if (counts.some((count) => count > 0)) return
   const location = directory.prefix.length === 0 ? '' : ` below ${displayText(directory.prefix)}`
   const message = `nothing written: ${source.name} has no keys${location}`
@@ -236,7 +246,7 @@ type PluralForms = readonly [one: string, many: string]
 const formatKeyCount = (count: number, [singular, plural]: PluralForms): string =>
   count === 1 ? `1 key ${singular}` : `${count} keys ${plural}`
 
-const omissionMessages: Readonly<Record<SkipReason, PluralForms>> = {
+const skipMessages: Readonly<Record<SkipReason, PluralForms>> = {
   leased: [
     'has a lease and is skipped; see --leases',
     'have a lease and are skipped; see --leases',
@@ -259,16 +269,15 @@ const conflictMessage: PluralForms = [
   'were modified concurrently and skipped',
 ]
 
-function reportOmitted(ctx: CommandContext, { omitted }: PlanSummary): void {
+function reportSkipped(ctx: CommandContext, { omitted }: PlanSummary): void {
   for (const reason of ['leased', 'extra', 'newer', 'there'] as const) {
-    if (omitted[reason] > 0)
-      ctx.warn(`${formatKeyCount(omitted[reason], omissionMessages[reason])}\n`)
+    if (omitted[reason] > 0) ctx.warn(`${formatKeyCount(omitted[reason], skipMessages[reason])}\n`)
   }
 }
 
 async function confirmDeletions(
   ctx: CommandContext,
-  { written, deleted, deletions }: PlanSummary,
+  { written, deleted, listedDeletions }: PlanSummary,
   { plan, isSure }: { plan: Plan; isSure: boolean },
 ): Promise<void> {
   if (isSure) return
@@ -278,9 +287,10 @@ async function confirmDeletions(
     const message = `nothing written: this would ${action}; ${advice}`
     throw new CommandError(message, { exitCode: 7 })
   }
-  const more = deleted > deletions.length ? `  and ${deleted - deletions.length} more\n` : ''
-  ctx.warn(deletions.map((key) => `  ${displayText(key)}\n`).join('') + more)
-  if (await ctx.confirm(`This will ${action} in ${plan.target}. Continue?`)) return
+  const more =
+    deleted > listedDeletions.length ? `  and ${deleted - listedDeletions.length} more\n` : ''
+  ctx.warn(listedDeletions.map((key) => `  ${displayText(key)}\n`).join('') + more)
+  if (await ctx.confirm(`This will ${action} in ${plan.targetName}. Continue?`)) return
   throw new CommandError('nothing written', { exitCode: 7 })
 }
 
@@ -289,8 +299,8 @@ async function applyPlan(ctx: CommandContext, plan: Plan, total: number): Promis
   const callOptions = { deadlineMs: ctx.globals.commandTimeoutMs }
   const leases = new Map<bigint, Promise<string>>()
   const grant = async (lease: bigint): Promise<string> => {
-    if (plan.ttlOf === undefined) return String(lease)
-    const ttl = await plan.ttlOf(lease)
+    if (plan.fetchLeaseTtl === undefined) return String(lease)
+    const ttl = await plan.fetchLeaseTtl(lease)
     return (await connection.lease.leaseGrant({ TTL: String(ttl ?? 1) }, callOptions)).ID
   }
   let doneCount = 0
@@ -303,7 +313,7 @@ async function applyPlan(ctx: CommandContext, plan: Plan, total: number): Promis
       leases.set(lease, leaseId)
       return leaseId
     },
-    onDone(count) {
+    onProgress(count) {
       doneCount += count
     },
     async onWritten(changes, commit) {
@@ -315,17 +325,17 @@ async function applyPlan(ctx: CommandContext, plan: Plan, total: number): Promis
     await undo?.finish(plan.otherCluster)
     throw error
   })
-  const { written, deleted, conflicts, denied } = result
-  await ctx.write(`${written} written, ${deleted} deleted\n`)
+  const { writtenCount, deletedCount, conflictingKeys, deniedKeys } = result
+  await ctx.write(`${writtenCount} written, ${deletedCount} deleted\n`)
   await undo?.finish(plan.otherCluster)
   const formatKeys = (keys: readonly Buffer[]): string =>
     keys.slice(0, listedKeysMax).map(displayText).join(', ')
-  if (denied.length > 0) {
-    const message = formatKeyCount(denied.length, deniedMessage)
-    throw new CommandError(`${message}: ${formatKeys(denied)}`, { exitCode: 1 })
+  if (deniedKeys.length > 0) {
+    const message = formatKeyCount(deniedKeys.length, deniedMessage)
+    throw new CommandError(`${message}: ${formatKeys(deniedKeys)}`, { exitCode: 1 })
   }
-  if (conflicts.length > 0) {
-    const message = formatKeyCount(conflicts.length, conflictMessage)
-    throw new CommandError(`${message}: ${formatKeys(conflicts)}`, { exitCode: 7 })
+  if (conflictingKeys.length > 0) {
+    const message = formatKeyCount(conflictingKeys.length, conflictMessage)
+    throw new CommandError(`${message}: ${formatKeys(conflictingKeys)}`, { exitCode: 7 })
   }
 }

@@ -1,6 +1,7 @@
 // This module builds the explanation that is printed above a command's error: what failed, why, and
-// what to do. It probes the cluster where the error alone is not enough, and takes the texts from
-// the connection diagnosis. It is loaded only after a failure and by `doctor`.
+// what to do. It derives symptoms (`Observation` objects) from the error, probes the cluster if the
+// error alone is not enough, and formats each symptom with `explanationLine`. It is loaded only
+// after a failure and by `doctor`.
 
 import {
   assessQuorum,
@@ -14,9 +15,9 @@ import {
   queryKnownMembers,
 } from '../../connection/diagnosis/cluster-view.js'
 import { diagnoseError, refineObservation } from '../../connection/diagnosis/diagnose-failure.js'
-import { explanationLine, type Observation } from '../../connection/diagnosis/diagnosis.js'
+import { formatExplanation, type Observation } from '../../connection/diagnosis/diagnosis.js'
 import type { CommandContext } from './command.js'
-import { tlsSettings } from './connect-options.js'
+import { tlsSettingsFromFlags } from './connect-options.js'
 import { formatSuggestedCommand, quoteForLocalShell } from './suggested-command.js'
 
 /**
@@ -31,8 +32,11 @@ const probeTimeoutMs = 500
  */
 const hangsAfterMs = 2000
 
-/** Each endpoint may fail for a different reason, but more lines than this are not useful. */
-const linesMax = 3
+/**
+ * The maximum number of lines in an explanation. Each endpoint may fail for a different reason, but
+ * a long list is not useful.
+ */
+const explanationLinesMax = 3
 
 /**
  * Returns the lines that explain `error`, or '' if there is nothing to add. An error with an empty
@@ -47,12 +51,13 @@ export async function explainError(error: unknown, ctx: CommandContext): Promise
     user: user.replace(/:.*/s, '') || 'of this certificate',
   }
   const errorSymptoms = diagnoseError(error, facts)
-  // A server that had not responded by the deadline may only have needed more time.
+  // If the only symptom is that the server had not responded by the deadline, it may just have
+  // needed more time. Probe the members to find out.
   const mayBeSlow = ({ symptom }: Observation): boolean =>
     symptom === 'noAnswer' || (symptom === 'silent' && commandTimeoutMs < hangsAfterMs)
   const needsProbe = errorSymptoms.every(mayBeSlow) && hasCode(error, timeoutCodes)
   const symptoms = needsProbe
-    ? await memberSymptoms(ctx, { endpoints, facts, error, errorSymptoms })
+    ? await diagnoseMembers(ctx, { endpoints, facts, error, errorSymptoms })
     : errorSymptoms
   const detailedSymptoms = await Promise.all(
     symptoms.map((symptom) => addDetails(symptom, endpoints, ctx)),
@@ -60,12 +65,12 @@ export async function explainError(error: unknown, ctx: CommandContext): Promise
   const lines = [
     ...new Set(
       detailedSymptoms.map((symptom) =>
-        expandCommandPlaceholders(explanationLine(symptom, quoteForLocalShell), ctx),
+        expandCommandPlaceholders(formatExplanation(symptom, quoteForLocalShell), ctx),
       ),
     ),
   ]
   return lines
-    .slice(0, linesMax)
+    .slice(0, explanationLinesMax)
     .map((line) => `${line}\n`)
     .join('')
 }
@@ -79,7 +84,11 @@ async function addDetails(
   const [endpoint = ''] = endpoints
   const { clock, lookup, globals } = ctx
   if (symptom.symptom === 'notEtcd' || symptom.unprobedError !== undefined) {
-    return refineObservation(symptom, endpoint, { clock, lookup, settings: tlsSettings(globals) })
+    return refineObservation(symptom, endpoint, {
+      clock,
+      lookup,
+      settings: tlsSettingsFromFlags(globals),
+    })
   }
   if (symptom.symptom === 'noSpace') return diagnoseNoSpaceAlarm(await probeMembers(endpoints, ctx))
   if (symptom.symptom === 'learnerOnly') {
@@ -121,7 +130,7 @@ interface Failure {
 }
 
 /** Queries the members to find out why a request to a reachable endpoint got no response. */
-async function memberSymptoms(
+async function diagnoseMembers(
   ctx: CommandContext,
   { endpoints, facts, error, errorSymptoms }: Failure,
 ): Promise<readonly Observation[]> {
@@ -146,8 +155,8 @@ const endpointSymptoms = (
   views.flatMap(({ endpoint: where, error }) => diagnoseError(error, { ...facts, where }))
 
 /**
- * Replaces {tsctl}, {root} and {anyone} in a remedy with a tsctl command line for this cluster, run
- * as the current user, as root, and without a user, respectively.
+ * Replaces the placeholders in a suggested remedy with the start of a tsctl command line for this
+ * cluster. {tsctl} runs as the current user, {root} as root, and {anyone} without a user.
  */
 export function expandCommandPlaceholders(text: string, ctx: CommandContext): string {
   return text

@@ -1,11 +1,15 @@
-// The fast path sends the request of a simple command before the full CLI is loaded. If it cannot
-// finish the command, usually because the server returned an error, the full CLI runs the command
-// and receives that result instead of sending the request again. Retries, error messages and exit
-// codes therefore have one implementation, and no write is sent twice.
+// This module hands the result of the fast path to the full CLI. The fast path sends the request of
+// a simple command before the full CLI is loaded. If it cannot finish the command, usually because
+// the server returned an error, the full CLI runs the command and receives that result instead of
+// sending the request again. Retries, error messages and exit codes therefore have one
+// implementation, and no write is sent twice.
 import type { Channel } from '../../protocol/grpc/client/channel.js'
 import { RpcError, type StatusCode } from '../../protocol/grpc/status.js'
 
-/** A gRPC status as plain data: the fast path is a separate bundle with its own `RpcError`. */
+/**
+ * A gRPC status. It is plain data instead of an `RpcError`, because the fast path is a separate
+ * bundle with its own copy of that class.
+ */
 export interface CallStatus {
   readonly code: StatusCode
   readonly details: string

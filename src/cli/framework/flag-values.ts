@@ -1,6 +1,7 @@
 // This module parses flag values as Go does, because existing scripts were written for etcdctl:
-// `--rev 0x10`, `--dial-timeout 1m30s`, `--endpoints '"a,b",c'`. Each function can be passed to
-// commander as an option's parser, and throws a `ValueError` with Go's error text.
+// `--rev 0x10`, `--dial-timeout 1m30s`, `--endpoints '"a,b",c'`. Each exported function can be
+// passed to commander as an option's parser. It throws a `ValueError`, with Go's error text where
+// Go has the same check.
 import {
   goUnits,
   type ParsedDuration,
@@ -29,21 +30,25 @@ const booleanLiterals: Readonly<Record<string, boolean>> = {
   False: false,
 }
 
+/** Parses a boolean as Go's strconv.ParseBool does. */
 export function parseBool(text: string): boolean {
   const value = Object.hasOwn(booleanLiterals, text) ? booleanLiterals[text] : undefined
   if (value === undefined) throw strconvError('ParseBool', text, 'invalid syntax')
   return value
 }
 
-/** Rejects s3:// URLs, for commands that modify files in place, which S3 does not allow. */
+/**
+ * Returns a local path unchanged and rejects an s3:// URL. It is for commands that modify files in
+ * place, which S3 does not allow.
+ */
 export function parseLocalPath(text: string): string {
   if (!/^s3:/i.test(text)) return text
   throw new ValueError('must be a local path, not an S3 URL')
 }
 
 /**
- * Parses a signed 64-bit integer in Go syntax: decimal, 0x, 0o or a leading 0, or 0b, with optional
- * `_` between digits.
+ * Parses a signed 64-bit integer in Go syntax: decimal, hexadecimal (0x), octal (0o or a leading 0)
+ * or binary (0b), with optional `_` between digits.
  */
 export function parseInt64(text: string): bigint {
   const [, sign = '', digits = ''] = /^([+-]?)(.*)$/s.exec(text) ?? []

@@ -1,9 +1,10 @@
-// This module lists the flags that every command accepts, with their types, defaults and
-// descriptions. The parser, the environment lookup, `tsctl options` and --debug all use this list.
+// This module lists the global flags, which every command except the server accepts, with their
+// types, defaults and descriptions. The parser, the environment lookup, `tsctl options` and --debug
+// all use this list.
 //
 // Each flag has an environment variable: ETCDCTL_ followed by its name in upper case, with `_` for
-// `-`. The exception is --context, which uses TSCTL_CONTEXT. The flags from --table-style onward do
-// not exist in etcdctl.
+// `-`. The exception is --context, which uses TSCTL_CONTEXT. In `globalFlags`, the flags from
+// --table-style onward do not exist in etcdctl.
 import type { GuardRules } from '../../connection/guard.js'
 import {
   parseBool,
@@ -15,8 +16,8 @@ import {
 import type { Flag } from './parse.js'
 
 /**
- * The effective values of the global flags, after applying the command line, the environment and
- * the defaults.
+ * The effective values of the global flags, after applying the command line, the environment, the
+ * context and the defaults.
  */
 export interface GlobalOptions {
   readonly endpoints: readonly string[]
@@ -41,8 +42,8 @@ export interface GlobalOptions {
   readonly insecureDiscovery: boolean
   readonly insecureSkipTlsVerify: boolean
   /**
-   * The path is undefined if the flag was not set. An explicitly empty path is rejected when
-   * connecting.
+   * The path of the client certificate, or undefined if the flag was not set. An explicitly empty
+   * path is rejected when connecting. The same applies to `key` and `cacert`.
    */
   readonly cert: string | undefined
   readonly key: string | undefined
@@ -58,7 +59,8 @@ export interface GlobalOptions {
   readonly context: string
 }
 
-export type GlobalFlagKey = Exclude<keyof GlobalOptions, 'commandTimeoutGiven'>
+/** The fields of `GlobalOptions` that hold the value of a flag. */
+export type GlobalFlagKey = Exclude<keyof GlobalOptions, 'isCommandTimeoutSet'>
 
 export interface GlobalFlag extends Flag {
   readonly key: GlobalFlagKey
@@ -114,7 +116,10 @@ const durationKind = (defaultSeconds: number) => ({
 
 const sizeKind = { placeholder: 'int', parse: parseSafeInt, defaultText: '0', default: 0 }
 
-/** A list flag. The first occurrence replaces the default, and later ones append. */
+/**
+ * Returns the parser and default of a list flag. The flag's first occurrence replaces the default,
+ * and later ones append.
+ */
 const listKind = (defaultText = '') => ({
   placeholder: 'strings',
   parse: (arg: string, previous: unknown): readonly string[] =>
@@ -149,7 +154,12 @@ export const globalFlags: readonly GlobalFlag[] = [
   ),
   booleanFlag('hex', 'hex', false, 'print keys and values as hexadecimal bytes'),
   booleanFlag('debug', 'debug', false, 'print settings and connection details to standard error'),
-  valueFlag('dial-timeout', 'dialTimeoutMs', durationKind(2), 'timeout for authentication'),
+  valueFlag(
+    'dial-timeout',
+    'dialTimeoutMs',
+    durationKind(2),
+    'timeout for authentication only (0 means no limit)',
+  ),
   valueFlag(
     'command-timeout',
     'commandTimeoutMs',
@@ -160,13 +170,13 @@ export const globalFlags: readonly GlobalFlag[] = [
     'keepalive-time',
     'keepaliveTimeMs',
     durationKind(2),
-    'interval between keepalive pings during a request (minimum 10s)',
+    'keepalive ping interval during a request (raised to 10s; 0 disables)',
   ),
   valueFlag(
     'keepalive-timeout',
     'keepaliveTimeoutMs',
     durationKind(6),
-    'timeout for a keepalive ping',
+    'time to wait for the response to a keepalive ping',
   ),
   valueFlag(
     'max-request-bytes',
@@ -179,7 +189,7 @@ export const globalFlags: readonly GlobalFlag[] = [
     'insecure-transport',
     'insecureTransport',
     true,
-    'disable TLS for endpoints without a scheme',
+    'disable TLS for endpoints without a scheme, unless a TLS flag is set',
   ),
   booleanFlag(
     'insecure-discovery',
@@ -279,8 +289,8 @@ export interface ClusterContext {
   readonly values: Readonly<Partial<Record<GlobalFlagKey, unknown>>>
   /** A shell command that prints the user's password. */
   readonly passwordCommand: string | undefined
-  /** The directory in which `backup follow` keeps the backup of this cluster. */
-  readonly backup: string | undefined
+  /** The directory or S3 URL in which `backup follow` keeps the backup of this cluster. */
+  readonly backupLocation: string | undefined
   /** The restrictions on writes and deletions, or undefined if there are none. */
   readonly guard: GuardRules | undefined
 }
@@ -297,6 +307,7 @@ export interface Setting {
 
 /** The resolved global flags, with the origin of each value and the context in effect. */
 export interface Settings {
+  /** One entry for each global flag. */
   readonly all: readonly Setting[]
   readonly options: GlobalOptions
   readonly context: ClusterContext | undefined

@@ -1,7 +1,7 @@
 // This module formats help and usage in the layout of etcdctl 3.7, from the same declarations that
 // the parser uses. Usage is the short form that follows an error. Help adds the command's manual
-// page: a description, examples and notes for scripts. The global flags are not listed; the last
-// line refers to `tsctl options` for them.
+// page: a description, examples and notes for scripts. The connection and output flags that all
+// commands share are not listed; the last line refers to `tsctl options` for them.
 import { Command, type Option } from 'commander'
 import { defineCommand, goQuote } from './command.js'
 import { globalFlags } from './global-flags.js'
@@ -21,7 +21,7 @@ const programDescription = (program: ProgramName): string =>
     : `${program} is a command-line client for etcd with a built-in server.`
 
 /** Returns the full help of a command. */
-export async function helpText(
+export async function formatHelp(
   resolved: ResolvedCommand,
   table: readonly CommandEntry[],
 ): Promise<string> {
@@ -40,7 +40,7 @@ export async function helpText(
       .split('\n')
       .map((line) => wrapText(line))
       .join('\n')}\n\n`,
-    usageText(resolved, table, page?.examples),
+    formatUsage(resolved, table, page?.examples),
     notes === '' ? '' : `\nFor scripts:\n${notes}\n`,
     hasOptionsCommand ? `${hint}\n` : '',
   ].join('')
@@ -66,7 +66,7 @@ const formatExample = ({ title, commands }: Example): string =>
   `  # ${title}\n${commands.map((line) => `  ${line}\n`).join('')}`
 
 /** Returns the usage line, subcommands and flags of a command. */
-export function usageText(
+export function formatUsage(
   resolved: ResolvedCommand,
   table: readonly CommandEntry[],
   examples: readonly Example[] = [],
@@ -77,7 +77,9 @@ export function usageText(
   const declaration = node?.declareArgs(new Command(path.at(-1))) ?? rootCommand
   const parentDeclaration = group?.declareArgs(new Command(path.at(-2))) ?? (node && rootCommand)
   const isGroup = node?.kind !== 'command'
-  const synopsis = isGroup ? `${name} [command]` : `${name}${formatOperands(declaration)} [flags]`
+  const synopsis = isGroup
+    ? `${name} [command]`
+    : `${name}${formatPositionals(declaration)} [flags]`
   const sections = [`Usage:\n  ${synopsis}\n`]
   if (examples.length > 0) sections.push(`Examples:\n${examples.map(formatExample).join('\n')}`)
   if (node === undefined) sections.push(...formatRootCommands(table))
@@ -106,7 +108,7 @@ export function usageText(
 }
 
 /** Returns the positional arguments for the usage line, such as ` <key> [range_end]`. */
-function formatOperands(declaration: Command): string {
+function formatPositionals(declaration: Command): string {
   const usage = declaration
     .usage()
     .replace(/\[options\]/, '')
@@ -116,9 +118,9 @@ function formatOperands(declaration: Command): string {
 
 function formatRootCommands(table: readonly CommandEntry[]): string[] {
   const sections: string[] = []
-  for (const group of helpSections) {
-    const entries = table.filter((entry) => entry.group === group)
-    if (entries.length > 0) sections.push(`${group}\n${formatCommandRows(entries)}`)
+  for (const helpSection of helpSections) {
+    const entries = table.filter((entry) => entry.helpSection === helpSection)
+    if (entries.length > 0) sections.push(`${helpSection}\n${formatCommandRows(entries)}`)
   }
   return sections
 }
@@ -202,7 +204,8 @@ export function formatGlobalFlags(): string {
   )
 }
 
-export const helpCommand = (table: readonly CommandEntry[]) =>
+/** Creates the `help` command for the commands in `table`. */
+export const createHelpCommand = (table: readonly CommandEntry[]) =>
   defineCommand({
     isPaged: true,
     declareArgs: (command) => command.argument('[command...]'),
@@ -210,11 +213,11 @@ export const helpCommand = (table: readonly CommandEntry[]) =>
     async run(ctx, topic) {
       const { program } = ctx
       try {
-        await ctx.write(await helpText(await resolveCommand(topic, table, program), table))
+        await ctx.write(await formatHelp(await resolveCommand(topic, table, program), table))
       } catch (error) {
         if (!(error instanceof UnknownCommandError)) throw error
         const quotedTopic = topic.map((arg) => `\`${arg}\``).join(' ')
-        const usage = usageText(await resolveCommand([], table, program), table)
+        const usage = formatUsage(await resolveCommand([], table, program), table)
         ctx.warn(`Unknown help topic [${quotedTopic}]\n${usage}`)
       }
     },

@@ -1,6 +1,7 @@
 // This module reads lines of commands from standard input (for `watch -i` and `txn`) and splits
 // them into tokens:
 //
+//   line                          tokens
 //   put "a key" 'raw \n' b"c      put │ a key │ raw \n │ b"c
 //
 // Double quotes allow Go's escapes, and single quotes are literal. An unquoted token ends at the
@@ -8,13 +9,13 @@
 // `argToBytes` returns their bytes.
 import { argToBytes, bytesToArg, CommandError } from './command.js'
 
-/** A line that cannot be tokenized. The message is Go's. */
+/** The error for a line that cannot be tokenized. Its message is that of Go's strconv.Unquote. */
 export class SyntaxProblem extends Error {
   override readonly name = 'SyntaxProblem'
 }
 
-// The white space characters are Go's. An unmatched quote is dropped, because no alternative
-// matches it.
+// Matches one token: double-quoted, single-quoted or unquoted. White space means the characters of
+// `\s` in Go. An unmatched quote is dropped, because no alternative matches it.
 const tokenPattern = /"(?:[^"\\]|\\.)*"|'[^']*'|[^'"\t\n\f\r ][^\t\n\f\r ]*/gu
 
 /**
@@ -67,8 +68,8 @@ export function unquoteGoString(literal: string): string {
 }
 
 /**
- * Decodes one escape or run of plain text. A number is a single byte, which need not be valid UTF-8
- * on its own.
+ * Decodes one escape or run of plain text. Returns a number for a `\x` or octal escape, which
+ * denotes a single byte that need not be valid UTF-8 on its own.
  */
 function decodeLiteralPart([, simple, hex, octal, short, long, plain]: RegExpExecArray):
   | string

@@ -8,6 +8,7 @@ export interface InterruptHandler {
   readonly signal: AbortSignal
   /** Sends all further signals to `callback` instead of aborting `signal`. */
   redirectTo(callback: (signal: Interrupt) => void): void
+  /** Stops catching signals, so that the next one terminates the process. */
   stop(): void
 }
 

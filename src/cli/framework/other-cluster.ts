@@ -1,7 +1,7 @@
 // This module builds connection options for contexts (saved cluster configurations) and for a
-// second cluster, as in `--from staging` or `copy --to https://10.0.0.7:2379`. A context supplies
-// its own credentials. A URL uses the command's connection flags and nothing from the current
-// context.
+// second cluster, as in `--from staging` or `copy --to https://10.0.0.7:2379`. A second cluster
+// that is given as a context uses the credentials of that context. One that is given as a URL uses
+// the command's connection flags and variables, and nothing from the current context.
 import { spawn } from 'node:child_process'
 import type { ConnectOptions } from '../../connection/connect.js'
 import type { OtherCluster } from '../../data/keyspace/source-spec.js'
@@ -12,8 +12,8 @@ import type { Settings } from './global-flags.js'
 import { resolveOtherClusterSettings, resolveSettings, type SettingsInput } from './settings.js'
 
 /**
- * Returns the connection options for a context, including its guard. The password comes from the
- * settings, the password command or a prompt.
+ * Returns the connection options for a context, including its guard (its read-only and
+ * protected-prefix rules). The password comes from the settings, the password command or a prompt.
  */
 export async function contextConnectOptions(
   { options, context, passwordCommand }: Settings,
@@ -39,7 +39,7 @@ export async function otherClusterConnectOptions(
     return { ...options, endpoints: cluster.endpoints }
   }
   const { readContexts } = await import('./contexts/file.js')
-  const context = (await readContexts(locateContextsFile(env))).context(cluster.context, true)
+  const context = (await readContexts(locateContextsFile(env))).getContext(cluster.context, true)
   const password = (): Promise<string> => deps.password(`Password for ${context.name}: `)
   return contextConnectOptions(resolveOtherClusterSettings(input, context), {
     ...deps,
@@ -48,7 +48,10 @@ export async function otherClusterConnectOptions(
   })
 }
 
-/** Returns the endpoints of `cluster`, or of the current cluster if it is undefined. */
+/**
+ * Returns the endpoints of `cluster`, or of the current cluster if it is undefined. For a context
+ * that uses DNS discovery, it returns the discovery domain instead.
+ */
 export async function clusterEndpoints(
   ctx: Pick<CommandContext, 'endpoints' | 'env'>,
   cluster: OtherCluster | undefined,
@@ -56,7 +59,7 @@ export async function clusterEndpoints(
   if (cluster === undefined) return ctx.endpoints()
   if ('endpoints' in cluster) return cluster.endpoints
   const { readContexts } = await import('./contexts/file.js')
-  const { values } = (await readContexts(locateContextsFile(ctx.env))).context(
+  const { values } = (await readContexts(locateContextsFile(ctx.env))).getContext(
     cluster.context,
     true,
   )
@@ -65,7 +68,8 @@ export async function clusterEndpoints(
 }
 
 /**
- * Returns whether a context has this name. The parser is not loaded if there is no contexts file.
+ * Returns whether a context has this name. The code that parses the contexts file is loaded only if
+ * that file exists.
  */
 export async function hasContext(name: string, env: Environment): Promise<boolean> {
   if (/[/\\]/.test(name) || !hasContextsFile(env)) return false
@@ -74,8 +78,8 @@ export async function hasContext(name: string, env: Environment): Promise<boolea
 }
 
 /**
- * This environment variable is set for a password command to stop recursion, because the command
- * may itself run tsctl.
+ * The environment variable that is set while a password command runs. The command may itself run
+ * tsctl, which then fails instead of running the password command again without end.
  */
 const passwordCommandVariable = 'TSCTL_ASKS_PASSWORD'
 

@@ -16,9 +16,10 @@ export interface OutputWriter {
    */
   write(data: string | Uint8Array): Promise<void>
   /**
-   * Writes the first and the last line separately, as etcdctl writes an event line by line. Use it
-   * for results that arrive far apart: `| head -1` closes the pipe, and only another write detects
-   * that.
+   * Writes `data` in up to three writes: the first line, the middle lines and the last line. `|
+   * head -1` closes the pipe after the first line, and only a further write detects that, as
+   * happens in etcdctl, which writes an event line by line. Use it for results that arrive far
+   * apart, where the next write may be a long time away.
    */
   writeLines(data: string | Uint8Array): Promise<void>
   /** Writes data and resolves once it has been written, so that the caller can reuse the buffer. */
@@ -28,7 +29,7 @@ export interface OutputWriter {
   /**
    * Aborted when nothing more can be written, because the reader has gone away or the disk is full.
    */
-  readonly closed: AbortSignal
+  readonly closedSignal: AbortSignal
   /** Returns whether the reader has closed the pipe, which is not treated as a failure. */
   isReaderGone(): boolean
 }
@@ -51,7 +52,10 @@ export function createOutputWriter(stream: OutputStream): OutputWriter {
     throw new CommandError(message, { exitCode: 6, cause: failure })
   }
 
-  /** Passes data to the stream and calls `done` when the write has completed or failed. */
+  /**
+   * Passes data to the stream and calls `done` when the write has completed or failed. Returns
+   * false if the stream's buffer is full.
+   */
   function startWrite(data: string | Uint8Array, done?: () => void): boolean {
     pendingWrites++
     return stream.write(typeof data === 'string' ? argToBytes(data) : data, (error) => {
@@ -84,7 +88,7 @@ export function createOutputWriter(stream: OutputStream): OutputWriter {
   }
 
   return {
-    closed: closed.signal,
+    closedSignal: closed.signal,
     isReaderGone: () => failure?.code === 'EPIPE',
     write,
     async writeLines(data) {

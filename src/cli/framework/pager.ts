@@ -1,7 +1,7 @@
 // This module sends long terminal output through a pager, as git does: $PAGER, or `less` with
 // LESS=FRX, which exits if the output fits on one screen. The pager starts at the first byte of
-// output, so earlier prompts and errors appear before it. Messages for standard error are held
-// until the pager exits.
+// output, so earlier prompts and errors appear before it. While the pager runs, messages for
+// standard error are held back until it exits.
 import { type ChildProcess, spawn } from 'node:child_process'
 import { Writable } from 'node:stream'
 import type { OutputStream } from '../../platform/descriptor-output.js'
@@ -38,7 +38,8 @@ function redirectToPager(command: string, io: Io, output: OutputState): void {
     })
     if (!hasSpawned) return io.stdout
     child = pager
-    // The pager receives Ctrl-C too. It only stops the command that feeds the pager.
+    // Ctrl-C reaches both the pager and this process. Here it only closes the pipe, which stops the
+    // command, and the process stays alive until the user closes the pager.
     const stopCatching = io.onInterrupt(closePipe)
     closed = new Promise((resolve) => pager.on('close', () => resolve()))
     closed.then(stopCatching)

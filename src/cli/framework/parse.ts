@@ -1,7 +1,8 @@
 // This module parses command-line arguments as Go's pflag does. Flags are declared with commander,
 // but its parser cannot follow pflag's rules (`--prefix=false`, `-wjson`, flags and positional
 // arguments in any order, the error texts), so this parser reads commander's declarations instead.
-// The etcd server uses Go's standard flag package, in which `-name` means `--name`.
+// The etcd server uses Go's standard flag package, in which `-name` means `--name`;
+// `parseServerArgs` accepts that form too.
 import { Command, type Option } from 'commander'
 import { goQuote } from './argument.js'
 import { parseBool, ValueError } from './flag-values.js'
@@ -101,64 +102,65 @@ export function parseCommandLine(
         positionalsBeforeSeparator,
       }
     }
-    if (isServer && /^-[^-]./s.test(arg)) parseLongFlag(`-${arg}`, { rest, flags, set })
-    else if (arg.startsWith('--')) parseLongFlag(arg, { rest, flags, set })
-    else if (arg.startsWith('-') && arg.length > 1) parseShortFlags(arg, { rest, flags, set })
+    if (isServer && /^-[^-]./s.test(arg))
+      parseLongFlag(`-${arg}`, { remainingArgs: rest, flags, setFlag: set })
+    else if (arg.startsWith('--')) parseLongFlag(arg, { remainingArgs: rest, flags, setFlag: set })
+    else if (arg.startsWith('-') && arg.length > 1)
+      parseShortFlags(arg, { remainingArgs: rest, flags, setFlag: set })
     else positionals.push(arg)
   }
   return { values, explicitFlags, positionals, positionalsBeforeSeparator: undefined }
 }
 
 interface ParserState {
-  readonly rest: string[]
+  readonly remainingArgs: string[]
   readonly flags: readonly Flag[]
-  set(flag: Flag, text: string): void
+  setFlag(flag: Flag, text: string): void
 }
 
-function parseLongFlag(arg: string, { rest, flags, set }: ParserState): void {
+function parseLongFlag(arg: string, { remainingArgs, flags, setFlag }: ParserState): void {
   const equalsIndex = arg.indexOf('=')
   const name = arg.slice(2, equalsIndex < 0 ? undefined : equalsIndex)
   if (name === '' || name.startsWith('-')) throw new ParseError(`bad flag syntax: ${arg}`)
   const flag = flags.find((candidate) => candidate.name === name)
   if (flag === undefined) throw new ParseError(`unknown flag: --${name}`, { unknownFlag: name })
-  const value = equalsIndex >= 0 ? arg.slice(equalsIndex + 1) : flag.isBoolean ? 'true' : rest.pop()
+  const value =
+    equalsIndex >= 0 ? arg.slice(equalsIndex + 1) : flag.isBoolean ? 'true' : remainingArgs.pop()
   if (value === undefined) throw new ParseError(`flag needs an argument: ${arg}`)
-  set(flag, value)
+  setFlag(flag, value)
 }
 
 /**
  * Parses combined shorthands such as `-hw json`. The first flag that takes a value consumes the
  * rest of the argument, or else the next one.
  */
-function parseShortFlags(arg: string, { rest, flags, set }: ParserState): void {
+function parseShortFlags(arg: string, { remainingArgs, flags, setFlag }: ParserState): void {
   let letters = arg.slice(1)
   while (letters !== '') {
     const [letter = ''] = letters
     const location = `'${letter}' in -${letters}`
     const flag = flags.find((candidate) => candidate.short === letter)
     if (flag === undefined) {
-      // `-prefix` is probably a typo for `--prefix`.
+      // If the letters spell a long flag, as in `-prefix`, report the whole word, so that
+      // `--prefix` is suggested.
       const unknownFlag = flags.some(({ name }) => name === letters) ? letters : letter
       throw new ParseError(`unknown shorthand flag: ${location}`, { unknownFlag })
     }
     const attached = letters.slice(letter.length)
     const hasEquals = attached.startsWith('=') && attached.length > 1
     if (flag.isBoolean && !hasEquals) {
-      set(flag, 'true')
+      setFlag(flag, 'true')
       letters = attached
       continue
     }
-    const value = hasEquals ? attached.slice(1) : attached !== '' ? attached : rest.pop()
+    const value = hasEquals ? attached.slice(1) : attached !== '' ? attached : remainingArgs.pop()
     if (value === undefined) throw new ParseError(`flag needs an argument: ${location}`)
-    set(flag, value)
+    setFlag(flag, value)
     return
   }
 }
 
-/**
- * A flag that a command declares. `--no-password` has the key `noPassword` and does not negate
- * `--password`.
- */
+/** A flag that a command declares, as opposed to a global flag. */
 export interface DeclaredFlag extends Flag {
   /** The value of the flag if it is not set. */
   readonly defaultValue: unknown
@@ -169,6 +171,7 @@ export interface DeclaredFlag extends Flag {
  * `Flags` accumulates the flags declared so far and is what `options()` receives.
  */
 export interface ArgsDeclaration<Flags = unknown> {
+  /** A field that only carries the type `Flags` for `FlagsOf`. It is never set. */
   readonly flags?: Flags
   argument(syntax: string): ArgsDeclaration<Flags>
   option<F extends string>(
@@ -192,8 +195,8 @@ export interface ArgsDeclaration<Flags = unknown> {
     defaultValue: Value,
   ): ArgsDeclaration<Flags & FlagProperty<F, Value>>
   /**
-   * Creates an option for `addOption`. Use it when help should show the default in a different
-   * form.
+   * Creates an option for `addOption`. Use it when help should show the default differently from
+   * how it is stored, such as `10s` for 10000.
    */
   createOption(syntax: string, description: string): Option
   addOption<Other>(option: Option): ArgsDeclaration<Flags & Other>
@@ -231,6 +234,7 @@ export function collectFlags(
   return command.options.map(toDeclaredFlag)
 }
 
+/** Returns the default value of each flag, by key. */
 export const defaultFlagValues = (flags: readonly DeclaredFlag[]): Record<string, unknown> =>
   Object.fromEntries(flags.map(({ key, defaultValue }) => [key, defaultValue]))
 
@@ -240,7 +244,8 @@ function toDeclaredFlag(option: Option): DeclaredFlag {
   return {
     name: option.name(),
     short: option.short?.slice(1),
-    // commander treats `--no-password` as the negation of `--password`, but pflag has no negation.
+    // commander treats `--no-password` as the negation of `--password`. pflag has no negation, so
+    // it is a separate flag with the key `noPassword`.
     key: option.negate ? `no${attribute.charAt(0).toUpperCase()}${attribute.slice(1)}` : attribute,
     isBoolean,
     defaultValue: option.defaultValue,

@@ -8,8 +8,8 @@ import type { ArgsDeclarer } from './parse.js'
 export type ProgramName = 'tsctl' | 'etcdctl' | 'etcdutl'
 
 /**
- * Returns the program name from the paths that the process was started with, any of which may be
- * the link.
+ * Returns the program name. `paths` are the script path and argv0 of the process, either of which
+ * may be the link named etcdctl or etcdutl.
  */
 export function programName(paths: readonly (string | undefined)[]): ProgramName {
   for (const path of paths) {
@@ -32,7 +32,10 @@ function executableName(path = ''): string {
   return name.endsWith('.exe') ? name.slice(0, -4) : name
 }
 
-/** Declares the flags that all commands of a program accept in addition to the global flags. */
+/**
+ * Returns a function that declares the flags that all commands of a program accept in addition to
+ * the global flags. Only etcdutl has such a flag.
+ */
 export const declareProgramFlags =
   (name: ProgramName): ArgsDeclarer =>
   (command) => {

@@ -1,9 +1,9 @@
 // This module shows progress as a single line on standard error that is redrawn periodically.
 //
 // Drawing never blocks the work. Frames are skipped until the terminal has accepted the previous
-// one (Ctrl-S, a stalled ssh), and none are drawn on a terminal without a width, such as `ssh -tt`
-// creates under cron. ora draws and erases the line, but its start() is not used, because it
-// replaces process.stdout.write and runs a timer that ignores the injected clock.
+// one (Ctrl-S, a stalled ssh), and none are drawn on a terminal that reports no width, as with `ssh
+// -tt` under cron. The spinner library ora draws and erases the line. Its start() is not used,
+// because it replaces process.stdout.write and runs a timer that ignores the injected clock.
 import { humanSize } from '../output/numbers.js'
 import type { CommandContext } from './command.js'
 
@@ -15,7 +15,8 @@ const frameMs = 80
 const columnsMin = 20
 
 /**
- * With wrapping off, long text is cut at the edge of the terminal instead of taking a second line.
+ * The escape sequences that turn line wrapping off and on. With wrapping off, long text is cut at
+ * the edge of the terminal instead of taking a second line.
  */
 const [wrapOff, wrapOn] = ['\x1b[?7l', '\x1b[?7h']
 const [lineStart, clearToEnd] = ['\r', '\x1b[K']
@@ -57,7 +58,7 @@ export async function startProgressLine({ stderr, clock }: ProgressDeps, text: (
   const buffer = new FrameBuffer()
   // ora's type requires a full stream, but ora uses only the members that FrameBuffer has.
   const stream = buffer as Partial<NodeJS.WriteStream> as NodeJS.WriteStream
-  // `isEnabled` overrides ora's own terminal detection, because that check was made above.
+  // `isEnabled` overrides ora's own terminal detection, because `stderr.isTTY` was already checked.
   const spinner = ora({ stream, isEnabled: true, discardStdin: false, hideCursor: false })
   let isFrameWritten = true
   let isShown = false

@@ -1,7 +1,8 @@
-// This module prompts for a password or a confirmation and reads one line from standard input. A
-// password prompt goes to standard output, as in etcdctl, and a terminal does not echo the
-// password. SIGINT, SIGTERM and Ctrl-C restore the terminal and end the command, with exit code 255
-// at a password prompt (as in etcdctl) and 5 at a confirmation.
+// This module prompts for a password or a confirmation and reads one line from standard input. The
+// caller's `write` decides where the prompt goes; for a password that is normally standard output,
+// as in etcdctl. A terminal does not echo the password. SIGINT, SIGTERM and Ctrl-C restore the
+// terminal and end the command, with exit code 255 at a password prompt (as in etcdctl) and 5 at a
+// confirmation.
 import { bytesToArg } from './argument.js'
 import { CommandError } from './command.js'
 
@@ -122,6 +123,9 @@ function classifyByte(byte: number, isTerminal: boolean): KeyAction {
   return (isTerminal ? controlKeys.get(byte) : undefined) ?? 'text'
 }
 
+/**
+ * The actions of Ctrl-C (0x03), Ctrl-D (0x04), Enter (0x0d), Backspace (0x08) and Delete (0x7f).
+ */
 const controlKeys: ReadonlyMap<number, KeyAction> = new Map([
   [0x03, 'interrupt'],
   [0x04, 'end'],

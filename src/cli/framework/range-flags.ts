@@ -9,7 +9,10 @@ export interface RangeFlags {
   readonly fromKey: boolean
 }
 
-/** Declares the key and range end arguments, --prefix and --from-key. */
+/**
+ * Declares the key and range end arguments, --prefix and --from-key. `end` is the name of the range
+ * end argument in help.
+ */
 export const declareRangeArgs = <Flags>(command: ArgsDeclaration<Flags>, end = '[range_end]') =>
   command
     .argument('<key>')
@@ -17,6 +20,7 @@ export const declareRangeArgs = <Flags>(command: ArgsDeclaration<Flags>, end = '
     .option('--prefix', 'select all keys with the given prefix', false)
     .option('--from-key', 'select all keys greater than or equal to the given key', false)
 
+/** Throws etcdctl's error if both --prefix and --from-key are set. */
 export function checkRangeFlags({ prefix, fromKey }: RangeFlags): void {
   if (prefix && fromKey) {
     throw new UsageError('`--prefix` and `--from-key` cannot be set at the same time, choose one')

@@ -1,6 +1,6 @@
 // This module determines which command a command line refers to. The command names are the first
 // positional arguments. Flags may appear between them, so the search must know which flags take a
-// value. A name may be abbreviated to any unambiguous prefix.
+// value. The name of a command that etcdctl also has may be abbreviated to an unambiguous prefix.
 import type { CommandNode, DefinedCommand, DefinedGroup } from './command.js'
 import { parseBool } from './flag-values.js'
 import { globalFlags } from './global-flags.js'
@@ -61,7 +61,10 @@ const helpFlag: Flag = {
   parse: parseBool,
 }
 
-/** Every command accepts --no-pager, so users need not know which commands use a pager. */
+/**
+ * Under the name tsctl, every command except the server accepts --no-pager, so users need not know
+ * which commands use a pager.
+ */
 const noPagerFlag: Flag = { ...helpFlag, name: 'no-pager', short: undefined, key: 'noPager' }
 
 /** Only the root command accepts this flag: `tsctl --version`. */
@@ -102,8 +105,8 @@ export async function resolveCommand(
     node,
     group: undefined,
     declaredFlags: [...programFlags, ...ownFlags],
-    // The global flags configure a client. A server would accept --discovery-srv and silently
-    // ignore it.
+    // Server commands do not accept the global flags, which configure a client. Otherwise a server
+    // would accept a flag such as --discovery-srv and silently ignore it.
     flags: [...(isServer ? [helpFlag] : rootFlags), ...ownFlags],
     remainingArgs: args.toSpliced(index, 1),
   }
@@ -114,24 +117,24 @@ export async function resolveCommand(
  * Resolves the next argument as a subcommand of the group. Returns the group itself if there is no
  * such subcommand.
  */
-function resolveSubcommand(group: ResolvedCommand, node: DefinedGroup): ResolvedCommand {
-  const index = findCommandIndex(group.remainingArgs, group.flags)
-  const commandName = index === undefined ? undefined : group.remainingArgs[index]
-  if (index === undefined || commandName === undefined) return group
+function resolveSubcommand(resolvedGroup: ResolvedCommand, node: DefinedGroup): ResolvedCommand {
+  const index = findCommandIndex(resolvedGroup.remainingArgs, resolvedGroup.flags)
+  const commandName = index === undefined ? undefined : resolvedGroup.remainingArgs[index]
+  if (index === undefined || commandName === undefined) return resolvedGroup
   const entries = Object.entries(node.commands).map(([name, entry]) => ({ name, ...entry }))
   const entry = findByName(commandName, entries)
-  if (entry === undefined) return group
+  if (entry === undefined) return resolvedGroup
   const command: DefinedCommand = entry.command
   const ownFlags = collectFlags(command.declareArgs)
   return {
-    program: group.program,
-    path: [...group.path, entry.name],
+    program: resolvedGroup.program,
+    path: [...resolvedGroup.path, entry.name],
     summary: entry.summary,
     node: command,
     group: node,
     declaredFlags: [...collectFlags(node.declareArgs), ...ownFlags],
-    flags: [...group.flags, ...ownFlags],
-    remainingArgs: group.remainingArgs.toSpliced(index, 1),
+    flags: [...resolvedGroup.flags, ...ownFlags],
+    remainingArgs: resolvedGroup.remainingArgs.toSpliced(index, 1),
   }
 }
 
@@ -191,8 +194,8 @@ export const helpSections = [
 export interface CommandEntry {
   readonly name: string
   readonly summary: string
-  readonly group: (typeof helpSections)[number]
-  /** Whether etcdctl lacks this command. */
+  readonly helpSection: (typeof helpSections)[number]
+  /** Whether only tsctl has this command, and etcdctl does not. */
   readonly isTsctlOnly?: boolean
   load(): Promise<CommandNode>
 }

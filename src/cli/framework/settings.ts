@@ -1,11 +1,17 @@
-// This module resolves the value of each global flag. In order of precedence, it comes from:
+// This module resolves the value of each global flag. The value comes from the first of these
+// layers that sets it (a context is a saved cluster configuration):
 //
-//     flag, context named for this command, variable, context selected by `use`, default
+//   1. the flag on the command line
+//   2. the context that --context or TSCTL_CONTEXT names
+//   3. the flag's environment variable
+//   4. the context that `context use` selected
+//   5. the default
 //
-// Credentials must stay with the cluster and user that they were given for, so some values are
-// ignored even if no other layer has one. Cluster variables are ignored if ETCDCTL_ENDPOINTS points
-// to a cluster other than the named context, and a user's password is ignored if a higher layer
-// names another user. Without a context, each value is resolved independently, as in etcdctl.
+// Credentials must stay with the cluster and user that they were given for, so with a context, some
+// values are ignored even if no other layer has one. If a context is named while ETCDCTL_ENDPOINTS
+// or ETCDCTL_DISCOVERY_SRV is set, the variables describe another cluster, and those for
+// `clusterKeys` are ignored. A user's password is ignored if a higher layer names a user too.
+// Without a context, each value is resolved independently, as in etcdctl.
 //
 // Unlike in etcdctl, a variable that cannot be parsed is an error, so that a timeout set by a
 // script is never silently dropped. Unknown ETCDCTL_ variables are common (ETCDCTL_API is in every
@@ -106,8 +112,9 @@ const withoutClusterKeys = (layer: SettingsLayer): SettingsLayer => withoutKeys(
 const identityKeys: ReadonlySet<GlobalFlagKey> = new Set(['user', 'password', 'authJwtToken'])
 
 /**
- * Merges layers that include a context. The first layer that names a user overrides the credentials
- * of all others that name one. A password in a layer without a user applies to that user.
+ * Merges layers, one of which is a context. If several layers name a user or a token, only the
+ * credentials of the first are used. A layer that has only a password is kept, and its password
+ * applies to that user.
  */
 function mergeWithContext(layers: readonly SettingsLayer[], context: ClusterContext): Settings {
   const userFlags = globalFlags.filter(({ key }) => key === 'user' || key === 'authJwtToken')

@@ -2,8 +2,8 @@
 // so it must not depend on Node.
 
 /**
- * Quotes `argument` unless no shell would expand it. A leading `=` is quoted because zsh expands
- * it.
+ * Returns `argument` unchanged if it contains only characters that are safe in every shell, and
+ * quotes it otherwise. An argument that starts with `=` is quoted because zsh would expand it.
  */
 export function shellQuote(argument: string, shell: 'posix' | 'windows' = 'posix'): string {
   if (/^[\w./:@%+,-][\w./:@%+,=-]*$/.test(argument)) return argument

@@ -35,14 +35,16 @@ export function parseSourceFlag(text: string): SourceSpec {
   }
 }
 
+/** Parses the value of --separator, which divides a key into path segments. */
 export function parseSeparator(text: string): Buffer {
   if (text === '') throw new UsageError('--separator needs at least one character')
   return argToBytes(text)
 }
 
 /**
- * Turns a path into a context reference if a context has that name. `staging` may be a context, but
- * `./staging` is always a file.
+ * Returns `spec` as a reference to a context (a saved cluster configuration) if its path is the
+ * name of one, and unchanged otherwise. `staging` may be a context, but `./staging` is always a
+ * file.
  */
 export async function resolveContextName(
   ctx: Pick<CommandContext, 'hasContext'>,
@@ -59,10 +61,11 @@ async function contextBackupPath(
   spec: SourceSpec,
 ): Promise<string | undefined> {
   if (spec.kind === 'path' || spec.endpoints !== undefined) return undefined
-  if (spec.context === undefined) return ctx.settings.context?.backup
+  if (spec.context === undefined) return ctx.settings.context?.backupLocation
   const { readContexts } = await import('./contexts/file.js')
   const { locateContextsFile } = await import('./contexts/location.js')
-  return (await readContexts(locateContextsFile(ctx.env))).context(spec.context, true).backup
+  return (await readContexts(locateContextsFile(ctx.env))).getContext(spec.context, true)
+    .backupLocation
 }
 
 /** Connects to the cluster that `spec` names, or to the current cluster if it names no other. */
@@ -87,15 +90,16 @@ export async function openCommandSource(
   const path = await contextBackupPath(ctx, resolvedSpec)
   if (path !== undefined && time !== undefined) return openSpec(ctx, { kind: 'path', path, time })
   const cluster = await openSpec(ctx, resolvedSpec, path)
-  if (path === undefined || revision === undefined || !(await isCompacted(cluster))) return cluster
+  if (path === undefined || revision === undefined || !(await isRevisionCompacted(cluster)))
+    return cluster
   await cluster.close()
   return openSpec(ctx, { kind: 'path', path, revision })
 }
 
 /** Returns whether the cluster has compacted the revision of `source`. */
-async function isCompacted(source: Source): Promise<boolean> {
+async function isRevisionCompacted(source: Source): Promise<boolean> {
   try {
-    await source.counts([{ key: openEnd, range_end: Buffer.alloc(0) }])
+    await source.countKeys([{ key: openEnd, range_end: Buffer.alloc(0) }])
     return false
   } catch (error) {
     const { cause } = error as Error
@@ -105,7 +109,7 @@ async function isCompacted(source: Source): Promise<boolean> {
 }
 
 function openSpec(ctx: CommandContext, spec: SourceSpec, backupPath?: string): Promise<Source> {
-  const { clock, files, bucket } = ctx
+  const { clock, files, openBucket } = ctx
   return openSource(spec, {
     connect: (otherCluster) =>
       otherCluster === undefined ? ctx.connect() : ctx.connectTo(otherCluster),
@@ -123,7 +127,7 @@ function openSpec(ctx: CommandContext, spec: SourceSpec, backupPath?: string): P
         : { path: backupPath, warn: (text) => ctx.warn(`${text}\n`) },
     clock,
     files,
-    bucket,
+    openBucket,
   })
 }
 

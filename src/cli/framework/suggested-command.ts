@@ -1,11 +1,12 @@
 // This module formats commands that tsctl suggests to the user, such as an undo, a remedy or a next
-// step. Each command names its cluster explicitly, because the current context or the environment
-// may have changed by the time it is pasted:
+// step. A command that needs a cluster names it explicitly, because the current context or the
+// environment may have changed by the time it is pasted:
 //
-//     tsctl --context prod rollback --changes 26    (the guards of prod still apply)
+//     tsctl --context prod rollback --changes 26
 //     tsctl --endpoints https://10.0.0.7:2379 --user root rollback --changes 26
 //
-// A suggested command never contains a password.
+// If a context is in use, the command names it instead of its endpoints, so that the context's
+// write restrictions still apply. A suggested command never contains a password.
 import path from 'node:path'
 import type { OtherCluster } from '../../data/keyspace/source-spec.js'
 import type { CommandContext } from './command.js'

@@ -3,7 +3,7 @@
 // CLI is invoked as etcdctl or etcdutl, it prints what they print: the full usage, and no
 // suggestions based on other tools.
 import { goQuote } from './command.js'
-import { usageText } from './help.js'
+import { formatUsage } from './help.js'
 import type { ParseError } from './parse.js'
 import {
   type CommandEntry,
@@ -55,12 +55,14 @@ const subcommandSynonyms: readonly (readonly string[])[] = [
 ]
 
 /**
- * Returns suggestions for the `backup FILE` of other tools and etcd 2's `backup --data-dir …
- * --backup-dir …`.
+ * Returns suggestions for an invalid use of `backup`. `input` is the unknown subcommand, if any.
+ * Users may expect `backup FILE` from other tools, or `backup --data-dir … --backup-dir …` from
+ * etcd 2.
  */
 const backupSuggestions = (input: string): readonly string[] =>
   input === 'restore' ? ['snapshot restore'] : ['snapshot save', 'backup follow']
 
+/** Maps flag names from other tools to the equivalent tsctl flags. */
 const foreignFlags: Readonly<Record<string, string>> = {
   all: 'prefix',
   format: 'write-out',
@@ -90,12 +92,12 @@ export async function formatCommandLineError(
   }
   const resolved = await resolveCommand(argv, table, name)
   const errorLine = error.message === '' ? '' : `Error: ${error.message}\n`
-  if (!isTsctl) return `${errorLine}${usageText(resolved, table)}\n`
+  if (!isTsctl) return `${errorLine}${formatUsage(resolved, table)}\n`
   const { unknownFlag } = error
   const isBackupGroup = resolved.path.join() === 'backup'
   const flagSuggestions = unknownFlag === undefined ? [] : similarFlags(unknownFlag, resolved)
   const suggestions = isBackupGroup ? backupSuggestions('') : flagSuggestions
-  const usage = suggestions.length > 0 ? '' : `${usageText(resolved, table).split('\n\n')[0]}\n\n`
+  const usage = suggestions.length > 0 ? '' : `${formatUsage(resolved, table).split('\n\n')[0]}\n\n`
   const command = [name, ...resolved.path].join(' ')
   const helpHint = `Run '${command} --help' for its flags.\n`
   return `${errorLine}${formatSuggestions(suggestions)}${usage}${helpHint}`
@@ -138,7 +140,10 @@ function similarCommands(input: string, table: readonly CommandEntry[]): string[
 const isSimilar = (input: string, name: string): boolean =>
   name.startsWith(input) || editDistance(input, name) <= editDistanceMax
 
-/** Returns only the closest flags, because there are many flags and most have short names. */
+/**
+ * Returns the flags to suggest for an unknown one. It is stricter than `similarCommands` and
+ * returns only the closest matches, because there are many flags and most have short names.
+ */
 function similarFlags(input: string, { flags }: ResolvedCommand): string[] {
   const names = flags.map(({ name }) => name)
   const equivalent = foreignFlags[input]

@@ -15,12 +15,12 @@ import { formatSuggestedCommand } from './suggested-command.js'
 /** Collects the old values of the keys that a command changes. */
 export interface UndoRecorder {
   /**
-   * Records the previous state of keys that one revision changed. Returns false if old values are
-   * not being saved, which `finish()` reports.
+   * Records the previous state of keys that one revision changed. Returns false if the old values
+   * cannot be saved, in which case `finish()` prints a warning.
    */
   add(keys: readonly UndoEntry[], commit: CommitInfo): Promise<boolean>
   /** Records that the old values of a revision could not be read or saved. */
-  fail(commit: CommitInfo, error: unknown): void
+  recordFailure(commit: CommitInfo, error: unknown): void
   /** Saves the record and prints the undo command, if anything was changed. */
   finish(otherCluster?: OtherCluster): Promise<void>
 }
@@ -46,6 +46,7 @@ export function undoLocation({ env, files, clock }: CommandContext): UndoFolder 
   return folder === undefined ? undefined : { files, folder, wallMs: clock.wall() }
 }
 
+/** Creates the recorder for one command. */
 export function createUndoRecorder(ctx: CommandContext): UndoRecorder {
   const location = undoLocation(ctx)
   const writer = location && new UndoWriter(location, ctx.random.below(2 ** 32))
@@ -82,7 +83,7 @@ export function createUndoRecorder(ctx: CommandContext): UndoRecorder {
       }
       return failureReason === undefined
     },
-    fail,
+    recordFailure: fail,
     async finish(otherCluster) {
       if (revisions.size === 0) return writer?.abandon()
       await save(otherCluster)
@@ -108,6 +109,7 @@ interface CommonPrefix {
   readonly isOneKey: boolean
 }
 
+/** Shortens the common prefix as far as is necessary for it to cover `key` too. */
 function widenPrefix(commonPrefix: CommonPrefix | undefined, key: Buffer): CommonPrefix {
   if (commonPrefix === undefined) return { prefix: Buffer.from(key), isOneKey: true }
   const { prefix } = commonPrefix
@@ -117,8 +119,8 @@ function widenPrefix(commonPrefix: CommonPrefix | undefined, key: Buffer): Commo
 }
 
 /**
- * Returns the key or prefix argument for `rollback`, or '' if it is unprintable or looks like a
- * flag.
+ * Returns the key or prefix argument for `rollback`. A prefix is cut after its last slash. Returns
+ * '' if the argument would be unprintable or look like a flag.
  */
 function formatPrefixArg({ prefix, isOneKey }: CommonPrefix): string {
   const bytes = isOneKey ? prefix : prefix.subarray(0, prefix.lastIndexOf('/') + 1)

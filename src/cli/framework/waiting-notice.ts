@@ -5,8 +5,8 @@ import type { CommandContext } from './command.js'
 const noticeDelayMs = 400
 
 /**
- * Schedules the notice and returns a function that cancels it. Nothing is printed without a
- * terminal, or when the CLI is invoked as etcdctl.
+ * Schedules the notice and returns a function that cancels it. The notice is printed only if
+ * standard error is a terminal and the CLI was invoked as tsctl.
  */
 export function scheduleWaitingNotice(
   ctx: Pick<CommandContext, 'clock' | 'program' | 'stderr' | 'warn'>,

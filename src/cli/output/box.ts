@@ -1,10 +1,12 @@
 // This module draws tables with borders.
 //
-// The default ASCII style is that of etcdctl 3.4 to 3.6, and the Unicode style is that of 3.7. Both
-// have the columns of 3.7. Cells are never wrapped, regardless of the terminal's width.
+// The default ASCII style is that of etcdctl 3.4 to 3.6, and the Unicode style is that of etcdctl
+// 3.7. The style affects only the borders. Cells are never wrapped, regardless of the terminal's
+// width.
 //
-// cli-table3 draws tables of up to `maxLibraryRows` rows. It needs all rows at once and takes
-// quadratic time, so `newBoxDrawer()` streams identical output for larger and unbounded tables.
+// The library cli-table3 draws tables of up to `maxLibraryRows` rows. It needs all rows at once and
+// takes quadratic time, so `createBoxDrawer()` streams identical output for larger and unbounded
+// tables.
 import CliTable3 from 'cli-table3'
 import { noPaint, type Paint, type TextStyle } from './colors.js'
 import type { TableStyle } from './result.js'
@@ -25,7 +27,7 @@ export interface TableAppearance {
   paint: Paint
 }
 
-/** cli-table3 takes 0.4 s for 1,000 rows. */
+/** The maximum number of rows for which cli-table3 is used. It takes 0.4 s for 1,000 rows. */
 const maxLibraryRows = 50
 
 /**
@@ -75,7 +77,8 @@ export function drawWithLibrary(
     )
   }
   const text = `${table.toString()}\n`
-  // etcdctl's ASCII table has the line below the header even if there are no rows.
+  // etcdctl's ASCII table has the line below the header even if there are no rows. cli-table3 omits
+  // it, so repeat the first border line.
   const needsExtraBorder = rows.length === 0 && appearance.tableStyle === 'ascii'
   return needsExtraBorder ? text + text.slice(0, text.indexOf('\n') + 1) : text
 }
@@ -117,7 +120,7 @@ export function* drawStreaming(
   for (let start = 0; start < rows.length; start += rowsPerChunk) {
     yield rows
       .slice(start, start + rowsPerChunk)
-      .map(drawer.row)
+      .map(drawer.drawRow)
       .join('')
   }
   yield drawer.bottom
@@ -143,7 +146,7 @@ interface Layout extends Pick<TableText, 'titles' | 'isLeftAligned'> {
 export interface BoxDrawer {
   readonly header: string
   readonly separator: string
-  row(cells: Row): string
+  drawRow(cells: Row): string
   readonly bottom: string
 }
 
@@ -193,7 +196,7 @@ export function newBoxDrawer(
   return {
     header: border(top) + joinCells(centeredTitles),
     separator: border(middle),
-    row,
+    drawRow: row,
     bottom: border(bottom),
   }
 }
@@ -205,6 +208,9 @@ export function paintCell(text: string, title: string, { paint }: TableAppearanc
   return style === undefined ? text : paint(style, text)
 }
 
+/**
+ * The style of a cell, keyed by its column title and its text, or by the title alone for any text.
+ */
 const cellStyles: Readonly<Record<string, TextStyle>> = {
   'HEALTH true': 'good',
   'HEALTH false': 'bad',

@@ -1,6 +1,7 @@
 // This module formats changes to keys as rows, for `diff` and for commands that preview their
-// changes. The simple format prints a mark and the key, followed by a diff of the value:
+// changes. The simple format prints a mark and the key, optionally followed by a diff of the value:
 //
+//     added key        changed key       deleted key
 //     + app/new        ~ app/mode        - app/old
 //         +1               -live             -7
 //                          +test

@@ -9,11 +9,14 @@ interface MarkedLine {
 
 /**
  * The limit on the edit distance, because finding the shortest diff takes time quadratic in the
- * number of changes.
+ * number of changes. Beyond it, all old lines are shown as removed and all new lines as added.
  */
 const maxEdits = 2000
 
-/** Ignores a trailing comma, because in JSON it depends only on whether another line follows. */
+/**
+ * Returns whether two lines are equal. It ignores a trailing comma, which in JSON depends only on
+ * whether another line follows.
+ */
 const comparator = (left: string, right: string): boolean =>
   left === right || left.replace(/,$/, '') === right.replace(/,$/, '')
 

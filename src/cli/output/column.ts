@@ -1,7 +1,7 @@
 // `Column` describes one field of a row, once for all formats that print rows.
 //
 // A column provides a typed value, which the machine-readable formats (jsonl, yaml, csv) write. It
-// may also provide a cell, which the human-readable formats (table, markdown) write instead. For
+// may also provide a cell, a human-readable form that table and markdown write instead. For
 // example, the value 20480 has the cell `20 kB`.
 import { formatJson, isList, type Value } from './value.js'
 

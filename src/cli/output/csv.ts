@@ -17,7 +17,7 @@ import type { OutputBuffer } from './output-buffer.js'
 import type { FormatSettings, RowFormat } from './result.js'
 import { isList, needsNoEscaping, type Value } from './value.js'
 
-export const newCsv = ({ hex }: FormatSettings): RowFormat => {
+export const createCsvFormat = ({ hex }: FormatSettings): RowFormat => {
   const renderer: CellRenderer = { bytes: hex ? hexText : renderBytes, text: renderText }
   return (columns) => {
     let hasWrittenHeader = false
@@ -26,7 +26,7 @@ export const newCsv = ({ hex }: FormatSettings): RowFormat => {
       hasWrittenHeader = true
     }
     return {
-      row(out, row) {
+      writeRow(out, row) {
         writeHeader(out)
         columns.forEach((column, index) => {
           if (index > 0) out.ascii(',')
@@ -66,10 +66,10 @@ const isSafeFirstByte = (byte = 0): boolean =>
   (byte >= 0x2f && byte <= 0x39) || (byte >= 0x41 && byte <= 0x5a) || (byte >= 0x61 && byte <= 0x7a)
 
 /**
- * Matches control characters other than tab, line feed and carriage return. They could only do
- * harm, so text that contains them is escaped.
+ * Matches control characters other than tab, line feed and carriage return. A terminal or
+ * spreadsheet could misinterpret them, so text that contains one is written as a quoted Go string.
  */
-// biome-ignore lint/suspicious/noControlCharactersInRegex: control characters are what is sought.
+// biome-ignore lint/suspicious/noControlCharactersInRegex: this must match control characters.
 const controlPattern = /[\0-\x08\x0b\x0c\x0e-\x1f\x7f-\x9f]/
 
 const renderText = (text: string): string =>

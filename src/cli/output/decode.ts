@@ -15,13 +15,16 @@ import { formatYaml } from './yaml.js'
 
 /** The functions that decode stored values for commands with --decode. */
 export interface ValueDecoder {
-  /** Returns an object or a string, or undefined if the value has no decoded form. */
+  /**
+   * Returns the object that the value contains, or a string that describes an encrypted or damaged
+   * value. Returns undefined if the value has no decoded form.
+   */
   readonly decode: Decode
   /**
    * Renders the value as lines that each end with a newline. `onUnreadable` is called if the value
    * is encrypted or damaged.
    */
-  readonly text: (value: Uint8Array, key: Uint8Array, onUnreadable?: () => void) => string
+  readonly renderText: (value: Uint8Array, key: Uint8Array, onUnreadable?: () => void) => string
 }
 
 /**
@@ -43,7 +46,7 @@ export function newValueDecoder(keys: EncryptionKeys): ValueDecoder {
       const plaintextOrError = tryDecrypt(value, key)
       return typeof plaintextOrError === 'string' ? plaintextOrError : decodeValue(plaintextOrError)
     },
-    text(value, key, onUnreadable) {
+    renderText(value, key, onUnreadable) {
       const plaintextOrError = tryDecrypt(value, key)
       if (typeof plaintextOrError !== 'string')
         return renderDecodedValue(plaintextOrError, onUnreadable)
@@ -109,7 +112,8 @@ function parseObject(bytes: Uint8Array): Json | undefined {
     if (error instanceof RangeError) return undefined
     throw error
   }
-  // Most users regard a lone number or word as text, so only objects and arrays count as JSON.
+  // A lone number or word is valid JSON, but most users regard it as text. Only a value that starts
+  // with `{` or `[` is therefore parsed as JSON.
   const firstByte = bytes.find((byte) => byte > 0x20)
   const startsWithBracket = firstByte === 0x7b || firstByte === 0x5b
   return startsWithBracket ? parseExactJson(bufferView(bytes).toString()) : undefined
@@ -121,7 +125,7 @@ const encryptedPrefix = 'k8s:enc:'
 function describeUnreadable(bytes: Uint8Array): string | undefined {
   const buffer = bufferView(bytes)
   if (isEncrypted(bytes)) {
-    // The format is k8s:enc:PROVIDER:VERSION:KEY:
+    // An encrypted value starts with `k8s:enc:PROVIDER:VERSION:KEY_NAME:`.
     const header = buffer.toString('latin1', encryptedPrefix.length, encryptedPrefix.length + 300)
     const [provider = '', version = '', key = ''] = header.split(':')
     return `encrypted by Kubernetes: provider ${provider} ${version}, key ${key}`

@@ -6,7 +6,8 @@ import type { CellRenderer } from './column.js'
 
 /**
  * Returns a key or value unchanged if it is printable text, and otherwise quoted as in Go. Text
- * that starts with a quote, or that would be changed by trimming a cell, is also quoted.
+ * that starts with a quote is also quoted, and so is text with leading or trailing white space,
+ * which a table would trim.
  */
 export function displayText(bytes: Uint8Array): string {
   if (!isPrintable(bytes)) return quoteGoString(bytes)
@@ -17,7 +18,7 @@ export function displayText(bytes: Uint8Array): string {
 /** Returns the `CellRenderer` for tables. */
 export const newTableCellRenderer = ({ hex }: { hex: boolean }): CellRenderer => ({
   bytes: hex ? hexText : displayText,
-  text: escapeControls,
+  text: escapeControlCharacters,
 })
 
 /** Formats each byte as `\xHH`, as --hex requires. */
@@ -27,13 +28,13 @@ export const hexText = (bytes: Uint8Array): string =>
 // Matches control characters other than line feed, bidirectional formatting characters, and line
 // and paragraph separators.
 const controlPattern =
-  // biome-ignore lint/suspicious/noControlCharactersInRegex: control characters are what is sought.
+  // biome-ignore lint/suspicious/noControlCharactersInRegex: this must match control characters.
   /[\0-\x09\x0b-\x1f\x7f-\x9f\u061c\u200e\u200f\u2028-\u202e\u2066-\u2069]/
 
-export const hasControls = (text: string): boolean => controlPattern.test(text)
+export const hasControlCharacters = (text: string): boolean => controlPattern.test(text)
 
 /** Replaces every control character other than line feed with an escape sequence such as `\x1b`. */
-export const escapeControls = (text: string): string =>
+export const escapeControlCharacters = (text: string): string =>
   text.replace(new RegExp(controlPattern, 'g'), (character) =>
     quoteGoString(character).slice(1, -1),
   )
@@ -49,7 +50,10 @@ export function previewText(value: Uint8Array, maxBytes: number): string {
 /** The limit on the length of a cell, which is more than any terminal shows. */
 const maxCellLength = 10_000
 
-/** Truncates text that is too long for a cell, and appends its full length. */
+/**
+ * Truncates text that is too long for a cell, and appends its full length. Pass `length` if `text`
+ * is only the start of the full text.
+ */
 export function truncateCell(text: string, length = text.length): string {
   if (length <= maxCellLength) return text
   const start = text.slice(0, maxCellLength).replace(/[\ud800-\udbff]$/, '')

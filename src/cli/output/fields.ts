@@ -1,9 +1,10 @@
 // This module implements etcdctl's fields format, which prints one line of `"Name" : value` for
 // each field of a response.
 //
-// Strings are quoted as in Go, so that any bytes fit on one line. Some names repeat and some values
-// (durations, errors and enum names) are unquoted, because scripts depend on that. With --hex, IDs
-// are hexadecimal: cluster and member IDs without padding, and lease IDs padded to 16 digits.
+// Strings are quoted as in Go, so that any bytes fit on one line. As in etcdctl, some names repeat
+// and some values (durations, errors and enum names) are unquoted; scripts depend on that. With
+// --hex, cluster and member IDs are hexadecimal without padding, and lease IDs are hexadecimal and
+// padded to 16 digits. The `Leader` of `endpoint status` stays decimal.
 import { formatGoDuration } from '../../protocol/etcd/duration.js'
 import { KeyValue } from '../../protocol/etcd/gen/kv.js'
 import type {
@@ -38,7 +39,7 @@ import {
   UnsupportedFormatError,
 } from './result.js'
 
-export function newFields({ hex }: { hex: boolean }): Format {
+export function createFieldsFormat({ hex }: { hex: boolean }): Format {
   const ids: IdFormatters = hex
     ? { member: hexId, lease: zeroPaddedId }
     : { member: (id) => id, lease: (id) => id }
@@ -52,7 +53,7 @@ export function newFields({ hex }: { hex: boolean }): Format {
     if (formatResult === undefined) throw UnsupportedFormatError.unsupportedResult('fields')
     return { stdout: formatResult(result, ids) }
   }
-  return { print, range: () => newRangePrinter(ids) }
+  return { print, createRangePrinter: () => newRangePrinter(ids) }
 }
 
 interface IdFormatters {
@@ -61,7 +62,7 @@ interface IdFormatters {
 }
 
 /**
- * The formatter for each kind of result. This format does not support the kinds that are missing.
+ * The formatter for each kind of result. A kind without an entry cannot be printed in this format.
  */
 const formatters: { [K in ResultKind]?: (result: ResultOf<K>, ids: IdFormatters) => string } = {
   put: ({ response }, ids) => formatPut(response, ids),

@@ -1,8 +1,9 @@
 // This module loads an output format by its --write-out name.
 //
 // `loadFormat()` is async because formats are loaded lazily; `print()` is synchronous in every
-// format. A format is selected before the request is sent, but may reject the result afterward.
-// etcdctl also stores the key of `put k v -w table` and then fails, and scripts may rely on that.
+// format. A format is selected before the request is sent, but may reject the result afterward, so
+// `put k v -w table` stores the key and then fails. etcdctl does the same, and scripts may rely on
+// that.
 import {
   type Format,
   type FormatSettings,
@@ -17,17 +18,17 @@ export async function loadFormat(name: string, settings: FormatSettings): Promis
     throw UnsupportedFormatError.columnsUnsupported(name)
   switch (name) {
     case 'simple':
-      return (await import('./simple.js')).newSimple(settings)
+      return (await import('./simple.js')).createSimpleFormat(settings)
     case 'json':
-      return (await import('./json.js')).newJson(settings)
+      return (await import('./json.js')).createJsonFormat(settings)
     case 'fields':
-      return (await import('./fields.js')).newFields(settings)
+      return (await import('./fields.js')).createFieldsFormat(settings)
     case 'protobuf':
-      return (await import('./protobuf.js')).newProtobuf()
+      return (await import('./protobuf.js')).createProtobufFormat()
     case 'table':
-      return (await import('./table.js')).newTable(settings)
+      return (await import('./table.js')).createTableFormat(settings)
     default:
       if (!isRowFormat(name)) throw UnsupportedFormatError.unknownName(name)
-      return (await import('./result-rows.js')).newRowBasedFormat(name, settings)
+      return (await import('./result-rows.js')).createRowBasedFormat(name, settings)
   }
 }

@@ -6,16 +6,16 @@ import type { RowFormat } from './result.js'
 import { encodeField, formatJson, needsNoEscaping } from './value.js'
 
 /** Returns the row format that writes one JSON object per line. */
-export const newJsonLines = (): RowFormat => (columns) => ({
-  row: (out, row) => writeObject(out, columns, row).ascii('\n'),
+export const createJsonLinesFormat = (): RowFormat => (columns) => ({
+  writeRow: (out, row) => writeObject(out, columns, row).ascii('\n'),
   end: () => undefined,
 })
 
 /** Returns the row format that writes one JSON array of objects. */
-export const newJsonList = (): RowFormat => (columns) => {
+export const createJsonArrayFormat = (): RowFormat => (columns) => {
   let separator = '['
   return {
-    row(out, row) {
+    writeRow(out, row) {
       writeObject(out.ascii(separator), columns, row)
       separator = ','
     },

@@ -13,7 +13,7 @@ import { JsonRangePrinter } from './raw-range-json.js'
 import { formatUserDetail, progressLine } from './response-text.js'
 import type { Format, Result, ResultKind, ResultOf } from './result.js'
 
-export function newJson({ hex }: { hex: boolean }): Format {
+export function createJsonFormat({ hex }: { hex: boolean }): Format {
   const print: Format['print'] = (result) => {
     if (result.kind === 'userDetail') return formatUserDetail(result, print)
     if (result.kind === 'leaseKeepAliveEnd') return { stdout: '' }
@@ -24,7 +24,8 @@ export function newJson({ hex }: { hex: boolean }): Format {
   }
   return {
     print,
-    range: () => new JsonRangePrinter((rest, kvsJson) => `${formatRangeEnvelope(rest, kvsJson)}\n`),
+    createRangePrinter: () =>
+      new JsonRangePrinter((rest, kvsJson) => `${formatRangeEnvelope(rest, kvsJson)}\n`),
   }
 }
 
@@ -63,11 +64,15 @@ interface SnapshotHashKvJson {
   compactRevision: number
 }
 
-/** Public format: the keys of the object literals in this table are printed as they are. */
+/**
+ * Public format: the keys of the object literals in this table are the printed field names. The
+ * table has a formatter for each kind of result for which etcdctl prints a Go struct other than the
+ * protobuf response.
+ */
 const structFormatters: { [K in StructKind]: (result: ResultOf<K>) => string } = {
   watch: ({ response: { header, events, ...rest } }) =>
     jsonObject(
-      ...requiredFields({
+      ...formatRequiredFields({
         Header: formatMessage(header),
         Events: arrayOrNull(
           events.map(({ type, kv, prev_kv }) => formatMessage({ type, kv, prev_kv })),
@@ -80,24 +85,27 @@ const structFormatters: { [K in StructKind]: (result: ResultOf<K>) => string } =
     ),
   leaseGrant: ({ response: { header, ID, TTL, error } }) =>
     jsonObject(
-      ...nonZeroFields(header),
-      ...requiredFields({ ID, TTL, Error: encodeJsonString(error) }),
+      ...formatNonZeroFields(header),
+      ...formatRequiredFields({ ID, TTL, Error: encodeJsonString(error) }),
     ),
   leaseKeepAlive: ({ response: { header, ID, TTL } }) =>
-    jsonObject(...nonZeroFields(header), ...requiredFields({ ID, TTL })),
+    jsonObject(...formatNonZeroFields(header), ...formatRequiredFields({ ID, TTL })),
   leaseTimeToLive: ({ response: { header, ID: id, TTL: ttl, grantedTTL, keys } }) => {
     const rest = { id, ttl, 'granted-ttl': grantedTTL, keys: arrayOrNull(keys.map(jsonBytes)) }
-    return jsonObject(...nonZeroFields(header), ...requiredFields(rest))
+    return jsonObject(...formatNonZeroFields(header), ...formatRequiredFields(rest))
   },
   leaseList: ({ response: { header, leases } }) =>
-    jsonObject(...nonZeroFields(header), `"leases":[${leases.map(({ ID }) => `{"id":${ID}}`)}]`),
+    jsonObject(
+      ...formatNonZeroFields(header),
+      `"leases":[${leases.map(({ ID }) => `{"id":${ID}}`)}]`,
+    ),
   endpointHealth: ({ rows }) =>
     arrayOrNull(
       rows.map(({ endpoint, health, tookNs, error }) => {
         const took = encodeJsonString(tookNs === undefined ? '' : formatGoDuration(tookNs))
         const rest = error === '' ? {} : { error: encodeJsonString(error) }
         return jsonObject(
-          ...requiredFields({ endpoint: encodeJsonString(endpoint), health, took, ...rest }),
+          ...formatRequiredFields({ endpoint: encodeJsonString(endpoint), health, took, ...rest }),
         )
       }),
     ),
@@ -109,10 +117,10 @@ const structFormatters: { [K in StructKind]: (result: ResultOf<K>) => string } =
     JSON.stringify({ hash, hashRevision, compactRevision } satisfies SnapshotHashKvJson),
   snapshotVerify: ({ report: { digest, findings, findingCount } }) => {
     const findingObjects = findings.map(({ offset, what }) =>
-      jsonObject(...requiredFields({ offset, what: encodeJsonString(what) })),
+      jsonObject(...formatRequiredFields({ offset, what: encodeJsonString(what) })),
     )
     return jsonObject(
-      ...requiredFields({
+      ...formatRequiredFields({
         digest: encodeJsonString(digest),
         findingCount,
         findings: `[${findingObjects}]`,
@@ -128,7 +136,7 @@ const formatEndpointResponses = (
   arrayOrNull(
     rows.map(({ endpoint, response }) =>
       jsonObject(
-        ...requiredFields({
+        ...formatRequiredFields({
           Endpoint: encodeJsonString(endpoint),
           [name]: formatMessage(response),
         }),
@@ -139,8 +147,9 @@ const formatEndpointResponses = (
 const jsonObject = (...fields: readonly string[]): string => `{${fields.join(',')}}`
 
 /** Formats fields that are present even if they are zero. A string value must already be JSON. */
-const requiredFields = (fields: Readonly<Record<string, string | number | boolean>>): string[] =>
-  Object.entries(fields).map(([name, value]) => `"${name}":${value}`)
+const formatRequiredFields = (
+  fields: Readonly<Record<string, string | number | boolean>>,
+): string[] => Object.entries(fields).map(([name, value]) => `"${name}":${value}`)
 
 const arrayOrNull = (items: readonly string[]): string =>
   items.length === 0 ? 'null' : `[${items}]`
@@ -152,16 +161,19 @@ const jsonBytes = (bytes: Buffer): string => `"${bytes.toString('base64')}"`
  * Formats a message with its fields in declaration order, which is the order in which the codecs
  * create them.
  */
-const formatMessage = (message: object = {}): string => jsonObject(...nonZeroFields(message))
+const formatMessage = (message: object = {}): string => jsonObject(...formatNonZeroFields(message))
 
-const nonZeroFields = (message: object = {}): string[] =>
+const formatNonZeroFields = (message: object = {}): string[] =>
   Object.entries(message).flatMap(([name, value]) => {
     // `version` is text, except in a key-value, where it is a number.
     const isText = textFields.has(name) && !(name === 'version' && 'mod_revision' in message)
     return isZero(value, isText) ? [] : `"${name}":${formatValue(name, value, isText)}`
   })
 
-/** The fields that hold text. In all other fields, a string is a 64-bit integer. */
+/**
+ * The names of the fields that hold text, which is quoted. In all other fields, a string is a
+ * 64-bit integer, which is not quoted.
+ */
 const textFields: ReadonlySet<string> = new Set([
   'name',
   'peerURLs',
@@ -198,7 +210,11 @@ function formatRangeEnvelope(
   kvsJson: string | undefined,
 ): string {
   const kvs = kvsJson === undefined ? [] : [`"kvs":[${kvsJson}]`]
-  return jsonObject(...nonZeroFields({ header }), ...kvs, ...nonZeroFields({ more, count }))
+  return jsonObject(
+    ...formatNonZeroFields({ header }),
+    ...kvs,
+    ...formatNonZeroFields({ more, count }),
+  )
 }
 
 type MembersResult = ResultOf<
@@ -223,8 +239,8 @@ const hexHeader = ({ cluster_id, member_id, ...rest }: ResponseHeader): string =
   jsonObject(
     `"cluster_id":"${hexId(cluster_id)}"`,
     `"member_id":"${hexId(member_id)}"`,
-    ...nonZeroFields(rest),
+    ...formatNonZeroFields(rest),
   )
 
 const hexMember = ({ ID, ...rest }: Member): string =>
-  jsonObject(`"ID":"${hexId(ID)}"`, ...nonZeroFields(rest))
+  jsonObject(`"ID":"${hexId(ID)}"`, ...formatNonZeroFields(rest))

@@ -13,7 +13,7 @@ import { type Decode, parseInteger, type Value } from './value.js'
 /** The options that determine how stored values are printed. */
 export interface KeyValueSettings {
   decode?: Decode | undefined
-  /** Whether values were not requested. They are then omitted instead of being shown as empty. */
+  /** Whether only keys were requested. Values are then omitted instead of being shown as empty. */
   keysOnly?: boolean | undefined
 }
 
@@ -62,7 +62,7 @@ function displayValue({ key, value }: KeyValueRow, { decode, keysOnly }: KeyValu
 /**
  * Converts a key-value to an object with the same fields as its row, for nesting in another value.
  */
-export function keyValueObject(
+export function toKeyValueObject(
   kv: KeyValue,
   settings: KeyValueSettings,
 ): Readonly<Record<string, Value>> {
@@ -78,7 +78,7 @@ export interface EventRow {
    */
   event: string
   kv: KeyValueRow | undefined
-  previous: KeyValue | undefined
+  previousKv: KeyValue | undefined
   time?: Change['time']
 }
 
@@ -108,8 +108,8 @@ export function eventColumns({
 }
 
 /**
- * The interval in which an event occurred. It is normally about a second long, and longer if the
- * backup was not running at the time.
+ * The columns for the interval in which an event from a continuous backup occurred. The interval is
+ * normally about a second long, and longer if the backup was not running at the time.
  */
 const timeColumns: readonly Column<EventRow>[] = [
   { name: 'notBefore', isLeftAligned: true, value: ({ time }) => time && formatIsoTime(time.from) },
@@ -123,8 +123,8 @@ const previousColumn = (settings: KeyValueSettings): Column<EventRow> => ({
   title: 'PREVIOUS VALUE',
   isLeftAligned: true,
   isOptional: true,
-  value: ({ previous }) => previous && keyValueObject(previous, settings),
-  cell: ({ previous }) => previous && displayValue(toKeyValueRow(previous), settings),
+  value: ({ previousKv }) => previousKv && toKeyValueObject(previousKv, settings),
+  cell: ({ previousKv }) => previousKv && displayValue(toKeyValueRow(previousKv), settings),
 })
 
 function eventHasField(event: string, name: string): boolean {
@@ -140,10 +140,10 @@ export function eventRows(response: WatchResponse): readonly EventRow[] {
   const revision = progressRevision(response)
   if (revision !== undefined) {
     const row = toKeyValueRow(KeyValue.fromPartial({ mod_revision: revision }))
-    return [{ event: 'PROGRESS', kv: row, previous: undefined }]
+    return [{ event: 'PROGRESS', kv: row, previousKv: undefined }]
   }
   return response.events.map(({ type, kv, prev_kv: previous }) => {
-    return { event: eventName(type), kv: kv && toKeyValueRow(kv), previous }
+    return { event: eventName(type), kv: kv && toKeyValueRow(kv), previousKv: previous }
   })
 }
 
@@ -155,7 +155,7 @@ const chunkBytes = 64 * 1024
 
 /**
  * Returns a printer that writes the key-values of encoded RangeResponses as rows, reading them in
- * place. It does not end `writer`, so that more rows can follow.
+ * place. It does not call `writer.end()`, so that more rows can follow.
  */
 export function newRowRangePrinter(writer: RowWriter<unknown>): RangePrinter {
   const out = new OutputBuffer({ hex: false })
@@ -165,7 +165,7 @@ export function newRowRangePrinter(writer: RowWriter<unknown>): RangePrinter {
       for (let offset = 0; offset < message.length; offset = field.to) {
         locateField(message, offset, message.length, field)
         if (field.tag !== rangeTag.kvs) continue
-        writer.row(out, new KeyValueView(message, field.from, field.to))
+        writer.writeRow(out, new KeyValueView(message, field.from, field.to))
         if (out.sizeBytes >= chunkBytes) yield out.take()
       }
       if (out.sizeBytes > 0) yield out.take()

@@ -10,14 +10,20 @@
 import { isUtf8 } from 'node:buffer'
 import { bufferView, quoteGoString } from '../../protocol/etcd/quote.js'
 import { type CellRenderer, type Column, cellText, columnTitle } from './column.js'
-import { escapeControls, hasControls, hexText, truncateCell } from './display-text.js'
+import {
+  escapeControlCharacters,
+  hasControlCharacters,
+  hexText,
+  truncateCell,
+} from './display-text.js'
 import type { OutputBuffer } from './output-buffer.js'
 import type { FormatSettings, RowFormat, RowWriter } from './result.js'
 
-export const newMarkdown = ({ hex }: FormatSettings): RowFormat => {
+export const createMarkdownFormat = ({ hex }: FormatSettings): RowFormat => {
   const renderer: CellRenderer = {
     bytes: (bytes) => formatCode(hex ? hexText(bytes) : textOrQuoted(bytes)),
-    text: (text) => (plainWordPattern.test(text) ? text : formatCode(escapeControls(text))),
+    text: (text) =>
+      plainWordPattern.test(text) ? text : formatCode(escapeControlCharacters(text)),
   }
   return <Row>(columns: readonly Column<Row>[]): RowWriter<Row> => {
     let hasWrittenHeader = false
@@ -33,7 +39,7 @@ export const newMarkdown = ({ hex }: FormatSettings): RowFormat => {
       out.text(formatRow(columns.map((column) => (isNumber(column) ? '---:' : '---'))))
     }
     return {
-      row(out, row) {
+      writeRow(out, row) {
         writeHeader(out, [row])
         out.text(formatRow(columns.map((column) => cellText(column, row, renderer))))
       },
@@ -59,15 +65,16 @@ const plainWordPattern = /^(?:[A-Za-z]+|-?\d+(?:\.\d+)*(?:%| [kMGTPE]?B|[nµm]?s
  */
 function textOrQuoted(bytes: Uint8Array): string {
   const text = bufferView(bytes).toString()
-  return isUtf8(bytes) && !hasControls(text) ? text : quoteGoString(bytes)
+  return isUtf8(bytes) && !hasControlCharacters(text) ? text : quoteGoString(bytes)
 }
 
 const formatCode = (text: string): string =>
   truncateCell(text).split('\n').map(codeLine).join(lineBreak)
 
 /**
- * Formats one line as code. A bar after a backslash is placed between two spans, because renderers
- * disagree on whether `\\|` is an escaped bar or an escaped backslash that ends the cell.
+ * Formats one line as code. A vertical bar that follows a backslash is written as an HTML entity
+ * between two code spans, because renderers disagree on whether `\\|` is an escaped bar, or an
+ * escaped backslash followed by the end of the cell.
  */
 const codeLine = (text: string): string =>
   text

@@ -5,7 +5,8 @@ import { hexId } from './numbers.js'
 
 export const memberColumns: readonly Column<Member>[] = [
   { name: 'id', value: ({ ID }) => hexId(ID) },
-  // A member publishes its name when it starts for the first time.
+  // A member publishes its name when it starts for the first time, so an empty name means that it
+  // has not started yet.
   { name: 'status', value: ({ name }) => (name === '' ? 'unstarted' : 'started') },
   { name: 'name', value: ({ name }) => name },
   urlsColumn('peerUrls', 'PEER ADDRS', ({ peerURLs }) => peerURLs),

@@ -1,12 +1,13 @@
 // This module formats IDs and sizes as etcdctl does.
 //
-// IDs arrive as decimal strings and are printed in hexadecimal, with three kinds of padding. Member
-// and cluster IDs are unsigned. Lease IDs are signed, and a minus sign counts as one of the sixteen
-// characters.
+// IDs arrive as decimal strings and are printed in hexadecimal, either without padding or padded to
+// 16 characters. Member and cluster IDs are unsigned. Lease IDs are signed, and a minus sign counts
+// as one of the 16 characters.
 //
-//     hexId          member lists, lock keys            1f
-//     zeroPaddedId   lease commands       000000000000001f
-//     spacePaddedId  member commands                    1f
+//     function       used for                  output for the ID 31
+//     hexId          member lists, lock keys   "1f"
+//     zeroPaddedId   lease commands            "000000000000001f"
+//     spacePaddedId  member commands           "              1f"
 
 export const hexId = (id: string): string => BigInt(id).toString(16)
 
@@ -20,9 +21,10 @@ export const spacePaddedId = (id: string): string => hexId(id).padStart(16, ' ')
 const units = ['B', 'kB', 'MB', 'GB', 'TB', 'PB', 'EB']
 
 /**
- * Formats a size in SI units (base 1000). Values below ten have one decimal. Larger values have
- * none and are rounded half to even: 20480, the size of an empty database, becomes 20.5 and prints
- * as `20 kB`. Rounding does not carry into the next unit, so 999999 prints as `1000 kB`.
+ * Formats a size in SI units (base 1000). A number below ten has one decimal, unless its unit is
+ * bytes. A larger number is first rounded to one decimal and then half to even: 20480, the size of
+ * an empty database, becomes 20.5 and prints as `20 kB`. Rounding does not carry into the next
+ * unit, so 999999 prints as `1000 kB`.
  */
 export function humanSize(bytes: number | string): string {
   const size = Number(bytes)

@@ -1,11 +1,12 @@
 // `OutputBuffer` is a growable byte buffer in which a command's output is assembled.
 //
-// Keys and values are arbitrary bytes, so output is never built as a string. The buffer doubles
-// when it is full, so n bytes of output cost at most 2n bytes of copying.
+// It holds bytes rather than a string, because keys and values need not be valid UTF-8. The buffer
+// doubles when it is full, so n bytes of output cost at most 2n bytes of copying.
 import { displayText } from './display-text.js'
 
 const initialBytes = 512
 const lineFeed = 0x0a
+/** Up to this size, copying with a loop is faster than a native copy. */
 const maxLoopCopyBytes = 128
 
 export interface OutputBufferOptions {
@@ -91,7 +92,10 @@ export class OutputBuffer {
     return text === undefined ? this.line(value) : this.text(text)
   }
 
-  /** Appends a key or value. With --hex, each byte is written as `\xHH`. */
+  /**
+   * Appends a key or value. With --hex, each byte is written as `\xHH`. Otherwise, with
+   * `quotesUnprintable`, it is quoted if necessary.
+   */
   keyOrValue(bytes: Uint8Array): this {
     if (!this.#isHex)
       return this.#quotesUnprintable ? this.text(displayText(bytes)) : this.bytes(bytes)

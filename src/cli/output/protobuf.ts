@@ -1,9 +1,9 @@
 // This module implements etcdctl's protobuf format: the encoded response message, without a length
 // prefix or a newline.
 //
-// Two quirks of etcdctl are preserved, because the bytes are an interface. Lease responses are
-// reduced to their header, encoded as a top-level message, and `lease revoke` fails. Watch
-// responses keep only some of their fields, and follow each other without a delimiter.
+// Two quirks of etcdctl are preserved, because programs parse these bytes. First, lease responses
+// are reduced to their header, encoded as a top-level message, and `lease revoke` fails. Second,
+// watch responses keep only some of their fields, and follow each other without a delimiter.
 import * as rpc from '../../protocol/etcd/gen/rpc.js'
 import { formatUserDetail, progressLine } from './response-text.js'
 import {
@@ -14,7 +14,7 @@ import {
   UnsupportedFormatError,
 } from './result.js'
 
-export function newProtobuf(): Format {
+export function createProtobufFormat(): Format {
   const print: Format['print'] = (result) => {
     if (result.kind === 'userDetail') return formatUserDetail(result, print)
     // The entry was selected by `result.kind`, so it accepts this result, but the compiler cannot
@@ -23,10 +23,12 @@ export function newProtobuf(): Format {
     if (encodeResult === undefined) throw UnsupportedFormatError.unsupportedResult('protobuf')
     return { stdout: encodeResult(result) }
   }
-  return { print, range: () => ({ add: (message) => [message], end: () => [] }) }
+  return { print, createRangePrinter: () => ({ add: (message) => [message], end: () => [] }) }
 }
 
-/** The encoder for each kind of result. This format does not support the kinds that are missing. */
+/**
+ * The encoder for each kind of result. A kind without an entry cannot be printed in this format.
+ */
 const encoders: { [K in ResultKind]?: (result: ResultOf<K>) => Buffer } = {
   put: responseEncoder(rpc.PutResponse),
   get: responseEncoder(rpc.RangeResponse),

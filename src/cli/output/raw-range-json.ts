@@ -1,9 +1,9 @@
 // This module writes the JSON for a RangeResponse directly from its encoded bytes, because decoding
 // many key-values into objects would dominate the time and memory of `get`.
 //
-// The few fields other than `kvs` are decoded and formatted by the ordinary JSON printer, with a
-// placeholder for the key-values. The key-values are written in its place, byte by byte into a
-// reusable chunk, which creates no garbage.
+// The few fields other than `kvs` form the envelope. They are decoded and formatted by the ordinary
+// JSON printer, with a placeholder for the key-values. The key-values are written in its place,
+// byte by byte into a reusable chunk, which creates no garbage.
 
 import type { RangeResponse } from '../../protocol/etcd/gen/rpc.js'
 import {
@@ -47,9 +47,9 @@ export class JsonRangePrinter implements RangePrinter {
   }
 
   *add(message: Buffer): Generator<Buffer> {
-    const { metadata, count } = summarizeRange(message)
+    const { metadata, kvCount } = summarizeRange(message)
     this.#summary = mergeRangeMetadata(this.#summary, metadata)
-    if (count === 0) return
+    if (kvCount === 0) return
     const writer = this.#writer
     writer.message = message
     if (this.#kvCount === 0) writer.writeBytes(Buffer.from(this.#splitEnvelope()[0]))
@@ -210,7 +210,10 @@ const base64Alphabet = Buffer.from(
 )
 const base64Padding = 0x3d
 
-/** A varint of seven bytes holds 49 bits, which a double represents exactly. */
+/**
+ * The longest varint that is read as a number instead of a bigint. Seven bytes hold 49 bits, which
+ * a double represents exactly.
+ */
 const maxExactVarintBytes = 7
 
 function formatVarint(bytes: Buffer, from: number, to: number): string {

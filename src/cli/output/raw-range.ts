@@ -1,13 +1,19 @@
 // This module writes the simple format for a RangeResponse directly from its encoded bytes.
 //
 // Decoding 300,000 keys into objects costs more time and memory than all the rest of `get`, so the
-// response is scanned in its wire format:
+// response is scanned in its wire format. Each key-value is a field with the tag 0x12 and a length,
+// which contains these fields:
 //
-//     12 len  0a len key  10 create  18 mod  20 version  2a len value  30 lease     one key
-//     ......  ......^^^^  ............................   ......^^^^^^               printed
+//     tag    followed by        field              printed
+//     0x0a   length and bytes   key                yes
+//     0x10   varint             create_revision    no
+//     0x18   varint             mod_revision       no
+//     0x20   varint             version            no
+//     0x2a   length and bytes   value              yes
+//     0x30   varint             lease              no
 //
-// The key, the value and their two newlines never need more space than their encoding, because each
-// field has at least two bytes in front. A block of the message is therefore copied into a chunk
+// The key, the value and their two newlines never need more space than their encoding, because a
+// tag and a length take at least two bytes. A block of the message is therefore copied into a chunk
 // and compacted in place, which takes two moves per key and creates no garbage. Hexadecimal output
 // is four times larger, so it is written from the message into a separate chunk.
 

@@ -57,8 +57,8 @@ export function isPrefixPermission({ key, range_end: rangeEnd }: Permission): bo
 }
 
 /**
- * Returns the permissions of a role. The root role has full access even though it has no stored
- * permission.
+ * Returns the permissions of a role. The root role has full access even if it has no stored
+ * permission, so an equivalent permission is returned for it then.
  */
 export function rolePermissions(
   role: string,

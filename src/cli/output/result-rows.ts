@@ -10,13 +10,16 @@ import type { Column } from './column.js'
 import { newRowRangePrinter } from './key-value-columns.js'
 import { OutputBuffer } from './output-buffer.js'
 import type { Format, FormatSettings, RangePrinter, Result, ResultOf, RowWriter } from './result.js'
-import { type ResultTable, resultTable } from './result-tables.js'
+import { buildResultTable, type ResultTable } from './result-tables.js'
 import { loadRowFormat } from './row-list.js'
-import { singleRowTable } from './single-row-results.js'
+import { buildSingleRowTable } from './single-row-results.js'
 
 /** Returns the `Format` for the row format called `name`. */
-export async function newRowBasedFormat(name: string, settings: FormatSettings): Promise<Format> {
-  const newWriter = await loadRowFormat(name, settings)
+export async function createRowBasedFormat(
+  name: string,
+  settings: FormatSettings,
+): Promise<Format> {
+  const createWriter = await loadRowFormat(name, settings)
   let columnNames = ''
   let writer: RowWriter<unknown> | undefined
 
@@ -26,7 +29,7 @@ export async function newRowBasedFormat(name: string, settings: FormatSettings):
    */
   function writerFor(columns: readonly Column<unknown>[]): RowWriter<unknown> {
     const newColumnNames = columns.map(({ name }) => name).join()
-    if (writer === undefined || newColumnNames !== columnNames) writer = newWriter(columns)
+    if (writer === undefined || newColumnNames !== columnNames) writer = createWriter(columns)
     columnNames = newColumnNames
     return writer
   }
@@ -35,13 +38,13 @@ export async function newRowBasedFormat(name: string, settings: FormatSettings):
     const out = new OutputBuffer({ hex: false })
     const table = tableForResult(result, settings)
     const rowWriter = table && writerFor(table.columns)
-    for (const row of table?.rows ?? []) rowWriter?.row(out, row)
+    for (const row of table?.rows ?? []) rowWriter?.writeRow(out, row)
     return { stdout: out.finish() }
   }
 
   return {
     print,
-    range(options) {
+    createRangePrinter(options) {
       if (options.countOnly === true)
         return newCountPrinter((summary) => print({ ...summary, ...options }))
       const table = tableForResult(
@@ -60,7 +63,7 @@ export async function newRowBasedFormat(name: string, settings: FormatSettings):
 
 function tableForResult(result: Result, settings: FormatSettings): ResultTable | undefined {
   if (result.kind === 'leaseKeepAliveEnd') return undefined
-  return resultTable(result, settings) ?? singleRowTable(result, settings)
+  return buildResultTable(result, settings) ?? buildSingleRowTable(result, settings)
 }
 
 /** Returns a printer for --count-only, which prints nothing until the count is known at the end. */

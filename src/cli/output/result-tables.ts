@@ -1,8 +1,8 @@
 // This module defines the rows and columns of every result that can be printed as a table.
 //
-// The tables for `member list`, the endpoint commands and the snapshot commands match those of
-// etcdctl. etcdctl fails for the other commands, but tsctl provides a table wherever one makes
-// sense.
+// The tables for `member list`, the endpoint commands, `snapshot status` and `snapshot hashkv`
+// match those of etcdctl. etcdctl rejects `-w table` for the other commands, but tsctl provides a
+// table wherever one makes sense.
 import { formatGoDuration } from '../../protocol/etcd/duration.js'
 import type { Permission } from '../../protocol/etcd/gen/auth.js'
 import type {
@@ -54,7 +54,7 @@ const tableOf = <Row>(columns: readonly Column<Row>[], rows: readonly Row[]): Re
  * Returns the table for a result, with the columns that --columns selects, or undefined if the
  * result has no table.
  */
-export function resultTable(
+export function buildResultTable(
   result: Result,
   settings: KeyValueSettings & Pick<FormatSettings, 'columns'>,
 ): ResultTable | undefined {
@@ -88,7 +88,7 @@ const tableBuilders = {
     const rows = eventRows(response)
     if (time === undefined) return tableOf(columns, rows)
     const timeColumn: Column<EventRow> = {
-      ...nameColumn('time', () => new Date(time.at).toISOString()),
+      ...textColumn('time', () => new Date(time.at).toISOString()),
       // Omit the date, which is the same for most rows.
       cell: () => time.text.replace(/^.* /, ''),
     }
@@ -108,12 +108,12 @@ const tableBuilders = {
   alarm: ({ response, isDisarmed = false }) => {
     return { ...tableOf(alarmColumns, response.alarms), ignoresColumnsFlag: isDisarmed }
   },
-  roleList: ({ response }) => tableOf([nameColumn('role', (role: string) => role)], response.roles),
+  roleList: ({ response }) => tableOf([textColumn('role', (role: string) => role)], response.roles),
   roleGet: ({ role, response }) => tableOf(permissionColumns, permissionRows(role, response)),
-  userList: ({ response }) => tableOf([nameColumn('user', (user: string) => user)], response.users),
+  userList: ({ response }) => tableOf([textColumn('user', (user: string) => user)], response.users),
   userDetail: ({ user, roles }) =>
     tableOf(
-      [nameColumn('user', (row: UserRoleRow) => row.user), ...permissionColumns],
+      [textColumn('user', (row: UserRoleRow) => row.user), ...permissionColumns],
       roles.flatMap(({ role, response }) => {
         return permissionRows(role, response).map((row) => ({ ...row, user }))
       }),
@@ -193,10 +193,10 @@ const alarmColumns: readonly Column<AlarmMember>[] = [
 ]
 
 /**
- * Returns a column for names of users or roles. They may contain any character and are escaped, but
- * --hex does not apply to them.
+ * Returns a left-aligned column for text such as the name of a user or role. The text may contain
+ * any character and is escaped, but --hex does not apply to it.
  */
-function nameColumn<Row>(name: string, value: (row: Row) => string): Column<Row> {
+function textColumn<Row>(name: string, value: (row: Row) => string): Column<Row> {
   return { name, isLeftAligned: true, value, cell: (row) => displayText(Buffer.from(value(row))) }
 }
 
@@ -206,7 +206,7 @@ interface PermissionRow {
 }
 
 const permissionColumns: readonly Column<PermissionRow>[] = [
-  nameColumn('role', ({ role }) => role),
+  textColumn('role', ({ role }) => role),
   {
     name: 'permission',
     isLeftAligned: true,
@@ -227,7 +227,7 @@ const permissionRows = (role: string, response: AuthRoleGetResponse): readonly P
   rolePermissions(role, response).map((permission) => ({ role, permission }))
 
 const userColumns: readonly Column<{ user: string; roles: readonly string[] }>[] = [
-  nameColumn('user', ({ user }) => user),
+  textColumn('user', ({ user }) => user),
   {
     name: 'roles',
     isLeftAligned: true,

@@ -1,9 +1,8 @@
 // This module defines `Result`, the outcome of a command, and `Format`, which prints it.
 //
 // A result holds the server's response, plus anything that the output needs and the response lacks,
-// such as a name as the user typed it, or an ID. A format is a pure function from a result to
-// bytes, and does no I/O. Keys and values stay bytes and are never decoded as text on their way
-// out.
+// such as a name as the user typed it, or an ID. A format converts a result to bytes and does no
+// I/O. Keys and values stay bytes in a result; each format decides how to write them.
 
 import type {
   SnapshotHashKv,
@@ -27,12 +26,18 @@ export type Result =
   | ({ kind: 'get'; response: rpc.RangeResponse } & Partial<RangeOptions>)
   | { kind: 'del'; response: rpc.DeleteRangeResponse }
   | { kind: 'txn'; response: rpc.TxnResponse }
-  /** One response of a watch stream. A progress notification is recognized by its content. */
+  /**
+   * One response of a watch stream, which may be a progress notification. `withPrevious` is whether
+   * previous values were requested.
+   */
   | {
       kind: 'watch'
       response: rpc.WatchResponse
       withPrevious?: boolean | undefined
-      /** The time at which the response was received. `text` is its human-readable form. */
+      /**
+       * The time at which the response was received. `at` is in milliseconds since the Unix epoch,
+       * and `text` is its human-readable form.
+       */
       time?: { at: number; text: string }
     }
   | { kind: 'leaseGrant'; response: rpc.LeaseGrantResponse }
@@ -151,7 +156,7 @@ export interface Format {
    * Returns a printer for ranges of any size, which produces the same bytes as `print()` with less
    * memory.
    */
-  range(options: RangeOptions): RangePrinter
+  createRangePrinter(options: RangeOptions): RangePrinter
 }
 
 /**
@@ -174,8 +179,8 @@ export const beginsWithHeader = (name: string): boolean =>
 
 export interface FormatSettings {
   /**
-   * The --hex flag, which affects keys and values in the simple format, IDs in fields, and member
-   * IDs in json.
+   * The --hex flag. It affects keys and values in the simple, table, csv and markdown formats, IDs
+   * in the fields format, and member IDs in the json format.
    */
   hex: boolean
   tableStyle: TableStyle
@@ -190,8 +195,8 @@ export interface FormatSettings {
   /** For --decode in the simple format: renders a stored value as text. */
   decodedText?: ValueRenderer
   /**
-   * Whether standard output is a terminal. If so, commands that etcdctl does not have escape
-   * unprintable characters.
+   * Whether standard output is a terminal. If so, unprintable keys and values are quoted, except in
+   * output that must match etcdctl's.
    */
   isTerminal?: boolean
   /**
@@ -218,8 +223,8 @@ export const formatNames = [
   'markdown',
 ] as const
 /**
- * Returns whether a format prints independent rows, so that its output can be streamed in any
- * number of chunks.
+ * Returns whether a format prints each row independently of the others, so that its output can be
+ * streamed.
  */
 export const isRowFormat = (name: string): boolean =>
   ['jsonl', 'yaml', 'csv', 'markdown'].includes(name)
@@ -235,7 +240,7 @@ export type FormatName = (typeof formatNames)[number]
  */
 export interface RowWriter<Row> {
   /** Writes a row, preceded by any header if it is the first. */
-  row(out: OutputBuffer, row: Row): unknown
+  writeRow(out: OutputBuffer, row: Row): unknown
   /** Writes whatever follows the last row. */
   end(out: OutputBuffer): unknown
 }

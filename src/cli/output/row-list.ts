@@ -34,7 +34,7 @@ const chunkBytes = 64 * 1024
 export interface RowList<Row> {
   columns: readonly Column<Row>[]
   batches: Batches<Row>
-  simple: SimpleRowWriter<Row>
+  writeSimpleRow: SimpleRowWriter<Row>
 }
 
 /**
@@ -42,16 +42,16 @@ export interface RowList<Row> {
  * requested.
  */
 export async function* formatRowList<Row>(
-  { columns, batches, simple }: RowList<Row>,
+  { columns, batches, writeSimpleRow }: RowList<Row>,
   formatName: string,
   settings: FormatSettings,
 ): AsyncGenerator<Buffer> {
   const { hex, isTerminal, decodedText } = settings
   const out = new OutputBuffer({ hex, quotesUnprintable: isTerminal, decodedText })
-  const writer = await newRowWriter(columns, { simple, name: formatName, settings })
+  const writer = await newRowWriter(columns, { simple: writeSimpleRow, name: formatName, settings })
   for await (const batch of batches) {
     for (const row of batch) {
-      writer.row(out, row)
+      writer.writeRow(out, row)
       if (out.sizeBytes >= chunkBytes) yield out.take()
     }
     if (out.sizeBytes > 0) yield out.take()
@@ -67,26 +67,26 @@ async function newRowWriter<Row>(
   const { simple, name, settings } = format
   if (settings.columns?.length && !hasColumns(name))
     throw UnsupportedFormatError.columnsUnsupported(name)
-  if (name === 'simple') return { row: simple, end: () => undefined }
-  const newWriter = await loadRowFormat(name, settings)
-  return newWriter(selectColumns(columns, settings.columns))
+  if (name === 'simple') return { writeRow: simple, end: () => undefined }
+  const createWriter = await loadRowFormat(name, settings)
+  return createWriter(selectColumns(columns, settings.columns))
 }
 
 /** Loads a row format by name. Throws `UnsupportedFormatError` if that format cannot print rows. */
 export async function loadRowFormat(name: string, settings: FormatSettings): Promise<RowFormat> {
   switch (name) {
     case 'jsonl':
-      return (await import('./json-rows.js')).newJsonLines()
+      return (await import('./json-rows.js')).createJsonLinesFormat()
     case 'yaml':
-      return (await import('./yaml.js')).newYaml()
+      return (await import('./yaml.js')).createYamlFormat()
     case 'csv':
-      return (await import('./csv.js')).newCsv(settings)
+      return (await import('./csv.js')).createCsvFormat(settings)
     case 'markdown':
-      return (await import('./markdown.js')).newMarkdown(settings)
+      return (await import('./markdown.js')).createMarkdownFormat(settings)
     case 'json':
-      return (await import('./json-rows.js')).newJsonList()
+      return (await import('./json-rows.js')).createJsonArrayFormat()
     case 'table':
-      return (await import('./table.js')).newTableRowFormat(settings)
+      return (await import('./table.js')).createTableRowFormat(settings)
     default:
       throw UnsupportedFormatError.unsupportedResult(name)
   }

@@ -1,8 +1,9 @@
 // This module implements the simple format, which is the default: plain lines for users and shell
-// scripts.
+// scripts. The messages are etcdctl's, word for word.
 //
-// A key or value is written unchanged and followed by a newline, even if it is empty, because
-// scripts count lines. With --hex, each of its bytes becomes \xHH and nothing else changes.
+// By default, a key or value is written unchanged and followed by a newline, even if it is empty,
+// because scripts count lines. With --hex, each of its bytes becomes \xHH. With --decode, values
+// are rendered as readable text.
 import { formatGoDuration } from '../../protocol/etcd/duration.js'
 import type { KeyValue } from '../../protocol/etcd/gen/kv.js'
 import { AlarmType, type TxnResponse } from '../../protocol/etcd/gen/rpc.js'
@@ -42,7 +43,12 @@ import type {
 
 type SimpleSettings = Pick<FormatSettings, 'hex' | 'isTerminal' | 'decodedText' | 'paint'>
 
-export function newSimple({ hex, isTerminal, decodedText, paint }: SimpleSettings): Format {
+export function createSimpleFormat({
+  hex,
+  isTerminal,
+  decodedText,
+  paint,
+}: SimpleSettings): Format {
   // etcdctl writes keys unchanged, even to a terminal. They are quoted only with --decode, which
   // etcdctl does not have.
   const settings = { hex, decodedText, quotesUnprintable: decodedText !== undefined && isTerminal }
@@ -58,7 +64,7 @@ export function newSimple({ hex, isTerminal, decodedText, paint }: SimpleSetting
   }
   return {
     print,
-    range: ({ valuesOnly }) => ({
+    createRangePrinter: ({ valuesOnly }) => ({
       add: (message) =>
         decodedText === undefined
           ? formatRangeChunks(message, { form: hex ? 'hex' : 'plain', valuesOnly })

@@ -7,7 +7,7 @@ import type {
   ResponseOp,
   TxnResponse,
 } from '../../protocol/etcd/gen/rpc.js'
-import { type KeyValueSettings, keyValueObject } from './key-value-columns.js'
+import { type KeyValueSettings, toKeyValueObject } from './key-value-columns.js'
 import { hexId, zeroPaddedId } from './numbers.js'
 import type { Result, ResultKind, ResultOf } from './result.js'
 import type { ResultTable, TableKind } from './result-tables.js'
@@ -17,8 +17,8 @@ type Fields = Readonly<Record<string, Value>>
 
 type SingleRowKind = Exclude<ResultKind, TableKind | 'leaseKeepAliveEnd'>
 
-/** Returns a one-row table for a result for which `resultTable()` returns undefined. */
-export function singleRowTable(result: Result, settings: KeyValueSettings): ResultTable {
+/** Returns a one-row table for a result for which `buildResultTable()` returns undefined. */
+export function buildSingleRowTable(result: Result, settings: KeyValueSettings): ResultTable {
   // The entry was selected by `result.kind`, so it accepts this result, but the compiler cannot
   // infer that.
   const buildFields = fieldBuilders[result.kind as SingleRowKind] as (
@@ -84,14 +84,14 @@ const revisionFields = ({ header }: Pick<PutResponse, 'header'>): Fields => ({
 })
 
 const putFields = ({ prev_kv: previous }: PutResponse, settings: KeyValueSettings): Fields => ({
-  previous: previous && keyValueObject(previous, settings),
+  previous: previous && toKeyValueObject(previous, settings),
 })
 
 function deleteFields(
   { deleted, prev_kvs: previous }: DeleteRangeResponse,
   settings: KeyValueSettings,
 ): Fields {
-  const previousKvs = previous.map((kv) => keyValueObject(kv, settings))
+  const previousKvs = previous.map((kv) => toKeyValueObject(kv, settings))
   return {
     deleted: parseInteger(deleted),
     previous: previousKvs.length === 0 ? undefined : previousKvs,
@@ -110,7 +110,7 @@ function operationFields(response: ResponseOp, settings: KeyValueSettings): Fiel
   const { response_range: range, response_put: putResponse, response_txn: nestedTxn } = response
   const { response_delete_range: deleted } = response
   return {
-    get: range?.kvs.map((kv) => keyValueObject(kv, settings)),
+    get: range?.kvs.map((kv) => toKeyValueObject(kv, settings)),
     put: putResponse && putFields(putResponse, settings),
     del: deleted && deleteFields(deleted, settings),
     txn: nestedTxn && txnFields(nestedTxn, settings),

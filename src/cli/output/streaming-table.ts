@@ -14,7 +14,10 @@ export interface StreamingTable {
   readonly isTruncated: boolean
 }
 
-/** The minimum width of a text column, because later keys may be longer than the first. */
+/**
+ * The initial minimum width of a text column, because later keys may be longer than the first. A
+ * column becomes narrower only if the table does not fit the terminal.
+ */
 const minTextWidth = 24
 const minNumberWidth = 8
 /** The widths of the columns whose cells have a known length. */
@@ -79,7 +82,7 @@ export function newStreamingTable(
       layout ??= createLayout(rows)
       const { fitted, drawer } = layout
       const lines = rows.map((row) =>
-        drawer.row(
+        drawer.drawRow(
           fitted.map(({ column, width: columnWidth }) => {
             const fullText = singleLineCell(column, row)
             const cell = truncateText(fullText, columnWidth)

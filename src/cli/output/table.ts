@@ -3,7 +3,8 @@
 //
 // A table can be drawn only when its widest cells are known, so all rows are buffered until the
 // end. Cells are not wrapped. An extremely long cell is truncated, because it would make every row
-// equally wide.
+// equally wide. On a terminal there are two exceptions: `watch` appends rows to a table with fixed
+// widths, and a table that is too wide is printed as a list of records.
 import { getHeapStatistics } from 'node:v8'
 import { emptyRangeResponse } from '../../protocol/etcd/range-summary.js'
 import { drawTable } from './box.js'
@@ -20,19 +21,19 @@ import {
   type RowFormat,
   UnsupportedFormatError,
 } from './result.js'
-import { resultTable } from './result-tables.js'
+import { buildResultTable } from './result-tables.js'
 import { newStreamingTable, type StreamingTable } from './streaming-table.js'
 import { loadTerminal } from './terminal.js'
 
-export async function newTable(settings: FormatSettings): Promise<Format> {
-  const newWriter = await newTableRowFormat(settings)
+export async function createTableFormat(settings: FormatSettings): Promise<Format> {
+  const createWriter = await createTableRowFormat(settings)
   const appearance = { tableStyle: settings.tableStyle, paint: await loadPaint(settings.color) }
   const terminal = await loadTerminal(settings.width)
   let watchTable: StreamingTable | undefined
   const print: Format['print'] = (result) => {
     if (result.kind === 'userDetail') return formatUserDetail(result, print)
     if (result.kind === 'leaseKeepAliveEnd') return { stdout: '' }
-    const table = resultTable(result, settings)
+    const table = buildResultTable(result, settings)
     if (table === undefined) throw UnsupportedFormatError.unsupportedResult('table')
     // A watch may deliver many responses without events, and an empty table for each would be
     // noise.
@@ -46,16 +47,19 @@ export async function newTable(settings: FormatSettings): Promise<Format> {
       return isFirst && watchTable.isTruncated ? { stdout, stderr: truncationHint } : { stdout }
     }
     const out = new OutputBuffer({ hex: false })
-    const writer = newWriter(table.columns)
-    for (const row of table.rows) writer.row(out, row)
+    const writer = createWriter(table.columns)
+    for (const row of table.rows) writer.writeRow(out, row)
     writer.end(out)
     return { stdout: out.finish() }
   }
   return {
     print,
-    range(options) {
-      const table = resultTable({ kind: 'get', response: emptyRangeResponse, ...options }, settings)
-      const writer = newWriter(table?.columns ?? [])
+    createRangePrinter(options) {
+      const table = buildResultTable(
+        { kind: 'get', response: emptyRangeResponse, ...options },
+        settings,
+      )
+      const writer = createWriter(table?.columns ?? [])
       return {
         add: newRowRangePrinter(writer).add,
         end() {
@@ -98,7 +102,7 @@ const cellOverheadBytes = 32
  * Returns the row format that buffers all rows and draws them as a table at the end. Its writer
  * throws `UnsupportedFormatError` if the table becomes too large.
  */
-export async function newTableRowFormat(settings: FormatSettings): Promise<RowFormat> {
+export async function createTableRowFormat(settings: FormatSettings): Promise<RowFormat> {
   const { hex, tableStyle, color, width } = settings
   const appearance = { tableStyle, paint: await loadPaint(color) }
   const terminal = await loadTerminal(width)
@@ -110,7 +114,7 @@ export async function newTableRowFormat(settings: FormatSettings): Promise<RowFo
     const isUsed = columns.map(({ isOptional = false }) => !isOptional)
     const widths = columns.map((column) => columnTitle(column).length)
     return {
-      row(_out, row) {
+      writeRow(_out, row) {
         const cells = columns.map((column) =>
           trimLines(truncateCell(cellText(column, row, renderer))),
         )

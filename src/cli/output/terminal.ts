@@ -5,7 +5,10 @@ import type * as measurement from './text-width.js'
 /** The width of a terminal in columns, and the functions that fit text to it. */
 export type Terminal = typeof measurement & { readonly width: number }
 
-/** Returns undefined if there is no width to fit. */
+/**
+ * Loads the functions that fit text to a terminal of `width` columns. Returns undefined, without
+ * loading them, if `width` is undefined.
+ */
 export async function loadTerminal(width: number | undefined): Promise<Terminal | undefined> {
   if (width === undefined) return undefined
   const { textWidth, wrapText, truncateText } = await import('./text-width.js')

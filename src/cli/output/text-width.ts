@@ -22,7 +22,8 @@ function* graphemes(text: string): Generator<string> {
   for (let start = 0; start < text.length; ) {
     const chunk = text.slice(start, start + chunkLength)
     const clusters = Array.from(segmenter.segment(chunk), ({ segment }) => segment)
-    // The end of a chunk may split a surrogate pair, and with it the cluster before that pair.
+    // The end of a chunk may split a surrogate pair, and with it the cluster before that pair. The
+    // last two clusters are therefore left for the next chunk.
     if (start + chunkLength < text.length && clusters.length > 2) clusters.length -= 2
     for (const cluster of clusters) {
       start += cluster.length

@@ -1,11 +1,12 @@
 // This module describes the difference between two values in human-readable lines. Text is shown as
 // a unified diff, objects are compared field by field, and binary data is described by its size.
 //
+//     text                    object
 //     -replicas: 1            ~ spec.replicas: 1 -> 3
 //     +replicas: 3            + spec.paused: true
 import { isAscii, isUtf8 } from 'node:buffer'
 import { bufferView } from '../../protocol/etcd/quote.js'
-import { escapeControls, truncateCell } from './display-text.js'
+import { escapeControlCharacters, truncateCell } from './display-text.js'
 import { humanSize } from './numbers.js'
 import { type Decode, formatJson, isList, type Value } from './value.js'
 
@@ -25,7 +26,10 @@ export type ValueDiff = (versions: ValueChange) => readonly string[]
 /** The number of unchanged lines shown around each change. */
 const contextLines = 3
 
-/** The limit on the edit distance, because finding the shortest diff takes time quadratic in it. */
+/**
+ * The limit on the edit distance, because finding the shortest diff takes time quadratic in it.
+ * Beyond it, all old lines are shown as removed and all new lines as added.
+ */
 const maxEdits = 1000
 
 /**
@@ -63,7 +67,7 @@ export async function newValueDiff({
     const values = [oldValue ?? emptyValue, newValue ?? emptyValue]
     if (
       values.every(isSingleLineText) &&
-      values.some(({ length }) => length > maxDecodedLineBytes)
+      values.some(({ length }) => length > maxConvertedLineBytes)
     ) {
       return values.flatMap((value, index) =>
         value.length === 0 ? [] : formatLongLine('-+'[index], value),
@@ -74,7 +78,7 @@ export async function newValueDiff({
     const [oldText, newText] = [asText(oldValue), asText(newValue)]
     const isText = oldText !== undefined && newText !== undefined
     const diffLines = lines ?? (isText ? diffText(oldText, newText) : diffSizes(before, after))
-    return diffLines.map((line) => truncateCell(escapeControls(line)))
+    return diffLines.map((line) => truncateCell(escapeControlCharacters(line)))
   }
 }
 
@@ -100,10 +104,10 @@ function asText(value: Value): string | undefined {
 const emptyValue = Buffer.alloc(0)
 
 /**
- * The number of bytes of a long line that are decoded, which is enough for the part that is
- * displayed.
+ * The number of bytes of a long line that are converted to a string, which is enough for the part
+ * that is displayed.
  */
-const maxDecodedLineBytes = 64 * 1024
+const maxConvertedLineBytes = 64 * 1024
 
 const isSingleLineText = (value: Value): value is Uint8Array =>
   value instanceof Uint8Array && !value.includes(0) && !value.includes(0x0a) && isUtf8(value)
@@ -113,8 +117,8 @@ const isSingleLineText = (value: Value): value is Uint8Array =>
  * to a string in full.
  */
 function formatLongLine(mark: string | undefined, value: Uint8Array): string {
-  const text = bufferView(value.subarray(0, maxDecodedLineBytes)).toString()
-  return truncateCell(escapeControls(`${mark}${text}`), 1 + utf16Length(value))
+  const text = bufferView(value.subarray(0, maxConvertedLineBytes)).toString()
+  return truncateCell(escapeControlCharacters(`${mark}${text}`), 1 + utf16Length(value))
 }
 
 /** Returns the length that these UTF-8 bytes would have as a JavaScript string. */

@@ -34,7 +34,7 @@ export type Decode = (value: Uint8Array, key: Uint8Array) => Value
 export const parseInteger = (text: string): number | bigint =>
   text.length <= maxExactDigits ? Number(text) : BigInt(text)
 
-/** A double represents every integer with this many digits exactly. */
+/** A double represents every integer with up to this many digits exactly. */
 const maxExactDigits = 15
 
 /** A type guard for lists, needed because `Array.isArray()` does not narrow readonly arrays. */

@@ -14,10 +14,10 @@ import { encodeField, formatJson, isList, type Value } from './value.js'
 /** Formats one value as a YAML document. */
 export const formatYaml = (value: Value): string => formatItem(value, '')
 
-export const newYaml = (): RowFormat => (columns) => {
+export const createYamlFormat = (): RowFormat => (columns) => {
   let isEmpty = true
   return {
-    row(out, row) {
+    writeRow(out, row) {
       isEmpty = false
       const fields = columns.map((column) =>
         formatField(column.name, column.value(row), indentStep),
@@ -86,7 +86,7 @@ const canUseBlockScalar = (text: string): boolean =>
   text.includes('\n') && !/^\s|\n[ \t]+$/.test(text) && !blockUnsafePattern.test(text)
 
 const blockUnsafePattern =
-  // biome-ignore lint/suspicious/noControlCharactersInRegex: control characters are what is sought.
+  // biome-ignore lint/suspicious/noControlCharactersInRegex: this must match control characters.
   /[\0-\x08\x0b-\x1f\x7f-\x9f\u061c\u200e\u200f\u2028-\u202e\u2066-\u2069\ufeff\ufffe\uffff]/
 
 /**

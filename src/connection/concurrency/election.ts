@@ -1,6 +1,6 @@
-// This module implements leader election with the same key layout as etcd's Go client. Among the
-// sessions that campaign for a name, the one with the oldest key is the leader. The value of that
-// key is the leader's proposal.
+// This module implements leader election with the same key layout as etcd's Go client. Each session
+// (a client with a lease) that campaigns for a name writes a key under that name, and the one with
+// the oldest key is the leader. The value of that key is the leader's proposal.
 import { Event_EventType, type KeyValue } from '../../protocol/etcd/gen/kv.js'
 import {
   RangeResponse,
@@ -24,6 +24,7 @@ import type { Session } from './session.js'
 
 type ElectionConnection = Pick<Connection, 'kv' | 'watch'>
 
+/** The participation of one session in an election. */
 export interface Candidacy {
   readonly key: Buffer
   /**

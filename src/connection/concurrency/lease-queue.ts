@@ -2,8 +2,9 @@
 // a common name, attached to its lease. The queue is ordered by creation revision, so the oldest
 // key is first.
 //
-//     NAME/694d81417acd4a0b   created at revision 7     first
-//     NAME/694d81417acd4a12   created at revision 9     waits until the previous key is deleted
+//   key (NAME/lease ID)     creation revision   state
+//   NAME/694d81417acd4a0b   7                   first: holds the lock
+//   NAME/694d81417acd4a12   9                   waits until the previous key is deleted
 //
 // The layout is exactly that of etcd's Go client, so its locks and elections interoperate with
 // these. Each client watches only the key directly before its own, so that a release wakes one
@@ -19,7 +20,7 @@ import type { Session } from './session.js'
 export interface QueueEntry {
   readonly key: Buffer
   /** The creation revision of the key, which determines its position. */
-  readonly revision: bigint
+  readonly createRevision: bigint
   /** The header of the response that established this entry. */
   readonly header: ResponseHeader | undefined
   /** Whether no older key is in the queue. */
@@ -35,7 +36,10 @@ export const queuePrefix = (name: Buffer): Buffer => Buffer.concat([name, Buffer
 export const queueKey = (name: Buffer, { leaseId }: Session): Buffer =>
   Buffer.concat([queuePrefix(name), Buffer.from(BigInt(leaseId).toString(16))])
 
-/** Returns the request for the oldest key under a prefix. */
+/**
+ * Returns the request for the oldest key under a prefix. It sorts by creation revision
+ * (`sort_target` 2) in ascending order (`sort_order` 1).
+ */
 export const oldestKeyRequest = (prefix: Buffer): Partial<RangeRequest> => ({
   ...prefixRange(prefix),
   sort_target: 2,
@@ -43,7 +47,10 @@ export const oldestKeyRequest = (prefix: Buffer): Partial<RangeRequest> => ({
   limit: '1',
 })
 
-/** Joins the queue. A session that is already in it keeps its position. */
+/**
+ * Joins the queue. A session that is already in it keeps its position: the key is written only if
+ * its creation revision (`target` 1) equals (`result` 0) zero.
+ */
 export async function joinQueue(
   { kv }: QueueConnection,
   { name, session, value }: { name: Buffer; session: Session; value: Buffer },
@@ -64,13 +71,13 @@ export async function joinQueue(
   const created = succeeded ? header?.revision : existing?.create_revision
   const revision = BigInt(created ?? '0')
   const isFirst = oldest === undefined || BigInt(oldest.create_revision) === revision
-  return { key, revision, header, isFirst }
+  return { key, createRevision: revision, header, isFirst }
 }
 
 /**
- * Joins the queue and resolves when the session is first, with the header of the response that
- * confirmed it. Resolves with undefined if its key was deleted, by the end of its lease or by
- * another client.
+ * Joins the queue and resolves with the session's entry when it is first. The entry has the header
+ * of the response that confirmed this. Resolves with undefined if the session was lost or another
+ * client deleted its key.
  */
 export async function joinAndWait(
   connection: QueueConnection,
@@ -80,11 +87,11 @@ export async function joinAndWait(
   const { name, session } = candidate
   const entry = await joinQueue(connection, candidate, { signal })
   if (entry.isFirst) return session.lost.aborted ? undefined : entry
-  const { key, revision } = entry
-  await waitUntilFirst(connection, { name, revision }, signal)
+  const { key, createRevision } = entry
+  await waitUntilFirst(connection, { name, revision: createRevision }, signal)
   // Check our key again, because the lease may have expired during the wait.
   const { kvs, header } = await connection.kv.range({ key }, { signal })
-  const isStillQueued = kvs[0]?.create_revision === String(revision) && !session.lost.aborted
+  const isStillQueued = kvs[0]?.create_revision === String(createRevision) && !session.lost.aborted
   return isStillQueued ? { ...entry, header, isFirst: true } : undefined
 }
 
@@ -115,6 +122,10 @@ export async function waitUntilFirst(
   }
 }
 
+/**
+ * Reads the newest key that was created before `revision`, by sorting by creation revision
+ * (`sort_target` 2) in descending order (`sort_order` 2).
+ */
 function fetchPredecessor(
   { kv }: QueueConnection,
   { name, revision }: { name: Buffer; revision: bigint },

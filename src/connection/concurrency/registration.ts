@@ -1,10 +1,7 @@
 // This module keeps a key in etcd for as long as the program runs, for example so that others can
 // discover a worker. The key is attached to a lease. If an outage outlasts the lease or the key is
-// deleted, it is written again. If another client overwrites the key, that client owns it until its
-// key is deleted:
-//
-//     owned ──► lease lost or key deleted ──► written again as soon as etcd responds
-//       └─────► overwritten by another client ──► not registered until that key is deleted
+// deleted, it is written again as soon as etcd responds. If another client overwrites the key, it
+// is left to that client, and is written again only after it has been deleted.
 import { Event_EventType, type KeyValue } from '../../protocol/etcd/gen/kv.js'
 import { quoteGoString } from '../../protocol/etcd/quote.js'
 import { RpcError, Status } from '../../protocol/grpc/status.js'
@@ -27,7 +24,7 @@ interface RegistrationOptions {
   value: Buffer
   ttlSeconds: number
   /** Fails if the key exists, instead of overwriting it. */
-  isNew?: boolean
+  failsIfExists?: boolean
   /** The call options for the initial write. */
   call?: CallOptions
   /** Called whenever the key is lost or restored. */
@@ -43,7 +40,7 @@ export interface Registration {
   end(call?: CallOptions): Promise<void>
 }
 
-/** Thrown when `isNew` is set and the key exists. Nothing was written. */
+/** Thrown when `failsIfExists` is set and the key exists. Nothing was written. */
 class KeyExistsError extends Error {
   override readonly name = 'KeyExistsError'
   readonly exitCode = 7
@@ -82,12 +79,13 @@ class KeyRegistration implements Registration {
 
   async start(call: CallOptions): Promise<void> {
     const session = await this.#openSession(call)
-    const { key, isNew = false } = this.#options
+    const { key, failsIfExists = false } = this.#options
     const { leaseId: lease } = session
     const newValue = { value: this.#value, lease }
-    // The last writer wins, so that a restarted program need not wait for its old lease to expire.
+    // Unless `failsIfExists` is set, overwrite an existing key, so that a restarted program need
+    // not wait for its old lease to expire.
     const computeValue = (stored: KeyValue | undefined) =>
-      isNew && stored !== undefined && stored.lease !== lease ? undefined : newValue
+      failsIfExists && stored !== undefined && stored.lease !== lease ? undefined : newValue
     try {
       const write = { key, computeValue, isRepeatable: true }
       const { isWritten, header, previous } = await compareAndSwap(this.#connection, write, call)
@@ -136,8 +134,8 @@ class KeyRegistration implements Registration {
   }
 
   /**
-   * Writes the key if it is missing or still attached to our previous lease. Returns the revision
-   * to watch from.
+   * Writes the key unless another client owns it, that is, unless it is attached to neither our
+   * current nor our previous lease. Returns the revision to watch from.
    */
   async #restoreKey(
     session: Session,
@@ -178,14 +176,18 @@ class KeyRegistration implements Registration {
         previousLeaseId = session.leaseId
       } catch (error) {
         if (isCanceled(error)) return
-        // etcd is unreachable, so wait and retry.
+        // etcd is unreachable, so wait and retry. The revision '0' makes `#waitUntilLost` return
+        // immediately.
         await pause(this.#connection, retryDelayMs, { signal }).catch(() => {})
         fromRevision = '0'
       }
     }
   }
 
-  /** Resolves when the key may have been deleted, directly or with its lease. */
+  /**
+   * Resolves when the key may have been deleted, directly or with its lease. Resolves immediately
+   * if `fromRevision` is '0', which means that the last write failed.
+   */
   async #waitUntilLost({ lost, leaseId }: Session, fromRevision: string): Promise<void> {
     if (fromRevision === '0') return
     const signal = AbortSignal.any([this.#abortController.signal, lost])

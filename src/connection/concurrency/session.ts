@@ -14,7 +14,10 @@ export interface Session {
    * suspended.
    */
   readonly lost: AbortSignal
-  /** Stops renewing the lease. As in the Go client, it remains until its TTL expires. */
+  /**
+   * Stops renewing the lease without revoking it. As in the Go client, the lease remains until its
+   * TTL expires.
+   */
   close(): Promise<void>
   /** Stops renewing immediately and marks the session as lost. */
   abandon(): void
@@ -32,14 +35,15 @@ export async function openSession(
   const sentAt = readClocks(clock)
   const { ID: leaseId, TTL } = await lease.leaseGrant({ TTL: String(ttlSeconds) }, grantOptions)
   const expiry = new LeaseExpiry(clock, Number(TTL) * 1000, sentAt)
-  const lost = new AbortController()
-  const closed = new AbortController()
+  const lostController = new AbortController()
+  const closeController = new AbortController()
   const checkExpiry = (): void => {
-    if (expiry.isOver && !closed.signal.aborted) lost.abort(leaseLostError(leaseId))
+    if (expiry.isOver && !closeController.signal.aborted)
+      lostController.abort(leaseLostError(leaseId))
   }
   expiry.signal.addEventListener('abort', checkExpiry)
   const runKeepAlive = async (): Promise<void> => {
-    const options = { signal: closed.signal, ttlSeconds: Number(TTL), life: expiry }
+    const options = { signal: closeController.signal, ttlSeconds: Number(TTL), life: expiry }
     try {
       for await (const _renewal of keepAlive(leaseId, options)) {
         // The responses are not needed, because `keepAlive` extends `expiry` itself.
@@ -52,10 +56,10 @@ export async function openSession(
   const keepAliveLoop = runKeepAlive()
   return {
     leaseId,
-    lost: withUpdateOnRead(lost, checkExpiry),
+    lost: withUpdateOnRead(lostController, checkExpiry),
     async close() {
       checkExpiry()
-      closed.abort()
+      closeController.abort()
       await keepAliveLoop
     },
     abandon: () => expiry.end(),

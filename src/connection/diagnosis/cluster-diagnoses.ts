@@ -1,6 +1,8 @@
 // This table lists the problems that can occur after a server has been reached: with users,
-// members, the database and clocks. Each entry has a cause and a remedy, whose `{name}`
-// placeholders are filled in by `diagnose`.
+// members, the database and clocks. `atStep` groups them by the step of `tsctl doctor` that checks
+// for them. Each entry has two texts, a cause and a remedy. `diagnose` fills in their `{name}`
+// placeholders, such as {where} for the endpoint. {tsctl}, {root} and {anyone} stand for a tsctl
+// command line for this cluster: as the current user, as root, and without a user.
 import { atStep, permanent, transient, warning } from './diagnosis-entry.js'
 
 export const clusterDiagnoses = {

@@ -31,7 +31,10 @@ export function reportedProblem({
   return leader === '0' && isMember ? 'noLeader' : undefined
 }
 
-/** Excludes members without a leader, whose leader ID of 0 would match a member without an ID. */
+/**
+ * Returns whether a member reports itself as the leader. A member without a leader reports the
+ * leader ID 0, so it is excluded in case its own ID is listed as 0 too.
+ */
 export const isLeader = (view: MemberView): boolean =>
   view.result?.status.leader === view.member.ID && reportedProblem(view) !== 'noLeader'
 
@@ -39,8 +42,8 @@ export const isLeader = (view: MemberView): boolean =>
 const alarmPattern = /^memberID:(\d+)\s+alarm:(\w+)/
 
 /**
- * Returns the alarms of one member. All views are searched, because every member reports the alarms
- * of all.
+ * Returns the alarms of one member. The statuses of all members are searched, because each of them
+ * reports the alarms of the whole cluster.
  */
 export function alarmsOf({ ID }: Member, views: readonly MemberView[]): readonly string[] {
   const errors = views.flatMap(({ result }) => result?.status.errors ?? [])
@@ -74,7 +77,10 @@ export function assessHealth(views: readonly MemberView[]): HealthSummary {
   }
 }
 
-/** Returns false for an etcd proxy or kine, which do not list the real members. */
+/**
+ * Returns false if the member list comes from an etcd proxy or kine, which list only placeholder
+ * members without an ID.
+ */
 const listsRealMembers = (views: readonly MemberView[]): boolean =>
   views.length === 0 || !views.every(({ member }) => hasNoId(member))
 
@@ -91,15 +97,16 @@ export function describeTolerance(spareVoters: number): string {
 }
 
 /** Returns a member's name, or its peer URLs if it has no name yet. */
-const labelOf = ({ member: { name, peerURLs } }: MemberView): string => name || peerURLs.join(', ')
+const memberLabel = ({ member: { name, peerURLs } }: MemberView): string =>
+  name || peerURLs.join(', ')
 
 interface QuorumState {
   readonly voterCount: number
   readonly respondingCount: number
   /** The number of further members that may fail without losing the quorum. */
-  readonly toleratedCount: number
+  readonly toleratedFailureCount: number
   /** The name of the leader. */
-  readonly leader: string | undefined
+  readonly leaderName: string | undefined
   readonly observations: readonly Observation[]
 }
 
@@ -111,18 +118,20 @@ const diagnoseFullDisks = (voters: readonly MemberView[]): readonly Observation[
     .filter((view) => reportedProblem(view) === 'diskFull')
     .map((view) => ({
       symptom: 'diskFull',
-      facts: { member: labelOf(view) },
+      facts: { member: memberLabel(view) },
       ...(voters.length > 2 && { isTolerated: true }),
     }))
 
-/** A database counts as having free space below this fraction of its quota. */
+/** A database that is smaller than this fraction of its quota counts as having free space. */
 const nearlyFullFraction = 0.95
 
 /** Determines why the NOSPACE alarm is raised, because each cause has a different remedy. */
 export function diagnoseNoSpaceAlarm(views: readonly MemberView[]): Observation {
-  const full = views.find((view) => reportedProblem(view) === 'memoryFull')
-  if (full !== undefined) return { symptom: 'memoryFull', facts: { member: labelOf(full) } }
-  // Servers report their quota from etcd 3.6 on.
+  const memoryFullView = views.find((view) => reportedProblem(view) === 'memoryFull')
+  if (memoryFullView !== undefined)
+    return { symptom: 'memoryFull', facts: { member: memberLabel(memoryFullView) } }
+  // Servers report their quota only from etcd 3.6 on, so an older one never counts as having free
+  // space.
   const hasFreeSpace = views.every(({ result }) => {
     const { dbSize = '0', dbSizeQuota = '0' } = result?.status ?? {}
     return Number(dbSize) < nearlyFullFraction * Number(dbSizeQuota)
@@ -132,24 +141,24 @@ export function diagnoseNoSpaceAlarm(views: readonly MemberView[]): Observation 
 
 /** Determines whether the members have a quorum and a leader. */
 export function assessQuorum(views: readonly MemberView[]): QuorumState {
-  if (!listsRealMembers(views)) return quorumBehindProxy(views)
+  if (!listsRealMembers(views)) return assessQuorumBehindProxy(views)
   const voters = views.filter(isVoter)
   const unresponsive = voters.filter(({ isResponding }) => !isResponding)
   const respondingCount = voters.length - unresponsive.length
   const spareVoters = respondingCount - quorumSize(voters.length)
   const leaderIds = new Set(views.map(({ result }) => result?.status.leader))
-  // A dead leader is still reported for a moment, so it does not count. One that only this client
-  // cannot connect to does.
+  // Members still name a dead leader for a moment, so the leader counts only if it responds, or if
+  // `permanentProblem` shows that merely this client cannot connect to it.
   const leader = views.find(
-    ({ isResponding, reason, member }) =>
-      leaderIds.has(member.ID) && (isResponding || reason !== undefined),
+    ({ isResponding, permanentProblem, member }) =>
+      leaderIds.has(member.ID) && (isResponding || permanentProblem !== undefined),
   )
   const facts = { count: String(respondingCount), total: String(voters.length) }
   const observations: Observation[] = []
   if (voters.length > 0 && spareVoters < 0) {
     observations.push({
       symptom: 'noMajority',
-      facts: { ...facts, members: unresponsive.map(labelOf).join(', ') },
+      facts: { ...facts, members: unresponsive.map(memberLabel).join(', ') },
     })
   } else {
     if (leader === undefined && voters.length > 0) {
@@ -157,23 +166,26 @@ export function assessQuorum(views: readonly MemberView[]): QuorumState {
       observations.push({ symptom: 'noLeader', facts: { ...facts, peers } })
     }
     for (const voter of unresponsive) {
-      const { reason = { symptom: 'memberDown', facts: { member: labelOf(voter) } } } = voter
-      observations.push({ ...reason, isTolerated: true })
+      const {
+        permanentProblem = { symptom: 'memberDown', facts: { member: memberLabel(voter) } },
+      } = voter
+      observations.push({ ...permanentProblem, isTolerated: true })
     }
   }
   observations.push(...diagnoseFullDisks(voters))
   return {
     voterCount: voters.length,
     respondingCount,
-    toleratedCount: Math.max(0, spareVoters),
+    toleratedFailureCount: Math.max(0, spareVoters),
     observations,
-    leader: leader && labelOf(leader),
+    leaderName: leader && memberLabel(leader),
   }
 }
 
 /**
- * Reports members of a new cluster that have not met their peers. Such a member lists no members
- * until the first leader is elected, in term 2.
+ * Reports members of a new cluster that have not yet reached their peers. They are recognized by
+ * having no leader and a term below 2, the term of the first election. The member list cannot be
+ * used, because such a member returns an empty one.
  */
 export const diagnoseUnformedCluster = (views: readonly EndpointView[]): readonly Observation[] =>
   views.flatMap(({ endpoint: where, result }) => {
@@ -185,10 +197,10 @@ export const diagnoseUnformedCluster = (views: readonly EndpointView[]): readonl
 /**
  * When the real members are not listed, one healthy response shows that the cluster has a quorum.
  */
-const quorumBehindProxy = (views: readonly MemberView[]): QuorumState => ({
+const assessQuorumBehindProxy = (views: readonly MemberView[]): QuorumState => ({
   voterCount: 0,
   respondingCount: 0,
-  toleratedCount: 0,
-  leader: undefined,
+  toleratedFailureCount: 0,
+  leaderName: undefined,
   observations: views.some(isHealthy) ? [] : [{ symptom: 'noClusterBehind', facts: {} }],
 })

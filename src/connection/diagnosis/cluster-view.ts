@@ -1,7 +1,7 @@
 // This module collects the status of each member of a cluster. The members are queried separately
-// and concurrently, so a dead member delays only its own result. None of the requests needs a
-// leader, so this also works without a quorum. `assessHealth` and `assessQuorum` interpret the
-// results.
+// and concurrently, so a dead member delays only its own result. Apart from a login, none of the
+// requests needs a leader, so this also works without a quorum. `assessHealth` and `assessQuorum`
+// interpret the results.
 
 import type { Clock } from '../../platform/clock.js'
 import type { Member, StatusResponse } from '../../protocol/etcd/gen/rpc.js'
@@ -44,14 +44,17 @@ export interface MemberView {
   readonly member: Member
   /** Undefined if the member returned no status. */
   readonly result: StatusResult | undefined
-  /** The reason why the member returned no status. */
+  /** A text that explains why the member returned no status. */
   readonly problem: string | undefined
   /** Whether the member responded at all, even if only with an error. */
   readonly isResponding: boolean
   /** Whether the request timed out. */
   readonly isTimedOut?: boolean
-  /** The diagnosed reason for the missing status, if it is a permanent one. */
-  readonly reason?: Observation | undefined
+  /**
+   * The diagnosis of why the member returned no status, if the problem is permanent, such as a
+   * rejected certificate.
+   */
+  readonly permanentProblem?: Observation | undefined
 }
 
 export async function queryEndpoint(
@@ -90,10 +93,10 @@ async function fetchEndpointStatus(
       ({ members }) => members,
       () => [],
     )
-    const first = await maintenance.status(callOptions)
+    const firstStatus = await maintenance.status(callOptions)
     // Time a second call, because the first one includes connecting.
     const start = clock.now()
-    const status = await maintenance.status(callOptions).catch(() => first)
+    const status = await maintenance.status(callOptions).catch(() => firstStatus)
     const roundTripMs = Math.round((clock.now() - start) * 1000) / 1000
     const result = { status, roundTripMs, endpoint }
     return { endpoint, result, error: undefined, members: await membersPromise }
@@ -110,7 +113,10 @@ async function fetchEndpointStatus(
 /** The interval between checks for a closed port. */
 const portCheckIntervalMs = 20
 
-/** Also checks the causes, because a diagnosis may already have wrapped the dial error. */
+/**
+ * Returns whether a dial found nothing listening. It also checks the causes of the error, because a
+ * diagnosis may already have wrapped the DialError.
+ */
 const isPortClosed = (error: unknown): boolean =>
   error instanceof DialError
     ? error.fault === 'refused' || error.fault === 'noSocket'
@@ -181,7 +187,8 @@ async function queryMember(
   )
   const candidates = [...advertisedViews, ...endpointViews.values()].map(async (pendingView) => {
     const { result } = await pendingView
-    // An etcd proxy and kine list members without an ID.
+    // An etcd proxy and kine list members without an ID, which cannot be matched, so accept the
+    // status from any endpoint.
     if (hasNoId(member) && result !== undefined) return result
     if (result?.status.header?.member_id === member.ID) return result
     throw new Error('the endpoint did not respond as this member')
@@ -192,10 +199,17 @@ async function queryMember(
   } catch {
     const views = await Promise.all(advertisedViews)
     const isResponding = views.some(({ error }) => error instanceof EtcdError)
-    const reason = permanentReason(views[0]?.error)
+    const reason = findPermanentProblem(views[0]?.error)
     const problem = reason === undefined ? describeProblem(views, deps) : diagnose(reason).cause
     const isTimedOut = isTimeout(views[0]?.error)
-    return { member, result: undefined, problem, isResponding, isTimedOut, reason }
+    return {
+      member,
+      result: undefined,
+      problem,
+      isResponding,
+      isTimedOut,
+      permanentProblem: reason,
+    }
   }
 }
 
@@ -206,10 +220,10 @@ export const hasNoId = ({ ID }: Member): boolean => ID === '0'
  * Returns the permanent problem that `classifyDialFailures` attached to the error or to one of its
  * causes.
  */
-function permanentReason(error: unknown): Observation | undefined {
+function findPermanentProblem(error: unknown): Observation | undefined {
   if (!(error instanceof Error)) return undefined
   const { observation } = error as { observation?: Observation }
-  if (observation === undefined) return permanentReason(error.cause)
+  if (observation === undefined) return findPermanentProblem(error.cause)
   return diagnose(observation).isPermanent ? observation : undefined
 }
 
@@ -217,7 +231,7 @@ function describeProblem([view]: readonly EndpointView[], { timeoutMs }: StatusQ
   if (view === undefined) return 'not started yet'
   const { result, error } = view
   if (result !== undefined) return `another member answers at ${view.endpoint}`
-  // Go's "context deadline exceeded" means nothing to most users.
+  // Replace Go's "context deadline exceeded", which means nothing to most users.
   if (isTimeout(error)) return `no answer within ${timeoutMs / 1000}s`
   return error instanceof Error ? error.message : String(error)
 }

@@ -81,7 +81,7 @@ export async function diagnoseDialError(
   failure: DialError,
   deps: DiagnoseDeps,
 ): Promise<Observation> {
-  const facts = factsOf(failure)
+  const facts = dialErrorFacts(failure)
   const symptom = symptomsByFault[failure.fault]
   if (symptom !== undefined) return { symptom, facts }
   const { address, fault, usesTls } = failure
@@ -91,13 +91,15 @@ export async function diagnoseDialError(
   const isAmbiguous = fault === 'hungUp' || fault === 'noTls' || fault === 'tlsFailed'
   const greeting = isAmbiguous ? probeReply(address, http2Hello, deps) : undefined
   const tlsProbe = await handshakePromise
-  // Also trust the original fault, because the probe's handshake may time out on a busy machine.
+  // The server uses TLS if the probe says so or if the original fault concerns a certificate. The
+  // probe alone is not enough, because its handshake may time out on a busy machine.
   if (tlsProbe.isTls || certificateFaults.has(fault)) {
     if (!usesTls) return { symptom: 'speaksTls', facts }
     return diagnoseCertificate(failure, tlsProbe, { facts, deps })
   }
-  // For a plaintext client, HTTP/2 is correct: the server merely closed one connection and accepts
-  // the next.
+  // Byte 3 of an HTTP/2 frame is its type. If the server speaks plaintext HTTP/2, a TLS client has
+  // the wrong scheme, whereas a plaintext client is configured correctly and merely had one
+  // connection closed.
   const isHttp2 = (await greeting)?.[3] === settingsFrameType
   if (isHttp2) return { symptom: usesTls ? 'speaksPlain' : 'hungUp', facts }
   const reply = await probeProtocol(address, deps)
@@ -109,9 +111,9 @@ export async function diagnoseDialError(
 const withoutTls = (deps: DiagnoseDeps): DiagnoseDeps => ({ ...deps, tls: undefined })
 
 /**
- * Refines an observation by probing the port if that has not been done yet. A plain HTTP response
- * in place of etcd's is examined too: it may come from a proxy, or from the peer port, which speaks
- * HTTP/2 over TLS.
+ * Makes an observation more specific by probing the port, in two cases. One is a dial error that
+ * has not been probed yet. The other is the symptom `notEtcd`, an HTTP response that is not gRPC:
+ * it may come from a proxy, or from etcd's peer port, which also speaks HTTP/2 over TLS.
  */
 export async function refineObservation(
   observation: Observation,
@@ -120,7 +122,7 @@ export async function refineObservation(
 ): Promise<Observation> {
   const { symptom, facts, unprobedError } = observation
   const loadTls = async (isSecure: boolean): Promise<TlsOptions | undefined> =>
-    isSecure ? (await import('../tls.js')).readTls(settings) : undefined
+    isSecure ? (await import('../tls.js')).readTlsOptions(settings) : undefined
   if (unprobedError !== undefined)
     return diagnoseDialError(unprobedError, { ...deps, tls: await loadTls(unprobedError.usesTls) })
   if (symptom !== 'notEtcd') return observation
@@ -140,7 +142,7 @@ const certificateFaults: ReadonlySet<DialFault> = new Set([
 /** The type of the SETTINGS frame, which an HTTP/2 server sends first. */
 const settingsFrameType = 4
 
-function factsOf({ address, reason }: DialError): Record<string, string> {
+function dialErrorFacts({ address, reason }: DialError): Record<string, string> {
   if ('path' in address) {
     const { path } = address
     return { where: `unix:${path}`, path, host: path, port: '2379', detail: reason }
@@ -158,12 +160,13 @@ const postgresHello = Buffer.from([0, 0, 0, 8, 4, 210, 22, 47])
 async function probeProtocol(address: Address, deps: ProbeDeps): Promise<string> {
   const reply = (await probeReply(address, versionRequest, deps)).toString('latin1')
   if (reply !== '') return reply
-  // PostgreSQL reads any other first bytes as a message length and closes the connection.
+  // Try PostgreSQL separately, because it takes the start of any other request for a message length
+  // and closes the connection without a reply.
   const letter = (await probeReply(address, postgresHello, deps)).toString('latin1')
   return /^[NS]$/.test(letter) ? 'PostgreSQL' : ''
 }
 
-const protocols: readonly (readonly [RegExp, string])[] = [
+const protocolsByReplyPattern: readonly (readonly [RegExp, string])[] = [
   [/^HTTP\/1/, 'HTTP/1.1'],
   [/^SSH-/, 'SSH'],
   [/^PostgreSQL$|^[ER]\0\0/, 'PostgreSQL'],
@@ -174,7 +177,8 @@ const protocols: readonly (readonly [RegExp, string])[] = [
 
 function diagnoseReply(reply: string, facts: Observation['facts']): Observation {
   if (reply === '') return { symptom: 'hungUp', facts }
-  const [, protocol = 'another protocol'] = protocols.find(([pattern]) => pattern.test(reply)) ?? []
+  const [, protocol = 'another protocol'] =
+    protocolsByReplyPattern.find(([pattern]) => pattern.test(reply)) ?? []
   return { symptom: 'otherService', facts: { ...facts, protocol } }
 }
 
@@ -253,7 +257,7 @@ function diagnoseSingleError(error: Error, facts: Observation['facts']): readonl
     return error.errors.flatMap((inner) => diagnoseError(inner, facts))
   if (error instanceof DialError) {
     const symptom = symptomsByFault[error.fault]
-    const dialFacts = factsOf(error)
+    const dialFacts = dialErrorFacts(error)
     return [
       symptom
         ? { symptom, facts: dialFacts }
@@ -300,8 +304,8 @@ interface RequiredPermission {
   readonly range_end?: Uint8Array
 }
 
-const read = (request: RangeRequest): RequiredPermission => ({ kind: 'read', ...request })
-const write = (request: PutRequest | DeleteRangeRequest): RequiredPermission => ({
+const readPermission = (request: RangeRequest): RequiredPermission => ({ kind: 'read', ...request })
+const writePermission = (request: PutRequest | DeleteRangeRequest): RequiredPermission => ({
   kind: 'write',
   ...request,
 })
@@ -309,16 +313,16 @@ const write = (request: PutRequest | DeleteRangeRequest): RequiredPermission => 
 const permissionsByMethod: Readonly<
   Record<string, (request: Uint8Array) => RequiredPermission | undefined>
 > = {
-  Range: (request) => read(RangeRequest.decode(request)),
-  RangeStream: (request) => read(RangeRequest.decode(request)),
-  Put: (request) => write(PutRequest.decode(request)),
-  DeleteRange: (request) => write(DeleteRangeRequest.decode(request)),
+  Range: (request) => readPermission(RangeRequest.decode(request)),
+  RangeStream: (request) => readPermission(RangeRequest.decode(request)),
+  Put: (request) => writePermission(PutRequest.decode(request)),
+  DeleteRange: (request) => writePermission(DeleteRangeRequest.decode(request)),
   Txn: (request) => txnPermission(TxnRequest.decode(request)),
 }
 
 /**
- * Matches the RPCs that need key permissions. All others concern members, users or the whole
- * database, and need the root role.
+ * Matches the RPCs that need key permissions. The others concern members, users or the whole
+ * database, so a denial there means that the root role is needed.
  */
 const keyRpcPattern = /^\/etcdserverpb\.(KV\/(?!Compact)|Watch|Lease)/
 
@@ -335,7 +339,7 @@ function permissionFacts({ path, request }: FailedCall): Observation['facts'] {
   const permission = permissionsByMethod[path.slice(path.lastIndexOf('/') + 1)]?.(request)
   if (permission === undefined) return {}
   const [key, end] = [permission.key, permission.range_end ?? new Uint8Array()].map(printableText)
-  // A key that is not text cannot be shown in a command.
+  // Omit the key if it is not printable text, because it cannot be shown in the suggested command.
   if (key === undefined || end === undefined) return {}
   return { kind: permission.kind, key, ...(end !== '' && { end }) }
 }

@@ -1,7 +1,10 @@
 // This module defines the entries of the diagnosis table, each of which describes one problem with
 // a connection or cluster.
 
-/** The stages of a call, in order. `doctor` checks them one by one. */
+/**
+ * The steps that `tsctl doctor` checks, in order: first the stages that a call passes through, and
+ * then the condition of the cluster.
+ */
 export const diagnosisSteps = [
   'name',
   'address',
@@ -28,9 +31,9 @@ export interface DiagnosisEntry {
   readonly step: DiagnosisStep
   readonly cause: string
   readonly remedy: string
-  /** The problem will not go away by itself, so commands fail instead of waiting. */
+  /** Set if the problem will not go away by itself, so that commands fail instead of waiting. */
   readonly isPermanent?: true
-  /** The cluster works despite the problem. */
+  /** Set if the cluster works despite the problem. */
   readonly isWarning?: true
 }
 

@@ -1,12 +1,12 @@
 // This module turns an observed problem between a command and its cluster into a cause and a
 // remedy. Its table is the only source of these texts, which appear above a command's error line,
-// in `doctor` and in docs/troubleshooting.md. Detection happens elsewhere, for example in
+// in `tsctl doctor` and in docs/troubleshooting.md. Detection happens elsewhere, for example in
 // `diagnoseDialError` and `assessQuorum`.
 //
 // In the texts, a name in braces is a placeholder for a fact, such as {where} for the endpoint. A
-// remedy names the command or flag that helps, and mentions any side effects first. {tsctl} stands
-// for the CLI with the cluster's flags, and {root} and {anyone} for the same as a different user;
-// the CLI fills those in. No two symptoms share a text.
+// remedy names the command or flag that helps, and mentions any side effects first. {tsctl}, {root}
+// and {anyone} stand for a tsctl command line for this cluster: as the current user, as root, and
+// without a user. The CLI fills those three in. No two symptoms share a text.
 
 import type { DialError } from '../../protocol/grpc/client/channel.js'
 import { clusterDiagnoses } from './cluster-diagnoses.js'
@@ -24,7 +24,7 @@ export type Symptom = keyof typeof entries
 export interface Observation {
   readonly symptom: Symptom
   readonly facts: Readonly<Record<string, string>>
-  /** The problem affects only one member, and the cluster works despite it. */
+  /** Set if the problem affects only one member, and the cluster works despite it. */
   readonly isTolerated?: true
   /** A dial error whose port has not been probed yet, because the call timed out first. */
   readonly unprobedError?: DialError
@@ -32,7 +32,10 @@ export interface Observation {
 
 export const diagnosisTable: Readonly<Record<Symptom, DiagnosisEntry>> = entries
 
-/** The text for each placeholder whose fact is unknown. */
+/**
+ * The texts that replace these placeholders when the observation lacks the fact. Any other
+ * placeholder without a fact is left as it is.
+ */
 const placeholderDefaults: Readonly<Record<string, string>> = {
   client: 'HOST:2379',
   voter: 'HOST:PORT',
@@ -71,7 +74,7 @@ const identity = (text: string): string => text
 const placeholderPattern = /\{(\w+)\}/g
 
 /** Returns the line printed above a command's error: what failed, why, and what to do. */
-export function explanationLine(
+export function formatExplanation(
   observation: Observation,
   quote?: (text: string) => string,
 ): string {

@@ -1,6 +1,8 @@
 // This table lists the problems that can occur while reaching a server: with its name, its port,
-// certificates, or another service at that address. Each entry has a cause and a remedy, whose
-// `{name}` placeholders are filled in by `diagnose`.
+// certificates, or another service at that address. `atStep` groups them by the step of `tsctl
+// doctor` that checks for them. Each entry has two texts, a cause and a remedy. `diagnose` fills in
+// their `{name}` placeholders, such as {where} for the endpoint. {tsctl} stands for a tsctl command
+// line for this cluster.
 import { atStep, permanent, transient, warning } from './diagnosis-entry.js'
 
 export const endpointDiagnoses = {

@@ -1,5 +1,5 @@
 // This module fetches a member's plain HTTP resources, such as /metrics and /health, which need no
-// user.
+// login.
 import http from 'node:http'
 import https from 'node:https'
 import type { Clock } from '../../platform/clock.js'
@@ -8,7 +8,7 @@ import { DialError, toDialError } from '../../protocol/grpc/client/dial-error.js
 import type { TlsSettings } from '../connection.js'
 import { parseEndpoints } from '../endpoints.js'
 import type { Environment } from '../system-authorities.js'
-import { readTls, withAuthorities } from '../tls.js'
+import { readTlsOptions, withAuthorities } from '../tls.js'
 
 interface HttpGetOptions {
   tls: TlsSettings
@@ -32,9 +32,10 @@ export async function httpGet(
   if (address === undefined) throw new Error(problems.join('; '))
   const target = 'path' in address ? { socketPath: address.path } : address
   const options = { ...target, path, timeout: idleTimeoutMs, agent: false }
-  const tlsOptions = secure ? await withAuthorities(await readTls(tls), env) : undefined
+  const tlsOptions = secure ? await withAuthorities(await readTlsOptions(tls), env) : undefined
   const explainFailure = async (error: NodeJS.ErrnoException): Promise<Error> => {
-    // In the single-executable build, a connection that the server closes has this error code.
+    // The single-executable build reports this error code when the server closes the connection.
+    // Pass no error in that case, which is how `toDialError` recognizes a closed connection.
     const fault = error.code === 'ERR_SOCKET_CLOSED' ? undefined : error
     const [{ diagnoseDialError }, { diagnose }] = await Promise.all([
       import('./diagnose-failure.js'),
@@ -48,7 +49,7 @@ export async function httpGet(
   }
   return new Promise((resolve, reject) => {
     const get = secure ? https.get : http.get
-    const request = get({ ...options, ...requestOptions(tlsOptions) }, (response) => {
+    const request = get({ ...options, ...tlsRequestOptions(tlsOptions) }, (response) => {
       const chunks: Buffer[] = []
       response.on('data', (chunk: Buffer) => chunks.push(chunk))
       response.on('end', () => {
@@ -62,7 +63,7 @@ export async function httpGet(
   })
 }
 
-function requestOptions(tls: TlsOptions | undefined): https.RequestOptions {
+function tlsRequestOptions(tls: TlsOptions | undefined): https.RequestOptions {
   if (tls === undefined) return {}
   const { cert, key, ca, insecureSkipVerify } = tls
   const files = { ...(cert && { cert }), ...(key && { key }), ...(ca && { ca }) }

@@ -22,7 +22,10 @@ export interface PortInfo {
   readonly connectMs: number | undefined
   /** The server's certificate followed by its issuers, as far as the server sends them. */
   readonly chain: readonly X509Certificate[]
-  /** The server's time, in whole seconds, and the local time at which it was received. */
+  /**
+   * The server's time from its Date header, which has a precision of one second, and the local time
+   * at which it was received. Both are in Unix milliseconds.
+   */
   readonly clock: { readonly serverMs: number; readonly localMs: number } | undefined
 }
 
@@ -86,7 +89,8 @@ async function inspectPort(address: Address, deps: PortProbeDeps): Promise<PortI
         info.ip = socket.remoteAddress
       })
       socket.once('secureConnect', () => {
-        if (socket instanceof TLSSocket) info.chain = chainOf(socket.getPeerX509Certificate())
+        if (socket instanceof TLSSocket)
+          info.chain = collectCertificateChain(socket.getPeerX509Certificate())
       })
     })
     clientRequest.on('response', ({ headers }) => {
@@ -98,10 +102,12 @@ async function inspectPort(address: Address, deps: PortProbeDeps): Promise<PortI
   return info
 }
 
-/** This is longer than any real certificate chain. */
+/**
+ * The limit on the certificates that are followed. It is higher than the length of any real chain.
+ */
 const maxChainLength = 10
 
-function chainOf(first: X509Certificate | undefined): X509Certificate[] {
+function collectCertificateChain(first: X509Certificate | undefined): X509Certificate[] {
   const chain: X509Certificate[] = []
   for (let next = first; next !== undefined && chain.length < maxChainLength; ) {
     chain.push(next)
@@ -118,12 +124,12 @@ export async function inspectEndpoint(
   endpoint: string,
   settings: TlsSettings,
   deps: Omit<PortProbeDeps, 'tls'>,
-): Promise<{ address: Address; isSecure: boolean; view: PortInfo } | undefined> {
+): Promise<{ address: Address; isSecure: boolean; portInfo: PortInfo } | undefined> {
   const { addresses, secure } = parseEndpoints([endpoint], settings)
   const [address] = addresses
   if (address === undefined) return undefined
-  const tls = secure ? await (await import('../tls.js')).readTls(settings) : undefined
-  return { address, isSecure: secure, view: await inspectPort(address, { ...deps, tls }) }
+  const tls = secure ? await (await import('../tls.js')).readTlsOptions(settings) : undefined
+  return { address, isSecure: secure, portInfo: await inspectPort(address, { ...deps, tls }) }
 }
 
 /** The timeout of each request to a port that is known to be open. */
@@ -152,12 +158,12 @@ export async function diagnoseOverHttp(
   // Only the peer port serves /members.
   const members = await fetchPath(address, '/members', deps)
   if (members?.status !== 200) return { symptom: 'httpProxy', facts }
-  const client = clientUrl(members.body, address)
+  const client = findClientUrl(members.body, address)
   return { symptom: 'peerPort', facts: { ...facts, ...(client && { client }) } }
 }
 
 /** Returns a client URL of the member with this peer port, or else of the first member. */
-function clientUrl(body: string, address: Address): string | undefined {
+function findClientUrl(body: string, address: Address): string | undefined {
   try {
     const members: readonly { peerURLs?: string[]; clientURLs?: string[] }[] = JSON.parse(body)
     const port = 'port' in address ? `:${address.port}` : ''
@@ -173,7 +179,7 @@ interface ProbeResponse {
   readonly body: string
 }
 
-/** This is more than any of the expected responses needs. */
+/** The size at which reading a response stops. None of the expected responses is that large. */
 const maxBodyBytes = 64 * 1024
 
 async function fetchPath(

@@ -9,7 +9,10 @@ import type { Address } from '../../protocol/grpc/client/channel.js'
 /** Servers that respond at all do so immediately, so this only has to cover the network latency. */
 const probeTimeoutMs = 1000
 
-/** This is more than is needed to recognize any protocol. */
+/**
+ * Limits how much of a reply is read, counting each chunk as 1 KiB. That is enough to recognize any
+ * protocol.
+ */
 const maxReplyBytes = 4096
 
 export interface ProbeDeps {
@@ -42,7 +45,8 @@ export function probeReply(
     socket.once('connect', () => socket.write(hello))
     socket.on('data', (chunk: Buffer) => {
       chunks.push(chunk)
-      // The first chunk of an HTTP response contains its status line and headers.
+      // The first chunk is normally enough. Wait for more only while an HTTP response has delivered
+      // just its headers.
       if (!hasOnlyHeaders(chunks) || chunks.length > maxReplyBytes / 1024) finish()
     })
     socket.on('error', finish)

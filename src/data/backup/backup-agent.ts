@@ -1,8 +1,9 @@
 // This module is the backup agent behind `backup follow`: it keeps a backup of a cluster up to date
 // until its signal is aborted. It works in sessions. Each session first checks that the cluster
-// still has the history recorded in the backup, then watches all keys, appends the changes to the
-// `Journal` and takes snapshots when they are due. When a session fails, the error is logged and
-// the next session resumes where the backup ends.
+// still has the history recorded in the backup (a restored cluster does not: it reuses revision
+// numbers for other changes). It then watches all keys, appends the changes to the `Journal` and
+// takes snapshots when they are due. When a session fails with an error that is not fatal, the next
+// session resumes where the backup ends.
 
 import { LargeAnswerError } from '../../connection/change-stream.js'
 import { CompactedError } from '../../connection/errors.js'
@@ -18,7 +19,7 @@ import {
   fetchCompactRevision,
   fetchLeaseTtls,
   fetchRevision,
-  historyMismatch,
+  findHistoryMismatch,
 } from './cluster-queries.js'
 import { indexFileName } from './file-names.js'
 import { type BackupPosition, Journal, type JournalDeps } from './journal.js'
@@ -68,7 +69,7 @@ export async function runBackupAgent(deps: BackupAgentDeps): Promise<void> {
         if (signal.aborted) return
         if (isFatal(error)) throw withPermissionHint(error)
         isFragmented = error instanceof LargeAnswerError
-        if (journal.position?.last !== startPosition?.last) retryMs = minRetryMs
+        if (journal.position?.lastRevision !== startPosition?.lastRevision) retryMs = minRetryMs
         const isPlanned = isFragmented || error instanceof RestartSession
         if (!isPlanned) log(`${messageOf(error)}: tries again`)
         await pause({ clock }, retryMs, { signal }).catch(() => {})
@@ -84,8 +85,8 @@ const messageOf = (error: unknown): string =>
   error instanceof Error ? error.message : String(error)
 
 /**
- * Returns whether an operator has to intervene, for example by granting permissions or stopping a
- * second agent.
+ * Returns whether a retry cannot fix the error, so that an operator has to intervene, for example
+ * by granting permissions or stopping a second agent.
  */
 function isFatal(error: unknown): boolean {
   if (error instanceof EtcdError) return /^(permission|auth|userEmpty)/.test(error.code)
@@ -114,8 +115,8 @@ const maxBufferedBytes = 8 * 1024 * 1024
 const pollsPerCompactionCheck = 10
 const pollsPerAuthCheck = 60
 /**
- * If the cluster is ahead but no changes arrive for this many polls, the watched member is taken to
- * be partitioned.
+ * If the cluster is ahead but no changes arrive for more than this many polls, the watched member
+ * is taken to be partitioned.
  */
 const maxStalledPolls = 10
 const maxResponseBytes = 64 * 1024 * 1024
@@ -125,20 +126,25 @@ const maxKnownLeases = 100_000
 /** A snapshot or index that could not be written is retried after this time. */
 const backoffMs = 30_000
 /**
- * Changes that have outgrown the snapshot take longer to read than it does, but that only matters
- * above this size.
+ * A new snapshot is taken once the changes since the last one are larger than both that snapshot
+ * and this size. Below this size, replaying the changes is fast enough.
  */
 const minChangedBytes = 256 * 1024 * 1024
 
 class BackupSession {
   readonly #deps: BackupAgentDeps
   readonly #journal: Journal
+  /**
+   * Whether the watch asks etcd to split large responses into fragments. It is set after a response
+   * exceeded `maxResponseBytes`, until the backup has caught up.
+   */
   readonly #isFragmented: boolean
   readonly #abortController = new AbortController()
   readonly #signal: AbortSignal
   /**
-   * Checksums to compare with the first revision that the watch delivers. Undefined once they have
-   * been compared, or if no comparison is possible.
+   * The checksums of the backup's last revision. The watch starts at that revision, and different
+   * checksums show that the cluster was restored. Undefined once they have been compared, or if no
+   * comparison is possible.
    */
   #pendingChecksums: LastRevisionChecksums | undefined
   #compactRevision = -1
@@ -178,12 +184,16 @@ class BackupSession {
     } finally {
       this.#abortController.abort()
       await Promise.allSettled(tasks)
-      // Ignore a failure here, because the error that ended the session is the one to report.
+      // Ignore a failure of this last flush, because the error that ended the session is the one to
+      // report.
       await this.#flush().catch(() => {})
     }
   }
 
-  /** Determines whether the backup can be resumed, or needs a new run or history. */
+  /**
+   * Continues the backup where it ends. Starts a new run (a sequence of revisions without gaps) if
+   * the next revisions were compacted, and a new history if the cluster was restored or replaced.
+   */
   async #resume(): Promise<void> {
     const { connection, log } = this.#deps
     const { position: backupPosition } = this.#journal
@@ -193,29 +203,30 @@ class BackupSession {
       { revision, recorded: backupPosition },
       this.#signal,
     )
-    const reason = backupPosition && historyMismatch(backupPosition, clusterPosition)
+    const reason = backupPosition && findHistoryMismatch(backupPosition, clusterPosition)
     const knownCompactRevision =
-      reason === undefined ? (backupPosition?.sample?.compacted ?? -1) : -1
+      reason === undefined ? (backupPosition?.sample?.compactRevision ?? -1) : -1
     this.#compactRevision = await fetchCompactRevision(
       connection,
       knownCompactRevision,
       this.#signal,
     )
     const hasAllRevisions =
-      backupPosition !== undefined && this.#compactRevision <= backupPosition.last
+      backupPosition !== undefined && this.#compactRevision <= backupPosition.lastRevision
     if (reason !== undefined) log(`${reason}: begins a new history`)
     else if (backupPosition === undefined) log(`begins at revision ${clusterPosition.revision}`)
-    else if (hasAllRevisions) log(`continues after revision ${backupPosition.last}`)
+    else if (hasAllRevisions) log(`continues after revision ${backupPosition.lastRevision}`)
     else {
-      const missing = `revisions ${backupPosition.last + 1} to ${this.#compactRevision}`
+      const missing = `revisions ${backupPosition.lastRevision + 1} to ${this.#compactRevision}`
       log(`${missing} were compacted: takes a snapshot`)
     }
     await this.#journal.resume(clusterPosition, {
       isSameHistory: backupPosition !== undefined && !reason,
       hasAllRevisions,
     })
-    const { checksums, last } = this.#position
-    const isComparable = checksums?.revision === last && this.#compactRevision < last
+    const { checksums, lastRevision } = this.#position
+    const isComparable =
+      checksums?.revision === lastRevision && this.#compactRevision < lastRevision
     this.#pendingChecksums = isComparable ? checksums : undefined
   }
 
@@ -232,8 +243,8 @@ class BackupSession {
       isFragmented: this.#isFragmented,
       answerMaxBytes: maxResponseBytes,
     })
-    const { last } = this.#position
-    const from = this.#pendingChecksums === undefined ? last + 1 : last
+    const { lastRevision } = this.#position
+    const from = this.#pendingChecksums === undefined ? lastRevision + 1 : lastRevision
     const lanes = new WatchLanes(from)
     const overlap: Change[] = []
     stream.watch(1, from)
@@ -309,7 +320,8 @@ class BackupSession {
 
   /**
    * Polls the cluster's revision every second and records it with the time, so that times can be
-   * mapped to revisions.
+   * mapped to revisions. It also detects a stalled watch, and periodically checks for compactions
+   * and for changes to users and roles.
    */
   async #pollRevision(): Promise<void> {
     const { connection, clock } = this.#deps
@@ -317,18 +329,19 @@ class BackupSession {
     for (let pollCount = 1; ; pollCount++) {
       await this.#pause(pollIntervalMs)
       const time = clock.wall()
-      // Read our position before the RPC, because events keep arriving during it.
-      const { last } = this.#position
+      // Read the backup's last revision before the RPC, because events keep arriving during it.
+      const { lastRevision } = this.#position
       const revision = await fetchRevision(connection, this.#signal)
-      if (revision < last) throw new Error(`the cluster is back at revision ${revision}`)
-      // Until the checksums have been compared, the sample may belong to a different history.
+      if (revision < lastRevision) throw new Error(`the cluster is back at revision ${revision}`)
+      // Record no sample until the checksums have been compared, because the cluster may turn out
+      // to have a different history.
       if (this.#pendingChecksums === undefined) {
-        await this.#journal.writeSample({ time, revision, compacted: this.#compactRevision })
+        await this.#journal.writeSample({ time, revision, compactRevision: this.#compactRevision })
       }
-      const isStalled = revision > last && stall.last === last
-      stall = { last, polls: isStalled ? stall.polls + 1 : 0 }
+      const isStalled = revision > lastRevision && stall.last === lastRevision
+      stall = { last: lastRevision, polls: isStalled ? stall.polls + 1 : 0 }
       if (stall.polls > maxStalledPolls) throw new Error('no changes arrive from this member')
-      if (this.#isFragmented && revision === last) throw new RestartSession()
+      if (this.#isFragmented && revision === lastRevision) throw new RestartSession()
       if (pollCount % pollsPerCompactionCheck === 0) {
         this.#compactRevision = await fetchCompactRevision(
           connection,
@@ -384,22 +397,22 @@ class BackupSession {
 
   /** Writes a key index for each finished file, so that readers can find keys quickly. */
   async #indexFinishedFiles(): Promise<void> {
-    const { store, readStore: from = store, log } = this.#deps
-    const { unindexed } = this.#journal
+    const { store, readStore = store, log } = this.#deps
+    const { unindexedFiles } = this.#journal
     /**
-     * True while the store is full or unreachable. The failure has been logged and the write is
-     * retried.
+     * True while an index write is being retried because the store is full or unreachable, so that
+     * the failure is logged only once.
      */
     let isRetrying = false
     for (;;) {
-      const [finished] = unindexed
+      const [finished] = unindexedFiles
       if (finished === undefined) {
         await this.#pause(pollIntervalMs)
         continue
       }
       const name = indexFileName(finished.name)
       try {
-        await writeIndex(store, finished, { readStore: from, signal: this.#signal })
+        await writeIndex(store, finished, { readStore, signal: this.#signal })
         if (isRetrying) log(`${name} is there now`)
         isRetrying = false
       } catch (error) {
@@ -409,7 +422,7 @@ class BackupSession {
         isRetrying = isDiskFullError(error) || (error instanceof BucketError && error.isTransient)
         if (isRetrying) await this.#pause(backoffMs)
       }
-      if (!isRetrying) unindexed.shift()
+      if (!isRetrying) unindexedFiles.shift()
     }
   }
 
@@ -431,7 +444,7 @@ class BackupSession {
       const file = await this.#journal.createSnapshotFile()
       const snapshotDeps = { store, connection, signal: this.#signal, wall }
       const snapshot = await takeSnapshot(file, snapshotDeps)
-      const isStale = snapshot.revision < this.#position.runAfter
+      const isStale = snapshot.revision < this.#position.runAfterRevision
       if (isStale) {
         await store.remove(snapshot.file)
         throw new Error('the member that it is of is behind')

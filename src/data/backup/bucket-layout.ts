@@ -16,14 +16,18 @@
 import type { StoredObject } from '../s3/bucket.js'
 import type { StoredFile } from './store.js'
 
+/** One S3 object that holds `size` bytes of a file, starting at `offset`. */
 export interface ObjectPart {
-  readonly object: string
-  readonly start: number
+  readonly objectName: string
+  readonly offset: number
   readonly size: number
 }
 
 export interface BucketFile extends StoredFile {
-  /** The parts that make up the file, ordered by offset and without gaps. */
+  /**
+   * The parts that make up the file, ordered by offset and without gaps. During a merge they may
+   * overlap.
+   */
   readonly parts: readonly ObjectPart[]
   /**
    * All objects of the file, including the end marker and parts that were already merged into
@@ -34,17 +38,22 @@ export interface BucketFile extends StoredFile {
 }
 
 /**
- * An end marker is recognized by its size, the length of a segment name. No sequence of frames has
- * this size.
+ * An end marker is recognized by its size, the length of a segment name. No part with segment data
+ * has this size, given the sizes of the frames that a segment consists of.
  */
 export const endMarkerSize = '00000000-00000000T000000Z.changes'.length
 
-/** The name of a segment that never exists. Its end marker names the first real segment. */
-export const originName = 'follow'
+/**
+ * The name of a placeholder segment that has no data, only an end marker. That marker names the
+ * first real segment of the backup.
+ */
+export const placeholderSegmentName = 'follow'
 
 /** Returns the object name of the part of `file` that starts at offset `start`. */
 export const partName = (file: string, start: number): string =>
-  start === 0 && file !== originName ? file : `${file}.${String(start).padStart(12, '0')}`
+  start === 0 && file !== placeholderSegmentName
+    ? file
+    : `${file}.${String(start).padStart(12, '0')}`
 
 /**
  * Returns the phrase that reports an unexpectedly missing file, with a likely cause if `location`
@@ -68,32 +77,33 @@ export function groupObjectsByFile(
     const [, name = relativeName, digits = '0'] = /^(.*)\.(\d{12})$/.exec(relativeName) ?? []
     const parts = partsByFile.get(name) ?? []
     partsByFile.set(name, parts)
-    parts.push({ object, start: Number(digits), size })
+    parts.push({ objectName: object, offset: Number(digits), size })
   }
   return [...partsByFile].map(([name, parts]) => assembleFile(name, parts))
 }
 
 function assembleFile(name: string, objects: readonly ObjectPart[]): BucketFile {
-  // Use the first marker, because an older one may remain after a part that was deleted.
+  // If there are several end markers, the one with the lowest offset counts. An outdated one may
+  // remain at a higher offset, after a part that was deleted.
   const endMarker = objects.find(
-    (part) => part.size === endMarkerSize && (part.start > 0 || name === originName),
+    (part) => part.size === endMarkerSize && (part.offset > 0 || name === placeholderSegmentName),
   )
   const parts: ObjectPart[] = []
   let size = 0
   for (const part of objects) {
-    if (part.start > size) {
+    if (part.offset > size) {
       return {
         name,
         size,
         parts,
         objects,
         hasEndMarker: endMarker !== undefined,
-        missing: partName(name, size),
+        missingPartName: partName(name, size),
       }
     }
     if (part === endMarker) break
     parts.push(part)
-    size = Math.max(size, part.start + part.size)
+    size = Math.max(size, part.offset + part.size)
   }
   return { name, size, parts, objects, hasEndMarker: endMarker !== undefined }
 }

@@ -10,10 +10,10 @@ import {
   type BucketFile,
   endMarkerSize,
   groupObjectsByFile,
-  originName,
   partName,
+  placeholderSegmentName,
 } from './bucket-layout.js'
-import { fileKindOf, fileName, nextSequenceNumber } from './file-names.js'
+import { fileKindOf, formatFileName, nextSequenceNumber } from './file-names.js'
 import { ObjectReader } from './object-reader.js'
 import { SegmentUploader, type UploadOptions } from './segment-uploader.js'
 import { type AppendOnlyFile, SecondWriterError, type Store, type StoredFile } from './store.js'
@@ -41,7 +41,7 @@ export class BucketStore implements Store {
   }
 
   async list(): Promise<readonly StoredFile[]> {
-    return (await this.#listFiles('')).filter(({ name }) => name !== originName)
+    return (await this.#listFiles('')).filter(({ name }) => name !== placeholderSegmentName)
   }
 
   async open(name: string): Promise<FileHandle> {
@@ -52,7 +52,7 @@ export class BucketStore implements Store {
 
   async create(name: string): Promise<AppendOnlyFile> {
     if (fileKindOf(name) !== 'changes') {
-      return new UploadedFile(name, this.#bucket.upload(`${this.#keyPrefix}${name}`))
+      return new UploadedFile(name, this.#bucket.createUpload(`${this.#keyPrefix}${name}`))
     }
     if (this.#uploadOptions === undefined) throw new Error('open for reading only')
     const segmentName = await this.#writeEndMarker(name)
@@ -68,15 +68,16 @@ export class BucketStore implements Store {
 
   async remove(name: string): Promise<void> {
     const file = (await this.#listFiles(name)).find((candidate) => candidate.name === name)
-    const [first, ...others] = (file?.objects ?? []).map(({ object }) => object)
-    // Remove the first object last, because parts without it would look like corruption.
+    const [first, ...others] = (file?.objects ?? []).map(({ objectName }) => objectName)
+    // Remove the object at offset 0 last, because later parts without it would look like
+    // corruption.
     await this.#bucket.remove(others)
     if (first !== undefined) await this.#bucket.remove([first])
   }
 
   /**
    * Returns the name that the next part of the last segment would have, or undefined if there is no
-   * segment or its backup agent has closed it.
+   * segment or the last one has an end marker.
    */
   async nextPartName(): Promise<string | undefined> {
     await this.list()
@@ -91,24 +92,29 @@ export class BucketStore implements Store {
   async cleanUp(): Promise<void> {
     await this.#bucket.abortUploads(this.#keyPrefix)
     for (const file of this.#listedFiles) {
-      const unmergedParts = file.objects.filter(({ start }) => start > 0 && start < file.size)
+      const unmergedParts = file.objects.filter(({ offset }) => offset > 0 && offset < file.size)
       if (fileKindOf(file.name) !== 'changes' || unmergedParts.length === 0) continue
-      const upload = this.#bucket.upload(`${this.#keyPrefix}${file.name}`)
+      const upload = this.#bucket.createUpload(`${this.#keyPrefix}${file.name}`)
       const handle = await this.open(file.name)
       for (let offset = 0; offset < file.size; offset += copyChunkBytes) {
         const chunk = Buffer.alloc(Math.min(copyChunkBytes, file.size - offset))
         await upload.append([chunk.subarray(0, await handle.read(chunk, offset))])
       }
       await upload.finish()
-      await this.#bucket.remove(unmergedParts.map(({ object }) => object))
+      await this.#bucket.remove(unmergedParts.map(({ objectName }) => objectName))
     }
   }
 
-  /** Writes the end marker, so that the next backup agent can start without waiting. */
+  /**
+   * Waits for pending uploads and writes the end marker of the last segment, so that the next
+   * backup agent need not wait to see whether this one is still running.
+   */
   async close(): Promise<void> {
     await Promise.all(this.#writtenSegments.map(({ settled }) => settled))
     const nowMs = this.#uploadOptions?.clock.wall() ?? 0
-    await this.#writeEndMarker(fileName(nextSequenceNumber(await this.list()), nowMs, 'changes'))
+    await this.#writeEndMarker(
+      formatFileName(nextSequenceNumber(await this.list()), nowMs, 'changes'),
+    )
   }
 
   /** Lists the files whose names start with `namePrefix`. */
@@ -137,7 +143,7 @@ export class BucketStore implements Store {
     const last = this.#lastSegment
     const [file, size] = lastWritten
       ? [lastWritten.name, lastWritten.uploadedSize]
-      : [last?.name ?? originName, last?.size ?? 0]
+      : [last?.name ?? placeholderSegmentName, last?.size ?? 0]
     const object = `${this.#keyPrefix}${partName(file, size)}`
     if (await this.#createIfAbsent(object, nextName)) {
       if (!this.#isConditionalWriteVerified && (await this.#createIfAbsent(object, ''))) {

@@ -1,10 +1,10 @@
-// `ChainWriter` writes the files of a backup: it appends frames to the current segment (a file of
-// changes) and creates new segments and snapshot files. Crash safety depends on the order of
-// operations: a segment is synced before the next header records its valid size, and a snapshot is
-// synced before a header names it.
+// `ChainWriter` writes the files of a backup: it appends frames (checksummed blocks of data) to the
+// current segment (a file of changes), and creates new segments and snapshot files. Crash safety
+// depends on the order of operations: a segment is synced before the header of the next segment
+// records its valid size, and a snapshot is synced before a segment header names it.
 import type { Change } from '../../protocol/etcd/key-value-view.js'
 import { type Chain, encodeSample, lastSegment } from './chain.js'
-import { fileName, nextSequenceNumber, sequenceNumberOf } from './file-names.js'
+import { formatFileName, nextSequenceNumber, sequenceNumberOf } from './file-names.js'
 import { encodeFrame, frameKind } from './frames.js'
 import { encodeLeases } from './leases.js'
 import { encodeRecord } from './records.js'
@@ -33,8 +33,8 @@ export class ChainWriter {
   #nextSequenceNumber: number
   #file: AppendOnlyFile | undefined
   /**
-   * The extent of the segment up to its last complete revision, and the part of that which is
-   * synced.
+   * The extent of the current segment up to its last complete revision. `#syncedExtent` is the part
+   * of it that has been synced.
    */
   #completeExtent: SegmentExtent | undefined
   #syncedExtent: SegmentExtent | undefined
@@ -45,9 +45,13 @@ export class ChainWriter {
   constructor(store: Store, chain: Chain, wall: () => number) {
     this.#store = store
     this.#wall = wall
-    this.#nextSequenceNumber = nextSequenceNumber(chain.stored)
+    this.#nextSequenceNumber = nextSequenceNumber(chain.storedFiles)
     const last = lastSegment(chain)
-    this.#completeExtent = last && { file: last.name, size: last.end, lastRevision: last.last }
+    this.#completeExtent = last && {
+      file: last.name,
+      size: last.validSize,
+      lastRevision: last.lastRevision,
+    }
   }
 
   /** The size of the current segment, in bytes. */
@@ -66,12 +70,12 @@ export class ChainWriter {
   }
 
   /**
-   * Starts a new segment and returns the extent of the finished one. A failure leaves the backup
-   * unchanged.
+   * Starts a new segment and returns the extent of the previous one, if there is any. If it fails,
+   * the new file is removed again.
    */
   async startSegment(header: Omit<SegmentHeader, 'previous'>): Promise<SegmentExtent | undefined> {
     const previous = await this.#finishSegment()
-    const file = await this.create('changes')
+    const file = await this.createFile('changes')
     try {
       const content = encodeSegmentHeader(previous === undefined ? header : { ...header, previous })
       await file.append(encodeFrame(frameKind.header, this.#wall(), [content]))
@@ -94,12 +98,14 @@ export class ChainWriter {
   }
 
   /** Creates the next file of the backup. For a snapshot, the caller fills and closes the file. */
-  async create(kind: 'changes' | 'db'): Promise<AppendOnlyFile> {
-    const name = fileName(this.#nextSequenceNumber, this.#wall(), kind)
+  async createFile(kind: 'changes' | 'db'): Promise<AppendOnlyFile> {
+    const name = formatFileName(this.#nextSequenceNumber, this.#wall(), kind)
     const isTaken = nextSequenceNumber(await this.#store.list()) > this.#nextSequenceNumber
     const file = isTaken ? undefined : await this.#store.create(name).catch(ignoreAlreadyExists)
     if (file === undefined) throw new SecondWriterError(this.#store.name)
-    // In a bucket, the name may come from the end marker of an earlier backup agent.
+    // Continue from the number of the file that was actually created. In a bucket it can differ
+    // from the requested one, because an earlier backup agent may have fixed the name of the next
+    // segment.
     this.#nextSequenceNumber = 1 + (sequenceNumberOf(file.name) ?? this.#nextSequenceNumber)
     return file
   }
@@ -162,7 +168,7 @@ export class ChainWriter {
       this.#completeExtent = this.#syncedExtent
       this.#file = undefined
       await file.close()
-      // A bucket store has already retried, so its error is final.
+      // A store that syncs automatically (a bucket) has already retried, so its error is final.
       if (this.#store.syncsAutomatically) throw error
       throw new LostWritesError(`cannot sync ${file.name}`, { cause: error })
     }

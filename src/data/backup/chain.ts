@@ -1,11 +1,14 @@
 // This module reads how the files of a backup fit together. The header of each segment (a file of
 // changes) names the previous segment and its valid size. Segments that follow each other without a
 // gap form a run; where changes are missing, a new run starts. A run can be read from its first
-// snapshot onward.
+// snapshot onward. Segments and snapshots are numbered in one sequence:
 //
 //     run 1                                       run 2, after a gap
 //     segment 1 ──► segment 3 ──► segment 4       segment 5 ──► segment 7
 //                   snapshot 2                                  snapshot 6
+//
+// A history is one unbroken sequence of a cluster's revisions; restoring the cluster starts a new
+// one. A sample records the cluster's revision at a point in time.
 
 import { missingFileText } from './bucket-layout.js'
 import { fileKindOf } from './file-names.js'
@@ -26,9 +29,9 @@ export interface Segment {
   /** The time at which the segment was started, in milliseconds since the Unix epoch. */
   readonly time: number
   /** The number of valid bytes. */
-  readonly end: number
+  readonly validSize: number
   /** The last complete revision, or `header.after` if the segment has none. */
-  readonly last: number
+  readonly lastRevision: number
   /**
    * The result of scanning the segment. It is present only if no later header records the segment's
    * extent, as for the last segment.
@@ -46,7 +49,7 @@ export interface Run {
 /** The structure of a whole backup. */
 export interface Chain {
   /** All files in the store that are named like backup files. */
-  readonly stored: readonly StoredFile[]
+  readonly storedFiles: readonly StoredFile[]
   /** The runs, oldest first. */
   readonly runs: readonly Run[]
   /** Human-readable descriptions of files that are missing or have the wrong size. */
@@ -60,7 +63,9 @@ export interface Chain {
 export async function readChain(store: Store): Promise<Chain> {
   const stored = await listBackupFiles(store)
   const missingText = missingFileText(store.name)
-  const problems = stored.flatMap(({ missing }) => (missing ? [`${missing} ${missingText}`] : []))
+  const problems = stored.flatMap(({ missingPartName }) =>
+    missingPartName ? [`${missingPartName} ${missingText}`] : [],
+  )
   const segments = await readSegmentHeaders(store, stored)
   const runs: { segments: Segment[]; snapshots: SnapshotInfo[] }[] = []
   const sizes = new Map(stored.map(({ name, size }) => [name, size]))
@@ -68,8 +73,8 @@ export async function readChain(store: Store): Promise<Chain> {
   for (const [index, segment] of segments.entries()) {
     const { header, name } = segment
     const file = { ...segment, ...(await findExtent(store, segment, segments[index + 1]?.header)) }
-    if ((sizes.get(segment.name) ?? 0) < file.end) {
-      problems.push(`${segment.name} has ${sizes.get(segment.name)} bytes of ${file.end}`)
+    if ((sizes.get(segment.name) ?? 0) < file.validSize) {
+      problems.push(`${segment.name} has ${sizes.get(segment.name)} bytes of ${file.validSize}`)
     }
     const run = runs.at(-1)
     const previous = run?.segments.at(-1)
@@ -89,10 +94,12 @@ export async function readChain(store: Store): Promise<Chain> {
     else if (size !== undefined || hasSnapshot(runs)) problems.push(problem)
     else oldestSnapshotProblem = problem
   }
-  // Pruning removes the oldest snapshots on purpose, but it never removes all of them.
+  // Missing snapshots that are older than all remaining ones are not a problem, because pruning
+  // removes them on purpose. Pruning never removes all snapshots, so report the problem if none is
+  // left.
   if (oldestSnapshotProblem !== undefined && !hasSnapshot(runs))
     problems.push(oldestSnapshotProblem)
-  return { stored, runs, problems }
+  return { storedFiles: stored, runs, problems }
 }
 
 const hasSnapshot = (runs: readonly Run[]): boolean =>
@@ -100,8 +107,9 @@ const hasSnapshot = (runs: readonly Run[]): boolean =>
 
 async function listBackupFiles(store: Store): Promise<readonly StoredFile[]> {
   let files = await store.list()
-  // Parts that are being merged right now may look like a gap, so list once more.
-  if (files.some(({ missing }) => missing !== undefined)) files = await store.list()
+  // In a bucket, a file consists of several objects, and one of them may seem to be missing while
+  // they are being merged. List once more before reporting it.
+  if (files.some(({ missingPartName }) => missingPartName !== undefined)) files = await store.list()
   return files.filter(({ name }) => fileKindOf(name) !== undefined)
 }
 
@@ -119,7 +127,7 @@ export interface FinishedFile {
 export const finishedFiles = (runs: readonly Run[]): FinishedFile[] => [
   ...runs.flatMap(({ snapshots }) => snapshots.map(({ file: name, size }) => ({ name, size }))),
   ...runs
-    .flatMap(({ segments }) => segments.map(({ name, end: size }) => ({ name, size })))
+    .flatMap(({ segments }) => segments.map(({ name, validSize: size }) => ({ name, size })))
     .slice(0, -1),
 ]
 
@@ -148,7 +156,9 @@ async function readSegmentHeaders(
 /** Headers are read concurrently because an S3 round trip costs as much as reading 1 MB. */
 const headerReadConcurrency = 32
 
-/** This is more than the size of a header frame. */
+/**
+ * The number of bytes that are read to get a segment's header frame, which is smaller than this.
+ */
 const headerReadBytes = 4096
 
 async function readSegmentHeader(
@@ -179,22 +189,23 @@ async function findExtent(
   store: Store,
   { name, header }: SegmentStart,
   next: SegmentHeader | undefined,
-): Promise<Pick<Segment, 'end' | 'last' | 'scan'>> {
+): Promise<Pick<Segment, 'validSize' | 'lastRevision' | 'scan'>> {
   const recorded = next?.previous
-  if (recorded?.file === name) return { end: recorded.size, last: recorded.lastRevision }
+  if (recorded?.file === name)
+    return { validSize: recorded.size, lastRevision: recorded.lastRevision }
   const scan = await scanSegment(store, name, header)
-  return { end: scan.end, last: scan.last, scan }
+  return { validSize: scan.validSize, lastRevision: scan.lastRevision, scan }
 }
 
 function isContinuation({ header }: Segment, before: Segment): boolean {
   const { previous, history, after } = header
   const isNext = previous?.file === before.name && history === before.header.history
-  return isNext && after === before.last
+  return isNext && after === before.lastRevision
 }
 
 /**
- * Reports a missing segment file. A gap in revisions that the backup agent itself recorded is not
- * corruption.
+ * Reports that the segment file which a header names as its predecessor is missing. A gap in
+ * revisions that the backup agent itself recorded is not a problem.
  */
 function missingSegmentProblems(
   { name, header }: Segment,
@@ -206,12 +217,12 @@ function missingSegmentProblems(
 }
 
 interface SegmentScan {
-  readonly end: number
-  readonly last: number
+  readonly validSize: number
+  readonly lastRevision: number
   /** The newest revision sample in the segment or its header. */
   readonly sample: RevisionSample | undefined
   /** The newest sample whose revision the stored changes have reached. */
-  readonly reached: RevisionSample | undefined
+  readonly reachedSample: RevisionSample | undefined
   readonly seekPoints: readonly SeekPoint[]
 }
 
@@ -224,13 +235,19 @@ async function scanSegment(
   await using handle = await store.open(name)
   const { after: last, sample } = header
   const seekPoints: SeekPoint[] = []
-  let scan: SegmentScan = { end: 0, last, sample, reached: sample, seekPoints }
+  let scan: SegmentScan = {
+    validSize: 0,
+    lastRevision: last,
+    sample,
+    reachedSample: sample,
+    seekPoints,
+  }
   let time = 0
   for await (const chunk of readFrameChunks(handle, { file: `${store.name}/${name}` })) {
-    const { end: position } = scan
+    const { validSize: position } = scan
     // Add a seek point only if no revision continues from the previous chunk.
     if (position === chunk.position) {
-      seekPoints.push({ position, time, last: scan.last, sample: scan.sample })
+      seekPoints.push({ position, time, lastRevision: scan.lastRevision, sample: scan.sample })
     }
     scan = { ...scanChunk(chunk, scan), seekPoints }
     time = chunk.frames.reduce((latest, frame) => Math.max(latest, frame.time), time)
@@ -239,24 +256,24 @@ async function scanSegment(
 }
 
 function scanChunk(chunk: FrameChunk, before: SegmentScan): Omit<SegmentScan, 'seekPoints'> {
-  let { end, last, sample, reached } = before
+  let { validSize, lastRevision, sample, reachedSample } = before
   for (const frame of chunk.frames) {
     if (frame.kind === frameKind.partialChanges) continue
-    if (isChangesFrame(frame)) last = lastRevisionIn(chunk, frame)
+    if (isChangesFrame(frame)) lastRevision = lastRevisionIn(chunk, frame)
     if (frame.kind === frameKind.sample) sample = decodeSample(chunk.bytes, frame)
-    if (sample !== undefined && sample.revision <= last) reached = sample
-    end = chunk.position + frame.to
+    if (sample !== undefined && sample.revision <= lastRevision) reachedSample = sample
+    validSize = chunk.position + frame.to
   }
-  return { end, last, sample, reached }
+  return { validSize, lastRevision, sample, reachedSample }
 }
 
 /**
  * Encodes the content of a sample frame: the revision and the compaction revision, 8 bytes each.
  */
-export function encodeSample({ revision, compacted }: Omit<RevisionSample, 'time'>): Buffer {
+export function encodeSample({ revision, compactRevision }: Omit<RevisionSample, 'time'>): Buffer {
   const content = Buffer.allocUnsafe(16)
   content.writeBigInt64LE(BigInt(revision), 0)
-  content.writeBigInt64LE(BigInt(compacted), 8)
+  content.writeBigInt64LE(BigInt(compactRevision), 8)
   return content
 }
 
@@ -266,5 +283,5 @@ export function decodeSample(
   { time, from }: { time: number; from: number },
 ): RevisionSample {
   const [revision, compacted] = [bytes.readBigInt64LE(from), bytes.readBigInt64LE(from + 8)]
-  return { time, revision: Number(revision), compacted: Number(compacted) }
+  return { time, revision: Number(revision), compactRevision: Number(compacted) }
 }

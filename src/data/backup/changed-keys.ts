@@ -8,7 +8,7 @@ import { BrokenListError } from '../snapshot/merge-key-lists.js'
 import type { Run, Segment } from './chain.js'
 import { openIndex } from './key-index.js'
 import { lastRevisionOf } from './moment.js'
-import { changeAt, changeBlocks, revisionAt } from './records.js'
+import { changeAt, readChangeBlocks, revisionAt } from './records.js'
 import type { Store } from './store.js'
 
 interface ChangeQuery {
@@ -23,7 +23,7 @@ interface ChangeQuery {
  * Returns the changed keys as latin1 strings, or undefined if the backup lacks some of the changes
  * or more than `maxKeys` keys changed.
  */
-export async function changedKeys(
+export async function findChangedKeys(
   store: Store,
   runs: readonly Run[],
   query: ChangeQuery,
@@ -33,7 +33,7 @@ export async function changedKeys(
   const segments = segmentsBetween(runs, query)
   if (segments === undefined) return after < to ? undefined : keys
   for (const segment of segments) {
-    for await (const key of changedKeysInSegment(store, segment, query)) {
+    for await (const key of readChangedKeysInSegment(store, segment, query)) {
       keys.add(key)
       if (keys.size > maxKeys) return undefined
     }
@@ -53,21 +53,23 @@ export function segmentsBetween(
     (candidate) =>
       (candidate.segments[0]?.header.after ?? to) <= after && lastRevisionOf(candidate) >= to,
   )
-  return run?.segments.filter((segment) => segment.last > after && segment.header.after < to)
+  return run?.segments.filter(
+    (segment) => segment.lastRevision > after && segment.header.after < to,
+  )
 }
 
 /**
  * Yields the changes to keys in `interval` in the revision range (`after`, `to`], in revision
  * order.
  */
-export async function* changesBetween(
+export async function* readChangesBetween(
   store: Store,
   segments: readonly Segment[],
   { interval, after, to }: Omit<ChangeQuery, 'maxKeys'>,
 ): AsyncGenerator<readonly Change[], void, undefined> {
   for (const segment of segments) {
     const records = { file: `${store.name}/${segment.name}` }
-    for await (const block of changeBlocks(store, segment, { after, baseOffset: 0 })) {
+    for await (const block of readChangeBlocks(store, segment, { after, baseOffset: 0 })) {
       const changes: Change[] = []
       for (let index = 0; index < block.count; index++) {
         if (revisionAt(block, index) > to) return yield changes
@@ -80,16 +82,16 @@ export async function* changesBetween(
   }
 }
 
-async function* changedKeysInSegment(
+async function* readChangedKeysInSegment(
   store: Store,
   segment: Segment,
   { interval, after, to }: ChangeQuery,
 ): AsyncGenerator<string, void, undefined> {
-  const { name, header, end, last } = segment
-  // An index does not record when a key was deleted, so it can be used only if the whole segment is
-  // in the range.
-  const isFullyInRange = header.after >= after && last <= to
-  const index = isFullyInRange ? await openIndex(store, { name, size: end }) : undefined
+  const { name, header, validSize, lastRevision } = segment
+  // An index does not record the revision at which a key was deleted, so use it only if the whole
+  // segment lies in the revision range.
+  const isFullyInRange = header.after >= after && lastRevision <= to
+  const index = isFullyInRange ? await openIndex(store, { name, size: validSize }) : undefined
   try {
     if (index !== undefined) return yield* index.keys(interval)
   } catch (error) {
@@ -97,7 +99,7 @@ async function* changedKeysInSegment(
   } finally {
     await index?.close()
   }
-  for await (const changes of changesBetween(store, [segment], { interval, after, to })) {
+  for await (const changes of readChangesBetween(store, [segment], { interval, after, to })) {
     for (const { pair } of changes) yield pair.key.toString('latin1')
   }
 }

@@ -16,10 +16,10 @@ export type BackupConnection = Pick<
   'changeStream' | 'snapshot' | 'rangeRaw' | 'maintenance' | 'auth' | 'lease' | 'watch'
 >
 
-/** Identifies a cluster and how far its history has advanced. */
+/** Identifies a cluster and how far its revision and its Raft log have advanced. */
 export interface ClusterPosition {
   /** The cluster ID, in hexadecimal. */
-  readonly cluster: string
+  readonly clusterId: string
   readonly revision: number
   /**
    * The applied Raft index minus the revision. It never decreases unless the cluster was restored
@@ -33,28 +33,30 @@ const requestTimeoutMs = 5000
 
 /** How far a backup has recorded a cluster. See `ClusterPosition` for the first two fields. */
 export interface RecordedPosition {
-  readonly cluster: string
+  readonly clusterId: string
   readonly appliedIndexOffset: number
   /** The last complete revision in the backup. */
-  readonly last: number
+  readonly lastRevision: number
 }
 
-export const recordedPositionOf = ({ header, last }: Segment): RecordedPosition => ({
-  cluster: header.cluster,
+export const recordedPositionOf = ({ header, lastRevision }: Segment): RecordedPosition => ({
+  clusterId: header.clusterId,
   appliedIndexOffset: header.appliedIndexOffset ?? Number.NEGATIVE_INFINITY,
-  last,
+  lastRevision,
 })
 
 /**
- * Returns the reason why the cluster's history differs from the one in the backup, or undefined if
- * it may be the same.
+ * Returns the reason why the cluster cannot be continuing the history (sequence of revisions) that
+ * the backup has recorded, or undefined if it may be.
  */
-export function historyMismatch(
-  { cluster, last, appliedIndexOffset }: RecordedPosition,
+export function findHistoryMismatch(
+  { clusterId, lastRevision, appliedIndexOffset }: RecordedPosition,
   current: ClusterPosition,
 ): string | undefined {
-  if (current.cluster !== cluster) return `this is cluster ${current.cluster}, not ${cluster}`
-  if (current.revision < last) return `the cluster is at revision ${current.revision}, not ${last}`
+  if (current.clusterId !== clusterId)
+    return `this is cluster ${current.clusterId}, not ${clusterId}`
+  if (current.revision < lastRevision)
+    return `the cluster is at revision ${current.revision}, not ${lastRevision}`
   return current.appliedIndexOffset < appliedIndexOffset
     ? 'the cluster was restored from a snapshot'
     : undefined
@@ -64,34 +66,42 @@ interface PositionQuery {
   /** A revision that the cluster is known to have reached. */
   revision: number
   recorded: RecordedPosition | undefined
-  /** The history is taken to be different after this many mismatching status responses. */
-  maxSamples?: number
+  /**
+   * The maximum number of status requests. If none of the responses matches `recorded`, the last
+   * one is returned.
+   */
+  maxAttempts?: number
 }
 
 /**
  * Returns the cluster's position. A member can briefly report less than the backup has recorded: it
  * reads its applied index before its revision, it may lag, and it replays its log after a restart.
- * The request is therefore repeated while the position does not match `recorded`.
+ * The request is therefore repeated while the position does not match `recorded`, unless the
+ * cluster ID differs.
  */
 export async function fetchClusterPosition(
   { connection, clock }: { connection: Pick<BackupConnection, 'maintenance'>; clock: Clock },
-  { revision, recorded, maxSamples = 20 }: PositionQuery,
+  { revision, recorded, maxAttempts = 20 }: PositionQuery,
   signal?: AbortSignal,
 ): Promise<ClusterPosition> {
   const callOptions = { signal, deadlineMs: requestTimeoutMs }
-  for (let sample = 1; ; sample++) {
+  for (let attempt = 1; ; attempt++) {
     const { header, raftAppliedIndex } = await connection.maintenance.status(callOptions)
     const memberRevision = Number(header?.revision)
     const cluster = BigInt(header?.cluster_id ?? 0).toString(16)
     const appliedIndexOffset = Number(raftAppliedIndex) - memberRevision
-    const position = { cluster, revision: Math.max(memberRevision, revision), appliedIndexOffset }
-    const isSame = recorded === undefined || historyMismatch(recorded, position) === undefined
-    if (isSame || cluster !== recorded.cluster || sample === maxSamples) return position
-    await pause({ clock }, sampleIntervalMs, { signal })
+    const position = {
+      clusterId: cluster,
+      revision: Math.max(memberRevision, revision),
+      appliedIndexOffset,
+    }
+    const isSame = recorded === undefined || findHistoryMismatch(recorded, position) === undefined
+    if (isSame || cluster !== recorded.clusterId || attempt === maxAttempts) return position
+    await pause({ clock }, retryIntervalMs, { signal })
   }
 }
 
-const sampleIntervalMs = 100
+const retryIntervalMs = 100
 
 /**
  * Returns the current revision by a linearizable read, so it includes every write acknowledged
@@ -107,8 +117,9 @@ export async function fetchRevision(
 }
 
 /**
- * Returns the revision of the last compaction, or -1 if there was none. `knownRevision` is that of
- * an earlier compaction.
+ * Returns the revision of the last compaction, or -1 if there was none. `knownRevision` is the last
+ * compaction that the caller knows of, or -1. If that revision is still readable, there has been no
+ * later one.
  */
 export async function fetchCompactRevision(
   connection: BackupConnection,

@@ -10,7 +10,7 @@ const fileNamePattern = /^(\d{8})-\d{8}T\d{6}Z\.(db|changes|(?:db|changes)\.(key
 
 export type FileKind = 'db' | 'changes' | 'keys'
 
-export function fileName(sequenceNumber: number, timeMs: number, kind: FileKind): string {
+export function formatFileName(sequenceNumber: number, timeMs: number, kind: FileKind): string {
   const timestamp = new Date(timeMs).toISOString().replace(/[-:]|\.\d+/g, '')
   return `${String(sequenceNumber).padStart(8, '0')}-${timestamp}.${kind}`
 }

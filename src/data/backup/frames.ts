@@ -12,6 +12,10 @@ import { crc32c } from '../../storage/crc32c.js'
 import { CorruptionError } from '../../storage/errors.js'
 import { missingFileText } from './bucket-layout.js'
 
+/**
+ * The values of a frame's `kind` byte. Each is an ASCII letter, which is how error messages show
+ * it.
+ */
 export const frameKind = {
   /** The segment header, as JSON. It is the first frame of a segment and appears nowhere else. */
   header: 0x42,
@@ -24,8 +28,9 @@ export const frameKind = {
   /** The granted TTLs of leases, in seconds. */
   leases: 0x4c,
   /**
-   * Sorted keys with the offsets of their records. This kind and the next two appear only in key
-   * indexes.
+   * Sorted keys with the offsets of their records. This kind appears only in key indexes, as do
+   * `directory` (the offset and first key of each `keys` frame) and `end` (the offset of the
+   * directory).
    */
   keys: 0x4b,
   directory: 0x44,
@@ -87,8 +92,8 @@ export interface ReadFramesOptions {
 }
 
 /**
- * Reads the frames of a file in chunks. Throws CorruptionError if the bytes before `end` are
- * missing or invalid.
+ * Reads the frames of a file in chunks. If `end` is set, throws CorruptionError when bytes before
+ * it are missing or invalid.
  */
 export async function* readFrameChunks(
   handle: FileHandle,

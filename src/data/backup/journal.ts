@@ -2,7 +2,8 @@
 // run one at a time, in order. If the disk is full they wait for free space, so nothing is dropped.
 //
 // A history is one unbroken sequence of a cluster's revisions, a segment is a file of changes, and
-// a run is a sequence of segments with no revisions missing.
+// a run is a sequence of segments with no revisions missing. A sample records the cluster's
+// revision at a point in time.
 
 import { pause } from '../../connection/retry.js'
 import type { Clock } from '../../platform/clock.js'
@@ -35,7 +36,7 @@ export interface JournalDeps {
 export interface BackupPosition extends RecordedPosition {
   readonly history: string
   /** The current run starts with the first revision after this one. */
-  readonly runAfter: number
+  readonly runAfterRevision: number
   readonly checksums: LastRevisionChecksums | undefined
   readonly sample: RevisionSample | undefined
   /** The newest snapshot of the current run. */
@@ -45,16 +46,19 @@ export interface BackupPosition extends RecordedPosition {
 }
 
 /**
- * The position that is visible to readers. `reached` is the newest revision sample that the stored
- * changes cover.
+ * The position that is visible to readers. It includes the newest sample whose revision the stored
+ * changes have reached.
  */
-export type BackupProgress = Pick<BackupPosition, 'runAfter' | 'last' | 'sample' | 'snapshot'> & {
-  readonly reached: RevisionSample | undefined
+export type BackupProgress = Pick<
+  BackupPosition,
+  'runAfterRevision' | 'lastRevision' | 'sample' | 'snapshot'
+> & {
+  readonly reachedSample: RevisionSample | undefined
 }
 
 /**
- * Limits the progress entries that wait for an upload. During a long bucket outage, the oldest
- * entries and the newest one are kept.
+ * The maximum length of `#pendingProgress`, which grows during a bucket outage. At the limit, each
+ * new entry replaces the newest one.
  */
 const maxPendingProgress = 1000
 
@@ -69,7 +73,7 @@ const historyIdBytes = 8
 export class Journal {
   #position: BackupPosition | undefined
   /** Finished files that may not have a `KeyIndex` yet. */
-  readonly unindexed: FinishedFile[]
+  readonly unindexedFiles: FinishedFile[]
   readonly #deps: JournalDeps
   readonly #writer: ChainWriter
   /** Whether all changes of the last written revision have been written. */
@@ -97,10 +101,13 @@ export class Journal {
     this.#deps = deps
     this.#writer = new ChainWriter(deps.store, chain, deps.clock.wall)
     this.#position = position
-    this.unindexed = recentFiles(chain)
+    this.unindexedFiles = recentFiles(chain)
   }
 
-  /** Undefined until the first history is started. */
+  /**
+   * The position at which the backup ends. Undefined before the first history is started, and after
+   * `abandonHistory`.
+   */
   get position(): BackupPosition | undefined {
     return this.#position
   }
@@ -123,7 +130,7 @@ export class Journal {
     clusterPosition: ClusterPosition,
     { isSameHistory, hasAllRevisions }: { isSameHistory: boolean; hasAllRevisions: boolean },
   ) {
-    const { cluster, revision, appliedIndexOffset } = clusterPosition
+    const { clusterId, revision, appliedIndexOffset } = clusterPosition
     const { position } = this
     const isNewRun = position === undefined || !isSameHistory || !hasAllRevisions
     if (!isNewRun && this.#hasOpenSegment && this.#isRevisionComplete) return
@@ -134,10 +141,10 @@ export class Journal {
     const next: BackupPosition = isNewRun
       ? {
           history,
-          cluster,
+          clusterId,
           appliedIndexOffset,
-          runAfter: revision,
-          last: revision,
+          runAfterRevision: revision,
+          lastRevision: revision,
           changedBytes: 0,
           checksums: undefined,
           snapshot: undefined,
@@ -148,15 +155,18 @@ export class Journal {
   }
 
   /**
-   * Resolves when the batch is written, but not yet synced. An incomplete batch must contain only
-   * one revision.
+   * Resolves when the batch is written, but not yet synced. If `isComplete` is false, all changes
+   * in the batch must belong to one revision.
    */
   write({ changes, isComplete }: ChangeBatch): Promise<void> {
     return this.#enqueue(async () => {
       const position = this.#requiredPosition
-      // Only the next batch shows whether an incomplete batch was in fact the end of its revision.
+      // After an incomplete batch, this batch may either continue that revision or start the next
+      // one, so compare with the revision of that batch.
       checkConsecutive(
-        this.#isRevisionComplete ? position.last : (this.#checksums?.revision ?? position.last),
+        this.#isRevisionComplete
+          ? position.lastRevision
+          : (this.#checksums?.revision ?? position.lastRevision),
         changes,
       )
       const sizeBefore = this.#writer.size
@@ -164,7 +174,10 @@ export class Journal {
       const changedBytes = position.changedBytes + this.#writer.size - sizeBefore
       this.#checksums = checksumsAfter(this.#checksums, changes)
       this.#isRevisionComplete = isComplete
-      const advance = isComplete && { last: this.#writer.lastRevision, checksums: this.#checksums }
+      const advance = isComplete && {
+        lastRevision: this.#writer.lastRevision,
+        checksums: this.#checksums,
+      }
       this.#position = { ...position, ...advance, changedBytes }
       await this.#rotateIfDue()
     })
@@ -177,9 +190,12 @@ export class Journal {
       const position = { ...this.#requiredPosition, sample }
       this.#position = position
       const previous = this.#pendingProgress.at(-1)?.progress ?? this.#progress
-      const reached = sample.revision <= position.last ? sample : previous?.reached
+      const reached = sample.revision <= position.lastRevision ? sample : previous?.reachedSample
       if (this.#pendingProgress.length === maxPendingProgress) this.#pendingProgress.pop()
-      this.#pendingProgress.push({ size: this.#writer.size, progress: { ...position, reached } })
+      this.#pendingProgress.push({
+        size: this.#writer.size,
+        progress: { ...position, reachedSample: reached },
+      })
       await this.#rotateIfDue()
     })
   }
@@ -197,7 +213,7 @@ export class Journal {
   }
 
   createSnapshotFile(): Promise<AppendOnlyFile> {
-    return this.#enqueue(() => this.#writer.create('db'))
+    return this.#enqueue(() => this.#writer.createFile('db'))
   }
 
   /** Records a completed snapshot in the header of a new segment, as soon as one can be started. */
@@ -228,24 +244,27 @@ export class Journal {
   }
 
   async #startSegment(position: BackupPosition): Promise<void> {
-    const { history, cluster, appliedIndexOffset, last: after, sample } = position
-    // Ignore a snapshot from an earlier run, because the changes between it and this run are
-    // missing.
+    const { history, clusterId, appliedIndexOffset, lastRevision: after, sample } = position
+    // Ignore a snapshot that is older than the start of this run, because the changes between the
+    // two are missing.
     const finished = this.#pendingSnapshot
-    const snapshot = finished && finished.revision >= position.runAfter ? finished : undefined
+    const snapshot =
+      finished && finished.revision >= position.runAfterRevision ? finished : undefined
     const header = {
       history,
-      cluster,
+      clusterId,
       after,
       appliedIndexOffset,
       ...(sample && { sample }),
       ...(snapshot && { snapshot }),
     }
     const previous = await this.#retryWhileFull(() => this.#writer.startSegment(header))
-    // The previous segment is now completely stored.
+    // The previous segment is now completely stored, so all pending progress is visible to readers.
     this.#progress = this.#pendingProgress.splice(0).at(-1)?.progress ?? this.#progress
-    if (previous !== undefined) this.unindexed.push({ name: previous.file, size: previous.size })
-    if (snapshot !== undefined) this.unindexed.push({ name: snapshot.file, size: snapshot.size })
+    if (previous !== undefined)
+      this.unindexedFiles.push({ name: previous.file, size: previous.size })
+    if (snapshot !== undefined)
+      this.unindexedFiles.push({ name: snapshot.file, size: snapshot.size })
     this.#checksums = position.checksums
     this.#hasOpenSegment = true
     this.#isRevisionComplete = true
@@ -260,7 +279,7 @@ export class Journal {
         // The revision that the checksums describe may have been lost too.
         this.#position = position && {
           ...position,
-          last: this.#writer.lastRevision,
+          lastRevision: this.#writer.lastRevision,
           checksums: undefined,
         }
         this.#hasOpenSegment = false
@@ -304,21 +323,27 @@ function checkConsecutive(previousRevision: number, changes: readonly Change[]):
  * Removes snapshots that no segment header names: they were being written when the backup agent was
  * killed.
  */
-async function removeUnfinishedSnapshots(store: Store, { stored, runs }: Chain): Promise<void> {
+async function removeUnfinishedSnapshots(
+  store: Store,
+  { storedFiles, runs }: Chain,
+): Promise<void> {
   const referenced = new Set(
     runs.flatMap(({ segments }) => segments.map((file) => file.header.snapshot?.file)),
   )
-  for (const { name } of stored) {
+  for (const { name } of storedFiles) {
     if (fileKindOf(name) === 'db' && !referenced.has(name)) await store.remove(name)
   }
 }
 
-/** Returns the last snapshot and the segments that were finished after it. */
+/**
+ * Returns the newest snapshot of the last run, and the finished segments with changes after it.
+ * These are the files that may still need an index.
+ */
 function recentFiles({ runs }: Chain): FinishedFile[] {
   const { snapshots = [], segments = [] } = runs.at(-1) ?? {}
   const snapshot = snapshots.at(-1)
   if (snapshot === undefined) return []
-  const laterSegments = segments.filter(({ last }) => last > snapshot.revision)
+  const laterSegments = segments.filter(({ lastRevision }) => lastRevision > snapshot.revision)
   return finishedFiles([{ snapshots: [snapshot], segments: laterSegments }])
 }
 
@@ -326,23 +351,23 @@ async function readBackupPosition(store: Store, chain: Chain): Promise<BackupPos
   const run = chain.runs.at(-1)
   const file = lastSegment(chain)
   if (run === undefined || file === undefined) return undefined
-  const { history, cluster, appliedIndexOffset = Number.NEGATIVE_INFINITY } = file.header
+  const { history, clusterId, appliedIndexOffset = Number.NEGATIVE_INFINITY } = file.header
   const snapshot = run.snapshots.at(-1)
   const snapshotIndex = run.segments.findLastIndex(
     (segment) => segment.header.snapshot !== undefined,
   )
   const changedBytes = run.segments
     .slice(Math.max(snapshotIndex, 0))
-    .reduce((sum, { end }) => sum + end, 0)
+    .reduce((sum, { validSize }) => sum + validSize, 0)
   const sample = file.scan?.sample
   const runAfter = run.segments[0]?.header.after ?? 0
   const checksums = await readLastRevisionChecksums(store, chain)
   return {
     history,
-    cluster,
+    clusterId,
     appliedIndexOffset,
-    runAfter,
-    last: file.last,
+    runAfterRevision: runAfter,
+    lastRevision: file.lastRevision,
     checksums,
     sample,
     snapshot,

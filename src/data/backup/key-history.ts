@@ -1,6 +1,8 @@
-// This module reads everything that a backup has recorded about a range of keys, across all
-// snapshots and gaps: the history that the oldest snapshot still contains, and then every later
-// change with the time at which it happened.
+// This module reads everything that a backup has recorded about a range of keys: first the old
+// revisions that the oldest snapshot still contains, then every later change with the time at which
+// it happened. The later changes come from segments (files of changes), which are grouped into runs
+// without missing revisions; after a gap, reading continues with the first snapshot of the next
+// run. Times are estimated from samples, which record the cluster's revision at a point in time.
 import { type Change, KeyValueView } from '../../protocol/etcd/key-value-view.js'
 import { decodeRevision, revisionKeySize, tombstoneKeySize } from '../../storage/schema.js'
 import { readRecordChanges } from '../snapshot/changes.js'
@@ -60,7 +62,7 @@ export async function* readKeyHistory(
         for await (const changes of readSegmentChanges(store, file, { interval, estimator }))
           yield newChanges(changes)
       }
-      yieldedRevision = Math.max(yieldedRevision, Math.min(file.last, revision))
+      yieldedRevision = Math.max(yieldedRevision, Math.min(file.lastRevision, revision))
     }
   }
 }
@@ -84,13 +86,14 @@ async function readChangesByIndex(
   if (entries === undefined) return undefined
   const changes: (Change & { sub: number })[] = []
   for (const entry of entries) {
-    const { offset, size, isDeletion } = entry
+    const { recordOffset, recordSize, isDeletion } = entry
     // The revision is stored immediately before the record.
     const revisionSize = isDeletion ? tombstoneKeySize : revisionKeySize
-    const bytes = await records.read(offset - revisionSize, revisionSize + size)
+    const bytes = await records.read(recordOffset - revisionSize, revisionSize + recordSize)
     checkRecord(bytes.subarray(revisionSize), entry, sorted)
     const { main: revision, sub } = decodeRevision(bytes, 0, revisionSize) ?? { main: 0, sub: 0 }
-    // Skip tombstones left by a compaction that was in progress.
+    // Skip deletions at or before the compaction revision. They are left over from a compaction
+    // that was in progress when the snapshot was taken.
     if (isDeletion && revision <= records.compactRevision) continue
     changes.push({
       revision,
@@ -103,7 +106,7 @@ async function readChangesByIndex(
   return changes.map(({ sub: _, ...change }) => change)
 }
 
-type IndexEntry = Pick<KeyEntry, 'offset' | 'size' | 'isDeletion' | 'crc'>
+type IndexEntry = Pick<KeyEntry, 'recordOffset' | 'recordSize' | 'isDeletion' | 'crc'>
 
 async function findIndexEntries(
   { lists }: SortedRecords,
@@ -113,11 +116,11 @@ async function findIndexEntries(
   for (const list of lists) {
     for await (const block of list(interval)) {
       for (let hasKey = block.seek(interval); hasKey; hasKey = block.next()) {
-        const { offset, size, isDeletion, crc, keyStart, keyEnd } = block
+        const { recordOffset, recordSize, isDeletion, crc, keyStart, keyEnd } = block
         const key = block.bytes.toString('latin1', keyStart, keyEnd)
         if (block.hasHistory || entries.has(key) || entries.size === maxIndexedKeys)
           return undefined
-        entries.set(key, { offset, size, isDeletion, crc })
+        entries.set(key, { recordOffset, recordSize, isDeletion, crc })
       }
     }
   }
@@ -128,12 +131,12 @@ async function findIndexEntries(
  * Returns whether the cluster already had some changes of the next segment before that segment was
  * started. The samples that date those changes are then in this segment.
  */
-const hasSamplesForNext = ({ last }: Segment, next: Segment | undefined): boolean =>
-  (next?.header.sample?.revision ?? 0) > last
+const hasSamplesForNext = ({ lastRevision }: Segment, next: Segment | undefined): boolean =>
+  (next?.header.sample?.revision ?? 0) > lastRevision
 
 /** Returns false if the segment's index shows that it has no changes in `interval`. */
-async function mayContain(store: Store, { name, end }: Segment, interval: Interval) {
-  const index = await openIndex(store, { name, size: end })
+async function mayContain(store: Store, { name, validSize }: Segment, interval: Interval) {
+  const index = await openIndex(store, { name, size: validSize })
   if (index === undefined) return true
   try {
     return !(await index.keys(interval).next()).done
@@ -145,11 +148,11 @@ async function mayContain(store: Store, { name, end }: Segment, interval: Interv
 }
 
 /**
- * Returns the newest part of a history that can be read within `maxBytes`, but at least the last
- * snapshot and the changes after it. If older data is left out, `since` is the time at which the
- * part starts.
+ * Returns the newest part of `runs` that can be read within `maxBytes`, but at least the last
+ * snapshot and the changes after it. If older data is left out, the time at which the part starts
+ * is returned too.
  */
-export function recentPart(
+export function selectRecentRuns(
   runs: readonly Run[],
   maxBytes: number,
 ): { part: readonly Run[]; since?: number } {
@@ -159,8 +162,11 @@ export function recentPart(
   for (const run of runs.toReversed()) {
     const later = part
     for (const [index, snapshot] of [...run.snapshots.entries()].reverse()) {
-      const segments = run.segments.filter(({ last }) => last > snapshot.revision)
-      const bytes = segments.reduce((sum, { end }) => sum + end, snapshot.size + laterBytes)
+      const segments = run.segments.filter(({ lastRevision }) => lastRevision > snapshot.revision)
+      const bytes = segments.reduce(
+        (sum, { validSize }) => sum + validSize,
+        snapshot.size + laterBytes,
+      )
       if (part.length > 0 && bytes > maxBytes) return { part, ...(since && { since }) }
       part = [{ segments, snapshots: run.snapshots.slice(index) }, ...later]
       since = snapshot.time
@@ -174,19 +180,19 @@ const readSizeBytes = (runs: readonly Run[]): number =>
   runs
     .flatMap(({ segments, snapshots: [first] }) => [
       first?.size ?? 0,
-      ...segments.map(({ end }) => end),
+      ...segments.map(({ validSize }) => validSize),
     ])
     .reduce((sum, size) => sum + size, 0)
 
 async function* readSegmentChanges(
   store: Store,
-  { name, header, end }: Segment,
+  { name, header, validSize }: Segment,
   { interval, estimator }: { interval: Interval; estimator: ChangeTimeEstimator },
 ): AsyncGenerator<readonly Change[], void, undefined> {
   const file = `${store.name}/${name}`
   await using handle = await store.open(name)
   if (header.sample !== undefined) estimator.add(header.sample)
-  for await (const chunk of readFrameChunks(handle, { file, end })) {
+  for await (const chunk of readFrameChunks(handle, { file, end: validSize })) {
     yield [...changesInChunk(chunk, { file, interval, estimator })]
   }
 }
@@ -212,8 +218,9 @@ function* changesInChunk(
 }
 
 /**
- * Estimates the time window in which each change happened. Samples and changes must both be
- * supplied in order.
+ * Estimates the time window in which each change happened: from the last sample with an earlier
+ * revision until the change arrived at the backup agent. Samples and changes must both be supplied
+ * in order.
  */
 class ChangeTimeEstimator {
   /** The last sample before the current change, and all later ones. */

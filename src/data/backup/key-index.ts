@@ -1,15 +1,18 @@
 // This module writes and reads key indexes. An index is a `.keys` file beside a finished snapshot
-// or segment of a backup. It lists that file's keys in sorted order, so that a key listing need not
-// read every record. Each entry describes the key's last record, without the value; deletions are
-// included.
+// or segment (file of changes) of a backup. It lists that file's keys in sorted order, so that a
+// key listing need not read every record. Each entry describes the key's last record, without the
+// value; deletions are included.
 //
-//     keys   keys   keys │ keys   keys │ …   directory   end
-//     a…f    f…p    p…z  │ b…k    k…y  │
+// The indexed file is split into tables that are small enough to sort in memory, and each table is
+// written as several frames (checksummed blocks):
 //
-// The indexed file is split into tables that are small enough to sort in memory. The directory
-// frame holds the first key of each frame, and the end frame, which is written last, holds the
-// offset of the directory. If the index is missing, incomplete or made for a different file size,
-// readers fall back to the file itself and get the same result.
+//                   table 1              table 2
+//     frame kind    keys   keys   keys │ keys   keys │ …   directory   end
+//     keys in it    a…f    f…p    p…z  │ b…k    k…y  │
+//
+// The directory frame holds the first key of each frame, and the end frame, which is written last,
+// holds the offset of the directory. If the index is missing, incomplete or made for a different
+// file size, readers fall back to the file itself and get the same result.
 import type { FileHandle } from '../../platform/files.js'
 import type { Interval } from '../snapshot/interval.js'
 import { encodeKeyBlock, KeyBlock } from '../snapshot/key-block.js'
@@ -21,7 +24,7 @@ import { openRecords } from '../snapshot/records.js'
 import type { FinishedFile } from './chain.js'
 import { fileKindOf, indexFileName } from './file-names.js'
 import { encodeFrame, frameHeaderSize, frameKind, readFrame } from './frames.js'
-import { changeBlocks } from './records.js'
+import { readChangeBlocks } from './records.js'
 import type { AppendOnlyFile, Store } from './store.js'
 
 /** The number of records per table. Most segments fit into one table, which takes 20 MB to sort. */
@@ -53,7 +56,7 @@ interface StoredIndexDirectory {
 interface KeyFrame {
   readonly from: number
   readonly to: number
-  readonly first: Buffer
+  readonly firstKey: Buffer
 }
 
 interface IndexDirectory {
@@ -75,7 +78,7 @@ export class KeyIndex {
   }
 
   /** Returns one sorted key list per table. `baseOffset` is added to the offset of every record. */
-  lists(baseOffset: number): KeyList[] {
+  keyLists(baseOffset: number): KeyList[] {
     return this.#tables.map((frames) => {
       let cached: { part: KeyFrame; block: KeyBlock } | undefined
       const loadBlock = async (frame: KeyFrame): Promise<KeyBlock> => {
@@ -88,7 +91,7 @@ export class KeyIndex {
       return async function* ({ from, end }: Interval) {
         for (let index = findFrame(frames, from); index < frames.length; index++) {
           const frame = frames[index] as KeyFrame
-          if (end !== undefined && Buffer.compare(frame.first, end) >= 0) return
+          if (end !== undefined && Buffer.compare(frame.firstKey, end) >= 0) return
           yield await loadBlock(frame)
         }
       }
@@ -100,7 +103,7 @@ export class KeyIndex {
    * BrokenListError.
    */
   async *keys(interval: Interval): AsyncGenerator<string, void, undefined> {
-    for (const list of this.lists(0)) {
+    for (const list of this.keyLists(0)) {
       for await (const block of list(interval)) {
         for (let hasKey = block.seek(interval); hasKey; hasKey = block.next()) {
           yield block.bytes.toString('latin1', block.keyStart, block.keyEnd)
@@ -142,7 +145,7 @@ function findFrame(frames: readonly KeyFrame[], key: Buffer): number {
   let [low, high] = [0, frames.length - 1]
   while (low < high) {
     const middle = (low + high + 1) >>> 1
-    if (Buffer.compare((frames[middle] as KeyFrame).first, key) > 0) high = middle - 1
+    if (Buffer.compare((frames[middle] as KeyFrame).firstKey, key) > 0) high = middle - 1
     else low = middle
   }
   return low
@@ -156,8 +159,8 @@ export async function openIndex(
   const file = `${store.name}/${indexFileName(name)}`
   const handle = await store.open(indexFileName(name)).catch(() => undefined)
   if (handle === undefined) return undefined
-  const tables = await readDirectory(handle, { file, size }).catch(() => undefined)
-  if (tables !== undefined) return new KeyIndex(file, handle, tables)
+  const directory = await readDirectory(handle, { file, size }).catch(() => undefined)
+  if (directory !== undefined) return new KeyIndex(file, handle, directory)
   await handle.close()
   return undefined
 }
@@ -181,7 +184,7 @@ async function readDirectory(
   let next = 1
   const tables = directory.tables.map((table) =>
     table.map(([start, first]) => {
-      return { from: start, to: starts[next++] ?? 0, first: Buffer.from(first, 'latin1') }
+      return { from: start, to: starts[next++] ?? 0, firstKey: Buffer.from(first, 'latin1') }
     }),
   )
   return { tables, tableRecords: directory.tableRecords }
@@ -226,14 +229,14 @@ async function writeIndexFrames(
   { readStore, signal, tableRecords = defaultTableRecords }: WriteIndexOptions,
 ): Promise<void> {
   const tables: [number, string][][] = []
-  for await (const { content, first, isNewTable } of buildKeyFrames(
+  for await (const { content, firstKey, isNewTable } of buildKeyFrames(
     readStore,
     finished,
     tableRecords,
   )) {
     signal.throwIfAborted()
     if (isNewTable) tables.push([])
-    tables.at(-1)?.push([file.size, first.toString('latin1')])
+    tables.at(-1)?.push([file.size, firstKey.toString('latin1')])
     await file.append(encodeFrame(frameKind.keys, 0, [content]))
   }
   const directory: StoredIndexDirectory = { format, size: finished.size, tableRecords, tables }
@@ -248,7 +251,7 @@ async function writeIndexFrames(
 
 interface EncodedKeyFrame {
   readonly content: Buffer
-  readonly first: Buffer
+  readonly firstKey: Buffer
   readonly isNewTable: boolean
 }
 
@@ -272,7 +275,11 @@ async function* buildKeyFrames(
     }
     bytesLeft -= bytes.length
     recordsLeft -= count
-    addBlockToWindow(window, block, { records, revision: Number.POSITIVE_INFINITY, withSums: true })
+    addBlockToWindow(window, block, {
+      records,
+      revision: Number.POSITIVE_INFINITY,
+      withChecksums: true,
+    })
   }
   if (window !== undefined) yield* encodeTable(window)
 }
@@ -282,9 +289,9 @@ function* encodeTable(window: KeyWindow): Generator<EncodedKeyFrame, void, undef
   for (let index = 0; index < window.size; index += keysPerFrame) {
     const entries = window.slice(index, Math.min(index + keysPerFrame, window.size))
     const [first] = entries
-    // All records in this slice may have been superseded.
+    // A slice is empty if later records of the same keys have replaced all of its records.
     if (first === undefined) continue
-    yield { content: encodeKeyBlock(entries), first: first.pair.key, isNewTable }
+    yield { content: encodeKeyBlock(entries), firstKey: first.kv.key, isNewTable }
     isNewTable = false
   }
 }
@@ -294,7 +301,7 @@ async function* readRecordBlocks(
   { name, size }: FinishedFile,
 ): AsyncGenerator<RecordBlock, void, undefined> {
   if (fileKindOf(name) !== 'db') {
-    yield* changeBlocks(store, { name, end: size }, { after: 0, baseOffset: 0 })
+    yield* readChangeBlocks(store, { name, validSize: size }, { after: 0, baseOffset: 0 })
     return
   }
   const files = { open: () => store.open(name) }

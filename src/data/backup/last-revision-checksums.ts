@@ -4,16 +4,19 @@
 import type { Change } from '../../protocol/etcd/key-value-view.js'
 import { crc32c } from '../../storage/crc32c.js'
 import type { Chain } from './chain.js'
-import { changeBlocks, storedKeyValue } from './records.js'
+import { readChangeBlocks, storedKeyValue } from './records.js'
 import type { Store } from './store.js'
 
 export interface LastRevisionChecksums {
   readonly revision: number
   /** One CRC-32C for each change in the revision. */
-  readonly sums: readonly number[]
+  readonly crcs: readonly number[]
 }
 
-/** Returns the checksums of the last revision once `changes` have been appended. */
+/**
+ * Returns the checksums of the last revision in `changes`. If `previous` belongs to the same
+ * revision, they extend it; if `changes` is empty, `previous` is returned.
+ */
 export function checksumsAfter(
   previous: LastRevisionChecksums | undefined,
   changes: readonly Change[],
@@ -22,32 +25,35 @@ export function checksumsAfter(
   if (revision === undefined) return previous
   const lastChanges = changes.slice(changes.findIndex((change) => change.revision === revision))
   const sums = lastChanges.map((change) => crc32c(storedKeyValue(change)))
-  const earlier = previous?.revision === revision ? previous.sums : []
-  return { revision, sums: [...earlier, ...sums] }
+  const earlier = previous?.revision === revision ? previous.crcs : []
+  return { revision, crcs: [...earlier, ...sums] }
 }
 
 export const checksumsEqual = (
   expected: LastRevisionChecksums,
   actual: LastRevisionChecksums | undefined,
-): boolean => expected.revision === actual?.revision && expected.sums.join() === actual.sums.join()
+): boolean => expected.revision === actual?.revision && expected.crcs.join() === actual.crcs.join()
 
 /**
- * Reads the checksums from the backup. Returns undefined if there are no changes since the history
- * started or since the last gap.
+ * Reads the checksums from the backup. Returns undefined if the last run (sequence of revisions
+ * without gaps) has no changes yet.
  */
 export async function readLastRevisionChecksums(
   store: Store,
   { runs }: Chain,
 ): Promise<LastRevisionChecksums | undefined> {
   const segments = runs.at(-1)?.segments ?? []
-  const segment = segments.findLast(({ header, last }) => last > header.after)
+  const segment = segments.findLast(({ header, lastRevision }) => lastRevision > header.after)
   if (segment === undefined) return undefined
-  const { last } = segment
+  const { lastRevision } = segment
   const sums: number[] = []
-  for await (const block of changeBlocks(store, segment, { after: last - 1, baseOffset: 0 })) {
+  for await (const block of readChangeBlocks(store, segment, {
+    after: lastRevision - 1,
+    baseOffset: 0,
+  })) {
     for (let index = 0; index < block.count; index++) {
       sums.push(crc32c(block.bytes.subarray(block.valueStart(index), block.valueEnd(index))))
     }
   }
-  return { revision: last, sums }
+  return { revision: lastRevision, crcs: sums }
 }

@@ -1,7 +1,8 @@
-// This module encodes the frames in which a backup stores the granted TTLs of leases. Watch events
-// do not carry the TTL, so the backup agent requests it when it first sees a lease.
+// This module encodes and decodes the frames in which a backup stores the granted TTLs of leases.
+// Watch events do not carry the TTL, so the backup agent requests it when it first sees a lease.
+// The content of a frame is a list of little-endian entries:
 //
-//     id:i64  seconds:u64          repeated for each lease
+//     id:i64  ttlSeconds:i64          repeated for each lease
 import { type Frame, frameKind } from './frames.js'
 
 const leaseEntrySize = 16
@@ -18,7 +19,7 @@ export function encodeLeases(ttls: ReadonlyMap<bigint, number>): Buffer {
 }
 
 /** Adds the TTLs in a frame to `ttls`. Frames of other kinds are ignored. */
-export function addLeases(
+export function decodeLeasesInto(
   bytes: Buffer,
   { kind, from, to }: Frame,
   ttls: Map<bigint, number>,

@@ -13,7 +13,7 @@ import { parseS3Location } from '../s3/location.js'
 import { fileKindOf } from './file-names.js'
 import type { StoreDeps } from './open-store.js'
 import type { UploadOptions } from './segment-uploader.js'
-import { folderStore, type Store } from './store.js'
+import { createFolderStore, type Store } from './store.js'
 
 const lockFileName = 'follow.lock'
 
@@ -36,14 +36,14 @@ export interface LockedStore {
  */
 export async function lockStore(
   location: string,
-  { files, bucket }: StoreDeps,
+  { files, openBucket }: StoreDeps,
   uploadOptions: UploadOptions,
 ): Promise<LockedStore> {
   const bucketLocation = parseS3Location(location)
   if (bucketLocation === undefined) return lockFolder(location, files)
   return lockBucket(
-    await bucket(bucketLocation.bucket, bucketLocation.endpoint),
-    bucketLocation.name,
+    await openBucket(bucketLocation.bucket, bucketLocation.endpoint),
+    bucketLocation.objectName,
     uploadOptions,
   )
 }
@@ -58,7 +58,7 @@ export async function lockFolder(folder: string, files: Files): Promise<LockedSt
     const [holder = 'another process'] = /process \d+/.exec(error.message) ?? []
     throw new FolderError(`${folder} is written by ${holder} already`, { cause: error })
   })
-  return { store: folderStore(folder, files), unlock }
+  return { store: createFolderStore(folder, files), unlock }
 }
 
 function checkIsBackupOrEmpty(location: string, names: readonly string[]): void {
@@ -70,14 +70,14 @@ function checkIsBackupOrEmpty(location: string, names: readonly string[]): void 
 }
 
 /**
- * Returns a time longer than the interval between the uploads of a running agent whose bucket is
- * reachable.
+ * Returns how long to wait for a sign of another agent. A running agent whose bucket is reachable
+ * uploads at least once in this time.
  */
 const livenessWaitMs = (uploadIntervalMs: number): number => 2 * uploadIntervalMs + 2000
 
 /**
- * Opens a backup in a bucket for writing. If the previous agent left no end marker, this first
- * waits to see whether it is still uploading.
+ * Opens a backup in a bucket for writing. An agent that stops normally writes an end marker object.
+ * If there is none, this first waits to see whether the previous agent is still uploading.
  */
 export async function lockBucket(
   bucket: Bucket,

@@ -1,14 +1,17 @@
 // This module reads the state of a backup at one revision, called a moment. A moment consists of
-// the newest snapshot before the revision and the segments (files of changes) since then. A later
-// snapshot also works if its history has not been compacted past the revision.
+// the newest snapshot before the revision and the segments (files of changes) since then. A
+// snapshot at or after the revision also works, unless it has been compacted past the revision.
+//
+// A history is one unbroken sequence of a cluster's revisions, and a run is a sequence of its
+// segments with no revisions missing.
 import type { FileHandle, Files } from '../../platform/files.js'
 import type { RecordBlock } from '../snapshot/key-bucket.js'
 import { openRecords, type Records } from '../snapshot/records.js'
 import { type Chain, decodeSample, type Run, type Segment } from './chain.js'
 import { frameKind, readFrameChunks } from './frames.js'
 import { type KeyIndex, openIndex } from './key-index.js'
-import { addLeases } from './leases.js'
-import { changeBlocks } from './records.js'
+import { decodeLeasesInto } from './leases.js'
+import { readChangeBlocks } from './records.js'
 import type { SnapshotInfo } from './segment-header.js'
 import type { Store } from './store.js'
 
@@ -21,7 +24,7 @@ export interface Moment {
 }
 
 /** Returns the last complete revision of a run, or 0 if it has no segments. */
-export const lastRevisionOf = ({ segments }: Run): number => segments.at(-1)?.last ?? 0
+export const lastRevisionOf = ({ segments }: Run): number => segments.at(-1)?.lastRevision ?? 0
 
 /**
  * Returns the moment for a revision of a history, or undefined if the backup does not contain it.
@@ -36,10 +39,9 @@ export function momentAt(
     for (const snapshot of run.snapshots) {
       const isAtOrAfter = snapshot.revision >= revision
       const coversRevision = isAtOrAfter
-        ? snapshot.compacted <= revision
+        ? snapshot.compactRevision <= revision
         : revision <= lastRevisionOf(run)
-      // Use a later snapshot only if nothing has been found yet; it is no better than an earlier
-      // one.
+      // Use a snapshot at or after the revision only if no earlier snapshot covers it.
       if (!coversRevision || (isAtOrAfter && moment !== undefined)) continue
       moment = momentFrom(run, snapshot, revision)
     }
@@ -57,12 +59,15 @@ export interface RevisionRange {
  * Returns the revision ranges of a history that the backup contains. The revisions between them are
  * lost.
  */
-export function coverageOf({ runs }: Pick<Chain, 'runs'>, history: string): RevisionRange[] {
+export function coveredRevisionRanges(
+  { runs }: Pick<Chain, 'runs'>,
+  history: string,
+): RevisionRange[] {
   const covered: RevisionRange[] = []
   for (const run of runs) {
     const { snapshots, segments } = run
     if (snapshots.length === 0 || segments[0]?.header.history !== history) continue
-    const from = Math.min(...snapshots.map(({ compacted }) => Math.max(compacted, 1)))
+    const from = Math.min(...snapshots.map(({ compactRevision }) => Math.max(compactRevision, 1)))
     const to = Math.max(lastRevisionOf(run), ...snapshots.map(({ revision }) => revision))
     const previous = covered.at(-1)
     if (previous === undefined || from > previous.to + 1) covered.push({ from, to })
@@ -76,8 +81,8 @@ export function coverageOf({ runs }: Pick<Chain, 'runs'>, history: string): Revi
  * precede it.
  */
 export function momentFrom({ segments }: Run, snapshot: SnapshotInfo, revision: number): Moment {
-  const needed = segments.filter(({ header, last }) => {
-    return last > snapshot.revision && header.after < revision
+  const needed = segments.filter(({ header, lastRevision }) => {
+    return lastRevision > snapshot.revision && header.after < revision
   })
   return { revision, snapshot, segments: needed }
 }
@@ -96,12 +101,12 @@ export async function openMomentRecords(store: Store, moment: Moment): Promise<R
   }
   const locate = (offset: number): { file: string; offset: number } => {
     const location = locations.findLast((candidate) => candidate.baseOffset <= offset)
-    const name = location?.file.name ?? snapshot.file
+    const name = location?.segment.name ?? snapshot.file
     return { file: `${store.name}/${name}`, offset: offset - (location?.baseOffset ?? 0) }
   }
   async function* readBlocks(selected: readonly SegmentLocation[]): AsyncGenerator<RecordBlock> {
-    for (const { file, baseOffset } of selected) {
-      yield* changeBlocks(store, file, { after: snapshot.revision, baseOffset })
+    for (const { segment, baseOffset } of selected) {
+      yield* readChangeBlocks(store, segment, { after: snapshot.revision, baseOffset })
     }
   }
   const indexes: KeyIndex[] = []
@@ -117,7 +122,7 @@ export async function openMomentRecords(store: Store, moment: Moment): Promise<R
   }
   return {
     file: records.file,
-    sizeBytes: records.sizeBytes + segments.reduce((sum, { end }) => sum + end, 0),
+    sizeBytes: records.sizeBytes + segments.reduce((sum, { validSize }) => sum + validSize, 0),
     compactRevision: records.compactRevision,
     lastRevision: revision,
     async *blocks() {
@@ -128,53 +133,54 @@ export async function openMomentRecords(store: Store, moment: Moment): Promise<R
       if (snapshot.revision > revision) return undefined
       const snapshotIndex = await openTrackedIndex(snapshot.file, snapshot.size)
       if (snapshotIndex === undefined) return undefined
-      const lists = snapshotIndex.lists(0)
+      const lists = snapshotIndex.keyLists(0)
       let indexedCount = 0
-      for (const { file, baseOffset } of locations) {
-        const { name, end, last } = file
-        const index = last <= revision ? await openTrackedIndex(name, end) : undefined
-        // Stop here, because the unindexed records must be newer than all indexed ones.
+      for (const { segment, baseOffset } of locations) {
+        const { name, validSize, lastRevision } = segment
+        const index = lastRevision <= revision ? await openTrackedIndex(name, validSize) : undefined
+        // Stop at the first segment without a usable index, because the records that are read
+        // without an index must be newer than all indexed ones.
         if (index === undefined) break
-        lists.push(...index.lists(baseOffset))
+        lists.push(...index.keyLists(baseOffset))
         indexedCount++
       }
-      return { lists, rest: () => readBlocks(locations.slice(indexedCount)), locate }
+      return { lists, newerBlocks: () => readBlocks(locations.slice(indexedCount)), locate }
     },
     async read(offset, size) {
       const location = locations.findLast((candidate) => candidate.baseOffset <= offset)
       if (location === undefined) return records.read(offset, size)
       const bytes = Buffer.allocUnsafeSlow(size)
-      const handle = await openCached(location.file.name)
+      const handle = await openCached(location.segment.name)
       return bytes.subarray(0, await handle.read(bytes, offset - location.baseOffset))
     },
-    ttls: async () =>
-      new Map([...(await records.ttls()), ...(await readLeaseTtls(store, segments))]),
+    leaseTtls: async () =>
+      new Map([...(await records.leaseTtls()), ...(await readLeaseTtls(store, segments))]),
     close,
     [Symbol.asyncDispose]: close,
   }
 }
 
 interface SegmentLocation {
-  readonly file: Segment
+  readonly segment: Segment
   readonly baseOffset: number
 }
 
 /**
- * Assigns each segment a base offset, so that one offset space covers the snapshot and all
- * segments.
+ * `Records.read` takes a single offset, so the snapshot and the segments are addressed as if they
+ * were one large file. Returns the offset at which each segment starts in it.
  */
 function assignBaseOffsets(start: number, segments: readonly Segment[]): SegmentLocation[] {
   let end = start
   return segments.map((file) => {
     const baseOffset = end + fileGap
-    end = baseOffset + file.end
-    return { file, baseOffset }
+    end = baseOffset + file.validSize
+    return { segment: file, baseOffset }
   })
 }
 
 /**
- * The gap between files in the offset space, so that readers never treat records of two files as
- * adjacent.
+ * The number of unused offsets before each segment, so that readers never treat records of two
+ * files as adjacent.
  */
 const fileGap = 2 ** 30
 
@@ -184,10 +190,13 @@ async function readLeaseTtls(
   segments: readonly Segment[],
 ): Promise<Map<bigint, number>> {
   const ttls = new Map<bigint, number>()
-  for (const { name, end } of segments) {
+  for (const { name, validSize } of segments) {
     await using handle = await store.open(name)
-    for await (const chunk of readFrameChunks(handle, { file: `${store.name}/${name}`, end })) {
-      for (const frame of chunk.frames) addLeases(chunk.bytes, frame, ttls)
+    for await (const chunk of readFrameChunks(handle, {
+      file: `${store.name}/${name}`,
+      end: validSize,
+    })) {
+      for (const frame of chunk.frames) decodeLeasesInto(chunk.bytes, frame, ttls)
     }
   }
   return ttls
@@ -199,21 +208,24 @@ async function readLeaseTtls(
  */
 export async function compactRevisionAt(store: Store, moment: Moment): Promise<number> {
   const { snapshot, segments, revision } = moment
-  let compacted = snapshot.compacted
-  for (const [index, { name, end }] of segments.entries()) {
-    // The last sample of a segment is repeated in the header of the next one, which saves reading
-    // the segment.
+  let compacted = snapshot.compactRevision
+  for (const [index, { name, validSize }] of segments.entries()) {
+    // The last sample (observation of the cluster's revision) in a segment is repeated in the
+    // header of the next one, which saves reading the segment.
     const lastSample = segments[index + 1]?.header.sample
     if (lastSample !== undefined && lastSample.revision <= revision) {
-      compacted = Math.max(compacted, lastSample.compacted)
+      compacted = Math.max(compacted, lastSample.compactRevision)
       continue
     }
     await using handle = await store.open(name)
-    for await (const chunk of readFrameChunks(handle, { file: `${store.name}/${name}`, end })) {
+    for await (const chunk of readFrameChunks(handle, {
+      file: `${store.name}/${name}`,
+      end: validSize,
+    })) {
       for (const frame of chunk.frames) {
         if (frame.kind !== frameKind.sample) continue
         const sample = decodeSample(chunk.bytes, frame)
-        if (sample.revision <= revision) compacted = Math.max(compacted, sample.compacted)
+        if (sample.revision <= revision) compacted = Math.max(compacted, sample.compactRevision)
       }
     }
   }

@@ -63,8 +63,8 @@ export class ObjectReader implements FileHandle {
     const to = offset + Math.max(length, this.#readAheadBytes)
     const bytes = await this.#readRange(offset, to).catch(async (error) => {
       if (error.code !== 'ENOENT') throw error
-      // The parts have been merged since they were listed. The merged object exists before they are
-      // deleted.
+      // The objects were merged into one since they were listed, so list them again. The merged
+      // object is written before the others are deleted.
       this.#file = await this.#reload()
       return this.#readRange(offset, to)
     })
@@ -79,10 +79,10 @@ export class ObjectReader implements FileHandle {
   async #readRange(from: number, to: number): Promise<Buffer> {
     const reads: Promise<Buffer>[] = []
     let offset = from
-    for (const { object, start, size } of this.#file.parts) {
+    for (const { objectName, offset: start, size } of this.#file.parts) {
       const end = Math.min(start + size, to)
       if (start > offset || end <= offset) continue
-      reads.push(this.#bucket.read(object, offset - start, end - start))
+      reads.push(this.#bucket.read(objectName, offset - start, end - start))
       offset = end
     }
     return Buffer.concat(await Promise.all(reads))

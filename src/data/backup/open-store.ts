@@ -4,28 +4,31 @@ import type { Files } from '../../platform/files.js'
 import type { Bucket } from '../s3/bucket.js'
 import { parseS3Location } from '../s3/location.js'
 import { fileKindOf } from './file-names.js'
-import { folderStore, type Store } from './store.js'
+import { createFolderStore, type Store } from './store.js'
 
 /** Access to the file system and to buckets. A command's context satisfies this interface. */
 export interface StoreDeps {
   readonly files: Files
-  bucket(name: string, endpoint?: string): Promise<Bucket>
+  openBucket(name: string, endpoint?: string): Promise<Bucket>
 }
 
 /** Opens the backup at `location` for reading. Use `lockStore` to write changes. */
-export async function openStore(location: string, { files, bucket }: StoreDeps): Promise<Store> {
+export async function openStore(
+  location: string,
+  { files, openBucket }: StoreDeps,
+): Promise<Store> {
   const bucketLocation = parseS3Location(location)
-  if (bucketLocation === undefined) return folderStore(location, files)
+  if (bucketLocation === undefined) return createFolderStore(location, files)
   const { BucketStore } = await import('./bucket-store.js')
   const store = new BucketStore(
-    await bucket(bucketLocation.bucket, bucketLocation.endpoint),
-    bucketLocation.name,
+    await openBucket(bucketLocation.bucket, bucketLocation.endpoint),
+    bucketLocation.objectName,
   )
   const openUncached = store.open.bind(store)
   const endpointQuery =
     bucketLocation.endpoint === undefined ? '' : `?endpoint=${bucketLocation.endpoint}`
-  // Snapshots and indexes are read at random offsets, so open them through `files`, which caches
-  // what it has downloaded.
+  // Snapshots and key indexes are read at random offsets, so open them through `files`, which also
+  // handles s3:// URLs and caches what it has downloaded.
   return Object.assign(store, {
     open: (name: string) =>
       ['db', 'keys'].includes(fileKindOf(name) ?? '')

@@ -1,6 +1,6 @@
 // This module selects the files that a backup no longer needs for its retention period: the oldest
 // snapshots, each with the changes up to the next snapshot. The newest snapshot is always kept, and
-// so is the one that was last verified against the cluster.
+// so is everything from the snapshot that was last verified against the cluster.
 import type { Chain } from './chain.js'
 import { fileKindOf, indexedFileName } from './file-names.js'
 import type { StoredFile } from './store.js'
@@ -11,7 +11,7 @@ import type { Verification } from './verification-record.js'
  * epoch) stays readable.
  */
 export function prunableFiles(
-  { runs, stored }: Chain,
+  { runs, storedFiles }: Chain,
   { time, verification }: { time: number; verification: Verification | undefined },
 ): StoredFile[] {
   const snapshots = runs.flatMap((run) => run.snapshots.map((snapshot) => ({ run, snapshot })))
@@ -25,10 +25,10 @@ export function prunableFiles(
   const { run, snapshot } = oldestKept
   // Keep the segment whose header names the snapshot, because that is what marks the snapshot as
   // complete.
-  const firstKeptSegment = run.segments.find(({ header, last }) => {
-    return last > snapshot.revision || header.snapshot?.file === snapshot.file
+  const firstKeptSegment = run.segments.find(({ header, lastRevision }) => {
+    return lastRevision > snapshot.revision || header.snapshot?.file === snapshot.file
   })
-  return stored.filter(({ name }) => {
+  return storedFiles.filter(({ name }) => {
     const isSnapshotOrItsIndex = fileKindOf(indexedFileName(name)) === 'db'
     return name < (isSnapshotOrItsIndex ? snapshot.file : (firstKeptSegment?.name ?? ''))
   })

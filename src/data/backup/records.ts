@@ -1,8 +1,10 @@
 // This module encodes and reads the changes in a backup's segments (`.changes` files). They are
 // stored as the records of etcd's `key` bucket, byte for byte, so that a database built from them
-// has the same hash as the cluster.
+// has the same hash as the cluster. A record has these fields:
 //
-//     size:u32  revision  KeyValue          size covers both; bit 31 is set for a deletion
+//     size:u32    the length of the next two fields; bit 31 is set for a deletion
+//     revision    the record's key in the `key` bucket
+//     KeyValue    the record's value, a protobuf message
 import { type Change, KeyValueView } from '../../protocol/etcd/key-value-view.js'
 import { keyValueTag, locateField } from '../../protocol/etcd/wire.js'
 import { CorruptionError } from '../../storage/errors.js'
@@ -60,8 +62,8 @@ export class ChangeBlock implements RecordBlock {
   readonly #deletions: boolean[] = []
 
   /**
-   * Includes only records after revision `after`. `baseOffset` is the offset of the file's first
-   * byte in the offset space of `Records.read`.
+   * Includes only records after revision `after`. `Records.read` addresses several files as if they
+   * were one large file, and `baseOffset` is the offset at which this file starts in it.
    */
   constructor(
     chunk: FrameChunk,
@@ -83,7 +85,7 @@ export class ChangeBlock implements RecordBlock {
       const start = offset + sizeFieldBytes
       offset = start + (sizeField & ~deletionBit)
       const isDeletion = sizeField >= deletionBit
-      const revision = decodeRevision(this.bytes, start, start + keySize(isDeletion))
+      const revision = decodeRevision(this.bytes, start, start + recordKeySize(isDeletion))
       if (revision === undefined || offset > frame.to) {
         const expected = 'a record with its revision'
         throw new CorruptionError('backup', {
@@ -113,7 +115,7 @@ export class ChangeBlock implements RecordBlock {
   }
 
   valueStart(index: number): number {
-    return this.keyStart(index) + keySize(this.#deletions[index] === true)
+    return this.keyStart(index) + recordKeySize(this.#deletions[index] === true)
   }
 
   valueEnd(index: number): number {
@@ -134,7 +136,7 @@ export function changeAt(block: RecordBlock, index: number): Change {
 export interface SeekPoint {
   readonly position: number
   /** The last complete revision before this point. */
-  readonly last: number
+  readonly lastRevision: number
   /** The time of the newest frame before this point. */
   readonly time: number
   readonly sample: RevisionSample | undefined
@@ -142,7 +144,7 @@ export interface SeekPoint {
 
 interface SegmentRef {
   readonly name: string
-  readonly end: number
+  readonly validSize: number
   readonly scan?: { readonly seekPoints: readonly SeekPoint[] }
 }
 
@@ -150,23 +152,22 @@ interface SegmentRef {
  * Yields the records of a segment after revision `after`. `baseOffset` is added to the offset of
  * every record.
  */
-export async function* changeBlocks(
+export async function* readChangeBlocks(
   store: Store,
-  { name, end, scan }: SegmentRef,
+  { name, validSize, scan }: SegmentRef,
   { after, baseOffset }: { after: number; baseOffset: number },
 ): AsyncGenerator<ChangeBlock, void, undefined> {
   const file = `${store.name}/${name}`
   await using handle = await store.open(name)
-  const start = scan?.seekPoints.findLast(
-    ({ last: lastRevision }) => lastRevision <= after,
-  )?.position
-  for await (const chunk of readFrameChunks(handle, { file, end, start })) {
+  const start = scan?.seekPoints.findLast(({ lastRevision }) => lastRevision <= after)?.position
+  for await (const chunk of readFrameChunks(handle, { file, end: validSize, start })) {
     const block = new ChangeBlock(chunk, { after, baseOffset, file })
     if (block.count > 0) yield block
   }
 }
 
-const keySize = (isDeletion: boolean): number => (isDeletion ? tombstoneKeySize : revisionKeySize)
+const recordKeySize = (isDeletion: boolean): number =>
+  isDeletion ? tombstoneKeySize : revisionKeySize
 
 export const isChangesFrame = ({ kind }: Frame): boolean =>
   kind === frameKind.changes || kind === frameKind.partialChanges

@@ -1,9 +1,10 @@
-// This module builds an ordinary snapshot file, which etcd and its tools accept, from key records
-// and the settings of a matching database (users, roles and the cluster version).
+// This module builds an ordinary snapshot file, which etcd and its tools accept, from the records
+// of etcd's `key` bucket and the settings of a matching database (users, roles and the cluster
+// version).
 //
-// The result is compacted as the cluster was, because with all the history in a backup it would
-// exceed the quota of the cluster that is restored from it. Alarms are omitted, since the new
-// cluster has free space.
+// The result is compacted at the same revision as the original cluster. With all the history of a
+// backup, it could exceed the quota of the cluster that is restored from it. Alarms are omitted,
+// since the new cluster has free space.
 import path from 'node:path'
 import type { Files } from '../../platform/files.js'
 import { readVarint64 } from '../../protocol/etcd/varint.js'
@@ -13,8 +14,8 @@ import { type BucketStream, createDatabase, type Item } from '../../storage/bbol
 import {
   bucketNames,
   encodeLease,
+  encodeLeaseKey,
   encodeRevision,
-  leaseKey,
   metaKey,
 } from '../../storage/schema.js'
 import { readDigest } from '../snapshot/digest.js'
@@ -29,7 +30,7 @@ export interface SnapshotContents {
   /** History before this revision is omitted. -1 keeps all history. */
   compactRevision: number
   /** The database from which users, roles and all other buckets are copied. */
-  settings: Database
+  settingsDatabase: Database
 }
 
 /** The TTL for leases that ended before the backup agent could request their TTL. */
@@ -62,7 +63,7 @@ export async function saveRecords(
 }
 
 function bucketStreams(contents: SnapshotContents): BucketStream[] {
-  const { settings } = contents
+  const { settingsDatabase } = contents
   const leases = new Set<bigint>()
   const generators: Readonly<Record<string, () => AsyncIterable<Iterable<Item>>>> = {
     alarm: () => noItems(),
@@ -72,7 +73,7 @@ function bucketStreams(contents: SnapshotContents): BucketStream[] {
   }
   return bucketNames.map((name) => ({
     name,
-    batches: generators[name]?.() ?? settings.leaves(name),
+    batches: generators[name]?.() ?? settingsDatabase.leaves(name),
   }))
 }
 
@@ -84,7 +85,7 @@ async function* noItems(): AsyncGenerator<Item[]> {}
  */
 async function* keyItems(contents: SnapshotContents, leases: Set<bigint>): AsyncGenerator<Item[]> {
   const { records, revision, compactRevision } = contents
-  const latest = await latestOrdinals(records, Math.min(compactRevision, revision))
+  const latest = await findLatestOrdinals(records, Math.min(compactRevision, revision))
   let ordinal = 0
   for await (const block of records.blocks()) {
     const items: Item[] = []
@@ -124,10 +125,13 @@ function leaseOf(block: RecordBlock, index: number): bigint {
 }
 
 /**
- * Maps each key to the one-based ordinal of its latest record at `revision`, or to 0 if that record
- * is a deletion.
+ * Maps each key to the ordinal (one-based position among all records) of its latest record at
+ * `revision`, or to 0 if that record is a deletion.
  */
-async function latestOrdinals(records: Records, revision: number): Promise<KeyTable<Uint32Array>> {
+async function findLatestOrdinals(
+  records: Records,
+  revision: number,
+): Promise<KeyTable<Uint32Array>> {
   const latest = new KeyTable((length) => new Uint32Array(length))
   if (revision < 0) return latest
   let ordinal = 0
@@ -144,23 +148,29 @@ async function latestOrdinals(records: Records, revision: number): Promise<KeyTa
 }
 
 async function* leaseItems(
-  { records, settings }: SnapshotContents,
+  { records, settingsDatabase }: SnapshotContents,
   leases: ReadonlySet<bigint>,
 ): AsyncGenerator<Item[]> {
-  const ttls = await records.ttls()
-  // Keep the database's leases that have no keys, since they may still be in use. Otherwise they
-  // expire.
-  const databaseLeases = [...(await readLeaseTtls(settings)).keys()]
+  const ttls = await records.leaseTtls()
+  // Also keep the database's leases that have no keys, since a client may still be using them.
+  // Unused ones simply expire after the restore.
+  const databaseLeases = [...(await readLeaseTtls(settingsDatabase)).keys()]
   const items = [...new Set([...leases, ...databaseLeases])].map((id) => {
     const ttlSeconds = ttls.get(id) ?? defaultTtlSeconds
-    return { key: leaseKey(id), value: encodeLease({ id, ttlSeconds, remainingTtlSeconds: 0 }) }
+    return {
+      key: encodeLeaseKey(id),
+      value: encodeLease({ id, ttlSeconds, remainingTtlSeconds: 0 }),
+    }
   })
   yield items.sort((a, b) => Buffer.compare(a.key, b.key))
 }
 
-async function* metaItems({ settings, compactRevision }: SnapshotContents): AsyncGenerator<Item[]> {
+async function* metaItems({
+  settingsDatabase,
+  compactRevision,
+}: SnapshotContents): AsyncGenerator<Item[]> {
   const items = new Map<string, Item>()
-  for await (const leaf of settings.leaves('meta')) {
+  for await (const leaf of settingsDatabase.leaves('meta')) {
     for (const item of leaf) items.set(item.key.toString(), item)
   }
   if (compactRevision > 0) {

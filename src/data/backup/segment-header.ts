@@ -13,8 +13,8 @@ export interface SegmentHeader {
    */
   readonly history: string
   /** The cluster ID, in hexadecimal. */
-  readonly cluster: string
-  /** The revision after which the segment starts: its first change has revision `after + 1`. */
+  readonly clusterId: string
+  /** The revision after which the segment starts: its first change has the next revision. */
   readonly after: number
   /** The valid extent of the previous segment. It is absent in the first segment of a backup. */
   readonly previous?: SegmentExtent
@@ -47,10 +47,10 @@ export interface SnapshotInfo {
   readonly size: number
   readonly revision: number
   /**
-   * The snapshot's compaction revision, from which on it contains every revision, or -1 if it was
-   * never compacted.
+   * The snapshot's compaction revision, or -1 if it was never compacted. The snapshot contains
+   * every revision from that one on.
    */
-  readonly compacted: number
+  readonly compactRevision: number
   /** The time at which the snapshot was completed, in milliseconds since the Unix epoch. */
   readonly time: number
   readonly auth: AuthState
@@ -73,13 +73,16 @@ export interface RevisionSample {
   readonly time: number
   readonly revision: number
   /** The revision of the last compaction at that time, or -1 if there was none. */
-  readonly compacted: number
+  readonly compactRevision: number
 }
 
 /** The format version. Increase it for any change that older readers would misinterpret. */
 const format = 1
 
-/** Persisted format: the JSON in the first frame of a `.changes` file. */
+/**
+ * Persisted format: the JSON in the first frame of a `.changes` file. `slack` stores
+ * `appliedIndexOffset`, and `heard` stores `sample`.
+ */
 interface StoredSegmentHeader {
   readonly format: number
   readonly history: string
@@ -129,16 +132,20 @@ function toStored(header: SegmentHeader): StoredSegmentHeader {
   return {
     format,
     history: header.history,
-    cluster: header.cluster,
+    cluster: header.clusterId,
     after: header.after,
     slack: header.appliedIndexOffset,
-    heard: sample && { time: sample.time, revision: sample.revision, compacted: sample.compacted },
+    heard: sample && {
+      time: sample.time,
+      revision: sample.revision,
+      compacted: sample.compactRevision,
+    },
     snapshot: snapshot && {
       file: snapshot.file,
       size: snapshot.size,
       time: snapshot.time,
       revision: snapshot.revision,
-      compacted: snapshot.compacted,
+      compacted: snapshot.compactRevision,
       auth: { isEnabled: snapshot.auth.isEnabled, revision: snapshot.auth.revision },
     },
     previous: previous && { file: previous.file, size: previous.size, last: previous.lastRevision },
@@ -149,13 +156,13 @@ function fromStored(stored: StoredSegmentHeader): SegmentHeader {
   // Optional fields are assigned, not spread, so that the compiler checks their names.
   const header: { -readonly [Name in keyof SegmentHeader]: SegmentHeader[Name] } = {
     history: stored.history,
-    cluster: stored.cluster,
+    clusterId: stored.cluster,
     after: stored.after,
   }
   const { slack, heard, snapshot, previous } = stored
   if (slack !== undefined) header.appliedIndexOffset = slack
   if (heard) {
-    header.sample = { time: heard.time, revision: heard.revision, compacted: heard.compacted }
+    header.sample = { time: heard.time, revision: heard.revision, compactRevision: heard.compacted }
   }
   if (snapshot) {
     header.snapshot = {
@@ -163,7 +170,7 @@ function fromStored(stored: StoredSegmentHeader): SegmentHeader {
       size: snapshot.size,
       time: snapshot.time,
       revision: snapshot.revision,
-      compacted: snapshot.compacted,
+      compactRevision: snapshot.compacted,
       auth: { isEnabled: snapshot.auth.isEnabled, revision: snapshot.auth.revision },
     }
   }

@@ -46,7 +46,10 @@ export class SegmentUploader implements AppendOnlyFile {
   #uploadedParts: UploadedPart[] = []
   #pending: Buffer[] = []
   #timer: Timer | undefined
-  /** Serializes requests. After a permanent failure, all later tasks fail too. */
+  /**
+   * The last task in the chain that runs requests one at a time. After a permanent failure, all
+   * later tasks fail too.
+   */
   #queue: Promise<void> = Promise.resolve()
   #failure: unknown
 
@@ -91,7 +94,7 @@ export class SegmentUploader implements AppendOnlyFile {
     this.#enqueue(finish).catch(() => {})
   }
 
-  /** Resolves when no request is in flight. */
+  /** Resolves when all requests that are queued so far have finished or failed. */
   get settled(): Promise<unknown> {
     return this.#queue.catch(() => {})
   }
@@ -135,7 +138,7 @@ export class SegmentUploader implements AppendOnlyFile {
     const [first, ...others] = parts
     if (first === undefined || others.length === 0) return
     await this.#withRetry(async () => {
-      const upload = this.#bucket.upload(this.#objectKey(first.start))
+      const upload = this.#bucket.createUpload(this.#objectKey(first.start))
       for (const { bytes } of parts) await upload.append([bytes])
       await upload.finish()
     })
@@ -154,7 +157,10 @@ export class SegmentUploader implements AppendOnlyFile {
     return `${this.#keyPrefix}${partName(this.name, start)}`
   }
 
-  /** Retries `task` for as long as it fails with a transient error or a full bucket. */
+  /**
+   * Retries `task` for as long as it fails with a transient error or a full bucket, until the
+   * signal is aborted.
+   */
   async #withRetry(task: () => Promise<void>): Promise<void> {
     const { clock, signal, log } = this.#options
     for (let isLogged = false; ; isLogged = true) {

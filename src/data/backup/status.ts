@@ -2,7 +2,7 @@
 // lacks, and how much space it uses.
 
 import { type Chain, lastSegment, readChain } from './chain.js'
-import { coverageOf, type RevisionRange } from './moment.js'
+import { coveredRevisionRanges, type RevisionRange } from './moment.js'
 import type { RevisionSample, SnapshotInfo } from './segment-header.js'
 import type { Store } from './store.js'
 import { readVerification, type Verification } from './verification-record.js'
@@ -12,14 +12,17 @@ export interface BackupStatus {
   /** The last revision in the backup. */
   readonly revision: number
   /**
-   * The newest revision sample up to which the backup is complete, or undefined before the first
-   * sample.
+   * The time and revision of the newest poll of the cluster that the backup has caught up with, or
+   * undefined if there is none.
    */
-  readonly reached: RevisionSample | undefined
+  readonly reachedSample: RevisionSample | undefined
   /** The number of revisions by which the cluster was ahead when it was last polled. */
-  readonly behind: number
+  readonly lagRevisions: number
   readonly snapshots: readonly SnapshotInfo[]
-  /** The revision ranges of the newest history that are lost. */
+  /**
+   * The revision ranges that are lost. Only the newest history counts; a new history starts
+   * whenever the cluster is restored or replaced.
+   */
   readonly gaps: readonly RevisionRange[]
   readonly historyCount: number
   readonly fileCount: number
@@ -29,23 +32,23 @@ export interface BackupStatus {
 }
 
 /** Returns the status, or undefined if the store contains no backup yet. */
-export async function backupStatus(store: Store): Promise<BackupStatus | undefined> {
+export async function readBackupStatus(store: Store): Promise<BackupStatus | undefined> {
   const chain = await readChain(store)
   const segment = lastSegment(chain)
   if (segment === undefined) return undefined
-  const { history, cluster } = segment.header
-  const { last: revision, scan } = segment
+  const { history, clusterId } = segment.header
+  const { lastRevision: revision, scan } = segment
   const histories = new Set(chain.runs.map((run) => run.segments[0]?.header.history))
   return {
-    cluster,
+    cluster: clusterId,
     revision,
-    reached: scan?.reached,
-    gaps: gapsOf(chain, history),
-    behind: Math.max(0, (scan?.sample?.revision ?? 0) - revision),
+    reachedSample: scan?.reachedSample,
+    gaps: findRevisionGaps(chain, history),
+    lagRevisions: Math.max(0, (scan?.sample?.revision ?? 0) - revision),
     snapshots: chain.runs.flatMap(({ snapshots }) => snapshots),
     historyCount: histories.size,
-    fileCount: chain.stored.length,
-    sizeBytes: chain.stored.reduce((sum, { size }) => sum + size, 0),
+    fileCount: chain.storedFiles.length,
+    sizeBytes: chain.storedFiles.reduce((sum, { size }) => sum + size, 0),
     verification: await readVerification(store),
     problems: chain.problems,
   }
@@ -55,8 +58,8 @@ export async function backupStatus(store: Store): Promise<BackupStatus | undefin
  * Returns the revision ranges of a history that are missing between the ranges that the backup
  * contains.
  */
-export function gapsOf(chain: Chain, history: string): RevisionRange[] {
-  const covered = coverageOf(chain, history)
+export function findRevisionGaps(chain: Chain, history: string): RevisionRange[] {
+  const covered = coveredRevisionRanges(chain, history)
   return covered
     .slice(1)
     .map(({ from }, index) => ({ from: (covered[index]?.to ?? 0) + 1, to: from - 1 }))

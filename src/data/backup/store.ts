@@ -3,7 +3,7 @@
 // at any time is therefore a valid backup.
 //
 // A file's name does not show whether it is finished. That is recorded in the header of a later
-// segment; see `readChain`.
+// segment (a file of changes); see `readChain`.
 import path from 'node:path'
 import type { FileHandle, Files } from '../../platform/files.js'
 
@@ -11,9 +11,10 @@ export interface StoredFile {
   readonly name: string
   readonly size: number
   /**
-   * The name of a part that should follow these bytes but is missing, although later parts exist.
+   * Set only in a bucket, where a file consists of several objects: the name of the object that
+   * should follow the first `size` bytes but is missing, although later ones exist.
    */
-  readonly missing?: string
+  readonly missingPartName?: string
 }
 
 /** A file that is being written and can only be appended to. */
@@ -55,7 +56,7 @@ export class SecondWriterError extends Error {
   }
 }
 
-export function folderStore(folder: string, files: Files): Store {
+export function createFolderStore(folder: string, files: Files): Store {
   const pathOf = (name: string): string => path.join(folder, name)
   return {
     name: folder,

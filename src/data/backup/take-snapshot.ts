@@ -67,7 +67,7 @@ class BufferedWriter {
 async function readSnapshotMetadata(
   store: Store,
   name: string,
-): Promise<Pick<SnapshotInfo, 'revision' | 'compacted' | 'auth'>> {
+): Promise<Pick<SnapshotInfo, 'revision' | 'compactRevision' | 'auth'>> {
   const files = { open: () => store.open(name) }
   const file = `${store.name}/${name}`
   const records = await openRecords(file, { files })
@@ -80,5 +80,5 @@ async function readSnapshotMetadata(
     isEnabled: enabled !== undefined && decodeFlag(enabled) === true,
     revision: (authRevision && decodeUint64(authRevision)) ?? 0,
   }
-  return { revision, compacted, auth }
+  return { revision, compactRevision: compacted, auth }
 }

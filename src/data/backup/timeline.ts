@@ -1,12 +1,13 @@
 // This module maps a time to a revision of a backup. The backup agent polls the cluster's revision
-// every second and records it with the time of the request. Each change therefore happened between
-// two of these samples, regardless of when it arrived:
+// every second and records it with the time of the request, as a sample. Each change therefore
+// happened between two of these samples, regardless of when it reached the agent:
 //
-//     polled       14:00:01     14:00:02                                14:10:30     14:10:31
-//     revision         1700         1702                                    1950         1950
+//     sample time      14:00:01     14:00:02                  14:10:30     14:10:31
+//     revision             1700         1702                      1950         1950
 //
-//     at 14:00:01.5    one of 1700 to 1702, chosen by which changes had arrived by then
-//     at 14:05         unknown: the revision changed while no agent was running
+//     requested time   result
+//     14:00:01.5       one of 1700 to 1702, chosen by which changes had arrived by then
+//     14:05            unknown: the revision changed while no agent was running
 
 import { type Chain, decodeSample, type Segment } from './chain.js'
 import { frameKind, readFrameChunks } from './frames.js'
@@ -14,14 +15,21 @@ import { isChangesFrame, lastRevisionIn } from './records.js'
 import type { RevisionSample } from './segment-header.js'
 import type { Store } from './store.js'
 
-/** Samples at most this far apart are precise enough for any time that a user can specify. */
+/**
+ * A time between two samples with different revisions is resolved only if they are at most this far
+ * apart. The same limit applies to a time after the last sample.
+ */
 const maxSampleGapMs = 10_000
 
+/**
+ * The revision at a time, or the reason why it is not known. For a time outside the backup, the
+ * result has the time at which the backup starts or ends.
+ */
 export type TimeLookup =
   | { readonly kind: 'found'; readonly history: string; readonly revision: number }
   /** The revision changed between these two samples while no backup agent was running. */
   | { readonly kind: 'unknown'; readonly before: RevisionSample; readonly after: RevisionSample }
-  | { readonly kind: 'tooEarly'; readonly first: number }
+  | { readonly kind: 'tooEarly'; readonly firstTime: number }
   | { readonly kind: 'tooLate'; readonly last: number }
 
 /**
@@ -37,7 +45,7 @@ export async function revisionAtTime(
   // Use the last match, because times occur twice if the clock was set back.
   const index = segments.findLastIndex((segment) => segment.time <= time)
   const segment = segments[index]
-  if (segment === undefined) return { kind: 'tooEarly', first: segments[0]?.time ?? time }
+  if (segment === undefined) return { kind: 'tooEarly', firstTime: segments[0]?.time ?? time }
   const { history } = segment.header
   const nearest = await findNearestSamples(store, segment, time)
   let { after } = nearest
@@ -46,7 +54,7 @@ export async function revisionAtTime(
     after = (await findNearestSamples(store, next, time)).after
   }
   const {
-    before = { time: segment.time, revision: segment.header.after, compacted: -1 },
+    before = { time: segment.time, revision: segment.header.after, compactRevision: -1 },
     arrivedRevision,
   } = nearest
   if (after === undefined) {
@@ -69,13 +77,13 @@ interface NearestSamples {
 
 async function findNearestSamples(
   store: Store,
-  { name, header, end, scan }: Segment,
+  { name, header, validSize, scan }: Segment,
   time: number,
 ): Promise<NearestSamples> {
   const seekPoint = scan?.seekPoints.findLast((point) => point.time <= time)
-  const { sample: startSample, last: arrivedRevision } = seekPoint ?? {
+  const { sample: startSample, lastRevision: arrivedRevision } = seekPoint ?? {
     sample: header.sample,
-    last: header.after,
+    lastRevision: header.after,
   }
   const isBefore = startSample !== undefined && startSample.time <= time
   const nearest: NearestSamples = {
@@ -86,7 +94,11 @@ async function findNearestSamples(
   const file = `${store.name}/${name}`
   const handle = await store.open(name)
   try {
-    for await (const chunk of readFrameChunks(handle, { file, end, start: seekPoint?.position })) {
+    for await (const chunk of readFrameChunks(handle, {
+      file,
+      end: validSize,
+      start: seekPoint?.position,
+    })) {
       for (const frame of chunk.frames) {
         const isLater = frame.time > time
         if (frame.kind === frameKind.sample) {

@@ -7,6 +7,10 @@ import type { Store } from './store.js'
 export interface Verification {
   /** The time at which the cluster's hash was requested, in milliseconds since the Unix epoch. */
   readonly time: number
+  /**
+   * The ID of the history (one unbroken sequence of a cluster's revisions) that `revision` belongs
+   * to.
+   */
   readonly history: string
   readonly revision: number
   /** The name of the snapshot from which the compared state was rebuilt. */

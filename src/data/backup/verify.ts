@@ -1,6 +1,8 @@
-// This module verifies that a backup is readable and matches its cluster. Each snapshot is first
-// checked by itself. It is then rebuilt from the previous snapshot and the changes in between, and
-// both must have the same hash, which shows that every change is readable and none is missing.
+// This module verifies that a backup is readable and matches its cluster. `verifyBackup` first
+// checks each snapshot by itself. It then rebuilds each snapshot from the previous one and the
+// changes in between, where the backup has them all. Both must have the same hash, which shows that
+// every change is readable and none is missing. `compareWithCluster` compares the backup's hash
+// with that of the running cluster.
 import type { Connection } from '../../connection/connection.js'
 import type { Files } from '../../platform/files.js'
 import { hashRecords } from '../snapshot/hashkv.js'
@@ -41,23 +43,27 @@ export async function verifyBackup(deps: VerifyDeps): Promise<VerifyResult> {
   const snapshots = runs.flatMap((run) => run.snapshots)
   for (const { file } of snapshots) {
     onStep(file)
-    problems.push(...(await snapshotProblems(deps, file)))
+    problems.push(...(await findSnapshotProblems(deps, file)))
   }
   let comparedCount = 0
   for (const run of runs) {
     for (const [index, snapshot] of run.snapshots.entries()) {
       const next = run.snapshots[index + 1]
-      const target = next ?? { revision: lastRevisionOf(run), compacted: snapshot.compacted }
-      // The member that supplied a snapshot may have been ahead of the recorded changes.
+      const target = next ?? {
+        revision: lastRevisionOf(run),
+        compactRevision: snapshot.compactRevision,
+      }
+      // Skip a snapshot that the recorded changes do not lead to. The member that supplied it may
+      // have been ahead of them, or behind the previous snapshot.
       if (target.revision > lastRevisionOf(run) || target.revision < snapshot.revision) continue
       onStep(`changes since ${snapshot.file}`)
-      const problem = await replayProblem(store, run, { snapshot, next }).catch(messageOf)
+      const problem = await findReplayProblem(store, run, { snapshot, next }).catch(messageOf)
       if (problem !== undefined) problems.push(problem)
       else if (next !== undefined) comparedCount++
     }
   }
   for (const finished of finishedFiles(runs)) {
-    const problem = await indexProblem(store, finished).catch(messageOf)
+    const problem = await findIndexProblem(store, finished).catch(messageOf)
     // Several checks report the same problem for a damaged file.
     if (problem !== undefined && !problems.includes(problem)) problems.push(problem)
   }
@@ -67,14 +73,14 @@ export async function verifyBackup(deps: VerifyDeps): Promise<VerifyResult> {
 const messageOf = (error: unknown): string =>
   error instanceof Error ? error.message : String(error)
 
-async function snapshotProblems({ store, files }: VerifyDeps, name: string): Promise<string[]> {
+async function findSnapshotProblems({ store, files }: VerifyDeps, name: string): Promise<string[]> {
   const file = `${store.name}/${name}`
   const { digest, findings } = await verifySnapshot(file, { files })
   const missing = digest === 'missing' ? [`${file} has no digest`] : []
   return [...missing, ...findings.map(({ offset, what }) => `${file} at ${offset}: ${what}`)]
 }
 
-async function indexProblem(store: Store, finished: FinishedFile): Promise<string | undefined> {
+async function findIndexProblem(store: Store, finished: FinishedFile): Promise<string | undefined> {
   const index = await openIndex(store, finished)
   if (index === undefined) return undefined
   try {
@@ -90,18 +96,22 @@ async function indexProblem(store: Store, finished: FinishedFile): Promise<strin
  * Replays the changes after `snapshot` and returns a description of any mismatch with `next`.
  * Without `next`, it only checks that the changes can be read.
  */
-async function replayProblem(
+async function findReplayProblem(
   store: Store,
   run: Run,
   { snapshot, next }: { snapshot: SnapshotInfo; next: SnapshotInfo | undefined },
 ): Promise<string | undefined> {
-  const { revision, compacted } = next ?? {
+  const { revision, compactRevision } = next ?? {
     revision: lastRevisionOf(run),
-    compacted: snapshot.compacted,
+    compactRevision: snapshot.compactRevision,
   }
-  const rebuiltHash = await hashAt(store, momentFrom(run, snapshot, revision), compacted)
+  const rebuiltHash = await hashAt(store, momentFrom(run, snapshot, revision), compactRevision)
   if (next === undefined) return undefined
-  const snapshotHash = await hashAt(store, { revision, snapshot: next, segments: [] }, compacted)
+  const snapshotHash = await hashAt(
+    store,
+    { revision, snapshot: next, segments: [] },
+    compactRevision,
+  )
   if (rebuiltHash === snapshotHash) return undefined
   const inputs = `${snapshot.file} and the changes since then`
   const mismatch = `hash ${rebuiltHash}, not ${snapshotHash}, at revision ${revision}`
@@ -111,7 +121,7 @@ async function replayProblem(
 /** Returns the hash that HashKV would report at the moment's revision with the given compaction. */
 async function hashAt(store: Store, moment: Moment, compactRevision: number): Promise<number> {
   await using records = await openMomentRecords(store, moment)
-  return (await hashRecords(records, { compactRevision, limit: moment.revision })).hash
+  return (await hashRecords(records, { compactRevision, maxRevision: moment.revision })).hash
 }
 
 export type LiveComparison =
@@ -127,7 +137,10 @@ interface CompareDeps {
   pause(): Promise<void>
 }
 
-/** How often the backup is read again while waiting for it to reach the hashed revision. */
+/**
+ * The maximum number of times that the backup is read again while waiting for it to reach the
+ * hashed revision.
+ */
 const maxPolls = 50
 
 /**
@@ -140,14 +153,14 @@ export async function compareWithCluster(deps: CompareDeps): Promise<LiveCompari
   const { header, hash, compact_revision } = await connection.maintenance.hashKV({})
   const revision = Number(header?.revision)
   let chain = await readChain(store)
-  for (let pollCount = 1; lastRevision(chain) < revision; pollCount++) {
-    if (pollCount > maxPolls) return { kind: 'behind', revision, last: lastRevision(chain) }
+  for (let pollCount = 1; lastBackupRevision(chain) < revision; pollCount++) {
+    if (pollCount > maxPolls) return { kind: 'behind', revision, last: lastBackupRevision(chain) }
     await pause()
     chain = await readChain(store)
   }
   const history = lastSegment(chain)?.header.history ?? ''
   const moment = momentAt(chain, { history, revision })
-  if (moment === undefined) return { kind: 'behind', revision, last: lastRevision(chain) }
+  if (moment === undefined) return { kind: 'behind', revision, last: lastBackupRevision(chain) }
   const rebuiltHash = await hashAt(store, moment, Number(compact_revision))
   if (rebuiltHash !== hash) {
     const clusterText = `the cluster has hash ${hash} at revision ${revision}`
@@ -159,4 +172,4 @@ export async function compareWithCluster(deps: CompareDeps): Promise<LiveCompari
   return { kind: 'same', revision }
 }
 
-const lastRevision = (chain: Chain): number => lastSegment(chain)?.last ?? 0
+const lastBackupRevision = (chain: Chain): number => lastSegment(chain)?.lastRevision ?? 0

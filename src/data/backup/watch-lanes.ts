@@ -6,7 +6,8 @@
 //     lane 2                      ├─ 1000 revisions ─┤
 //     lane 3                                         ├──────────── live changes ────►
 //
-// Changes from the first lane are delivered immediately; the others are buffered until their turn.
+// Changes from the first lane are delivered immediately. Those of a later lane are buffered until
+// all lanes before it have finished.
 import type { Change } from '../../protocol/etcd/key-value-view.js'
 
 /** The number of revisions per lane, which is what etcd sends a watch in one round. */
@@ -30,7 +31,7 @@ interface Lane {
   readonly id: number
   readonly from: number
   /** The first revision that the lane has not received completely. */
-  next: number
+  nextRevision: number
   buffered: ChangeBatch[]
 }
 
@@ -41,7 +42,7 @@ export class WatchLanes {
 
   /** Starts with one lane, which has watch ID 1. */
   constructor(from: number) {
-    this.#lanes = [{ id: 1, from, next: from, buffered: [] }]
+    this.#lanes = [{ id: 1, from, nextRevision: from, buffered: [] }]
   }
 
   /**
@@ -55,9 +56,9 @@ export class WatchLanes {
     const inRange = changes.filter(({ revision }) => revision < end)
     const isComplete = !isFragment || inRange.length < changes.length
     const last = inRange.at(-1)?.revision
-    if (last === undefined) lane.next = end
+    if (last === undefined) lane.nextRevision = end
     else {
-      lane.next = isComplete ? last + 1 : last
+      lane.nextRevision = isComplete ? last + 1 : last
       lane.buffered.push({ changes: inRange, isComplete })
       this.#bufferedBytes += changesSizeBytes(inRange)
     }
@@ -73,11 +74,12 @@ export class WatchLanes {
     for (;;) {
       const last = this.#lanes.at(-1) ?? this.#lanes[0]
       const isLagging =
-        revision - last.next >= (this.#lanes.length > 1 ? revisionsPerLane : minLagRevisions)
+        revision - last.nextRevision >=
+        (this.#lanes.length > 1 ? revisionsPerLane : minLagRevisions)
       const isFull = this.#lanes.length >= maxLanes || this.#bufferedBytes > maxBufferedBytes
       if (!isLagging || isFull) return added
-      const from = last.next + revisionsPerLane
-      const lane = { id: ++this.#lastId, from, next: from, buffered: [] }
+      const from = last.nextRevision + revisionsPerLane
+      const lane = { id: ++this.#lastId, from, nextRevision: from, buffered: [] }
       this.#lanes.push(lane)
       added.push(lane)
     }
@@ -97,7 +99,7 @@ export class WatchLanes {
         this.#bufferedBytes -= changesSizeBytes(batch.changes)
         batches.push(batch)
       }
-      if (second === undefined || first.next < second.from) return batches
+      if (second === undefined || first.nextRevision < second.from) return batches
       this.finishedIds.push(first.id)
       this.#lanes = [second, ...others]
     }

@@ -1,6 +1,6 @@
-// This module writes the changes of a plan to a cluster, many in each transaction. It never
-// overwrites another client's work: each key must still have the mod revision that it had when the
-// plan was made.
+// This module writes a plan (a list of puts and deletes that was computed earlier) to a cluster,
+// many changes in each transaction. It never overwrites another client's work: each key must still
+// have the mod revision that it had when the plan was made.
 //
 // A transaction whose comparisons fail has written nothing. It is bisected until the conflicting
 // keys are isolated; those are left unchanged and reported. A transaction that got no response may
@@ -16,14 +16,15 @@ import type { PlannedChange } from './plan.js'
 interface ApplyOptions {
   call: CallOptions
   /**
-   * Returns the lease ID (in decimal) to use in the target cluster in place of a lease of the
-   * source.
+   * Maps the ID of a lease in the source that is being copied to the ID (in decimal) of the lease
+   * to use in the target cluster.
    */
   leaseFor(lease: bigint): Promise<string>
-  onDone(count: number): void
+  /** Reports progress: called with the number of changes that were just applied or skipped. */
+  onProgress(count: number): void
   /**
-   * Called with the changes of each committed transaction. It is awaited before the transaction's
-   * slot is used for another one.
+   * Called with the changes of each committed transaction. The transaction counts toward
+   * `inFlightMax` until the returned promise resolves.
    */
   onWritten?(changes: readonly PlannedChange[], commit: CommitInfo): Promise<void>
 }
@@ -36,17 +37,17 @@ export interface CommitInfo {
 }
 
 export interface ApplyResult {
-  written: number
-  deleted: number
+  writtenCount: number
+  deletedCount: number
   /** The keys that were skipped because another client changed them after the plan was made. */
-  conflicts: Buffer[]
+  conflictingKeys: Buffer[]
   /** The keys that were skipped because this user may not write them. */
-  denied: Buffer[]
+  deniedKeys: Buffer[]
 }
 
 /**
- * The maximum number of operations in a transaction. It is split further if the server's limit is
- * lower.
+ * The maximum number of operations in a transaction, which is etcd's default limit. A transaction
+ * is split further if the server's limit is lower.
  */
 const operationsMax = 128
 /**
@@ -70,11 +71,16 @@ export async function applyChanges(
   changes: AsyncIterable<readonly PlannedChange[]>,
   options: ApplyOptions,
 ): Promise<ApplyResult> {
-  const result: ApplyResult = { written: 0, deleted: 0, conflicts: [], denied: [] }
+  const result: ApplyResult = {
+    writtenCount: 0,
+    deletedCount: 0,
+    conflictingKeys: [],
+    deniedKeys: [],
+  }
   const writer = new ChangeWriter(connection, options, result)
   const inFlight = new Set<Promise<void>>()
   let failure: { error: unknown } | undefined
-  for await (const txnBatch of transactionBatches(changes)) {
+  for await (const txnBatch of splitIntoTransactions(changes)) {
     const writing = writer.write(txnBatch).then(
       () => void inFlight.delete(writing),
       (error: unknown) => {
@@ -121,7 +127,7 @@ export async function findDeniedKey(
   const pending: PlannedChange[][] = []
   const checkPending = async (): Promise<Buffer | undefined> =>
     (await Promise.all(pending.splice(0).map(findDeniedIn))).find((key) => key !== undefined)
-  for await (const txnBatch of transactionBatches(changes)) {
+  for await (const txnBatch of splitIntoTransactions(changes)) {
     if (pending.push(txnBatch) < inFlightMax) continue
     const denied = await checkPending()
     if (denied !== undefined) return denied
@@ -129,7 +135,7 @@ export async function findDeniedKey(
   return checkPending()
 }
 
-/** Returns a comparison that is always false: no key has a version below 0. */
+/** Returns a comparison that is always false: VERSION (target 0) is LESS (result 2) than 0. */
 const alwaysFalse = (key: Buffer): DeepPartial<Compare> => ({
   key,
   target: 0,
@@ -141,7 +147,7 @@ const alwaysFalse = (key: Buffer): DeepPartial<Compare> => ({
  * Regroups `changes` into batches that each fit in one transaction. With one call per key, most of
  * the time would be spent waiting for round trips.
  */
-export async function* transactionBatches<Change extends Pick<PlannedChange, 'key' | 'value'>>(
+export async function* splitIntoTransactions<Change extends Pick<PlannedChange, 'key' | 'value'>>(
   changes: AsyncIterable<readonly Change[]>,
   countMax = operationsMax,
 ): AsyncGenerator<Change[], void, undefined> {
@@ -192,11 +198,11 @@ class ChangeWriter {
     change: PlannedChange,
     outcome: 'changed' | 'denied' | 'tooLarge',
   ): Promise<void> {
-    if (outcome === 'denied') this.#result.denied.push(change.key)
+    if (outcome === 'denied') this.#result.deniedKeys.push(change.key)
     else if (outcome === 'tooLarge') throw new EtcdError('requestTooLarge')
-    else if (await this.#hasPlannedValue(change)) this.#count([change])
-    else this.#result.conflicts.push(change.key)
-    this.#options.onDone(1)
+    else if (await this.#hasPlannedValue(change)) this.#countApplied([change])
+    else this.#result.conflictingKeys.push(change.key)
+    this.#options.onProgress(1)
   }
 
   async #hasPlannedValue({ key, value }: PlannedChange): Promise<boolean> {
@@ -216,8 +222,8 @@ class ChangeWriter {
       try {
         const { succeeded, header } = await this.#kv.txn(request, this.#options.call)
         if (!succeeded) return 'changed'
-        this.#count(changes)
-        this.#options.onDone(changes.length)
+        this.#countApplied(changes)
+        this.#options.onProgress(changes.length)
         const { cluster_id: clusterId = '0', revision = '0' } = header ?? {}
         await this.#options.onWritten?.(changes, { clusterId, revision: Number(revision) })
         return 'done'
@@ -230,8 +236,9 @@ class ChangeWriter {
     }
   }
 
-  #count(changes: readonly PlannedChange[]): void {
-    for (const { value } of changes) this.#result[value === undefined ? 'deleted' : 'written']++
+  #countApplied(changes: readonly PlannedChange[]): void {
+    for (const { value } of changes)
+      this.#result[value === undefined ? 'deletedCount' : 'writtenCount']++
   }
 
   async #toRequestOp({ key, value, lease }: PlannedChange): Promise<DeepPartial<RequestOp>> {
@@ -241,16 +248,20 @@ class ChangeWriter {
   }
 }
 
-const compareModRevision = ({ key, expected }: PlannedChange): DeepPartial<Compare> => ({
+/**
+ * Returns the comparison that the key's MOD revision (target 2) is EQUAL (result 0) to the one in
+ * the plan.
+ */
+const compareModRevision = ({ key, expectedModRevision }: PlannedChange): DeepPartial<Compare> => ({
   key,
   target: 2,
   result: 0,
-  mod_revision: String(expected),
+  mod_revision: String(expectedModRevision),
 })
 
 /**
  * Returns whether the request may have been executed despite the error, or failed only because the
- * cluster briefly had no leader.
+ * cluster briefly had no leader. 14 is the gRPC status UNAVAILABLE.
  */
 function isRetryable(error: unknown): boolean {
   if (!(error instanceof Error)) return false

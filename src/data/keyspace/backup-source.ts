@@ -7,15 +7,15 @@ import type { Clock } from '../../platform/clock.js'
 import type { Files } from '../../platform/files.js'
 import type { Change } from '../../protocol/etcd/key-value-view.js'
 import { type Chain, lastSegment, type Run, readChain } from '../backup/chain.js'
-import { changedKeys, changesBetween, segmentsBetween } from '../backup/changed-keys.js'
+import { findChangedKeys, readChangesBetween, segmentsBetween } from '../backup/changed-keys.js'
 import { fileKindOf } from '../backup/file-names.js'
 import { readKeyHistory } from '../backup/key-history.js'
-import { coverageOf, momentAt, openMomentRecords } from '../backup/moment.js'
+import { coveredRevisionRanges, momentAt, openMomentRecords } from '../backup/moment.js'
 import { openStore, type StoreDeps } from '../backup/open-store.js'
 import type { Store } from '../backup/store.js'
 import { revisionAtTime, type TimeLookup } from '../backup/timeline.js'
 import type { Records } from '../snapshot/records.js'
-import { keysChangedSinceBackup } from './followed-cluster.js'
+import { findKeysChangedSinceBackup } from './followed-cluster.js'
 import { RecordsSource, toInterval } from './snapshot-source.js'
 import {
   type ComparableSource,
@@ -68,7 +68,7 @@ export async function resolveMoment(deps: MomentDeps, spec: MomentSpec) {
   if (newest === undefined) throw new SourceError(`${path} has no changes yet`)
   const position =
     spec.time === undefined
-      ? { history: newest.header.history, revision: spec.revision ?? newest.last }
+      ? { history: newest.header.history, revision: spec.revision ?? newest.lastRevision }
       : await resolveTime(store, chain, { path, time: spec.time, now: deps.clock.wall() })
   const moment = momentAt(chain, position)
   if (moment === undefined) {
@@ -104,14 +104,17 @@ interface OpenBackup {
 }
 
 class BackupSource extends RecordsSource {
-  readonly hasTimes = true
+  readonly hasChangeTimes = true
   readonly #backup: OpenBackup
-  /** The runs of segments that belong to this source's history. */
+  /**
+   * The runs (sequences of revisions without gaps) of this source's history. A backup has several
+   * histories if its cluster was restored or replaced.
+   */
   readonly #runs: readonly Run[]
   /** Caches, for each running cluster, the keys that it has changed since the end of the backup. */
   readonly #changedSinceBackup = new WeakMap<
     LiveCluster,
-    ReturnType<typeof keysChangedSinceBackup>
+    ReturnType<typeof findKeysChangedSinceBackup>
   >()
 
   constructor(name: string, backup: OpenBackup) {
@@ -127,8 +130,8 @@ class BackupSource extends RecordsSource {
   }
 
   /**
-   * Returns the changes from all snapshots and segments, including those that the cluster has
-   * compacted since.
+   * Yields the changes from the backup's snapshots and segments (files of changes), including those
+   * that the cluster has compacted since.
    */
   override changes(range: KeyRange): AsyncIterable<readonly Change[]> {
     const { store, revision } = this.#backup
@@ -137,35 +140,43 @@ class BackupSource extends RecordsSource {
 
   changesUntil(range: KeyRange, to: number): AsyncIterable<readonly Change[]> | undefined {
     const { store, revision: after } = this.#backup
-    const files = segmentsBetween(this.#runs, { after, to })
-    return files && changesBetween(store, files, { interval: toInterval(range), after, to })
+    const segments = segmentsBetween(this.#runs, { after, to })
+    return (
+      segments && readChangesBetween(store, segments, { interval: toInterval(range), after, to })
+    )
   }
 
-  async touched(range: KeyRange, other: ComparableSource): Promise<Latin1Keys | undefined> {
-    // A single key is faster to read directly.
+  async findChangedKeys(range: KeyRange, other: ComparableSource): Promise<Latin1Keys | undefined> {
+    // For a single key, reading it from both sides is faster than finding out whether it changed.
     if (range.range_end.length === 0) return undefined
-    const { running } = other
-    if (running === undefined) {
+    const { liveCluster } = other
+    if (liveCluster === undefined) {
       const isSameHistory = other instanceof BackupSource && other.timeline === this.timeline
-      return isSameHistory ? this.#changedKeys(range, await other.revision()) : undefined
+      return isSameHistory
+        ? this.#findKeysChangedInBackup(range, await other.revision())
+        : undefined
     }
-    const [count = 0] = await running.counts([range])
+    const [count = 0] = await liveCluster.countKeys([range])
     if (count < watchKeysMin) return undefined
     const pendingKeys =
-      this.#changedSinceBackup.get(running) ??
-      keysChangedSinceBackup(this.#backup, running, changedKeysMax)
-    this.#changedSinceBackup.set(running, pendingKeys)
+      this.#changedSinceBackup.get(liveCluster) ??
+      findKeysChangedSinceBackup(this.#backup, liveCluster, changedKeysMax)
+    this.#changedSinceBackup.set(liveCluster, pendingKeys)
     const laterKeys = await pendingKeys
     if (laterKeys === undefined) return undefined
-    const last = lastSegment(this.#backup.chain)?.last ?? 0
-    return this.#changedKeys(range, Math.min(last, await running.revision()), laterKeys)
+    const last = lastSegment(this.#backup.chain)?.lastRevision ?? 0
+    return this.#findKeysChangedInBackup(
+      range,
+      Math.min(last, await liveCluster.revision()),
+      laterKeys,
+    )
   }
 
   /**
    * Returns the keys that changed between this source's revision and `revision` of the same backup,
    * merged with `laterKeys`.
    */
-  async #changedKeys(
+  async #findKeysChangedInBackup(
     range: KeyRange,
     revision: number,
     laterKeys: Latin1Keys = [],
@@ -173,7 +184,7 @@ class BackupSource extends RecordsSource {
     const { store, revision: ownRevision } = this.#backup
     const [after, to] = [Math.min(ownRevision, revision), Math.max(ownRevision, revision)]
     const query = { interval: toInterval(range), after, to, maxKeys: changedKeysMax }
-    const keys = await changedKeys(store, this.#runs, query)
+    const keys = await findChangedKeys(store, this.#runs, query)
     if (keys === undefined) return undefined
     return [...new Set([...keys, ...laterKeys])].sort()
   }
@@ -195,7 +206,7 @@ async function resolveTime(
 }
 
 function explainMissingTime(result: Exclude<TimeLookup, { kind: 'found' }>): string {
-  if (result.kind === 'tooEarly') return `it begins at ${formatLocalTime(result.first)}`
+  if (result.kind === 'tooEarly') return `it begins at ${formatLocalTime(result.firstTime)}`
   if (result.kind === 'tooLate') return `it ends at ${formatLocalTime(result.last)}`
   const { before, after } = result
   const interval = `from ${formatLocalTime(before.time)} to ${formatLocalTime(after.time)}`
@@ -208,7 +219,7 @@ function missingRevisionMessage(
   chain: Chain,
   { history, revision }: { history: string; revision: number },
 ): string {
-  const covered = coverageOf(chain, history)
+  const covered = coveredRevisionRanges(chain, history)
   const before = covered.findLast(({ to }) => to < revision)?.to
   const after = covered.find(({ from }) => from > revision)?.from
   const [first, last] = [covered[0]?.from ?? 0, covered.at(-1)?.to ?? 0]

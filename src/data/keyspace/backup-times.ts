@@ -4,26 +4,26 @@
 
 import { decodeSample, lastSegment, readChain, type Segment } from '../backup/chain.js'
 import { frameKind, readFrameChunks } from '../backup/frames.js'
-import { coverageOf, type RevisionRange } from '../backup/moment.js'
+import { coveredRevisionRanges, type RevisionRange } from '../backup/moment.js'
 import { openStore, type StoreDeps } from '../backup/open-store.js'
 import type { RevisionSample } from '../backup/segment-header.js'
 import type { Store } from '../backup/store.js'
 
 export interface BackupTimes {
   /**
-   * The revision ranges that the backup covers, in its newest history. It has no data for the gaps
-   * between them.
+   * The revision ranges that the backup covers since the cluster was last restored or replaced. It
+   * has no data for the gaps between them.
    */
-  readonly covered: readonly RevisionRange[]
+  readonly coveredRanges: readonly RevisionRange[]
   /** The revisions of the snapshots. */
-  readonly snapshots: readonly number[]
+  readonly snapshotRevisions: readonly number[]
   /** The times at which the cluster was observed at each revision, oldest first. */
   readonly samples: readonly RevisionSample[]
 }
 
 /**
- * How many bytes of the newest segments are scanned for samples. An older segment contributes only
- * the sample in its header.
+ * How many bytes of the newest segments (files of changes) are scanned for samples. An older
+ * segment contributes only the sample in its header.
  */
 const scanBytesMax = 64 * 1024 * 1024
 
@@ -35,12 +35,12 @@ export async function readBackupTimes(
   const store = await openStore(location, environment)
   const chain = await readChain(store)
   const history = lastSegment(chain)?.header.history
-  if (history === undefined) return { covered: [], snapshots: [], samples: [] }
+  if (history === undefined) return { coveredRanges: [], snapshotRevisions: [], samples: [] }
   const runs = chain.runs.filter((run) => run.segments[0]?.header.history === history)
   const samples: RevisionSample[][] = []
   let totalBytes = 0
   for (const file of runs.flatMap((run) => run.segments).reverse()) {
-    totalBytes += file.end
+    totalBytes += file.validSize
     const headerSamples = file.header.sample === undefined ? [] : [file.header.sample]
     samples.unshift(
       totalBytes > scanBytesMax
@@ -49,18 +49,18 @@ export async function readBackupTimes(
     )
   }
   return {
-    covered: coverageOf(chain, history),
-    snapshots: runs.flatMap((run) => run.snapshots.map(({ revision }) => revision)),
+    coveredRanges: coveredRevisionRanges(chain, history),
+    snapshotRevisions: runs.flatMap((run) => run.snapshots.map(({ revision }) => revision)),
     samples: samples.flat(),
   }
 }
 
-async function readSamples(store: Store, { name, end }: Segment): Promise<RevisionSample[]> {
+async function readSamples(store: Store, { name, validSize }: Segment): Promise<RevisionSample[]> {
   const samples: RevisionSample[] = []
   await using handle = await store.open(name)
   for await (const { bytes, frames } of readFrameChunks(handle, {
     file: `${store.name}/${name}`,
-    end,
+    end: validSize,
   })) {
     for (const frame of frames) {
       if (frame.kind !== frameKind.sample) continue

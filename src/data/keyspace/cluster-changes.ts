@@ -1,7 +1,7 @@
 // This module reads the change history of a key range from a running cluster, by watching from the
-// first revision. If that revision was compacted, the watch error names the oldest revision that
-// remains. The keys are then read at that revision and reported as puts, and the watch starts again
-// after it.
+// first requested revision. If that revision was compacted, the watch error names the oldest
+// revision that remains. The keys are then read at that revision and reported as puts, and the
+// watch starts again after it.
 
 import { CompactedError } from '../../connection/errors.js'
 import type { KeyRange } from '../../connection/key-range.js'
@@ -12,13 +12,13 @@ import { lookUpKeys } from './key-lookup.js'
 import { type ReadChanges, readChangesAdaptively } from './parallel-watch.js'
 import { compactedRevisionMessage, type Source, SourceError } from './source.js'
 
-type RevisionReader = Pick<Source, 'name' | 'revision' | 'pairs' | 'get' | 'each'>
+type RevisionReader = Pick<Source, 'name' | 'revision' | 'keyValues' | 'get' | 'getInBatches'>
 
 export interface HistoryDeps {
   readonly readChanges: ReadChanges
   readonly clock: Clock
   /** Returns the same cluster at another revision. */
-  at(revision: number): RevisionReader
+  sourceAt(revision: number): RevisionReader
 }
 
 /** Yields the changes to `range` up to the revision of `source`, oldest first. */
@@ -29,7 +29,7 @@ export async function* readClusterChanges(
   /** Only changes after this revision are returned. */
   after = 0,
 ): AsyncGenerator<readonly Change[], void, undefined> {
-  const last = await lastChange(source, range)
+  const last = await findWatchEnd(source, range)
   const { to } = last
   if (to <= after) return
   const readChanges: ReadChanges = (span) =>
@@ -46,7 +46,7 @@ export async function* readClusterChanges(
     const revision = await source.revision()
     if (hasYielded || oldest > revision)
       throw new SourceError(compactedRevisionMessage(source.name, revision, oldest))
-    for await (const changes of existingKeysAsPuts(deps.at(oldest), range)) {
+    for await (const changes of existingKeysAsPuts(deps.sourceAt(oldest), range)) {
       yield changes.filter((change) => change.revision > after)
     }
     if (oldest < to) yield* readChanges({ range, from: oldest + 1, ...last })
@@ -57,7 +57,7 @@ export async function* readClusterChanges(
  * Returns the revision at which the watch can stop. For a single existing key this is its mod
  * revision; otherwise the last change is unknown and the source's revision is used.
  */
-async function lastChange(
+async function findWatchEnd(
   source: RevisionReader,
   range: KeyRange,
 ): Promise<Pick<PastSpan, 'to' | 'isLastKnown'>> {
@@ -69,7 +69,7 @@ async function lastChange(
 /** Yields the keys that exist in `source` as puts, ordered by mod revision. */
 async function* existingKeysAsPuts(source: RevisionReader, range: KeyRange) {
   const entries: { key: Buffer; revision: number }[] = []
-  for await (const kvs of source.pairs(range)) {
+  for await (const kvs of source.keyValues(range)) {
     entries.push(...kvs.map((kv) => ({ key: Buffer.from(kv.key), revision: kv.modRevision })))
   }
   entries.sort((a, b) => a.revision - b.revision)

@@ -7,7 +7,7 @@ import type { Connection } from '../../connection/connection.js'
 import { CompactedError } from '../../connection/errors.js'
 import { type KeyRange, openEnd } from '../../connection/key-range.js'
 import type { PastSpan } from '../../connection/past-events.js'
-import { rangePages, readWholeRange } from '../../connection/whole-range.js'
+import { readRangePages, readWholeRange } from '../../connection/whole-range.js'
 import type { Clock } from '../../platform/clock.js'
 import type { DeepPartial, RangeRequest } from '../../protocol/etcd/gen/rpc.js'
 import type { Change, KeyValueView } from '../../protocol/etcd/key-value-view.js'
@@ -31,7 +31,7 @@ import {
   type Source,
   SourceError,
 } from './source.js'
-import { findTouchedKeys } from './touched-keys.js'
+import { findChangedKeysByWatch } from './touched-keys.js'
 
 export interface ClusterSourceDeps {
   connection: Connection
@@ -47,7 +47,7 @@ export interface ClusterSourceOptions {
    * Reads the changes up to a revision from the cluster's backup. It resolves to undefined if the
    * backup has none.
    */
-  olderChanges?: ReadOlderChanges | undefined
+  readOlderChanges?: ReadOlderChanges | undefined
 }
 
 type ReadOlderChanges = (range: KeyRange, revision: number) => Promise<OlderChanges | undefined>
@@ -55,12 +55,13 @@ type ReadOlderChanges = (range: KeyRange, revision: number) => Promise<OlderChan
 /** The maximum number of calls in flight when many single keys are requested. */
 const inFlightMax = 32
 
-/** The number of keys in the first page, unless the caller sets `firstMax`. */
+/** The number of keys in the first page, unless the caller's `ReadOptions` set another. */
 const firstPageSizeDefault = 1000
 
 /**
- * With fewer keys than this, comparing them all is faster than waiting for the end of a watch,
- * which old etcd versions do not signal.
+ * With fewer keys than this in the range, comparing them all is faster than finding the changed
+ * ones with a watch. Old etcd versions do not signal when a watch has caught up, so its end must be
+ * waited for.
  */
 const watchKeysMin = 20_000
 
@@ -68,12 +69,15 @@ const watchKeysMin = 20_000
 const watchChangesMax = 50_000
 
 /**
- * A watch may deliver this many bytes of changes (values included) for each key that it saves from
- * being read at both revisions.
+ * The watch for changed keys is abandoned once it has delivered this many bytes (values included)
+ * per key in the range. Reading all keys at both revisions is then cheaper.
  */
 const watchBytesPerKey = 100
 
-/** The deadline for a watch. A member without a leader sends no events, but can still be read. */
+/**
+ * The deadline for the watch for changed keys. It is short because a member without a leader sends
+ * no events, whereas its keys can still be read and compared.
+ */
 const watchDeadlineMs = 2000
 
 /**
@@ -83,7 +87,10 @@ const watchDeadlineMs = 2000
  */
 const txnRejectionCodes: ReadonlySet<string> = new Set(['tooManyOps', 'noSpace', 'requestTooLarge'])
 
-/** Kine stores keys as SQL text, so every key lies between these two bounds. */
+/**
+ * Kine (the etcd substitute of k3s) stores keys as SQL text, so every key lies between these two
+ * bounds.
+ */
 const kineFirstKey = Buffer.of(1)
 const kineRangeEnd = Buffer.of(0xff)
 
@@ -99,7 +106,7 @@ export const createClusterSource = (
 class ClusterSource implements Source {
   readonly name: string
   readonly #deps: ClusterSourceDeps
-  readonly #picker = new ClusterKeyLookup({
+  readonly #keyLookup = new ClusterKeyLookup({
     range: (request, options) => this.#range(request, { ...this.#deps.call, ...options }),
     ranges: (requests, options) => this.#rangeMany(requests, options),
   })
@@ -116,9 +123,9 @@ class ClusterSource implements Source {
   /** The first request, while it is in flight. Other requests wait for it to pin the revision. */
   #pinning: Promise<void> | undefined
 
-  constructor(deps: ClusterSourceDeps, { name, revision, olderChanges }: ClusterSourceOptions) {
+  constructor(deps: ClusterSourceDeps, { name, revision, readOlderChanges }: ClusterSourceOptions) {
     this.name = name
-    this.#readOlderChanges = olderChanges
+    this.#readOlderChanges = readOlderChanges
     this.#deps = deps
     this.#revision = revision
   }
@@ -131,7 +138,7 @@ class ClusterSource implements Source {
     return this.connection
   }
 
-  get running(): LiveCluster {
+  get liveCluster(): LiveCluster {
     return this
   }
 
@@ -160,7 +167,7 @@ class ClusterSource implements Source {
     }
   }
 
-  async *pairs(
+  async *keyValues(
     range: KeyRange,
     options: ReadOptions = {},
   ): AsyncGenerator<readonly KeyValueView[]> {
@@ -169,7 +176,7 @@ class ClusterSource implements Source {
     }
   }
 
-  async *transientPairs(
+  async *transientKeyValues(
     range: KeyRange,
     options: ReadOptions = {},
   ): AsyncGenerator<Iterable<KeyValueView>> {
@@ -180,19 +187,25 @@ class ClusterSource implements Source {
 
   #rangeResponses(
     range: KeyRange,
-    { detail = 'keys', firstMax }: ReadOptions,
+    { detail = 'keys', firstBatchMax }: ReadOptions,
   ): AsyncIterable<{ message: Buffer }> {
     const { clock, call } = this.#deps
     const connection = {
       rangeRaw: this.#rangeIfPermitted,
       rangeStream: (request: DeepPartial<RangeRequest>) => this.#stream(request),
     }
-    // A keys-only response has no value sizes and, since etcd 3.7, no leases.
+    // Request values for the detail 'sizes' too, because a keys-only response has no value sizes
+    // and, since etcd 3.7, no leases.
     const keysOnly = detail === 'keys'
-    const options = { keysOnly, maxKeys: firstMax ?? firstPageSizeDefault, clock, call }
-    // A caller that sets `firstMax` may stop early, so read in pages: a stream would already have
-    // fetched too much.
-    const read = firstMax === undefined ? readWholeRange : rangePages
+    const options = {
+      keysOnly,
+      firstPageMaxKeys: firstBatchMax ?? firstPageSizeDefault,
+      clock,
+      callOptions: call,
+    }
+    // A caller that limits the first batch may stop early, so read in pages: a stream would already
+    // have fetched too much.
+    const read = firstBatchMax === undefined ? readWholeRange : readRangePages
     return read(connection, range, options)
   }
 
@@ -203,7 +216,7 @@ class ClusterSource implements Source {
     )
   }
 
-  get hasTimes(): boolean {
+  get hasChangeTimes(): boolean {
     return this.#readOlderChanges !== undefined
   }
 
@@ -211,7 +224,7 @@ class ClusterSource implements Source {
     const { connection, call, clock } = this.#deps
     const { deadlineMs } = call
     // Pin the revision with this range, because the user may not be allowed to read any other.
-    if (this.#revision === undefined) await this.counts([range])
+    if (this.#revision === undefined) await this.countKeys([range])
     const older = await this.#readOlderChanges?.(range, await this.revision())
     if (older !== undefined) yield* older.changes
     yield* readClusterChanges(
@@ -219,31 +232,31 @@ class ClusterSource implements Source {
       {
         clock,
         readChanges: (span) => connection.pastEvents(span, { deadlineMs }),
-        at: (revision) => createClusterSource(this.#deps, { name: this.name, revision }),
+        sourceAt: (revision) => createClusterSource(this.#deps, { name: this.name, revision }),
       },
       range,
-      older?.last,
+      older?.lastRevision,
     )
   }
 
   usage(range: KeyRange): AsyncIterable<readonly KeyUsage[]> {
-    return this.pairs(range, { detail: 'sizes' })
+    return this.keyValues(range, { detail: 'sizes' })
   }
 
   async get(keys: readonly Buffer[]): Promise<(KeyValueView | undefined)[]> {
     const kvs: (KeyValueView | undefined)[] = []
-    for await (const batch of this.each(keys)) kvs.push(...batch)
+    for await (const batch of this.getInBatches(keys)) kvs.push(...batch)
     return kvs
   }
 
-  each(keys: readonly Buffer[], options?: LookupOptions): AsyncIterable<LookupResults> {
-    return this.#picker.each(keys, options)
+  getInBatches(keys: readonly Buffer[], options?: LookupOptions): AsyncIterable<LookupResults> {
+    return this.#keyLookup.lookUp(keys, options)
   }
 
-  async counts(ranges: readonly KeyRange[]): Promise<number[]> {
+  async countKeys(ranges: readonly KeyRange[]): Promise<number[]> {
     const requests = ranges.map((range) => ({ ...range, count_only: true }))
-    // A long list of ranges comes from a directory that was just listed, so the user may read them
-    // all.
+    // Many ranges are counted in transactions, which fail as a whole if one range is denied. That
+    // is safe, because such a list comes from a directory that the user has just listed.
     const isMany = ranges.length > inFlightMax
     const responses = isMany
       ? this.#rangeMany(requests)
@@ -251,14 +264,14 @@ class ClusterSource implements Source {
     return (await responses).map((message) => Number(summarizeRange(message).metadata.count))
   }
 
-  async touched(range: KeyRange, other: ComparableSource): Promise<Latin1Keys | undefined> {
+  async findChangedKeys(range: KeyRange, other: ComparableSource): Promise<Latin1Keys | undefined> {
     if (!(other instanceof ClusterSource) || other.timeline !== this.timeline) return undefined
     // A single key is faster to read directly, and the user may not be allowed to read it (see
     // `#rangeIfPermitted`).
     if (range.range_end.length === 0) return undefined
-    // Counting fails for a future revision, as a comparison would. A watch would wait for that
-    // revision instead.
-    const counts = await Promise.all([this.counts([range]), other.counts([range])])
+    // Count before watching: the count fails for a future revision, as a comparison would, whereas
+    // a watch would wait for that revision.
+    const counts = await Promise.all([this.countKeys([range]), other.countKeys([range])])
     const revisions = await Promise.all([this.revision(), other.revision()])
     const [first, last] = [Math.min(...revisions) + 1, Math.max(...revisions)]
     if (first > last) return []
@@ -268,8 +281,16 @@ class ClusterSource implements Source {
     const readChanges = (span: PastSpan) =>
       connection.pastEvents(span, { deadlineMs: watchDeadlineMs })
     const newest = this.#newestRevision
-    const limits = { newest, changesMax: watchChangesMax, bytesMax: watchBytesPerKey * count }
-    return findTouchedKeys(readChanges, { ranges: [range], span: { first, last }, ...limits })
+    const limits = {
+      newestRevision: newest,
+      changesMax: watchChangesMax,
+      bytesMax: watchBytesPerKey * count,
+    }
+    return findChangedKeysByWatch(readChanges, {
+      ranges: [range],
+      span: { first, last },
+      ...limits,
+    })
   }
 
   /**

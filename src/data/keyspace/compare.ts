@@ -1,10 +1,10 @@
 // This module compares two sources key by key. Both are read in key order and merged, so memory use
-// is constant. The result is plain data that the caller can print or turn into a plan.
+// is constant. The result is plain data that the caller can print or turn into a plan of writes.
 //
 // Only values count: a key that was rewritten with the same value is not a difference. If both
-// sources belong to the same history, keys with equal mod revisions are skipped without reading
-// their values. A cluster or a backup may also know which keys changed (`Source.touched`), and then
-// only those are read.
+// sources belong to the same history (they have the same `timeline`), keys with equal mod revisions
+// are skipped without reading their values. A cluster or a backup may also be able to list the keys
+// that changed (`Source.findChangedKeys`), and then only those are read.
 
 import type { KeyRange } from '../../connection/key-range.js'
 import type { KeyValueView } from '../../protocol/etcd/key-value-view.js'
@@ -42,17 +42,20 @@ export async function* compareSources(
   range: KeyRange,
   options: CompareOptions = {},
 ): AsyncGenerator<readonly Difference[], void, undefined> {
-  // Call `touched` on the side that is not a running cluster: a backup can recognize its cluster,
-  // but not the other way round.
-  const [one, other] = before.running === undefined ? [before, after] : [after, before]
-  const touched = await one.touched?.(range, other)
-  if (touched !== undefined) {
-    const sides = { before: restrictToKeys(before, touched), after: restrictToKeys(after, touched) }
+  // If only one side is a running cluster, get the changed keys from the other side: a backup can
+  // recognize its cluster, but a cluster cannot recognize its backup.
+  const [one, other] = before.liveCluster === undefined ? [before, after] : [after, before]
+  const changedKeys = await one.findChangedKeys?.(range, other)
+  if (changedKeys !== undefined) {
+    const sides = {
+      before: restrictToKeys(before, changedKeys),
+      after: restrictToKeys(after, changedKeys),
+    }
     return yield* compareSources(sides, range, options)
   }
   const isSameHistory = before.timeline === after.timeline
   const detail = isSameHistory ? 'keys' : 'values'
-  const sides = [before.pairs(range, { detail }), after.pairs(range, { detail })] as const
+  const sides = [before.keyValues(range, { detail }), after.keyValues(range, { detail })] as const
   for await (const entries of mergeByKey(...sides)) {
     const changed = entries.filter((one) => !isSame(one, isSameHistory))
     options.onCompared?.(entries.length)

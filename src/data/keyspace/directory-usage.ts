@@ -13,7 +13,7 @@ export interface EntryUsage {
   keyCount: number
   bytes: number
   /**
-   * The size of older revisions and deleted keys, or undefined if the source knows only the current
+   * The size of older revisions and deleted keys, or undefined if the source has only the current
    * state.
    */
   pastBytes: number | undefined
@@ -21,7 +21,7 @@ export interface EntryUsage {
 
 interface DirectoryUsage {
   /** The entries, largest first. */
-  readonly names: readonly EntryUsage[]
+  readonly entries: readonly EntryUsage[]
   /** The number of smaller entries that were omitted to stay within the limit. */
   readonly omittedCount: number
   readonly total: EntryUsage
@@ -37,52 +37,52 @@ const entriesMaxDefault = 100_000
 export async function measureDirectory(
   source: Pick<Source, 'usage'>,
   directory: KeyDirectory,
-  { depthMax, namesMax = entriesMaxDefault }: { depthMax: number; namesMax?: number },
+  { depthMax, entriesMax = entriesMaxDefault }: { depthMax: number; entriesMax?: number },
 ): Promise<DirectoryUsage> {
   const base = childPrefix(directory)
   const total = emptyUsage(base)
-  const largest = new LargestEntries(namesMax)
+  const largest = new LargestEntries(entriesMax)
   /**
    * The subdirectories that contain the last key, outermost first, each with its full key prefix.
    */
-  const ancestors: { name: EntryUsage; below: Buffer }[] = []
+  const ancestors: { usage: EntryUsage; prefix: Buffer }[] = []
   for await (const keys of source.usage(prefixRange(base))) {
     for (let from = 0; from < keys.length; ) {
       const key = keys[from]?.key ?? base
       for (
         let last = ancestors.at(-1);
-        last && !startsWith(key, last.below);
+        last && !startsWith(key, last.prefix);
         last = ancestors.at(-1)
       ) {
-        largest.add(last.name)
+        largest.add(last.usage)
         ancestors.pop()
       }
       let to = from + 1
-      let at = ancestors.at(-1)?.below.length ?? base.length
+      let at = ancestors.at(-1)?.prefix.length ?? base.length
       while (ancestors.length < depthMax) {
         const end = segmentEnd(key, at, directory.separator)
-        const name = emptyUsage(Buffer.from(key.subarray(base.length, end)))
+        const usage = emptyUsage(Buffer.from(key.subarray(base.length, end)))
         if (end === undefined) {
-          largest.add(addUsage(name, keys, from, to))
+          largest.add(addUsage(usage, keys, from, to))
           break
         }
-        ancestors.push({ name, below: Buffer.from(key.subarray(0, end)) })
+        ancestors.push({ usage, prefix: Buffer.from(key.subarray(0, end)) })
         at = end
       }
       const deepest = ancestors[depthMax - 1]
-      if (deepest !== undefined) to = endOfPrefix(keys, from, deepest.below)
-      for (const { name } of ancestors) addUsage(name, keys, from, to)
+      if (deepest !== undefined) to = endOfPrefix(keys, from, deepest.prefix)
+      for (const { usage } of ancestors) addUsage(usage, keys, from, to)
       addUsage(total, keys, from, to)
       from = to
     }
   }
-  for (const { name } of ancestors) largest.add(name)
+  for (const { usage } of ancestors) largest.add(usage)
   return { ...largest.sorted(), total }
 }
 
 /**
- * Returns the index after the last of `keys` that starts with `prefix`; the key at `first` does.
- * The keys are sorted, so an exponential search skips most of them.
+ * Returns the index after the last of `keys` that starts with `prefix`. The key at index `first`
+ * must start with it. The keys are sorted, so an exponential search skips most of them.
  */
 function endOfPrefix(keys: readonly KeyUsage[], first: number, prefix: Buffer): number {
   let end = first + 1
@@ -140,6 +140,6 @@ class LargestEntries {
     this.#entries.sort((a, b) => size(b) - size(a) || Buffer.compare(a.path, b.path))
     this.#omittedCount += Math.max(0, this.#entries.length - this.#max)
     this.#entries = this.#entries.slice(0, this.#max)
-    return { names: this.#entries, omittedCount: this.#omittedCount }
+    return { entries: this.#entries, omittedCount: this.#omittedCount }
   }
 }

@@ -1,20 +1,25 @@
-// This module turns the keys of a directory into environment variables:
+// This module turns the keys below a prefix into environment variables. For the prefix `app`:
 //
-//     below `app`:  app/db/host  becomes  DB_HOST        app/2fa.secret  becomes  _2FA_SECRET
+//     key               variable
+//     app/db/host       DB_HOST
+//     app/2fa.secret    _2FA_SECRET
 //
-// It fails unless every key can be converted, because a program that lacks a setting, or gets the
-// value of another key, can do harm.
+// It fails unless every key can be converted, because a program might misbehave if it were started
+// with a setting missing, or with the value of another key.
 import { isUtf8 } from 'node:buffer'
 import { quoteGoString } from '../../protocol/etcd/quote.js'
 import { childPrefix, directoryRanges, type KeyDirectory } from './key-directory.js'
 import { type Source, SourceError } from './source.js'
 
-/** This is more than any program needs, and more than operating systems allow. */
+/**
+ * The maximum number of variables. It is more than any program needs, and more than operating
+ * systems allow.
+ */
 const variablesMax = 10_000
 
 /**
- * These variables control which code runs, so permission to write a key must not be enough to set
- * them.
+ * Keys that map to these names are rejected. The variables control which code runs, so permission
+ * to write a key must not be enough to set them.
  */
 const reservedNames = /^(PATH|NODE_OPTIONS|BASH_ENV|LD_.*|DYLD_.*)$/
 
@@ -29,7 +34,7 @@ export async function readEnvVariables(
   const variables = new Map<string, string>()
   const keyByName = new Map<string, string>()
   for (const range of directoryRanges(directory)) {
-    for await (const kvs of source.pairs(range, { detail: 'values' })) {
+    for await (const kvs of source.keyValues(range, { detail: 'values' })) {
       for (const { key, value } of kvs) {
         const name = variableName(key, directory)
         const keyError = (reason: string) => new SourceError(`${quoteGoString(key)} ${reason}`)
@@ -54,7 +59,8 @@ export async function readEnvVariables(
 
 function variableName(key: Buffer, directory: KeyDirectory): string {
   const prefix = childPrefix(directory)
-  // The key with the directory's own name is named after its last path segment.
+  // For the key that equals the prefix itself, the variable is named after the key's last path
+  // segment.
   const isBelow = key.length >= prefix.length
   const separator = `${directory.separator}`
   const path = isBelow ? `${key.subarray(prefix.length)}` : `${key}`.split(separator).at(-1)

@@ -1,6 +1,6 @@
-// This module reads an export file as a `Source`. An export is written as JSON Lines, so that it
-// suits readers, version control and `import`. The first line describes the export, and the last
-// line shows that it is complete:
+// This module reads an export file as a `Source`. By default an export is written as JSON Lines,
+// which suits people, version control and `import`. The first line describes the export, and the
+// last line shows that it is complete:
 //
 //     {"tsctlExport":1,"from":"staging:2379","prefix":"app","separator":"/","revision":7,"count":2}
 //     {"key":"app/a","value":"1"}
@@ -42,7 +42,10 @@ export interface StoredExportRow {
   ttl: number | undefined
 }
 
-/** Persisted format: in an exported folder's list, a key with a lease or a final line feed. */
+/**
+ * Persisted format: a line in the metadata file of `export --to-dir`. It describes a key that has a
+ * lease, or whose value ends with a line feed (`endsLine`).
+ */
 export interface StoredExportListEntry {
   key: Uint8Array
   lease: string | undefined
@@ -55,12 +58,12 @@ export interface StoredExportEnd {
   end: number
 }
 
-export type Fields = Readonly<Record<string, unknown>>
+export type RowFields = Readonly<Record<string, unknown>>
 
 /** One parsed record of an export file, with its line number. */
 export interface Row {
   readonly line: number
-  readonly fields: Fields
+  readonly fields: RowFields
 }
 
 /** Consecutive rows, and the position from which they can be read again. */
@@ -70,8 +73,8 @@ export interface RowBatch {
 }
 
 /**
- * Parses one export format into rows, starting at the start of the file or at a position from an
- * earlier read.
+ * Parses one export format into rows. `from` is the start of the file or a position from an earlier
+ * read.
  */
 export type ReadRows = (text: TextInput, from: LinePosition) => AsyncIterable<RowBatch>
 
@@ -104,10 +107,10 @@ export async function openExportFile(
     name,
     directory,
     revision,
-    count,
+    keyCount: count,
     ttls,
     close: () => text.close(),
-    async *pairs(range, { detail = 'keys' } = {}) {
+    async *keyValues(range, { detail = 'keys' } = {}) {
       let isPastRange = false
       for await (const { rows } of readRows(text, seekPosition(keyIndex, range.key))) {
         const kvs: KeyValueView[] = []
@@ -121,8 +124,8 @@ export async function openExportFile(
         if (kvs.length > 0) yield kvs
         if (isPastRange) return
       }
-      // The end line has disappeared. Fail, because --prune would delete the keys that are now
-      // missing.
+      // The file no longer has its last line, so it was truncated after it was validated. Fail,
+      // because --prune would delete the keys that are now missing.
       throw new SourceError(`${name} was changed while it was read`)
     },
   })
@@ -158,7 +161,7 @@ class ExportIndexer {
   #directory: KeyDirectory = { prefix: Buffer.alloc(0), separator: Buffer.from('/') }
   #revision = 0
   #count = 0
-  #header: Fields | undefined
+  #header: RowFields | undefined
   #endCount: unknown
   #lastKey: Buffer | undefined
 
@@ -194,7 +197,7 @@ class ExportIndexer {
     }
   }
 
-  #readHeader(header: Fields): void {
+  #readHeader(header: RowFields): void {
     this.#header = validateHeader(header, this.#name)
     this.#directory = headerDirectory(header)
     this.#revision = headerRevision(header)
@@ -234,15 +237,16 @@ class ExportIndexer {
   }
 }
 
-const missingValueMessage = (fields: Fields): string =>
+const missingValueMessage = (fields: RowFields): string =>
   'value' in fields ? 'the value is not a string; does it lack quotes?' : 'there is no value'
 
 export const lineError = (name: string, line: number, problem: string): SourceError =>
   new SourceError(`${name}, line ${line}: ${problem}`)
 
 /**
- * Matches most lines without JSON.parse(), which takes twice as long and retains short strings
- * until memory is full.
+ * Matches a line with only a key and a value, neither containing escapes. Most lines are like that
+ * and can skip JSON.parse(), which takes twice as long and retains short strings until memory is
+ * full.
  */
 const simpleRowPattern = /^\{"key":"([^"\\\p{Cc}]*)","value":"([^"\\\p{Cc}]*)"\}\r?$/u
 
@@ -252,12 +256,13 @@ const simpleRowPattern = /^\{"key":"([^"\\\p{Cc}]*)","value":"([^"\\\p{Cc}]*)"\}
 export function parseJsonLine(
   text: string,
   { name, line }: { name: string; line: number },
-): Fields {
+): RowFields {
   const [, key, value] = simpleRowPattern.exec(text) ?? []
   if (key !== undefined) return { key, value }
   try {
     const value: unknown = JSON.parse(text)
-    if (typeof value === 'object' && value !== null && !Array.isArray(value)) return value as Fields
+    if (typeof value === 'object' && value !== null && !Array.isArray(value))
+      return value as RowFields
   } catch {
     // The error is thrown below.
   }
@@ -267,7 +272,7 @@ export function parseJsonLine(
 /**
  * Returns `row` if it is an export header of a supported version, and throws SourceError otherwise.
  */
-export function validateHeader(row: Fields, name: string): Fields {
+export function validateHeader(row: RowFields, name: string): RowFields {
   if (typeof row.tsctlExport !== 'number') {
     throw new SourceError(`${name} was not written by \`tsctl export\``)
   }
@@ -276,7 +281,7 @@ export function validateHeader(row: Fields, name: string): Fields {
 }
 
 /** Returns the directory that an export header names. The separator defaults to `/`. */
-export function headerDirectory(header: Fields): KeyDirectory {
+export function headerDirectory(header: RowFields): KeyDirectory {
   const [prefix, separator] = [rowBytes(header, 'prefix'), rowBytes(header, 'separator')]
   return {
     prefix: prefix ?? Buffer.alloc(0),
@@ -284,7 +289,7 @@ export function headerDirectory(header: Fields): KeyDirectory {
   }
 }
 
-export const headerRevision = ({ revision }: Fields): number =>
+export const headerRevision = ({ revision }: RowFields): number =>
   typeof revision === 'number' ? revision : 0
 
 function rowKey({ line, fields }: Row, name: string): Buffer {
@@ -307,19 +312,19 @@ function rowKeyValue(
 }
 
 /** Returns the hexadecimal `lease` field of a row as a lease ID, or 0n if there is no valid one. */
-export function rowLease({ lease }: Fields): bigint {
+export function rowLease({ lease }: RowFields): bigint {
   const isLeased = typeof lease === 'string' && /^[0-9a-f]{1,16}$/i.test(lease)
   return isLeased ? BigInt.asIntN(64, BigInt(`0x${lease}`)) : 0n
 }
 
-const hasBytes = (row: Fields, field: string): boolean =>
+const hasBytes = (row: RowFields, field: string): boolean =>
   typeof row[field] === 'string' || typeof row[`${field}Base64`] === 'string'
 
 /**
  * Returns the bytes of `field`, which a row stores as text or, under the name `<field>Base64`, in
  * base64.
  */
-export function rowBytes(row: Fields, field: string): Buffer | undefined {
+export function rowBytes(row: RowFields, field: string): Buffer | undefined {
   const text = row[field]
   if (typeof text === 'string') return Buffer.from(text)
   const base64 = row[`${field}Base64`]

@@ -5,10 +5,10 @@ import path from 'node:path'
 import type { Files } from '../../platform/files.js'
 import type { KeyValueView } from '../../protocol/etcd/key-value-view.js'
 import {
-  type Fields,
   headerDirectory,
   headerRevision,
   lineError,
+  type RowFields,
   readJsonRows,
   rowBytes,
   rowLease,
@@ -36,21 +36,24 @@ interface FolderOptions {
   files: Files
   folder: string
   /**
-   * If false, the directory must have as many files as were exported, because a missing file could
-   * cause its key to be deleted.
+   * If false, the directory must have at least as many files as were exported, because with --prune
+   * a missing file would cause its key to be deleted.
    */
   mayLackFiles: boolean
 }
 
-/** Opens an export directory. It fails now for anything that could not be read later. */
+/**
+ * Opens an export directory. It checks all files first, so that an unreadable one is reported
+ * before anything is written.
+ */
 export async function openExportFolder(options: FolderOptions): Promise<ExportSource> {
   const { files, folder, mayLackFiles } = options
   const metadata = await readMetadata(files, folder)
   const entries = await findKeyFiles(files, folder, metadata.directory)
-  if (entries.length === 0 && metadata.count > 0)
+  if (entries.length === 0 && metadata.keyCount > 0)
     throw new SourceError(`${folder} contains no key files`)
-  if (!mayLackFiles && entries.length < metadata.count) {
-    const problem = `${folder} has ${entries.length} of the ${metadata.count} keys of the export`
+  if (!mayLackFiles && entries.length < metadata.keyCount) {
+    const problem = `${folder} has ${entries.length} of the ${metadata.keyCount} keys of the export`
     const metadataFile = path.join(folder, metadataFileName)
     const advice = `set "count" in ${metadataFile} if you removed some on purpose`
     throw new SourceError(`${problem}; ${advice}`)
@@ -64,10 +67,10 @@ export async function openExportFolder(options: FolderOptions): Promise<ExportSo
     name: folder,
     directory: metadata.directory,
     revision: metadata.revision,
-    count: entries.length,
+    keyCount: entries.length,
     ttls: metadata.ttls,
     close: async () => undefined,
-    async *pairs(range, { detail = 'keys' } = {}) {
+    async *keyValues(range, { detail = 'keys' } = {}) {
       const inRange = entries.filter(({ key }) => compareToRange(key, range) === 0)
       for (let at = 0; at < inRange.length; at += batchMax) {
         const batch = inRange.slice(at, at + batchMax)
@@ -88,8 +91,11 @@ function stripLineEnding(content: Buffer): Buffer {
 
 const batchMax = 64
 
-interface FolderMetadata extends Omit<ExportContents, 'name' | 'pairs' | 'close'> {
-  /** The metadata of each listed key, indexed by the key decoded as latin1. */
+interface FolderMetadata extends Omit<ExportContents, 'name' | 'keyValues' | 'close'> {
+  /**
+   * The entries of the metadata file, indexed by the key decoded as latin1. `endsLine` means that
+   * the file's final line ending is part of the value.
+   */
   keys: ReadonlyMap<string, { lease: bigint; endsLine: boolean }>
 }
 
@@ -101,7 +107,7 @@ async function readMetadata(files: Files, folder: string): Promise<FolderMetadat
   }
   const keys = new Map<string, { lease: bigint; endsLine: boolean }>()
   const ttls = new Map<bigint, number | undefined>()
-  let header: Fields | undefined
+  let header: RowFields | undefined
   let isComplete = false
   for await (const { rows } of readJsonRows(
     textFromBuffer(name, await files.readFile(name)),
@@ -124,7 +130,13 @@ async function readMetadata(files: Files, folder: string): Promise<FolderMetadat
   if (header === undefined || !isComplete) throw new SourceError(`${name} is not complete`)
   const { count } = header
   if (typeof count !== 'number') throw lineError(name, 1, 'there is no count')
-  return { directory: headerDirectory(header), revision: headerRevision(header), count, keys, ttls }
+  return {
+    directory: headerDirectory(header),
+    revision: headerRevision(header),
+    keyCount: count,
+    keys,
+    ttls,
+  }
 }
 
 interface KeyFile {
@@ -139,7 +151,7 @@ async function findKeyFiles(
   directory: KeyDirectory,
 ): Promise<KeyFile[]> {
   const realRoot = await files.realPath(folder)
-  const keyLayout = { basis: childPrefix(directory), separator: directory.separator }
+  const keyLayout = { keyPrefix: childPrefix(directory), separator: directory.separator }
   const entries: KeyFile[] = []
   const toKeyFile = (segments: readonly string[]): KeyFile => {
     const file = path.join(folder, ...segments)
@@ -174,12 +186,12 @@ async function findKeyFiles(
   return entries
 }
 
-/** This is more than any server accepts for a value. */
+/** The size limit for a key file. It is more than any server accepts for a value. */
 const valueBytesMax = 64 * 1024 * 1024
 
 /**
  * Checks a directory entry and returns its type. Each file is opened once, so that an unreadable
- * one is found before anything is written.
+ * one is found early. Symbolic links are accepted only if they lead to a file inside the export.
  */
 async function checkEntry(
   files: Files,

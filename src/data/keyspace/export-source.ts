@@ -9,7 +9,7 @@ import { type ReadOptions, type Source, SourceError } from './source.js'
 
 export interface ExportSource extends Source {
   readonly directory: KeyDirectory
-  readonly count: number
+  readonly keyCount: number
 }
 
 /** What the reader of one export format provides to `createExportSource`. */
@@ -17,32 +17,33 @@ export interface ExportContents {
   name: string
   directory: KeyDirectory
   revision: number
-  count: number
+  keyCount: number
   /** Yields the key-values of `range` in key order. */
-  pairs(range: KeyRange, options?: ReadOptions): AsyncIterable<readonly KeyValueView[]>
+  keyValues(range: KeyRange, options?: ReadOptions): AsyncIterable<readonly KeyValueView[]>
   /** The TTL in seconds that each lease was granted with. */
   ttls: ReadonlyMap<bigint, number | undefined>
   close(): Promise<void>
 }
 
 export function createExportSource({ revision, ttls, ...contents }: ExportContents): ExportSource {
-  const { name, pairs } = contents
+  const { name, keyValues } = contents
   return {
     ...contents,
-    pairs: (range, options) => filterBatches(pairs(range, options), options),
-    // Exported keys have no revisions, so the timeline is unique and only values can be compared.
+    keyValues: (range, options) => filterBatches(keyValues(range, options), options),
+    // Exported keys have no revisions. The new object `{}` differs from the timeline of every other
+    // source, so comparisons use values instead of revisions.
     timeline: {},
     revision: async () => revision,
     changes() {
       throw new SourceError(`${name} is an export: it has no history`)
     },
-    usage: (range) => pairs(range, { detail: 'sizes' }),
+    usage: (range) => keyValues(range, { detail: 'sizes' }),
     async get(keys) {
       const results: (KeyValueView | undefined)[] = []
-      for (const key of keys) results.push(await readKey(pairs, key))
+      for (const key of keys) results.push(await readKey(keyValues, key))
       return results
     },
-    counts: (ranges) => countRanges(pairs, ranges),
+    countKeys: (ranges) => countRanges(keyValues, ranges),
     ttlOf: async (lease) => ttls.get(lease),
   }
 }
@@ -52,7 +53,7 @@ export function createExportSource({ revision, ttls, ...contents }: ExportConten
  * much as reading many keys.
  */
 async function countRanges(
-  pairs: ExportContents['pairs'],
+  pairs: ExportContents['keyValues'],
   ranges: readonly KeyRange[],
 ): Promise<number[]> {
   const counts = ranges.map(() => 0)
@@ -80,7 +81,7 @@ async function countRanges(
 }
 
 async function readKey(
-  pairs: ExportContents['pairs'],
+  pairs: ExportContents['keyValues'],
   key: Buffer,
 ): Promise<KeyValueView | undefined> {
   for await (const [kv] of pairs({ key, range_end: Buffer.alloc(0) }, { detail: 'values' })) {

@@ -2,10 +2,12 @@
 // becomes a directory or file name, escaped so that it is valid on every file system and decodes to
 // the same bytes:
 //
+//     key            file path          rule
 //     db/host        db/host
 //     db/a:b         db/a%3Ab           bytes that file systems reject or alter are written in hex
 //     db             db/%value          a key that has other keys below it
-//     db//x  db/     db/%empty/x  db/%empty
+//     db//x          db/%empty/x        an empty path segment
+//     db/            db/%empty
 //     (300 times a)  aaa…%more/aaa…     a name that is too long continues in the next one
 //
 // Names that start with a dot or end with `~` are not keys, because editors, git and operating
@@ -14,7 +16,10 @@ import { isUtf8 } from 'node:buffer'
 
 const [valueMarker, emptyMarker, continuationMarker] = ['%value', '%empty', '%more'] as const
 
-/** Most file systems allow names of 255 bytes, but encrypted directories allow only 143. */
+/**
+ * The length at which a name is split. Most file systems allow names of 255 bytes, but encrypted
+ * directories allow only 143.
+ */
 const nameBytesMax = 140
 
 /**
@@ -38,17 +43,21 @@ export const valueFileName = valueMarker
  */
 export const isIgnoredName = (name: string): boolean => name.startsWith('.') || name.endsWith('~')
 
-/** Returns the key that a file path encodes, or undefined if the path is not a valid encoding. */
+/**
+ * Returns the key that a file path encodes, or undefined if the path is not a valid encoding.
+ * `keyPrefix` is the prefix that all keys below the exported directory share.
+ */
 export function fileNamesToKey(
   names: readonly string[],
-  { basis, separator }: { basis: Buffer; separator: Buffer },
+  { keyPrefix, separator }: { keyPrefix: Buffer; separator: Buffer },
 ): Buffer | undefined {
-  const parts: Buffer[] = [basis]
+  const parts: Buffer[] = [keyPrefix]
   for (const [at, name] of names.entries()) {
     const isLast = at === names.length - 1
     if (name === valueMarker && isLast) {
       const folder = Buffer.concat(parts)
-      // The key is the directory's own name. The root directory, which holds all keys, has none.
+      // The key is the directory's prefix without the trailing separator. An empty prefix has no
+      // such key.
       return folder.length === 0 ? undefined : folder.subarray(0, -separator.length)
     }
     const isContinued = name.endsWith(continuationMarker) && !isLast
@@ -128,7 +137,7 @@ function escapeCharacters(text: string): string[] {
  * Makes `name` distinct from `other`, which differs only in case, by escaping the first letter that
  * differs.
  */
-export function distinctName(name: string, other: string): string {
+export function disambiguateName(name: string, other: string): string {
   const at = Array.from(name).findIndex((letter, index) => letter !== Array.from(other)[index])
   const letters = Array.from(name)
   return letters.map((letter, index) => (index === at ? percentEncode(letter) : letter)).join('')

@@ -1,12 +1,13 @@
 // This module supports comparing a continuous backup with a running cluster. It verifies that the
 // cluster is still the one whose changes the backup holds, and finds the keys that changed after
-// the backup's last revision.
+// the backup's last revision. Those are found with a watch:
 //
-//     backup     moment ─── changes ─── last
-//     watch                             last ─── now
+//     revisions        compared one ─────── last in backup ─────── cluster's
+//     changes from     ├──── the backup ──────────┤
+//                                                 ├──── the watch ─────┤
 //
-// The watch starts at the backup's last revision. If the changes of that revision differ from those
-// in the backup, the result is discarded.
+// The watch starts at the backup's last revision, so both have that revision. If its changes
+// differ, the cluster has a different history and the result is discarded.
 
 import { openEnd } from '../../connection/key-range.js'
 import type { PastSpan } from '../../connection/past-events.js'
@@ -15,7 +16,7 @@ import type { Change } from '../../protocol/etcd/key-value-view.js'
 import { type Chain, lastSegment } from '../backup/chain.js'
 import {
   fetchClusterPosition,
-  historyMismatch,
+  findHistoryMismatch,
   recordedPositionOf,
 } from '../backup/cluster-queries.js'
 import {
@@ -25,18 +26,22 @@ import {
 } from '../backup/last-revision-checksums.js'
 import type { Store } from '../backup/store.js'
 import type { Latin1Keys, LiveCluster } from './source.js'
-import { findTouchedKeys } from './touched-keys.js'
+import { findChangedKeysByWatch } from './touched-keys.js'
 
 /** The maximum size of the changes since the end of the backup, including their values. */
 const watchBytesMax = 16 * 1024 * 1024
 
 /**
- * Sampling a restored cluster more often than this would take longer than comparing all its keys.
+ * The maximum number of status requests to check the cluster's position. For a restored cluster
+ * they never match, and more of them would take longer than comparing all keys.
  */
-const samplesMax = 3
+const statusAttemptsMax = 3
 
-/** The deadline for each call. A member that sends no watch events can still be read. */
-const call = { deadlineMs: 2000 }
+/**
+ * The deadline for each call. It is short because, if a member sends no watch events, its keys can
+ * still be read and compared.
+ */
+const callOptions = { deadlineMs: 2000 }
 
 interface BackupDeps {
   store: Store
@@ -50,7 +55,7 @@ interface BackupDeps {
  * undefined if there are more than `keysMax` changes, or if the cluster cannot be confirmed to be
  * the one that was backed up.
  */
-export async function keysChangedSinceBackup(
+export async function findKeysChangedSinceBackup(
   { store, chain, history, clock }: BackupDeps,
   cluster: LiveCluster,
   keysMax: number,
@@ -61,29 +66,34 @@ export async function keysChangedSinceBackup(
   if (newest === undefined || checksums === undefined) return undefined
   const { connection } = cluster
   const revision = await cluster.revision()
-  const known = recordedPositionOf(newest)
+  const recorded = recordedPositionOf(newest)
   const pendingPosition = fetchClusterPosition(
     { connection, clock },
-    { revision, recorded: known, maxSamples: samplesMax },
+    { revision, recorded, maxAttempts: statusAttemptsMax },
   )
   // A user who may not query the cluster's status may still be allowed to read the keys.
   const position = await pendingPosition.catch(() => undefined)
-  if (position === undefined || historyMismatch(known, position) !== undefined) return undefined
+  if (position === undefined || findHistoryMismatch(recorded, position) !== undefined)
+    return undefined
   const lastRevisionChanges: Change[] = []
   async function* readChanges(span: PastSpan) {
-    // Fail if the preceding revision was compacted: a deletion may be gone, and the watch would
-    // wait for it.
-    await connection.rangeRaw({ key: openEnd, revision: String(span.from - 1) }, call)
-    for await (const changes of connection.pastEvents(span, call)) {
+    // This read fails if the revision before the span was compacted. The compaction may then have
+    // removed a deletion at the first revision, and the watch would wait for it in vain.
+    await connection.rangeRaw({ key: openEnd, revision: String(span.from - 1) }, callOptions)
+    for await (const changes of connection.pastEvents(span, callOptions)) {
       lastRevisionChanges.push(...changes.filter((change) => change.revision === span.from))
       yield changes
     }
   }
   const span = { first: checksums.revision, last: Math.max(checksums.revision, revision) }
-  const limits = { newest: position.revision, changesMax: keysMax, bytesMax: watchBytesMax }
+  const limits = { newestRevision: position.revision, changesMax: keysMax, bytesMax: watchBytesMax }
   const allKeys = { key: openEnd, range_end: openEnd }
-  const touched = await findTouchedKeys(readChanges, { ranges: [allKeys], span, ...limits })
+  const changedKeys = await findChangedKeysByWatch(readChanges, {
+    ranges: [allKeys],
+    span,
+    ...limits,
+  })
   return checksumsEqual(checksums, checksumsAfter(undefined, lastRevisionChanges))
-    ? touched
+    ? changedKeys
     : undefined
 }

@@ -1,13 +1,14 @@
-// This module treats a key prefix as a directory, which is how the commands that etcdctl lacks
-// interpret PREFIX: `/app` means the key `/app` and everything below `/app/`, but never
-// `/application`.
+// This module treats a key prefix as a directory, which is how tsctl's own commands (those that
+// etcdctl lacks) interpret PREFIX: `/app` means the key `/app` and everything below `/app/`, but
+// never `/application`.
 //
 // Keys are split into path segments at a separator. A separator at the very start of a segment
-// belongs to that segment, because most keys start with one, and a listing whose only entry is
-// empty would be useless:
+// belongs to that segment. Most keys start with one, so the root directory would otherwise list a
+// single entry with an empty name. For the key `/app/db/host`:
 //
-//     /app/db/host     entry in the root directory:  /app/
-//                      entry below /app:             db/
+//     directory    entry
+//     (root)       /app/
+//     /app         db/
 import { type KeyRange, prefixRange } from '../../connection/key-range.js'
 import { type KeyDirectory, SourceError } from './source.js'
 
@@ -24,7 +25,7 @@ export function childPrefix({ prefix, separator }: KeyDirectory): Buffer {
 
 /**
  * Returns the key ranges of the directory in key order: the key with the directory's own name, then
- * the keys below it.
+ * the keys below it. The first is omitted if the prefix is empty or ends with the separator.
  */
 export function directoryRanges(directory: KeyDirectory): KeyRange[] {
   const prefixBelow = childPrefix(directory)
@@ -59,9 +60,10 @@ const endsWith = (bytes: Buffer, end: Buffer): boolean =>
  * Returns the prefix that replaces `from` when keys are copied to `to`. Both `new` and `new/` name
  * the same destination, so that two path segments are never joined:
  *
- *     app -> new      app/a becomes new/a
- *     app/ -> new     the same, but the key `app` itself is not included
- *     (all) -> new    app/a becomes new/app/a
+ *     from     to     effect
+ *     app      new    app/a becomes new/a
+ *     app/     new    the same, but the key `app` itself is not included
+ *     (empty)  new    app/a becomes new/app/a
  */
 export function destinationPrefix(from: Buffer, to: Buffer, separator: Buffer): Buffer {
   const fromEndsAtSegment = from.length === 0 || endsWith(from, separator)

@@ -1,11 +1,12 @@
 // This module looks up a long list of keys in batches. The batches are small enough to fit in
-// memory however large the values are, and they need few calls however many keys there are.
+// memory however large the values are, and large enough to need few calls.
 //
-// Adjacent keys, such as those of a deleted directory, are read as one range. If other keys lie
-// between them, they are requested individually, many in one transaction:
+// Adjacent keys, such as those of a deleted directory, are read as one range. If many other keys
+// lie between them, they are requested individually, many in one transaction:
 //
-//     requested   a b c d e f …                one range from a to f
-//     requested   a · · · · · · · b · · · c    three single-key ranges
+//     stored keys (· was not requested)    request
+//     a b c d e f                          one range from a to f
+//     a · · · · · · · b · · · c            three single-key ranges
 
 import type { CallOptions } from '../../connection/calls.js'
 import { openEnd } from '../../connection/key-range.js'
@@ -17,18 +18,17 @@ import { decodeKeyValues } from './key-values.js'
 import type { LookupOptions, LookupResults, Source } from './source.js'
 
 /** The target size of the values in a batch. A single value may be larger. */
-const batchBytes = 4 * 1024 * 1024
+const targetBatchBytes = 4 * 1024 * 1024
 
 /**
- * Looks up `keys` in any source. Clusters and files provide a faster `each` method, which is used
- * if present.
+ * Looks up `keys` in any source. It uses the source's faster `getInBatches` method if there is one.
  */
 export function lookUpKeys(
-  source: Pick<Source, 'get' | 'each'>,
+  source: Pick<Source, 'get' | 'getInBatches'>,
   keys: readonly Buffer[],
   options?: LookupOptions,
 ): AsyncIterable<LookupResults> {
-  return source.each?.(keys, options) ?? lookUpOneByOne(source, keys)
+  return source.getInBatches?.(keys, options) ?? lookUpOneByOne(source, keys)
 }
 
 async function* lookUpOneByOne(
@@ -41,7 +41,7 @@ async function* lookUpOneByOne(
     const [kv] = await source.get([key])
     results.push(kv)
     bytes += kv?.value.length ?? 0
-    if (bytes < batchBytes && results.length < firstBatchKeys) continue
+    if (bytes < targetBatchBytes && results.length < firstBatchKeys) continue
     yield results
     results = []
     bytes = 0
@@ -55,7 +55,7 @@ async function* lookUpOneByOne(
  * up the rest one by one.
  */
 export async function* lookUpByScan(
-  source: Pick<Source, 'get' | 'pairs'>,
+  source: Pick<Source, 'get' | 'keyValues'>,
   keys: readonly Buffer[],
   { keysOnly = false }: LookupOptions = {},
 ): AsyncGenerator<LookupResults, void, undefined> {
@@ -64,7 +64,7 @@ export async function* lookUpByScan(
   if (first !== undefined && keys.length >= rangeKeysMin && areAscending(keys)) {
     // The range is open-ended so that one pass over the file also serves later lookups.
     const range = { key: first, range_end: openEnd }
-    for await (const kvs of source.pairs(range, { detail: keysOnly ? 'keys' : 'values' })) {
+    for await (const kvs of source.keyValues(range, { detail: keysOnly ? 'keys' : 'values' })) {
       const results = matchKeys(keys.slice(doneCount), kvs)
       doneCount += results.length
       readCount += kvs.length
@@ -103,8 +103,11 @@ const rangeKeysMin = 16
 /** After a range read has met too many other keys, this many batches are requested key by key. */
 const individualBatchCount = 16
 
-/** The size limit for a response, applied whenever the request could be retried with fewer keys. */
-const receiveMaxBytes = 4 * batchBytes
+/**
+ * The size limit for a response. It applies to every request for more than one key, because such a
+ * request can be retried with fewer keys.
+ */
+const receiveMaxBytes = 4 * targetBatchBytes
 
 /**
  * Looks up keys in a cluster. It remembers between lookups how large the values are and whether the
@@ -119,7 +122,7 @@ export class ClusterKeyLookup {
     this.#reader = reader
   }
 
-  async *each(
+  async *lookUp(
     keys: readonly Buffer[],
     { keysOnly = false }: LookupOptions = {},
   ): AsyncGenerator<LookupResults, void, undefined> {
@@ -139,8 +142,8 @@ export class ClusterKeyLookup {
   }
 
   /**
-   * Reads `keys` as one range. Returns undefined if too many other keys lie between them or the
-   * response is too large.
+   * Reads `keys` as one range. Returns undefined if they must be requested individually: they are
+   * few or unsorted, too many other keys lie between them, or the range is denied or too large.
    */
   async #readAsRange(
     keys: readonly Buffer[],
@@ -158,7 +161,8 @@ export class ClusterKeyLookup {
         return keys.map((_, at) => results[at])
       }
     } catch (error) {
-      // The user may be allowed to read these keys but not those between them.
+      // If the range is denied, fall back to single keys: the user may be allowed to read these
+      // keys but not those between them.
       const isDenied = error instanceof EtcdError && error.code === 'permissionDenied'
       if (!isDenied && !isTooLarge(error)) throw error
     }
@@ -212,6 +216,6 @@ function matchKeys(keys: readonly Buffer[], kvs: readonly KeyValueView[]): Looku
 /** Returns the number of keys for the next batch, based on the value sizes in this one. */
 function nextBatchSize(results: LookupResults): number {
   const bytes = results.reduce((sum, kv) => sum + (kv?.valueSize ?? 0), 1)
-  const fittingCount = Math.floor((batchBytes * results.length) / bytes)
+  const fittingCount = Math.floor((targetBatchBytes * results.length) / bytes)
   return Math.max(1, Math.min(batchKeysMax, 4 * results.length, fittingCount))
 }

@@ -2,7 +2,7 @@
 // not come from a store. There may be millions of either, so it works directly on the protobuf
 // bytes.
 
-import { fieldSize, writeField } from '../../protocol/etcd/field-writer.js'
+import { bytesFieldSize, writeBytesField } from '../../protocol/etcd/field-writer.js'
 import { KeyValueView } from '../../protocol/etcd/key-value-view.js'
 import { varintSize64, writeVarint64 } from '../../protocol/etcd/varint.js'
 import { type FieldSpan, keyValueTag, locateField, rangeTag } from '../../protocol/etcd/wire.js'
@@ -12,11 +12,11 @@ import type { FirstKeys, ReadOptions } from './source.js'
  * The maximum number of key-values in a batch: few enough to fit the CPU cache, and enough to make
  * the overhead per batch negligible.
  */
-export const batchMax = 1024
+export const batchKeysMax = 1024
 
 /**
- * A batch is also limited in size, because its consumer holds whatever it derives from the batch as
- * well.
+ * The size at which a batch ends early. It limits memory use, including that of whatever the
+ * consumer derives from the batch.
  */
 const batchBytesMax = 1024 * 1024
 
@@ -41,7 +41,7 @@ export function* decodeKeyValues(
     batch.push(candidate)
     candidate = undefined
     bytes += field.to - field.from
-    if (batch.length < batchMax && bytes < batchBytesMax) continue
+    if (batch.length < batchKeysMax && bytes < batchBytesMax) continue
     yield batch
     batch = []
     bytes = 0
@@ -78,6 +78,7 @@ export async function* filterBatches(
   }
 }
 
+/** The protobuf tag of `RangeResponse.more`: field 3, a varint. */
 const moreTag = 0x18
 
 const field: FieldSpan = { tag: 0, from: 0, to: 0 }
@@ -117,9 +118,11 @@ interface KeyValueInit {
  */
 export function createKeyValue({ key, value, lease = 0n }: KeyValueInit): KeyValueView {
   const leaseSize = lease === 0n ? 0 : 1 + varintSize64(lease)
-  const bytes = Buffer.allocUnsafe(fieldSize(key.length) + fieldSize(value.length) + leaseSize)
-  let offset = writeField(bytes, 0, keyValueTag.key, key)
-  offset = writeField(bytes, offset, keyValueTag.value, value)
+  const bytes = Buffer.allocUnsafe(
+    bytesFieldSize(key.length) + bytesFieldSize(value.length) + leaseSize,
+  )
+  let offset = writeBytesField(bytes, 0, keyValueTag.key, key)
+  offset = writeBytesField(bytes, offset, keyValueTag.value, value)
   if (lease !== 0n) {
     bytes[offset++] = keyValueTag.lease
     offset = writeVarint64(bytes, offset, lease)

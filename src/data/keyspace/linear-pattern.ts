@@ -3,8 +3,11 @@
 // or `a.*b` on a long value. Here the expression is compiled to an NFA, and all its paths are
 // followed at once:
 //
-//     a.*b      0 ─a─► 1 ─b─► 2           on "xaab":  {0} {0} {0,1} {0,1} {0,1,2}: found
-//                     ↺ any
+//     NFA for a.*b       0 ─a─► 1 ─b─► 2 (match)
+//                               ↺ any
+//
+//     character read     (start)   x     a       a       b
+//     active nodes       {0}       {0}   {0,1}   {0,1}   {0,1,2}
 //
 // A set of NFA nodes is a DFA state; its transitions are computed on first use and cached. Single
 // characters are still matched by the JavaScript engine, so character sets, classes and case
@@ -23,11 +26,17 @@ type AstNode =
 /** A zero-width assertion: `^`, `$`, `\b` or `\B`. */
 type Assertion = '^' | '$' | 'b' | 'B'
 
-/** The kinds of character that can be next to an assertion. */
+/**
+ * The kinds of character that can be next to an assertion. `nothing` is the start or the end of the
+ * text.
+ */
 const charKind = { nothing: 0, newline: 1, word: 2, other: 3 } as const
 type CharKind = (typeof charKind)[keyof typeof charKind]
 
-/** A node of the NFA. */
+/**
+ * A node of the NFA. 'single' consumes one character, 'edge' checks an assertion, 'fork' continues
+ * at several nodes without consuming input, and 'end' is a match.
+ */
 type NfaNode =
   | { readonly kind: 'single'; readonly single: CharMatcher; readonly next: NfaNode }
   | { readonly kind: 'edge'; readonly edge: Assertion; readonly next: NfaNode }
@@ -36,14 +45,14 @@ type NfaNode =
 
 interface DfaState {
   readonly nodes: readonly NfaNode[]
-  readonly before: CharKind
+  readonly previousCharKind: CharKind
   /**
    * The transitions by character code. 'found' means that the expression has matched, whatever
    * follows.
    */
-  readonly next: Map<number, DfaState | 'found'>
+  readonly transitions: Map<number, DfaState | 'found'>
   /** The transitions for ASCII characters, which are the most common, in an array for speed. */
-  readonly asciiNext: (DfaState | 'found' | undefined)[]
+  readonly asciiTransitions: (DfaState | 'found' | undefined)[]
   /** Whether the expression matches if the text ends in this state; undefined until computed. */
   matchesAtEnd: boolean | undefined
 }
@@ -54,7 +63,10 @@ interface DfaState {
  */
 const nfaNodesMax = 10_000
 
-/** The maximum number of cached DFA states. The cache is cleared when it is full. */
+/**
+ * The maximum number of cached DFA states, and of entries in each cache of characters. A cache is
+ * cleared when it is full.
+ */
 const statesMax = 2000
 
 /**
@@ -222,7 +234,7 @@ class LazyDfa {
       const code = this.#isUnicode ? (text.codePointAt(at) ?? 0) : text.charCodeAt(at)
       if (code > 0xffff) at++
       const next =
-        (code < 128 ? state.asciiNext[code] : state.next.get(code)) ??
+        (code < 128 ? state.asciiTransitions[code] : state.transitions.get(code)) ??
         this.#computeTransition(state, code)
       if (next === 'found') return true
       state = next
@@ -265,10 +277,10 @@ class LazyDfa {
     const charNodes = this.#epsilonClosure(state, after)
     const nodes = charNodes?.filter(({ single }) => single(character)).map(({ next }) => next)
     const next = nodes === undefined ? 'found' : this.#internState(nodes, after)
-    if (code < 128) state.asciiNext[code] = next
+    if (code < 128) state.asciiTransitions[code] = next
     else {
-      if (state.next.size >= statesMax) state.next.clear()
-      state.next.set(code, next)
+      if (state.transitions.size >= statesMax) state.transitions.clear()
+      state.transitions.set(code, next)
     }
     return next
   }
@@ -285,7 +297,7 @@ class LazyDfa {
    * of the expression is reachable. The start node is always included, because a match may start
    * anywhere.
    */
-  #epsilonClosure({ nodes, before }: DfaState, after: CharKind) {
+  #epsilonClosure({ nodes, previousCharKind }: DfaState, after: CharKind) {
     const seen = new Set<NfaNode>()
     const charNodes: Extract<NfaNode, { kind: 'single' }>[] = []
     const stack = [...nodes, this.#start]
@@ -295,7 +307,7 @@ class LazyDfa {
       if (nfaNode.kind === 'end') return undefined
       if (nfaNode.kind === 'single') charNodes.push(nfaNode)
       else if (nfaNode.kind === 'fork') stack.push(...nfaNode.next)
-      else if (this.#holds(nfaNode.edge, before, after)) stack.push(nfaNode.next)
+      else if (this.#holds(nfaNode.edge, previousCharKind, after)) stack.push(nfaNode.next)
     }
     return charNodes
   }
@@ -331,8 +343,8 @@ class LazyDfa {
 
 const newState = (nodes: readonly NfaNode[], before: CharKind): DfaState => ({
   nodes,
-  before,
-  next: new Map(),
-  asciiNext: new Array(128),
+  previousCharKind: before,
+  transitions: new Map(),
+  asciiTransitions: new Array(128),
   matchesAtEnd: undefined,
 })

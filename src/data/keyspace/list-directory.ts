@@ -2,12 +2,13 @@
 // depth, without reading most of the keys below them. When a subdirectory has many keys, the read
 // skips past them:
 //
-//     /pods/a/1   /pods/a/2   /pods/a/3  …               /pods/b/1  …
-//     read ──────────────────► `a/` is known: skip to    /pods/b ──►
+//     keys    /pods/a/1   /pods/a/2   /pods/a/3  …      /pods/b/1  …
+//     read    ────────────────────►   (rest skipped)    ─────────►
+//     entry   a/                                        b/
 //
-// A remote source is queried for the first keys of many ranges at once, which `ListingPlanner`
-// chooses. If the subdirectories have few keys each, a page contains most of them anyway, and
-// sequential reading takes fewer calls.
+// A cluster is queried for the first keys of many ranges at once, which `ListingPlanner` chooses.
+// If the subdirectories have few keys each, the keys are read sequentially instead, because one
+// page then covers many subdirectories.
 import { type KeyRange, prefixRange } from '../../connection/key-range.js'
 import { childPrefix, type KeyDirectory, segmentEnd, startsWith } from './key-directory.js'
 import {
@@ -25,11 +26,11 @@ export interface DirectoryEntry {
    */
   readonly path: Buffer
   /** The offset in `path` at which the entry's own name starts. */
-  readonly start: number
+  readonly nameOffset: number
   /** The depth, which is 1 for direct entries of the listed directory. */
   readonly depth: number
   /** Whether the entry is a subdirectory, that is, has keys below it. */
-  readonly hasMore: boolean
+  readonly isDirectory: boolean
   /** The entry's key, or all keys below it if it is a subdirectory. */
   readonly range: KeyRange
 }
@@ -44,7 +45,7 @@ const firstPageSize = 64
  * Yields the entries of `directory` in key order. If `from` is set, the listing starts at that key.
  */
 export async function* listDirectory(
-  source: Pick<Source, 'pairs' | 'firstKeys'>,
+  source: Pick<Source, 'keyValues' | 'firstKeys'>,
   directory: KeyDirectory,
   { depthMax, from }: { depthMax: number; from?: Buffer },
 ): AsyncGenerator<readonly DirectoryEntry[], void, undefined> {
@@ -56,10 +57,10 @@ export async function* listDirectory(
     findSubdirectory,
     canSplit: source.firstKeys !== undefined,
   })
-  for (let query = planner.next(); query !== undefined; query = planner.next()) {
+  for (let query = planner.nextQuery(); query !== undefined; query = planner.nextQuery()) {
     let results: readonly FirstKeys[] = [{ keys: [], hasMore: false }]
     if ('read' in query) {
-      for await (const kvs of source.pairs(query.read, { firstMax: firstPageSize })) {
+      for await (const kvs of source.keyValues(query.read, { firstBatchMax: firstPageSize })) {
         const keys = kvs.map(({ key }) => key)
         if (isMostlyOneSubdirectory(keys, findSubdirectory)) {
           results = [{ keys, hasMore: true }]
@@ -121,14 +122,14 @@ class EntryBuilder {
     while (this.#ancestors.length < this.#depthMax) {
       const end = segmentEnd(key, at, this.#separator)
       const path = Buffer.from(key.subarray(this.#baseLength, end))
-      const entry = { path, start: at - this.#baseLength, depth: this.#ancestors.length + 1 }
+      const entry = { path, nameOffset: at - this.#baseLength, depth: this.#ancestors.length + 1 }
       if (end === undefined) {
         const range = { key: Buffer.from(key), range_end: Buffer.alloc(0) }
-        entries.push({ ...entry, hasMore: false, range })
+        entries.push({ ...entry, isDirectory: false, range })
         break
       }
       const prefix = Buffer.from(key.subarray(0, end))
-      entries.push({ ...entry, hasMore: true, range: prefixRange(prefix) })
+      entries.push({ ...entry, isDirectory: true, range: prefixRange(prefix) })
       this.#ancestors.push(prefix)
       at = end
     }

@@ -1,15 +1,17 @@
 // `ListingPlanner` chooses the key ranges to query so that a directory whose subdirectories hold
 // many keys can be listed with few requests. It only plans; the caller sends the queries.
 //
-//     known       name00/          everything after it is a gap
-//     query       ─────── name01/│─────── name02/│── … ──│─────── name99/│───────
-//     result      name01/         name02/                 nothing         nothing
+// A gap is a key range that has not been read yet. Once `name00/` is known, everything after it is
+// a gap, which is split into ranges where subdirectories are likely to end (`guessSplitKeys`). One
+// query fetches the first keys of every range:
 //
-// A gap is split where subdirectories are likely to end (`guessSplitKeys`). If the first key of a
-// part belongs to the subdirectory at the end of that part, the part is fully known; what remains
-// of the other parts is split again. The number of queries is therefore proportional to the number
-// of entries. A server that counts all keys of a range for each response, as etcd does, counts each
-// key a few times instead of once per entry.
+//     range ends after      name01/    name02/    …    name99/    (the rest)
+//     first key is in       name01/    name02/         (no key)   (no key)
+//
+// If the first key of a range belongs to the subdirectory at the end of that range, the range holds
+// no other entry; what remains of the other ranges is split again. The number of queried ranges is
+// therefore proportional to the number of entries. etcd counts all keys of a range for each
+// response, so with narrow ranges it counts each key a few times instead of once per entry.
 import { type KeyRange, openEnd, prefixEnd } from '../../connection/key-range.js'
 import { startsWith } from './key-directory.js'
 import type { FirstKeys } from './source.js'
@@ -39,23 +41,27 @@ export type ListingQuery =
 export type FindSubdirectory = (key: Buffer) => Subdirectory | undefined
 
 /**
- * The maximum number of gaps, and so of ranges in a query. It is etcd's limit on the operations in
- * a transaction.
+ * The maximum number of gaps, and so of ranges in a query. It is etcd's default limit on the
+ * operations in a transaction.
  */
 const gapsMax = 128
 
 /**
- * The maximum size of the ranges in one query, plus the keys found between them that are not yet
- * returned.
+ * A query takes no further ranges once their start keys, plus the keys found between them that are
+ * not yet returned, exceed this size.
  */
 const bytesMax = 1024 * 1024
 
-/** A longer path is not split, because that would make up to 127 copies of it. */
+/**
+ * The gap after a subdirectory with a longer path is not split, because the split keys would be up
+ * to 127 copies of that path.
+ */
 const splitPathBytesMax = 1024
 
 /**
- * The initial and the maximum number of keys to fetch per range. If the first queries do not find
- * everything, there may be very many small subdirectories, and it takes more keys to detect that.
+ * The number of keys to fetch per range, which doubles with each query from the initial value to
+ * the maximum. If the first queries do not find everything, there may be very many small
+ * subdirectories, and it takes more keys to detect that.
  */
 const [keysPerRangeInitial, keysPerRangeMax] = [4, 32]
 
@@ -83,7 +89,7 @@ export class ListingPlanner {
   }
 
   /** Returns the next query, or undefined if the listing is complete. */
-  next(): ListingQuery | undefined {
+  nextQuery(): ListingQuery | undefined {
     const ranges: KeyRange[] = []
     let bytes = 0
     for (const { foundKeys, gap } of this.#sections) {
@@ -174,12 +180,13 @@ const characterClasses: readonly (readonly [first: number, last: number])[] = [
 // The rest of this file guesses where the subdirectories after a known one may end, so that a
 // source can be queried for many of them at once:
 //
-//     name07/    name08/ name09/ name10/ … name99/    o… p… q… … z…
-//     pods/                                           q… r… s… … z…
+//     known      guessed by number                   guessed by letter
+//     name07/    name08/ name09/ name10/ … name99/   o… p… q… … z…
+//     pods/                                          q… r… s… … z…
 //
-// A name that ends in a number is incremented. Other names get a later letter at the first position
-// where they can differ. A wrong guess costs an empty result but never loses an entry, because it
-// only decides where one range ends and the next starts.
+// A number at the end of the name is incremented. The rest of the name gets a later letter at the
+// first position where that stays inside the gap. A wrong guess costs an empty result but never
+// loses an entry, because it only decides where one range ends and the next starts.
 
 interface Subdirectory {
   /** The path of the subdirectory, including its trailing separator. */
@@ -211,10 +218,11 @@ const isDigit = (byte: number | undefined): boolean =>
   byte !== undefined && byte >= zero && byte <= nine
 
 /**
- * Returns split keys made by incrementing the number at the end of the name. Each lies after all
- * keys of its number, so if the first key of a range has that number, the range holds no other
- * entry. If there are few numbers of that length, all are used; otherwise a few of each magnitude:
+ * Returns split keys made by incrementing the number at the end of the name. Each sorts after all
+ * keys of the subdirectory with that number. If at most `max` higher numbers of the same length
+ * exist, all are used; otherwise a few of each magnitude:
  *
+ *     known       split after
  *     00017/      00018/ 00019/   00020/ 00030/ … 00090/   00100/ … 00900/   01000/ … 90000/
  */
 function numericSplitKeys({ path, nameEnd }: Subdirectory, from: number, max: number): Buffer[] {

@@ -1,6 +1,6 @@
-// This module downloads a snapshot of one running member and opens it as a `Source`. Only the
-// database file shows the old revisions that a member still stores. The copy is kept in a temporary
-// directory, which is removed when the source is closed.
+// This module downloads a snapshot of one running member and opens it as a `Source`. It is used to
+// inspect the old revisions that a member still stores, which only its database file shows. The
+// copy is kept in a temporary directory, which is removed when the source is closed.
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import type { Connection } from '../../connection/connection.js'

@@ -10,10 +10,10 @@ import type { Change } from '../../protocol/etcd/key-value-view.js'
 import { lastSegment, readChain } from '../backup/chain.js'
 import {
   fetchClusterPosition,
-  historyMismatch,
+  findHistoryMismatch,
   recordedPositionOf,
 } from '../backup/cluster-queries.js'
-import { readKeyHistory, recentPart } from '../backup/key-history.js'
+import { readKeyHistory, selectRecentRuns } from '../backup/key-history.js'
 import { openStore, type StoreDeps } from '../backup/open-store.js'
 import { isBackup } from './backup-source.js'
 import { toInterval } from './snapshot-source.js'
@@ -23,12 +23,12 @@ import { formatLocalTime } from './time-spec.js'
 export interface OlderChanges {
   readonly changes: AsyncIterable<readonly Change[]>
   /** The last revision that `changes` covers. */
-  readonly last: number
+  readonly lastRevision: number
 }
 
 /** The continuous backup that is configured for a cluster. */
 export interface ClusterBackup {
-  /** The directory of the backup. */
+  /** The location of the backup: a directory or an s3:// URL. */
   readonly path: string
   /** Warns the user that some history is missing, and why. */
   warn(text: string): void
@@ -39,12 +39,15 @@ interface OlderChangesDeps extends ClusterBackup, StoreDeps {
   readonly clock: Clock
 }
 
-/** About as much as can be read in one second. */
+/**
+ * The limit on how much of the backup is read, about as much as can be read in one second. The last
+ * snapshot and the changes after it are read even if they are larger.
+ */
 const readBytesMax = 512 * 1024 * 1024
 
 /**
- * Returns the backup's changes to `range` up to `revision`, or undefined if the backup is
- * unavailable or belongs to another history.
+ * Returns the backup's changes to `range` up to `revision`. Returns undefined if the backup is
+ * unavailable, or does not match the cluster because that was restored or replaced.
  */
 export async function readOlderChanges(
   deps: OlderChangesDeps,
@@ -53,8 +56,8 @@ export async function readOlderChanges(
 ): Promise<OlderChanges | undefined> {
   const { path, connection, clock, warn } = deps
   const consequence = 'times and compacted changes are missing'
-  // If the backup is damaged, has a newer format or is unreachable, the cluster's own history is
-  // still available.
+  // Only warn if the backup is damaged, has a newer format or is unreachable, because the cluster's
+  // own history is still available.
   const backup = await openBackup(path, deps).catch((error) => {
     warn(`${error.message}: ${consequence}`)
     return undefined
@@ -64,21 +67,21 @@ export async function readOlderChanges(
   const newest = lastSegment(chain)
   if (newest === undefined) return undefined
   const { history } = newest.header
-  const known = recordedPositionOf(newest)
-  const mismatch = historyMismatch(
-    known,
-    await fetchClusterPosition({ connection, clock }, { revision, recorded: known }),
+  const recorded = recordedPositionOf(newest)
+  const mismatch = findHistoryMismatch(
+    recorded,
+    await fetchClusterPosition({ connection, clock }, { revision, recorded }),
   )
   if (mismatch !== undefined) {
     warn(`the backup in ${path} belongs to another history, because ${mismatch}: ${consequence}`)
     return undefined
   }
   const runs = chain.runs.filter(({ segments: [first] }) => first?.header.history === history)
-  const { part, since } = recentPart(runs, readBytesMax)
+  const { part, since } = selectRecentRuns(runs, readBytesMax)
   if (since !== undefined) warn(`changes before ${formatLocalTime(since)} are in --from ${path}`)
   return {
     changes: readKeyHistory(store, part, { interval: toInterval(range), revision }),
-    last: newest.last,
+    lastRevision: newest.lastRevision,
   }
 }
 

@@ -11,29 +11,30 @@ import { type TextInput, textFromBuffer } from './text-lines.js'
 interface OpenExportOptions {
   files: Files
   /**
-   * Whether an export directory may lack some of its files. Users remove files on purpose, but an
-   * export that defines the complete target state must have them all.
+   * Whether an export directory may lack some of its files. Users remove files on purpose, but if
+   * keys that are not in the export will be deleted (--prune), it must have them all.
    */
   mayLackFiles: boolean
-  /** Opens other line-based formats. It is tried if the file is not an export. */
-  others?: FallbackOpener | undefined
+  /** Opens other text formats. It is tried if a regular file is not an export. */
+  openOtherFormat?: FallbackOpener | undefined
 }
 
 /** Opens `text` as a source, or returns undefined if the format is not recognized. */
 type FallbackOpener = (text: ClosableText) => Promise<ExportSource | undefined>
 
 /**
- * Opens an export file or directory. Returns undefined if `file` is something else or does not
- * exist. Throws SourceError for a damaged export.
+ * Opens an export file or directory. Returns undefined if `file` does not exist, is a file of
+ * another format, or is an etcd data directory. Throws SourceError for a damaged export, and for
+ * any other directory or pipe.
  */
 export async function openExport(
   file: string,
-  { files, mayLackFiles, others }: OpenExportOptions,
+  { files, mayLackFiles, openOtherFormat }: OpenExportOptions,
 ): Promise<ExportSource | undefined> {
   const stats = await files.stat(file)
   if (stats?.isDirectory) {
-    // A `member` entry alone does not prove a data directory, because an export may have a key of
-    // that name.
+    // A directory with a `member` entry is an etcd data directory, unless it has an export's
+    // metadata file: an export may have a key named `member`.
     const hasEntry = (name: string): Promise<boolean> => files.exists(path.join(file, name))
     if (!(await hasEntry(metadataFileName)) && (await hasEntry('member'))) return undefined
     const { openExportFolder } = await import('./export-folder.js')
@@ -41,7 +42,7 @@ export async function openExport(
   }
   if (stats === undefined) return undefined
   if (!stats.isFile) {
-    // A pipe, as from `<(tsctl export app)`, can be read only once.
+    // A pipe, as from `<(tsctl export app)`, can be read only once, so read it into memory.
     const pipedSource = await openExportFromBuffer(file, await files.readFile(file))
     if (pipedSource !== undefined) return pipedSource
     throw new SourceError(`the data from ${file} is not an export`)
@@ -49,7 +50,10 @@ export async function openExport(
   const handle = await files.open(file, 'read')
   try {
     const read: TextInput['read'] = (buffer, position) => handle.read(buffer, position)
-    const source = await detectAndOpen({ name: file, read, close: () => handle.close() }, others)
+    const source = await detectAndOpen(
+      { name: file, read, close: () => handle.close() },
+      openOtherFormat,
+    )
     if (source === undefined) await handle.close()
     return source
   } catch (error) {
@@ -62,15 +66,15 @@ export async function openExport(
 export const openExportFromBuffer = (
   name: string,
   content: Buffer,
-  others?: FallbackOpener,
+  openOtherFormat?: FallbackOpener,
 ): Promise<ExportSource | undefined> =>
-  detectAndOpen({ ...textFromBuffer(name, content), close: async () => undefined }, others)
+  detectAndOpen({ ...textFromBuffer(name, content), close: async () => undefined }, openOtherFormat)
 
 export type ClosableText = TextInput & { close(): Promise<void> }
 
 async function detectAndOpen(
   text: ClosableText,
-  others?: FallbackOpener,
+  openOtherFormat?: FallbackOpener,
 ): Promise<ExportSource | undefined> {
   const start = Buffer.alloc(detectionBytes)
   const size = await text.read(start, 0)
@@ -78,10 +82,11 @@ async function detectAndOpen(
     throw new SourceError(`${text.name} is compressed: unpack it first, as with gunzip`)
   }
   const encoding = utf16Encodings[start.toString('hex', 0, 2)]
-  if (encoding !== undefined) return detectAndOpen(await convertToUtf8(text, encoding), others)
+  if (encoding !== undefined)
+    return detectAndOpen(await convertToUtf8(text, encoding), openOtherFormat)
   const startText = start.toString('utf8', 0, size)
   if (/^\ufeff?\s*\{\s*"tsctlExport"/.test(startText)) return openExportFile(text, readJsonRows)
-  if (!/^\ufeff?(---\s+|#.*\n)*tsctlExport:/.test(startText)) return others?.(text)
+  if (!/^\ufeff?(---\s+|#.*\n)*tsctlExport:/.test(startText)) return openOtherFormat?.(text)
   const { readYamlRows } = await import('./yaml-rows.js')
   return openExportFile(text, readYamlRows)
 }

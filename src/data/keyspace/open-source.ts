@@ -17,7 +17,9 @@ export interface OpenSourceDeps extends StoreDeps {
   connect(cluster?: OtherCluster): Promise<Connection>
   /** Returns the endpoints of the cluster that the global flags select. */
   endpoints(): Promise<readonly string[]>
-  /** The name of the context that those endpoints come from. */
+  /**
+   * The name of the context (a saved set of connection settings) that those endpoints come from.
+   */
   context?: string | undefined
   /** The continuous backup of that cluster, if it has one. */
   backup?: ClusterBackup | undefined
@@ -44,7 +46,10 @@ export async function openSource(spec: SourceSpec, deps: OpenSourceDeps): Promis
       return older.readOlderChanges({ ...deps, ...backup, connection }, range, revision)
     })
   const { revision } = spec
-  return createClusterSource({ ...deps, connection }, { name, revision, olderChanges })
+  return createClusterSource(
+    { ...deps, connection },
+    { name, revision, readOlderChanges: olderChanges },
+  )
 }
 
 const clusterName = (cluster: OtherCluster): string =>
@@ -65,7 +70,7 @@ async function openPathSource(deps: StoreDeps & Pick<OpenSourceDeps, 'clock'>, s
   const { openBackupSource, isBackup } = await import('./backup-source.js')
   if (await isBackup(path, files)) return openBackupSource(deps, { path, revision, time })
   if (parseS3Location(path) !== undefined && (await files.stat(path))?.isDirectory) {
-    throw new SourceError(`${path} is a folder without a backup: name a snapshot in it, or another`)
+    throw new SourceError(`${path} contains no backup: name a snapshot in it, or another folder`)
   }
   if (time === undefined) return openFileSource(files, { path, revision })
   const problem = (await files.exists(path))
@@ -75,8 +80,8 @@ async function openPathSource(deps: StoreDeps & Pick<OpenSourceDeps, 'clock'>, s
 }
 
 /**
- * Returns a spec for the file whose literal name includes the `@` suffix, if it exists. Such a file
- * takes precedence.
+ * A file name may itself contain `@`, as in `backup.db@1800`. Returns a spec for the file with that
+ * literal name if it exists, because it takes precedence.
  */
 async function literalPathSpec(spec: PathSpec, files: Files): Promise<PathSpec | undefined> {
   const moment = spec.time ?? spec.revision

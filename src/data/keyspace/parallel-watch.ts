@@ -1,7 +1,8 @@
 // This module speeds up reading the history of a key or prefix that has very many changes. etcd
 // sends an unsynced watcher 1,000 revisions at a time, and scans its whole store again before each
-// further batch. One scan serves all unsynced watchers, however. So if the second batch is slow to
-// arrive, the rest is read by many watches at once, each starting at a different revision:
+// further batch. One scan serves all unsynced watchers, however. So if a later batch is slow to
+// arrive, the rest is read by many watches at once, each starting at a different revision. Over
+// time, with ▒▒▒▒ for one batch:
 //
 //     one watch        ▒▒▒▒ ─── scan ─── ▒▒▒▒ ─── scan ─── ▒▒▒▒ ─── …
 //     many watches     ▒▒▒▒ ─── scan ─── ▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒
@@ -26,10 +27,16 @@ const watchesMax = 64
 /** Each additional watch adds this fraction to the server's time for a single watch. */
 const watchCost = 0.07
 
-/** The maximum time for one round of batches, far below the timeout of a command. */
+/**
+ * The number of watches is limited so that a round (one scan, and one batch for each watch) takes
+ * at most this long, far below the timeout of a command.
+ */
 const roundMsMax = 2000
 
-/** The maximum size of the values in batches that are not yet consumed, here and in the server. */
+/**
+ * The number of watches is also limited so that the values of one round, which are buffered here
+ * and in the server, take at most about this size.
+ */
 const bufferedBytesMax = 32 * 1024 * 1024
 
 /**

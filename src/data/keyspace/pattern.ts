@@ -1,9 +1,10 @@
-// This module compiles the glob patterns and regular expressions that users type. Both functions
-// throw SyntaxError for an invalid pattern.
+// This module compiles the glob patterns and regular expressions that users type. `compileGlob` and
+// `compileRegex` throw SyntaxError for an invalid pattern.
 //
-// A search always finishes in reasonable time, because `compileLinearPattern` avoids backtracking.
-// Expressions with lookaround or backreferences need the JavaScript engine, so the length of the
-// text is limited for them.
+// Patterns with repetitions are matched by `compileLinearPattern`, which does not backtrack, so
+// that a search finishes in reasonable time. Those that it cannot handle (with lookaround or
+// backreferences, or very large ones) need the JavaScript engine, so the length of the text is
+// limited for them.
 import { compileLinearPattern } from './linear-pattern.js'
 import { SourceError } from './source.js'
 
@@ -18,7 +19,7 @@ export interface Pattern {
  * Compiles a glob: `*` matches any characters, `?` one character, `[a-z]` and `[!a-z]` one
  * character in or not in a set, and `\` escapes the next character.
  */
-export function globPattern(glob: string): Pattern {
+export function compileGlob(glob: string): Pattern {
   const source = glob.replace(
     /\\(.)|\[([!^]?)(\]?[^\]]*)\]|([*?])|(.)/gsu,
     (
@@ -41,7 +42,7 @@ export function globPattern(glob: string): Pattern {
  * Compiles a regular expression in which `^` and `$` match at line boundaries. It may start with
  * flags, as in Go: `(?i)error`.
  */
-export function regexPattern(text: string): Pattern {
+export function compileRegex(text: string): Pattern {
   const [, flags = '', source = ''] = /^(?:\(\?([ims]+)\))?(.*)$/s.exec(text) ?? []
   const allFlags = [...new Set(`${flags}m`)].join('')
   try {
@@ -56,15 +57,18 @@ export function regexPattern(text: string): Pattern {
 }
 
 /**
- * Returns a matcher whose running time is bounded. Without repetitions, the JavaScript engine is
- * safe and is the fastest.
+ * Returns a matcher whose running time is bounded. An expression without `*`, `+` or `{` is left to
+ * the JavaScript engine, which is the fastest.
  */
 function withBoundedTime(expression: RegExp): Pattern {
   if (!/[*+{]/.test(expression.source)) return expression
   return compileLinearPattern(expression) ?? withLengthLimit(expression)
 }
 
-/** This many backtracking steps take a few seconds in the worst case. */
+/**
+ * The limit on the estimated number of backtracking steps. This many take a few seconds in the
+ * worst case.
+ */
 const stepsMax = 1e10
 
 /** Wraps a backtracking expression so that it rejects texts on which it could take too long. */

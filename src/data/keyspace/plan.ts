@@ -1,6 +1,7 @@
 // This module computes a plan: the writes that make a cluster match another source. It turns
 // differences and rules into changes, each with the mod revision that its key must still have when
-// it is written. `applyChanges` executes them.
+// it is written. `applyChanges` executes them. Below, `a=1@7` is the key a with value 1 and mod
+// revision 7, and `-` is a missing key:
 //
 //     current  desired    change
 //     -        a=1        write a, if it does not exist
@@ -16,8 +17,8 @@ import type { ComparableSource, ReadOptions, Source } from './source.js'
 
 export const leaseRules = ['skip', 'renew', 'drop'] as const
 /**
- * What to do with a key that has a lease: skip it, give it a new lease with the same TTL, or write
- * it without a lease.
+ * What to do with a key that has a lease: leave it out ('skip'), give it a new lease with the same
+ * TTL ('renew'), or write it without a lease ('drop').
  */
 export type LeaseRule = (typeof leaseRules)[number]
 
@@ -34,7 +35,7 @@ export interface PlannedChange {
   /** The current value and lease of the key, or undefined if it does not exist. */
   readonly before: { readonly value: Buffer; readonly lease: bigint } | undefined
   /** The mod revision that the key must still have; 0 means that it must not exist. */
-  readonly expected: number
+  readonly expectedModRevision: number
   /** The value to write, or undefined to delete the key. */
   readonly value: Buffer | undefined
   /** The key's lease in the source, or 0n if it is to be written without one. */
@@ -52,14 +53,14 @@ export type PlanItem = PlannedChange | SkipReason
 
 /** Returns the change that resolves one difference, or the reason why `rules` skip it. */
 export function planChange({ key, before, after }: Difference, rules: PlanRules): PlanItem {
-  const expected = before?.modRevision ?? 0
+  const expectedModRevision = before?.modRevision ?? 0
   if (after === undefined) {
-    return rules.prune ? { key, before, expected, value: undefined, lease: 0n } : 'extra'
+    return rules.prune ? { key, before, expectedModRevision, value: undefined, lease: 0n } : 'extra'
   }
   if (before !== undefined && rules.onlyNew) return 'there'
   if (after.lease !== 0n && rules.leases === 'skip') return 'leased'
   const lease = rules.leases === 'renew' ? after.lease : 0n
-  return { key, before, expected, value: after.value, lease }
+  return { key, before, expectedModRevision, value: after.value, lease }
 }
 
 /** Yields the plan that makes `current` match `desired` within `ranges`. */
@@ -76,8 +77,8 @@ export async function* planSync(
 }
 
 /**
- * Yields the plan that reverts the changes between two states of one history, for the keys that
- * have not been modified since.
+ * Yields the plan that reverts the changes from `older` to `newer`, two states of the same cluster.
+ * Keys that `current` shows to have been modified since `newer` are skipped.
  */
 export async function* planRevert(
   {
@@ -105,7 +106,7 @@ export async function* planRevert(
 }
 
 /** The part of `Source` that a plan needs from the side that holds the desired state. */
-export type DesiredSource = Pick<Source, 'name' | 'timeline' | 'pairs' | 'get'>
+export type DesiredSource = Pick<Source, 'name' | 'timeline' | 'keyValues' | 'get'>
 
 interface Relocation {
   /** The prefix of the keys in the source. */
@@ -126,16 +127,17 @@ export function withReplacedPrefix(source: DesiredSource, { from, to }: Relocati
   }
   return {
     name: source.name,
-    // The renamed keys have no history in common with the target, so only values can be compared.
+    // The new object `{}` differs from the timeline of every other source, so comparisons use
+    // values. The revisions of the renamed keys are unrelated to those in the target.
     timeline: {},
-    async *pairs({ key, range_end: end }: KeyRange, options: ReadOptions = {}) {
+    async *keyValues({ key, range_end: end }: KeyRange, options: ReadOptions = {}) {
       const { isWanted = () => true, ...rest } = options
-      // The range of all keys starts at a NUL byte, which is not part of any key and must not be
-      // translated.
+      // The range of all keys starts at a NUL byte. That is not a real key, so its prefix must not
+      // be replaced.
       const isEverything = key.equals(openEnd) && end.equals(openEnd)
       const sourceKey = isEverything ? from : toSourceKey(key)
       const range = end.length === 0 ? { key: sourceKey, range_end: end } : prefixRange(sourceKey)
-      for await (const kvs of source.pairs(range, rest)) {
+      for await (const kvs of source.keyValues(range, rest)) {
         yield kvs.map(toTargetKeyValue).filter(isWanted)
       }
     },

@@ -1,5 +1,6 @@
-// This module writes an ordinary snapshot file from a source on disk: a moment of a continuous
-// backup, an older revision of a snapshot file, or the data directory of a stopped member.
+// This module writes an ordinary snapshot file from stored data: a continuous backup at some
+// revision or time, a snapshot file at any revision that it contains, or the data directory of a
+// stopped member.
 import path from 'node:path'
 import type { Clock } from '../../platform/clock.js'
 import { compactRevisionAt, openMomentRecords } from '../backup/moment.js'
@@ -60,7 +61,7 @@ export async function saveSourceAsSnapshot(
     return contents.revision
   } finally {
     await contents.records.close()
-    await contents.settings.close()
+    await contents.settingsDatabase.close()
   }
 }
 
@@ -74,7 +75,7 @@ async function openContents(spec: PathSpec, deps: SaveSourceDeps): Promise<Snaps
     const records = await openMomentRecords(store, moment)
     const open = () => store.open(moment.snapshot.file)
     const settings = await openSnapshot(records.file, { files: { open } })
-    return { records, settings, revision: moment.revision, compactRevision }
+    return { records, settingsDatabase: settings, revision: moment.revision, compactRevision }
   }
   if (spec.time !== undefined) throw new SourceError(`${spec.path} has revisions, but no times`)
   const isMember = (await files.stat(spec.path))?.isDirectory === true
@@ -83,7 +84,12 @@ async function openContents(spec: PathSpec, deps: SaveSourceDeps): Promise<Snaps
   const { compactRevision, lastRevision } = records
   const { revision = lastRevision } = spec
   if (revision >= compactRevision && revision <= lastRevision) {
-    return { records, settings: await openSnapshot(file, { files }), revision, compactRevision }
+    return {
+      records,
+      settingsDatabase: await openSnapshot(file, { files }),
+      revision,
+      compactRevision,
+    }
   }
   await records.close()
   const isCompacted = revision < compactRevision

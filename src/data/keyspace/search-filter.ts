@@ -6,22 +6,23 @@ import type { ReadDetail } from './source.js'
 
 export interface Search {
   /** A pattern for the last path segment of the key. */
-  name?: Pattern | undefined
+  namePattern?: Pattern | undefined
   separator: Buffer
   /** Patterns for the whole key. */
-  regexes: readonly Pattern[]
+  keyRegexes: readonly Pattern[]
   /** Bytes that must occur in the value. */
-  value?: Buffer | undefined
+  valueSubstring?: Buffer | undefined
   valueRegex?: Pattern | undefined
   /** Bytes that must occur in the key or in the value. */
-  text?: Buffer | undefined
+  keyOrValueSubstring?: Buffer | undefined
   /**
    * Decodes a value. If it is set, conditions on the value apply to its result instead of the raw
    * bytes.
    */
-  read?: ((value: Uint8Array, key: Uint8Array) => string) | undefined
+  decodeValue?: ((value: Uint8Array, key: Uint8Array) => string) | undefined
   /** Matches only keys that were modified after this revision. */
   newerThan?: number | undefined
+  /** Matches only keys whose value has more than this many bytes. */
   largerThan?: number | undefined
   /** The lease that the key must have; 0n matches keys without a lease. */
   lease?: bigint | undefined
@@ -31,10 +32,13 @@ type Condition = (kv: KeyValueView) => boolean
 
 /** Returns how much of each key-value a source must read to evaluate the search. */
 export function requiredDetail(
-  { value, valueRegex, text, largerThan, lease }: Search,
+  { valueSubstring, valueRegex, keyOrValueSubstring, largerThan, lease }: Search,
   needsSizes = false,
 ): ReadDetail {
-  if ([value, valueRegex, text].some((condition) => condition !== undefined)) return 'values'
+  if (
+    [valueSubstring, valueRegex, keyOrValueSubstring].some((condition) => condition !== undefined)
+  )
+    return 'values'
   return needsSizes || largerThan !== undefined || lease !== undefined ? 'sizes' : 'keys'
 }
 
@@ -43,32 +47,33 @@ export function requiredDetail(
  * which a source yields them.
  */
 export function createMatcher(search: Search): Condition {
-  const { regexes, value, valueRegex, newerThan, largerThan, lease, read } = search
+  const { keyRegexes, valueSubstring, valueRegex, newerThan, largerThan, lease, decodeValue } =
+    search
   const conditions: Condition[] = []
   // The cheap conditions come first.
   if (newerThan !== undefined) conditions.push(({ modRevision }) => modRevision > newerThan)
   if (largerThan !== undefined) conditions.push(({ valueSize }) => valueSize > largerThan)
   if (lease !== undefined) conditions.push((kv) => kv.lease === lease)
   const decoder = new WindowedDecoder()
-  if (search.name !== undefined) {
-    conditions.push(nameCondition(search.name, search.separator, decoder))
+  if (search.namePattern !== undefined) {
+    conditions.push(nameCondition(search.namePattern, search.separator, decoder))
   }
-  for (const regex of regexes) {
+  for (const regex of keyRegexes) {
     conditions.push(({ bytes, keyFrom, keyTo }) =>
       regex.test(decoder.decode(bytes, keyFrom, keyTo)),
     )
   }
-  if (value !== undefined) conditions.push(valueCondition(value, read))
-  if (search.text !== undefined) {
-    const isInKey = createFinder(search.text)
-    const isInValue = valueCondition(search.text, read)
+  if (valueSubstring !== undefined) conditions.push(valueCondition(valueSubstring, decodeValue))
+  if (search.keyOrValueSubstring !== undefined) {
+    const isInKey = createFinder(search.keyOrValueSubstring)
+    const isInValue = valueCondition(search.keyOrValueSubstring, decodeValue)
     conditions.push((kv) => isInKey(kv.bytes, kv.keyFrom, kv.keyTo) || isInValue(kv))
   }
   if (valueRegex !== undefined) {
     conditions.push((kv) => {
       const { bytes, valueFrom, valueTo } = kv
       return valueRegex.test(
-        read ? read(kv.value, kv.key) : decoder.decode(bytes, valueFrom, valueTo),
+        decodeValue ? decodeValue(kv.value, kv.key) : decoder.decode(bytes, valueFrom, valueTo),
       )
     })
   }
@@ -92,7 +97,7 @@ function endsWith(bytes: Buffer, from: number, to: number, suffix: Buffer): bool
   return true
 }
 
-function valueCondition(needle: Buffer, read: Search['read']): Condition {
+function valueCondition(needle: Buffer, read: Search['decodeValue']): Condition {
   if (read !== undefined) return ({ key, value }) => Buffer.from(read(value, key)).includes(needle)
   const find = createFinder(needle)
   return ({ bytes, valueFrom, valueTo }) => find(bytes, valueFrom, valueTo)
@@ -100,8 +105,8 @@ function valueCondition(needle: Buffer, read: Search['read']): Condition {
 
 /**
  * Returns a function that tests whether a part of a buffer contains `needle`. Keys and values lie
- * one after another in the buffer of a response, so it searches the whole buffer from one match to
- * the next, and most parts need no search of their own.
+ * one after another in the buffer of a response, so the function remembers where the next match in
+ * the whole buffer is. Parts that end before that match need no search of their own.
  */
 function createFinder(
   needle: Buffer,

@@ -80,11 +80,11 @@ export class RecordsSource implements Source {
     return this.#revision
   }
 
-  pairs(
+  keyValues(
     range: KeyRange,
     { detail, isWanted }: ReadOptions = {},
   ): AsyncIterable<readonly KeyValueView[]> {
-    return this.#reader.pairs(toInterval(range), { withValues: detail === 'values', isWanted })
+    return this.#reader.keyValues(toInterval(range), { withValues: detail === 'values', isWanted })
   }
 
   changes(range: KeyRange): AsyncIterable<readonly Change[]> {
@@ -101,18 +101,18 @@ export class RecordsSource implements Source {
     return kvs
   }
 
-  each(keys: readonly Buffer[], options?: LookupOptions): AsyncIterable<LookupResults> {
+  getInBatches(keys: readonly Buffer[], options?: LookupOptions): AsyncIterable<LookupResults> {
     return lookUpByScan(this, keys, options)
   }
 
-  async counts(ranges: readonly KeyRange[]): Promise<number[]> {
+  async countKeys(ranges: readonly KeyRange[]): Promise<number[]> {
     const counts: number[] = []
     for (const range of ranges) counts.push(await this.#reader.count(toInterval(range)))
     return counts
   }
 
   async ttlOf(lease: bigint): Promise<number | undefined> {
-    this.#ttls ??= this.#records.ttls()
+    this.#ttls ??= this.#records.leaseTtls()
     return (await this.#ttls).get(lease)
   }
 

@@ -6,9 +6,10 @@
 //     s3://BUCKET/prod@14:05    the same in an S3 bucket
 //     @20m                      the cluster's backup, 20 minutes ago
 //     https://10.0.0.7:2379     another cluster; several endpoints are separated by commas
-//     staging, staging@1800     the cluster of that context
+//     staging, staging@1800     the cluster of that context (a saved set of connection settings)
 //
-// A context name is parsed as a path here. The caller, which knows the contexts, converts it.
+// A context name is parsed as a path here. The caller, which has the list of contexts, converts it
+// to a cluster.
 import { parseS3Location } from '../s3/location.js'
 import { isTimeSpec } from './time-spec.js'
 
@@ -74,5 +75,5 @@ const isEndpoint = (text: string): boolean =>
 function parseRevision(digits: string): number {
   const revision = Number(digits)
   if (revision >= 1 && Number.isSafeInteger(revision)) return revision
-  throw new RangeError(`revisions are numbers from 1 on, and ${digits} is not`)
+  throw new RangeError(`a revision must be a positive integer, and ${digits} is not`)
 }

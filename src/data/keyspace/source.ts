@@ -19,8 +19,8 @@ export type { KeyUsage } from '../snapshot/key-reader.js'
 
 /**
  * What to read for each key besides its name, revisions and version: nothing ('keys'), the value
- * size and the lease ('sizes'), or the value as well ('values'). Files know the sizes without
- * reading the values.
+ * size and the lease ('sizes'), or the value as well ('values'). A source that is a file can report
+ * the sizes without reading the values.
  */
 export type ReadDetail = 'keys' | 'sizes' | 'values'
 
@@ -33,10 +33,10 @@ export interface ReadOptions {
    */
   isWanted?: (kv: KeyValueView) => boolean
   /**
-   * The number of key-values that the caller certainly needs. No more than these are read before
-   * the first batch is yielded.
+   * The maximum number of key-values to read before the first batch is yielded. A caller that may
+   * stop early sets it to the number that it certainly needs.
    */
-  firstMax?: number
+  firstBatchMax?: number
 }
 
 export interface LookupOptions {
@@ -88,25 +88,25 @@ export interface Source {
    */
   oldestRevision?(): Promise<number>
   /** Yields the key-values of `range` in key order. */
-  pairs(range: KeyRange, options?: ReadOptions): AsyncIterable<readonly KeyValueView[]>
+  keyValues(range: KeyRange, options?: ReadOptions): AsyncIterable<readonly KeyValueView[]>
   /**
-   * Like `pairs`, but reuses one object, so each key-value is valid only until the next. Absent if
-   * that would save nothing.
+   * Like `keyValues`, but reuses one object, so each key-value is valid only until the next. Absent
+   * if that would save nothing.
    */
-  transientPairs?(range: KeyRange, options?: ReadOptions): AsyncIterable<Iterable<KeyValueView>>
+  transientKeyValues?(range: KeyRange, options?: ReadOptions): AsyncIterable<Iterable<KeyValueView>>
   /** Returns up to `max` first keys of each range, in one call. Only clusters implement it. */
   firstKeys?(ranges: readonly KeyRange[], max: number): Promise<readonly FirstKeys[]>
   /**
    * Yields every retained change to the keys of `range`, oldest first, up to the source's revision.
    * A key that was last written before the oldest retained revision appears as a put at its mod
-   * revision.
+   * revision. An export has no history and throws SourceError.
    */
   changes(range: KeyRange): AsyncIterable<readonly Change[]>
   /** Whether changes come with their times, as far as a backup has recorded them. */
-  readonly hasTimes?: boolean
+  readonly hasChangeTimes?: boolean
   /**
-   * Yields the space used by each key of `range`, in key order. A file also reports the space used
-   * by old revisions.
+   * Yields the space used by each key of `range`, in key order. A snapshot or backup also reports
+   * the space used by old revisions.
    */
   usage(range: KeyRange): AsyncIterable<readonly KeyUsage[]>
   /**
@@ -115,13 +115,13 @@ export interface Source {
    */
   get(keys: readonly Buffer[]): Promise<(KeyValueView | undefined)[]>
   /** Like `get`, but for any number of keys, in batches. Call it through `lookUpKeys`. */
-  each?(keys: readonly Buffer[], options?: LookupOptions): AsyncIterable<LookupResults>
+  getInBatches?(keys: readonly Buffer[], options?: LookupOptions): AsyncIterable<LookupResults>
   /**
-   * Returns a sorted superset of the keys of `range` that changed between this source and `other`,
-   * a source of the same history. Returns undefined if they are unknown, or if comparing all keys
-   * is cheaper.
+   * Returns, sorted, the keys that changed between this source and `other`. The list includes every
+   * changed key of `range`, but may include others. Returns undefined if they cannot be determined,
+   * or if comparing all keys is cheaper.
    */
-  touched?(range: KeyRange, other: ComparableSource): Promise<Latin1Keys | undefined>
+  findChangedKeys?(range: KeyRange, other: ComparableSource): Promise<Latin1Keys | undefined>
   /**
    * Only for a backup: yields the changes after the source's revision, up to `to`. Returns
    * undefined if the backup lacks some of them.
@@ -131,14 +131,14 @@ export interface Source {
    * Set only for a running cluster. A backup uses it to check whether this is the cluster that it
    * was made from.
    */
-  readonly running?: LiveCluster
+  readonly liveCluster?: LiveCluster
   /**
    * Returns the TTL in seconds that `lease` was granted with, or undefined if the lease no longer
    * exists.
    */
   ttlOf(lease: bigint): Promise<number | undefined>
   /** Returns the number of keys in each range. */
-  counts(ranges: readonly KeyRange[]): Promise<number[]>
+  countKeys(ranges: readonly KeyRange[]): Promise<number[]>
   /** Closes the source's files. Connections are closed by the code that opened them. */
   close(): Promise<void>
 }
@@ -150,9 +150,12 @@ export interface Source {
 export type Latin1Keys = readonly string[]
 
 /** The part of `Source` that a comparison needs from each side. */
-export type ComparableSource = Pick<Source, 'timeline' | 'pairs' | 'get' | 'touched' | 'running'>
+export type ComparableSource = Pick<
+  Source,
+  'timeline' | 'keyValues' | 'get' | 'findChangedKeys' | 'liveCluster'
+>
 
-export interface LiveCluster extends Pick<Source, 'revision' | 'counts'> {
+export interface LiveCluster extends Pick<Source, 'revision' | 'countKeys'> {
   readonly connection: Connection
 }
 

@@ -1,14 +1,20 @@
 // This module decides which keys to compare at which revisions in order to revert several spans of
-// revisions.
+// revisions. A span is reverted by comparing the state before its first revision with the state at
+// its last.
 //
 // On a busy cluster, other clients write between the transactions of a command, so undoing the
-// command can involve hundreds of spans. If a key was changed in only one span, and not between the
-// spans, it has the same state at the outer ends of all spans as at the ends of its own. All such
-// keys are therefore compared at once:
+// command can involve hundreds of spans. A key that changed in only one span, and not between the
+// spans, can just as well be compared before the first span and after the last. All such keys are
+// therefore compared at once. For example:
 //
-//     spans          10-11      13        15        a and c    compared at 9 and 15
-//     they change    a b        c         b d       b          at 14 and 15, and at 9 and 11
-//     others change        x         d              d          at 14 and 15
+//     revisions       10-11   12      13     14      15
+//     written by      span    other   span   other   span
+//     changed keys    a b     x       c      d       b d
+//
+//     keys    compared at
+//     a c     9 and 15
+//     b       9 and 11, and 14 and 15
+//     d       14 and 15
 import type { KeyRange } from '../../connection/key-range.js'
 import type { Latin1Keys } from './source.js'
 import {

@@ -32,7 +32,7 @@ interface LineBatch extends LinePosition {
 
 const chunkBytes = 256 * 1024
 
-/** A file with a longer line is not a text file. The limit keeps it from exhausting memory. */
+/** The maximum length of a line. It keeps a file that is not text from exhausting memory. */
 const lineBytesMax = 64 * 1024 * 1024
 
 /**

@@ -6,7 +6,7 @@
 //
 // A time without a zone is in this machine's time zone. When daylight saving time ends, one hour
 // occurs twice; a time in that hour is rejected as ambiguous instead of guessed.
-import { unsignedDurationMs } from '../../protocol/etcd/duration.js'
+import { parseUnsignedDurationMs } from '../../protocol/etcd/duration.js'
 import { SourceError } from './source.js'
 
 const timeOfDayPattern = /^(\d{1,2}):(\d\d)(?::(\d\d))?$/
@@ -14,14 +14,16 @@ const datePattern =
   /^(\d{4})-(\d\d)-(\d\d)(?:[T ](\d\d):(\d\d)(?::(\d\d(?:\.\d+)?))?\s?(Z|[+-]\d\d:?\d\d)?)?$/
 
 export const isTimeSpec = (text: string): boolean =>
-  unsignedDurationMs(text) !== undefined || timeOfDayPattern.test(text) || datePattern.test(text)
+  parseUnsignedDurationMs(text) !== undefined ||
+  timeOfDayPattern.test(text) ||
+  datePattern.test(text)
 
 /**
  * Returns the time in milliseconds since the Unix epoch. Throws SourceError if it does not exist or
  * is ambiguous.
  */
 export function parseTime(text: string, now: number): number {
-  const durationMs = unsignedDurationMs(text)
+  const durationMs = parseUnsignedDurationMs(text)
   if (durationMs !== undefined) return now - Math.round(durationMs)
   const [, hour, minute, second = '0'] = timeOfDayPattern.exec(text) ?? []
   if (hour !== undefined) {
@@ -52,7 +54,7 @@ function parseZoneOffsetMs(zone: string): number {
 function utcTimestamp(text: string, numbers: readonly number[]): number {
   const [year = 0, month = 1, day = 1, hour = 0, minute = 0, second = 0] = numbers
   const time = Date.UTC(year, month - 1, day, hour, minute) + Math.round(second * 1000)
-  // Day 0 is allowed: it is how the caller expresses yesterday on the first of a month.
+  // Day 0 is allowed: on the first of a month, `parseTime` passes it to mean yesterday.
   const isValidTime = hour < 24 && minute < 60 && second < 60
   const isValidDay = day === 0 || new Date(time).getUTCDate() === day
   if (isValidTime && isValidDay && month >= 1 && month <= 12) return time

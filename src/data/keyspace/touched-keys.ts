@@ -1,9 +1,7 @@
 // This module uses a watch to find the keys that changed between two revisions. The cost of
-// comparing the two revisions then depends on the number of changes, not on the size of the store:
-//
-//     revision 90   a b c d e … 400,000 keys
-//     watch         put c @91   delete x @93
-//     revision 93   only c and x are read, at 90 and at 93
+// comparing the two revisions then depends on the number of changes, not on the size of the store.
+// For example, if a watch from revision 91 to 93 reports a put of `c` and a deletion of `x`, only
+// those two keys are read at revisions 90 and 93, even if the store has 400,000 keys.
 
 import { CompactedError, ContextError } from '../../connection/errors.js'
 import { type KeyRange, openEnd } from '../../connection/key-range.js'
@@ -23,8 +21,9 @@ export interface RevisionSpan {
 export type ReadChanges = (span: PastSpan) => AsyncIterable<readonly Change[]>
 
 /**
- * The maximum number of revisions to watch. For every 1,000 revisions that etcd sends, it rereads
- * all later ones. A command that writes 500,000 keys creates about this many.
+ * The maximum number of revisions from the start of a watch to the newest revision. Longer watches
+ * are slow, because for every 1,000 revisions that etcd sends, it rereads all later ones. The limit
+ * is enough for a command that writes 500,000 keys.
  */
 export const watchRevisionsMax = 4000
 
@@ -36,7 +35,7 @@ interface WatchQuery {
   ranges: readonly KeyRange[]
   span: RevisionSpan
   /** The newest revision of the store, if it is known. */
-  newest?: number
+  newestRevision?: number
   revisionsMax?: number
   changesMax: number
   bytesMax: number
@@ -46,7 +45,7 @@ interface WatchQuery {
  * Returns the changed keys, sorted. Returns undefined if comparing all keys is cheaper, or if the
  * watch is not possible.
  */
-export async function findTouchedKeys(
+export async function findChangedKeysByWatch(
   readChanges: ReadChanges,
   query: WatchQuery,
 ): Promise<Latin1Keys | undefined> {
@@ -56,17 +55,17 @@ export async function findTouchedKeys(
 }
 
 /**
- * Calls `onChange` for each change, range by range in revision order. Returns false if it gave up,
- * in which case the caller must compare all keys.
+ * Calls `onChange` for each change, range by range in revision order. Returns false if a limit was
+ * exceeded or the watch failed, in which case the caller must compare all keys.
  */
 export async function watchKeys(
   readChanges: ReadChanges,
   query: WatchQuery,
   onChange: (key: string, revision: number) => void,
 ): Promise<boolean> {
-  const { ranges, span, newest = 0, changesMax, bytesMax } = query
+  const { ranges, span, newestRevision = 0, changesMax, bytesMax } = query
   const { first: from, last: to } = span
-  if (Math.max(to, newest) - from >= (query.revisionsMax ?? watchRevisionsMax)) return false
+  if (Math.max(to, newestRevision) - from >= (query.revisionsMax ?? watchRevisionsMax)) return false
   let [count, bytes] = [0, 0]
   try {
     for (const range of ranges) {
@@ -98,10 +97,11 @@ const lookupKeysMax = 4096
 /** Returns a view of `source` that contains only `keys`. */
 export function restrictToKeys(source: ComparableSource, keys: Latin1Keys): ComparableSource {
   return {
-    // A unique timeline makes the comparison read the values immediately, since most of them have
-    // changed.
+    // The new object `{}` differs from the timeline of every other source, so the comparison reads
+    // the values immediately instead of comparing revisions first. Most of these keys have changed
+    // anyway.
     timeline: {},
-    async *pairs(range, { detail = 'keys', isWanted = () => true } = {}) {
+    async *keyValues(range, { detail = 'keys', isWanted = () => true } = {}) {
       const inRange = keysInRange(keys, range)
       for (let at = 0; at < inRange.length; at += lookupKeysMax) {
         const batch = inRange.slice(at, at + lookupKeysMax).map((key) => Buffer.from(key, 'latin1'))

@@ -1,15 +1,16 @@
 // This module keeps a local undo log: the values that keys had before tsctl changed them, which the
-// cluster loses at its next compaction. Each command writes one file, readable only by its owner:
+// cluster loses at its next compaction. A command that records its changes writes one file,
+// readable only by its owner. The file name holds the time, the cluster ID, and the first and last
+// revision, as in `undo-1766524800123-cdf818194e3a8c32-26-31.jsonl`. Its lines are:
 //
-//     undo-1766524800123-cdf818194e3a8c32-26-31.jsonl    time, cluster ID, first and last revision
 //     {"key":"app/a","revision":26,"value":"1"}          changed at 26; the value was 1 before
 //     {"key":"app/b","revision":26}                      created at 26
 //     {"key":"app/c","revision":31,"isDeleted":true,"value":"3","lease":"694d81"}
 //     {"endpoints":["10.0.0.7:2379"]}                    the endpoints of the cluster
 //
 // Clusters that were started with the same settings have the same ID, so a file applies only if an
-// endpoint matches too. If several files have a revision, the newest one is used. Files with
-// revisions later than the cluster's are ignored.
+// endpoint matches too. If several files contain the same revision, the newest one is used. Files
+// with revisions later than the cluster's are ignored.
 import { isUtf8 } from 'node:buffer'
 import path from 'node:path'
 import type { KeyRange } from '../../connection/key-range.js'
@@ -153,8 +154,9 @@ export class UndoWriter {
 }
 
 /**
- * Persisted format: the line of one key in an undo file. It is built as text, because objects for
- * JSON.stringify() took a tenth of the time of a large plan.
+ * Persisted format: the line of one key in an undo file. It is built by concatenation, because
+ * creating objects for JSON.stringify() would take a tenth of the time of a command that writes
+ * many keys.
  */
 function formatEntry({ key, before, isDeleted }: UndoEntry, revision: number): string {
   const { value, lease = 0n } = before ?? {}
@@ -174,7 +176,7 @@ const formatBytesField = (name: string, bytes: Buffer): string =>
 export interface UndoLog {
   /** Yields the plan that reverts the revisions, for the keys that have not been modified since. */
   planRevert(
-    now: Pick<Source, 'get'>,
+    currentSource: Pick<Source, 'get'>,
     ranges: readonly KeyRange[],
     leases: LeaseRule,
   ): AsyncIterable<readonly PlanItem[]>
@@ -220,13 +222,13 @@ export async function findUndoLog(
   const requestedCount = revisions.reduce((sum, { first, last }) => sum + last - first + 1, 0)
   if (coveredRevisions.size < requestedCount) return undefined
   return {
-    async *planRevert(now, ranges, leases) {
+    async *planRevert(currentSource, ranges, leases) {
       for (const { name, revisions: fileRevisions } of selectedFiles) {
         for await (const rows of readUndoRows(undoFolder, name)) {
           const selectedRows = rows.filter(
             (row) => fileRevisions.has(rowRevision(row)) && isInRanges(rowKey(row), ranges),
           )
-          yield await planRevertRows(selectedRows, now, leases)
+          yield await planRevertRows(selectedRows, currentSource, leases)
         }
       }
     },
@@ -251,12 +253,16 @@ async function* readUndoRows(
 
 async function planRevertRows(
   rows: readonly Row[],
-  now: Pick<Source, 'get'>,
+  currentSource: Pick<Source, 'get'>,
   leases: LeaseRule,
 ): Promise<PlanItem[]> {
-  const current = await now.get(rows.map(rowKey))
+  const currentKeyValues = await currentSource.get(rows.map(rowKey))
   return rows.flatMap((row, index): PlanItem[] => {
-    const [key, before, value] = [rowKey(row), current[index], rowBytes(row.fields, 'value')]
+    const [key, before, value] = [
+      rowKey(row),
+      currentKeyValues[index],
+      rowBytes(row.fields, 'value'),
+    ]
     const expectedRevision = row.fields.isDeleted === true ? undefined : rowRevision(row)
     if (before?.modRevision !== expectedRevision) return ['newer']
     if (value !== undefined && before?.value.equals(value)) return []

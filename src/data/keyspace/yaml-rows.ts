@@ -1,15 +1,15 @@
 // This module reads a file written by `export --format yaml` a few items at a time, because the
-// YAML parser needs 200 bytes of memory for each byte of input. All items start in the same column,
-// and their contents are indented further:
+// YAML parser needs 200 bytes of memory for each byte of input. The items can be found without
+// parsing, because they all start in the same column and their contents are indented further:
 //
 //     tsctlExport: 1          the header
 //     keys:
-//     - key: app/a
-//       value: |              an item with two fields
-//         - 1
-//     end: 1
+//     - key: app/a            an item starts
+//       value: |
+//         - 1                 part of the value, not an item
+//     end: 1                  the trailer
 import { parse, YAMLParseError } from 'yaml'
-import { type Fields, lineError, type ReadRows, type RowBatch } from './export-file.js'
+import { lineError, type ReadRows, type RowBatch, type RowFields } from './export-file.js'
 import { type LinePosition, readLines } from './text-lines.js'
 
 /**
@@ -72,7 +72,7 @@ function parseChunk({ position, lines, itemLines }: YamlChunk, name: string): Ro
     const line = itemLines[index] ?? position.line
     if (typeof fields !== 'object' || fields === null)
       throw lineError(name, line, 'it has no fields')
-    return { line, fields: fields as Fields }
+    return { line, fields: fields as RowFields }
   })
   return { position, rows }
 }

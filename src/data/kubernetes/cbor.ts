@@ -1,6 +1,6 @@
-// This module decodes the subset of CBOR (RFC 8949) in which Kubernetes stores custom resources:
-// maps have string keys, strings are encoded as byte strings, and binary data has a tag that gives
-// its JSON encoding. Indefinite lengths are not used.
+// This module decodes the subset of CBOR (RFC 8949) in which Kubernetes stores custom resources. In
+// that subset, maps have string keys, strings are encoded as byte strings, binary data has a tag
+// that marks it for base64 in JSON, and indefinite lengths are not used.
 import type { Json } from './json.js'
 
 /** The self-described CBOR tag, which Kubernetes writes first to distinguish CBOR from JSON. */
@@ -37,6 +37,13 @@ class CborReader {
     return this.#offset
   }
 
+  /**
+   * Reads one data item. The top three bits of its first byte are the major type: 0 unsigned
+   * integer, 1 negative integer, 2 byte string, 3 text string, 4 array, 5 map, 6 tag, 7 simple
+   * value or float. The low five bits (`additionalInfo`) hold a value or length below 24; 24 to 27
+   * mean that it follows in 1, 2, 4 or 8 bytes. For major type 7, they mean 20 false, 21 true, 22
+   * null, 23 undefined, and 25 to 27 a float of 2, 4 or 8 bytes.
+   */
   readItem(depth: number): Json {
     if (depth > depthMax) throw new RangeError(`an object nested deeper than ${depthMax} levels`)
     const initialByte = this.#view.getUint8(this.#offset++)

@@ -1,8 +1,8 @@
 // This module decrypts values that Kubernetes has encrypted at rest, using the keys from the API
 // server's --encryption-provider-config file. The keys are held only in memory. An encrypted value
-// starts with:
+// has this form:
 //
-//     k8s:enc:PROVIDER:v1:KEY:…
+//     k8s:enc:PROVIDER:v1:KEY_NAME:CIPHERTEXT
 //
 // The providers aescbc, aesgcm and secretbox are supported. kms is not, because it needs an
 // external service.
@@ -17,6 +17,7 @@ interface EncryptionKey {
 
 export type EncryptionKeys = readonly EncryptionKey[]
 
+/** The valid sizes of an encryption key in bytes, for each supported provider. */
 const keySizes = { aescbc: [16, 24, 32], aesgcm: [16, 24, 32], secretbox: [32] } as const
 type Provider = keyof typeof keySizes
 
@@ -61,10 +62,14 @@ function getList(object: unknown, name: string): readonly unknown[] {
 }
 
 /**
- * Decrypts `value`. `key` is its etcd key, which some providers use as authenticated data. Throws
- * RangeError with the reason if it cannot be decrypted.
+ * Decrypts `value`. `etcdKey` is the key under which it is stored, which aesgcm uses as
+ * authenticated data. Throws RangeError with the reason if it cannot be decrypted.
  */
-export function decryptValue(value: Buffer, key: Buffer, keys: EncryptionKeys): Buffer {
+export function decryptValue(
+  value: Buffer,
+  etcdKey: Buffer,
+  encryptionKeys: EncryptionKeys,
+): Buffer {
   const header = value.toString('latin1', encryptedPrefix.length, encryptedPrefix.length + 300)
   const [provider = '', version = '', name = ''] = header.split(':')
   if (provider === 'kms') {
@@ -72,10 +77,10 @@ export function decryptValue(value: Buffer, key: Buffer, keys: EncryptionKeys): 
     throw new RangeError(`it is encrypted by the key service ${name} (kms ${version}): ${advice}`)
   }
   const problem = `it is encrypted by ${provider} with the key ${name}`
-  const candidates = keys.filter(
+  const candidates = encryptionKeys.filter(
     (candidate) => candidate.provider === provider && candidate.name === name,
   )
-  if (keys.length === 0) {
+  if (encryptionKeys.length === 0) {
     throw new RangeError(`${problem}; --encryption-provider-config names the file that has it`)
   }
   if (candidates.length === 0)
@@ -83,15 +88,16 @@ export function decryptValue(value: Buffer, key: Buffer, keys: EncryptionKeys): 
   const ciphertext = value.subarray(
     encryptedPrefix.length + `${provider}:${version}:${name}:`.length,
   )
-  // Each resource list has its own keys, and two of them may have the same name.
+  // Try every candidate, because each `resources` entry of the configuration has its own encryption
+  // keys, and two of them may have the same name.
   for (const { provider: candidate, secret } of candidates) {
-    const plaintext = decrypters[candidate](ciphertext, secret, key)
+    const plaintext = decrypters[candidate](ciphertext, secret, etcdKey)
     if (plaintext !== undefined) return plaintext
   }
   throw new RangeError(`${problem}, and the one of that name in the configuration is another`)
 }
 
-type Decrypt = (ciphertext: Buffer, secret: Buffer, key: Buffer) => Buffer | undefined
+type Decrypt = (ciphertext: Buffer, secret: Buffer, etcdKey: Buffer) => Buffer | undefined
 
 const decrypters: Readonly<Record<Provider, Decrypt>> = {
   aescbc: (ciphertext, secret) =>
@@ -102,17 +108,17 @@ const decrypters: Readonly<Record<Provider, Decrypt>> = {
         ciphertext.subarray(0, 16),
       )
       const plaintext = Buffer.concat([decipher.update(ciphertext.subarray(16)), decipher.final()])
-      // CBC is unauthenticated, and a wrong key can give valid padding by chance, so check for a
-      // known format.
+      // CBC is unauthenticated, and a wrong key can give valid padding by chance. Therefore check
+      // that the result starts like a Kubernetes object in protobuf, CBOR or JSON.
       return /^(k8s\0|\xd9\xd9\xf7|\{)/.test(plaintext.toString('latin1', 0, 4))
         ? plaintext
         : undefined
     }),
-  aesgcm: (ciphertext, secret, key) =>
+  aesgcm: (ciphertext, secret, etcdKey) =>
     tryDecrypt(() => {
       const algorithm = `aes-${(secret.length * 8) as 256}-gcm` as const
       const decipher = createDecipheriv(algorithm, secret, ciphertext.subarray(0, 12))
-      decipher.setAAD(key)
+      decipher.setAAD(etcdKey)
       decipher.setAuthTag(ciphertext.subarray(-16))
       return Buffer.concat([decipher.update(ciphertext.subarray(12, -16)), decipher.final()])
     }),

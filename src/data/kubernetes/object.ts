@@ -1,15 +1,17 @@
-// This module decodes a stored Kubernetes object into what `kubectl get -o json` would print. The
-// stored form is:
+// This module decodes a stored Kubernetes object into what `kubectl get -o json` would print. A
+// built-in kind is stored as four magic bytes and a protobuf message called `Unknown`, shown here
+// with its field numbers:
 //
 //     k8s\0  Unknown { 1 typeMeta { 1 apiVersion, 2 kind }, 2 raw }
 //
-// `raw` is the object in protobuf. Empty fields are omitted or written as the schema specifies.
-// Field names are sorted alphabetically, as kubectl prints them. Integers beyond 2^53 are bigints.
+// `raw` is the object in protobuf. The bundled schema gives the name and type of each field, and
+// specifies whether it is omitted when empty. Field names are sorted alphabetically, as kubectl
+// prints them. Integers beyond 2^53 are bigints.
 //
 // A field that the schema lacks, because it comes from a newer Kubernetes, is shown by its number
 // so that changes to it are still visible: `unknownFields: { "12": … }`. For an unknown kind this
 // applies to all fields except the metadata, which is field 1 of every object. Custom resources are
-// stored as JSON or CBOR.
+// stored as JSON or CBOR instead; this module decodes only the CBOR ones.
 
 import { isUtf8 } from 'node:buffer'
 import { formatGoDuration } from '../../protocol/etcd/duration.js'
@@ -17,14 +19,14 @@ import { readVarint64 } from '../../protocol/etcd/varint.js'
 import { type FieldSpan, locateField } from '../../protocol/etcd/wire.js'
 import { decodeCbor, isCbor } from './cbor.js'
 import { type Json, parseExactJson } from './json.js'
-import { type Field, findMessage, messageFields } from './schema.js'
+import { type Field, findMessageNumber, messageFields } from './schema.js'
 
 interface KubernetesObject {
   readonly apiVersion: string
   readonly kind: string
   readonly object: Json
   /** Whether the object has fields, or is of a kind, that the bundled schema does not know. */
-  readonly hasUnknown: boolean
+  readonly hasUnknownFields: boolean
 }
 
 const magic = Buffer.from('k8s\0')
@@ -51,12 +53,13 @@ export function decodeKubernetesType(value: Uint8Array): { apiVersion: string; k
 
 /** Decodes a stored object. Throws RangeError if the bytes are malformed. */
 export function decodeKubernetesObject(value: Uint8Array): KubernetesObject {
-  if (isCbor(value)) return { ...describeCustomResource(decodeCbor(value)), hasUnknown: false }
+  if (isCbor(value))
+    return { ...describeCustomResource(decodeCbor(value)), hasUnknownFields: false }
   const envelope = splitFields(value.subarray(magic.length))
   const { apiVersion, kind } = decodeKubernetesType(value)
   const raw = envelope.get(2)?.at(-1)?.bytes ?? noBytes
-  const state = { depth: 0, hasUnknown: false }
-  const message = findMessage(apiVersion, kind)
+  const state = { depth: 0, hasUnknownFields: false }
+  const message = findMessageNumber(apiVersion, kind)
   const fields =
     message === undefined ? decodeUnknownKind(raw, state) : decodeMessage(message, raw, state)
   const object = sortedObject([
@@ -64,11 +67,11 @@ export function decodeKubernetesObject(value: Uint8Array): KubernetesObject {
     ['kind', kind],
     ...Object.entries(fields),
   ])
-  return { apiVersion, kind, object, hasUnknown: state.hasUnknown }
+  return { apiVersion, kind, object, hasUnknownFields: state.hasUnknownFields }
 }
 
 /** Reads the apiVersion and kind of a custom resource from its own fields. */
-function describeCustomResource(object: Json): Omit<KubernetesObject, 'hasUnknown'> {
+function describeCustomResource(object: Json): Omit<KubernetesObject, 'hasUnknownFields'> {
   const { apiVersion, kind } = (object ?? {}) as JsonObject
   return { apiVersion: String(apiVersion ?? ''), kind: String(kind ?? ''), object }
 }
@@ -76,24 +79,27 @@ function describeCustomResource(object: Json): Omit<KubernetesObject, 'hasUnknow
 /** The state of decoding one object. */
 interface DecodeState {
   depth: number
-  hasUnknown: boolean
+  hasUnknownFields: boolean
 }
 
-/** Decodes an object whose kind is not in the schema. */
+/**
+ * Decodes an object whose kind is not in the schema. All kinds have the same metadata type, so the
+ * one of ConfigMap is used for it.
+ */
 function decodeUnknownKind(raw: Uint8Array, state: DecodeState): JsonObject {
   const rawFields = new Map(splitFields(raw))
   const metadata = rawFields.get(1)?.at(-1)
   rawFields.delete(1)
-  state.hasUnknown = true
-  const rest = unknownFields(rawFields, [])
-  const configMapFields = messageFields(findMessage('v1', 'ConfigMap') ?? '')
+  state.hasUnknownFields = true
+  const otherFields = collectUnknownFields(rawFields, [])
+  const configMapFields = messageFields(findMessageNumber('v1', 'ConfigMap') ?? '')
   const { type = '' } = configMapFields.find(({ name }) => name === 'metadata') ?? {}
-  if (metadata === undefined) return rest
-  return { metadata: decodeMessage(type, metadata.bytes, state), ...rest }
+  if (metadata === undefined) return otherFields
+  return { metadata: decodeMessage(type, metadata.bytes, state), ...otherFields }
 }
 
 /** Returns the fields of a message that the schema does not list. */
-function unknownFields(rawFields: RawFields, knownFields: readonly Field[]): JsonObject {
+function collectUnknownFields(rawFields: RawFields, knownFields: readonly Field[]): JsonObject {
   const numbers = new Set(knownFields.map(({ number: fieldNumber }) => fieldNumber))
   const others = [...rawFields].filter(([fieldNumber]) => !numbers.has(fieldNumber))
   if (others.length === 0) return {}
@@ -129,8 +135,8 @@ const depthMax = 100
 function splitFields(bytes: Uint8Array): RawFields {
   const fields = new Map<number, RawField[]>()
   const field: FieldSpan = { tag: 0, from: 0, to: 0 }
-  for (let at = 0; at < bytes.length; at = field.to) {
-    locateField(bytes, at, bytes.length, field)
+  for (let offset = 0; offset < bytes.length; offset = field.to) {
+    locateField(bytes, offset, bytes.length, field)
     const fieldNumber = field.tag >>> 3
     const rawField = { bytes: bytes.subarray(field.from, field.to) }
     const existing = fields.get(fieldNumber)
@@ -153,8 +159,8 @@ function decodeMessage(message: string, bytes: Uint8Array, state: DecodeState): 
   state.depth++
   const rawFields = splitFields(bytes)
   const fields = messageFields(message)
-  const unknownEntries = Object.entries(unknownFields(rawFields, fields))
-  state.hasUnknown ||= unknownEntries.length > 0
+  const unknownEntries = Object.entries(collectUnknownFields(rawFields, fields))
+  state.hasUnknownFields ||= unknownEntries.length > 0
   const entries: [string, Json][] = unknownEntries
   for (const field of fields) {
     const occurrences = rawFields.get(field.number) ?? []
@@ -194,7 +200,8 @@ function decodeField(
   if (type === 'y' && last === undefined) return isOmittedEmpty ? undefined : null
   const value = decodeValue(type, last?.bytes ?? noBytes, state)
   if (isOmittedZero && value === null) return undefined
-  // Go's omitempty drops empty scalars and lists, but not structs, which all the other types are.
+  // Go's omitempty drops empty scalars and lists, but not structs. The lowercase type letters (see
+  // `decodersByType`) are the scalars and lists; every other type is a struct.
   const isEmpty = 'sbidyx'.includes(type) && isEmptyValue(value)
   return isEmpty && isOmittedEmpty && !isNullable ? undefined : value
 }
@@ -216,6 +223,12 @@ function decodeValue(type: string, bytes: Uint8Array, state: DecodeState): Json 
   return decode === undefined ? decodeMessage(type, bytes, state) : decode(bytes)
 }
 
+/**
+ * The decoder for each type letter of the schema: s string, b boolean, i integer, d double, y
+ * bytes, x a list of strings in a wrapper message, T time, M time with microseconds, D duration, Q
+ * quantity, I integer or string, F managed fields, R any object as JSON. Any other type is the
+ * number of a message.
+ */
 const decodersByType: Readonly<Record<string, (bytes: Uint8Array) => Json>> = {
   s: (bytes) => decoder.decode(bytes),
   b: (bytes) => decodeInteger(bytes) !== 0,

@@ -1,22 +1,28 @@
 // This module looks up the protobuf fields of Kubernetes objects in a generated table. Each line of
-// the table describes one message, and is parsed lazily:
+// the table describes one protobuf message, which is identified by its line number (from 0) and is
+// parsed lazily. A line lists the fields as `NAME FIELD_NUMBER TYPE`, separated by semicolons:
 //
-//     replicas 1 ?*i;template 3 17     field `replicas` has number 1; `template` is message 17
+//     replicas 1 ?*i;template 3 17
 //
-// A type may be preceded by modifiers: `?` omitted when empty, `0` omitted when zero, `*` nullable,
+// Here, field 1 is the integer `replicas`, and field 3 is `template`, whose type is message 17. A
+// type may be preceded by modifiers: `?` omitted when empty, `0` omitted when zero, `*` nullable,
 // `[` a list, `{` a map with string keys. The type is the number of a message, or one of these
 // letters:
 //
-//     s string   b boolean   i integer   d double   y bytes   x a list in a wrapper message
-//     T time     M time with microseconds           D duration   Q quantity
-//     I integer or string    F managed fields       R any object, as JSON
+//     s  string     y  bytes                         D  duration
+//     b  boolean    x  a list in a wrapper message   Q  quantity
+//     i  integer    T  time                          I  integer or string
+//     d  double     M  time with microseconds        F  managed fields
+//                                                    R  any object, as JSON
 import { kinds, messages } from './gen/schema.js'
 
 export interface Field {
   /** The JSON name, or empty if the field's own fields are inlined into the enclosing message. */
   readonly name: string
   readonly number: number
+  /** Whether the field is left out of the JSON when it is empty (Go's `omitempty`). */
   readonly isOmittedEmpty: boolean
+  /** Whether the field is left out of the JSON when it has its zero value (Go's `omitzero`). */
   readonly isOmittedZero: boolean
   readonly isNullable: boolean
   readonly container: 'list' | 'map' | undefined
@@ -25,9 +31,10 @@ export interface Field {
 }
 
 /**
- * Returns the number of the message for a kind, or undefined if the table does not have the kind.
+ * Returns the number of the message for a kind, as a decimal string, or undefined if the table does
+ * not have the kind.
  */
-export function findMessage(apiVersion: string, kind: string): string | undefined {
+export function findMessageNumber(apiVersion: string, kind: string): string | undefined {
   const line = kinds.split('\n').find((entry) => entry.startsWith(`${apiVersion} `))
   return line
     ?.split(' ')

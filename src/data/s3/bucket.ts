@@ -8,7 +8,7 @@ import {
   sendRequest,
   xmlField,
 } from './request.js'
-import { sha256 } from './signature.js'
+import { sha256Hex } from './signature.js'
 import { markerHeader, Upload } from './upload.js'
 
 export interface StoredObject {
@@ -23,7 +23,8 @@ export interface Bucket {
   /** The name to show in messages: `s3://BUCKET`. */
   readonly name: string
   /**
-   * Lists the objects whose names start with `prefix` and have no further slash, sorted by bytes.
+   * Lists the objects whose names start with `prefix` and have no further slash, sorted bytewise by
+   * name.
    */
   list(prefix: string): Promise<readonly StoredObject[]>
   stat(name: string): Promise<StoredObject | undefined>
@@ -40,7 +41,7 @@ export interface Bucket {
   /**
    * Creates a multipart upload, for content that is too large for one request or not yet complete.
    */
-  upload(name: string): Upload
+  createUpload(name: string): Upload
   /** Deletes objects. A missing object is not an error. */
   remove(names: readonly string[]): Promise<void>
   /** Aborts the unfinished multipart uploads directly under `prefix`, which frees their parts. */
@@ -51,7 +52,7 @@ export interface Bucket {
 export const openBucket = (bucket: string, settings: BucketSettings): Bucket =>
   new S3Bucket(bucket, settings)
 
-/** The maximum number of concurrent deletes. More would only queue. */
+/** The maximum number of concurrent DELETE requests. More would not be faster. */
 const concurrentDeletesMax = 16
 
 class S3Bucket implements Bucket {
@@ -113,7 +114,7 @@ class S3Bucket implements Bucket {
   ): Promise<void> {
     const request = { method: 'PUT', name, body: content, permission: 'PutObject' } as const
     if (!ifAbsent) return void (await this.#send(request, [200]))
-    const marker = `${this.#writerId}-${sha256(content)}`
+    const marker = `${this.#writerId}-${sha256Hex(content)}`
     const headers = { 'if-none-match': '*', [markerHeader]: marker }
     const { status } = await this.#send({ ...request, headers }, [200, 412])
     if (status === 200) return
@@ -122,12 +123,15 @@ class S3Bucket implements Bucket {
     throw new BucketError(`${this.name}/${name} already exists`, { code: 'EEXIST' })
   }
 
-  /** Returns whether the object carries `marker`, which shows that this client wrote it. */
+  /**
+   * Returns whether the object's metadata has the value `marker`, which this client attached to one
+   * of its own writes.
+   */
   async hasMarker(name: string, marker: string): Promise<boolean> {
     return (await this.#head(name)).headers.get(markerHeader) === marker
   }
 
-  upload(name: string): Upload {
+  createUpload(name: string): Upload {
     const marker = this.#settings.random.bytes(8).toString('hex')
     return new Upload(this, { name, marker }, (request, expectedStatuses) =>
       this.#send(request, expectedStatuses),
@@ -195,8 +199,8 @@ class S3Bucket implements Bucket {
       return await head()
     } catch (error) {
       if (error instanceof BucketError && error.isTransient) throw error
-      // An error response to HEAD has no body, so send a GET to obtain the error details. If that
-      // succeeds, the credentials were renewed in the meantime.
+      // An error response to HEAD has no body, so send a GET to obtain the error details. If the
+      // GET succeeds, the credentials were renewed in the meantime, so repeat the HEAD.
       const headers = { range: 'bytes=0-0' }
       await this.#send({ ...request, method: 'GET', headers }, [200, 206, 404, 416])
       return head()

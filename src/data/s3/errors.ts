@@ -3,7 +3,7 @@
 
 /**
  * An S3 failure. `code` is a file system code such as ENOENT, EEXIST or ENOSPC where one applies,
- * and otherwise the S3 error code.
+ * and otherwise the S3 error code or the HTTP status.
  */
 export class BucketError extends Error {
   override readonly name = 'BucketError'
@@ -80,7 +80,7 @@ const wrongRegionMessage = ({ bucket, host, region, requestedRegion }: S3Failure
 const clockSkewMessage = ({ host }: S3Failure): string =>
   `the local clock differs too much from the clock of ${host}: correct the system time`
 
-/** The error messages by S3 error code, or by HTTP status for responses without a code. */
+/** The error messages by S3 error code, or by HTTP status if the code is absent or not listed. */
 const messagesByCode: Readonly<Record<string, (failure: S3Failure) => string>> = {
   NoSuchBucket: ({ bucket, host }) =>
     `bucket ${bucket} not found at ${host}: create it, or check its name and --s3-endpoint`,

@@ -116,7 +116,7 @@ export class BucketFiles implements Files {
     if (location === undefined) throw new Error(`${file} is not in a bucket`)
     return {
       bucket: await this.#deps.bucket(location.bucket, location.endpoint),
-      name: location.name,
+      name: location.objectName,
     }
   }
 }

@@ -1,16 +1,19 @@
 // This module parses S3 URLs of the form `s3://BUCKET/NAME`, as used by the AWS tools, and routes
-// file operations on them to S3. A URL that tsctl passes on may also name the server:
+// file operations on them to S3. URLs that tsctl builds internally may also name the server:
 // `s3://BUCKET/NAME?endpoint=http://10.0.0.7:9000`.
 import type { Files } from '../../platform/files.js'
 
 export interface S3Location {
   readonly bucket: string
   /** The object name, or a folder name without the trailing slash. Empty for the whole bucket. */
-  readonly name: string
+  readonly objectName: string
   readonly endpoint: string | undefined
 }
 
-/** Matches AWS web addresses, which users may copy from a browser in place of an `s3://` URL. */
+/**
+ * Matches AWS web addresses, which users may copy from a browser. They are rejected with a hint to
+ * use an `s3://` URL.
+ */
 const awsWebUrlPattern =
   /^https?:\/\/[^/]*\b(amazonaws\.com|console\.aws\.amazon\.com)(\.cn)?(\/|$)/i
 
@@ -31,7 +34,7 @@ export function parseS3Location(text: string): S3Location | undefined {
   // Reject `.` and `..` segments, because URL normalization would make them refer to a different
   // object.
   if (/^\w[\w.-]+$/.test(bucket) && !/(^|\/)\.\.?(\/|$)/.test(name))
-    return { bucket, name, endpoint }
+    return { bucket, objectName: name, endpoint }
   throw new RangeError(`invalid S3 URL: use s3://BUCKET/NAME, not ${text}`)
 }
 

@@ -22,7 +22,10 @@ export class ObjectFile implements Omit<FileHandle, 'write' | 'truncate'> {
   readonly #deps: ObjectFileDeps
   /** The pending and completed downloads, by block index. */
   readonly #blocks = new Map<number, Promise<void>>()
-  /** The last download in each queue. The downloads in one queue run sequentially. */
+  /**
+   * Downloads are spread over several queues, each of which runs one at a time. This holds the last
+   * download of each queue.
+   */
   readonly #queues: Promise<void>[] = Array.from({ length: concurrentDownloadsMax }, () =>
     Promise.resolve(),
   )

@@ -43,7 +43,10 @@ export interface BucketResponse {
   readonly body: Buffer
 }
 
-/** With backoffs of 0.1 s, 0.3 s and so on, the server has 12 s to recover. */
+/**
+ * The maximum number of attempts. With backoffs of 0.1 s, 0.3 s and so on, the server has about 12
+ * s to recover.
+ */
 const attemptsMax = 6
 const initialBackoffMs = 100
 const backoffFactor = 3
@@ -87,8 +90,8 @@ export async function sendRequest(
       ...(isSessionExpired && { code: 'ExpiredToken' }),
       hasRenewableCredentials: settings.hasRenewableCredentials,
     })
-    // Expired credentials are not retried here, because only the backup agent can wait long enough
-    // for new ones.
+    // Only EAGAIN is retried here. Expired credentials can be transient too, but new ones may take
+    // long to appear, so that retry is left to the caller (`backup follow`).
     if (error.code !== 'EAGAIN' || attempt === attemptsMax) throw error
     await pause(settings, withJitter(backoffMs, settings.random))
     backoffMs *= backoffFactor

@@ -1,6 +1,7 @@
-// This module loads the S3 endpoint, region and credentials in the same way as the AWS tools: from
-// environment variables first, then from the profile in ~/.aws/credentials and ~/.aws/config. It
-// never requests credentials from a server.
+// This module loads the S3 endpoint, region and credentials from the same places as the AWS tools:
+// from environment variables first, then from the profile in ~/.aws/credentials and ~/.aws/config.
+// Unlike those tools, it never requests credentials from a server. A profile named `backup` looks
+// like this:
 //
 //     ~/.aws/config                    ~/.aws/credentials
 //     [profile backup]                 [backup]

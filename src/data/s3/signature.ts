@@ -25,7 +25,7 @@ export function signedHeaders(
   const { method, url, headers, body } = request
   const { accessKeyId, secretAccessKey, sessionToken } = credentials
   const timestamp = new Date(time).toISOString().replace(/[-:]|\.\d+/g, '')
-  const payloadHash = sha256(body)
+  const payloadHash = sha256Hex(body)
   const baseHeaders = { ...headers, 'x-amz-content-sha256': payloadHash, 'x-amz-date': timestamp }
   const allHeaders = sessionToken
     ? { ...baseHeaders, 'x-amz-security-token': sessionToken }
@@ -48,7 +48,7 @@ export function signedHeaders(
     'AWS4-HMAC-SHA256',
     timestamp,
     scope.join('/'),
-    sha256(canonicalRequest),
+    sha256Hex(canonicalRequest),
   ].join('\n')
   const signingKey = scope.reduce<string | Buffer>(hmac, `AWS4${secretAccessKey}`)
   const credential = `Credential=${accessKeyId}/${scope.join('/')}`
@@ -58,7 +58,7 @@ export function signedHeaders(
   return { ...allHeaders, authorization }
 }
 
-export const sha256 = (content: string | Uint8Array): string =>
+export const sha256Hex = (content: string | Uint8Array): string =>
   createHash('sha256').update(content).digest('hex')
 
 const hmac = (key: string | Buffer, text: string): Buffer =>

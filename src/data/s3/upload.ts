@@ -1,5 +1,5 @@
-// `Upload` writes an S3 object with a multipart upload. The object becomes visible only when the
-// upload is complete.
+// `Upload` writes an S3 object with a multipart upload, or with a single request if it is smaller
+// than one part. The object becomes visible only when the upload is complete.
 import { BucketError } from './errors.js'
 import { type BucketRequest, type BucketResponse, xmlField } from './request.js'
 
@@ -39,7 +39,10 @@ export class Upload {
   #buffered: Uint8Array[] = []
   #bufferedBytes = 0
 
-  /** `marker` must be unique to this upload. */
+  /**
+   * `marker` is stored in `markerHeader` and must be unique to this upload. If a response is lost,
+   * it shows whether the upload was completed.
+   */
   constructor(
     bucket: UploadBucket,
     { name, marker }: { name: string; marker: string },

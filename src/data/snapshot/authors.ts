@@ -7,8 +7,8 @@
 //     WAL          put a 1 (ann)   put a 2 (bob)   put a 2 (eve)   del b (ann)
 //     revisions    5: a = 1                        6: a = 2        7: b deleted
 //
-// Matching backward attributes revision 6 to eve, and matching forward attributes it to bob, so
-// both are reported.
+// The two sequences are matched twice, from the end and from the start. Here the first match
+// attributes revision 6 to eve and the second to bob, so both are reported as possible authors.
 
 import type { Files } from '../../platform/files.js'
 import { silentLog } from '../../platform/log.js'
@@ -32,7 +32,7 @@ interface Authors {
    * Returns the users who may have written `revision`, or undefined if the WAL does not cover it or
    * the request had no user.
    */
-  of(revision: number): readonly string[] | undefined
+  findUsers(revision: number): readonly string[] | undefined
 }
 
 /**
@@ -60,7 +60,7 @@ interface WriteRequest {
   readonly user: string
   readonly puts: readonly { key: Buffer; value: Buffer | undefined }[]
   readonly deletions: readonly Interval[]
-  readonly lease: bigint | undefined
+  readonly revokedLeaseId: bigint | undefined
 }
 
 function decodeRequest({ Type, Data, Index: index }: Entry): LoggedRequest[] {
@@ -71,8 +71,9 @@ function decodeRequest({ Type, Data, Index: index }: Entry): LoggedRequest[] {
 function toWrites({ request }: LoggedRequest): WriteRequest[] {
   const { header, put, delete_range, txn, lease_revoke } = request
   const user = header?.username ?? ''
-  if (lease_revoke) return [{ user, puts: [], deletions: [], lease: BigInt(lease_revoke.ID) }]
-  const write = { user, puts: [], deletions: [], lease: undefined }
+  if (lease_revoke)
+    return [{ user, puts: [], deletions: [], revokedLeaseId: BigInt(lease_revoke.ID) }]
+  const write = { user, puts: [], deletions: [], revokedLeaseId: undefined }
   if (put) addOperation({ request_put: put }, write)
   if (delete_range) addOperation({ request_delete_range: delete_range }, write)
   if (txn) addTxn(txn, write)
@@ -136,7 +137,7 @@ async function readLastRevisions(
 }
 
 function couldProduce(
-  { puts, deletions, lease: revokedLease }: WriteRequest,
+  { puts, deletions, revokedLeaseId: revokedLease }: WriteRequest,
   { changes }: RevisionChanges,
 ): boolean {
   return changes.every(({ key, value, lease }) => {
@@ -177,7 +178,7 @@ function matchAuthors(
   return {
     firstRevision,
     hasUsers: writes.some(({ user }) => user !== ''),
-    of: (revision) => {
+    findUsers: (revision) => {
       const names = users.get(revision)
       return names?.some((user) => user !== '') ? names : undefined
     },

@@ -38,7 +38,7 @@ export async function* readRecordChanges(
 
 /**
  * Returns, for each key, the ordinal of the record that a compaction at `revision` keeps, or 0 if
- * it keeps none.
+ * it keeps none. Ordinals count the records in `interval`, starting at 1.
  */
 async function findSurvivors(records: Records, interval: Interval, revision: number) {
   const survivors = new KeyTable((length) => new Uint32Array(length))
@@ -69,7 +69,8 @@ function* recordsInInterval(
   for (let index = 0; index < block.count; index++) {
     const { main, tombstone: isDeletion } = revisionAt(records, block, index)
     const key = keyAt(records, block, index)
-    // The marker record of a bumped revision is empty and does not belong to a key.
+    // Skip the empty record that `snapshot restore --bump-revision` writes, which belongs to no
+    // key.
     const isKey = block.valueStart(index) < block.valueEnd(index)
     if (isKey && isInInterval(block.bytes, key, interval)) yield { index, key, main, isDeletion }
   }

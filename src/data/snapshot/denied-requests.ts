@@ -37,7 +37,8 @@ async function readFinalAuthState(dataDir: string, files: Files): Promise<Applie
     files,
   ))
     if (isAuthRequest(request)) succeeds(() => applyRequest(state, request, index))
-  // Authentication may have been disabled since the requests were made.
+  // Enable authentication in this copy of the state. It may have been disabled since the requests
+  // were made, and no permissions would be checked then.
   state.auth.restore({ ...state.auth.records(), enabled: true })
   return state
 }

@@ -8,6 +8,10 @@ import { SnapshotError } from './errors.js'
 import { hashOnThread } from './hash-thread.js'
 
 export const digestSize = 32
+/**
+ * The size of a database is always a multiple of this many bytes, which is how `hasDigest` detects
+ * a digest.
+ */
 export const blockSize = 512
 const chunkBytes = 1024 * 1024
 
@@ -22,7 +26,10 @@ export interface DigestResult {
   contentBytes: number
 }
 
-/** For a smaller file, starting a worker thread takes longer than hashing it. */
+/**
+ * The minimum size for hashing on a worker thread. For a smaller file, starting the thread takes
+ * longer than hashing it.
+ */
 const threadBytesMin = 32 * 1024 * 1024
 
 /** Reads the whole file in chunks, and returns the computed and the stored digest. */
@@ -56,7 +63,7 @@ async function hashInline(handle: FileHandle, sizeBytes: number, signal: AbortSi
 /**
  * Returns an error message if the file's digest is wrong, or undefined if it is correct or absent.
  */
-export async function digestProblem(
+export async function findDigestProblem(
   file: string,
   { files }: { files: Files },
 ): Promise<string | undefined> {

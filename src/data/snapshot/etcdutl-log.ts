@@ -2,7 +2,7 @@
 // what it did only in its log, so scripts search standard error for those lines. Under any other
 // name, the CLI prints messages for an interactive user instead.
 import type { Clock } from '../../platform/clock.js'
-import { type Log, lineLog } from '../../platform/log.js'
+import { createLineLog, type Log } from '../../platform/log.js'
 
 interface EtcdutlLogDeps {
   readonly program: string
@@ -14,5 +14,5 @@ interface EtcdutlLogDeps {
 /** Returns the log, or undefined unless the program was invoked as etcdutl. */
 export function createEtcdutlLog(deps: EtcdutlLogDeps): Log | undefined {
   if (deps.program !== 'etcdutl') return undefined
-  return lineLog('info', (line) => deps.warn(line), deps.clock.wall, 'console')
+  return createLineLog('info', (line) => deps.warn(line), deps.clock.wall, 'console')
 }

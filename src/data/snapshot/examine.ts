@@ -17,14 +17,17 @@ import type { Progress } from './progress.js'
 import { type SnapshotReport, verifySnapshot } from './verify.js'
 import { applyConfChanges, membersAtSnapshot, type WalMember } from './wal-members.js'
 
-export interface Examination {
+export interface SnapshotInspection {
   /** The path of the snapshot, or of the member's database. */
   readonly file: string
   readonly report: SnapshotReport
   /** Undefined if the database is too damaged to read. */
   readonly database: DatabaseInfo | undefined
-  /** Information about the WAL. Undefined for a snapshot, which has none. */
-  readonly log: WalInfo | { readonly problem: string } | undefined
+  /**
+   * Information about the WAL, or the reason why it cannot be read. Undefined for a snapshot, which
+   * has no WAL.
+   */
+  readonly wal: WalInfo | { readonly problem: string } | undefined
 }
 
 export interface DatabaseInfo {
@@ -32,7 +35,7 @@ export interface DatabaseInfo {
    * The consistent index: the last log entry applied to the database. It is 0 for a restored
    * snapshot.
    */
-  readonly index: number
+  readonly consistentIndex: number
   /** The storage version, such as 3.6.0. Undefined for etcd 3.5 and earlier. */
   readonly storageVersion: string | undefined
   /** Undefined for etcd 3.4 and earlier, or if the members have not agreed on a version yet. */
@@ -42,7 +45,7 @@ export interface DatabaseInfo {
 
 export interface WalInfo {
   readonly lastIndex: number
-  readonly commit: number
+  readonly commitIndex: number
   /** Whether the last write is incomplete. A member truncates it at startup. */
   readonly isTorn: boolean
   /**
@@ -58,21 +61,26 @@ export interface WalInfo {
  * Inspects a snapshot file or a data directory. Throws SnapshotError if `path` is not etcd data or
  * the member is running.
  */
-export async function examine(
+export async function inspectSnapshot(
   path: string,
   options: { files: Files; progress?: Progress },
-): Promise<Examination> {
+): Promise<SnapshotInspection> {
   const { files } = options
   const isDirectory = (await files.stat(path))?.isDirectory === true
   const file = isDirectory ? await findStoppedDatabase(path, files) : path
   const report = await verifySnapshot(file, options)
   const database = await unlessDamaged(() => readDatabaseInfo(file, files))
-  if (!isDirectory) return { file, report, database, log: undefined }
+  if (!isDirectory) return { file, report, database, wal: undefined }
   try {
-    return { file, report, database, log: await readWalInfo(path, database?.index, files) }
+    return {
+      file,
+      report,
+      database,
+      wal: await readWalInfo(path, database?.consistentIndex, files),
+    }
   } catch (error) {
     if (!(error instanceof CorruptionError)) throw error
-    return { file, report, database, log: { problem: error.message } }
+    return { file, report, database, wal: { problem: error.message } }
   }
 }
 
@@ -89,7 +97,7 @@ async function readDatabaseInfo(file: string, files: Files): Promise<DatabaseInf
   await using database = await openSnapshot(file, { files })
   const index = await database.get('meta', schema.metaKey.consistentIndex)
   return {
-    index: index === undefined ? 0 : (schema.decodeUint64(index) ?? 0),
+    consistentIndex: index === undefined ? 0 : (schema.decodeUint64(index) ?? 0),
     storageVersion: (await database.get('meta', schema.metaKey.storageVersion))?.toString(),
     clusterVersion: (await database.get('cluster', schema.clusterKey.clusterVersion))?.toString(),
     members: await readMembers(database),
@@ -108,9 +116,10 @@ async function readWalInfo(dataDir: string, consistentIndex = 0, files: Files): 
   const { entries, hardState, lastIndex, end } = await readWal(walDir, newest, options)
   return {
     lastIndex,
-    commit: hardState.commit,
+    commitIndex: hardState.commit,
     isTorn: end.torn !== undefined,
-    // Ignore later entries, because the database has not applied them either.
+    // Ignore the entries after the consistent index, so that the result can be compared with the
+    // members in the database.
     members:
       snapshotMembers &&
       applyConfChanges(

@@ -2,8 +2,9 @@
 // hash covers the history of all keys up to a revision. It includes nothing that differs between
 // members, and does not depend on whether a scheduled compaction has removed anything yet.
 //
-// A record at or below the compact revision counts only if it is the latest record of a live key. A
-// first pass finds those records, using 17 to 26 bytes of memory per key.
+// A record at or below the compact revision is hashed only if it is the latest record of a key that
+// exists at the hashed revision (see `findSurvivors` for one exception). A first pass finds those
+// records, using 17 to 26 bytes of memory per key.
 
 import type { Files } from '../../platform/files.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
@@ -42,7 +43,7 @@ export async function snapshotHashKv(
   if (requestedRevision > 0 && requestedRevision < compactRevision) throw new EtcdError('compacted')
   const range = {
     compactRevision,
-    limit: requestedRevision > 0 ? requestedRevision : Number.POSITIVE_INFINITY,
+    maxRevision: requestedRevision > 0 ? requestedRevision : Number.POSITIVE_INFINITY,
   }
   const records = { file: database.file, blocks: () => database.leaves('key') }
   const { hash, lastRevision } = await hashRecords(records, range)
@@ -61,7 +62,7 @@ interface HashRange {
   /** The revision of the last compaction, or -1 if there was none. */
   compactRevision: number
   /** Records above this revision are not hashed. */
-  limit: number
+  maxRevision: number
 }
 
 /** Hashes records from any storage, as if they had been compacted at `range.compactRevision`. */
@@ -74,7 +75,7 @@ export async function hashRecords(
   let lastRevision = firstRevision
   let ordinal = 0
   for await (const leaf of records.blocks()) {
-    // Adjacent records in a page that both count are hashed in one call.
+    // Records that are adjacent in the page and are all hashed are passed to `crc32c` in one call.
     let [start, end] = [0, 0]
     for (let index = 0; index < leaf.count; index++) {
       ordinal++
@@ -92,7 +93,7 @@ export async function hashRecords(
   return { hash, lastRevision }
 
   function isHashed(leaf: RecordBlock, index: number, { main, tombstone }: RevisionKey): boolean {
-    if (main > range.limit) return false
+    if (main > range.maxRevision) return false
     if (main > range.compactRevision) return true
     if (tombstone) return false
     const key = keyAt(records, leaf, index)
@@ -101,8 +102,8 @@ export async function hashRecords(
 }
 
 /**
- * Returns the records that a compaction at `limit` would keep or, if there are none, those that the
- * actual compaction kept.
+ * Returns the records that a compaction at `range.maxRevision` would keep. If no key exists at that
+ * revision, returns those that the actual compaction kept instead, as etcd does.
  */
 async function findSurvivors(
   records: RecordBlocks,
@@ -111,23 +112,26 @@ async function findSurvivors(
   const { compactRevision } = range
   const survivors = await findLatestRecords(records, range)
   if (compactRevision < 0 || survivors.countNonZero() > 0) return survivors
-  return findLatestRecords(records, { compactRevision, limit: compactRevision })
+  return findLatestRecords(records, { compactRevision, maxRevision: compactRevision })
 }
 
 /**
- * Returns, for each key, the 1-based ordinal of its latest record, or 0 if that record is a
- * deletion.
+ * Returns, for each key, the 1-based ordinal of its latest record up to `maxRevision`, or 0 if that
+ * record is a deletion.
  */
-async function findLatestRecords(records: RecordBlocks, { compactRevision, limit }: HashRange) {
+async function findLatestRecords(
+  records: RecordBlocks,
+  { compactRevision, maxRevision }: HashRange,
+) {
   const latest = new KeyTable((length) => new Uint32Array(length))
-  // Without a compaction every record counts, so the table is never consulted.
+  // Without a compaction every record is hashed, so the table is never consulted.
   if (compactRevision < 0) return latest
   let ordinal = 0
   for await (const leaf of records.blocks()) {
     for (let index = 0; index < leaf.count; index++) {
       ordinal++
       const { main, tombstone } = revisionAt(records, leaf, index)
-      if (main > limit) return latest
+      if (main > maxRevision) return latest
       const key = keyAt(records, leaf, index)
       latest.set(leaf.bytes, key.start, key.end, tombstone ? 0 : ordinal)
     }

@@ -1,11 +1,13 @@
 // A key block is a sorted list of keys in one buffer, which can be stored in a file. Each entry
-// describes the latest record of a key, without its value:
+// describes the latest MVCC record of a key, without its value. Numbers are little-endian:
 //
-//     size:i32  valueSize:u32  offset:u48  crc:u32  restSize:u32  rest          (repeated)
-//
-// `rest` is the encoded KeyValue without its value. `size` is the size of the whole record, negated
-// for a deletion. `offset` is the position of the record, and `crc` is its checksum. Bit 31 of
-// `valueSize` is set if the key has older records. Numbers are little-endian.
+//     byte   field           meaning
+//     0      size i32        the size of the whole record, negated for a deletion
+//     4      valueSize u32   the size of the value; bit 31 is set if the key has older records
+//     8      offset u48      the position of the record, as passed to `Records.read`
+//     14     crc u32         the checksum of the record
+//     18     restSize u32    the size of `rest`
+//     22     rest            the encoded KeyValue without its value
 import { KeyValueView } from '../../protocol/etcd/key-value-view.js'
 import { readVarint, varintEnd } from '../../protocol/etcd/varint.js'
 import type { Interval } from './interval.js'
@@ -17,13 +19,13 @@ const hasHistoryBit = 0x8000_0000
 /** Encodes sorted entries as a key block. */
 export function encodeKeyBlock(entries: readonly KeyEntry[]): Buffer {
   const bytes = Buffer.allocUnsafeSlow(
-    entries.reduce((sum, { pair: { from, to } }) => sum + headerSize + to - from, 0),
+    entries.reduce((sum, { kv: { from, to } }) => sum + headerSize + to - from, 0),
   )
   let at = 0
-  for (const { pair: kv, offset, size, isDeletion, pastBytes, crc } of entries) {
-    bytes.writeInt32LE(isDeletion ? -size : size, at)
+  for (const { kv, recordOffset, recordSize, isDeletion, pastBytes, crc } of entries) {
+    bytes.writeInt32LE(isDeletion ? -recordSize : recordSize, at)
     bytes.writeUInt32LE(kv.valueSize + (pastBytes > 0 ? hasHistoryBit : 0), at + 4)
-    bytes.writeUIntLE(offset, at + 8, 6)
+    bytes.writeUIntLE(recordOffset, at + 8, 6)
     bytes.writeUInt32LE(crc, at + 14)
     bytes.writeUInt32LE(kv.to - kv.from, at + 18)
     at += headerSize + kv.bytes.copy(bytes, at + headerSize, kv.from, kv.to)
@@ -68,7 +70,7 @@ export class KeyBlock {
     return true
   }
 
-  get offset(): number {
+  get recordOffset(): number {
     return this.#baseOffset + recordOffsetAt(this.bytes, this.#start)
   }
 
@@ -81,7 +83,7 @@ export class KeyBlock {
   }
 
   /** The size of the whole record. */
-  get size(): number {
+  get recordSize(): number {
     return Math.abs(this.bytes.readInt32LE(this.#start))
   }
 
@@ -94,12 +96,14 @@ export class KeyBlock {
     return headerSize + this.bytes.readUInt32LE(this.#start + 18)
   }
 
-  /** Copies the current entry into another block at `to`, and returns the offset after it. */
+  /**
+   * Copies the current entry to the offset `to` in another block, and returns the offset after it.
+   */
   copyTo(target: Buffer, to: number): number {
     const { bytes, entrySize } = this
     const start = this.#start
     for (let at = 0; at < entrySize; at++) target[to + at] = bytes[start + at] as number
-    if (this.#baseOffset > 0) target.writeUIntLE(this.offset, to + 8, 6)
+    if (this.#baseOffset > 0) target.writeUIntLE(this.recordOffset, to + 8, 6)
     return to + entrySize
   }
 
@@ -120,15 +124,22 @@ export class KeyBlock {
       const kv = new KeyValueView(bytes, from, to, valueSizeAt(bytes, start))
       const offset = this.#baseOffset + recordOffsetAt(bytes, start)
       const crc = crcAt(bytes, start)
-      return { pair: kv, offset, size: Math.abs(size), isDeletion: size < 0, pastBytes: 0, crc }
+      return {
+        kv,
+        recordOffset: offset,
+        recordSize: Math.abs(size),
+        isDeletion: size < 0,
+        pastBytes: 0,
+        crc,
+      }
     })
   }
 
   /**
-   * Returns the key-values that pass `isWanted`. The object of a rejected one is reused for the
-   * next.
+   * Returns the key-values for which `isWanted` returns true. To save allocations, a rejected
+   * `KeyValueView` is reused for the next entry, so `isWanted` must not keep one that it rejects.
    */
-  pairs(isWanted: (kv: KeyValueView) => boolean = () => true): KeyValueView[] {
+  keyValues(isWanted: (kv: KeyValueView) => boolean = () => true): KeyValueView[] {
     const { bytes } = this
     const kvs: KeyValueView[] = []
     let kv: KeyValueView | undefined

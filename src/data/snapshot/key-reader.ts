@@ -1,7 +1,10 @@
-// `KeyReader` reads the keys of a file in key order as of one revision, with or without their
-// values. It sorts the keys in a `KeyWindow`, which serves all reads until a key outside it is
-// requested. Values are read from the file a few megabytes at a time. In a backup most keys are
-// already in sorted lists (see `mergeKeyLists`), and the window holds only the newest ones.
+// `KeyReader` reads the keys of a snapshot, data directory or backup in key order as of one
+// revision, with or without their values. The records are stored in revision order, so it sorts
+// their keys in a `KeyWindow`, a key range that fits in memory. A window serves all reads until a
+// key outside it is requested. Values are read from the file a few megabytes at a time.
+//
+// A backup also stores presorted key lists, which cover most keys. The window then holds only the
+// keys that are newer than those lists, and `mergeKeyLists` combines them.
 import { KeyValueView } from '../../protocol/etcd/key-value-view.js'
 import { crc32c } from '../../storage/crc32c.js'
 import { decodeRevision } from '../../storage/schema.js'
@@ -19,9 +22,9 @@ const defaultWindowOptions: WindowOptions = { bytesMax: 80 * 1024 * 1024, record
 /** The minimum size of a record in the file: its revision, key and headers. */
 const recordBytesMin = 40
 
-const batchMax = 1024
+const batchKeysMax = 1024
 /** The maximum size of the values in a batch. A single value may be larger. */
-const batchBytes = 2 * 1024 * 1024
+const batchBytesMax = 2 * 1024 * 1024
 /** Two records that are at most this far apart are fetched with one read. */
 const gapBytesMax = 16 * 1024
 
@@ -37,13 +40,16 @@ export interface KeyUsage {
   readonly sizeBytes: number
   /** Whether the key was deleted, so that only its history remains. */
   readonly isDeleted?: boolean
-  /** The size of all older records of the key, and of its tombstone. */
+  /** The size of all older records of the key, plus its tombstone if it is deleted. */
   readonly pastBytes?: number
 }
 
 interface KeyReadOptions {
   withValues: boolean
-  /** See `ReadOptions.isWanted`. */
+  /**
+   * Skips the key-values for which it returns false. The object passed to it is reused afterward,
+   * unless it returns true.
+   */
   isWanted?: ((kv: KeyValueView) => boolean) | undefined
 }
 
@@ -62,7 +68,7 @@ export class KeyReader {
     this.#options = options
   }
 
-  async *pairs(
+  async *keyValues(
     interval: Interval,
     { withValues, isWanted }: KeyReadOptions,
   ): AsyncGenerator<readonly KeyValueView[], void, undefined> {
@@ -71,10 +77,10 @@ export class KeyReader {
         const batch = keys instanceof KeyBlock ? keys.entries() : keys
         for (const part of splitBySize(batch))
           yield applyFilter(await this.#readValues(part), isWanted)
-      } else if (keys instanceof KeyBlock) yield keys.pairs(isWanted)
+      } else if (keys instanceof KeyBlock) yield keys.keyValues(isWanted)
       else
         yield applyFilter(
-          keys.map(({ pair: kv }) => kv),
+          keys.map(({ kv }) => kv),
           isWanted,
         )
     }
@@ -97,7 +103,8 @@ export class KeyReader {
         return
       } catch (error) {
         if (!(error instanceof BrokenListError)) throw error
-        // Fall back to the records themselves, which hold the same information.
+        // A presorted list is damaged. Continue with windows over all records, which hold the same
+        // information.
         this.#sorted = Promise.resolve(undefined)
         this.#window = undefined
       }
@@ -108,8 +115,8 @@ export class KeyReader {
   /** Yields the entries of the interval from windows, in non-empty batches. */
   async *#batches(interval: Interval): AsyncGenerator<readonly KeyEntry[], void, undefined> {
     for await (const { window, first, last } of this.#windows(interval)) {
-      for (let at = first; at < last; at += batchMax) {
-        const batch = window.slice(at, Math.min(at + batchMax, last))
+      for (let at = first; at < last; at += batchKeysMax) {
+        const batch = window.slice(at, Math.min(at + batchKeysMax, last))
         // A batch can be empty: a key that was often recreated may have more than `batchMax`
         // superseded records.
         if (batch.length > 0) yield batch
@@ -121,7 +128,10 @@ export class KeyReader {
     for await (const batch of this.#batches(interval)) yield new KeyBlock(encodeKeyBlock(batch))
   }
 
-  /** Returns the presorted lists, which are valid only for the newest revision. */
+  /**
+   * Returns the presorted lists, or undefined if there are none or they cannot be used. They
+   * describe only the newest revision, and merging them omits deleted keys.
+   */
   #sortedRecords(): Promise<SortedRecords | undefined> {
     const { sorted, lastRevision } = this.#records
     const isNewest = this.#revision >= lastRevision && this.#options.keepsDeleted !== true
@@ -134,8 +144,8 @@ export class KeyReader {
     const options = { ...this.#options, keepsDeleted: true }
     const reader = new KeyReader(this.#records, this.#revision, options)
     for await (const { window, first, last } of reader.#windows(interval)) {
-      for (let at = first; at < last; at += batchMax) {
-        yield window.slice(at, Math.min(at + batchMax, last)).map(toUsage)
+      for (let at = first; at < last; at += batchKeysMax) {
+        yield window.slice(at, Math.min(at + batchKeysMax, last)).map(toUsage)
       }
     }
   }
@@ -161,7 +171,7 @@ export class KeyReader {
     if (this.#hasLookedUp) await this.#windowAt(key, undefined)
     this.#hasLookedUp = true
     const interval = { from: key, end: keyAfter(key) }
-    for await (const [kv] of this.pairs(interval, { withValues: true })) return kv
+    for await (const [kv] of this.keyValues(interval, { withValues: true })) return kv
     return undefined
   }
 
@@ -185,8 +195,8 @@ export class KeyReader {
     // Release the old window before allocating the next one.
     this.#window = undefined
     const sorted = await this.#sortedRecords()
-    // With presorted lists few records remain, so load them all: the next request may be for
-    // another key.
+    // With presorted lists few records remain, so try to load all their keys: the next request may
+    // be for another key.
     let window = await this.#loadWindow(sorted === undefined ? { from, end } : allKeys, sorted)
     if (!window.contains(from)) window = await this.#loadWindow({ from, end }, sorted)
     this.#window = window
@@ -198,7 +208,7 @@ export class KeyReader {
     // Keep deletions, because they also hide keys in the presorted lists.
     const options = sorted === undefined ? this.#options : { ...this.#options, keepsDeleted: true }
     const window = new KeyWindow(interval, limitToFileSize(options, records))
-    for await (const block of sorted?.rest() ?? records.blocks()) {
+    for await (const block of sorted?.newerBlocks() ?? records.blocks()) {
       if (!addBlockToWindow(window, block, { records, revision: this.#revision })) break
     }
     return window
@@ -208,18 +218,18 @@ export class KeyReader {
   async #readValues(entries: readonly KeyEntry[]): Promise<KeyValueView[]> {
     const sorted = await this.#sortedRecords()
     const kvs = new Map<KeyEntry, KeyValueView>()
-    const byOffset = [...entries].sort((a, b) => a.offset - b.offset)
+    const byOffset = [...entries].sort((a, b) => a.recordOffset - b.recordOffset)
     for (let first = 0; first < byOffset.length; ) {
       let last = first
       while (isNear(byOffset[last], byOffset[last + 1])) last++
       const run = byOffset.slice(first, last + 1)
-      const start = run[0]?.offset ?? 0
+      const start = run[0]?.recordOffset ?? 0
       const end = recordEnd(run.at(-1))
       const bytes = await this.#records.read(start, end - start)
       for (const entry of run) {
-        const from = entry.offset - start
-        checkRecord(bytes.subarray(from, from + entry.size), entry, sorted)
-        kvs.set(entry, new KeyValueView(bytes, from, from + entry.size))
+        const from = entry.recordOffset - start
+        checkRecord(bytes.subarray(from, from + entry.recordSize), entry, sorted)
+        kvs.set(entry, new KeyValueView(bytes, from, from + entry.recordSize))
       }
       first = last + 1
     }
@@ -231,14 +241,15 @@ interface AddBlockOptions {
   records: Pick<Records, 'file'>
   /** The last revision to include. */
   revision: number
-  withSums?: boolean
+  /** Whether to compute the CRC of each record. */
+  withChecksums?: boolean
 }
 
 /** Adds the records of `block` to `window`. Returns false on reaching a record after `revision`. */
 export function addBlockToWindow(
   window: KeyWindow,
   block: RecordBlock,
-  { records, revision: last, withSums = false }: AddBlockOptions,
+  { records, revision: last, withChecksums = false }: AddBlockOptions,
 ): boolean {
   const { bytes } = block
   for (let at = 0; at < block.count; at++) {
@@ -250,10 +261,11 @@ export function addBlockToWindow(
     if (revision === undefined || key === undefined)
       throw undecodableRecordError(records, block, at)
     if (revision.main > last) return false
-    // The marker record of a bumped revision is empty and does not belong to a key.
+    // Skip the empty record that `snapshot restore --bump-revision` writes, which belongs to no
+    // key.
     if (start === end) continue
     const offset = block.offset(at) + start - keyStart
-    const crc = withSums ? crc32c(bytes.subarray(start, end)) : 0
+    const crc = withChecksums ? crc32c(bytes.subarray(start, end)) : 0
     try {
       window.add({ bytes, start, end, offset, isDeletion: revision.tombstone, crc }, key)
     } catch (error) {
@@ -278,30 +290,30 @@ const limitToFileSize = (options: WindowOptions, { sizeBytes }: Records): Window
   recordsMax: Math.min(options.recordsMax, Math.ceil(sizeBytes / recordBytesMin)),
 })
 
-const toUsage = ({ pair: kv, size, isDeletion, pastBytes }: KeyEntry): KeyUsage => ({
+const toUsage = ({ kv, recordSize, isDeletion, pastBytes }: KeyEntry): KeyUsage => ({
   key: kv.key,
   sizeBytes: isDeletion ? 0 : kv.sizeBytes,
   isDeleted: isDeletion,
-  pastBytes: isDeletion ? pastBytes + size : pastBytes,
+  pastBytes: isDeletion ? pastBytes + recordSize : pastBytes,
 })
 
 const recordEnd = (entry: KeyEntry | undefined): number =>
-  entry === undefined ? 0 : entry.offset + entry.size
+  entry === undefined ? 0 : entry.recordOffset + entry.recordSize
 
 const isNear = (entry: KeyEntry | undefined, next: KeyEntry | undefined): boolean =>
-  next !== undefined && next.offset - recordEnd(entry) <= gapBytesMax
+  next !== undefined && next.recordOffset - recordEnd(entry) <= gapBytesMax
 
 /** Splits `batch` into parts whose values fit in memory together. */
 function* splitBySize(batch: readonly KeyEntry[]): Generator<readonly KeyEntry[], void, undefined> {
   let from = 0
   let size = 0
   for (const [at, entry] of batch.entries()) {
-    if (at > from && size + entry.size > batchBytes) {
+    if (at > from && size + entry.recordSize > batchBytesMax) {
       yield batch.slice(from, at)
       from = at
       size = 0
     }
-    size += entry.size
+    size += entry.recordSize
   }
   yield batch.slice(from)
 }

@@ -1,13 +1,16 @@
 // `KeyTable` maps user keys to numbers, for passes over snapshots with too many keys to keep in
-// memory. It stores only a 64-bit hash of each key. At a load factor of 47 to 70%, that takes 13 to
-// 26 bytes per key, whatever its length, once there are 700,000 keys. With ten million keys, the
-// probability of any collision is about 1 in 400,000.
+// memory. It stores a 64-bit hash instead of each key. With ten million keys, the probability of
+// any collision is about 1 in 400,000. Beyond about 700,000 keys the table is always 47 to 70%
+// full, and takes 13 to 26 bytes per key, whatever the key's length.
 import assert from 'node:assert'
 
 const slotsMin = 1024
 const loadMax = 0.7
 const growthFactor = 1.5
-/** Below about 10 MB the table grows by a larger factor, because every resize moves all keys. */
+/**
+ * Below this many slots (about 10 MB), the table grows by `smallGrowthFactor`. That means fewer
+ * resizes, each of which moves all keys.
+ */
 const smallTableSlots = 1024 * 1024
 const smallGrowthFactor = 4
 

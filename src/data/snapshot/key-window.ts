@@ -1,20 +1,21 @@
-// `KeyWindow` sorts the keys of a file using a bounded amount of memory.
+// `KeyWindow` sorts the keys of a snapshot or backup using a bounded amount of memory.
 //
-// A file stores its records in revision order. One pass over it collects the latest record of each
-// key in an interval, without its value, and the keys are then sorted. A put replaces the previous
-// put of its key, so memory depends on the number of keys, not of changes. When the window is full,
-// it drops the upper half of its keys and ends there; the rest needs another pass:
+// The file stores its records in revision order. One pass over it collects an entry for the latest
+// record of each key in an interval, without its value, and the entries are then sorted. A put
+// replaces the previous put of its key, so memory depends on the number of keys, not of changes.
+// When the window is full, it drops the upper half of its keys and shortens its interval
+// accordingly. The rest needs another pass:
 //
 //     requested      a ─────────────────────────── z
-//     first pass     a ────────── k                     full twice: ended at t, then at k
+//     first pass     a ────────── k                     was full twice: cut to t, then to k
 //     second pass                 k ────────────── z
 //
 // So a million keys take one pass and 100 MB, and a hundred million take many passes and 100 MB.
 //
-// A put is looked up by the create revision of its key, so keys that were created consecutively are
-// also adjacent in memory. A deletion has no create revision, so it gets an entry of its own, as
-// does the put that recreates the key. After sorting, these entries are adjacent and the last one
-// wins.
+// A hash table finds the previous put of a key. Its first probe uses the key's create revision, so
+// keys that were created consecutively have adjacent slots. A deletion has no create revision, so
+// it gets an entry of its own, as does the put that recreates the key. After sorting, these entries
+// are adjacent and the last one wins.
 import { KeyValueView } from '../../protocol/etcd/key-value-view.js'
 import { readVarint, varintSize, writeVarint } from '../../protocol/etcd/varint.js'
 import { type FieldSpan, keyValueTag, locateField } from '../../protocol/etcd/wire.js'
@@ -43,15 +44,15 @@ interface RecordSpan {
 
 /** A key-value without its value, and the location of its whole record. */
 export interface KeyEntry {
-  readonly pair: KeyValueView
-  readonly offset: number
-  readonly size: number
+  readonly kv: KeyValueView
+  readonly recordOffset: number
+  readonly recordSize: number
   readonly isDeletion: boolean
   /** The size of all earlier records of the key. */
   readonly pastBytes: number
   /**
-   * The CRC of the whole record, or 0 if it was not kept because the record has already been
-   * checked.
+   * The CRC of the whole record, or 0 if none was kept. The window keeps CRCs only with
+   * `keepsDeleted`.
    */
   readonly crc: number
 }
@@ -85,7 +86,8 @@ export class KeyWindow implements Interval {
     const { bytesMax, recordsMax, keepsDeleted = false } = options
     this.from = from
     this.#end = end
-    // Pages that are never written take no physical memory.
+    // The buffers are allocated at full size, because memory pages that are never written take no
+    // physical memory.
     this.#slab = Buffer.allocUnsafeSlow(bytesMax)
     this.#starts = new Uint32Array(recordsMax + 1)
     this.#keyEnds = new Uint32Array(recordsMax)
@@ -118,7 +120,7 @@ export class KeyWindow implements Interval {
   add({ bytes, start, end, offset, isDeletion, crc }: RecordSpan, key: KeySpan): void {
     if (!isInInterval(bytes, key, this)) return
     parseRecord(bytes, key, end)
-    const size = key.end - key.start + parsed.restSize
+    const size = key.end - key.start + parsedRecord.restSize
     const previousEnd = this.#end
     while (this.#count === this.#sizes.length || this.#usedBytes + size > this.#slab.length) {
       if (this.#count < 2) throw new RangeError(`a key of ${key.end - key.start} bytes is too long`)
@@ -127,7 +129,7 @@ export class KeyWindow implements Interval {
     if (this.#end !== previousEnd && !isInInterval(bytes, key, this)) return
     const slot = isDeletion ? -1 : this.#findSlot(bytes)
     let at = slot < 0 ? -1 : (this.#slots[slot] as number) - 1
-    if (at >= 0 && parsed.restSize === this.#restSize(at)) {
+    if (at >= 0 && parsedRecord.restSize === this.#restSize(at)) {
       if (this.#keepsDeleted) this.#pastBytes[at] = this.#totalBytes(at)
     } else {
       at = this.#count++
@@ -138,7 +140,7 @@ export class KeyWindow implements Interval {
         key.start,
         key.end,
       )
-      this.#starts[at + 1] = (this.#keyEnds[at] as number) + parsed.restSize
+      this.#starts[at + 1] = (this.#keyEnds[at] as number) + parsedRecord.restSize
       if (this.#keepsDeleted) this.#pastBytes[at] = 0
       if (slot >= 0) this.#slots[slot] = at + 1
     }
@@ -147,10 +149,10 @@ export class KeyWindow implements Interval {
       this.#keyEnds[at] as number,
       bytes,
       key.end,
-      parsed.valueFrom,
+      parsedRecord.valueFrom,
     )
-    copyBytes(this.#slab, rest, bytes, parsed.valueTo, end)
-    this.#valueSizes[at] = parsed.valueSize
+    copyBytes(this.#slab, rest, bytes, parsedRecord.valueTo, end)
+    this.#valueSizes[at] = parsedRecord.valueSize
     this.#sizes[at] = isDeletion ? start - end : end - start
     this.#offsets[at] = offset
     if (this.#keepsDeleted) this.#crcs[at] = crc
@@ -160,11 +162,11 @@ export class KeyWindow implements Interval {
   #findSlot(bytes: Buffer): number {
     const slots = this.#slots
     const mask = slots.length - 1
-    let slot = parsed.created & mask
+    let slot = parsedRecord.createRevision & mask
     if (this.#isSlotUsable(slot, bytes)) return slot
-    // Fall back to a hash of the key: a transaction may create thousands of keys, but a revision
-    // maps to only one slot.
-    slot = hashBytes(bytes, parsed.keyFrom, parsed.createdTo) & mask
+    // The slot for this create revision belongs to another key, as happens when one transaction
+    // creates many keys. Fall back to a hash of the key.
+    slot = hashBytes(bytes, parsedRecord.keyFrom, parsedRecord.createRevisionTo) & mask
     while (!this.#isSlotUsable(slot, bytes)) slot = (slot + 1) & mask
     return slot
   }
@@ -173,13 +175,14 @@ export class KeyWindow implements Interval {
   #isSlotUsable(slot: number, bytes: Buffer): boolean {
     const at = (this.#slots[slot] as number) - 1
     if (at < 0) return true
-    const { keyFrom, keyTo, createdTo } = parsed
+    const { keyFrom, keyTo, createRevisionTo } = parsedRecord
     const from = this.#starts[at] as number
     if ((this.#keyEnds[at] as number) - from !== keyTo - keyFrom) return false
     const slab = this.#slab
     const shift = from - keyFrom
     // Compare from the end, because different keys often share a prefix.
-    for (let i = createdTo - 1; i >= keyFrom; i--) if (slab[i + shift] !== bytes[i]) return false
+    for (let i = createRevisionTo - 1; i >= keyFrom; i--)
+      if (slab[i + shift] !== bytes[i]) return false
     return true
   }
 
@@ -224,7 +227,7 @@ export class KeyWindow implements Interval {
       const size = this.#sizes[at] ?? 0
       const past = { isDeletion: size < 0, pastBytes: this.#pastBytes[at] ?? 0 }
       const [offset = 0, sum = 0] = [this.#offsets[at], this.#crcs[at]]
-      return { pair: kv, offset, size: Math.abs(size), crc: sum, ...past }
+      return { kv, recordOffset: offset, recordSize: Math.abs(size), crc: sum, ...past }
     })
   }
 
@@ -304,14 +307,15 @@ export class KeyWindow implements Interval {
 }
 
 /**
- * The result of the last `parseRecord` call. Allocating an object per record would take longer than
- * all the other work.
+ * The result of the last `parseRecord` call. The `…From` and `…To` fields are offsets in the
+ * record's buffer, and `restSize` is the size of the fields other than the key and the value. One
+ * object is reused, because allocating one per record would take longer than all the other work.
  */
-const parsed = {
+const parsedRecord = {
   keyFrom: 0,
   keyTo: 0,
-  created: 0,
-  createdTo: 0,
+  createRevision: 0,
+  createRevisionTo: 0,
   valueFrom: 0,
   valueTo: 0,
   valueSize: 0,
@@ -325,22 +329,22 @@ const field: FieldSpan = { tag: 0, from: 0, to: 0 }
  * version, value, lease.
  */
 function parseRecord(bytes: Buffer, { start, end: keyEnd }: KeySpan, end: number): void {
-  parsed.keyFrom = start
-  parsed.keyTo = parsed.createdTo = keyEnd
-  parsed.valueFrom = parsed.valueTo = end
-  parsed.created = parsed.valueSize = 0
+  parsedRecord.keyFrom = start
+  parsedRecord.keyTo = parsedRecord.createRevisionTo = keyEnd
+  parsedRecord.valueFrom = parsedRecord.valueTo = end
+  parsedRecord.createRevision = parsedRecord.valueSize = 0
   for (let at = keyEnd; at < end; at = field.to) {
     locateField(bytes, at, end, field)
     if (field.tag === keyValueTag.createRevision) {
-      parsed.created = readVarint(bytes, field.from, field.to)
-      parsed.createdTo = field.to
+      parsedRecord.createRevision = readVarint(bytes, field.from, field.to)
+      parsedRecord.createRevisionTo = field.to
     } else if (field.tag === keyValueTag.value) {
-      parsed.valueFrom = at
-      parsed.valueTo = field.to
-      parsed.valueSize = field.to - field.from
+      parsedRecord.valueFrom = at
+      parsedRecord.valueTo = field.to
+      parsedRecord.valueSize = field.to - field.from
     }
   }
-  parsed.restSize = end - keyEnd - parsed.valueTo + parsed.valueFrom
+  parsedRecord.restSize = end - keyEnd - parsedRecord.valueTo + parsedRecord.valueFrom
 }
 
 /**

@@ -1,14 +1,14 @@
 // `LazySortedKeys` sorts millions of keys that are stored in one buffer, but only as far as the
 // caller reads them.
 //
-// It is an MSD radix sort. Related keys share long prefixes, so the common prefix of a partition is
-// skipped, and the next three bytes divide it further. A partition is divided only when a position
-// in it is requested, so the first keys, or the next entry of a directory, are available long
-// before all keys are sorted.
+// It is an MSD (most significant digit first) radix sort. Related keys share long prefixes, so the
+// common prefix of a partition is skipped, and the next three bytes divide it further. A partition
+// is divided only when a position in it is requested, so the first keys, or the keys around one
+// position, are available long before all keys are sorted:
 //
-//     requested         ▼
-//     by three bytes    ├────┤├───────────────────────────┤├───────────┤├─────────────────┤
-//     by three more     ├┤├──┤
+//     requested position                ▼
+//     partitions by three bytes         ├────┤├──────────────────────┤├───────────┤├────────────┤
+//     partitions by three more bytes    ├┤├──┤
 
 /** The start and end of each key in `bytes`, by key ID. */
 export interface KeySpans {
@@ -36,8 +36,8 @@ interface Partition {
 const insertionSortMax = 16
 const stepBytes = 3
 /**
- * A rank packs three key bytes, how many of them the key has, and the key ID into 53 bits. IDs must
- * be below this limit.
+ * The exclusive upper limit for key IDs. A rank is a 53-bit sort key: three key bytes (24 bits),
+ * how many of those bytes the key has (2 bits), and the key ID (27 bits).
  */
 const idLimit = 2 ** 27
 
@@ -96,7 +96,8 @@ export class LazySortedKeys {
       const nextDigit = Math.floor(rank / idLimit)
       if (at < ranks.length) ids[at] = rank - nextDigit * idLimit
       if (nextDigit === digit) {
-        // Both keys end here, so they are equal.
+        // `digit % 4` is the number of bytes that the key has in this step. With fewer than
+        // `stepBytes`, both keys end here and are equal.
         if (digit % 4 < stepBytes) this.#onDuplicate(ids[at - 1] as number, ids[at] as number)
         continue
       }

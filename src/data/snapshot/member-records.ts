@@ -112,8 +112,8 @@ export async function readUnappliedRequests(
   )
   const { entries, hardState } = await readWal(walDir, from ?? { index: 0, term: 0 }, options)
   const unapplied = entries.filter(({ Index }) => Index > index)
-  // A single-member cluster commits its whole log at startup. With several members, the others may
-  // have committed different entries.
+  // The only voter of a cluster commits its whole log at startup. With several voters, entries
+  // after the commit index are excluded, because the others may have committed different ones.
   const isOnlyVoter = hasSingleVoter(await readVoters(database), unapplied)
   const committed = isOnlyVoter
     ? unapplied
@@ -129,8 +129,9 @@ export async function readUnappliedRequests(
 const isRequest = ({ Type }: { Type: EntryType }): boolean => Type === EntryType.EntryNormal
 
 /**
- * Returns whether the cluster has only ever had one voter. The first entries in a new member's log
- * add all initial members.
+ * Returns whether `voters` and the configuration changes in `entries` amount to exactly one voter.
+ * Any change other than adding a voter makes the result false. The entries matter because a new
+ * member's log begins by adding all initial members.
  */
 function hasSingleVoter(voters: readonly bigint[], entries: readonly Entry[]): boolean {
   const ids = new Set(voters)

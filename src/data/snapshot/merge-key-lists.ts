@@ -19,7 +19,7 @@ interface ListCursor {
 }
 
 /**
- * The sizes of the first and of later output blocks, unless a single key is larger. The first is
+ * The sizes of the first and of later output blocks, unless a single entry is larger. The first is
  * small because often only one key is requested.
  */
 const [firstBlockBytes, blockBytes] = [1024, 64 * 1024]
@@ -29,7 +29,7 @@ export async function* mergeKeyLists(
   lists: readonly KeyList[],
   interval: Interval,
 ): AsyncGenerator<KeyBlock, void, undefined> {
-  /** The unfinished lists, sorted by their next key. */
+  /** The unfinished lists, sorted by their next key. For equal keys, the newer list comes first. */
   const cursors: ListCursor[] = []
   for (const [listIndex, list] of lists.entries()) {
     const blocks = list(interval)[Symbol.asyncIterator]()

@@ -21,7 +21,7 @@ const checksByBucket: Readonly<Record<string, (key: Buffer, value: Buffer) => bo
   cluster: (key, value) => !schema.clusterKey.clusterVersion.equals(key) || isVersion(value),
   lease(key, value) {
     const lease = schema.decodeLease(value)
-    return lease !== undefined && schema.leaseKey(lease.id).equals(key)
+    return lease !== undefined && schema.encodeLeaseKey(lease.id).equals(key)
   },
   members(key, value) {
     const id = schema.parseMemberHex(key.toString())
@@ -39,7 +39,11 @@ const checksByBucket: Readonly<Record<string, (key: Buffer, value: Buffer) => bo
  * Returns a description of what is wrong with the item, or undefined. Unknown keys and buckets are
  * accepted.
  */
-export function metadataProblem(bucket: string, key: Buffer, value: Buffer): string | undefined {
+export function findMetadataProblem(
+  bucket: string,
+  key: Buffer,
+  value: Buffer,
+): string | undefined {
   const isValid = checksByBucket[bucket]
   if (isValid === undefined || isValid(key, value)) return undefined
   const keyText = /^[ -~]+$/.test(key.toString('latin1')) ? key.toString() : key.toString('hex')

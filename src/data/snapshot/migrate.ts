@@ -21,7 +21,10 @@ import { rewriteDatabase, type StoppedMemberDeps, withLockedDatabase } from './s
 
 export interface MigrateOptions {
   target: Version
-  /** Sets the version even if no migration to it is known. */
+  /**
+   * Sets the version even if no migration to it is known or the WAL has entries that are too new
+   * for it.
+   */
   force: boolean
 }
 
@@ -61,8 +64,8 @@ async function currentVersion(database: Database): Promise<Version> {
 }
 
 function checkPlan(current: Version, target: Version): void {
-  // An upgrade goes one minor version at a time, so it first fails at the version after the newest
-  // known one.
+  // etcd upgrades one minor version at a time, so for an unknown target its error names the first
+  // unsupported version instead of the target.
   const next = { ...target, minor: Math.min(target.minor, supportedStorageVersion.minor + 1) }
   const problem = unsupportedStorageReason(current) ?? unsupportedStorageReason(next)
   if (problem !== undefined) throw new SnapshotError(`cannot create migration plan: ${problem}`)

@@ -48,13 +48,13 @@ export async function* snapshotRangeChunks(
 ): AsyncGenerator<Buffer, void, undefined> {
   if (partialRequest.key === undefined || partialRequest.key.length === 0)
     throw new EtcdError('emptyKey')
-  yield* recordsRangeChunks(await openRecords(file, options), partialRequest)
+  yield* serveRangeFromRecords(await openRecords(file, options), partialRequest)
 }
 
 /**
  * Like `snapshotRangeChunks`, for records from any storage. It closes `records` when it is done.
  */
-export async function* recordsRangeChunks(
+export async function* serveRangeFromRecords(
   records: Records,
   partialRequest: DeepPartial<RangeRequest>,
 ): AsyncGenerator<Buffer, void, undefined> {
@@ -92,15 +92,15 @@ async function* streamInKeyOrder(reader: KeyReader, request: RangeRequest) {
   const limit = requestLimit(request) || Number.POSITIVE_INFINITY
   const isWanted = revisionFilter(request)
   let [count, returnedCount, more] = [0, 0, false]
-  for await (const batch of reader.pairs(interval, { withValues: !request.keys_only })) {
+  for await (const batch of reader.keyValues(interval, { withValues: !request.keys_only })) {
     count += batch.length
     const matching =
-      isWanted === undefined ? batch : batch.filter((pair) => isWanted(revisionsOf(pair)))
-    const pairs = matching.slice(0, limit - returnedCount)
-    returnedCount += pairs.length
-    if (request.keys_only) yield encodeResponse({ kvs: pairs.map(toKeyValue).map(withoutValue) })
-    else yield encodeRangeResponse(pairs)
-    more = pairs.length < matching.length
+      isWanted === undefined ? batch : batch.filter((view) => isWanted(revisionsOf(view)))
+    const views = matching.slice(0, limit - returnedCount)
+    returnedCount += views.length
+    if (request.keys_only) yield encodeResponse({ kvs: views.map(toKeyValue).map(withoutValue) })
+    else yield encodeRangeResponse(views)
+    more = views.length < matching.length
     if (more) break
   }
   // The count covers the whole interval, whatever the limit.
@@ -117,8 +117,8 @@ async function* streamSorted(reader: KeyReader, request: RangeRequest) {
   const interval = toInterval(request)
   const fetchMax = fetchLimit(request) || Number.POSITIVE_INFINITY
   const fetched: Sortable[] = []
-  for await (const batch of reader.pairs(interval, { withValues: true })) {
-    for (const pair of batch.slice(0, fetchMax - fetched.length)) fetched.push(toSortable(pair))
+  for await (const batch of reader.keyValues(interval, { withValues: true })) {
+    for (const view of batch.slice(0, fetchMax - fetched.length)) fetched.push(toSortable(view))
     if (fetched.length === fetchMax) break
   }
   const { items, more } = filterSortAndLimit(fetched, request)
@@ -134,19 +134,19 @@ interface Sortable extends SortableKeyValue {
 }
 
 /** Copies the key and value, because a view would retain the whole buffer that it was read into. */
-function toSortable(pair: KeyValueView): Sortable {
-  const kv = { ...toKeyValue(pair), key: Buffer.from(pair.key), value: Buffer.from(pair.value) }
-  const { modRevision: main, createRevision, version } = pair
+function toSortable(view: KeyValueView): Sortable {
+  const kv = { ...toKeyValue(view), key: Buffer.from(view.key), value: Buffer.from(view.value) }
+  const { modRevision: main, createRevision, version } = view
   return { kv, key: kv.key, value: kv.value, main, createRevision, version }
 }
 
-const toKeyValue = (pair: KeyValueView): KeyValue => ({
-  key: pair.key,
-  create_revision: String(pair.createRevision),
-  mod_revision: String(pair.modRevision),
-  version: String(pair.version),
-  value: pair.value,
-  lease: String(pair.lease),
+const toKeyValue = (view: KeyValueView): KeyValue => ({
+  key: view.key,
+  create_revision: String(view.createRevision),
+  mod_revision: String(view.modRevision),
+  version: String(view.version),
+  value: view.value,
+  lease: String(view.lease),
 })
 
 /** Removes the value, and also the lease, as etcd 3.7 does in a keys-only response. */

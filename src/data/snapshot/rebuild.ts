@@ -115,7 +115,8 @@ class DatabaseCopier {
       { key: schema.metaKey.consistentIndex, value: schema.encodeUint64(raft.index) },
       { key: schema.metaKey.term, value: schema.encodeUint64(raft.term) },
     ]
-    // A server resumes this compaction at startup, so all older revisions read as compacted.
+    // Schedule a compaction at the bumped revision. A server resumes it at startup, so all older
+    // revisions read as compacted.
     if (bumpRevision > 0) {
       replacements.push({
         key: schema.metaKey.scheduledCompactRevision,

@@ -16,14 +16,15 @@ const keyTag = 0x0a
  * record cannot be decoded. etcd writes the key first, so the value is not read.
  */
 export function findUserKey(bytes: Buffer, start: number, end: number): KeySpan | undefined {
-  // The marker record of a bumped revision is empty, and so is its key.
+  // `snapshot restore --bump-revision` writes an empty record, whose key is treated as empty.
   if (start === end) return { start, end }
   const keyStart = start + 2
   const keyEnd = keyStart + (bytes[start + 1] ?? 0)
   const isShort = (bytes[start + 1] ?? 0) < 0x80
   if (bytes[start] === keyTag && isShort && keyEnd <= end) return { start: keyStart, end: keyEnd }
   const key = decodeRecord(bytes.subarray(start, end))?.key
-  // A decoded key is a view of the same memory. An absent key is not, but it is empty.
+  // The decoder returns the key as a view of `bytes`, from which its position follows. An absent
+  // key is not such a view, so it gets an empty span.
   if (key === undefined || key.length === 0) return key && { start, end: start }
   const decodedStart = key.byteOffset - bytes.byteOffset
   return { start: decodedStart, end: decodedStart + key.length }

@@ -25,21 +25,28 @@ export interface Records extends AsyncDisposable {
   /** The revision of the last compaction, or -1 if there was none. */
   readonly compactRevision: number
   readonly lastRevision: number
+  /** Yields all records in revision order, in blocks of consecutive records. */
   blocks(): AsyncIterable<RecordBlock>
-  /** Returns the presorted key lists, or undefined if there are none. */
+  /** Returns the presorted key lists, which only a backup has, or undefined if there are none. */
   sorted?(): Promise<SortedRecords | undefined>
-  /** Reads `size` bytes at an offset that was obtained from a block. */
+  /**
+   * Reads `size` bytes at an offset that is based on `RecordBlock.offset`. Such an offset is not
+   * necessarily a position in `file`.
+   */
   read(offset: number, size: number): Promise<Buffer>
   /** Returns the granted TTL in seconds of each lease that exists at the newest revision. */
-  ttls(): Promise<ReadonlyMap<bigint, number>>
+  leaseTtls(): Promise<ReadonlyMap<bigint, number>>
   close(): Promise<void>
 }
 
-/** Sorted lists of the latest record of each key, ordered from older to newer records. */
+/**
+ * Lists of the latest record of each key. Each list is sorted by key, and later lists cover newer
+ * records.
+ */
 export interface SortedRecords {
   readonly lists: readonly KeyList[]
   /** Yields all records that are newer than the lists. */
-  rest(): AsyncIterable<RecordBlock>
+  newerBlocks(): AsyncIterable<RecordBlock>
   /** Translates a record offset into a file and an offset in it, for reporting corruption. */
   locate(offset: number): { file: string; offset: number }
 }
@@ -47,17 +54,21 @@ export interface SortedRecords {
 /** Throws CorruptionError if `record` does not match the checksum in its key list entry. */
 export function checkRecord(
   record: Buffer,
-  { offset, crc }: { offset: number; crc: number },
+  { recordOffset, crc }: { recordOffset: number; crc: number },
   sorted: SortedRecords | undefined,
 ): void {
   if (sorted === undefined || crc === 0 || crc32c(record) === crc) return
   const expected = 'a record with its checksum'
-  throw new CorruptionError('backup', { ...sorted.locate(offset), expected, found: 'other bytes' })
+  throw new CorruptionError('backup', {
+    ...sorted.locate(recordOffset),
+    expected,
+    found: 'other bytes',
+  })
 }
 
 /**
- * Offsets from here on refer to records replayed from the WAL, not to the database. No file is this
- * long.
+ * The first offset of the records that `appendRecords` adds in memory. No file is this long, so
+ * they cannot collide with file offsets.
  */
 const tailOffset = 2 ** 52
 
@@ -65,7 +76,7 @@ const tailOffset = 2 ** 52
 export function appendRecords(
   records: Records,
   items: readonly Item[],
-  state: Pick<Records, 'compactRevision' | 'lastRevision' | 'ttls'>,
+  state: Pick<Records, 'compactRevision' | 'lastRevision' | 'leaseTtls'>,
 ): Records {
   const tail = new MemoryBlock(items, tailOffset)
   return {
@@ -165,7 +176,7 @@ export async function openRecords(
       lastRevision: Math.max(lastWrittenRevision, compactRevision, firstRevision),
       blocks: () => database.leaves('key'),
       read: (offset, size) => database.read(offset, size),
-      ttls: () => readLeaseTtls(database),
+      leaseTtls: () => readLeaseTtls(database),
       close: () => database.close(),
       [Symbol.asyncDispose]: () => database.close(),
     }

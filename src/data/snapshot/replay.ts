@@ -39,7 +39,7 @@ export async function replayRequests(
     try {
       applyRequest(state, request, index)
     } catch (error) {
-      // The member rejected this request too.
+      // An `EtcdError` means that the member rejects this request too, so it is skipped.
       if (!(error instanceof EtcdError)) throw error
     }
   }
@@ -51,7 +51,11 @@ export async function replayRequests(
       return { key: encodeRevision(main, sub, tombstone), value: encoded }
     },
   )
-  return appendRecords(records, newItems, { lastRevision, compactRevision, ttls: async () => ttls })
+  return appendRecords(records, newItems, {
+    lastRevision,
+    compactRevision,
+    leaseTtls: async () => ttls,
+  })
 }
 
 async function restoreAffectedKeys(

@@ -80,9 +80,10 @@ export interface RestoredMember {
 
 /**
  * Returns an error message unless `bumpRevision` and `markCompacted` are both set or both unset.
- * This is the only flag check that is a usage error (exit code 128).
+ * The text is etcd's, including its misspelling of --bump-revision. This is the only flag check
+ * that is a usage error (exit code 128).
  */
-export function bumpProblem(options: RestoreOptions): string | undefined {
+export function findBumpProblem(options: RestoreOptions): string | undefined {
   const { bumpRevision, markCompacted } = options
   const isComplete = bumpRevision > 0 === markCompacted
   return isComplete ? undefined : '--mark-compacted required if --revision-bump > 0'
@@ -94,7 +95,7 @@ export async function restoreSnapshot(
   options: RestoreOptions,
   deps: RestoreDeps,
 ): Promise<RestoredMember> {
-  const problem = bumpProblem(options)
+  const problem = findBumpProblem(options)
   if (problem !== undefined) throw new SnapshotError(problem)
   const members = parseInitialMembers(options)
   const localMember = members.find(({ name }) => name === options.name)
@@ -248,7 +249,7 @@ async function writeDataDir(
     const vote = first?.id ?? memberId
     await wal.save({ term: raft.term, vote, commit: raft.index }, bootstrapEntries(members), true)
     const confState = confStateOfVoters(members)
-    const tree = { members: members.map(withoutName), removed: [] }
+    const tree = { members: members.map(withoutName), removedIds: [] }
     await writeSnapFile(snapDir, { ...raft, confState, tree }, { files })
     await wal.saveSnapshot({ ...raft, confState })
   } finally {
@@ -261,12 +262,13 @@ async function writeDataDir(
 const confStateOfVoters = (members: readonly MemberRecord[]): ConfState =>
   ConfState.fromPartial({ voters: members.map(({ id }) => id) })
 
-/** A member publishes its own name when it starts. */
+/** Omits the name and the client URLs, because each member publishes its own when it starts. */
 const withoutName = ({ id, peerUrls, isLearner }: MemberRecord) => ({ id, peerUrls, isLearner })
 
 async function removeUnfinished(paths: RestorePaths, files: Files): Promise<void> {
   const { dataDir, walDir, hadDataDir } = paths
   await files.remove(hadDataDir ? path.join(dataDir, 'member') : dataDir)
-  // This is safe: `resolveTargetPaths` has checked that the directory did not exist.
+  // This cannot remove existing data: `resolveTargetPaths` has checked that the WAL directory did
+  // not exist.
   await files.remove(walDir)
 }

@@ -68,10 +68,7 @@ export async function saveSnapshot(
   }
 }
 
-/**
- * Opens the partial file. One left by a failed attempt is overwritten, but only if it is a regular
- * file.
- */
+/** Creates the partial file, or truncates one that a failed attempt left behind. */
 async function openPartFile(files: Files, partFile: string): Promise<FileHandle> {
   const opened = files.open(partFile, 'create').catch(async (error: NodeJS.ErrnoException) => {
     if (error.code !== 'EEXIST') throw error

@@ -1,7 +1,8 @@
 // This module sets a user's password in the database of a stopped member, for when the root
-// password has been lost. Only the password hash changes. The auth revision stays the same, because
-// the other members track it too and would reject requests that this member accepts. They keep the
-// old password until it is changed again through this member.
+// password has been lost. Only the user's record changes: it gets the new hash and loses any
+// `no_password` option. The auth revision stays the same, because the other members track it too
+// and would otherwise reject requests that this member accepts. They keep the old password until it
+// is changed again through this member.
 
 import type { Files } from '../../platform/files.js'
 import { silentLog } from '../../platform/log.js'
@@ -67,7 +68,10 @@ export async function setPassword(
   })
 }
 
-/** Throws if there is no WAL. It has to be checked, because it may change the user again. */
+/**
+ * Throws if there is no WAL. The WAL is required because it may hold unapplied requests that would
+ * change the user again.
+ */
 async function checkWalExists(walDir: string, files: Files): Promise<void> {
   const names = (await files.exists(walDir)) ? await files.list(walDir) : []
   if (names.some((name) => name.endsWith('.wal'))) return

@@ -111,7 +111,7 @@ async function replaceDatabase(file: string, buckets: readonly BucketStream[], f
   await files.remove(tempFile)
   try {
     await createDatabase(tempFile, buckets, { files })
-    // The member usually runs as a different user than the one who repairs it.
+    // Keep the file's owner, because the member usually runs as a different user than this command.
     await files.copyOwner?.(file, tempFile)
     await files.rename(tempFile, file)
     await files.syncDir(path.dirname(file))

@@ -17,7 +17,7 @@ import {
   readDigest,
 } from './digest.js'
 import { SnapshotError } from './errors.js'
-import { metadataProblem } from './metadata-checks.js'
+import { findMetadataProblem } from './metadata-checks.js'
 import { createLeafCounter, type Progress } from './progress.js'
 import { decodeRecord } from './record.js'
 
@@ -82,8 +82,9 @@ async function verifyContent(
     content.finish()
   } catch (error) {
     if (!(error instanceof CorruptionError)) throw error
-    // Without a usable meta page the database cannot be opened. A damaged meta page has already
-    // been reported, but an intact one can claim more pages than the file has.
+    // `checkDatabase` throws if it has no usable meta page. Damaged meta pages have already been
+    // reported, so add the error only if it is new, as when an intact meta page claims more pages
+    // than the file has.
     if (!report.has(error)) report.addCorruption(error)
   }
 }
@@ -123,7 +124,8 @@ class FindingCollector {
   }
 
   /**
-   * Inserts a finding at `index`, before those that were added while it was still being determined.
+   * Inserts a finding at `index`. This keeps the order of the findings fixed, although the digest
+   * and the contents are checked concurrently.
    */
   insert(index: number, { offset, what }: { offset: number; what: string }): void {
     this.#count++
@@ -167,7 +169,7 @@ class ContentChecker {
       const problem =
         this.#bucket === 'key'
           ? this.#recordProblem(leaf.key(index), leaf.value(index))
-          : metadataProblem(this.#bucket, leaf.key(index), leaf.value(index))
+          : findMetadataProblem(this.#bucket, leaf.key(index), leaf.value(index))
       if (problem !== undefined) this.#report.add(leaf.offset(index), problem)
     }
   }
@@ -186,7 +188,7 @@ class ContentChecker {
     if (main < last.main || (main === last.main && sub <= last.sub)) {
       return `${label} comes after ${last.main}/${last.sub}`
     }
-    // A bumped revision leaves an empty marker record.
+    // `snapshot restore --bump-revision` writes an empty record, which is valid.
     if (value.length === 0) return undefined
     const record = decodeRecord(value)
     if (record === undefined) return `${label} does not decode`

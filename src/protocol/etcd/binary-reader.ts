@@ -56,6 +56,7 @@ export class BinaryReader {
     return BigInt.asUintN(64, this.int64())
   }
 
+  /** Reads a signed 64-bit varint as a decimal string, the form that API messages use. */
   int64Text(): string {
     return String(this.tryReadSafeInteger() ?? this.int64())
   }
@@ -86,9 +87,10 @@ export class BinaryReader {
   }
 
   /**
-   * Skips a field that the message type does not define. Group nesting is not limited here, because
-   * entries that are already in the log must stay readable; a limit belongs in the code that
-   * accepts new messages.
+   * Skips a field that the message type does not define. The wire types are 0 (varint), 1 (64
+   * bits), 2 (length-delimited), 3 (group) and 5 (32 bits). Group nesting is not limited here,
+   * because entries that are already in the Raft log must stay readable; a limit belongs in the
+   * code that accepts new messages.
    */
   skip(wireType: number): void {
     if (wireType === 0) this.pos = this.findVarintEnd()

@@ -1,5 +1,5 @@
-// This module reads a watch event as a `Change`, directly from the bytes of its protobuf `Event`
-// and without copying them.
+// This module parses a watch event into a `Change` (one put or deletion of a key), directly from
+// the bytes of its protobuf `Event` and without copying them.
 import { type Change, KeyValueView } from './key-value-view.js'
 import { type FieldSpan, locateField } from './wire.js'
 
@@ -36,7 +36,7 @@ class EventChange implements Change {
     this.previous = previous
   }
 
-  /** The revision of the change. Like all numeric fields of `kv`, it is decoded on access. */
+  /** The revision of the change. Like all numeric fields of `pair`, it is decoded on access. */
   get revision(): number {
     return this.pair.modRevision
   }

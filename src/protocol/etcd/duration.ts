@@ -73,8 +73,11 @@ export function parseDuration(text: string, msPerUnit: DurationUnits): ParsedDur
   return { kind: 'valid', ms: text.startsWith('-') ? -ms : ms }
 }
 
-/** Returns the milliseconds of a duration with a unit and no sign, or undefined for other text. */
-export function unsignedDurationMs(text: string): number | undefined {
+/**
+ * Parses a duration that has a unit (one of `tsctlUnits`) and no sign into milliseconds. Returns
+ * undefined for any other text, including a bare `0`.
+ */
+export function parseUnsignedDurationMs(text: string): number | undefined {
   if (text === '0' || /^[+-]/.test(text)) return undefined
   const parsed = parseDuration(text, tsctlUnits)
   return parsed.kind === 'valid' ? parsed.ms : undefined
@@ -86,7 +89,7 @@ export function unsignedDurationMs(text: string): number | undefined {
  * @throws TypeError if the string is not a valid duration.
  */
 export function toMilliseconds(duration: number | string): number {
-  const ms = typeof duration === 'number' ? duration : unsignedDurationMs(String(duration))
+  const ms = typeof duration === 'number' ? duration : parseUnsignedDurationMs(String(duration))
   if (ms !== undefined) return ms
   throw new TypeError(`'${duration}' is not a duration; write milliseconds, or '30s', '1h30m'`)
 }

@@ -1,6 +1,6 @@
-// This module reads and writes JSON as Go does, for member records and .snap files. Member IDs use
-// all 64 bits, which `JSON.parse` would round, so integers are parsed as bigints. Objects are
-// parsed into Maps, so that a key such as "__proto__" has no special meaning.
+// This module parses JSON and encodes JSON strings as Go does, for etcd's member records and .snap
+// files. Member IDs use all 64 bits, which `JSON.parse` would round, so integers are parsed as
+// bigints. Objects are parsed into Maps, so that a key such as "__proto__" has no special meaning.
 
 export type Json = null | boolean | number | bigint | string | Json[] | Map<string, Json>
 
@@ -26,9 +26,9 @@ export function parseJson(text: string): Json | undefined {
 export const encodeJsonString = (text: string): string =>
   `"${text.replace(charactersToEscape, escapeCharacter)}"`
 
-// A surrogate that is half of a pair is part of one code point under the u flag, so only a lone
-// one matches.
-// biome-ignore lint/suspicious/noControlCharactersInRegex: control characters are what is sought.
+// The surrogate range matches only lone surrogates, because the u flag treats a valid surrogate
+// pair as one code point.
+// biome-ignore lint/suspicious/noControlCharactersInRegex: control characters must be escaped.
 const charactersToEscape = /[\u0000-\u001f"\\<>&\u2028\u2029\ud800-\udfff]/gu
 
 function escapeCharacter(character: string): string {

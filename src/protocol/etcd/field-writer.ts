@@ -7,12 +7,12 @@ import { varintSize, writeVarint } from './varint.js'
 const loopCopyBytesMax = 32
 
 /** Returns the encoded size of a length-delimited field that has `length` bytes of content. */
-export function fieldSize(length: number, tag = 2): number {
+export function bytesFieldSize(length: number, tag = 2): number {
   return (tag < 0x80 ? 1 : varintSize(tag)) + varintSize(length) + length
 }
 
 /** Writes a length-delimited field. */
-export function writeField(
+export function writeBytesField(
   target: Uint8Array,
   offset: number,
   tag: number,
@@ -30,8 +30,8 @@ export function writeField(
 }
 
 /**
- * An encoded message that can copy itself into an enclosing message, such as a stored key-value or
- * a prefix of its bytes.
+ * An encoded message, such as a stored key-value or the first part of one, that can copy itself
+ * into an enclosing message.
  */
 export interface EncodedMessage {
   readonly size: number
@@ -39,6 +39,7 @@ export interface EncodedMessage {
   copyTo(target: Buffer, offset: number): number
 }
 
+/** Writes `message` as a length-delimited field. `tag` must fit in one byte. */
 export function writeMessageField(
   target: Buffer,
   offset: number,
@@ -57,6 +58,7 @@ export function numberFieldSize(value: number): number {
   return value === 0 ? 0 : 1 + varintSize(value)
 }
 
+/** Writes a varint field that has a one-byte tag, or nothing if `value` is zero. */
 export function writeNumberField(
   target: Uint8Array,
   offset: number,
@@ -71,12 +73,15 @@ export function writeNumberField(
 /** Encodes a length-delimited field. It takes the field number, not the tag. */
 export function encodeBytesField(fieldNumber: number, content: Uint8Array): Buffer {
   const tag = fieldNumber * 8 + 2
-  const field = Buffer.allocUnsafe(fieldSize(content.length, tag))
-  writeField(field, 0, tag, content)
+  const field = Buffer.allocUnsafe(bytesFieldSize(content.length, tag))
+  writeBytesField(field, 0, tag, content)
   return field
 }
 
-/** Encodes a varint field. `value` must be a non-negative safe integer. */
+/**
+ * Encodes a varint field that has a one-byte tag. `value` must be a non-negative safe integer; zero
+ * gives an empty buffer.
+ */
 export function encodeNumberField(tag: number, value: number): Buffer {
   const field = Buffer.alloc(numberFieldSize(value))
   writeNumberField(field, 0, tag, value)

@@ -4,19 +4,26 @@
 import { readVarint, readVarint64, writeVarint } from './varint.js'
 import { type FieldSpan, keyValueTag, locateField, locateKeyValue, rangeTag } from './wire.js'
 
-const field: FieldSpan = { tag: 0, from: 0, to: 0 }
+const scratchField: FieldSpan = { tag: 0, from: 0, to: 0 }
 
 /**
- * A view of one encoded `KeyValue`. It keeps all of `bytes` in memory, so callers that hold
- * key-values for long should store copies.
+ * A view of one encoded `KeyValue`. It keeps all of `bytes` in memory, so a caller that holds
+ * key-values for a long time should store copies.
  */
 export class KeyValueView {
   readonly bytes: Buffer
   /** The start offset of the `KeyValue` in `bytes`; `to` is its end offset. */
   from: number
   to: number
-  /** The size of the value in bytes, even if the value itself was omitted. */
+  /**
+   * The size of the value in bytes. It is the real size even if the value was left out of `bytes`
+   * to save memory.
+   */
   valueSize: number
+  /**
+   * The start offset of the key in `bytes`. The next three fields are the other bounds of the key
+   * and the value.
+   */
   keyFrom = 0
   keyTo = 0
   valueFrom = 0
@@ -24,7 +31,7 @@ export class KeyValueView {
 
   /**
    * Reads the `KeyValue` that lies between the offsets `from` and `to` of `bytes`. Pass `valueSize`
-   * if the value was omitted.
+   * if the value was left out of the encoded bytes.
    * @throws RangeError if the bytes are not a valid `KeyValue`.
    */
   constructor(bytes: Buffer, from: number, to: number, valueSize?: number) {
@@ -79,16 +86,16 @@ export class KeyValueView {
   /** The ID of the key's lease, or 0n if it has none. */
   get lease(): bigint {
     this.#locateField(keyValueTag.lease)
-    return readVarint64(this.bytes, field.from, field.to)
+    return readVarint64(this.bytes, scratchField.from, scratchField.to)
   }
 
   /** Returns all numeric fields in one pass over the bytes. Each getter makes a separate pass. */
   numbers(): { createRevision: number; modRevision: number; version: number; lease: bigint } {
     const numbers = { createRevision: 0, modRevision: 0, version: 0, lease: 0n }
     const { bytes } = this
-    for (let offset = this.from; offset < this.to; offset = field.to) {
-      locateField(bytes, offset, this.to, field)
-      const { tag, from, to } = field
+    for (let offset = this.from; offset < this.to; offset = scratchField.to) {
+      locateField(bytes, offset, this.to, scratchField)
+      const { tag, from, to } = scratchField
       if (tag === keyValueTag.createRevision) numbers.createRevision = readVarint(bytes, from, to)
       else if (tag === keyValueTag.modRevision) numbers.modRevision = readVarint(bytes, from, to)
       else if (tag === keyValueTag.version) numbers.version = readVarint(bytes, from, to)
@@ -103,23 +110,23 @@ export class KeyValueView {
    */
   #readNumber(tag: number): number {
     this.#locateField(tag)
-    return readVarint(this.bytes, field.from, field.to)
+    return readVarint(this.bytes, scratchField.from, scratchField.to)
   }
 
   /**
-   * Sets `field` to the span of the field with this tag. Numeric fields are located on demand
-   * because most listings do not print them.
+   * Sets `scratchField` to the span of the field with this tag, or to an empty span if there is no
+   * such field. Numeric fields are located on demand because most listings do not print them.
    */
   #locateField(tag: number): void {
     let [from, to] = [0, 0]
-    for (let offset = this.from; offset < this.to; offset = field.to) {
-      locateField(this.bytes, offset, this.to, field)
-      if (field.tag !== tag) continue
-      from = field.from
-      to = field.to
+    for (let offset = this.from; offset < this.to; offset = scratchField.to) {
+      locateField(this.bytes, offset, this.to, scratchField)
+      if (scratchField.tag !== tag) continue
+      from = scratchField.from
+      to = scratchField.to
     }
-    field.from = from
-    field.to = to
+    scratchField.from = from
+    scratchField.to = to
   }
 }
 
@@ -139,10 +146,11 @@ export function encodeRangeResponse(kvs: readonly KeyValueView[]): Buffer {
   return message.subarray(0, offset)
 }
 
-/** A put or a deletion. For a deletion, `kv` contains only the key. */
+/** One put or deletion of a key. */
 export interface Change {
   readonly revision: number
   readonly isDeletion: boolean
+  /** The key-value after the change. For a deletion, it has a key but no value. */
   readonly pair: KeyValueView
   /** The key-value before the change, if the watch requested it. */
   readonly previous?: KeyValueView | undefined

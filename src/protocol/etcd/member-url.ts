@@ -132,8 +132,8 @@ function decodeHostPort(hostPort: string, scheme: string): string {
   const close = hostPort.lastIndexOf(']')
   if (open > 0) throw new UrlPartError('invalid IP-literal')
   if (open === 0 && close < 0) throw new UrlPartError("missing ']' in host")
-  // The hosts in database URLs can contain colons, so Go allows them for schemes other than http
-  // and https.
+  // Go allows colons in the host for schemes other than http and https, because database URLs can
+  // contain them. In that case the port starts at the last colon.
   const isStrict = scheme === 'http' || scheme === 'https'
   const colon = isStrict ? hostPort.indexOf(':') : hostPort.lastIndexOf(':')
   const port = open === 0 ? hostPort.slice(close + 1) : colon < 0 ? '' : hostPort.slice(colon)
@@ -165,6 +165,7 @@ const plain = {
   fragment: /[\w.~!$&()*+,/:;=?@-]/,
 }
 
+/** The characters that a percent escape in an IPv6 zone may encode. */
 const zoneEscapes = /[% \w.~!$&'()*+,;=:[\]<>"-]/
 
 const decodeHost = (text: string): string =>

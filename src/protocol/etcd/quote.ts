@@ -30,7 +30,8 @@ export const bufferView = (bytes: Uint8Array): Buffer =>
 
 /**
  * Returns the end of the run of ASCII characters that need no escaping. The run usually covers the
- * whole text, and copying it at once takes a tenth of the time and memory.
+ * whole text, and copying it at once takes a tenth of the time and memory that appending each
+ * character would.
  */
 function unescapedRunEnd(bytes: Uint8Array, from: number): number {
   let offset = from
@@ -83,8 +84,8 @@ function sequenceLength(bytes: Uint8Array, offset: number): number {
   const first = bytes[offset] ?? 0
   if (first < 0x80) return 1
   if (first < 0xc2 || first > 0xf4) return 0
-  // After four of the lead bytes, the second byte has a narrower range. This excludes overlong
-  // forms, surrogates and code points above U+10FFFF.
+  // After the lead bytes E0, ED, F0 and F4, the second byte has a narrower range. This excludes
+  // overlong forms, surrogates and code points above U+10FFFF.
   const lowest = first === 0xe0 ? 0xa0 : first === 0xf0 ? 0x90 : 0x80
   const highest = first === 0xed ? 0x9f : first === 0xf4 ? 0x8f : 0xbf
   const second = bytes[offset + 1] ?? 0
@@ -96,18 +97,22 @@ function sequenceLength(bytes: Uint8Array, offset: number): number {
   return size
 }
 
-const leadBits = [0, 0x7f, 0x1f, 0x0f, 0x07]
+/**
+ * The mask for the code point's bits in the first byte of a UTF-8 sequence, indexed by the length
+ * of the sequence.
+ */
+const leadByteMasks = [0, 0x7f, 0x1f, 0x0f, 0x07]
 
 function decodeCodePoint(bytes: Uint8Array, offset: number, size: number): number {
-  let code = (bytes[offset] ?? 0) & (leadBits[size] ?? 0)
+  let code = (bytes[offset] ?? 0) & (leadByteMasks[size] ?? 0)
   for (let i = 1; i < size; i++) code = (code << 6) | ((bytes[offset + i] ?? 0) & 0x3f)
   return code
 }
 
 function isPrintableCodePoint(code: number): boolean {
   if (code < 0x80) return code >= 0x20 && code < 0x7f
-  // This pattern is not at module level, because V8 resolves the Unicode classes when it reaches
-  // the literal, and few texts need them.
+  // This pattern is not at module level, because V8 would then resolve its Unicode classes at
+  // startup, although few texts need them.
   const printable = /[\p{L}\p{M}\p{N}\p{P}\p{S}]/u
   return printable.test(String.fromCodePoint(code)) && !isNewerThanUnicode15(code)
 }

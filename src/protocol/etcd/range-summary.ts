@@ -7,13 +7,13 @@ export interface RangeSummary {
   /** The response with an empty `kvs`. */
   metadata: RangeResponse
   /** The number of key-values in the message. */
-  count: number
+  kvCount: number
   /**
-   * The start offset of the last key-value; `lastTo` is its end offset. The span is empty if there
-   * are no key-values.
+   * The start offset of the last key-value in the message; `lastKvTo` is its end offset. Both are 0
+   * if there are no key-values.
    */
-  lastFrom: number
-  lastTo: number
+  lastKvFrom: number
+  lastKvTo: number
 }
 
 /**
@@ -23,18 +23,23 @@ export interface RangeSummary {
 export function summarizeRange(message: Buffer): RangeSummary {
   const field: FieldSpan = { tag: 0, from: 0, to: 0 }
   const otherFields: Buffer[] = []
-  let [count, lastFrom, lastTo] = [0, 0, 0]
+  let [kvCount, lastKvFrom, lastKvTo] = [0, 0, 0]
   for (let offset = 0; offset < message.length; offset = field.to) {
     locateField(message, offset, message.length, field)
     if (field.tag !== rangeTag.kvs) {
       otherFields.push(message.subarray(offset, field.to))
       continue
     }
-    count++
-    lastFrom = field.from
-    lastTo = field.to
+    kvCount++
+    lastKvFrom = field.from
+    lastKvTo = field.to
   }
-  return { metadata: RangeResponse.decode(Buffer.concat(otherFields)), count, lastFrom, lastTo }
+  return {
+    metadata: RangeResponse.decode(Buffer.concat(otherFields)),
+    kvCount,
+    lastKvFrom,
+    lastKvTo,
+  }
 }
 
 /** An empty response, to use as the initial value for `mergeRangeMetadata`. */
@@ -46,7 +51,8 @@ export const emptyRangeResponse: RangeResponse = {
 }
 
 /**
- * Merges the metadata of two consecutive messages of one response. The result has no key-values.
+ * Merges the metadata of two consecutive messages of a range response that arrives in several
+ * parts. The result has no key-values.
  */
 export const mergeRangeMetadata = (
   earlier: RangeResponse,

@@ -1,15 +1,19 @@
 // This module lists etcd's named errors, each with its gRPC status code and message. The server and
-// the client share the table: the server sends the code and the message, and the client looks up
-// the name by the message. No other code matches error text.
+// the client share the table: the server sends the status code and the message, and the client
+// looks up the name by the message. Other code can therefore test `EtcdError.code` instead of
+// matching error text.
 //
-// The list consists of the errors that etcd's own clients recognize. The codes are those sent on
-// the wire, three of which differ from the codes that etcd registers.
+// The table has the errors that etcd's own clients recognize, and two that only tsctl sends. Each
+// status code is the one that etcd sends on the wire. For three errors, that differs from the code
+// in etcd's own list of errors.
 
 const messagePrefix = 'etcdserver: '
 
 /**
  * Maps each error name to its gRPC status code and to its message without the "etcdserver: "
- * prefix.
+ * prefix. The status codes used here are 1 Canceled, 2 Unknown, 3 InvalidArgument, 4
+ * DeadlineExceeded, 5 NotFound, 7 PermissionDenied, 8 ResourceExhausted, 9 FailedPrecondition, 11
+ * OutOfRange, 14 Unavailable, 15 DataLoss and 16 Unauthenticated.
  */
 const errorTable = {
   emptyKey: [3, 'key is not provided'],
@@ -87,7 +91,8 @@ const errorTable = {
 export type EtcdErrorCode = keyof typeof errorTable
 
 /**
- * The reverse lookup table. It is built on the first error, because most programs never get one.
+ * Maps each full message to its error name. It is built on the first error, because most programs
+ * never get one.
  */
 let codesByText: ReadonlyMap<string, EtcdErrorCode> | undefined
 
@@ -106,8 +111,8 @@ export class EtcdError extends Error {
 }
 
 /**
- * Returns the error code for a message from a server, or undefined if etcd does not register that
- * message.
+ * Returns the name of the error whose message a server sent, or undefined if the message is not in
+ * the table.
  */
 export function etcdErrorCode(text: string): EtcdErrorCode | undefined {
   codesByText ??= new Map(

@@ -1,8 +1,9 @@
 // This module encodes and decodes protobuf varints. A varint has seven bits per byte, least
 // significant group first, and the top bit is set in every byte except the last. A negative number
-// is encoded as its 64-bit two's complement.
+// is encoded as its 64-bit two's complement. For example:
 //
-//     300 = 10 0101100    is encoded as    ac 02
+//     decimal   groups of seven bits   encoded bytes (hex)
+//     300       0000010 0101100        ac 02
 
 /** The maximum length of a varint: ten bytes hold 64 bits. */
 export const varintBytesMax = 10
@@ -60,7 +61,7 @@ export function encodeVarint64(value: bigint): Buffer {
 
 /**
  * Returns the offset just past the varint that starts at `offset`, or -1 if it does not terminate
- * before `end`.
+ * before `end` or within ten bytes.
  */
 export function varintEnd(bytes: Uint8Array, offset: number, end: number): number {
   const last = Math.min(end, offset + varintBytesMax)
@@ -69,8 +70,8 @@ export function varintEnd(bytes: Uint8Array, offset: number, end: number): numbe
 }
 
 /**
- * Decodes the unsigned varint between `from` and `to`. The result is exact up to 2^53; a larger one
- * is rounded, but is still too large to pass as a valid length.
+ * Decodes the unsigned varint between `from` and `to`. The result is exact up to 2^53. A larger
+ * value is rounded, which is harmless for a length because it fails the bounds check either way.
  */
 export function readVarint(bytes: Uint8Array, from: number, to: number): number {
   let value = 0

@@ -52,8 +52,8 @@ export class LazyEvent implements Event {
   }
 
   /**
-   * Parses the event on every access. Caching the result for thousands of events would put pressure
-   * on the garbage collector.
+   * The event as a `Change`. It is parsed on every access, because caching it for thousands of
+   * events would put pressure on the garbage collector.
    */
   get change(): Change {
     return parseChange(this.#message, this.#from, this.#to)

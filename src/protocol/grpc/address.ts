@@ -20,8 +20,9 @@ export interface TlsOptions {
   /** Accepts any server certificate without verifying it. */
   readonly insecureSkipVerify?: boolean
   /**
-   * If true, a certificate chain may end only at a self-signed root. This saves a millisecond in
-   * the single executable and has no effect on Node.
+   * If true, a certificate chain may end only at a self-signed root, instead of at any certificate
+   * in `ca`. This saves a millisecond in the single executable, which runs on Bun, and has no
+   * effect on Node.
    */
   readonly trustsOnlyRoots?: boolean
 }
@@ -68,8 +69,8 @@ export interface TlsProtocol {
 }
 
 /**
- * Converts `ServerTls` to the options of a Node TLS server. They do not depend on the application
- * protocol.
+ * Converts `ServerTls` to the options of a Node TLS server. The caller adds the application
+ * protocols (ALPN) itself.
  */
 export function serverTlsOptions({
   cert,

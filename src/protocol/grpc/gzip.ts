@@ -17,8 +17,8 @@ import { RpcError, Status } from './status.js'
 const maxSyncBytes = 64 * 1024
 
 /**
- * Speed matters more than the compression ratio, because most networks are faster than zlib's
- * highest level.
+ * The fastest compression level is used, because most networks can carry data faster than zlib's
+ * highest level can compress it.
  */
 const gzipOptions = { level: zlib.constants.Z_BEST_SPEED }
 
@@ -64,8 +64,8 @@ interface InflateResult {
 }
 
 /**
- * With `info`, zlib also returns its engine, which records how much input was consumed. Node's type
- * declarations do not cover this.
+ * Decompresses a message. With the `info` option, zlib also returns its engine, which records how
+ * much input was consumed. Node's type declarations do not cover this, so the result is cast.
  */
 function inflate(message: Buffer, maxOutputLength: number): InflateResult {
   const zlibOptions: zlib.ZlibOptions = { maxOutputLength, info: true }
@@ -83,7 +83,10 @@ function decompressionError(action: string, reason: string): RpcError {
   return new RpcError(Status.internal, `grpc: failed to ${action}: ${reason}`)
 }
 
-/** Compresses a message and adds its prefix. As in grpc-go, an empty message is not compressed. */
+/**
+ * Compresses a message and adds gRPC's five-byte prefix. Returns a promise if the message exceeds
+ * `maxSyncBytes`. As in grpc-go, an empty message is not compressed.
+ */
 export function compressMessage(message: Uint8Array): Buffer | Promise<Buffer> {
   if (message.length <= maxSyncBytes) return compressMessages([message])
   return new Promise((resolve, reject) => {

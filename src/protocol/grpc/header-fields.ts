@@ -20,7 +20,7 @@ export const connectionFields = (address: Address, scheme: 'http' | 'https'): He
   [':authority', authority(address)],
 ]
 
-/** Returns the header fields of a call that follow those from `connectionFields()`. */
+/** Returns the header fields of one call, which are sent after those from `connectionFields()`. */
 export function callFields(
   { path, timeout, metadata }: RequestHeaders,
   userAgent: string,

@@ -12,7 +12,9 @@ export interface KeepAliveOptions {
   readonly clock: Clock
   /** How long the connection may receive nothing before a ping is sent. 0 disables keepalive. */
   readonly timeMs: number
+  /** How long to wait for any data after a ping before calling `onDead()`. */
   readonly timeoutMs: number
+  /** Returns the total number of bytes that the socket has received. */
   bytesRead(): number
   ping(): void
   /**
@@ -41,7 +43,10 @@ export class KeepAlive {
     if (this.#timer === undefined && this.#options.timeMs > 0) this.#startIdleTimer()
   }
 
-  /** Pings a peer that is suspected to be dead now, unless the last ping was too recent. */
+  /**
+   * Sends a ping immediately, because the caller suspects that the peer is dead. Does nothing if
+   * keepalive is disabled or the last ping was less than `timeMs + timeoutMs` ago.
+   */
   probeNow(): void {
     const { clock, timeMs, timeoutMs } = this.#options
     if (timeMs === 0 || clock.now() - this.#lastPingAt < timeMs + timeoutMs) return

@@ -1,8 +1,8 @@
 // This module writes and parses the length-prefixed messages in the byte stream of a gRPC call.
 // Each message has a five-byte prefix:
 //
-//     0            1                    5
-//     | compressed | length, big endian | message ... |
+//     offset   0                 1                    5
+//     field    | compressed flag | length, big endian | message ... |
 //
 // HTTP/2 may split the stream anywhere, so `MessageReader` buffers partial messages. On a server, a
 // message that arrives within one chunk is passed on as a view of that chunk. A client must copy
@@ -152,13 +152,14 @@ export class MessageReader {
         this.#isCompressed = compressedFlag === 1
         this.#bodyFilledBytes = 0
         this.#bodyBytes = length
-        // A server does not trust the declared length. Ten thousand calls that each declare two
-        // megabytes and send nothing must not use that much memory.
+        // A server starts with a small buffer and grows it as data arrives, instead of trusting the
+        // declared length. Otherwise ten thousand calls that each declare two megabytes and send
+        // nothing would use 20 GB.
         try {
           const size = isClient ? length : Math.min(length, initialBodyBytes)
           this.#body = this.#takeSpareBuffer(size) ?? Buffer.allocUnsafeSlow(size)
         } catch (cause) {
-          // If the limit is in the gigabytes, a peer can declare more than can be allocated.
+          // If `maxBytes` is in the gigabytes, a peer can declare more than can be allocated.
           const details = `no memory for a message of ${length} bytes`
           return new RpcError(Status.resourceExhausted, details, { cause })
         }
@@ -253,7 +254,8 @@ export function checkSendSize(message: Uint8Array, maxBytes: number): RpcError |
 }
 
 function tooLargeError(subject: string, bytes: number, maxBytes: number): RpcError {
-  // Both texts are from grpc-go, where only the one for receiving has the prefix.
+  // Both texts are from grpc-go, where only the one for receiving starts with "grpc: ". A message
+  // that was too large to send never reached the server, so that error is marked as unprocessed.
   const prefix = subject.startsWith('received') ? 'grpc: ' : ''
   const details = `${prefix}${subject} larger than max (${bytes} vs. ${maxBytes})`
   return new RpcError(Status.resourceExhausted, details, { unprocessed: prefix === '' })

@@ -40,7 +40,10 @@ export class MessageQueue implements AsyncIterator<Buffer, undefined> {
   #finalStatus: { error: RpcError | undefined } | undefined
   #pendingRead: PendingRead | undefined
 
-  /** `source.onReturn` is called when the reader exits its loop early. */
+  /**
+   * `source` controls the stream that the messages come from. `source.onReturn` is called when the
+   * reader exits its loop early.
+   */
   constructor(source: { pause(): void; resume(): void; onReturn(): void }) {
     this.#source = source
   }

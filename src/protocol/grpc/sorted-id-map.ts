@@ -8,7 +8,10 @@
 //
 //     ids  5 6 7 8        items  a . c d        6 was removed; the gap is compacted later
 
-/** The number of gaps that is always tolerated, because compaction moves every later item. */
+/**
+ * The arrays are compacted only when the gaps outnumber the items by this many, because compaction
+ * moves every item after the first gap.
+ */
 const toleratedGaps = 16
 
 /** When the map becomes empty, arrays with more slots than this are released. */
@@ -17,7 +20,9 @@ const maxRetainedSlots = 1024
 export class SortedIdMap<Item> {
   #ids: number[] = []
   #items: (Item | undefined)[] = []
-  /** The number of slots in use, including gaps. All later items are undefined. */
+  /**
+   * The number of slots in use, including gaps. From this index on, `#items` holds only undefined.
+   */
   #usedSlots = 0
   #size = 0
 

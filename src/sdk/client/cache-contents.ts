@@ -6,16 +6,19 @@ import type { PackedValue } from './packed-page.js'
 
 export interface CacheContents<T> {
   readonly entries: PackedMap<T>
-  /** Keys that have never had a valid value, with their modification revisions. */
+  /**
+   * The keys that exist but have never had a valid value (one that the cache's `parse` or `schema`
+   * accepts), with their modification revisions.
+   */
   readonly invalidKeys: Map<string, number>
   readonly revision: number
 }
 
 /** The server's summary of the cached key range, against which the cache is checked. */
 export interface RangeSummary {
-  readonly count: number
+  readonly keyCount: number
   /** The most recently modified keys, newest first. */
-  readonly newest: readonly { readonly key: string; readonly modRevision: number }[]
+  readonly newestKeys: readonly { readonly key: string; readonly modRevision: number }[]
 }
 
 export interface CacheUpdate<T> {
@@ -27,15 +30,22 @@ export interface CacheUpdate<T> {
 }
 
 /**
- * Stores a put in the contents. If the new value is invalid, the key keeps its value from `old`.
+ * Stores a put in the contents. If the new value is invalid, the key keeps its value from
+ * `previousEntries`, or is recorded in `invalidKeys` if it has none there.
  */
 export function applyPut<T>(
   { entries, invalidKeys }: Pick<CacheContents<T>, 'entries' | 'invalidKeys'>,
-  { key, modRevision, parsed, old }: Omit<CacheUpdate<T>, 'isDeletion'> & { old: PackedMap<T> },
+  {
+    key,
+    modRevision,
+    parsed,
+    previousEntries,
+  }: Omit<CacheUpdate<T>, 'isDeletion'> & { previousEntries: PackedMap<T> },
 ): void {
   if (parsed !== undefined) entries.set(key, modRevision, parsed)
-  // The key exists in `old`, so its value is a T.
-  else if (old.revisionOf(key) > 0) entries.set(key, modRevision, { value: old.get(key) as T })
+  // The key exists in `previousEntries`, so its value is a T.
+  else if (previousEntries.revisionOf(key) > 0)
+    entries.set(key, modRevision, { value: previousEntries.get(key) as T })
   else invalidKeys.set(key, modRevision)
   if (invalidKeys.size > 0 && entries.revisionOf(key) > 0) invalidKeys.delete(key)
 }
@@ -45,15 +55,16 @@ export function applyPut<T>(
  */
 export function matchesSummary(
   { entries, invalidKeys }: Pick<CacheContents<unknown>, 'entries' | 'invalidKeys'>,
-  { count, newest }: RangeSummary,
+  { keyCount, newestKeys }: RangeSummary,
 ): boolean {
-  if (entries.size + invalidKeys.size !== count) return false
+  if (entries.size + invalidKeys.size !== keyCount) return false
   const revisionOf = (key: string) => entries.revisionOf(key) || invalidKeys.get(key)
-  if (newest.some(({ key, modRevision }) => revisionOf(key) !== modRevision)) return false
-  // The cache must have no other key that is as new. The oldest revision in the summary is
-  // excluded, because its keys may be listed only in part.
-  const oldestListed = newest.at(-1)?.modRevision ?? 0
-  let newerCount = newest.filter(({ modRevision }) => modRevision > oldestListed).length
+  if (newestKeys.some(({ key, modRevision }) => revisionOf(key) !== modRevision)) return false
+  // The cache must not have more recently modified keys than the summary lists, so compare their
+  // numbers. Keys at the oldest listed revision are not counted, because the summary may list only
+  // some of them.
+  const oldestListed = newestKeys.at(-1)?.modRevision ?? 0
+  let newerCount = newestKeys.filter(({ modRevision }) => modRevision > oldestListed).length
   newerCount -= entries.countNewerThan(oldestListed)
   for (const modRevision of invalidKeys.values()) if (modRevision > oldestListed) newerCount--
   return newerCount === 0

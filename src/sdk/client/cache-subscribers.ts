@@ -18,7 +18,7 @@ export class CacheSubscribers<T> {
   readonly #subscribers = new Set<Subscriber<T>>()
 
   /** Whether there are any subscribers, so that callers can skip building changes. */
-  get hasAny(): boolean {
+  get hasSubscribers(): boolean {
     return this.#subscribers.size > 0
   }
 

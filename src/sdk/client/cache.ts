@@ -1,12 +1,11 @@
 // `Cache` is a live in-memory copy of all keys with a prefix, which is read without any RPC. It
-// loads all keys at one revision and then watches from the next:
+// loads all keys at one revision and then watches from the next. If the revisions that the watch
+// needs have been compacted, or the cluster was restored from a backup, it loads all keys again and
+// serves the old copy meanwhile.
 //
-//     load at 40          41, 42, … from the watch        compacted or restored: reload
-//     |-------------------|-------------------------------|---- the old copy is served meanwhile
-//
-// Whenever the watch resumes on a new connection, the cache checks whether the cluster was restored
-// from a backup: the cluster ID may have changed or the Raft term may have decreased. It also
-// compares the number of keys and the most recently modified keys with its own.
+// The cache checks for a restore whenever the watch resumes on a new connection. It assumes one if
+// the cluster ID has changed, if the Raft term has decreased, or if the number of keys or the most
+// recently modified keys differ from its own.
 
 import type { Connection, Watch } from '../../connection/connection.js'
 import { cancelReason } from '../../connection/errors.js'
@@ -107,7 +106,7 @@ export class Cache<T = string> {
   #revision = 0
   #restoreCheck: Promise<void> | undefined
   /** The header of the last watch response. */
-  #header: ResponseHeader | undefined
+  #lastHeader: ResponseHeader | undefined
   #isProgressOrdered: Promise<boolean> | undefined
   #watch: Watch | undefined
   #updateLoop: Promise<void> = Promise.resolve()
@@ -157,8 +156,8 @@ export class Cache<T = string> {
   }
 
   /**
-   * Returns the revision at which the key was last modified, or 0 if it does not exist. It can be
-   * passed as `ifRevision` to `put()`.
+   * Returns the revision at which the key was last modified, or 0 if it is not in the cache. It can
+   * be passed as `ifRevision` to `put()`.
    */
   revisionOf(key: string): number {
     return this.#entries.revisionOf(key)
@@ -232,29 +231,29 @@ export class Cache<T = string> {
 
   async #runUpdateLoop(): Promise<void> {
     const { signal } = this.#abortController
-    for (let isComplete = true; !signal.aborted; ) {
+    for (let isCopyValid = true; !signal.aborted; ) {
       try {
-        if (!isComplete) this.#replaceContents(await this.#load(signal))
-        isComplete = await this.#watchChanges()
+        if (!isCopyValid) this.#replaceContents(await this.#load(signal))
+        isCopyValid = await this.#watchChanges()
       } catch (error) {
         if (signal.aborted) return
         this.#deps.onError(this.#deps.link.convertError(error, { label: this.#deps.label, signal }))
       }
-      if (isComplete) await pause({ clock: systemClock }, retryDelayMs, { signal }).catch(() => {})
+      if (isCopyValid) await pause({ clock: systemClock }, retryDelayMs, { signal }).catch(() => {})
     }
   }
 
   /** Applies watch events until the watch ends. Returns false if the cache must be reloaded. */
   async #watchChanges(): Promise<boolean> {
     const { connection, range } = this.#deps
-    const reload = new AbortController()
+    const reloadController = new AbortController()
     const create = { ...range, start_revision: String(this.#revision + 1) }
     this.#watch = connection.watch(create, {
-      signal: AbortSignal.any([this.#abortController.signal, reload.signal]),
+      signal: AbortSignal.any([this.#abortController.signal, reloadController.signal]),
       waitsForLeader: true,
       decodesLate: true,
       onResume: (revision) => {
-        this.#restoreCheck = this.#checkForRestore(Number(revision), reload)
+        this.#restoreCheck = this.#checkForRestore(Number(revision), reloadController)
       },
     })
     for await (const response of this.#watch) {
@@ -265,13 +264,13 @@ export class Cache<T = string> {
       const updates = await this.#parseEvents(response)
       // Wait for the restore check, so that no events from a different history enter the cache.
       await this.#restoreCheck
-      if (reload.signal.aborted) return false
-      this.#header = response.header
+      if (reloadController.signal.aborted) return false
+      this.#lastHeader = response.header
       this.#apply(updates)
       const revision = deliveredRevision(response)
       if (revision !== undefined) this.#advanceTo(revision)
     }
-    return !reload.signal.aborted
+    return !reloadController.signal.aborted
   }
 
   /**
@@ -294,12 +293,12 @@ export class Cache<T = string> {
     const contents = { entries: this.#entries, invalidKeys: this.#invalidKeys }
     for (const { key, isDeletion, modRevision, parsed } of updates) {
       const shouldNotify =
-        this.#subscribers.hasAny && (isDeletion ? this.has(key) : parsed !== undefined)
+        this.#subscribers.hasSubscribers && (isDeletion ? this.has(key) : parsed !== undefined)
       const previous = shouldNotify ? this.get(key) : undefined
       if (isDeletion) {
         this.#entries.delete(key)
         this.#invalidKeys.delete(key)
-      } else applyPut(contents, { key, modRevision, parsed, old: this.#entries })
+      } else applyPut(contents, { key, modRevision, parsed, previousEntries: this.#entries })
       if (shouldNotify) this.#subscribers.publish({ key, value: this.get(key), previous })
     }
   }
@@ -310,7 +309,7 @@ export class Cache<T = string> {
     this.#entries = entries
     this.#invalidKeys = invalidKeys
     this.#revision = revision
-    if (this.#subscribers.hasAny) this.#notifyDifferences(previousEntries)
+    if (this.#subscribers.hasSubscribers) this.#notifyDifferences(previousEntries)
     this.#advanceTo(revision)
   }
 
@@ -333,17 +332,17 @@ export class Cache<T = string> {
       { name: 'the cluster' },
     )
     const copy = { entries: new PackedMap<T>(), invalidKeys: new Map<string, number>() }
-    for await (const pairs of source.pairs(range, { detail: 'values' })) {
+    for await (const pairs of source.keyValues(range, { detail: 'values' })) {
       for (const pair of pairs) {
         const key = this.#keyOf(pair)
         const parsed = await this.#parseValue(key, pair)
         const { modRevision } = pair
-        applyPut(copy, { key, modRevision, parsed, old: this.#entries })
+        applyPut(copy, { key, modRevision, parsed, previousEntries: this.#entries })
       }
     }
     const revision = await source.revision()
-    // A restore has set the cluster back, so the revision that the client saw earlier is no longer
-    // meaningful.
+    // If the cluster is behind a revision that the client saw earlier, it has been restored from a
+    // backup. Lower the client's revision, or `reaches()` would wait for one that no longer exists.
     if (revision < seenRevision) link.revision = revision
     return { ...copy, revision }
   }
@@ -377,8 +376,8 @@ export class Cache<T = string> {
   }
 
   /**
-   * The fallback for servers whose progress notifications are unreliable: the cache is current if
-   * its keys match the server's.
+   * Advances the cache to the server's revision if its keys match the server's. This is the
+   * fallback for servers whose progress notifications can overtake events.
    */
   async #catchUp(): Promise<void> {
     const startRevision = this.#revision
@@ -392,16 +391,16 @@ export class Cache<T = string> {
   }
 
   /**
-   * Checks, after the watch has resumed, that the cluster still has the same history. Aborts
-   * `reload` if it does not.
+   * Checks, after the watch has resumed, that the cluster still has the same history. If it does
+   * not, aborts `reloadController`, which ends the watch and causes a reload.
    */
-  async #checkForRestore(revision: number, reload: AbortController): Promise<void> {
+  async #checkForRestore(revision: number, reloadController: AbortController): Promise<void> {
     // If the state cannot be read, for example because the cluster has not reached the revision,
     // the cache is reloaded.
     const serverState = await this.#fetchSummary(revision).catch(() => undefined)
     const contents = { entries: this.#entries, invalidKeys: this.#invalidKeys }
-    const isSame = serverState !== undefined && isSameCluster(serverState.header, this.#header)
-    if (!isSame || !matchesSummary(contents, serverState)) reload.abort()
+    const isSame = serverState !== undefined && isSameCluster(serverState.header, this.#lastHeader)
+    if (!isSame || !matchesSummary(contents, serverState)) reloadController.abort()
   }
 
   async #fetchSummary(
@@ -418,8 +417,8 @@ export class Cache<T = string> {
     const { kvs, count, header } = await connection.kv.range(request, { deadlineMs: timeoutMs })
     return {
       header,
-      count: Number(count),
-      newest: kvs.map(({ key, mod_revision }) => {
+      keyCount: Number(count),
+      newestKeys: kvs.map(({ key, mod_revision }) => {
         return { key: key.toString('utf8', prefixLength), modRevision: Number(mod_revision) }
       }),
     }
@@ -427,8 +426,8 @@ export class Cache<T = string> {
 }
 
 /**
- * A cluster's Raft term never decreases, but it starts again in a cluster that was restored from a
- * backup.
+ * Returns whether two response headers can come from the same history. A cluster's Raft term never
+ * decreases, but it starts again in a cluster that was restored from a backup.
  */
 const isSameCluster = (header?: ResponseHeader, previous?: ResponseHeader): boolean =>
   header?.cluster_id === previous?.cluster_id &&

@@ -79,7 +79,8 @@ interface RequestRange {
 }
 
 function decodeRange(method: string, bytes: Uint8Array): RequestRange | undefined {
-  // Decoded byte fields have the same type as the input, and keys must be Buffers.
+  // Wrap the bytes in a Buffer, because the decoder returns byte fields of the same type as its
+  // input, and keys must be Buffers.
   const request = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
   switch (method) {
     case 'KV/Range':

@@ -79,7 +79,10 @@ export function watchChanges(
   /** The number of pending `next()` calls. They receive their changes in call order. */
   let waitingCount = 0
   let queueTail = Promise.resolve()
-  /** The first batch is empty and signals that the watch has started. */
+  /**
+   * Starts the watch by reading the first batch, which is always empty and only signals that the
+   * watch has started.
+   */
   const ready = (): Promise<void> => {
     startPromise ??= batches.next().then(() => {})
     return startPromise
@@ -99,8 +102,8 @@ export function watchChanges(
   const nextChangeQueued = async (): Promise<IteratorResult<Change, void>> => {
     const predecessor = queueTail
     let finishTurn = (): void => {}
-    // Queue on a separate promise: an async stack trace leads to the caller's line only if the
-    // caller alone awaits its promise.
+    // Later calls wait on a separate promise instead of the one that this call returns, because an
+    // async stack trace leads to the caller's line only if the caller alone awaits that promise.
     queueTail = new Promise((resolve) => {
       finishTurn = resolve
     })
@@ -132,7 +135,9 @@ class WatchReader {
   readonly #target: WatchTarget
   readonly #settings: WatchSettings
   readonly #abortController = new AbortController()
-  /** Aborted when the consumer stops, or when the watch takes too long to start. */
+  /**
+   * Aborted when the consumer stops, the client is closed, or the watch takes too long to start.
+   */
   readonly stopSignal: AbortSignal
 
   constructor(link: ClientLink, target: WatchTarget, settings: WatchSettings) {
@@ -176,7 +181,7 @@ class WatchReader {
     const source = createClusterSource(deps, { name: 'the cluster' })
     const start = (await source.revision()) + 1
     yield []
-    for await (const pairs of source.pairs(range, { detail: 'values' })) {
+    for await (const pairs of source.keyValues(range, { detail: 'values' })) {
       yield pairs
     }
     return start
@@ -213,8 +218,8 @@ type Batch = readonly (KeyValueView | Event)[]
 type PartialChange = { -readonly [K in keyof Change]?: Change[K] }
 
 /**
- * Assigns the fields one by one, because Object.assign() takes longer than all other work for a
- * change.
+ * Converts an initial key-value or a watch event to a `Change`. It assigns the fields one by one,
+ * because Object.assign() would take longer than all other work for a change.
  */
 function toChange(stored: Batch[number] | undefined, prefixLength: number): Change {
   const isInitial = stored instanceof KeyValueView

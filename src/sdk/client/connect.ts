@@ -4,7 +4,7 @@
 
 import { connect as connectWith } from '../../connection/connect.js'
 import type { Connection, ConnectOptions } from '../../connection/connection.js'
-import { type Channel, observedChannel } from '../../connection/observed-channel.js'
+import { type Channel, createObservedChannel } from '../../connection/observed-channel.js'
 import { createTlsReloader } from '../../connection/tls.js'
 import { systemClock } from '../../platform/clock.js'
 import { systemEnvironment } from '../../platform/environment.js'
@@ -41,7 +41,7 @@ export async function connect({ signal, onCall, ...options }: ClientOptions): Pr
 }
 
 const withCallReports = (channel: Channel, onCall: (call: CallReport) => void): Channel =>
-  observedChannel(channel, {
+  createObservedChannel(channel, {
     clock: systemClock,
     onAttempt(attempt) {
       try {

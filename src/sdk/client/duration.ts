@@ -5,7 +5,7 @@ import { toMilliseconds } from '../../protocol/etcd/duration.js'
 export type Duration = number | string
 
 /** Converts a duration to milliseconds. Throws a TypeError if it is invalid or negative. */
-export function durationMs(duration: Duration): number {
+export function parseDurationMs(duration: Duration): number {
   const ms = toMilliseconds(duration)
   if (Number.isFinite(ms) && ms >= 0) return ms
   throw new TypeError(
@@ -17,8 +17,8 @@ export function durationMs(duration: Duration): number {
  * Converts a lease TTL to whole seconds, rounding up. Throws a TypeError if it is less than a
  * second.
  */
-export function ttlSeconds(ttl: Duration): number {
-  const ms = durationMs(ttl)
+export function parseTtlSeconds(ttl: Duration): number {
+  const ms = parseDurationMs(ttl)
   // Reject less than a second, because `ttl: 30` was most likely meant as seconds.
   if (ms >= 1000) return Math.ceil(ms / 1000)
   throw new TypeError(

@@ -38,8 +38,8 @@ export class Entry {
     this.#stored = stored
     this.#prefixLength = prefixLength
     if (stored instanceof KeyValueView) {
-      // Decode in place, because creating a Buffer for each field would take longer than decoding
-      // the text.
+      // Decode directly from the response's buffer, because creating a Buffer for each field would
+      // take longer than decoding the text.
       const { bytes, keyFrom, keyTo, valueFrom, valueTo } = stored
       this.key = bytes.toString('utf8', keyFrom + prefixLength, keyTo)
       this.value = bytes.toString('utf8', valueFrom, valueTo)

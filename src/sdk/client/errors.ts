@@ -1,10 +1,11 @@
 // This module converts failures into the errors that the client library throws. There are three
 // classes, each with a `code`:
 //
+//   class            meaning
 //   EtcdError        etcd rejected the request; it had no effect unless the message states
 //                    otherwise
-//   TimeoutError     no response arrived within the timeout
-//   ConnectionError  the connection was lost or could not be established
+//   TimeoutError     no response arrived within the timeout, or a lock stayed held
+//   ConnectionError  the connection was lost, could not be established, or was closed
 //
 // The lower layers have more error classes and use the wording of etcd's Go client. Each is mapped
 // to one of the three, with a message that starts with the call (`put "a"`) and ends with advice
@@ -79,8 +80,8 @@ const adviceByCode: Partial<Record<EtcdErrorCode, string>> = {
 }
 
 /**
- * Errors that have already been converted. Calls can be nested, as in `transact()` or when a lock
- * is granted its lease.
+ * The errors that have already been converted, so that none is converted twice. That could happen
+ * because calls can be nested, as in `transact()` or when a lock requests its lease.
  */
 const convertedErrors = new WeakSet<object>()
 
@@ -116,7 +117,8 @@ function convertError(error: unknown, call: CallContext): unknown {
 }
 
 /**
- * Unwraps errors, such as a failed login or an unavailable revision, whose cause is more specific.
+ * Returns the cause of a wrapping error, such as a failed login or an unavailable revision, if that
+ * cause is more specific.
  */
 function unwrapError(error: unknown): unknown {
   if (!(error instanceof ConnectionError || error instanceof SourceError)) return error
@@ -144,7 +146,7 @@ export function timeoutError(
   cause: unknown,
   { label, endpoints, timeoutMs }: CallContext,
 ): TimeoutError {
-  // Without a connection error, the request was sent and no response arrived.
+  // Unless the cause is a failure to connect, the request was sent and no response arrived.
   const isSent = !(cause instanceof Error) || cause instanceof RpcError
   const outcomeWarning = writeLabelPattern.test(label) ? `; ${unknownOutcomeAdvice}` : ''
   const reason = isSent

@@ -15,16 +15,16 @@ import type { KeyValue } from '../../protocol/etcd/gen/kv.js'
 import { type Cache, type CacheSettings, openCache } from './cache.js'
 import type { CallReport } from './call-report.js'
 import { type Changes, type WatchSettings, watchChanges } from './changes.js'
-import { type Duration, durationMs } from './duration.js'
+import { type Duration, parseDurationMs } from './duration.js'
 import { type Data, Entry, toBuffer, toStoredKey } from './entry.js'
 import { parseAndValidateJson, parseJson, type StandardSchema } from './json-values.js'
 import { type Lease, openLease } from './lease.js'
 import { type CallSettings, ClientLink } from './link.js'
 import {
-  callLabel,
   type GetSettings,
   type Keys,
   type ListSettings,
+  lazyCallLabel,
   listEntries,
   toKeyRange,
 } from './list.js'
@@ -89,7 +89,8 @@ export class Etcd {
    * connection and appends `prefix` to its prefix.
    */
   constructor(target?: string | readonly string[] | EtcdOptions | Etcd, prefix: Data = '') {
-    // This avoids `instanceof Etcd`; see `createPrefixed` for the reason.
+    // Test for the private field instead of using `instanceof Etcd`, because the bundler renames a
+    // class that refers to itself.
     if (typeof target === 'object' && #link in target) {
       this.#link = target.#link
       this.#prefix = Buffer.concat([target.#prefix, toBuffer(prefix)])
@@ -167,7 +168,7 @@ export class Etcd {
   async count(keys: Keys = '', settings: GetSettings = {}): Promise<number> {
     const range = { ...toKeyRange(this.#prefix, keys), ...readRequestFields(settings) }
     const { count, header } = await this.#link.call(
-      callLabel('count', keys),
+      lazyCallLabel('count', keys),
       settings,
       ({ kv }, options) => kv.range({ ...range, count_only: true }, options),
     )
@@ -225,14 +226,14 @@ export class Etcd {
    */
   watch(keys: Keys = '', settings: WatchSettings = {}): Changes {
     const range = toKeyRange(this.#prefix, keys)
-    const label = callLabel('watch', keys)()
+    const label = lazyCallLabel('watch', keys)()
     return watchChanges(this.#link, { label, range, prefixLength: this.#prefix.length }, settings)
   }
 
   /** Watches a single key. See `watch()`. */
   watchKey(key: Data, settings: WatchSettings = {}): Changes {
     const range = { key: this.#fullKey(key), range_end: Buffer.alloc(0) }
-    const label = callLabel('watch', key)()
+    const label = lazyCallLabel('watch', key)()
     return watchChanges(this.#link, { label, range, prefixLength: this.#prefix.length }, settings)
   }
 
@@ -243,7 +244,7 @@ export class Etcd {
    */
   cache<T = string>(keys: Keys = '', settings: CacheSettings<T> = {}): Promise<Cache<T>> {
     const range = toKeyRange(this.#prefix, keys)
-    const label = callLabel('cache', keys)()
+    const label = lazyCallLabel('cache', keys)()
     return openCache(this.#link, { label, range, prefixLength: this.#prefix.length }, settings)
   }
 
@@ -308,7 +309,7 @@ export class Etcd {
     name: Data,
     { signal }: { signal?: AbortSignal } = {},
   ): AsyncGenerator<string, void, undefined> {
-    const label = callLabel('observe', name)
+    const label = lazyCallLabel('observe', name)
     // Fail if etcd is unreachable at the start, which is probably a configuration error. Later
     // outages are tolerated.
     await this.#link.call(label, { signal }, ({ kv }, options) =>
@@ -351,7 +352,7 @@ export class Etcd {
   async #read(key: Data, settings: GetSettings): Promise<KeyValue | undefined> {
     const request = { key: this.#fullKey(key), ...readRequestFields(settings) }
     const { kvs, header } = await this.#link.call(
-      callLabel('get', key),
+      lazyCallLabel('get', key),
       settings,
       ({ kv }, options) => kv.range(request, options),
     )
@@ -362,7 +363,7 @@ export class Etcd {
   #writeContext(operation: string, keys: Keys) {
     return {
       link: this.#link,
-      label: callLabel(operation, keys),
+      label: lazyCallLabel(operation, keys),
       prefixLength: this.#prefix.length,
     }
   }
@@ -376,10 +377,13 @@ export class Etcd {
   }
 }
 
-/** This is outside the class because the bundler renames a class that refers to itself. */
+/**
+ * Creates the client that `Etcd.prefix()` returns. It is outside the class because the bundler
+ * renames a class that refers to itself.
+ */
 const createPrefixed = (client: Etcd, prefix: Data): Etcd => new Etcd(client, prefix)
 
-/** Array.isArray does not narrow readonly arrays. */
+/** Wraps Array.isArray, which does not narrow readonly arrays. */
 const isList = (value: unknown): value is readonly string[] => Array.isArray(value)
 
 let hasWarned = false
@@ -418,7 +422,7 @@ function newLink(options: EtcdOptions): ClientLink {
       user: user === undefined ? undefined : { name: user, password: password ?? '' },
       onCall,
     },
-    timeout === undefined ? defaultTimeoutMs : durationMs(timeout),
+    timeout === undefined ? defaultTimeoutMs : parseDurationMs(timeout),
   )
 }
 

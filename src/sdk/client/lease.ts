@@ -3,7 +3,7 @@
 import type { CallOptions } from '../../connection/calls.js'
 import { openSession, revokeLease, type Session } from '../../connection/concurrency/session.js'
 import type { Connection } from '../../connection/connection.js'
-import { type Duration, ttlSeconds } from './duration.js'
+import { type Duration, parseTtlSeconds } from './duration.js'
 import type { CallSettings, ClientLink } from './link.js'
 
 /** A lease that is kept alive automatically. */
@@ -36,7 +36,7 @@ export async function holdSession(
   { label, ttl, revokeOnClose }: { label: string; ttl: Duration; revokeOnClose: boolean },
   settings: CallSettings,
 ): Promise<HeldSession> {
-  const seconds = ttlSeconds(ttl)
+  const seconds = parseTtlSeconds(ttl)
   const session = await link.call(label, settings, (connection, options) =>
     openSession(connection, seconds, options),
   )

@@ -1,6 +1,6 @@
-// `ClientLink` is the state that all parts of an `Etcd` client share: one connection, which is
-// created on the first call and again after a failed login, the default timeout, and the resources
-// to release on close.
+// `ClientLink` is the state that all parts of an `Etcd` client share: the connection, the default
+// timeout, and the resources to release on close. The connection is created on the first call, and
+// again on the next call if its login failed.
 import { setMaxListeners } from 'node:events'
 import type { CallOptions } from '../../connection/calls.js'
 import type { Connection } from '../../connection/connection.js'
@@ -10,7 +10,7 @@ import { systemClock } from '../../platform/clock.js'
 import type { KeyValue } from '../../protocol/etcd/gen/kv.js'
 import type { ResponseHeader } from '../../protocol/etcd/gen/rpc.js'
 import { type ClientOptions, connect } from './connect.js'
-import { type Duration, durationMs } from './duration.js'
+import { type Duration, parseDurationMs } from './duration.js'
 import { type Data, Entry, toBuffer, toStoredKey } from './entry.js'
 import { type TimeoutError, timeoutError, toClientError } from './errors.js'
 
@@ -66,7 +66,7 @@ export class ClientLink {
 
   /** Returns `timeout` in milliseconds, or the client's default if it is undefined. */
   resolveTimeoutMs(timeout: Duration | undefined): number {
-    return timeout === undefined ? this.#timeoutMs : durationMs(timeout)
+    return timeout === undefined ? this.#timeoutMs : parseDurationMs(timeout)
   }
 
   /**
@@ -103,13 +103,16 @@ export class ClientLink {
   }
 
   /**
-   * Returns the connection. The first calls wait for the login, but no longer than their timeout.
+   * Returns the connection, creating it if necessary. Until it exists, this waits for the login,
+   * but no longer than the timeout.
    */
   async connection({ timeout, signal }: CallSettings = {}): Promise<Connection> {
     if (this.#connection !== undefined) return this.#connection
-    const done = new AbortController()
+    const timerController = new AbortController()
     const combinedSignal =
-      signal === undefined ? done.signal : AbortSignal.any([signal, done.signal])
+      signal === undefined
+        ? timerController.signal
+        : AbortSignal.any([signal, timerController.signal])
     const timer = pause({ clock: systemClock }, this.resolveTimeoutMs(timeout), {
       signal: combinedSignal,
     })
@@ -119,7 +122,7 @@ export class ClientLink {
     try {
       return await Promise.race([this.#connect(), expiry])
     } finally {
-      done.abort()
+      timerController.abort()
     }
   }
 
@@ -212,7 +215,8 @@ export class ClientLink {
  */
 function prepareSignal(signal: AbortSignal): void {
   signal.throwIfAborted()
-  // Other signal implementations, such as those of a simulated browser, do not warn.
+  // Only Node's own signals have that limit. Other implementations, such as those of a simulated
+  // browser, do not warn.
   if (signal instanceof EventTarget) setMaxListeners(0, signal)
 }
 

@@ -41,6 +41,7 @@ export interface ListSettings extends GetSettings {
   keysOnly?: boolean
 }
 
+/** The values of etcd's RangeRequest.SortTarget enum. */
 const sortTargets = { key: 0, version: 1, createRevision: 2, modRevision: 3, value: 4 } as const
 
 /** A client's shared state and its key prefix. */
@@ -64,7 +65,7 @@ export function toKeyRange(prefix: Buffer, keys: Keys): KeyRange {
  * Returns a function that builds the label of a call for error messages. It is lazy because most
  * calls do not fail.
  */
-export const callLabel = (operation: string, keys: Keys) => (): string => {
+export const lazyCallLabel = (operation: string, keys: Keys) => (): string => {
   const quote = (key: Data) => JSON.stringify(toBuffer(key).toString())
   if (!isKeyInterval(keys)) return `${operation} ${quote(keys)}`
   const upperBound = keys.to === undefined ? '' : ` to ${quote(keys.to)}`
@@ -96,7 +97,10 @@ export async function* listEntries(
     const range = rangeAfter(toKeyRange(prefix, keys), afterKey, settings)
     if (range === undefined) return
     if (needsSingleRequest(settings)) {
-      const { kvs, header } = await connection.kv.range(pageRequest(range, settings), callOptions)
+      const { kvs, header } = await connection.kv.range(
+        buildRangeRequest(range, settings),
+        callOptions,
+      )
       link.recordHeader(header, settings)
       for (const kv of kvs) yield toEntry(toStoredKey(kv))
       return
@@ -106,19 +110,19 @@ export async function* listEntries(
       { name: 'the cluster', revision },
     )
     const detail = keysOnly ? 'keys' : 'values'
-    for await (const pairs of source.pairs(range, { detail })) {
+    for await (const pairs of source.keyValues(range, { detail })) {
       for (const pair of pairs) yield toEntry(pair)
     }
     link.recordHeader({ revision: String(await source.revision()) }, settings)
   } catch (error) {
-    throw link.convertError(error, { label: callLabel('list', keys), signal, timeoutMs })
+    throw link.convertError(error, { label: lazyCallLabel('list', keys), signal, timeoutMs })
   }
 }
 
 const needsSingleRequest = ({ limit, sortBy, descending, serializable }: ListSettings): boolean =>
   limit !== undefined || sortBy !== undefined || descending === true || serializable === true
 
-function pageRequest(range: KeyRange, settings: ListSettings): DeepPartial<RangeRequest> {
+function buildRangeRequest(range: KeyRange, settings: ListSettings): DeepPartial<RangeRequest> {
   const { limit, revision, sortBy = 'key', descending, keysOnly, serializable } = settings
   if (limit !== undefined && !(Number.isInteger(limit) && limit > 0)) {
     throw new TypeError(`limit must be at least 1 key, not ${limit}`)
@@ -129,8 +133,8 @@ function pageRequest(range: KeyRange, settings: ListSettings): DeepPartial<Range
     revision: String(revision ?? 0),
     keys_only: keysOnly === true,
     serializable: serializable === true,
-    // Ascending key order is the default; leaving it unspecified saves the server from loading all
-    // keys to sort them.
+    // `sort_order` is 0 for none, 1 for ascending and 2 for descending. Ascending key order is the
+    // default, and leaving it unspecified saves the server from loading all keys to sort them.
     sort_target: sortTargets[sortBy],
     sort_order: descending ? 2 : sortBy === 'key' ? 0 : 1,
   }

@@ -15,7 +15,7 @@ import { pause } from '../../connection/retry.js'
 import { systemClock } from '../../platform/clock.js'
 import type { KeyValue } from '../../protocol/etcd/gen/kv.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
-import { type Duration, durationMs } from './duration.js'
+import { type Duration, parseDurationMs } from './duration.js'
 import { type Data, toBuffer } from './entry.js'
 import { isTransient, TimeoutError } from './errors.js'
 import { type HeldSession, holdSession } from './lease.js'
@@ -83,7 +83,7 @@ interface AcquiredClaim extends HeldSession {
   entry: QueueEntry
 }
 
-const lockClaim = (name: Buffer): Claim => ({
+const createLockClaim = (name: Buffer): Claim => ({
   label: `lock ${JSON.stringify(name.toString())}`,
   name,
   value: Buffer.alloc(0),
@@ -94,7 +94,7 @@ export async function acquireLock(
   name: Buffer,
   settings: LockSettings,
 ): Promise<Lock> {
-  return createLock(link, await acquire(link, lockClaim(name), settings))
+  return createLock(link, await acquire(link, createLockClaim(name), settings))
 }
 
 /** Acquires the lock without waiting, or returns undefined if it is already held. */
@@ -103,7 +103,7 @@ export async function tryLock(
   name: Buffer,
   { ttl = defaultTtl, ...settings }: TryLockSettings,
 ): Promise<Lock | undefined> {
-  const claim = lockClaim(name)
+  const claim = createLockClaim(name)
   const { kvs } = await link.call(claim.label, settings, ({ kv }, options) =>
     kv.range(oldestKeyRequest(queuePrefix(name)), options),
   )
@@ -137,11 +137,11 @@ export async function campaign(
   return {
     ...createLock(link, acquired),
     async proclaim(next) {
-      const { key, revision } = acquired.entry
+      const { key, createRevision } = acquired.entry
       const newValue = { value: toBuffer(next), lease: acquired.session.leaseId }
       // Write only while our key exists; otherwise another client is already the leader.
       const computeValue = (stored: KeyValue | undefined) =>
-        stored?.create_revision === String(revision) ? newValue : undefined
+        stored?.create_revision === String(createRevision) ? newValue : undefined
       const write = { key, computeValue, isRepeatable: true }
       const { isWritten } = await link.call('proclaim', {}, (connection, options) =>
         compareAndSwap(connection, write, options),
@@ -162,22 +162,23 @@ async function acquire(
 ): Promise<AcquiredClaim> {
   const { label } = claim
   signal?.throwIfAborted()
-  const timeoutMs = timeout === undefined ? undefined : durationMs(timeout)
+  const timeoutMs = timeout === undefined ? undefined : parseDurationMs(timeout)
   const timeoutSignal = timeoutMs === undefined ? undefined : AbortSignal.timeout(timeoutMs)
   const stopSignal = AbortSignal.any(
     [link.closeSignal, signal, timeoutSignal].filter((candidate) => candidate !== undefined),
   )
-  // A lease that is granted after the wait has ended would be useless.
+  // Limit the lease grant by the timeout of the wait too, because a lease that is granted after the
+  // wait has ended would be useless.
   const grantSettings = {
     signal: stopSignal,
     timeout: Math.min(link.resolveTimeoutMs(undefined), timeoutMs ?? Infinity),
   }
-  let isWaiting = false
+  let hasReachedEtcd = false
   for (;;) {
     let heldSession: HeldSession | undefined
     try {
       heldSession = await holdSession(link, { label, ttl, revokeOnClose: true }, grantSettings)
-      isWaiting = true
+      hasReachedEtcd = true
       const entry = await waitForTurn(link, { claim, held: heldSession }, stopSignal)
       if (entry !== undefined) return { ...heldSession, entry }
       releaseInBackground(heldSession)
@@ -187,9 +188,10 @@ async function acquire(
       link.checkOpen()
       if (timeoutSignal?.aborted) throw await waitTimeoutError(link, claim, timeoutMs ?? 0)
       const converted = link.convertError(error, { label })
-      // If etcd was never reachable, that is probably a configuration error, so report it after one
-      // call timeout.
-      if (!isWaiting || !isTransient(converted)) throw converted
+      // If no lease has been granted yet, etcd was never reachable. That is probably a
+      // configuration error, so throw instead of retrying. Later, only transient errors are
+      // retried.
+      if (!hasReachedEtcd || !isTransient(converted)) throw converted
     }
     await pause({ clock: systemClock }, retryDelayMs, { signal: stopSignal }).catch(() => {})
   }
@@ -245,7 +247,7 @@ function createLock(link: ClientLink, { entry, session, end }: AcquiredClaim): L
   }
   return {
     key,
-    revision: Number(entry.revision),
+    revision: Number(entry.createRevision),
     lost: session.lost,
     release,
     [Symbol.asyncDispose]: release,

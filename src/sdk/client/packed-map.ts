@@ -1,6 +1,7 @@
-// `PackedMap` is a sorted map that uses little more memory than its data. Separate objects would
-// cost about 100 bytes per key, so the entries are packed into pages of a few dozen. Internally a
-// key is a byte string: a string with one character per UTF-8 byte, which sorts in etcd's order.
+// `PackedMap` is a sorted map from keys to values and their modification revisions, which holds the
+// contents of a `Cache` in little more memory than its data. Separate objects would cost about 100
+// bytes per key, so the entries are packed into pages of a few dozen. Internally a key is a byte
+// string: a string with one character per UTF-8 byte, which sorts in etcd's order.
 import { commonPrefix, type PackedValue, Page, type PageCursor, toByteKey } from './packed-page.js'
 
 /**
@@ -10,7 +11,10 @@ import { commonPrefix, type PackedValue, Page, type PageCursor, toByteKey } from
 const maxPageEntries = 64
 const maxPageBytes = 32_768
 
-/** These limits keep the duplicates in the cache of recent reads to a megabyte or two. */
+/**
+ * The limits of `#recentValues`, which holds a second copy of recently read values. They keep it to
+ * a megabyte or two.
+ */
 const maxRecentEntries = 1000
 const maxRecentValueLength = 1000
 
@@ -26,7 +30,7 @@ export class PackedMap<T> {
    * Recently read values in decoded form, because programs tend to read the same few keys
    * repeatedly.
    */
-  readonly #recent = new Map<string, T>()
+  readonly #recentValues = new Map<string, T>()
   #missCount = 0
   #size = 0
   /** The greatest key ever stored. A greater key can be appended without a search. */
@@ -38,16 +42,17 @@ export class PackedMap<T> {
   }
 
   get(key: string): T | undefined {
-    const recent = this.#recent.get(key)
+    const recent = this.#recentValues.get(key)
     if (recent !== undefined) return recent
     const value = this.#find(key)?.value
     if (value === undefined || (typeof value === 'string' && value.length > maxRecentValueLength)) {
       return value
     }
-    // Cache only every 16th miss, so that reading all keys once does not fill the cache needlessly.
+    // Remember the value only on every 16th miss, so that reading all keys once does not fill
+    // `#recentValues` needlessly.
     if (++this.#missCount % 16 === 0) {
-      if (this.#recent.size === maxRecentEntries) this.#recent.clear()
-      this.#recent.set(key, value)
+      if (this.#recentValues.size === maxRecentEntries) this.#recentValues.clear()
+      this.#recentValues.set(key, value)
     }
     return value
   }
@@ -62,20 +67,24 @@ export class PackedMap<T> {
     const index = this.#pageIndexOf(byteKey)
     let page = this.#page(index)
     if (!byteKey.startsWith(page.prefix)) {
-      page = page.slice(0, page.count, commonPrefix(page.prefix, byteKey))
+      page = page.slice(0, page.entryCount, commonPrefix(page.prefix, byteKey))
       this.#pages[index] = page
     }
-    const { count } = page
+    const { entryCount } = page
     const isLast = byteKey > this.#greatestKey
     const cursor = isLast ? page.end() : (page.find(byteKey) ?? page.seek(byteKey))
     cursor.write(byteKey, revision, value)
     this.#invalidate(key)
-    this.#size += page.count - count
+    this.#size += page.entryCount - entryCount
     if (isLast) this.#greatestKey = byteKey
-    if (page.count === 1 || (page.count <= maxPageEntries && page.usedBytes <= maxPageBytes)) return
+    if (
+      page.entryCount === 1 ||
+      (page.entryCount <= maxPageEntries && page.usedBytes <= maxPageBytes)
+    )
+      return
     // Split off only the new key when appending, so that keys inserted in order leave full pages.
-    const middle = isLast ? count : page.count >>> 1
-    this.#pages.splice(index, 1, page.slice(0, middle), page.slice(middle, page.count))
+    const middle = isLast ? entryCount : page.entryCount >>> 1
+    this.#pages.splice(index, 1, page.slice(0, middle), page.slice(middle, page.entryCount))
     this.#lowerBounds.splice(index + 1, 0, page.at(middle).byteKey)
   }
 
@@ -94,15 +103,15 @@ export class PackedMap<T> {
     this.#mergeWithNext(index - 1)
   }
 
-  /** Merges a page with the next one if both are nearly empty. */
+  /** Merges a page with the next one if together they fill at most half a page. */
   #mergeWithNext(index: number): void {
     const [page, next] = [this.#pages[index], this.#pages[index + 1]]
     if (page === undefined || next === undefined) return
-    if (page.count + next.count > maxPageEntries / 2) return
+    if (page.entryCount + next.entryCount > maxPageEntries / 2) return
     if (page.usedBytes + next.usedBytes > maxPageBytes / 2) return
-    const merged = page.slice(0, page.count, commonPrefix(page.prefix, next.prefix))
+    const merged = page.slice(0, page.entryCount, commonPrefix(page.prefix, next.prefix))
     for (const cursor = next.at(0); !cursor.isEnd; cursor.next()) {
-      merged.end().write(cursor.byteKey, cursor.revision, cursor.packed)
+      merged.end().write(cursor.byteKey, cursor.revision, cursor.packedValue)
     }
     this.#pages.splice(index, 2, merged)
     this.#lowerBounds.splice(index + 1, 1)
@@ -144,7 +153,7 @@ export class PackedMap<T> {
   }
 
   #invalidate(key: string): void {
-    this.#recent.delete(key)
+    this.#recentValues.delete(key)
     this.#changeCount++
   }
 

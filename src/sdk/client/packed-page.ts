@@ -1,15 +1,14 @@
-// `Page` stores a few dozen entries of a `PackedMap` in one buffer. The heads come first, because
-// lookups scan them; each holds two lengths and a key without the page's common prefix. The bodies
-// follow in the same order.
+// `Page` stores a few dozen entries of a `PackedMap` in one buffer. Each entry has a head (its key,
+// without the page's common prefix) and a body (its revision and value). All heads come first,
+// because lookups scan them, and the bodies follow in the same order:
 //
-//     db/   4 5 host  4 5 port  …   ·7 main  ·9 5432  …   free space
-//           | |                     |  text of the value
-//           | |                     revision
-//           | size of the body (revision and text)
-//           size of the key
+//   buffer   head 1 | head 2 | … | body 1 | body 2 | … | free space
+//   head     key size (varint) | body size (varint) | key without the prefix
+//   body     revision (varint) | value as UTF-8 text
 //
-// Values that are not text are kept in a separate array. Keys are handled as byte strings, with one
-// character per UTF-8 byte, which sort in etcd's order and are fast to compare.
+// Values that are not text are kept in a separate array, and their bodies hold only the revision.
+// Keys are handled as byte strings, with one character per UTF-8 byte, which sort in etcd's order
+// and are fast to compare.
 import { readVarint, varintEnd, varintSize, writeVarint } from '../../protocol/etcd/varint.js'
 
 const noBytes = Buffer.alloc(0)
@@ -30,17 +29,21 @@ export class Page<T> {
   /** The total size of the heads, which is also the offset of the first body. */
   headBytes: number
   #usedBytes: number
-  count: number
+  entryCount: number
+  /** The values in entry order if they are not text. Otherwise it is empty. */
   readonly values: T[]
 
-  /** Allocates no free space, because most pages never grow. */
+  /**
+   * Creates a page from encoded heads and bodies. It allocates no free space, because most pages
+   * never grow.
+   */
   constructor(prefix = '', heads: Buffer[] = [], bodies: Buffer[] = [], values: T[] = []) {
     const size = (parts: Buffer[]) => parts.reduce((sum, { length }) => sum + length, 0)
     this.prefix = prefix
     this.headBytes = size(heads)
     this.#usedBytes = this.headBytes + size(bodies)
     this.#bytes = Buffer.allocUnsafeSlow(this.#usedBytes)
-    this.count = heads.length
+    this.entryCount = heads.length
     this.values = values
     let offset = 0
     for (const part of [...heads, ...bodies]) offset += part.copy(this.#bytes, offset)
@@ -78,7 +81,7 @@ export class Page<T> {
   }
 
   end(): PageCursor<T> {
-    return new PageCursor(this, this.count, this.headBytes, this.#usedBytes)
+    return new PageCursor(this, this.entryCount, this.headBytes, this.#usedBytes)
   }
 
   /** Copies the entries with indexes in [`from`, `to`) into a new page. */
@@ -116,6 +119,7 @@ export class PageCursor<T> {
   readonly #page: Page<T>
   index: number
   #headFrom: number
+  /** The offset of the entry's body in the page's buffer. */
   bodyFrom: number
   #keyFrom = 0
   #headTo = 0
@@ -153,12 +157,12 @@ export class PageCursor<T> {
 
   get value(): T {
     const { bytes, values } = this.#page
-    // A page without a `values` array stores text, so T is string.
+    // A page whose `values` array is empty stores text, so T is string.
     if (values.length === 0) return bytes.toString('utf8', this.#textFrom, this.#bodyTo) as T
     return values[this.index] as T
   }
 
-  get packed(): PackedValue<T> {
+  get packedValue(): PackedValue<T> {
     const { bytes, values } = this.#page
     if (values.length > 0) return { value: this.value }
     return { text: bytes.subarray(this.#textFrom, this.#bodyTo) }
@@ -204,7 +208,7 @@ export class PageCursor<T> {
     if (isNew) {
       this.#headTo = this.#headFrom
       this.#bodyTo = this.bodyFrom
-      page.count++
+      page.entryCount++
     }
     this.#resize(head.length, bodyBytes)
     page.bytes.set(head, this.#headFrom)
@@ -215,7 +219,7 @@ export class PageCursor<T> {
   remove(): void {
     this.#resize(0, 0)
     this.#page.values.splice(this.index, 1)
-    this.#page.count--
+    this.#page.entryCount--
   }
 
   #resize(headBytes: number, bodyBytes: number): void {

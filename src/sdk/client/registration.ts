@@ -1,7 +1,7 @@
 // This module implements `Etcd.register()`: a key that exists for as long as the program runs, as
 // used for service discovery.
 import { register } from '../../connection/concurrency/registration.js'
-import { type Duration, ttlSeconds } from './duration.js'
+import { type Duration, parseTtlSeconds } from './duration.js'
 import { type Data, toBuffer } from './entry.js'
 import type { CallSettings, ClientLink, Release } from './link.js'
 
@@ -37,7 +37,7 @@ export async function registerKey(
   { ttl = defaultTtl, onChange, ...settings }: RegisterSettings,
 ): Promise<Registration> {
   const label = `register ${JSON.stringify(name)}`
-  const seconds = ttlSeconds(ttl)
+  const seconds = parseTtlSeconds(ttl)
   const registration = await link.call(label, settings, (connection, callOptions) => {
     const options = { key, value: toBuffer(value), ttlSeconds: seconds, call: callOptions }
     return register(connection, { ...options, ...(onChange && { onChange }) })

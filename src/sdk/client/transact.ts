@@ -1,10 +1,8 @@
 // This module implements `Etcd.transact()`, an optimistic transaction modeled on the software
-// transactional memory (STM) of etcd's Go client. All reads are made at one revision and writes are
-// buffered. The commit succeeds only if no key that was read has changed; otherwise the function
-// runs again.
-//
-//     read a, b at 12      buffer write of c      commit: a, b unchanged?  yes: c is written
-//                                                     no: retry with a and b from the response
+// transactional memory (STM) of etcd's Go client. It runs the caller's function, making all of its
+// reads at one revision and buffering its writes. The commit succeeds only if no key that was read
+// has changed. Otherwise the response to the commit carries the current values of those keys, and
+// the function runs again with them.
 
 import type { CallOptions } from '../../connection/calls.js'
 import type { Connection } from '../../connection/connection.js'
@@ -69,7 +67,8 @@ export async function transact<T>(
       } catch (error) {
         const isCompacted = error instanceof EtcdError && error.code === 'compacted'
         if (!isCompacted) throw error
-        // The revision of the first read was compacted before the last read.
+        // The revision that this attempt reads at has been compacted, so start again at the current
+        // one.
         prefetched = new Map()
         revision = '0'
       }
@@ -87,8 +86,9 @@ interface AttemptDeps {
 class TransactionAttempt implements Transacting {
   readonly #deps: AttemptDeps
   /**
-   * Values from the previous attempt's failed commit, which need no RPC. These maps use latin1
-   * keys, so that any bytes form a unique string.
+   * The values from the previous attempt's failed commit, which can be read without an RPC. This
+   * map and the next two are indexed by the full key decoded as latin1, which gives a distinct
+   * string for any bytes.
    */
   readonly #prefetched: ReadonlyMap<string, ReadResult>
   readonly #reads = new Map<string, Promise<ReadResult> | ReadResult>()
@@ -132,8 +132,9 @@ class TransactionAttempt implements Transacting {
   }
 
   /**
-   * Commits the writes. Returns undefined if there is nothing to write; the reads need no check,
-   * since they share one revision.
+   * Commits the writes, on condition that the modification revision (`target` 2) of each key that
+   * was read is unchanged. Returns undefined if an earlier attempt has already applied them, or if
+   * there is nothing to write; the reads then need no check, since they share one revision.
    */
   async commit({
     retry,
@@ -144,8 +145,8 @@ class TransactionAttempt implements Transacting {
   }): Promise<TxnResponse | undefined> {
     if (this.#writes.size === 0) return undefined
     const { connection, options } = this.#deps
-    // As in `compareAndSwap`, make every write conditional on the key's revision, so that a
-    // duplicate request has no effect.
+    // If the commit may be sent twice, also read every key that is written. That makes each write
+    // conditional on the key's revision, so that a duplicate request has no effect.
     if (retry) await Promise.all([...this.#writes.keys()].map((mapKey) => this.#read(mapKey)))
     const reads = await Promise.all(
       [...this.#reads].map(async ([mapKey, read]) => [mapKey, await read] as const),
@@ -158,8 +159,8 @@ class TransactionAttempt implements Transacting {
     const isAlreadyApplied = [...this.#writes].every(([mapKey, write]) =>
       matchesWrite(stored.get(mapKey), write),
     )
-    // If the request was sent twice, the second one fails and finds the values that the first one
-    // wrote.
+    // If the previous commit was sent twice, the second copy failed although the first one wrote
+    // the values. Finding our values in the keys therefore counts as success.
     if (retry && isRetry && isAlreadyApplied) return undefined
     const success = [...this.#writes].map(([mapKey, { value, lease }]) => {
       const key = toKeyBytes(mapKey)

@@ -45,7 +45,9 @@ export interface OperationResult {
   readonly deleted: number
 }
 
+/** The values of etcd's Compare.CompareTarget enum. */
 const compareTargets = { version: 0, createRevision: 1, modRevision: 2, value: 3 } as const
+/** The values of etcd's Compare.CompareResult enum. */
 const compareResults = { '=': 0, '>': 1, '<': 2, '!=': 3 } as const
 
 /**
@@ -90,7 +92,8 @@ export class Transaction {
   /** Adds the operations to run if all conditions hold. */
   // biome-ignore lint/suspicious/noThenProperty: the body detects an accidental `await`.
   then(add: (operations: Operations) => unknown, rejected?: unknown): this {
-    // `await` calls then() with two functions, which means that the caller forgot commit().
+    // `await` calls then() with two functions. A second argument therefore means that the caller
+    // awaited the transaction without calling commit().
     if (rejected !== undefined) {
       throw new TypeError('a transaction does nothing before commit()')
     }

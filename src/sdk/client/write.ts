@@ -6,7 +6,7 @@ import { revokeLease } from '../../connection/concurrency/session.js'
 import type { Connection } from '../../connection/connection.js'
 import type { KeyRange } from '../../connection/key-range.js'
 import type { DeepPartial, PutRequest } from '../../protocol/etcd/gen/rpc.js'
-import { type Duration, ttlSeconds } from './duration.js'
+import { type Duration, parseTtlSeconds } from './duration.js'
 import { type Data, toBuffer } from './entry.js'
 import { type Lease, leaseIdToDecimal } from './lease.js'
 import type { CallSettings, ClientLink } from './link.js'
@@ -56,7 +56,7 @@ export async function putKey(
   if (ttl !== undefined && lease !== undefined) {
     throw new TypeError(`${label()}: give \`ttl\` or \`lease\`, not both: a key has one lease`)
   }
-  const seconds = ttl === undefined ? undefined : ttlSeconds(ttl)
+  const seconds = ttl === undefined ? undefined : parseTtlSeconds(ttl)
   const compare = buildConditions(key, settings)
   if (retry && compare.length > 0) {
     const problem = 'a retry could not tell whether a condition held'
@@ -153,6 +153,10 @@ export async function deleteKeys(
   })
 }
 
+/**
+ * Returns the comparisons for the conditions of a put. `result` 0 means equal, and `target` selects
+ * the creation revision (1), the modification revision (2) or the value (3).
+ */
 function buildConditions(key: Buffer, { ifAbsent, ifRevision, ifValue }: PutSettings) {
   return [
     ...(ifAbsent ? [{ key, target: 1, result: 0, create_revision: '0' } as const] : []),

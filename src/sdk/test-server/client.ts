@@ -5,6 +5,7 @@ import type { Etcd, EtcdOptions } from '../client/client.js'
 
 /** The address and credentials that a client needs to connect to a test server. */
 export interface ConnectionInfo {
+  /** The client URL, or several URLs separated by commas. */
   readonly hosts: string
   /** The PEM certificate to trust, if the server uses a self-signed one. */
   readonly ca: string | undefined
@@ -56,7 +57,7 @@ export class ClientSet {
  * Preloads tsctl's client before a test installs fake timers, which the client would otherwise
  * capture as the real ones.
  */
-export const loadClient = (): Promise<unknown> => import('../client/client.js')
+export const preloadClient = (): Promise<unknown> => import('../client/client.js')
 
 /**
  * Imports `etcd3`. The import is inside `try` so that bundlers accept a project that does not have
@@ -73,8 +74,8 @@ async function importEtcd3() {
 
 /** Returns the environment variables that point a child process at the server. */
 export function serverEnvironment(endpoint: string): Record<string, string> {
-  // Clear any context inherited from the test's environment, because it would select another
-  // cluster.
+  // Clear any tsctl context (a named cluster configuration) that is inherited from the test's
+  // environment, because it would select another cluster.
   const TSCTL_CONTEXT = ''
   return {
     ETCDCTL_API: '3',

@@ -51,7 +51,7 @@ export class AdvancingClock implements Clock {
     return { cancel: () => timer.cancel() }
   }
 
-  /** Moves the clock forward without firing any timers. Call `runDue` to fire them. */
+  /** Moves the clock forward without firing any timers. Call `runDueTimers` to fire them. */
   shift(ms: number): void {
     this.#offsetMs += ms
   }
@@ -60,7 +60,7 @@ export class AdvancingClock implements Clock {
    * Fires all timers that are due, in order. A repeating timer fires only once, however many
    * intervals have passed.
    */
-  runDue(): void {
+  runDueTimers(): void {
     const now = this.now()
     const dueTimers = [...this.#pending].filter(({ dueAtMs }) => dueAtMs <= now)
     for (const pending of dueTimers.sort((a, b) => a.dueAtMs - b.dueAtMs)) {

@@ -16,9 +16,9 @@ import path from 'node:path'
 import type { Etcd3, IOptions } from 'etcd3'
 import { systemClock } from '../../platform/clock.js'
 import { systemFiles } from '../../platform/files.js'
-import { type LogLevel, lineLog, silentLog } from '../../platform/log.js'
+import { createLineLog, type LogLevel, silentLog } from '../../platform/log.js'
 import { systemRandom } from '../../platform/random.js'
-import { type ServerConfig, serverConfig } from '../../server/config.js'
+import { resolveServerConfig, type ServerConfig } from '../../server/config.js'
 import type { Platform } from '../../server/platform.js'
 import { type Server, startServer } from '../../server/server.js'
 import type { Etcd, EtcdOptions } from '../client/client.js'
@@ -65,8 +65,8 @@ export interface ClusterMember {
    */
   stop(): Promise<void>
   /**
-   * Stops the member abruptly, as in a crash: connections break, and anything that is not in the
-   * log is not saved.
+   * Stops the member abruptly, as in a crash: connections break, and only what is already in its
+   * write-ahead log is preserved.
    */
   kill(): Promise<void>
 }
@@ -79,7 +79,10 @@ export interface RunningCluster {
   env(): Record<string, string>
   /** Creates an `etcd3` client for all members. It is closed when the cluster stops. */
   client(options?: Partial<IOptions>): Promise<Etcd3>
-  /** Creates a tsctl/client client for all members. It is closed when the cluster stops. */
+  /**
+   * Creates an `Etcd` client (from `tsctl/client`) for all members. It is closed when the cluster
+   * stops.
+   */
   etcd(options?: Partial<EtcdOptions>): Promise<Etcd>
   /**
    * Waits until a majority follows one leader, and returns that member.
@@ -109,10 +112,10 @@ export const startCluster = (options: ClusterOptions = {}): Promise<RunningClust
   startClusterWithPorts(findFreePorts, options)
 
 /**
- * The number of start attempts. Another process can take a port by chance, but this many failures
- * have a different cause.
+ * How often a start is attempted when a port turns out to be in use. Another process can take a
+ * port by chance, but this many failures have a different cause.
  */
-const startAttemptsMax = 5
+const maxStartAttempts = 5
 
 /**
  * Like `startCluster`, with a custom port allocator.
@@ -143,7 +146,7 @@ export async function startClusterWithPorts(
       registerRunning(cluster, { port: clientPorts[0] ?? 0, startedBy: caller })
       return cluster
     } catch (error) {
-      if (!isPortTaken(error) || attempt === startAttemptsMax) throw error
+      if (!isPortTaken(error) || attempt === maxStartAttempts) throw error
     }
   }
 }
@@ -162,7 +165,7 @@ async function startMembers(options: ClusterOptions, { client, peer }: Ports): P
   const initialCluster = names.map((name, index) => `${name}=${peerUrl(index)}`).join(',')
   const platform = createPlatform(options)
   const members = names.map((name, index) => {
-    const config = serverConfig({
+    const config = resolveServerConfig({
       ...fastTestConfig,
       ...options.config,
       name,
@@ -189,8 +192,8 @@ async function startMembers(options: ClusterOptions, { client, peer }: Ports): P
 }
 
 /**
- * Settings for fast tests: elections take half a second, and data does not have to survive a
- * machine crash.
+ * Settings for fast tests: the election timeout is half a second, data does not have to survive a
+ * machine crash, and password hashing is cheap.
  */
 const fastTestConfig: Partial<ServerConfig> = {
   heartbeatIntervalMs: 50,
@@ -279,7 +282,7 @@ class Cluster implements RunningCluster {
   readonly #shutdown = new Shutdown({
     owner: this,
     clients: this.#clients,
-    end: () => this.#stop(),
+    stopOwner: () => this.#stop(),
   })
   readonly stop = this.#shutdown.stop
   readonly [Symbol.asyncDispose] = this.#shutdown.stop
@@ -360,7 +363,8 @@ class Cluster implements RunningCluster {
   }
 
   async #stop(): Promise<void> {
-    // All members stop together, so there is no point in transferring leadership.
+    // Kill the members instead of stopping them gracefully: they all stop together, so there is no
+    // point in transferring leadership.
     await Promise.all(this.members.map((member) => member.kill()))
     if (this.#tempDir !== undefined) await rm(this.#tempDir, { recursive: true, force: true })
   }
@@ -392,7 +396,8 @@ class Cluster implements RunningCluster {
 }
 
 function createPlatform({ log }: ClusterOptions): Platform {
-  const logger = log === undefined ? silentLog : lineLog(log.level, log.write, systemClock.wall)
+  const logger =
+    log === undefined ? silentLog : createLineLog(log.level, log.write, systemClock.wall)
   return { files: systemFiles, random: systemRandom, clock: systemClock, log: logger }
 }
 

@@ -3,8 +3,8 @@
 //
 // An in-memory server has no state outside the process, so a reset restores the initial state
 // directly: revision 1, no keys, no leases and the initial users. A server with a data directory
-// must reach the same state when it replays its log, so a reset deletes everything through Raft
-// proposals and the revision keeps increasing.
+// must reach the same state when it replays its log, so a reset deletes its keys, leases and alarms
+// through Raft proposals. Its revision keeps increasing, and its users and roles remain.
 import * as rpc from '../../protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import type { Handler, ServerCall } from '../../protocol/grpc/server/server.js'
@@ -28,14 +28,15 @@ export async function resetInMemory(deps: ServiceDeps, auth: AuthRecords): Promi
 }
 
 /**
- * Resets a server that has a data directory by deleting all leases, alarms and keys through Raft.
+ * Resets a server that has a data directory by revoking all leases, deactivating all alarms
+ * (`action` 2) and deleting all keys through Raft.
  */
 export async function resetOnDisk(deps: ServiceDeps): Promise<void> {
   await waitForPendingProposals(deps)
   const { hub, lessor, alarms, proposer } = deps
   const rootIdentity = deps.auth.rootIdentity
   hub.cancelAll(resetReason)
-  for (const id of lessor.leases()) {
+  for (const id of lessor.leaseIds()) {
     const request = rpc.LeaseRevokeRequest.encode({ ID: id.toString() }).finish()
     await proposer.propose(requestField.leaseRevoke, request, { identity: rootIdentity })
   }
@@ -65,7 +66,10 @@ async function compactHistory({ store, proposer, auth, size }: ServiceDeps): Pro
   size.defragment()
 }
 
-/** Waits until all earlier proposals are applied, by proposing a request that changes nothing. */
+/**
+ * Waits until all earlier proposals are applied, by proposing a request that changes nothing: it
+ * lists the alarms (`action` 0).
+ */
 async function waitForPendingProposals({ proposer, auth }: ServiceDeps): Promise<void> {
   const noOpRequest = rpc.AlarmRequest.encode({ action: 0, memberID: '0', alarm: 0 }).finish()
   await proposer.propose(requestField.alarm, noOpRequest, { identity: auth.rootIdentity })
@@ -76,8 +80,8 @@ async function waitForPendingProposals({ proposer, auth }: ServiceDeps): Promise
  */
 export async function expireLeases(deps: ServiceDeps): Promise<void> {
   for (;;) {
-    // `expired` returns each lease only once, so the server's own expiry loop will not revoke these
-    // too.
+    // `takeExpired` returns each lease only once, so the server's own expiry loop will not revoke
+    // these too.
     const ids = deps.lessor.takeExpired()
     if (ids.length === 0) return
     await Promise.all(ids.map((id) => revoke(deps, id)))
@@ -94,7 +98,10 @@ async function revoke({ proposer, auth }: ServiceDeps, id: bigint): Promise<void
   }
 }
 
-/** The errors that are expected when a data directory already contains the root user and role. */
+/**
+ * The errors that are expected when a data directory already contains the root user and role.
+ * `userEmpty` occurs if authentication is already enabled too.
+ */
 const alreadyExistsCodes: ReadonlySet<string> = new Set([
   'userAlreadyExist',
   'roleAlreadyExist',

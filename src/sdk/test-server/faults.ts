@@ -1,5 +1,6 @@
 // This module injects faults between a test server and its clients, so that a test can check how
-// its client handles them. A method is named as in 'Put' or 'KV/Put'; '*' matches all methods.
+// its client handles them. Faults select RPCs by a method name such as 'Put' or 'KV/Put'; '*'
+// matches all methods.
 
 import type { Clock } from '../../platform/clock.js'
 import { toMilliseconds } from '../../protocol/etcd/duration.js'
@@ -51,7 +52,7 @@ export class FaultInjector implements Faults {
   /**
    * Sets the function that drops connections, which is available only after the server has started.
    */
-  onDrop(drop: () => void): void {
+  setDropConnections(drop: () => void): void {
     this.#dropConnections = drop
   }
 
@@ -158,4 +159,5 @@ function parseStatusCode(code: StatusCode | string): StatusCode {
   return status
 }
 
+/** All gRPC status codes except 0 (OK). */
 const errorCodes: readonly StatusCode[] = [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16]

@@ -1,7 +1,7 @@
 // This module provides one server for all tests in a file: it is started before the first test,
 // reset before each one and stopped after the last. The entry point for each test runner supplies
 // that runner's hooks.
-import { loadClient } from './client.js'
+import { preloadClient } from './client.js'
 import { startServer } from './library.js'
 import type { RunningServer, StartOptions } from './running-server.js'
 
@@ -30,7 +30,7 @@ export function registerServerHooks(hooks: TestRunnerHooks, options: HookOptions
     throw new Error('the server runs only during tests: use it inside a test or a hook')
   }
   hooks.beforeAll(async () => {
-    const [server] = await Promise.all([startServer(startOptions), loadClient()])
+    const [server] = await Promise.all([startServer(startOptions), preloadClient()])
     runningServer = server
   })
   if (resetBeforeEach) hooks.beforeEach(async () => server().reset())

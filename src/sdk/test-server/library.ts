@@ -13,13 +13,13 @@
 
 import { type Clock, systemClock } from '../../platform/clock.js'
 import { systemFiles } from '../../platform/files.js'
-import { lineLog, silentLog } from '../../platform/log.js'
+import { createLineLog, silentLog } from '../../platform/log.js'
 import { systemRandom } from '../../platform/random.js'
 import { toMilliseconds } from '../../protocol/etcd/duration.js'
 import type { ServerTls } from '../../protocol/grpc/server/server.js'
-import { type ServerConfig, serverConfig } from '../../server/config.js'
+import { resolveServerConfig, type ServerConfig } from '../../server/config.js'
 import { startServer as startMember } from '../../server/server.js'
-import { createSelfSigned } from '../../server/tls/self-signed.js'
+import { createSelfSignedCertificate } from '../../server/tls/self-signed.js'
 import { AdvancingClock } from './clock.js'
 import { enableRootAuth, expireLeases, resetInMemory, resetOnDisk } from './control.js'
 import { FaultInjector } from './faults.js'
@@ -59,7 +59,7 @@ async function startInCurrentThread(options: StartOptions): Promise<RunningServe
     isBackground: true,
     ...(tls && { tls }),
   })
-  faults.onDrop(server.dropConnections)
+  faults.setDropConnections(server.dropConnections)
   const { auth } = options
   if (auth !== undefined) await enableRootAuth(server.methods, auth.rootPassword)
   const { service } = server
@@ -74,7 +74,7 @@ async function startInCurrentThread(options: StartOptions): Promise<RunningServe
       async advance(duration) {
         clock.shift(toMilliseconds(duration))
         await expireLeases(service)
-        clock.runDue()
+        clock.runDueTimers()
       },
     },
     async reset() {
@@ -83,7 +83,7 @@ async function startInCurrentThread(options: StartOptions): Promise<RunningServe
         ? resetInMemory(service, initialAuthRecords)
         : resetOnDisk(service))
     },
-    async end() {
+    async stopServer() {
       faults.clear()
       await server.close()
     },
@@ -95,8 +95,9 @@ function createConfig(options: StartOptions): ServerConfig {
   const scheme = tls ? 'https' : 'http'
   const url = `${scheme}://${host.includes(':') ? `[${host}]` : host}:${port}`
   const { requestBytes, txnOps, quotaBytes } = limits
-  const config = serverConfig({
-    // Use a low cost, because tests wait for password hashing and have no attackers to resist.
+  const config = resolveServerConfig({
+    // Use a low bcrypt cost, because tests wait for password hashing and have no attackers to
+    // resist.
     bcryptCost: 4,
     ...options.config,
     dataDir: storage === 'memory' ? undefined : storage.dir,
@@ -110,7 +111,8 @@ function createConfig(options: StartOptions): ServerConfig {
 }
 
 function createPlatform({ log }: StartOptions, clock: Clock) {
-  const logger = log === undefined ? silentLog : lineLog(log.level, log.write, systemClock.wall)
+  const logger =
+    log === undefined ? silentLog : createLineLog(log.level, log.write, systemClock.wall)
   return { files: systemFiles, random: systemRandom, clock, log: logger }
 }
 
@@ -118,7 +120,10 @@ function createTls({ tls, host = '127.0.0.1' }: StartOptions): ServerTls | undef
   if (tls === undefined || tls === false) return undefined
   if (tls !== true) return tls
   const serial = systemRandom.bytes(15)
-  return createSelfSigned([...new Set(['localhost', host])], { nowMs: systemClock.wall(), serial })
+  return createSelfSignedCertificate([...new Set(['localhost', host])], {
+    nowMs: systemClock.wall(),
+    serial,
+  })
 }
 
 const selfSignedCa = (

@@ -1,13 +1,17 @@
 // This module allocates ports for the members of a test cluster, which must know each other's ports
-// before they listen and must get the same ports back after a restart. The ports are below the
-// ephemeral range, where an outgoing connection could take one before the member binds it.
+// before they listen and must get the same ports back after a restart. The ports are chosen below
+// the ephemeral range, because within that range an outgoing connection could take a port before
+// the member binds it.
 import { mkdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { createServer } from 'node:net'
 import path from 'node:path'
 import { openPort } from '../../protocol/grpc/server/listener.js'
 
 const portMin = 20_000
-/** The start of the ephemeral port range on Linux. It is higher on other systems. */
+/**
+ * The exclusive upper limit of the ports, which is the start of the ephemeral port range on Linux.
+ * That range starts higher on other systems.
+ */
 const portEnd = 32_768
 /**
  * The spacing between the first ports of different processes. It is more than a program typically

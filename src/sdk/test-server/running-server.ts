@@ -31,6 +31,7 @@ export interface StartOptions {
   limits?: {
     /** The maximum size of a write request. */
     requestBytes?: number
+    /** The maximum number of operations in a transaction. */
     txnOps?: number
     /** The database size at which the NOSPACE alarm is raised. */
     quotaBytes?: number
@@ -61,7 +62,7 @@ export interface RunningServer {
    * at this server.
    */
   env(): Record<string, string>
-  /** Creates a tsctl/client client. It is closed when the server stops. */
+  /** Creates an `Etcd` client (from `tsctl/client`). It is closed when the server stops. */
   etcd(options?: Partial<EtcdOptions>): Promise<Etcd>
   /**
    * Creates a client from the `etcd3` package, which must be installed. It is closed when the
@@ -94,7 +95,7 @@ export interface ServerHandleDeps extends Pick<RunningServer, 'ca' | 'clock' | '
   endpoint: string
   auth: StartOptions['auth']
   /** Stops the server. It is called after the clients are closed. */
-  end(): Promise<void>
+  stopServer(): Promise<void>
 }
 
 /**
@@ -113,7 +114,7 @@ export class ServerHandle implements RunningServer {
   readonly #shutdown = new Shutdown({
     owner: this,
     clients: this.#clients,
-    end: () => this.#deps.end(),
+    stopOwner: () => this.#deps.stopServer(),
   })
   readonly stop = this.#shutdown.stop
   readonly [Symbol.asyncDispose] = this.#shutdown.stop

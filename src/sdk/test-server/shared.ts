@@ -1,7 +1,7 @@
 // This module connects a test file to a server that is shared by many files running in parallel
-// processes. The server is started by `shareServer()` or by prefixing the test command with `tsctl
-// run -- `, and its address is passed in the environment. Each file gets its own key prefix, which
-// is emptied before each test.
+// processes. The server is started by `shareServer()` or by running the tests under `tsctl run`,
+// and its address is passed in the environment. Each file gets its own key prefix, which is emptied
+// before each test.
 //
 // Files are isolated only by prefix; `useServer()` gives each file a separate server instead. The
 // advantages of a shared server are that any client or program that the tests start can use it, and

@@ -1,6 +1,6 @@
 // This module stops a test server or cluster exactly once, together with its clients. A server that
-// was never stopped does not keep the process alive, so this module also reports such servers when
-// the process exits.
+// was never stopped does not keep the process alive and would go unnoticed, so this module also
+// prints a warning about it when the process exits.
 import { writeSync } from 'node:fs'
 import vm from 'node:vm'
 import type { ClientSet } from './client.js'
@@ -10,7 +10,7 @@ interface ShutdownTarget {
   owner: object
   clients: ClientSet
   /** Stops the owner itself. It is called after the clients are closed. */
-  end(): Promise<void>
+  stopOwner(): Promise<void>
 }
 
 /**
@@ -39,7 +39,7 @@ export class Shutdown {
     const { owner, clients } = this.#target
     unregisterRunning(owner)
     await clients.close()
-    await this.#target.end()
+    await this.#target.stopOwner()
   }
 }
 

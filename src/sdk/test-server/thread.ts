@@ -16,8 +16,8 @@ import {
 } from './running-server.js'
 
 /**
- * A request to the worker. If `wake` is set, the caller is blocked on it until the worker has
- * responded.
+ * A request to the worker. If `wake` is set, the caller is blocked in `Atomics.wait` on that array,
+ * and the worker must notify it after responding.
  */
 export interface WorkerRequest {
   id: number
@@ -66,7 +66,7 @@ export async function startInThread(options: StartOptions): Promise<RunningServe
       { ...workerOptions, thread: false },
       level,
     )) as WorkerStartResult
-    return new ServerHandle({ ...startResult, ...remoteControl(thread), auth: options.auth })
+    return new ServerHandle({ ...startResult, ...createRemoteControl(thread), auth: options.auth })
   } catch (error) {
     await thread.terminate()
     throw error
@@ -159,7 +159,9 @@ class ServerThread {
   }
 }
 
-function remoteControl(thread: ServerThread): Omit<ServerHandleDeps, 'auth' | 'ca' | 'endpoint'> {
+function createRemoteControl(
+  thread: ServerThread,
+): Omit<ServerHandleDeps, 'auth' | 'ca' | 'endpoint'> {
   const remoteFault =
     (name: keyof Faults) =>
     (...args: readonly unknown[]) =>
@@ -178,7 +180,7 @@ function remoteControl(thread: ServerThread): Omit<ServerHandleDeps, 'auth' | 'c
       advance: async (duration) => void (await thread.call('advance', duration)),
     },
     reset: async () => void (await thread.call('reset')),
-    async end() {
+    async stopServer() {
       await thread.call('stop')
       await thread.terminate()
     },
@@ -189,9 +191,9 @@ function remoteControl(thread: ServerThread): Omit<ServerHandleDeps, 'auth' | 'c
 export type ShareOptions = Omit<StartOptions, 'auth' | 'clock' | 'thread' | 'tls'>
 
 /**
- * Starts one server for all test files in a worker thread, and returns a function that stops it.
- * Call it from the runner's global setup. If the runner never calls that function, as with Jest,
- * the server ends with the process.
+ * Starts one server for all test files in a worker thread, puts its address into the environment
+ * variables, and returns a function that stops it. Call it from the test runner's global setup. If
+ * the runner never calls the returned function, as with Jest, the server ends with the process.
  */
 export async function shareServer(options: ShareOptions = {}): Promise<() => Promise<void>> {
   const server = await startInThread(options)

@@ -31,8 +31,8 @@ port.on('message', (request: WorkerRequest) => {
 async function handleRequest({ id, method, args, wake }: WorkerRequest): Promise<void> {
   let response: WorkerResponse
   try {
-    // A synchronous call returns its result directly. Do not await it, because the caller is
-    // blocked.
+    // The result of a synchronous call (one with `wake`) is not a promise. It is sent without an
+    // `await`, because the caller is blocked meanwhile.
     const result = methods[method]?.(...args)
     response = { id, result: wake === undefined ? await result : result }
   } catch (error) {

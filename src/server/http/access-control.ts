@@ -7,8 +7,8 @@
 //   --cors             Pages from these origins are allowed to read the response.
 //
 // With --client-cert-auth, a certificate's common name identifies the user. The gateway cannot pass
-// that identity on, so once authentication is enabled it rejects requests whose certificate has a
-// common name.
+// that identity on, so once authentication is enabled, a gateway request is rejected if its
+// certificate has a common name.
 import { type Reply, textError } from './reply.js'
 
 interface AccessRules {

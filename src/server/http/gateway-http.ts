@@ -36,7 +36,7 @@ export async function serveGateway(
     const method = findGatewayMethod(pathname, handlers)
     if (request.method !== 'POST') throw new RpcError(Status.unimplemented, 'Method Not Allowed')
     isStream = isStreaming(method)
-    const call = httpCall(method.path, request, response)
+    const call = createHttpCall(method.path, request, response)
     const respond = isStream
       ? (text: string) => sendLine(response, text, call.signal)
       : (text: string) => sendJson(response, { status: 200, text })
@@ -52,8 +52,8 @@ export async function serveGateway(
   } catch (thrown) {
     // The rest of the request body will not be read, so the connection cannot be reused.
     if (!request.complete && !response.headersSent) response.setHeader('Connection', 'close')
-    // A client that is streaming requests would otherwise keep the connection open after the
-    // response has ended.
+    // When the server stops, close the connection after the response, because a client that is
+    // streaming requests would otherwise keep it open.
     if (stopping.aborted) response.once('finish', () => request.destroy())
     const failure = toGatewayFailure(thrown, { isStream })
     if (isStream) endStream(response, failure)
@@ -69,20 +69,27 @@ const bodyChunks = (request: IncomingMessage): AsyncIterable<Buffer> => ({
   [Symbol.asyncIterator]: () => request.iterator({ destroyOnReturn: false }),
 })
 
-function httpCall(path: string, request: IncomingMessage, response: ServerResponse): ServerCall {
+function createHttpCall(
+  path: string,
+  request: IncomingMessage,
+  response: ServerResponse,
+): ServerCall {
   const controller = new AbortController()
   response.once('close', () => {
     controller.abort(new RpcError(Status.canceled, 'context canceled'))
   })
   const { address } = identifyPeer(request.socket)
-  return { ...gatewayCall(path, request.headers.authorization, address), signal: controller.signal }
+  return {
+    ...createGatewayCall(path, request.headers.authorization, address),
+    signal: controller.signal,
+  }
 }
 
 /**
  * Builds the `ServerCall` for a gateway request. It omits the client certificate, which
  * authenticates the client to the gateway but not to the gRPC services.
  */
-export function gatewayCall(
+export function createGatewayCall(
   path: string,
   authorization: string | undefined,
   address: string,

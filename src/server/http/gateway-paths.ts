@@ -7,7 +7,7 @@ export const isGatewayPath = (pathname: string): boolean => gatewayPrefix.test(p
  * Maps a gateway path such as /v3/kv/range to a gRPC path such as /etcdserverpb.KV/Range. Returns
  * undefined for an unknown path.
  */
-export const rpcPath = (pathname: string): string | undefined =>
+export const toRpcPath = (pathname: string): string | undefined =>
   rpcPaths.get(pathname.replace(gatewayPrefix, ''))
 
 const gatewayPrefix = /^\/v3(beta)?\//

@@ -17,7 +17,7 @@ import {
   runGatewayCall,
   toGatewayFailure,
 } from './gateway.js'
-import { type GatewayDeps, gatewayCall } from './gateway-http.js'
+import { createGatewayCall, type GatewayDeps } from './gateway-http.js'
 import {
   acceptHandshake,
   handshakeRejection,
@@ -73,7 +73,7 @@ async function serveCall(
     const { path } = method
     const callResult = runGatewayCall({
       method,
-      call: { ...gatewayCall(path, token, address), signal: connection.signal },
+      call: { ...createGatewayCall(path, token, address), signal: connection.signal },
       body: withLineBreaks(connection.messages),
       bodyBytesMax,
       respond: (text) => connection.send(text),
@@ -91,8 +91,8 @@ async function serveCall(
 }
 
 /**
- * Appends a line break to each message, so that the parser does not wait for more input after a
- * value that is not an object.
+ * Appends a line break to each message. Without it, the JSON parser could not detect the end of a
+ * value such as a number, and would wait for more input.
  */
 async function* withLineBreaks(
   messages: AsyncIterator<Buffer, undefined>,

@@ -14,9 +14,13 @@ import {
   toRpcError,
 } from '../../protocol/grpc/server/server.js'
 import { RpcError, Status, type StatusCode } from '../../protocol/grpc/status.js'
-import { rpcPath } from './gateway-paths.js'
+import { toRpcPath } from './gateway-paths.js'
 import { decodeToJson, encodeFromJson } from './json.js'
 
+/**
+ * The gRPC method that a gateway path maps to. `path` is its gRPC path, and `schema` names its kind
+ * (such as `unary`) and its message types.
+ */
 export interface GatewayMethod {
   path: string
   schema: { kind: string; request: string; response: string }
@@ -31,7 +35,7 @@ export function findGatewayMethod(
   pathname: string,
   handlers: ReadonlyMap<string, Handler>,
 ): GatewayMethod {
-  const path = rpcPath(pathname)
+  const path = toRpcPath(pathname)
   const schema = path === undefined ? undefined : methods[path]
   const handler = path === undefined ? undefined : handlers.get(path)
   if (path === undefined || schema === undefined || handler === undefined) {
@@ -46,6 +50,7 @@ export const isStreaming = ({ schema }: GatewayMethod): boolean => schema.kind !
 export interface GatewayFailure {
   /** The HTTP status code. */
   status: number
+  /** The JSON body of the response. */
   text: string
 }
 
@@ -206,8 +211,8 @@ async function* parseJsonValues(
         if (byte === backslash) offset++
         else if (byte === quote) isInString = false
       } else if (depth === 0 && whitespace.has(byte)) {
-        // Any preceding text is a value other than an object or array, and whitespace terminates
-        // it.
+        // Outside any brackets, whitespace ends the preceding text, if there is any. That text is a
+        // value other than an object or array.
         if (offset > 0) yield parseValue(buffer.subarray(0, offset))
         while (whitespace.has(buffer[offset + 1] ?? 0)) offset++
         buffer = buffer.subarray(offset + 1)

@@ -15,7 +15,7 @@ import { jsonBytesMax } from './gateway.js'
 import { serveGateway } from './gateway-http.js'
 import { isGatewayPath } from './gateway-paths.js'
 import { serveWebSocket } from './gateway-websocket.js'
-import { healthReply, isProbePath, probeReply, type RecordCheckResult } from './health.js'
+import { buildHealthReply, buildProbeReply, isProbePath, type RecordCheckResult } from './health.js'
 import { jsonContentType, type Reply, sendReply, textError } from './reply.js'
 import { isWebSocketUpgrade } from './websocket.js'
 
@@ -28,6 +28,7 @@ export interface HttpDeps {
   clock: Clock
   /** Aborts when the server stops. Its reason is the error that is sent to streaming clients. */
   stopping: AbortSignal
+  /** Records the result of one /livez or /readyz check in the metrics. */
   noteCheck: RecordCheckResult
   /** Records the result of a /health request in the metrics. */
   noteHealth(isHealthy: boolean): void
@@ -162,19 +163,23 @@ type RouteHandler = (deps: HttpDeps, url: URL) => Promise<Reply | undefined> | R
 
 function findRoute(pathname: string): RouteHandler | undefined {
   if (isProbePath(pathname)) {
-    return ({ service, noteCheck }, url) => probeReply(service, url, noteCheck)
+    return ({ service, noteCheck }, url) => buildProbeReply(service, url, noteCheck)
   }
   return Object.hasOwn(routes, pathname) ? routes[pathname] : undefined
 }
 
 const routes: Readonly<Record<string, RouteHandler>> = {
   '/health': async ({ service, noteHealth }, { searchParams }) => {
-    const health = await healthReply(service, searchParams)
+    const health = await buildHealthReply(service, searchParams)
     noteHealth(health.status === 200)
     return health
   },
   '/version': ({ service }) => versionReply(service),
-  '/metrics': ({ metrics }) => ({ status: 200, type: metricsContentType, body: metrics.text() }),
+  '/metrics': ({ metrics }) => ({
+    status: 200,
+    type: metricsContentType,
+    body: metrics.renderText(),
+  }),
   '/debug/vars': ({ service }) => ({
     status: 200,
     type: 'application/json; charset=utf-8',
@@ -225,7 +230,7 @@ function debugVars({ node, config }: ServiceDeps): string {
       commit,
       lead: formatMemberHex(leader),
       raftState: stateNames[role],
-      applied: node.applied,
+      applied: node.appliedIndex,
       progress: Object.fromEntries(followers),
       leadtransferee: formatMemberHex(leadTransferee),
     },

@@ -7,7 +7,7 @@ import type { ServiceDeps } from '../rpc/service-deps.js'
 import { type Reply, textContentType, textError } from './reply.js'
 
 /** Builds the response for /health. */
-export async function healthReply(deps: ServiceDeps, query: URLSearchParams): Promise<Reply> {
+export async function buildHealthReply(deps: ServiceDeps, query: URLSearchParams): Promise<Reply> {
   const reason = await unhealthyReason(deps, query)
   if (reason === '')
     return { status: 200, type: textContentType, body: '{"health":"true","reason":""}' }
@@ -66,7 +66,7 @@ export type RecordCheckResult = (check: { type: string; name: string; isGood: bo
  * Builds the response for /livez, /readyz or a single check below them. Returns undefined if the
  * check does not exist.
  */
-export async function probeReply(
+export async function buildProbeReply(
   deps: ServiceDeps,
   { pathname, searchParams }: URL,
   recordResult: RecordCheckResult,

@@ -1,7 +1,7 @@
 // This module manages one WebSocket connection from handshake to close. The `ws` package implements
 // the protocol, and this module adds backpressure. Incoming messages pass through a small queue,
-// and reading from the socket pauses when the consumer falls behind or the client does not read its
-// responses.
+// and reading from the socket pauses when the consumer falls behind or the client does not read the
+// pongs for its pings.
 import type { IncomingMessage } from 'node:http'
 import type { Duplex } from 'node:stream'
 import type { WebSocket } from 'ws'
@@ -61,8 +61,8 @@ interface WebSocketOptions {
 
 /**
  * Sends the response to an invalid handshake and closes the socket. Node's HTTP server no longer
- * manages this socket, so this function must handle its errors, which would otherwise crash the
- * process, and time out a client that stays connected.
+ * manages this socket, so this function takes over two of its jobs: it handles socket errors, which
+ * would otherwise crash the process, and it disconnects a client that stays connected.
  */
 export function rejectHandshake(
   socket: Duplex,

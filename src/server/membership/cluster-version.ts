@@ -1,12 +1,12 @@
 // `VersionMonitor` maintains the cluster version, which is the version that all members support.
 // The leader requests every member's version and writes the lowest one to the Raft log. A single
-// member writes no version, so that any etcd release can open its data directory, unless a user has
-// requested a downgrade.
+// member writes no version unless a user has requested a downgrade, so that any etcd release can
+// open its data directory.
 //
 // While a downgrade is enabled, the cluster version drops by one minor version, to that of the
-// members that will replace the current ones. It rises again if the downgrade is cancelled. Once
-// members of the older version have replaced all others, they end the downgrade themselves, as soon
-// as one of them is the leader.
+// members that will replace the current ones. It rises again if the downgrade is cancelled. This
+// server never completes a downgrade itself: the older members do that once they have replaced all
+// others and one of them is the leader.
 import type { Clock, Timer } from '../../platform/clock.js'
 import type { Log } from '../../platform/log.js'
 import type { DowngradeRecord, MemberRecord } from '../../storage/schema.js'
@@ -52,7 +52,10 @@ export class VersionMonitor {
     this.#timer.cancel()
   }
 
-  /** Checks the versions now, unless a check is already running. */
+  /**
+   * Checks the versions now. It does nothing if a check is already running, this member is not the
+   * leader, or it is a single member whose version needs no change.
+   */
   check(): void {
     const { isLeader, log } = this.#deps
     if (this.#isChecking || !isLeader() || this.#isStableSingleMember()) return
@@ -67,10 +70,11 @@ export class VersionMonitor {
   }
 
   /**
-   * Returns true for a single member whose cluster version needs no change. Two cases leave a
-   * version in its log that must be raised again: a cancelled downgrade, and a member that left
-   * before it ever responded. Any other version was written by the etcd that created the data
-   * directory, and is kept so that this etcd can open the directory again.
+   * Returns true for a single member whose cluster version needs no change. Its version must be
+   * raised in only two cases: a downgrade lowered it and was cancelled, or it is still
+   * `undecidedVersion` because another member left before it ever responded. Any other version was
+   * written by the etcd that created the data directory, and is kept so that this etcd can open the
+   * directory again.
    */
   #isStableSingleMember(): boolean {
     const { members, maxVersion, agreedVersion, downgrade } = this.#deps
@@ -115,8 +119,8 @@ export function nextClusterVersion({
   if (downgrade?.enabled !== true) {
     return compareVersions(agreedVersion, lowestMemberVersion) < 0 ? lowestMemberVersion : undefined
   }
-  // Once the target version is agreed, it stays: a member of the older version does not cause a
-  // further downgrade.
+  // Lower the version to the target only if both the cluster and its oldest member are exactly one
+  // minor version above it. Once the target is agreed, it therefore stays.
   const { targetVersion: target } = downgrade
   return target === previousMinorVersion(agreedVersion) &&
     target === previousMinorVersion(lowestMemberVersion)

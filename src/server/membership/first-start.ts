@@ -5,9 +5,9 @@
 //
 // The peers know which members have started before, because a member publishes its client URLs when
 // it starts. As in etcd, they are queried before anything is written. If no peer responds, as when
-// all members start together, etcd continues regardless. This server waits instead. Until its peers
-// confirm that it is new, it takes no part in elections and writes, which need another member
-// anyway.
+// all members start together, etcd continues regardless. This server waits instead: until its peers
+// confirm that it is new, it takes no part in elections and writes. That costs little, because
+// neither could succeed without a running peer anyway.
 
 import type { Clock, Timer } from '../../platform/clock.js'
 import type { Log } from '../../platform/log.js'
@@ -25,13 +25,13 @@ export type FetchMembers = (peer: MemberRecord) => Promise<readonly MemberRecord
 
 /**
  * Whether a member has run before: `'none'` if it has not, the ID under which its peers know it if
- * it has, or undefined if too few peers have responded to decide.
+ * it has, or undefined if the responses so far do not decide the question.
  */
 export type PriorRun = 'none' | { id: bigint } | undefined
 
 /**
- * Queries all peers concurrently and waits for all of them, because the only peer that knows this
- * member may be the last to respond.
+ * Determines whether `localMember` has run before. It queries all peers concurrently and waits for
+ * all of them, because the only peer that knows this member may be the last to respond.
  */
 export async function findPriorRun(
   localMember: MemberRecord,
@@ -47,11 +47,15 @@ export async function findPriorRun(
 }
 
 /**
- * Decides from the member lists of the peers whether this member has run before. Members of a
- * running cluster know which members have started. The match is by ID or by peer URL, because a
- * member that was replaced has a different ID than it had initially. A removed member learns of its
- * removal in another way. If no member has started, the responding peers may have lost their data
- * too, so it takes a majority to conclude that the cluster is new.
+ * Decides from the member lists of the peers whether this member has run before.
+ *
+ * A list in which any member has started comes from a running cluster, and shows whether this
+ * member has started too. This member is looked up by ID or by peer URL, because a member that was
+ * replaced has a different ID than it had initially. If such a list lacks this member, the result
+ * is undefined: the member may have been removed, which it learns from the Raft transport.
+ *
+ * If no list shows a started member, the responding peers may have lost their data too, so it takes
+ * a majority (counting this member) to conclude that the cluster is new.
  */
 export function inferPriorRun(
   localMember: Pick<MemberRecord, 'id' | 'peerUrls'>,
@@ -149,7 +153,8 @@ export class FirstStartCheck {
     const priorRun =
       localMember && (await findPriorRun(localMember, membership.list(), fetchMembers))
     if (this.#isDone) return
-    // A single member has no peer to query again.
+    // The result that this member is new counts only when a second query confirms it, except for a
+    // single member, which has no peer to query.
     const isConfirmed = this.#seemsNew || membership.size === 1
     if (priorRun === undefined || (priorRun === 'none' && !isConfirmed)) {
       log.debug('waiting for another member to say that this one is new')

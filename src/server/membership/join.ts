@@ -19,12 +19,18 @@ import { alreadyBootstrappedError, findPriorRun } from './first-start.js'
 
 /** How long one peer may take to respond. */
 const peerRequestTimeoutMs = 10_000
-/** The shorter timeout for the prior-run check, which the start does not depend on, as in etcd. */
+/**
+ * The timeout for asking peers whether this member has run before. As in etcd, it is short, because
+ * the start continues if they do not respond.
+ */
 const priorRunTimeoutMs = 1_000
 /** The oldest cluster version that this server can join. */
 const oldestClusterVersion = '3.0.0'
 
-/** The IDs of a member that was added to an existing cluster, and the members of that cluster. */
+/**
+ * The result of joining an existing cluster: the ID of this member, the cluster ID, and all
+ * members.
+ */
 export interface JoinResult {
   memberId: bigint
   clusterId: bigint

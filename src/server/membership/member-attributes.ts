@@ -20,8 +20,9 @@ export function applyMemberAttributes(
 
 /**
  * Returns the members, including the attributes that they published in entries that are not applied
- * yet. After a restart the commit index is not known yet, but any member that published something
- * has evidently started.
+ * yet. Peers use this list to find out whether a member has run before. After a restart it is not
+ * yet known which entries are committed, but even an uncommitted entry proves that its member has
+ * started.
  */
 export function membersWithUnappliedAttributes(
   current: Membership,

@@ -1,7 +1,7 @@
-// `Membership` holds the members of the cluster. Changes arrive from the Raft log one at a time,
-// and every member applies the same checks to the same state, so all agree on which changes took
-// effect. The ID of a removed member is remembered forever, because that member may still be
-// running and must not rejoin by accident.
+// `Membership` holds the members of the cluster, the cluster version and the downgrade state.
+// Changes arrive from the Raft log one at a time, and every member applies the same checks to the
+// same state, so all agree on which changes took effect. The ID of a removed member is remembered
+// forever, because that member may still be running and must not rejoin by accident.
 
 import type { LogFields } from '../../platform/log.js'
 import { type ConfChange, ConfChangeType, ConfState } from '../../protocol/etcd/gen/raft.js'
@@ -37,7 +37,7 @@ export class Membership {
     this.learnersMax = learnersMax
   }
 
-  /** Replaces the members and the removed IDs, for example with those from a checkpoint. */
+  /** Replaces the members and the removed IDs, for example with those from the database file. */
   restore(members: Iterable<MemberRecord>, removed: Iterable<bigint>): void {
     this.#members.clear()
     this.#removed.clear()
@@ -70,7 +70,9 @@ export class Membership {
 
   /**
    * The storage version that this member reports. Since 3.6, etcd migrates its files to the cluster
-   * version, down to 3.5. The files of this server are the same for all versions.
+   * version, but not below 3.5, and reports that version. This server reports the same, although
+   * its files are identical for all versions. Without a cluster version of at least 3.5, it reports
+   * its own.
    */
   get storageVersion(): string {
     const agreed = this.agreedVersion
@@ -170,8 +172,8 @@ export class Membership {
 }
 
 /**
- * Decodes the member in the context of a change. Its ID must equal the change's `node_id`, and a
- * mismatch indicates corruption.
+ * Decodes the member in the `context` field of a change. Its ID must equal the change's `node_id`,
+ * and a mismatch indicates corruption.
  */
 function decodeChangedMember(
   change: ConfChange,

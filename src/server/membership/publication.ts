@@ -1,8 +1,10 @@
 // `Publication` makes a member ready. The member publishes its name and client URLs through the
 // Raft log, and is ready when it has applied that entry. A single member records them locally
 // instead, and publishes them once another member joins. The proposal can be lost when a leader
-// dies or a connection breaks, and no other event may follow, so it is retried on a timer until it
-// is applied.
+// dies or a connection breaks, so it is retried on a timer until it is applied.
+//
+// This module also publishes the cluster version for `VersionMonitor`, because the same choice of
+// log entry format applies to it.
 
 import type { Clock } from '../../platform/clock.js'
 import type { Log } from '../../platform/log.js'
@@ -106,14 +108,17 @@ export class Publication {
   }
 }
 
-// Members publish through the log in the format that the cluster version requires:
+// Members publish their attributes and the cluster version through the log, in the format that the
+// cluster version requires:
 //
+//     version     format
 //     up to 3.5   a request of the v2 API: PUT /0/members/ID/attributes, PUT /0/version
-//     from 3.6    fields 1301 and 1300 of InternalRaftRequest
+//     from 3.6    fields 1301 (attributes) and 1300 (version) of InternalRaftRequest
 //
 // An etcd leader initially writes version 3.0, until every member has responded. That value does
 // not reflect the members' versions, and members from 3.7 on crash when they read the old format.
-// In that case the versions are requested from the members directly.
+// While the cluster version is 3.0, the format is therefore chosen from the versions that the
+// members report directly.
 
 /**
  * The first version that uses the dedicated fields of InternalRaftRequest. Version 3.7 accepts

@@ -1,9 +1,9 @@
 // This module determines the membership when the database disagrees with the Raft log. A restore by
-// etcd 3.4 leaves the members of the old cluster in the database, because 3.4 never reads them
-// there and uses the newest .snap file and the log after it. Raft gets its configuration from the
-// same sources, here as in every etcd up to 3.6. Those sources therefore decide who the members
-// are, and the database only adds details. The cluster version, which a 3.4 database lacks, is also
-// taken from them.
+// etcd 3.4 leaves the members of the old cluster in the database, because 3.4 never reads them from
+// there: it uses the newest .snap file and the log after it. Raft gets its configuration from those
+// two sources as well, in this server as in every etcd up to 3.6. They therefore decide who the
+// members are, and the database only adds details. The cluster version, which a 3.4 database lacks,
+// is also taken from them.
 import { ConfChange, type Entry, EntryType } from '../../protocol/etcd/gen/raft.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import type { MemberRecord } from '../../storage/schema.js'
@@ -39,13 +39,14 @@ export function reconcileMembers(
 }
 
 /**
- * Returns the membership at the index of the .snap file, from which Raft replays entries. A change
- * that was rejected at that time must be rejected again before it reaches Raft.
+ * Returns the membership at the index of the .snap file, from which Raft replays entries. Replayed
+ * changes are checked against this membership, so that one that was rejected originally is rejected
+ * again before it reaches Raft.
  */
 export function membershipAtSnapshot(snap: SnapFile | undefined, current: Membership): Membership {
   const snapshotMembership = new Membership(current.clusterId, current)
   if (snap !== undefined)
-    snapshotMembership.restore(snapshotMembers(snapshotMembership, snap), snap.tree.removed)
+    snapshotMembership.restore(snapshotMembers(snapshotMembership, snap), snap.tree.removedIds)
   return snapshotMembership
 }
 

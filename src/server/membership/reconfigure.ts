@@ -1,7 +1,8 @@
-// `Reconfigurer` validates and proposes the membership changes that clients request. A change is
-// proposed only if the cluster keeps a quorum: enough members must have started, and enough must
-// have been connected to this member for a while. `Membership.check` validates the change itself
-// again when it is applied, where all members see the same state.
+// `Reconfigurer` validates and proposes the membership changes that clients request. With
+// `--strict-reconfig-check`, a member is added or removed only if the cluster keeps a quorum:
+// enough members must have started, and enough must have been connected to this member for a while.
+// `Membership.check` validates the change itself again when it is applied, where all members see
+// the same state.
 
 import type { Clock } from '../../platform/clock.js'
 import { ConfChangeType } from '../../protocol/etcd/gen/raft.js'
@@ -165,9 +166,10 @@ export class Reconfigurer {
   }
 
   /**
-   * Checks that a quorum remains after the voter `id` is removed. An unreachable voter can be
-   * removed without the connection check. A connected voter counts as active however briefly it has
-   * been connected, so no running voter can be removed for a while after a start.
+   * Checks that a quorum remains after the voter `id` is removed. Enough of the remaining voters
+   * must have started. If the voter is connected, however briefly, enough voters must also have
+   * been connected for `healthIntervalMs`, so a running voter usually cannot be removed in the
+   * first seconds after a start. An unreachable voter is exempt from this second check.
    */
   #checkQuorumForRemove(id: bigint): void {
     const { memberId, transport } = this.#deps

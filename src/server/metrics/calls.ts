@@ -34,7 +34,8 @@ interface MethodMetrics {
   /** The call durations, recorded only with --metrics=extensive. */
   readonly seconds: Histogram | undefined
   /**
-   * The request type and durations, for methods that make a request to the store or the Raft log.
+   * The request type and durations for the request duration metric, or undefined if that metric
+   * does not cover the method.
    */
   readonly request: { type: string; success: Histogram; failure: Histogram } | undefined
   /**
@@ -258,8 +259,8 @@ export class CallMetrics {
 }
 
 /**
- * The long-running methods, each with its metric name and etcd's number of buckets, which start at
- * 10 ms.
+ * The long-running methods, each with the name of its duration histogram and etcd's number of
+ * buckets for it. The bucket bounds start at 10 ms and double.
  */
 const longMethods: Readonly<Record<string, { name: HistogramName; bucketCount: number }>> = {
   '/etcdserverpb.Maintenance/Hash': {
@@ -306,8 +307,8 @@ const newRequestTimes = (type: string) => {
 }
 
 /**
- * Returns a sample for every status, including those with a count of zero, so that rate() detects
- * the first occurrence.
+ * Returns a sample for every status, including those with a count of zero, so that Prometheus's
+ * rate() detects the first occurrence.
  */
 function handledSamples({ labels, succeeded, failed }: MethodMetrics): Sample[] {
   const countOf = (code: string) => (code === 'OK' ? succeeded : (failed.get(code) ?? 0))
@@ -333,8 +334,8 @@ const requestTypes: Readonly<Record<string, string>> = {
 }
 
 /**
- * Returns etcd's name for a method's request type, or undefined if the method uses neither the
- * store nor the Raft log.
+ * Returns etcd's name for a method's request type in the request duration metric, or undefined if
+ * that metric does not cover the method.
  */
 function requestType(path: string): string | undefined {
   const [, name = ''] =

@@ -1,6 +1,6 @@
 // `MemberStats` holds the counters and histograms that a member updates as it works;
-// `registerMemberMetrics` exposes them to Prometheus. They never influence behavior, and they are
-// the only use of the clock while entries are applied.
+// `registerMemberMetrics` exposes them to Prometheus. They never influence the replicated state,
+// which is why they may read the clock while entries are applied.
 
 import type { Clock } from '../../platform/clock.js'
 import type { Log } from '../../platform/log.js'
@@ -17,7 +17,7 @@ export class MemberStats {
   readonly #clock: Clock
   #lastApplyMs = 0
   /** The apply durations by operation name, separately for successful and failed operations. */
-  readonly applies = new Map<string, { success: Histogram; failure: Histogram }>()
+  readonly applyDurations = new Map<string, { success: Histogram; failure: Histogram }>()
   readonly lateHeartbeats: LateHeartbeatDetector
   readonly slowApplies = new Counter()
   readonly leasesGranted = new Counter()
@@ -27,8 +27,7 @@ export class MemberStats {
   readonly leaseTtlSeconds = new Histogram(exponentialBuckets(1, 24))
   readonly watchEvents = new Counter()
   /**
-   * The durations of writing the whole database to disk, which is the equivalent of etcd's backend
-   * commit.
+   * The durations of saving the database file, which is the equivalent of etcd's backend commit.
    */
   readonly databaseSaves = new Histogram(diskBuckets)
   readonly snapFileSaves = new Histogram(diskBuckets)
@@ -62,10 +61,10 @@ export class MemberStats {
     const nowMs = this.#clock.now()
     const elapsedMs = nowMs - this.#lastApplyMs
     this.#lastApplyMs = nowMs
-    let histograms = this.applies.get(operation)
+    let histograms = this.applyDurations.get(operation)
     if (histograms === undefined) {
       histograms = { success: new Histogram(applyBuckets), failure: new Histogram(applyBuckets) }
-      this.applies.set(operation, histograms)
+      this.applyDurations.set(operation, histograms)
     }
     histograms[isSuccess ? 'success' : 'failure'].observe(elapsedMs / 1000)
     return elapsedMs

@@ -25,11 +25,11 @@ function registerServer(metrics: MetricsRegistry, deps: ServiceDeps): void {
     etcd_server_has_leader: () => Number(node.leader !== 0n),
     etcd_server_is_leader: () => Number(node.isLeader),
     etcd_server_is_learner: () => Number(deps.isLearner()),
-    etcd_server_leader_changes_seen_total: () => Math.max(node.leadersSeen - 1, 0),
+    etcd_server_leader_changes_seen_total: () => Math.max(node.leaderChangeCount - 1, 0),
     etcd_server_proposals_committed_total: () => node.status().commit,
-    etcd_server_proposals_applied_total: () => node.applied,
+    etcd_server_proposals_applied_total: () => node.appliedIndex,
     etcd_server_proposals_pending: () => proposer.pendingCount,
-    etcd_server_proposals_failed_total: () => proposer.failedCount,
+    etcd_server_proposals_failed_total: () => proposer.timedOutCount,
     etcd_server_quota_backend_bytes: () =>
       config.quotaBackendBytes === 0 ? defaultQuotaBytes : config.quotaBackendBytes,
     etcd_server_id: () => [[{ server_id: formatMemberHex(memberId) }, 1]],
@@ -83,7 +83,7 @@ function registerStore(metrics: MetricsRegistry, deps: ServiceDeps): void {
     etcd_debugging_mvcc_keys_total: () => store.keyCount,
     etcd_debugging_mvcc_current_revision: () => store.revision,
     etcd_debugging_mvcc_compact_revision: () => store.compactRevision,
-    etcd_debugging_mvcc_total_put_size_in_bytes: () => store.bytes,
+    etcd_debugging_mvcc_total_put_size_in_bytes: () => store.sizeBytes,
     etcd_debugging_auth_revision: () => auth.revision,
     etcd_debugging_mvcc_watcher_total: () => hub.watcherCount,
     etcd_debugging_mvcc_slow_watcher_total: () => hub.unsyncedCount,
@@ -116,7 +116,7 @@ function registerStats(metrics: MetricsRegistry, { stats }: ServiceDeps): void {
     etcd_debugging_snap_save_total_duration_seconds: () => stats.snapFileSaves,
     etcd_snap_db_save_total_duration_seconds: () => stats.databasesReceived,
     etcd_server_apply_duration_seconds: function* () {
-      for (const [op, { success, failure }] of stats.applies) {
+      for (const [op, { success, failure }] of stats.applyDurations) {
         yield [{ version: 'v3', op, success: 'true' }, success]
         if (failure.count > 0) yield [{ version: 'v3', op, success: 'false' }, failure]
       }
@@ -169,8 +169,8 @@ function virtualBytes(): number | undefined {
 }
 
 /**
- * Returns a reader for the bytes received or sent in this network namespace. The file has a line of
- * names followed by a line of values.
+ * Returns a reader for the bytes received or sent in this network namespace. In
+ * /proc/self/net/netstat, the `IpExt:` section has a line of names followed by a line of values.
  */
 function networkBytesReader(direction: 'In' | 'Out'): () => number | undefined {
   return () => {

@@ -76,7 +76,7 @@ export class MetricsRegistry {
   }
 
   /** Renders all families, sorted by name. A family without samples is omitted. */
-  text(): string {
+  renderText(): string {
     const blocks = Object.entries(families).flatMap(([type, helpTexts]) =>
       Object.entries(helpTexts).map(([name, help]) => {
         const lines: string[] = []

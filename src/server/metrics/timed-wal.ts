@@ -13,7 +13,7 @@ const slowSyncMs = 1_000
  * Returns a `Wal` that delegates to `wal`, records its sync durations and bytes written, and logs
  * slow syncs.
  */
-export function timedWal(
+export function createTimedWal(
   wal: Wal,
   metrics: MetricsRegistry,
   { clock, log }: Pick<Platform, 'clock' | 'log'>,

@@ -68,7 +68,7 @@ export async function getVersion(url: string, options: PeerRequestOptions): Prom
   if (etcdserver === undefined || etcdcluster === undefined) {
     throw new Error(`no version: ${body.toString()}`)
   }
-  // The storage had no version before etcd 3.6.
+  // `storage` is optional, because etcd reports it only since 3.6.
   return { etcdserver, etcdcluster, storage: stringField('storage') ?? '' }
 }
 
@@ -109,7 +109,7 @@ export async function renewLease(
 /**
  * Fetches a lease's TTL from the leader at `url`. Returns undefined if the lease does not exist.
  */
-export async function leaseTimeToLive(
+export async function fetchLeaseTimeToLive(
   url: string,
   id: bigint,
   keys: boolean,
@@ -133,7 +133,7 @@ export async function leaseTimeToLive(
  * Fetches a peer's hash of its key-value store at `revision`.
  * @throws EtcdError compacted, futureRevision
  */
-export async function peerHashKv(
+export async function fetchPeerHashKv(
   url: string,
   revision: number,
   options: Partial<PeerRequestOptions> = {},
@@ -185,7 +185,7 @@ export async function isDowngradeEnabled(
       )
       return bodyText(requireOk(response)) === 'true'
     } catch {
-      // etcd 3.4 does not have this endpoint.
+      // Try the next URL. The request also fails for etcd 3.4, which does not have this endpoint.
     }
   }
   return false

@@ -1,8 +1,8 @@
 // `HttpTransport` implements `PeerTransport` with etcd's HTTP peer protocol. It tracks the peers,
 // routes outgoing Raft messages to them, and dispatches incoming requests.
 //
-// A remote, as in etcd, is a sender that the local log does not list as a member yet. It is reached
-// through a `Pipeline` only.
+// A remote, as in etcd, is a sender that the local log does not list as a member yet. It gets no
+// streams: each message to it is a separate POST request, sent by a `Pipeline`.
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http'
 import type { Duplex } from 'node:stream'
 import type { Clock } from '../../platform/clock.js'
@@ -34,8 +34,8 @@ const remotesMax = 64
 const dialMarginMs = 1_000
 
 /**
- * Stream bodies never end, so Node's timeout for whole requests is disabled. The code that reads or
- * writes a body enforces its own idle timeout.
+ * The timeouts of Node's HTTP server, in milliseconds. Stream bodies never end, so the timeout for
+ * whole requests is disabled. The code that reads or writes a body enforces its own idle timeout.
  */
 const httpLimits = {
   /** Longer than the 4 s interval of the probes that keep a connection alive. */
@@ -230,7 +230,8 @@ export class HttpTransport implements PeerTransport {
   }
 
   async #route(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    // The code that reads or writes the body detects a broken connection.
+    // Ignore these error events, because the code that reads or writes the body detects a broken
+    // connection itself.
     request.on('error', () => {})
     response.on('error', () => {})
     const path = (request.url ?? '').split('?', 1)[0] ?? ''

@@ -14,7 +14,9 @@ export interface PeerIdentity {
   readonly version: string
 }
 
-/** Every etcd version since 3.4 accepts peers that use the 3.0 protocol. */
+/**
+ * The oldest server version that is accepted from a peer. Every etcd since 3.4 uses the same value.
+ */
 const oldestPeerVersion = '3.0.0'
 /** The version assumed for a peer that sends none. */
 const defaultPeerVersion = '2.0.0'
@@ -29,7 +31,7 @@ export const headerName = {
 /** etcd's error text for a request or response from another cluster. */
 export const clusterIdMismatch = 'cluster ID mismatch'
 
-export function identityHeaders(identity: PeerIdentity): Record<string, string> {
+export function buildIdentityHeaders(identity: PeerIdentity): Record<string, string> {
   return {
     [headerName.from]: formatMemberHex(identity.localId),
     [headerName.version]: identity.version,

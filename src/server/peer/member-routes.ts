@@ -18,7 +18,10 @@ import {
 import { clusterIdMismatch, headerName, isFromOtherCluster } from './identity.js'
 import type { PeerHandlers, PeerHashKv } from './transport.js'
 
-/** The same limit as in etcd 3.7. Every request here consists of a few numbers. */
+/**
+ * The size limit of a request body, as in etcd 3.7. It is small because every request here consists
+ * of a few numbers.
+ */
 const requestBytesMax = 64 * 1024
 
 export interface MemberRouteDeps {
@@ -44,13 +47,13 @@ interface MemberRoute {
 
 export const promotePath = '/members/promote/'
 
-const leaseRoute = (serve: RouteHandler): MemberRoute => ({
+const createLeaseRoute = (serve: RouteHandler): MemberRoute => ({
   method: 'POST',
   sendsClusterId: false,
   serve,
 })
 
-function getRoute(serve: RouteHandler, sendsClusterId: boolean): MemberRoute {
+function createGetRoute(serve: RouteHandler, sendsClusterId: boolean): MemberRoute {
   return { method: 'GET', allow: 'GET', sendsClusterId, serve }
 }
 
@@ -241,12 +244,12 @@ const hasErrorCode = (error: unknown, code: EtcdError['code']): boolean =>
   error instanceof EtcdError && error.code === code
 
 const routes: ReadonlyMap<string, MemberRoute> = new Map([
-  ['/members', getRoute(serveMembers, true)],
-  ['/members/hashkv', getRoute(serveHashKv, false)],
-  ['/version', getRoute(serveVersion, false)],
-  ['/downgrade/enabled', getRoute(serveDowngradeEnabled, true)],
-  ['/leases', leaseRoute(serveRenewal)],
-  ['/leases/internal', leaseRoute(serveTimeToLive)],
+  ['/members', createGetRoute(serveMembers, true)],
+  ['/members/hashkv', createGetRoute(serveHashKv, false)],
+  ['/version', createGetRoute(serveVersion, false)],
+  ['/downgrade/enabled', createGetRoute(serveDowngradeEnabled, true)],
+  ['/leases', createLeaseRoute(serveRenewal)],
+  ['/leases/internal', createLeaseRoute(serveTimeToLive)],
 ])
 
 const promoteRoute: MemberRoute = {

@@ -1,12 +1,13 @@
 // This module encodes and decodes Raft messages for etcd's two peer stream formats. The "message"
-// stream carries any message type:
+// stream carries any message type. Each message is preceded by its length as a big-endian 64-bit
+// integer (u64):
 //
-//     u64 BE length, Message, u64 BE length, Message, ...
+//     u64 length, Message, u64 length, Message, ...
 //
 // Messages are encoded as etcd 3.4 and 3.5 encode them, which all versions can read: every scalar
-// is written even if it is zero, and an absent snapshot is written as an empty one. A heartbeat
-// from ID 0 to ID 0 only keeps the link alive and is never passed to Raft. The "msgappv2" stream is
-// described further down.
+// is written even if it is zero, and an absent snapshot is written as an empty one. A link
+// heartbeat (a heartbeat from ID 0 to ID 0) only keeps the connection alive and is never passed to
+// Raft. The "msgappv2" stream is described further down.
 import { Entry, Message, MessageType, Snapshot } from '../../protocol/etcd/gen/raft.js'
 import { encodeUint64 } from '../../storage/schema.js'
 import { entryHeaderBytesMax, writeEntryHeader } from '../../storage/wal/record.js'
@@ -158,20 +159,25 @@ export function* readLengthPrefixed(max: number): Generator<number, Buffer, Buff
 }
 
 // The "msgappv2" stream (its name in etcd's logs) carries only a leader's appends. Both ends
-// remember the log position where the last item ended, so that the next item can omit it:
+// remember the log position where the last item ended, so that the next item can omit it. Each item
+// starts with a type byte:
 //
-//     0                                                   link heartbeat
-//     1   u64 n, n times (u64 size, Entry), u64 commit    continues the previous item
-//     2   u64 size, Message                               any append, in full
+//     type   contents                                        meaning
+//     0      none                                            link heartbeat
+//     1      u64 n, n times (u64 size, Entry), u64 commit    continues the previous item
+//     2      u64 size, Message                               any append, in full
 //
-// The remembered position is the term and index of the last entry, both 0 on a new connection. A
-// type 1 item advances the index by n, and a type 2 item sets both. Nothing is retransmitted within
-// a connection, so recovering from an error requires a new one.
+// The remembered position is the leader's term and the index of the last entry, both 0 on a new
+// connection. A type 1 item advances the index by n, and a type 2 item sets both. Nothing is
+// retransmitted within a connection, so recovering from an error requires a new one.
 
 const itemType = { heartbeat: 0, entries: 1, message: 2 } as const
 const messageItemHeader = Buffer.from([itemType.message])
 
-/** More entries than can fit in one append, given that each takes at least 12 bytes. */
+/**
+ * The limit on the entry count of one item. A real append never reaches it, because appends are
+ * limited in size and each entry takes at least 12 bytes.
+ */
 const entriesMax = 1024 * 1024
 
 /** Creates the encoder for one connection of a "msgappv2" stream. */

@@ -33,7 +33,7 @@ export interface RequestTarget {
  * Returns the options for a request to `path` at a peer URL.
  * @throws TypeError if `url` is invalid
  */
-export function requestTarget(
+export function buildRequestTarget(
   url: string,
   path: string,
   tlsSource: PeerTlsSource | undefined,

@@ -1,10 +1,11 @@
-// `Peer` owns all connections to one other member and chooses one for each message. The receiver of
-// a stream is the side that dials, so an outgoing stream exists only after the peer has dialed it:
+// `Peer` owns all connections to one other member and chooses one for each outgoing message. The
+// receiver of a stream is the side that dials, so an outgoing stream exists (is attached) only
+// after the peer has dialed it. Each message takes the first connection that is available:
 //
-//     an append         the append stream if it is attached, otherwise as below
-//     any message       the message stream if it is attached, otherwise
-//                       a separate POST request (Pipeline)
-//     a snapshot        a separate POST request (SnapshotSender)
+//     message           connections, in order of preference
+//     an append         the append stream, the message stream, a POST request (Pipeline)
+//     a snapshot        a POST request of its own (SnapshotSender)
+//     any other         the message stream, a POST request (Pipeline)
 import type { ServerResponse } from 'node:http'
 import { type Message, MessageType } from '../../protocol/etcd/gen/raft.js'
 import { formatMemberHex } from '../../storage/schema.js'

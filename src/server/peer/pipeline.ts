@@ -5,7 +5,7 @@
 import type { Clock } from '../../platform/clock.js'
 import type { Log } from '../../platform/log.js'
 import type { Message } from '../../protocol/etcd/gen/raft.js'
-import { identityHeaders, type PeerIdentity } from './identity.js'
+import { buildIdentityHeaders, type PeerIdentity } from './identity.js'
 import { encodeMessage } from './message-stream.js'
 import type { PeerTlsSource, UrlPicker } from './peer-url.js'
 import { destroyAgents, newAgents, type PeerAgents, sendRequest } from './request.js'
@@ -91,7 +91,10 @@ export class Pipeline {
     const { signal } = this.#abort
     const url = urls.pick()
     try {
-      const headers = { ...identityHeaders(identity()), 'Content-Type': 'application/protobuf' }
+      const headers = {
+        ...buildIdentityHeaders(identity()),
+        'Content-Type': 'application/protobuf',
+      }
       const body = encodeMessage(message)
       const target = { url, path: '/raft', method: 'POST', tls, agents } as const
       const limits = { clock, idleMs: postTimeoutMs, signal }

@@ -6,7 +6,10 @@ import { formatMemberHex } from '../../storage/schema.js'
 import type { PeerContext } from './pipeline.js'
 import { operationTimeoutMs, type PeerAgents, sendRequest } from './request.js'
 
-/** The same interval as in etcd. It is below the 5 s after which an idle connection is closed. */
+/**
+ * The interval between probes, as in etcd. It is below the 5 s after which an etcd peer closes an
+ * idle connection.
+ */
 const probeIntervalMs = 4_000
 /** A clock drift above this is logged as a warning. */
 const clockDriftMaxMs = 1_000

@@ -28,8 +28,8 @@ import type { PeerMetrics, PeerTraffic } from './traffic.js'
 import type { PeerHandlers } from './transport.js'
 
 /**
- * The same limit as in etcd 3.7. The message that precedes the database contains little more than
- * the member list.
+ * The size limit of the Raft message that precedes the database in a snapshot request, as in etcd
+ * 3.7. That message contains little more than the member list.
  */
 const snapshotMessageBytesMax = 64 * 1024 * 1024
 
@@ -184,8 +184,8 @@ function acceptPost(deps: RaftRouteDeps, request: IncomingMessage, response: Ser
 }
 
 /**
- * Registers the sender as a remote, so that it can get responses before the local log lists it as a
- * member.
+ * Registers the sender as a remote (a destination that is not a known member), so that it can get
+ * responses before the local log lists it as a member.
  */
 function registerSender({ handlers, addRemote }: RaftRouteDeps, request: IncomingMessage): void {
   const sender = parseSender(request.headers)

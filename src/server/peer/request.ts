@@ -6,11 +6,9 @@ import https from 'node:https'
 import { TLSSocket } from 'node:tls'
 import type { Clock, Timer } from '../../platform/clock.js'
 import { alertText, parseTlsAlert } from '../../protocol/grpc/tls/tls-alert.js'
-import { type PeerTlsSource, requestTarget } from './peer-url.js'
+import { buildRequestTarget, type PeerTlsSource } from './peer-url.js'
 
-/**
- * A peer's response is a short text or a member list, so anything larger cannot come from a peer.
- */
+/** The size limit of a response. A real peer sends only a short text or a member list. */
 const responseBytesMax = 16 * 1024 * 1024
 
 interface PeerHttpRequest {
@@ -77,8 +75,8 @@ export async function sendRequest(params: PeerHttpRequest): Promise<PeerResponse
   const dialTimer = dialMs === undefined ? undefined : startDialTimer(request, { clock, dialMs })
   try {
     const pendingResponse = readResponse(request, touch)
-    // A response that arrives before the body is fully sent is final. An error from the body
-    // destroys the request, which rejects the response.
+    // Stop waiting for the request body to be sent if the response arrives first. An error from the
+    // body destroys the request, which rejects `pendingResponse`.
     await Promise.race([writeBody(request, params.body, touch), pendingResponse])
     return await pendingResponse
   } finally {
@@ -98,7 +96,7 @@ function openRequest({
   tls,
   agents,
 }: PeerHttpRequest): http.ClientRequest {
-  const { isTls, options } = requestTarget(url, path, tls)
+  const { isTls, options } = buildRequestTarget(url, path, tls)
   const agent = agents === undefined ? false : isTls ? agents.https : agents.http
   const lengthHeader = body instanceof Uint8Array ? { 'Content-Length': String(body.length) } : {}
   const allHeaders = {

@@ -2,21 +2,22 @@
 // database, as fast as the peer reads it. It sends one snapshot at a time and fails any other,
 // because Raft retries if it still needs one.
 //
-// A peer may be unresponsive for minutes, either because it is writing a large file to a slow disk
-// or because of a partition. After a partition, the connection may never recover, or only after a
-// delay as long as the partition, although the peer is back. A transfer that made no progress
-// between the loss and the recovery of the peer's streams is therefore aborted, and Raft starts a
+// The idle timeout is long, because a peer that writes a large file to a slow disk may be
+// unresponsive for minutes. A partition looks the same, but the connection may stay stalled long
+// after the partition has ended. The peer's Raft streams show the difference: if they were lost and
+// have recovered while the transfer made no progress, the transfer is aborted, and Raft starts a
 // new one.
 import type { Message } from '../../protocol/etcd/gen/raft.js'
 import { formatMemberHex } from '../../storage/schema.js'
-import { identityHeaders } from './identity.js'
+import { buildIdentityHeaders } from './identity.js'
 import { encodeFramed } from './message-stream.js'
 import type { PeerContext } from './pipeline.js'
 import { sendRequest } from './request.js'
 import type { SnapshotBody } from './transport.js'
 
 /**
- * The same as etcd's timeout for a whole request. A peer sends nothing while it syncs a large file.
+ * The idle timeout of a transfer, which equals etcd's timeout for the whole request. It is long
+ * because a peer sends nothing while it syncs a large file.
  */
 const snapshotIdleMs = 5 * 60 * 1000
 /**
@@ -91,7 +92,10 @@ export class SnapshotSender {
   async #post(message: Message, database: SnapshotBody, signal: AbortSignal): Promise<void> {
     const { urls, tls, identity, clock, dialTimeoutMs: dialMs } = this.#context
     const url = urls.pick()
-    const headers = { ...identityHeaders(identity()), 'Content-Type': 'application/octet-stream' }
+    const headers = {
+      ...buildIdentityHeaders(identity()),
+      'Content-Type': 'application/octet-stream',
+    }
     // Use a dedicated connection, so that the long body does not block short messages.
     const target = { url, path: '/raft/snapshot', method: 'POST', tls, agents: undefined } as const
     const onProgress = () => {

@@ -5,17 +5,17 @@ import http from 'node:http'
 import https from 'node:https'
 import type { Timer } from '../../platform/clock.js'
 import { formatMemberHex } from '../../storage/schema.js'
-import { clusterIdMismatch, headerName, identityHeaders } from './identity.js'
+import { buildIdentityHeaders, clusterIdMismatch, headerName } from './identity.js'
 import { ByteFeed, type ByteParser } from './message-stream.js'
-import { requestTarget } from './peer-url.js'
+import { buildRequestTarget } from './peer-url.js'
 import type { PeerContext } from './pipeline.js'
 import { IdleTimeout, operationTimeoutMs, translateRequestError } from './request.js'
 
 /** The minimum time between two dial attempts, as in etcd. */
 const redialIntervalMs = 100
 /**
- * Limits `#loggedReasons`. A reason can include text from the peer, so the number of distinct
- * reasons is unbounded.
+ * The maximum size of `#loggedReasons`. A limit is needed because a reason can include arbitrary
+ * text from the peer.
  */
 const loggedReasonsMax = 16
 
@@ -103,8 +103,11 @@ export class StreamReader {
     const { kind, peerId, tls, identity, isBackground } = this.#deps
     const localIdentity = identity()
     const path = `/raft/stream/${kind}/${formatMemberHex(localIdentity.localId)}`
-    const { isTls, options } = requestTarget(url, path, tls)
-    const headers = { ...identityHeaders(localIdentity), [headerName.to]: formatMemberHex(peerId) }
+    const { isTls, options } = buildRequestTarget(url, path, tls)
+    const headers = {
+      ...buildIdentityHeaders(localIdentity),
+      [headerName.to]: formatMemberHex(peerId),
+    }
     // A stream needs a dedicated connection, so do not use a pool.
     const request = (isTls ? https : http).get({ ...options, headers, agent: false })
     request.setNoDelay(true)

@@ -12,16 +12,19 @@ import { operationTimeoutMs } from './request.js'
 // code.
 const { queueMicrotask } = globalThis
 
-/** The interval between link heartbeats: a third of the reader's idle timeout, as in etcd. */
-export const heartbeatIntervalMs = operationTimeoutMs / 3
+/**
+ * The interval between link heartbeats, which keep an idle stream alive and are unrelated to Raft's
+ * heartbeats. As in etcd, it is a third of the reader's idle timeout.
+ */
+export const linkHeartbeatIntervalMs = operationTimeoutMs / 3
 /**
  * The maximum number of messages queued for a slow peer, as in etcd. Any more would be stale on
  * arrival.
  */
 const queueMax = 4096
 /**
- * The number of bytes encoded per write. The rest stays queued as messages, which share their
- * entries with the log.
+ * The number of bytes encoded per write. The rest stays queued as unencoded messages, which take
+ * little memory because they share their entries with the log.
  */
 const writeBatchBytes = 1024 * 1024
 
@@ -49,7 +52,7 @@ export class StreamWriter {
   constructor(deps: StreamWriterDeps) {
     this.#deps = deps
     const { response, clock, encoder } = deps
-    this.#heartbeatTimer = clock.every(heartbeatIntervalMs, () => {
+    this.#heartbeatTimer = clock.every(linkHeartbeatIntervalMs, () => {
       if (this.#blockedTimer === undefined) this.#write(encoder.heartbeat)
     })
     response.on('drain', () => {

@@ -49,9 +49,14 @@ export interface VersionJson {
   etcdserver: string
   /** The cluster version, or `not_decided` before the cluster has one. */
   etcdcluster: string
+  /** The storage version, or '' for a peer before etcd 3.6. */
   storage: string
 }
 
+/**
+ * The state of a lease on the leader. `ttlSeconds` is the TTL that was granted, and `keys` are the
+ * keys attached to the lease.
+ */
 export interface LeaseTtl {
   ttlSeconds: number
   remainingSeconds: number
@@ -63,6 +68,10 @@ export interface LeaseTtl {
   revision: number
 }
 
+/**
+ * A member's hash of its key-value store. It covers the revisions from `compactRevision` up to
+ * `hashRevision`, and `revision` is the store's current revision.
+ */
 export interface PeerHashKv {
   revision: number
   hash: number

@@ -33,7 +33,8 @@ export function campaignIfEligible(raft: Raft, campaignType: CampaignType): void
     raft.trace?.('is no voter, does not campaign')
     return
   }
-  // The unapplied change might remove this member from the voters.
+  // Do not campaign while a committed membership change is unapplied, because it might remove this
+  // member from the voters.
   if (raft.log.hasUnappliedConfChange(raft.config.messageBytesMax)) {
     raft.trace?.('has a membership change to apply, does not campaign')
     return
@@ -98,7 +99,7 @@ function startCampaign(raft: Raft, campaignType: CampaignType): void {
 }
 
 function requestVotes(raft: Raft, campaignType: CampaignType): void {
-  const lastEntry = raft.log.lastId()
+  const lastEntry = raft.log.lastEntryId()
   const isPreElection = campaignType === 'preElection'
   for (const to of raft.tracker.voters) {
     if (to === raft.id) continue

@@ -1,5 +1,5 @@
 // This module formats Raft messages, entries and state as text for traces, golden files and the
-// simulator.
+// simulator. For example, an append from member 1 to member 2 looks like this:
 //
 //     1->2 MsgApp term=2 log=1/4 commit=4 [2/5 "put"]
 //
@@ -8,7 +8,10 @@
 // are hexadecimal, as everywhere in etcd.
 import * as raft from '../../protocol/etcd/gen/raft.js'
 
-/** Longer data is truncated to keep trace lines short. */
+/**
+ * The number of data bytes that are printed. Longer data is truncated to keep trace lines short,
+ * and `+N` gives the number of omitted bytes.
+ */
 const dataBytesMax = 48
 
 const enumNameLookup = (names: Readonly<Record<string, number>>): ((value: number) => string) => {

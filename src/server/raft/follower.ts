@@ -49,8 +49,8 @@ function handleAppend(raft: Raft, message: Message): void {
   const { from: to, index, logTerm } = message
   const type = MessageType.MsgAppResp
   if (index < log.committed) {
-    // The append is delayed or duplicated. The log matches that of any leader up to the commit
-    // index.
+    // The append is delayed or duplicated. Acknowledge the commit index instead, because up to
+    // there this log matches that of any leader.
     raft.send({ type, to, index: log.committed })
     return
   }
@@ -71,7 +71,8 @@ function handleAppend(raft: Raft, message: Message): void {
 }
 
 function handleHeartbeat(raft: Raft, message: Message): void {
-  // The leader never sends a commit index beyond what this member has acknowledged.
+  // This entry exists locally, because a heartbeat never carries a commit index beyond what this
+  // member has acknowledged.
   raft.log.commitTo(message.commit)
   // The context is opaque and its content depends on the leader's version, so it is echoed
   // unchanged.

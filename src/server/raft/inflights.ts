@@ -2,11 +2,13 @@
 // a slow member is not flooded.
 //
 // It is a ring buffer of the last index and the size of each append, in the order sent. A response
-// for index i acknowledges all appends up to i, because a log has no gaps.
+// for index i acknowledges all appends up to i, because a log has no gaps. For example, with
+// start=2 and count=3, the oldest append ends at index 7 and the newest at 12:
 //
-//     start=2 count=3     [ 12 |  . |  7 |  9 ]     oldest 7, newest 12
+//     slot          0     1       2    3
+//     last index    12    empty   7    9
 //
-// The window is full when it reaches either `countMax`, which limits many small appends, or
+// The buffer is full when it reaches either `countMax`, which limits many small appends, or
 // `bytesMax`, which limits a few large ones. The append that crosses the byte limit is still
 // accepted, so that an append of any size can be sent.
 import { strict as assert } from 'node:assert'

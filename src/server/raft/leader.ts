@@ -137,8 +137,8 @@ export function handleSnapshotStatus(raft: Raft, id: bigint, ok: boolean): void 
   // The member does not have the snapshot, so probing must not start after the snapshot's index.
   if (!ok) progress.pendingSnapshot = 0
   progress.becomeProbe()
-  // After a success, wait for the member's append response. After a failure, retry after the next
-  // heartbeat.
+  // Pause sending. After a success, the member's append response resumes it; after a failure, the
+  // next heartbeat response does.
   progress.isFlowPaused = true
   raft.trace?.(`hears that ${describeId(id)} ${ok ? 'has' : 'did not get'} its snapshot`)
 }
@@ -160,8 +160,8 @@ function appendEntries(raft: Raft, proposals: readonly Proposal[]): void {
 
 /**
  * Returns whether a configuration change may be appended at `index`, and records it as pending if
- * so. Only one may be pending. The caller replaces a second one with an empty entry instead of
- * dropping it, because its message may contain other entries.
+ * so. Only one may be pending at a time. The caller replaces a change that is not accepted with an
+ * empty entry, so that the other entries of the same proposal message can still be appended.
  */
 function tryAcceptConfChange(raft: Raft, type: EntryType, index: number): boolean {
   // Joint configuration changes are never accepted, because etcd's own servers stop when they
@@ -222,15 +222,15 @@ function sendAppend(raft: Raft, to: bigint, progress: Progress, mode: AppendMode
   const { log, config } = raft
   const index = progress.next - 1
   const logTerm = log.term(index)
-  // An empty append is still sent when the window is full. If all in-flight appends were lost, its
-  // rejection restarts replication.
+  // When the in-flight window is full, only an empty append may be sent. If all in-flight appends
+  // were lost, its rejection restarts replication.
   const isFull = progress.state === 'replicate' && progress.inflights.isFull
   const entries = isFull ? [] : log.entriesFrom(progress.next, config.messageBytesMax)
   if (logTerm === undefined || entries === undefined) return sendSnapshot(raft, to, progress)
   if (entries.length === 0 && mode === 'entries only') return false
   const type = MessageType.MsgApp
   raft.send({ type, to, index, logTerm, entries, commit: log.committed })
-  progress.sentEntries(entries)
+  progress.recordSentEntries(entries)
   progress.sentCommit = log.committed
   return true
 }
@@ -284,7 +284,8 @@ function handleAppendResponse(raft: Raft, progress: Progress, message: Message):
   } else if (progress.state === 'probe') {
     progress.becomeReplicate()
   } else if (progress.match + 1 >= raft.log.firstIndex()) {
-    // Whichever snapshot the member restored, the leader's log has all the entries that follow it.
+    // In the snapshot state, replication can resume, because the leader's log has all the entries
+    // after those that the member has acknowledged.
     progress.becomeReplicate()
   }
   maybeCommit(raft)
@@ -293,13 +294,17 @@ function handleAppendResponse(raft: Raft, progress: Progress, message: Message):
 }
 
 /**
- * Handles a rejected append: the member's log differs at the probed index. The hint states that the
- * member has term `logTerm` at `rejectHint`, and that its log cannot match between there and the
- * probe. The leader's log can match only where its own term is no higher:
+ * Handles a rejected append, which means that the member's log differs at the probed index. The
+ * rejection carries a hint: the member has term `logTerm` at index `rejectHint`, and its log cannot
+ * match after that index. The leader's log can match only where its own term is no higher than
+ * `logTerm`. For example:
  *
- *     index     1 2 3 4 5 6 7 8 9
- *     leader    1 3 3 3 5 5 5 5 5     probe at 9, rejected with hint 2/6
- *     member    1 1 1 1 2 2           next probe at 1: terms 3 and 5 cannot match
+ *     index             1 2 3 4 5 6 7 8 9
+ *     leader's terms    1 3 3 3 5 5 5 5 5
+ *     member's terms    1 1 1 1 2 2
+ *
+ * A probe at index 9 is rejected with the hint "term 2 at index 6". The next probe is at index 1,
+ * because the leader's entries of terms 3 and 5 cannot match.
  *
  * etcd 3.4 members send only their last index, which is then probed next.
  */
@@ -329,7 +334,7 @@ function handleHeartbeatResponse(raft: Raft, progress: Progress, message: Messag
 /** Advances the commit index to the highest entry that a majority has stored. */
 function maybeCommit(raft: Raft): void {
   const { log, tracker, term } = raft
-  if (!log.maybeCommit(tracker.committed(), term)) return
+  if (!log.maybeCommit(tracker.quorumIndex(), term)) return
   raft.isBroadcastDue = true
   for (const read of raft.pendingReadIndexMessages.splice(0)) handleReadIndex(raft, read)
 }
@@ -340,8 +345,8 @@ function handleReadIndex(raft: Raft, message: Message): void {
     raft.trace?.(`drops a read, ${waitingReadsMax} are waiting`)
     return
   }
-  // Until it has committed an entry in its own term, a leader does not know the commit index of its
-  // predecessors. This also holds in a single-member cluster.
+  // Postpone the read until an entry of this term is committed, because until then a leader does
+  // not know how far its predecessors committed. This also holds in a single-member cluster.
   if (log.term(log.committed) !== raft.term) {
     raft.pendingReadIndexMessages.push(message)
     return

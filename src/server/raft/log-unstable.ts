@@ -25,8 +25,8 @@ export class Unstable {
   }
 
   /**
-   * The index of `entries[0]`, or of the next entry if `entries` is empty. All lower indexes are
-   * stable.
+   * The index of `entries[0]`, or of the next entry if `entries` is empty. Lower indexes are
+   * persisted, unless `snapshot` is set, which covers them and is not persisted yet.
    */
   get offset(): number {
     return this.#offset

@@ -1,11 +1,12 @@
-// `Log` is the Raft log of one member. It presents the persisted entries and the unstable (not yet
-// persisted) entries as one sequence.
+// `Log` is the Raft log of one member. It presents the persisted (stable) entries and the unstable
+// (not yet persisted) entries as one sequence.
 //
-//     1 ...... applied ...... committed ...... last
-//                                    stable ^ anywhere up to last
+// Its indexes satisfy these invariants:
 //
-// Invariants: applied <= committed <= last, and every applied entry is persisted locally. A
-// committed entry never changes (state machine safety, Raft §5.4.3). An append that would replace
+//     applied <= committed <= lastIndex
+//     applied <= stableIndex <= lastIndex
+//
+// A committed entry never changes (state machine safety, Raft §5.4.3). An append that would replace
 // one indicates a bug or data loss, and stops the member.
 import { strict as assert } from 'node:assert'
 import { type Entry, EntryType, type Snapshot } from '../../protocol/etcd/gen/raft.js'
@@ -68,7 +69,7 @@ export class Log {
     return this.unstable.offset - 1
   }
 
-  lastId(): EntryId {
+  lastEntryId(): EntryId {
     const index = this.lastIndex()
     const term = this.term(index)
     assert(term !== undefined, `the last entry ${index} has no term`)
@@ -93,7 +94,7 @@ export class Log {
    * a candidate's must be to get a vote (Raft §5.4.1).
    */
   isUpToDate({ index, term }: EntryId): boolean {
-    const last = this.lastId()
+    const last = this.lastEntryId()
     return term > last.term || (term === last.term && index >= last.index)
   }
 

@@ -4,12 +4,13 @@
 //                time until one is accepted; a rejection decreases `next`.
 //     replicate  The logs match. Appends are pipelined up to the in-flight limit,
 //                and `next` runs ahead of the acknowledged index.
-//     snapshot   The entries that the member needs are compacted. Nothing is sent
-//                until the snapshot transfer has succeeded or failed.
+//     snapshot   The entries that the member needs are compacted. No appends are
+//                sent while a snapshot is being transferred.
 //
-// The state changes from probe to replicate when an append is accepted, from replicate to probe
-// when one is rejected or the member is unreachable, and from snapshot to probe when the transfer
-// ends.
+// The state changes from probe to replicate when an append is accepted, and back when one is
+// rejected or the member is unreachable. Either state changes to snapshot when a snapshot is sent.
+// That state ends in probe when the transfer ends, or in replicate if the member acknowledges the
+// snapshot first.
 import type { Entry } from '../../protocol/etcd/gen/raft.js'
 import { type InflightLimits, Inflights } from './inflights.js'
 import { entriesBytes } from './storage.js'
@@ -21,8 +22,8 @@ export class Progress {
   match = 0
   #next: number
   /**
-   * The highest commit index sent to the member. It may be too low after a lost message, but is
-   * never too high.
+   * The commit index that was last sent to the member, which avoids sending the same one again. It
+   * is lowered when messages may have been lost.
    */
   sentCommit = 0
   #state: ProgressState = 'probe'
@@ -83,7 +84,7 @@ export class Progress {
   }
 
   /** Records that an append with these entries, starting at `next`, was sent. */
-  sentEntries(entries: readonly Entry[]): void {
+  recordSentEntries(entries: readonly Entry[]): void {
     if (this.#state === 'probe') {
       if (entries.length > 0) this.isFlowPaused = true
       return
@@ -92,7 +93,7 @@ export class Progress {
       this.#next += entries.length
       this.inflights.add(this.#next - 1, entriesBytes(entries))
     }
-    // With a full window this append acts as a probe, so pause until there is a response.
+    // If the in-flight window is now full, pause until the member responds.
     this.isFlowPaused = this.inflights.isFull
   }
 

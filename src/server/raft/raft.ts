@@ -109,8 +109,8 @@ export class Raft {
   ownVote: { term: number; role: Role } | undefined
 
   /**
-   * The target of the leadership transfer in progress, or `noMember`. This field and those below
-   * are used only by a leader.
+   * The target of the leadership transfer in progress, or `noMember`. This field and the following
+   * ones, through `isBroadcastDue`, are used only by a leader.
    */
   leadTransferee = noMember
   /**

@@ -158,7 +158,7 @@ export class RawNode {
 
   /**
    * Fast-forwards the election timer to shorten the wait for an election. An existing leader still
-   * has two ticks to make contact.
+   * has at least two ticks to make contact.
    */
   fastForwardElection(): void {
     this.#raft.electionElapsed = Math.max(0, this.#raft.config.electionTicks - 2)
@@ -235,8 +235,9 @@ export class RawNode {
    * `committedEntries`, and must apply these immediately. A membership change and everything after
    * it are left for the next `Ready`.
    *
-   * `hardState` is returned unless that of the `Ready` already marks these entries as committed. It
-   * must be saved before anything that depends on them, but needs no sync.
+   * If the commit index that was last returned in a `Ready` does not cover these entries, the
+   * result includes a `hardState` that does. The caller must write it before saving any state that
+   * contains the entries, but need not sync it.
    */
   takeCommitted(): Pick<Ready, 'committedEntries' | 'hardState'> {
     const { log, config } = this.#raft

@@ -69,7 +69,8 @@ export class ReadOnly {
 
   acknowledge(from: bigint, context: Buffer): void {
     if (context.length !== 8) return
-    // This is our own round counter, far below 2^53.
+    // The conversion is exact, because the response echoes this leader's own round counter, which
+    // stays far below 2^53.
     const round = Number(context.readBigUInt64LE())
     if (round > this.#round || round <= (this.#ackedRounds.get(from) ?? 0)) return
     this.#ackedRounds.set(from, round)

@@ -72,7 +72,8 @@ function handleHigherTerm(raft: Raft, message: Message): boolean {
 }
 
 /**
- * Returns whether the leader has made contact within the minimum election timeout (Raft
+ * Returns whether `checkQuorum` is on and the leader has made contact within the minimum election
+ * timeout. During this leader lease, vote requests for a higher term are ignored (Raft
  * dissertation, 4.2.3).
  */
 function isInLease(raft: Raft): boolean {
@@ -86,8 +87,8 @@ function handleLowerTerm(raft: Raft, message: Message): void {
   const isFromLeader = type === MessageType.MsgApp || type === MessageType.MsgHeartbeat
   if (isFromLeader && (checkQuorum || preVote)) {
     // Either the sender is the leader of an old term, or this member raised its term while
-    // partitioned and the others ignore its vote requests (`isInLease`). Only a response that
-    // carries the higher term resolves this.
+    // partitioned and the others ignore its vote requests (`isInLease`). In both cases, respond
+    // with the higher term, which makes the sender step down.
     raft.send({ type: MessageType.MsgAppResp, to })
   } else if (type === MessageType.MsgPreVote) {
     // Not responding could leave a cluster without a leader if only some of its members use

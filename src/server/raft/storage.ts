@@ -78,7 +78,7 @@ export class MemoryStorage implements Storage {
   #entries: Entry[] = []
   #bytes = 0
 
-  /** The total size of `#entries`, as measured by `entriesBytes`. */
+  /** The total size of the retained entries, as measured by `entriesBytes`. */
   get bytes(): number {
     return this.#bytes
   }
@@ -114,7 +114,7 @@ export class MemoryStorage implements Storage {
   }
 
   /** Returns the first index of the longest log suffix that fits in `bytesMax`. */
-  tailWithin(bytesMax: number): number {
+  firstIndexWithinBytes(bytesMax: number): number {
     let remainingBytes = this.#bytes
     let offset = 0
     for (; remainingBytes > bytesMax; offset++) {

@@ -74,7 +74,7 @@ export class ProgressTracker {
   }
 
   /** Returns the highest index that a majority of the voters has stored. */
-  committed(): number {
+  quorumIndex(): number {
     return committedIndex(this.voters, (id) => this.#progress.get(id)?.match ?? 0)
   }
 

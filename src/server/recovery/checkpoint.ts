@@ -33,8 +33,8 @@ export interface SavedRevisions {
    */
   readonly revision: number
   /**
-   * The last compaction whose records were removed from the file. A later compaction is executed by
-   * whichever program opens the file.
+   * The revision of the last compaction whose records were removed from the file. A later
+   * compaction is only recorded as scheduled, and whichever program opens the file executes it.
    */
   readonly finishedCompactRevision: number
 }
@@ -52,7 +52,7 @@ export function captureBuckets(
   const items: Record<(typeof schema.bucketNames)[number], Iterable<Item>> = {
     alarm: state.alarms
       .list()
-      .map((alarm) => ({ key: schema.alarmKey(alarm), value: emptyBuffer })),
+      .map((alarm) => ({ key: schema.encodeAlarmKey(alarm), value: emptyBuffer })),
     auth: authItems(auth),
     authRoles: auth.roles.map((role) => ({ key: role.name, value: schema.encodeRole(role) })),
     authUsers: auth.users.map((user) => ({ key: user.name, value: schema.encodeUser(user) })),
@@ -91,11 +91,14 @@ function leaseItems(lessor: Lessor): Item[] {
   return sortByKey(
     lessor
       .records()
-      .map((lease) => ({ key: schema.leaseKey(lease.id), value: schema.encodeLease(lease) })),
+      .map((lease) => ({ key: schema.encodeLeaseKey(lease.id), value: schema.encodeLease(lease) })),
   )
 }
 
-/** As in etcd, the enabled flag is stored only after it has been set once. */
+/**
+ * Returns the items of the auth bucket. As in etcd, the enabled flag is stored only after it has
+ * been set once.
+ */
 function authItems({ enabled, revision }: AuthRecords): Item[] {
   const flag =
     enabled === undefined
@@ -104,7 +107,10 @@ function authItems({ enabled, revision }: AuthRecords): Item[] {
   return [...flag, { key: schema.authKey.revision, value: schema.encodeUint64(revision) }]
 }
 
-/** Each key is stored only once it has a value. */
+/**
+ * Returns the items of the cluster bucket. The cluster version and the downgrade state are stored
+ * only once they are set.
+ */
 function clusterItems({ agreedVersion, downgrade }: Membership): Item[] {
   const items: Item[] = []
   if (agreedVersion !== undefined) {
@@ -166,7 +172,7 @@ const sortByKey = (items: Item[]): Item[] => items.sort((a, b) => Buffer.compare
  * Returns the members and the cluster version in the form that a .snap file stores (the tree of the
  * v2 store).
  */
-export function snapTree(membership: Membership) {
+export function toSnapTree(membership: Membership) {
   const { agreedVersion } = membership
   return {
     members: membership.list().map(({ id, peerUrls, isLearner, name, clientUrls }) => ({
@@ -175,7 +181,7 @@ export function snapTree(membership: Membership) {
       isLearner,
       ...(name === '' ? {} : { attributes: { name, clientUrls } }),
     })),
-    removed: membership.removedIds(),
+    removedIds: membership.removedIds(),
     ...(agreedVersion === undefined ? {} : { version: agreedVersion }),
   }
 }

@@ -1,13 +1,15 @@
 // `Checkpointer` decides when the state is written to the database file (a checkpoint). The WAL is
 // the durable source of truth, so the database may hold any older applied state. However, a start
 // must replay the entries that the database lacks, and users inspect the file. A checkpoint is
-// therefore written:
+// therefore due as soon as one of these conditions holds:
 //
-//     once there has been no write for a second, and
-//     at the latest after a few seconds, or after a limit of entries or bytes.
+//     - no entry has been applied for a second
+//     - the oldest unsaved entry was applied five seconds ago
+//     - the number or the size of the unsaved entries has reached its limit
 //
-// The pause after a checkpoint is proportional to its duration. Rewriting a large database never
-// delays a shutdown: whatever cannot be written within half a second remains only in the WAL.
+// Unless the next checkpoint is both urgent and cheap, it also waits for a cooldown that is
+// proportional to the duration of the previous one. Rewriting a large database never delays a
+// shutdown: whatever cannot be written within half a second remains only in the WAL.
 import { setImmediate } from 'node:timers/promises'
 import type { Timer } from '../../platform/clock.js'
 import { isDiskFullError, originalError } from '../../platform/system-error.js'
@@ -27,20 +29,19 @@ const lagMsMax = 5_000
  * when the member stops.
  */
 const lagBytesMax = 32 * 1024 * 1024
-/**
- * The pause before a checkpoint that is not urgent, as a multiple of the duration of the previous
- * one.
- */
+/** The cooldown after a successful checkpoint, as a multiple of its duration. */
 const cooldownFactor = 10
 /**
- * The pause after a failure, because a full disk is unlikely to have free space again immediately.
+ * The cooldown after a failure, because a full disk is unlikely to have free space again
+ * immediately.
  */
 const failureCooldownMs = 5_000
 /** The time limit for all checkpoint work that remains when the member stops. */
 const shutdownTimeoutMs = 500
 /**
- * The database is synced after this many bytes. The WAL shares the disk, so each WAL sync, and
- * every write in it, may have to wait for that much data.
+ * The database file is synced each time this many bytes have been written. The amount is small
+ * because the WAL shares the disk: a WAL sync, and thus a client's write, may have to wait for all
+ * unsynced data.
  */
 const syncBytes = 256 * 1024
 
@@ -63,7 +64,8 @@ export class Checkpointer {
 
   /**
    * `entriesMax` is the number of applied entries that the database may lack, not counting those
-   * that are applied during a checkpoint.
+   * that are applied during a checkpoint. It is also the minimum number of entries between two
+   * .snap files, except at shutdown.
    */
   constructor(deps: StateFilesDeps, entriesMax: number, index: SavedIndexes) {
     this.#deps = deps
@@ -102,7 +104,7 @@ export class Checkpointer {
    * Resolves when no checkpoint is running. It loops because one may start as soon as another
    * finishes.
    */
-  async idle(): Promise<void> {
+  async waitUntilIdle(): Promise<void> {
     while (this.#running !== undefined) await this.#running
   }
 
@@ -117,11 +119,11 @@ export class Checkpointer {
   }
 
   /**
-   * Resolves when a large database contains the records that a compaction is about to remove from
-   * memory, as far as that is possible. Without these records, the file could no longer be appended
-   * to.
+   * Called before a compaction removes records from memory. It tries to save those records first,
+   * because a database file that lacks them can no longer be appended to and must be rewritten. A
+   * small database is skipped, because rewriting it is cheap.
    */
-  async beforeRemoval(): Promise<void> {
+  async saveBeforeRemoval(): Promise<void> {
     if (this.#files.isSmall) return
     await this.#running
     const { scheduledCompactRevision } = this.#deps.state.store
@@ -139,7 +141,7 @@ export class Checkpointer {
     this.#deadlineMs = clock.now() + shutdownTimeoutMs
     this.#timer?.cancel()
     await this.#running
-    if (this.#isSuspended || position().index <= this.#files.index.snapshot) return
+    if (this.#isSuspended || position().index <= this.#files.savedIndexes.snapshot) return
     this.#isSuspended = true
     try {
       await this.#save({ mayRewrite: false, isSnapshot: true })
@@ -162,7 +164,7 @@ export class Checkpointer {
   }
 
   get #entriesBehind(): number {
-    return this.#deps.position().index - this.#files.index.database
+    return this.#deps.position().index - this.#files.savedIndexes.database
   }
 
   /** Starts a checkpoint if one is due, or sets a timer for the time when it will be. */
@@ -194,7 +196,7 @@ export class Checkpointer {
     this.#timer = undefined
     const startedMs = clock.now()
     const isSnapshot =
-      position().index - this.#files.index.snapshot >= this.#entriesMax &&
+      position().index - this.#files.savedIndexes.snapshot >= this.#entriesMax &&
       startedMs >= this.#snapshotCooldownUntilMs
     const finish = (hasSucceeded: boolean): void => {
       const nowMs = clock.now()

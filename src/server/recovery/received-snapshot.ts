@@ -1,11 +1,12 @@
-// This module receives a database snapshot from the leader and installs it, in three steps:
+// This module receives a database snapshot from the leader and installs it, in three steps. INDEX
+// is the Raft index of the snapshot:
 //
-//     1. body ──► INDEX.snap.db.part ──► INDEX.snap.db, before Raft sees the snapshot
-//     2. Raft accepts it: the .snap file and a snapshot record in the WAL are written
+//     1. the request body is written to INDEX.snap.db.part, which is renamed to INDEX.snap.db
+//     2. Raft accepts the snapshot: the .snap file and a snapshot record in the WAL are written
 //     3. the state is loaded from INDEX.snap.db, and that file is renamed to db
 //
-// A crash between the last two steps leaves a log that starts after the database. Recovery then
-// finds INDEX.snap.db and renames it to db.
+// A crash between the last two steps leaves a log that starts after the last entry in db. Recovery
+// then finds INDEX.snap.db and renames it to db.
 
 import type { Files } from '../../platform/files.js'
 import type { Message, Snapshot } from '../../protocol/etcd/gen/raft.js'
@@ -30,7 +31,7 @@ type ReceiveDatabase = (message: Message, body: AsyncIterable<Buffer>) => Promis
  * have the same file name, and a partial copy could be mistaken for a complete one. The second
  * transfer is therefore rejected, and the leader retries soon.
  */
-export function databaseReceiver(snapDir: string, files: Files): ReceiveDatabase {
+export function createDatabaseReceiver(snapDir: string, files: Files): ReceiveDatabase {
   const filesInProgress = new Set<string>()
   return async ({ snapshot }, body) => {
     const file = `${snapDir}/${receivedDbName(snapshotIndexOf(snapshot))}`

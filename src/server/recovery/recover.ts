@@ -1,8 +1,9 @@
 // This module recovers the state of a member from its data directory, or bootstraps a new member.
 //
-// The database holds the state at its consistent index, and the WAL holds all entries after the
-// newest snapshot. The snapshot index is never above the consistent index. Entries between the two
-// have already taken effect, and later entries are applied once Raft reports them as committed.
+// The database holds the state at its consistent index (the last entry that it reflects), and the
+// WAL holds all entries after the newest snapshot. The snapshot index is never above the consistent
+// index. Entries between the two have already taken effect, and later entries are applied once Raft
+// reports them as committed.
 
 import type { Files } from '../../platform/files.js'
 import * as raft from '../../protocol/etcd/gen/raft.js'
@@ -46,7 +47,7 @@ export interface RecoveredMember {
   clusterId: bigint
   wal: Wal
   log: MemoryStorage
-  /** The directory for checkpoints, or undefined if nothing is kept on disk. */
+  /** The directory of the database and the .snap files, or undefined if nothing is kept on disk. */
   snapDir: string | undefined
   /**
    * The members that a joining member learned of from its peers. They are used until its own log
@@ -82,7 +83,7 @@ export async function recoverMember(
   newState: StateFactory,
   options: RecoverOptions,
 ): Promise<RecoveredMember> {
-  if (!dataDir.hasLog) return bootstrapMember(config, dataDir, newState, options)
+  if (!dataDir.hasWal) return bootstrapMember(config, dataDir, newState, options)
   const { files } = options
   if (dataDir.hasDb) await checkStorageVersion(dataDir.dbFile, files)
   const records = await readWalSnapshots(dataDir.walDir, options)
@@ -132,8 +133,8 @@ async function forceNewCluster(
     snapshotIndex,
   })
   if (forcedLog.appended.length === 0) return forcedLog
-  // A restored member has a snapshot, so term 1 without a snapshot means that the member has no
-  // data.
+  // Term 1 means that this member has seen no election. Unless it was restored, in which case it
+  // has a snapshot, it therefore has no data.
   if (hardState.term === 1 && snap === undefined) {
     throw new ConfigError(
       '--force-new-cluster: this member has no data yet and would start an empty cluster; ' +
@@ -184,10 +185,10 @@ async function bootstrapMember(
 }
 
 /**
- * Creates the database and the WAL concurrently, because files that are synced together share a
- * commit of the file system's journal. They appear in an order that distinguishes an interrupted
- * first start from a lost WAL: first the WAL under a temporary name, then the database, then the
- * WAL under its final name.
+ * Creates the database and the WAL concurrently, which is faster because files that are synced
+ * together share a commit of the file system's journal. They appear in an order that distinguishes
+ * an interrupted first start from a lost WAL: first the WAL under a temporary name, then the
+ * database, then the WAL under its final name.
  */
 async function createInitialFiles(
   { dbFile, walDir }: DataDir,
@@ -197,7 +198,10 @@ async function createInitialFiles(
 ): Promise<Wal> {
   const first = bootstrap.entries.length > 0 ? { first: bootstrap } : {}
   const walPromise = prepareWal(walDir, walMetadata(bootstrap), { ...options, ...first })
-  const databasePromise = saveDatabase(dbFile, buckets, { files: options.files, after: walPromise })
+  const databasePromise = saveDatabase(dbFile, buckets, {
+    files: options.files,
+    renameAfter: walPromise,
+  })
   // Wait for both, because nothing may write to the directory after the start has failed.
   const [walResult, databaseResult] = await Promise.allSettled([walPromise, databasePromise])
   if (walResult.status === 'rejected') throw walResult.reason
@@ -282,14 +286,15 @@ function newMemoryLog(
 }
 
 /**
- * Checks a database that has no WAL. It is accepted if an interrupted first start left it behind.
- * Otherwise the WAL was lost, along with every write after the last checkpoint. etcd stores no
- * consistent index before its first entry.
+ * Checks a database that has no WAL. It is accepted if an interrupted first start left it behind:
+ * it then has no consistent index (etcd), or index 0 and an unfinished WAL next to it (this
+ * server). Otherwise the WAL was lost, along with every write that the database lacks.
+ * @throws DataDirError
  */
-async function rejectLostWal({ dir, dbFile, walDir, hasUnfinishedLog }: DataDir, files: Files) {
+async function rejectLostWal({ dir, dbFile, walDir, hasUnfinishedWal }: DataDir, files: Files) {
   await using database = await openDatabase(dbFile, { files })
   const index = await database.get('meta', metaKey.consistentIndex)
-  if (index === undefined || (hasUnfinishedLog && decodeUint64(index) === 0)) return
+  if (index === undefined || (hasUnfinishedWal && decodeUint64(index) === 0)) return
   throw new DataDirError(
     `data-dir "${dir}" was in use before, but its log in ${walDir} is missing; ` +
       'put the log back, or restore a snapshot into a new directory',
@@ -369,7 +374,7 @@ function removeMemberChange(id: bigint): raft.ConfChange {
 }
 
 /** Returns the state of a member that has not applied any entry yet. */
-export function emptyState(
+export function createEmptyState(
   config: ServerConfig,
   clusterId: bigint,
   { clock, random, tokens }: Pick<Platform, 'clock' | 'random'> & { tokens: TokenProvider },

@@ -1,5 +1,5 @@
-// This module loads the state of a member from a database file that was written by etcd or from the
-// output of `captureBuckets`.
+// This module loads the state of a member from a database file, which either etcd or this server
+// may have written.
 
 import type { Files } from '../../platform/files.js'
 import {
@@ -25,8 +25,8 @@ export async function restoreState(
   for await (const { key, value } of bucketItems(database, 'meta')) meta.set(key.toString(), value)
   await restoreNonKeyState(database, state)
   const index = decodeNumber(meta.get(schema.metaKey.consistentIndex.toString()))
-  // etcd 3.4 writes its initial members before it records an index. They are added again when the
-  // log is replayed.
+  // Skip the members of a database without an index. etcd 3.4 writes its initial members before it
+  // records one, and replaying the log adds them again.
   if (index > 0) await restoreMembers(database, state)
   await restoreKeys(database, state, meta)
   return {

@@ -25,7 +25,7 @@ import {
   type LogPosition,
   type MemberState,
   type SavedRevisions,
-  snapTree,
+  toSnapTree,
 } from './checkpoint.js'
 import type { RecoveredMember } from './recover.js'
 
@@ -42,7 +42,7 @@ export interface StateFilesDeps {
   position(): LogPosition
 }
 
-/** The applied indexes of the database and of the newest .snap file. */
+/** The Raft indexes of the last entries that the database and the newest .snap file reflect. */
 export interface SavedIndexes {
   database: number
   snapshot: number
@@ -67,7 +67,10 @@ export class TooLongError extends Error {
   override readonly name = 'TooLongError'
 }
 
-/** The amount of obsolete data that is tolerated in a file of any size. */
+/**
+ * The database file is rewritten when it exceeds twice the size of its live data by more than this.
+ * The margin keeps small files from being rewritten constantly.
+ */
 const toleratedWasteBytes = 1024 * 1024
 
 /** A database up to this size can be rewritten almost instantly. */
@@ -78,7 +81,7 @@ const itemOverheadBytes = 16
 
 export class StateFiles {
   readonly #deps: StateFilesDeps
-  #index: SavedIndexes
+  #savedIndexes: SavedIndexes
   /** What the database file contains, or undefined if that must be read from the file. */
   #savedFile: SavedFile | undefined
   /** True if the file appears to be damaged, in which case it is not appended to. */
@@ -86,16 +89,16 @@ export class StateFiles {
 
   constructor(deps: StateFilesDeps, index: SavedIndexes) {
     this.#deps = deps
-    this.#index = index
+    this.#savedIndexes = index
   }
 
-  get index(): SavedIndexes {
-    return this.#index
+  get savedIndexes(): SavedIndexes {
+    return this.#savedIndexes
   }
 
   /** Records that a snapshot from the leader at `index` has replaced all files. */
   jumpTo(index: number): void {
-    this.#index = { database: index, snapshot: index }
+    this.#savedIndexes = { database: index, snapshot: index }
     this.#savedFile = undefined
     this.#isDamaged = false
   }
@@ -130,8 +133,8 @@ export class StateFiles {
 
   /** The approximate size of the database after a rewrite. */
   get #estimatedSizeBytes(): number {
-    const { bytes, recordCount } = this.#deps.state.store
-    return bytes + itemOverheadBytes * recordCount
+    const { sizeBytes, recordCount } = this.#deps.state.store
+    return sizeBytes + itemOverheadBytes * recordCount
   }
 
   /**
@@ -142,13 +145,14 @@ export class StateFiles {
     const { state, clock, logger } = this.#deps
     const startedMs = clock.now()
     if (!this.#isDamaged) this.#savedFile ??= await this.#readSavedFile()
-    // Everything from here to the next `await` sees the same state.
+    // Capture the position, the members and (in `#saveDatabase`) the buckets without an `await` in
+    // between, so that they describe the same state.
     const position = this.#deps.position()
     const confState = state.membership.confState()
-    const tree = snapTree(state.membership)
-    if (position.index > this.#index.database) {
+    const tree = toSnapTree(state.membership)
+    if (position.index > this.#savedIndexes.database) {
       await this.#saveDatabase(position, options)
-      this.#index = { ...this.#index, database: position.index }
+      this.#savedIndexes = { ...this.#savedIndexes, database: position.index }
     }
     if (!isSnapshot) return
     await this.#saveSnapshot({ ...position, confState, tree })
@@ -206,7 +210,7 @@ export class StateFiles {
     await wal.saveSnapshot({ index, term, confState })
     await wal.release(index)
     await purgeSnapFiles(snapDir, { files, log: logger })
-    this.#index = { ...this.#index, snapshot: index }
+    this.#savedIndexes = { ...this.#savedIndexes, snapshot: index }
   }
 }
 
@@ -238,9 +242,10 @@ const decodeMainRevision = (key: Buffer | undefined): number =>
 const bytesPerMegabyte = 1024 * 1024
 
 /**
- * Frees disk space before a member starts serving. This is the only time at which a large database
- * is rewritten on request, because later the rewrite would compete with clients. The log lines
- * match etcd's, for scripts that look for them.
+ * Implements `--bootstrap-defrag-threshold-megabytes`: rewrites the database before the member
+ * starts serving, if that frees at least the threshold. The Defragment call does not rewrite the
+ * file, because that would compete with clients. The log lines match etcd's, for scripts that look
+ * for them.
  */
 export async function defragmentAtStart(
   thresholdMegabytes: number,

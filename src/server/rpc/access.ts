@@ -59,8 +59,8 @@ export class Access {
     const { token = call.metadata.authorization } = call.metadata
     if (token !== undefined) return this.#identifyToken(token.replace(/^Bearer /, ''), call)
     const { commonName } = call.peer
-    // A call with this header comes from a gateway, and the certificate belongs to the gateway
-    // rather than to the user.
+    // Ignore the certificate of a call with this header. Such a call comes from a gateway, and the
+    // certificate belongs to the gateway rather than to the user.
     const isForwarded = call.metadata['grpcgateway-accept'] !== undefined
     if (!isCertificateChecked || commonName === undefined || isForwarded) return undefined
     return { user: commonName, revision: auth.revision }

@@ -15,35 +15,42 @@ import type { ServiceDeps } from './service-deps.js'
 
 export function authService(deps: ServiceDeps): MethodTable {
   const { done, names, permissions } = handlerFactories(deps)
-  const f = requestField
+  const fields = requestField
   const methods: Record<string, Handler> = {
-    AuthEnable: done(f.authEnable, rpc.AuthEnableResponse),
-    AuthDisable: done(f.authDisable, rpc.AuthDisableResponse),
+    AuthEnable: done(fields.authEnable, rpc.AuthEnableResponse),
+    AuthDisable: done(fields.authDisable, rpc.AuthDisableResponse),
     AuthStatus: unary((_data, call) => authStatus(deps, call)),
     Authenticate: unary((data, call) =>
       authenticate(deps, rpc.AuthenticateRequest.decode(data), call),
     ),
-    UserAdd: done(f.authUserAdd, rpc.AuthUserAddResponse, (data) => hashUserAddRequest(deps, data)),
-    UserGet: names(f.authUserGet, (header, roles) =>
+    UserAdd: done(fields.authUserAdd, rpc.AuthUserAddResponse, (data) =>
+      hashUserAddRequest(deps, data),
+    ),
+    UserGet: names(fields.authUserGet, (header, roles) =>
       rpc.AuthUserGetResponse.encode({ header, roles }).finish(),
     ),
-    UserList: names(f.authUserList, (header, users) =>
+    UserList: names(fields.authUserList, (header, users) =>
       rpc.AuthUserListResponse.encode({ header, users }).finish(),
     ),
-    UserDelete: done(f.authUserDelete, rpc.AuthUserDeleteResponse),
-    UserChangePassword: done(f.authUserChangePassword, rpc.AuthUserChangePasswordResponse, (data) =>
-      hashChangePasswordRequest(deps, data),
+    UserDelete: done(fields.authUserDelete, rpc.AuthUserDeleteResponse),
+    UserChangePassword: done(
+      fields.authUserChangePassword,
+      rpc.AuthUserChangePasswordResponse,
+      (data) => hashChangePasswordRequest(deps, data),
     ),
-    UserGrantRole: done(f.authUserGrantRole, rpc.AuthUserGrantRoleResponse),
-    UserRevokeRole: done(f.authUserRevokeRole, rpc.AuthUserRevokeRoleResponse),
-    RoleAdd: done(f.authRoleAdd, rpc.AuthRoleAddResponse),
-    RoleGet: permissions(f.authRoleGet),
-    RoleList: names(f.authRoleList, (header, roles) =>
+    UserGrantRole: done(fields.authUserGrantRole, rpc.AuthUserGrantRoleResponse),
+    UserRevokeRole: done(fields.authUserRevokeRole, rpc.AuthUserRevokeRoleResponse),
+    RoleAdd: done(fields.authRoleAdd, rpc.AuthRoleAddResponse),
+    RoleGet: permissions(fields.authRoleGet),
+    RoleList: names(fields.authRoleList, (header, roles) =>
       rpc.AuthRoleListResponse.encode({ header, roles }).finish(),
     ),
-    RoleDelete: done(f.authRoleDelete, rpc.AuthRoleDeleteResponse),
-    RoleGrantPermission: done(f.authRoleGrantPermission, rpc.AuthRoleGrantPermissionResponse),
-    RoleRevokePermission: done(f.authRoleRevokePermission, rpc.AuthRoleRevokePermissionResponse),
+    RoleDelete: done(fields.authRoleDelete, rpc.AuthRoleDeleteResponse),
+    RoleGrantPermission: done(fields.authRoleGrantPermission, rpc.AuthRoleGrantPermissionResponse),
+    RoleRevokePermission: done(
+      fields.authRoleRevokePermission,
+      rpc.AuthRoleRevokePermissionResponse,
+    ),
   }
   for (const [method, request] of Object.entries(textRequests)) {
     const handler = methods[method]
@@ -76,8 +83,9 @@ interface HeaderResponseCodec {
 type EncodeNames = (header: rpc.ResponseHeader, names: string[]) => Uint8Array
 
 /**
- * Returns a handler factory for each kind of outcome. `prepare` converts the client's message into
- * the one that is proposed.
+ * Returns a handler factory for each kind of outcome: `done` (only a header), `names` (a list of
+ * users or roles) and `permissions`. `prepare` converts the client's message into the one that is
+ * proposed.
  */
 function handlerFactories(deps: ServiceDeps) {
   const { headers } = deps

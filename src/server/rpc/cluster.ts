@@ -13,8 +13,8 @@ export function clusterService(deps: ServiceDeps): MethodTable {
   return service('etcdserverpb.Cluster', {
     MemberList: unary(async (data) => {
       const { linearizable } = rpc.MemberListRequest.decode(data)
-      // Old clients replace their endpoints with the client URLs in this list even if there are
-      // none, so wait until there are some.
+      // Wait until this member is ready if no member has published client URLs yet, because old
+      // clients replace their endpoints with the URLs in this list even if there are none.
       const hasUrls = deps.membership.list().some(({ clientUrls }) => clientUrls.length > 0)
       if (linearizable || !hasUrls) await deps.whenReady()
       if (linearizable) await deps.node.linearizable()

@@ -14,13 +14,13 @@ import type { WatchEvent } from '../../storage/mvcc/watch-event.js'
 import type { WatchHub } from '../../storage/mvcc/watch-hub.js'
 import { type MethodTable, service, streaming, unary } from './handlers.js'
 import {
+  createLocalClient,
   enqueue,
+  ensureSessionLease,
   type HandlerMap,
   type LocalClient,
-  localClientFor,
   oldestFirst,
   queueRange,
-  sessionLease,
   waitForTurn,
   watchEvents,
   withUnknownStatus,
@@ -33,11 +33,12 @@ export function electionService(
 ): MethodTable {
   const unaryWithClient = (
     handle: (client: LocalClient, data: Buffer, call: ServerCall) => Promise<Uint8Array>,
-  ) => unary((data, call) => withUnknownStatus(handle(localClientFor(methods, call), data, call)))
+  ) =>
+    unary((data, call) => withUnknownStatus(handle(createLocalClient(methods, call), data, call)))
   return service('v3electionpb.Election', {
     Campaign: unaryWithClient((client, data, call) => campaign(client, hub, { data, call })),
     Proclaim: unaryWithClient(proclaim),
-    Leader: unaryWithClient(leader),
+    Leader: unaryWithClient(getLeader),
     Observe: streaming((stream) => withUnknownStatus(observe(hub, methods, stream))),
     Resign: unaryWithClient(resign),
   })
@@ -49,7 +50,7 @@ async function campaign(
   { data, call }: { data: Buffer; call: ServerCall },
 ): Promise<Uint8Array> {
   const { name, lease: requestedLease, value } = election.CampaignRequest.decode(data)
-  const lease = await sessionLease(client, requestedLease)
+  const lease = await ensureSessionLease(client, requestedLease)
   const { key, revision, header, existingKv } = await enqueue(client, { name, lease, value })
   const leaderKey: election.LeaderKey = { name, key, rev: revision, lease }
   try {
@@ -70,7 +71,7 @@ async function proclaim(client: LocalClient, data: Buffer): Promise<Uint8Array> 
   return election.ProclaimResponse.encode({ header }).finish()
 }
 
-async function leader(client: LocalClient, data: Buffer): Promise<Uint8Array> {
+async function getLeader(client: LocalClient, data: Buffer): Promise<Uint8Array> {
   const { name } = election.LeaderRequest.decode(data)
   const { kvs, header } = await client.range({ ...queueRange(name), ...oldestFirst })
   const kv = kvs[0]
@@ -103,7 +104,10 @@ const deleteLeaderKey = (
 ): Promise<TxnResponse> =>
   txnIfOwner(client, leaderKey, { request_delete_range: { key: leaderKey.key } })
 
-/** Executes `op` only if the key is still the one that the candidate created. */
+/**
+ * Executes `op` only if the key is still the one that the candidate created. In the comparison,
+ * target 1 is CREATE and result 0 is EQUAL.
+ */
 function txnIfOwner(
   client: LocalClient,
   { key, rev }: election.LeaderKey,
@@ -122,7 +126,7 @@ async function observe(hub: WatchHub, methods: HandlerMap, stream: ServerStream)
   for await (const data of stream) {
     const { name } = election.LeaderRequest.decode(data)
     const queue = queueRange(name)
-    const client = localClientFor(methods, stream)
+    const client = createLocalClient(methods, stream)
     for (;;) {
       const { kvs, header } = await client.range({ ...queue, ...oldestFirst })
       const from = Number(header?.revision ?? 0) + 1

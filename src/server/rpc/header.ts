@@ -33,7 +33,7 @@ export class ResponseHeaders {
 
   /**
    * Returns the encoded header, which the caller must not modify. A `revision` of 0 omits the
-   * revision.
+   * revision. The protobuf tags are 0x18 for `revision` and 0x20 for `raft_term`.
    */
   encoded(revision: number): Buffer {
     const term = this.#term()
@@ -53,6 +53,7 @@ export class ResponseHeaders {
     return out
   }
 
+  /** Returns the header as a message object, for responses that the generated code encodes. */
   message(revision: number): ResponseHeader {
     return {
       cluster_id: this.#clusterId,

@@ -1,9 +1,11 @@
-// This module encodes the results of key-value operations as protobuf responses.
+// This module encodes the results of key-value operations as protobuf responses. In its comments,
+// `Message{1 a, 2 b}` lists the fields of a message with their numbers. The hexadecimal constants
+// are protobuf tags: the field number times eight, plus the wire type.
 import {
+  bytesFieldSize,
   type EncodedMessage,
-  fieldSize,
   numberFieldSize,
-  writeField,
+  writeBytesField,
   writeMessageField,
   writeNumberField,
 } from '../../protocol/etcd/field-writer.js'
@@ -38,7 +40,7 @@ export function encodeOpResult(header: Uint8Array, result: OpResult): Buffer {
     case 'put':
       return encodePutResponse(header, result.prev)
     case 'deleteRange':
-      return encodeDeleteRangeResponse(header, result.deleted, result.prevs)
+      return encodeDeleteRangeResponse(header, result.deletedCount, result.prevRecords)
     case 'txn':
       return encodeTxnResult(header, result.result)
   }
@@ -50,13 +52,18 @@ export function encodeTxnResult(header: Uint8Array, { succeeded, responses }: Tx
     tag: opTags[result.kind],
     bytes: encodeNestedResult(result),
   }))
-  let size = fieldSize(header.length) + (succeeded ? 2 : 0)
-  for (const { bytes } of encodedResponses) size += fieldSize(fieldSize(bytes.length))
+  let size = bytesFieldSize(header.length) + (succeeded ? 2 : 0)
+  for (const { bytes } of encodedResponses) size += bytesFieldSize(bytesFieldSize(bytes.length))
   const out = Buffer.allocUnsafe(size)
-  let offset = writeNumberField(out, writeField(out, 0, 0x0a, header), 0x10, succeeded ? 1 : 0)
+  let offset = writeNumberField(out, writeBytesField(out, 0, 0x0a, header), 0x10, succeeded ? 1 : 0)
   for (const { tag, bytes } of encodedResponses) {
     out[offset] = 0x1a // A ResponseOp, whose only field is the response to the operation.
-    offset = writeField(out, writeVarint(out, offset + 1, fieldSize(bytes.length)), tag, bytes)
+    offset = writeBytesField(
+      out,
+      writeVarint(out, offset + 1, bytesFieldSize(bytes.length)),
+      tag,
+      bytes,
+    )
   }
   return out
 }
@@ -105,10 +112,10 @@ interface RangeResponseFields {
  */
 function encodeRangeResponse(header: Uint8Array | undefined, fields: RangeResponseFields): Buffer {
   const { kvs, more, count } = fields
-  let size = (header ? fieldSize(header.length) : 0) + (more ? 2 : 0) + numberFieldSize(count)
-  for (const kv of kvs) size += fieldSize(kv.size)
+  let size = (header ? bytesFieldSize(header.length) : 0) + (more ? 2 : 0) + numberFieldSize(count)
+  for (const kv of kvs) size += bytesFieldSize(kv.size)
   const out = Buffer.allocUnsafe(size)
-  let offset = header ? writeField(out, 0, 0x0a, header) : 0
+  let offset = header ? writeBytesField(out, 0, 0x0a, header) : 0
   for (const kv of kvs) offset = writeMessageField(out, offset, 0x12, kv)
   offset = writeNumberField(out, offset, 0x18, more ? 1 : 0)
   writeNumberField(out, offset, 0x20, count)
@@ -117,9 +124,9 @@ function encodeRangeResponse(header: Uint8Array | undefined, fields: RangeRespon
 
 /** Encodes PutResponse{1 header, 2 prev_kv}. */
 function encodePutResponse(header: Uint8Array, prev: EncodedMessage | undefined): Buffer {
-  const size = fieldSize(header.length) + (prev ? fieldSize(prev.size) : 0)
+  const size = bytesFieldSize(header.length) + (prev ? bytesFieldSize(prev.size) : 0)
   const out = Buffer.allocUnsafe(size)
-  const offset = writeField(out, 0, 0x0a, header)
+  const offset = writeBytesField(out, 0, 0x0a, header)
   if (prev) writeMessageField(out, offset, 0x12, prev)
   return out
 }
@@ -130,10 +137,10 @@ function encodeDeleteRangeResponse(
   deleted: number,
   prevs: readonly EncodedMessage[],
 ) {
-  let size = fieldSize(header.length) + numberFieldSize(deleted)
-  for (const prev of prevs) size += fieldSize(prev.size)
+  let size = bytesFieldSize(header.length) + numberFieldSize(deleted)
+  for (const prev of prevs) size += bytesFieldSize(prev.size)
   const out = Buffer.allocUnsafe(size)
-  let offset = writeField(out, 0, 0x0a, header)
+  let offset = writeBytesField(out, 0, 0x0a, header)
   offset = writeNumberField(out, offset, 0x10, deleted)
   for (const prev of prevs) offset = writeMessageField(out, offset, 0x1a, prev)
   return out

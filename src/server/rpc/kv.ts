@@ -1,5 +1,6 @@
-// This module implements the KV service. Reads are served from the local store once it is known to
-// be up to date, and writes go through the Raft log.
+// This module implements the KV service. Writes go through the Raft log. Reads are served from the
+// local store, and unless they are serializable, they first wait until it is known to be up to
+// date.
 import { encodeBytesField } from '../../protocol/etcd/field-writer.js'
 import {
   CompactionRequest,
@@ -85,8 +86,8 @@ function readRange(
   checkRead(deps, request, identity)
   const result = executeRange(deps.store, request)
   const header = deps.headers.encoded(deps.store.revision)
-  // The result holds only references, but the response copies all the data, so wait until there is
-  // capacity for it.
+  // The result holds only references, but the encoded response copies all the data, so wait until
+  // the gRPC server has buffer capacity for it.
   const capacityWait = request.keys_only
     ? undefined
     : call.reserveResponse?.(estimateRangeBytes(result))
@@ -213,8 +214,8 @@ function checkDeleteRequest(request: DeleteRangeRequest): void {
 }
 
 /**
- * Validates a transaction. `opsMax` limits the length of each list, and a nested transaction may
- * use only what the enclosing levels leave over.
+ * Validates a transaction. `opsMax` limits the length of each list (compare, success and failure).
+ * For a nested transaction, the limit is reduced by the longest list of each enclosing one.
  * @throws EtcdError tooManyOps, emptyKey, duplicateKey, and the errors of the operations
  */
 function checkTxnRequest(request: TxnRequest, opsMax: number): void {

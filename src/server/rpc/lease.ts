@@ -39,7 +39,7 @@ async function grant(deps: LeaseDeps, data: Buffer, call: ServerCall): Promise<U
   const request = rpc.LeaseGrantRequest.decode(data)
   lessor.checkTtl(Number(request.TTL))
   await deps.quotaCheck(leaseGrantCost(request))
-  const id = request.ID === '0' ? ids.nextLease().toString() : request.ID
+  const id = request.ID === '0' ? ids.nextLeaseId().toString() : request.ID
   const message = rpc.LeaseGrantRequest.encode({ ...request, ID: id }).finish()
   const identity = await access.identify(call)
   const grantOutcome = await proposer.propose(requestField.leaseGrant, message, {
@@ -85,7 +85,8 @@ async function timeToLive(deps: LeaseDeps, data: Buffer, call: ServerCall): Prom
   const atStart = { revision: store.revision, authRevision: auth.revision }
   if (keys) await checkLeaseKeyAccess(deps, [BigInt(ID)], 'read', call)
   const lease = await deps.leases.timeToLive(BigInt(ID), keys, call.signal)
-  // A lease that is gone stays gone, so any revision after its removal is valid for the response.
+  // For a missing lease, the response carries this member's revision. Catch up first, so that this
+  // revision is not older than the removal of the lease.
   if (lease === undefined) await deps.node.linearizable()
   // The user may have lost access to the keys before the leader responded.
   if (keys && auth.isEnabled && auth.revision !== atStart.authRevision) {
@@ -105,10 +106,10 @@ async function timeToLive(deps: LeaseDeps, data: Buffer, call: ServerCall): Prom
 
 async function listLeases(deps: LeaseDeps, call: ServerCall): Promise<Uint8Array> {
   const { lessor, headers, store } = deps
-  await checkLeaseKeyAccess(deps, lessor.leases(), 'read', call)
+  await checkLeaseKeyAccess(deps, lessor.leaseIds(), 'read', call)
   return rpc.LeaseLeasesResponse.encode({
     header: headers.message(store.revision),
-    leases: lessor.leases().map((id) => ({ ID: id.toString() })),
+    leases: lessor.leaseIds().map((id) => ({ ID: id.toString() })),
   }).finish()
 }
 

@@ -1,6 +1,7 @@
 // This module implements the Lock service, a server-side lock for clients that have no lock
 // implementation of their own. The key layout is the same as in etcd's client libraries, so both
-// kinds of lock exclude each other.
+// kinds of lock exclude each other. The module also exports the queue of keys and the in-process
+// client that the Election service uses.
 import type { KeyValue } from '../../protocol/etcd/gen/kv.js'
 import {
   LockRequest,
@@ -31,8 +32,8 @@ interface UnaryRequest {
 
 async function lock(hub: ServiceDeps['hub'], methods: HandlerMap, { data, call }: UnaryRequest) {
   const { name, lease: requestedLease } = LockRequest.decode(data)
-  const client = localClientFor(methods, call)
-  const lease = await sessionLease(client, requestedLease)
+  const client = createLocalClient(methods, call)
+  const lease = await ensureSessionLease(client, requestedLease)
   const entry = await enqueue(client, { name, lease, value: Buffer.alloc(0) })
   const { key, revision } = entry
   if (entry.owner === undefined || entry.owner.create_revision === revision) {
@@ -52,18 +53,19 @@ async function lock(hub: ServiceDeps['hub'], methods: HandlerMap, { data, call }
 
 async function unlock(methods: HandlerMap, { data, call }: UnaryRequest): Promise<Uint8Array> {
   const { key } = UnlockRequest.decode(data)
-  const { header } = await localClientFor(methods, call).deleteRange({ key })
+  const { header } = await createLocalClient(methods, call).deleteRange({ key })
   return UnlockResponse.encode({ header }).finish()
 }
 
 // Locks and elections share the following algorithm. The keys under one prefix form a queue,
 // ordered by creation revision. The owner of the first key holds the lock or is the leader, and
 // every other client waits until all keys before its own are gone. Each key is attached to its
-// owner's lease and is deleted with it.
+// owner's lease and is deleted with it. For example, with a lock named L:
 //
-//     L/1a2b  created at 7   the owner
-//     L/77    created at 9   waits for L/1a2b
-//     L/3c    created at 12  waits for L/77, then checks again for keys older than 12
+//     key (name/lease ID)   creation revision   state
+//     L/1a2b                7                   holds the lock
+//     L/77                  9                   waits for L/1a2b
+//     L/3c                  12                  waits for L/77, then checks again for older keys
 
 /** The TTL of etcd's own sessions. It is long enough for the client to take over the keep-alive. */
 const sessionTtlSeconds = '60'
@@ -72,7 +74,7 @@ const sessionTtlSeconds = '60'
  * Returns `lease` if the client provided one. Otherwise it grants a new lease, which the client
  * must keep alive.
  */
-export async function sessionLease(client: LocalClient, lease: string): Promise<string> {
+export async function ensureSessionLease(client: LocalClient, lease: string): Promise<string> {
   if (lease !== '0') return lease
   return (await client.leaseGrant({ TTL: sessionTtlSeconds })).ID
 }
@@ -108,7 +110,10 @@ interface QueueEntry {
   owner: KeyValue | undefined
 }
 
-/** Adds a key for `lease` to the queue, or finds the key that the lease already has there. */
+/**
+ * Adds a key for `lease` to the queue, or finds the key that the lease already has there. In the
+ * comparison, target 1 is CREATE and result 0 is EQUAL.
+ */
 export async function enqueue(
   client: LocalClient,
   { name, lease, value }: { name: Buffer; lease: string; value: Buffer },
@@ -190,13 +195,13 @@ export async function* watchEvents(
  * the same handlers and the same token as the remote client, so it has exactly that client's
  * permissions.
  */
-export type LocalClient = ReturnType<typeof localClientFor>
+export type LocalClient = ReturnType<typeof createLocalClient>
 
 /** The RPC handlers, by full method path. */
 export type HandlerMap = ReadonlyMap<string, Handler>
 
 /** Returns a `LocalClient` that acts on behalf of the client of `call`. */
-export function localClientFor(methods: HandlerMap, call: ServerCall) {
+export function createLocalClient(methods: HandlerMap, call: ServerCall) {
   const method =
     <Request, Response>(
       name: string,
@@ -223,8 +228,8 @@ export function localClientFor(methods: HandlerMap, call: ServerCall) {
 const copyCallFields = ({ metadata, signal, peer }: ServerCall) => ({ metadata, signal, peer })
 
 /**
- * Converts any error into one with the status Unknown and the same text. The Lock and Election
- * services are clients of the other services, and pass on only the text of their errors.
+ * Converts any error into one with the status Unknown and the same text. As in etcd, the Lock and
+ * Election services are clients of the other services, and pass on only the text of their errors.
  */
 export async function withUnknownStatus<T>(result: Promise<T>): Promise<T> {
   try {

@@ -48,7 +48,7 @@ function status(deps: ServiceDeps): Uint8Array {
     leader: leader.toString(),
     raftIndex: String(commit),
     raftTerm: String(term),
-    raftAppliedIndex: String(node.applied),
+    raftAppliedIndex: String(node.appliedIndex),
     errors: [...errors, ...alarmTexts],
     dbSizeInUse: String(size.inUseBytes),
     isLearner: isLearner(),
@@ -58,7 +58,10 @@ function status(deps: ServiceDeps): Uint8Array {
   }).finish()
 }
 
-/** Even a GET goes through the log, so that it returns the alarms that all members agree on. */
+/**
+ * Lists, activates or deactivates alarms. Even a GET goes through the log, so that it returns the
+ * alarms that all members agree on.
+ */
 async function alarm(deps: ServiceDeps, data: Buffer, call: ServerCall): Promise<Uint8Array> {
   const { proposer, headers, access } = deps
   const { action } = rpc.AlarmRequest.decode(data)
@@ -129,7 +132,7 @@ async function downgrade(deps: ServiceDeps, data: Buffer, caller: ServerCall) {
   const { action, version } = rpc.DowngradeRequest.decode(data)
   /** The revision at which the log entry was applied, if one was proposed. */
   let revision: number | undefined
-  // The cluster version before the members agree on a new one.
+  // The response reports the cluster version as it was before this request took effect.
   let currentVersion: string
   if (action === rpc.DowngradeRequest_DowngradeAction.VALIDATE) {
     await checkDowngradeTarget(deps, parseTargetVersion(version))

@@ -1,10 +1,10 @@
 // This module splits one range into chunks for RangeStream, so that neither side holds a large
-// response in memory at once. All chunks are read at the revision of the first. Merged field by
-// field, they equal the unary response.
+// response in memory at once. All chunks are read at the same revision. Merged field by field, they
+// equal the response of the unary Range call.
 //
-// Writes continue while the chunks are being sent. The header contains the revision of the first
-// chunk rather than the latest one. Otherwise a client that lists and then watches from the next
-// revision would miss the changes in between.
+// Writes continue while the chunks are being sent. The header is sent with the last chunk, but
+// contains the store's revision at the time of the first. Otherwise a client that lists and then
+// watches from the next revision would miss the changes in between.
 import {
   RangeRequest_SortOrder as Order,
   type RangeRequest,
@@ -82,9 +82,10 @@ function newItemReader(
   const end = normalizeRangeEnd(request.range_end)
   const revision = Number(request.revision)
   return (countMax) => {
-    // Counting the remaining keys for every chunk would take quadratic time.
+    // Set `isUncounted`, because counting the remaining keys for every chunk would take quadratic
+    // time.
     const limit = Math.max(countMax, 1)
-    const { items } = store.range(key, end, { revision, limit, isUncounted: true })
+    const { items } = store.range(key, end, { revision, limit, skipsCount: true })
     const last = items.at(-1)
     if (last !== undefined) key = Buffer.concat([last.key, Buffer.alloc(1)])
     return items
@@ -92,8 +93,9 @@ function newItemReader(
 }
 
 /**
- * Rejects the requests that etcd does not stream. Like etcd, it accepts a sort target without an
- * order and rejects most explicit orders.
+ * Rejects the requests that etcd does not stream: those with a revision filter, or with an explicit
+ * sort order other than ascending by key. Like etcd, it accepts any sort target if no order is
+ * given.
  */
 function checkStreamable({ sort_target: target, sort_order: order, ...request }: RangeRequest) {
   const isDefaultOrder = order === Order.NONE || (order === Order.ASCEND && target === Target.KEY)

@@ -36,8 +36,10 @@ export interface ServiceDeps {
   node: Node
   proposer: Proposer
   reconfigurer: Reconfigurer
+  /** Generates the IDs of proposals and leases. */
   ids: RequestIds
   headers: ResponseHeaders
+  /** Renews leases and reads their remaining TTL on the leader. */
   leases: LeaderLeases
   /** The options for HTTP requests to peers, such as the TLS certificate. */
   peerRequestOptions: Partial<PeerRequestOptions>
@@ -46,16 +48,19 @@ export interface ServiceDeps {
    * @throws EtcdError notLeader, badLeaderTransferee
    */
   transferLeadership(to: bigint): Promise<void>
+  /** Notifies streams when there has been no leader for too long. */
   leaderless: NoLeaderMonitor
   isLearner(): boolean
   /**
    * Returns a promise that resolves when the member is ready, or undefined if it is ready already.
    */
   whenReady(): Promise<void> | undefined
+  /** The estimated size of the database. */
   size: DatabaseSize
   memory: MemoryBudget
   /** The counters and timings for metrics. */
   stats: MemberStats
+  /** Logs warnings about slow requests. */
   slow: SlowRequests
   clock: Clock
   log: Log

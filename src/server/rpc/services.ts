@@ -58,7 +58,8 @@ const learnerMethods: ReadonlySet<string> = new Set([
 ])
 
 /**
- * The methods that a member serves before it is ready, because they show what it is waiting for.
+ * The methods that a member serves before it is ready, because they help an operator to see why it
+ * is not.
  */
 const methodsBeforeReady: ReadonlySet<string> = new Set([
   '/etcdserverpb.Cluster/MemberList',

@@ -3,9 +3,9 @@
 // reused buffer, because the generated code would copy each byte twice into short-lived buffers.
 import { createHash } from 'node:crypto'
 import {
-  fieldSize,
+  bytesFieldSize,
   numberFieldSize,
-  writeField,
+  writeBytesField,
   writeNumberField,
 } from '../../protocol/etcd/field-writer.js'
 import {
@@ -56,12 +56,14 @@ function newResponseEncoder(
   version: Buffer,
 ): (blob: Buffer, remainingBytes: number) => FramedMessages {
   const sizeMax =
-    numberFieldSize(Number.MAX_SAFE_INTEGER) + fieldSize(blobBytes) + fieldSize(version.length)
+    numberFieldSize(Number.MAX_SAFE_INTEGER) +
+    bytesFieldSize(blobBytes) +
+    bytesFieldSize(version.length)
   const bytes = Buffer.allocUnsafeSlow(messagePrefixBytes + sizeMax)
   return (blob, remainingBytes) => {
     let offset = writeNumberField(bytes, messagePrefixBytes, tag.remainingBytes, remainingBytes)
-    offset = writeField(bytes, offset, tag.blob, blob)
-    if (version.length > 0) offset = writeField(bytes, offset, tag.version, version)
+    offset = writeBytesField(bytes, offset, tag.blob, blob)
+    if (version.length > 0) offset = writeBytesField(bytes, offset, tag.version, version)
     writeMessagePrefix(bytes, 0, offset - messagePrefixBytes)
     return { bytes: bytes.subarray(0, offset), count: 1 }
   }

@@ -1,18 +1,23 @@
 // `WatchResponseEncoder` encodes the responses of a Watch call into one buffer, each preceded by
-// its gRPC message prefix. One write may be sent to a thousand watchers, so encoding a response
-// with events creates no message objects. The shared parts (key-values and header) are encoded once
-// and copied, and the ID of the watcher is inserted between them:
+// its gRPC message prefix. One change to a key may be sent to a thousand watchers, so encoding a
+// response with events creates no message objects. The shared parts (key-values and header) are
+// encoded once and copied, and the ID of the watcher is inserted between them. A response has this
+// layout, with each field's protobuf tag before its name:
 //
-//     | prefix | 0a header | 10 watch_id | 38 fragment | 5a event | 5a event | ...
+//     | prefix | 0x0a header | 0x10 watch_id | 0x38 fragment | 0x5a event | 0x5a event | ...
 
-import { fieldSize, writeField, writeMessageField } from '../../protocol/etcd/field-writer.js'
+import {
+  bytesFieldSize,
+  writeBytesField,
+  writeMessageField,
+} from '../../protocol/etcd/field-writer.js'
 import { WatchResponse } from '../../protocol/etcd/gen/rpc.js'
 import type { FramedMessages } from '../../protocol/grpc/message-framing.js'
 import { messagePrefixBytes, writeMessagePrefix } from '../../protocol/grpc/message-framing.js'
 import type { WatchBatch, WatchEvent } from '../../storage/mvcc/watch-event.js'
 import type { ResponseHeaders } from './header.js'
 
-/** Pending responses are combined into one write until they reach this size. */
+/** Pending responses are combined into one write to the stream until they reach this size. */
 const writeBatchBytes = 64 * 1024
 
 const headerTag = 0x0a
@@ -42,8 +47,9 @@ export class WatchResponseEncoder {
   }
 
   /**
-   * Encodes the batches that `take` returns, or returns undefined if there are none. The bytes are
-   * valid only until the next call.
+   * Encodes the batches that `take` returns, until there are no more or the responses reach
+   * `writeBatchBytes`. Returns undefined if there are none. The bytes are valid only until the next
+   * call.
    */
   encodePending(take: () => WatchBatch | undefined): EncodedWatchResponses | undefined {
     this.#usedBytes = 0
@@ -103,15 +109,15 @@ export class WatchResponseEncoder {
   ): void {
     const header = this.#headers.encoded(revision)
     const id = watcher === undefined || watcher.id === 0n ? emptyBytes : watcher.idVarint
-    let size = fieldSize(header.length) + (isFragment ? 2 : 0)
+    let size = bytesFieldSize(header.length) + (isFragment ? 2 : 0)
     if (id.length > 0) size += 1 + id.length
-    for (const event of events) size += fieldSize(event.size)
+    for (const event of events) size += bytesFieldSize(event.size)
     let offset = this.#reserveMessage(size)
     const bytes = this.#bytes
-    offset = writeField(bytes, offset, headerTag, header)
+    offset = writeBytesField(bytes, offset, headerTag, header)
     if (id.length > 0) {
       bytes[offset++] = idTag
-      // `i` is less than the length.
+      // The cast is safe, because `i` is less than the length.
       for (let i = 0; i < id.length; i++) bytes[offset++] = id[i] as number
     }
     if (isFragment) {
@@ -150,7 +156,7 @@ function splitIntoFragments(events: readonly WatchEvent[], bytesMax: number): Wa
   let fragment: WatchEvent[] = []
   let bytes = 0
   for (const event of events) {
-    const size = fieldSize(event.size)
+    const size = bytesFieldSize(event.size)
     if (fragment.length > 0 && bytes + size >= bytesMax) {
       eventFragments.push(fragment)
       fragment = []

@@ -70,8 +70,8 @@ async function receiveRequests(deps: WatchDeps, stream: ServerStream, watchStrea
 }
 
 /**
- * The errors that are reported to the client unchanged. All others are reported as a denied
- * permission.
+ * The errors of a permission check that are reported to the client unchanged. All others are
+ * reported as a denied permission.
  */
 const reportedErrorCodes: readonly string[] = ['userEmpty', 'invalidAuthToken', 'authOldRevision']
 
@@ -84,8 +84,8 @@ async function checkWatchPermission(
   request: rpc.WatchCreateRequest,
   stream: ServerStream,
 ) {
-  // A negative start revision takes precedence over a permission error, and `WatchStream` rejects
-  // it.
+  // Skip the check for a negative start revision. `WatchStream` rejects such a request, and that
+  // error takes precedence over a permission error.
   if (!deps.auth.isEnabled || Number(request.start_revision) < 0) return undefined
   const key = request.key.length === 0 ? firstKey : request.key
   try {
@@ -126,8 +126,8 @@ interface SendOptions {
 }
 
 /**
- * Sends pending responses as fast as the client reads them. It uses callbacks because one write may
- * notify a thousand streams, and promises would cost more than the responses themselves.
+ * Sends pending responses as fast as the client reads them. It uses callbacks because one change to
+ * a key may notify a thousand streams, and promises would cost more than the responses themselves.
  */
 function sendResponses(
   stream: ServerStream,

@@ -8,7 +8,7 @@ import { messages, methods, numbers } from '../../protocol/etcd/gen/schema.js'
 import { readVarint, varintBytesMax, varintEnd } from '../../protocol/etcd/varint.js'
 import type { Handler, ServerStream } from '../../protocol/grpc/server/server.js'
 import { RpcError, Status } from '../../protocol/grpc/status.js'
-import { goName } from '../slow-requests.js'
+import { toGoName } from '../slow-requests.js'
 import { overrideStream, streaming, unary } from './handlers.js'
 
 /** Wraps `handler` so that malformed requests are rejected before they reach it. */
@@ -66,7 +66,7 @@ interface FieldSchema {
   readonly name: string
   /**
    * The protobuf wire type: 0 is a varint, 1 is eight bytes, 2 is length-delimited, and 5 is four
-   * bytes.
+   * bytes. Types 3 and 4, which start and end a group, occur only in unknown fields.
    */
   readonly wireType: number
   /** True for a repeated numeric field, which may be encoded either packed or unpacked. */
@@ -78,8 +78,8 @@ interface FieldSchema {
 type MessageSchema = readonly (FieldSchema | undefined)[]
 
 /**
- * The maximum nesting depth. Transactions can be nested, but no deeper than their limit on
- * operations.
+ * The maximum nesting depth of messages. Only transactions can be nested repeatedly, and the
+ * default of `--max-txn-ops` keeps them well below this depth.
  */
 const depthMax = 1000
 
@@ -186,7 +186,7 @@ class WireValidator {
 function findWireTypeError(field: FieldSchema | undefined, wireType: number): string | undefined {
   if (field === undefined || field.wireType === wireType) return undefined
   if (field.isPackable && wireType === 2) return undefined
-  return `proto: wrong wireType = ${wireType} for field ${goName(field.name)}`
+  return `proto: wrong wireType = ${wireType} for field ${toGoName(field.name)}`
 }
 
 const schemaCache = new Map<string, MessageSchema>()

@@ -57,7 +57,8 @@ export async function newAdmission(rules: AdmissionRules, files: Files): Promise
   return {
     problem,
     async refusal({ certificate, address }) {
-      if (certificate === undefined) return undefined // The port did not request a certificate.
+      // The port did not request a certificate, so there is nothing to check.
+      if (certificate === undefined) return undefined
       try {
         revoked = await readRevokedSerials(crlFile, files)
       } catch (error) {
@@ -85,7 +86,10 @@ async function readRevokedSerials(
   }
 }
 
-/** Checks the whole chain, because an intermediate CA may have been revoked too. */
+/**
+ * Returns an error text if any certificate in the chain is revoked, because an intermediate CA may
+ * have been revoked too.
+ */
 function revocationProblem(certificate: X509Certificate, revoked: ReadonlySet<string>) {
   for (
     let current: X509Certificate | undefined = certificate;
@@ -187,7 +191,8 @@ function parseRevokedSerials(file: Buffer): ReadonlySet<string> {
   const [list] = parseDerValues(toDer(file))
   const [signedPart] = parseDerValues(sequenceContents(list))
   const fields = parseDerValues(sequenceContents(signedPart))
-  // The issuer is also a sequence, but it comes before the time.
+  // Search for the sequence of revoked certificates only after the time field, because the
+  // algorithm and the issuer before it are sequences too.
   const timeIndex = fields.findIndex(
     ({ tag }) => tag === tags.utcTime || tag === tags.generalizedTime,
   )

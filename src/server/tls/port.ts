@@ -41,7 +41,7 @@ export interface PortTls {
  * case only non-TLS URLs work.
  * @throws ConfigError
  */
-async function portTls(
+async function loadPortTls(
   config: ServerConfig,
   platform: Platform,
   settings: PortSettings,
@@ -68,7 +68,8 @@ async function portTls(
   const { trustedCaFile } = names
   const ca = trustedCaFile && (await readTrustedCa(trustedCaFile, platform.files))
   const listen = toServerTls({ ...pair, ca, client: undefined })
-  // Other members' self-signed certificates cannot be verified.
+  // Skip verification when dialing, because other members' self-signed certificates cannot be
+  // verified.
   return { listen, dial: () => ({ ...pair, insecureSkipVerify: true }) }
 }
 
@@ -132,12 +133,12 @@ function checkRules({ port, names, rules, requiresClientCert, autoTlsUrls }: Por
  * Builds the TLS configuration of the client port. Returns undefined if TLS is not configured.
  * @throws ConfigError
  */
-export async function clientTls(
+export async function loadClientTls(
   config: ServerConfig,
   platform: Platform,
 ): Promise<ServerTls | undefined> {
   const { certFile, keyFile, trustedCaFile, autoTls } = config
-  const tls = await portTls(config, platform, {
+  const tls = await loadPortTls(config, platform, {
     port: 'client',
     names: { certFile, keyFile, trustedCaFile },
     rules: {
@@ -158,7 +159,7 @@ export async function clientTls(
  * not configured.
  * @throws ConfigError
  */
-export async function peerTls(
+export async function loadPeerTls(
   config: ServerConfig,
   platform: Platform,
 ): Promise<PortTls | undefined> {
@@ -171,7 +172,7 @@ export async function peerTls(
         'certificates from --peer-auto-tls are not signed by a CA',
     )
   }
-  return portTls(config, platform, {
+  return loadPortTls(config, platform, {
     port: 'peer',
     names: {
       certFile,

@@ -15,7 +15,7 @@ const dayMs = 24 * 60 * 60 * 1000
  * Generates a key and a self-signed certificate for the given host names and IP addresses, valid
  * for `years` from `nowMs`.
  */
-export function createSelfSigned(
+export function createSelfSignedCertificate(
   hosts: readonly string[],
   { nowMs, serial, years = 1 }: { nowMs: number; serial: Buffer; years?: number },
 ) {
@@ -23,7 +23,7 @@ export function createSelfSigned(
   const publicKey = createPublicKey(privateKey).export({ type: 'spki', format: 'der' })
   const validity = [encodeTime(nowMs - dayMs), encodeTime(nowMs + years * 365 * dayMs)]
   const signedPart = sequence(
-    derValue(0xa0, integer(Buffer.from([2]))), // X.509 version 3
+    derValue(0xa0, integer(Buffer.from([2]))), // The value 2 means X.509 version 3.
     // The leading 1 keeps the serial number positive.
     integer(Buffer.concat([Buffer.from([1]), serial])),
     ecdsaWithSha256,
@@ -40,8 +40,9 @@ export function createSelfSigned(
 }
 
 /**
- * Builds the extensions. Key usage is omitted, because OpenSSL trusts a self-signed certificate
- * only if it is allowed to sign certificates.
+ * Builds the extensions: the extended key usage, and the subject alternative names (tag 0x87 for an
+ * IP address, 0x82 for a DNS name). The basic key usage extension is omitted, because with it
+ * OpenSSL trusts a self-signed certificate only if it is allowed to sign certificates.
  */
 function extensions(hosts: readonly string[]): Buffer[] {
   const names = hosts.map((host) => {
@@ -140,7 +141,11 @@ export async function loadOrCreateSelfSigned(
     return 'host' in at ? [at.host] : []
   })
   const generate = () =>
-    createSelfSigned([...new Set(hosts)], { nowMs: clock.wall(), serial: random.bytes(15), years })
+    createSelfSignedCertificate([...new Set(hosts)], {
+      nowMs: clock.wall(),
+      serial: random.bytes(15),
+      years,
+    })
   if (dataDir === undefined) return generate()
   const dir = path.join(dataDir, 'fixtures', folder)
   const [certFile, keyFile] = [path.join(dir, 'cert.pem'), path.join(dir, 'key.pem')]

@@ -2,7 +2,7 @@
 // log. An active alarm makes every member reject requests: NOSPACE rejects those that grow the
 // store, and CORRUPT rejects all that modify it.
 import { AlarmType } from '../../protocol/etcd/gen/rpc.js'
-import { type AlarmRecord, alarmKey } from '../schema.js'
+import { type AlarmRecord, encodeAlarmKey } from '../schema.js'
 
 export class Alarms {
   readonly #active = new Map<string, AlarmRecord>()
@@ -17,11 +17,14 @@ export class Alarms {
     return false
   }
 
-  /** Returns the active alarms of one type, sorted by their bucket keys. NONE selects all types. */
+  /**
+   * Returns the active alarms of one type, in the order in which the `alarm` bucket stores them.
+   * NONE selects all types.
+   */
   list(type: AlarmType = AlarmType.NONE): AlarmRecord[] {
     return [...this.#active.values()]
       .filter(({ alarm }) => type === AlarmType.NONE || alarm === type)
-      .sort((a, b) => Buffer.compare(alarmKey(a), alarmKey(b)))
+      .sort((a, b) => Buffer.compare(encodeAlarmKey(a), encodeAlarmKey(b)))
   }
 
   /**

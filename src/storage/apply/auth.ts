@@ -51,7 +51,8 @@ export function applyAuth(
     const { name: user, simple_token: tokenPrefix } = request.authenticate
     return { kind: 'login', login: auth.logIn({ user, tokenPrefix, index }) }
   }
-  // Only etcd members log this request, and the member that received it sends the response.
+  // tsctl never proposes this request, but etcd members do. There is nothing to apply, because the
+  // etcd member that received it sends the response.
   if (request.auth_status) return doneResult
   if (request.auth_user_get || request.auth_role_get) return getUserOrRole(auth, request, identity)
   if (request.auth_user_list) return { kind: 'names', names: auth.userNames() }
@@ -129,8 +130,8 @@ function copyPermission({ permType, key, range_end }: Permission): Permission {
 }
 
 /**
- * Returns the password hash to store. etcd before 3.5 logs the plaintext password, and each member
- * hashes it separately.
+ * Returns the password hash to store. The log entry normally contains the hash, in base64. etcd
+ * before 3.5 logs the plaintext password instead, which each member then has to hash itself.
  */
 function passwordHashToStore(
   { passwords }: AuthStore,

@@ -2,8 +2,9 @@
 // transaction is checked as a whole before any of it runs, including both branches, regardless of
 // which one will be taken.
 //
-//     read    ranges, compares, watches, and the keys whose prev_kv is requested
-//     write   puts and deletes; every key of a lease, to put with that lease or to revoke it
+//     access   required for
+//     read     ranges, compares, watches, and the keys whose prev_kv is requested
+//     write    puts and deletes; every key of a lease, to put with that lease or to revoke it
 import type { InternalRaftRequest } from '../../protocol/etcd/gen/raft_internal.js'
 import type {
   DeleteRangeRequest,

@@ -1,6 +1,7 @@
 // This module applies a committed request to the keys, leases, users and alarms. It is
 // deterministic: the same requests produce the same state on every member, regardless of its clock,
-// and in tools that replay the log of a stopped member. A rejected request changes nothing.
+// and in tools that replay the log of a stopped member. A rejected request changes nothing, except
+// in `applyLeaseCheckpoints`.
 import type {
   InternalRaftRequest,
   LeaseCheckpointRequest,

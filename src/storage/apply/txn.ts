@@ -14,7 +14,7 @@ const { Compare_CompareResult: Result, Compare_CompareTarget: Target } = rpc
 export type OpResult =
   | { kind: 'range'; request: rpc.RangeRequest; revision: number; result: RangeResult }
   | { kind: 'put'; revision: number; prev: StoredRecord | undefined }
-  | { kind: 'deleteRange'; revision: number; deleted: number; prevs: StoredRecord[] }
+  | { kind: 'deleteRange'; revision: number; deletedCount: number; prevRecords: StoredRecord[] }
   | { kind: 'txn'; result: TxnResult }
 
 export interface TxnResult {
@@ -40,8 +40,8 @@ export interface LeaseLookup {
 }
 
 /**
- * Returns whether both branches contain only range operations, with no writes or nested
- * transactions.
+ * Returns whether both branches contain only range operations. A nested transaction makes the
+ * result false, even if it only reads.
  */
 export function isReadOnly(request: rpc.TxnRequest): boolean {
   const areAllRanges = (ops: readonly rpc.RequestOp[]) =>
@@ -59,6 +59,10 @@ export function isSerializable(request: rpc.TxnRequest): boolean {
   return areAllSerializable(request.success) && areAllSerializable(request.failure)
 }
 
+/**
+ * Evaluates the compares of the transaction, and those of the transactions nested in the selected
+ * branch.
+ */
 export function choosePath(reader: RangeReader, request: rpc.TxnRequest): TxnPath {
   const succeeded = request.compare.every((compare) => evaluateCompare(reader, compare))
   const ops = succeeded ? request.success : request.failure
@@ -132,8 +136,8 @@ export function executeReads(
 }
 
 /**
- * Checks a standalone put. etcd checks the lease first for such a put, but last for a put within a
- * transaction.
+ * Checks a standalone put. The order of the checks determines the error: etcd checks the lease
+ * before the `ignore_*` flags for such a put, but after them for a put within a transaction.
  * @throws EtcdError leaseNotFound, keyNotFound
  */
 export function checkPut(reader: RangeReader, request: rpc.PutRequest, leases: LeaseLookup): void {
@@ -168,8 +172,8 @@ export function executeDeleteOp(txn: WriteTxn, request: rpc.DeleteRangeRequest):
   return {
     kind: 'deleteRange',
     revision: txn.revision,
-    deleted: deletedRecords.length,
-    prevs: request.prev_kv ? deletedRecords : [],
+    deletedCount: deletedRecords.length,
+    prevRecords: request.prev_kv ? deletedRecords : [],
   }
 }
 

@@ -1,5 +1,6 @@
 // This module implements bcrypt, the password hash that etcd stores ("A Future-Adaptable Password
-// Scheme", Provos and Mazières, 1999). It is Blowfish with a deliberately expensive key schedule.
+// Scheme", Provos and Mazières, 1999). It is Blowfish with a deliberately expensive key schedule. A
+// hash looks like this (without the space):
 //
 //     $2a$10$N9qo8uLOickgx2ZMRZoMye IjZAgcfl7p92ldGxad68LJZdL17lhWy
 //      |   |  salt, 16 bytes         digest, 23 bytes
@@ -12,15 +13,15 @@
 
 export const costMin = 4
 export const costMax = 31
-/**
- * The number of password bytes that bcrypt uses. For a shorter password, they include the
- * terminating NUL.
- */
+/** The maximum number of password bytes that bcrypt uses. It ignores any further bytes. */
 export const passwordBytesMax = 72
 export const saltBytes = 16
 
 const digestBytes = 23
-/** Both step sizes amount to about a millisecond of work. */
+/**
+ * The work between two yields, about a millisecond: key schedule rounds here, and the series for pi
+ * in `termsPerStep`.
+ */
 const roundsPerStep = 16
 const termsPerStep = 512n
 const pArrayWords = 18
@@ -111,7 +112,10 @@ class Blowfish {
     return out.subarray(0, digestBytes)
   }
 
-  /** Overwrites `target`, two words at a time, with successive encryptions of the running block. */
+  /**
+   * Overwrites `target`, two words at a time, with successive encryptions of the current 64-bit
+   * block (`#left` and `#right`).
+   */
   #refill(target: Int32Array, salt: Int32Array, offset: number): void {
     for (let i = 0; i < target.length; i += 2) {
       this.#left ^= wordAt(salt, (offset + i) & 3)
@@ -122,7 +126,7 @@ class Blowfish {
     }
   }
 
-  /** Encrypts the running block in 16 rounds, two per loop iteration. */
+  /** Encrypts the current block (`#left` and `#right`) in 16 rounds, two per loop iteration. */
   #encrypt(): void {
     const p = this.#p
     const s = this.#s

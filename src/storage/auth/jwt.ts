@@ -126,11 +126,11 @@ function createSigner(options: JwtOptions): Signer {
   const hash = `sha${bits}`
   if (family === 'HS') return createHmacSigner(options, hash)
   if (options.signMethod === 'EdDSA')
-    return createKeyPairSigner(options, { type: 'ed25519', hash: null })
-  if (family === 'RS') return createKeyPairSigner(options, { type: 'rsa', hash })
+    return createKeyPairSigner(options, { keyType: 'ed25519', hash: null })
+  if (family === 'RS') return createKeyPairSigner(options, { keyType: 'rsa', hash })
   if (family === 'ES') {
     return createKeyPairSigner(options, {
-      type: 'ec',
+      keyType: 'ec',
       hash,
       signOptions: { dsaEncoding: 'ieee-p1363' },
     })
@@ -138,7 +138,7 @@ function createSigner(options: JwtOptions): Signer {
   if (family !== 'PS') throw new TokenError('auth: invalid auth signature method')
   const padding = crypto.constants.RSA_PKCS1_PSS_PADDING
   return createKeyPairSigner(options, {
-    type: 'rsa',
+    keyType: 'rsa',
     hash,
     signOptions: { padding, saltLength: crypto.constants.RSA_PSS_SALTLEN_DIGEST },
     verifyOptions: { padding, saltLength: crypto.constants.RSA_PSS_SALTLEN_AUTO },
@@ -162,22 +162,22 @@ function createHmacSigner({ privateKey }: JwtOptions, hash: string): Signer {
 type SignatureOptions = Omit<crypto.SignKeyObjectInput, 'key'>
 
 interface KeyAlgorithm {
-  type: string
+  keyType: string
   hash: string | null
   signOptions?: SignatureOptions
   /** The options for verification. They default to `signOptions`. */
   verifyOptions?: SignatureOptions
 }
 
-function createKeyPairSigner(options: JwtOptions, method: KeyAlgorithm): Signer {
-  const { type, hash, signOptions = {}, verifyOptions = signOptions } = method
+function createKeyPairSigner(options: JwtOptions, algorithm: KeyAlgorithm): Signer {
+  const { keyType, hash, signOptions = {}, verifyOptions = signOptions } = algorithm
   const privateKey = options.privateKey && parseKey(options.privateKey, crypto.createPrivateKey)
   const publicKey = options.publicKey && parseKey(options.publicKey, crypto.createPublicKey)
   const key = privateKey === undefined ? publicKey : crypto.createPublicKey(privateKey)
   if (key === undefined) throw new TokenError('auth: missing key data')
   const curve = curves[options.signMethod]
   const hasExpectedCurve = curve === undefined || key.asymmetricKeyDetails?.namedCurve === curve
-  if (key.asymmetricKeyType !== type || !hasExpectedCurve) {
+  if (key.asymmetricKeyType !== keyType || !hasExpectedCurve) {
     throw new TokenError(`auth: the key cannot be used with ${options.signMethod}`)
   }
   if (publicKey !== undefined && !publicKey.equals(key)) {

@@ -2,8 +2,8 @@
 // hash at a time, for about a millisecond per turn of the event loop, so even a thousand concurrent
 // logins delay only each other.
 import { timingSafeEqual } from 'node:crypto'
-// This is imported instead of using the global timer, so that logins keep working in tests that use
-// fake timers.
+// `nextTurn` is imported instead of using the global `setImmediate`, so that logins keep working in
+// tests that use fake timers.
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import type { Random } from '../../platform/random.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
@@ -72,7 +72,10 @@ export class PasswordHasher {
     return timingSafeEqual(digest, expected.digest)
   }
 
-  /** Hashes a password synchronously. This is for applying old log entries, which cannot wait. */
+  /**
+   * Hashes a password synchronously. This is needed for log entries of etcd before 3.5, which
+   * contain plaintext passwords, because applying an entry is synchronous.
+   */
   hashSync(password: string): string {
     const params = this.#newHashParams()
     const steps = bcryptSteps(Buffer.from(password), params)

@@ -1,6 +1,7 @@
 // `AuthStore` holds the users, the roles and their permissions. Changes are applied in Raft log
-// order, so every member has the same state at the same index. Each effective change increments the
-// auth revision, and a request that was authenticated at an older revision is rejected.
+// order, so every member has the same state at the same index. The auth revision is incremented by
+// each change to a user or role, and by disabling authentication. A request for keys that was
+// authenticated at an older revision is rejected.
 //
 // While authentication is disabled, the data is kept but no permissions are checked. While it is
 // enabled, a user named root with the root role always exists. The root role permits everything.
@@ -29,7 +30,10 @@ const rootPermission: Permission = {
   range_end: Buffer.alloc(1),
 }
 
-/** The auth state as it is stored in the buckets. Users refer to their roles by name. */
+/**
+ * The auth state as it is stored in the database's auth buckets. Users refer to their roles by
+ * name.
+ */
 export interface AuthRecords {
   /** Whether authentication is enabled, or undefined if it has never been enabled. */
   enabled: boolean | undefined
@@ -86,7 +90,7 @@ export class AuthStore {
     return this.isEnabled ? { user: root, revision: this.#revision } : undefined
   }
 
-  /** Replaces the whole state with the contents of the buckets. */
+  /** Replaces the whole state with records that were read from the database. */
   restore({ enabled, revision, users, roles }: AuthRecords): void {
     this.#enabled = enabled
     this.#revision = Math.max(revision, 1)
@@ -97,7 +101,7 @@ export class AuthStore {
     for (const role of roles) this.#roles.set(role.name.toString(), role)
   }
 
-  /** Returns the state to store in the buckets, with users and roles sorted by name. */
+  /** Returns the state to store in the database, with users and roles sorted by name. */
   records(): AuthRecords {
     return {
       enabled: this.#enabled,
@@ -228,7 +232,8 @@ export class AuthStore {
     const { key, range_end } = permission
     if (!isGrantable(key, range_end)) throw new EtcdError('invalidAuthMgmt')
     const role = this.#requireRole(name)
-    // As in etcd, only the first permission that starts at this key is compared.
+    // As in etcd, only the first permission that starts at this key is considered for replacement,
+    // even if a later one has the same range.
     const position = role.keyPermission.findIndex((grant) => Buffer.compare(grant.key, key) >= 0)
     const candidate = role.keyPermission[position]
     const isSameRange = candidate?.key.equals(key) && candidate.range_end.equals(range_end)

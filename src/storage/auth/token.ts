@@ -1,6 +1,7 @@
 // This module defines the interface for auth tokens, which a client presents instead of its
 // password, and implements simple tokens. --auth-token selects one of two kinds:
 //
+//     kind     example                    contents
 //     simple   gteFjsFZBjklslUe.42        a prefix of 16 letters and the log index of the login
 //     jwt      eyJhbGciOi...              signed and bound to the auth revision (JwtTokens)
 //
@@ -130,8 +131,8 @@ export class SimpleTokens implements TokenProvider {
 }
 
 /**
- * Extracts the log index from a token. The token must have exactly two parts, and the second must
- * be a plausible index.
+ * Extracts the log index from a simple token. Returns undefined unless the token has the form
+ * PREFIX.INDEX, with an index of at most 16 digits.
  */
 const parseTokenIndex = (token: string): string | undefined =>
   /^[^.]*\.(\d{1,16})$/.exec(token)?.[1]

@@ -1,9 +1,10 @@
 // This module updates a bbolt file by appending pages to it. One bucket, whose new keys are greater
 // than all existing ones, gets new leaves and new branches above them. All other buckets are
-// rewritten in full, so they should be small. Finally, the inactive meta page is overwritten with a
-// higher transaction ID:
+// rewritten in full, so they should be small. The new pages are synced first. Then the inactive
+// meta page is overwritten with a higher transaction ID, which commits them. The file looks like
+// this:
 //
-//     meta 0 | meta 1 | live and obsolete pages | new pages → sync → meta
+//     meta 0 | meta 1 | existing pages, live and obsolete | new pages
 //
 // No page that is reachable from either meta page is ever overwritten. A crash therefore leaves
 // either the old or the new state, and a concurrent reader, even one that copies the file, sees a
@@ -55,8 +56,8 @@ export async function appendDatabase(
 }
 
 /**
- * Reads the right edge of a bucket's tree. A bucket that does not exist has no edge and will
- * contain only the new items.
+ * Reads the right edge of a bucket's tree, which is the path from its root to its last leaf. A
+ * bucket that does not exist has no edge and will contain only the new items.
  */
 async function readBucketEdge(pages: PageFile, name: string): Promise<Pick<Bucket, 'edge'>> {
   const walkOptions = { visitedPages: new PageSet(pages.meta.highWaterMark) }
@@ -76,7 +77,7 @@ async function writeNextMeta(
   activeMeta: ActiveMeta,
   meta: Meta,
 ): Promise<void> {
-  const pageId = 1 - activeMeta.page
+  const pageId = 1 - activeMeta.pageId
   const nextTxid = activeMeta.txid + 1n
   const txid = nextTxid % 2n === BigInt(pageId) ? nextTxid : nextTxid + 1n
   const page = Buffer.alloc(activeMeta.pageSizeBytes)

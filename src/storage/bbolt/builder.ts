@@ -1,6 +1,7 @@
 // `PageBuilder` synchronously encodes buckets and their items into bbolt pages. Finished pages
-// accumulate in `readyChunks`, in file order starting at page 2, and the caller removes them from
-// there.
+// accumulate in `readyChunks`, in file order, and the caller removes them from there. The two meta
+// pages are not built here, so the first page is page 2, unless pages are appended to an existing
+// file.
 import assert from 'node:assert'
 import type { TreeEdge } from './edge.js'
 import { PageIdAllocator, type PlannedPage, type PlannedTree, TreeLayout } from './layout.js'
@@ -41,13 +42,13 @@ export class PageBuilder {
     assert(isValidPageSize(pageSizeBytes), `page size ${pageSizeBytes}`)
     this.#pageSizeBytes = pageSizeBytes
     this.#ids = new PageIdAllocator(firstId)
-    this.startBytes = this.#ids.next * pageSizeBytes
+    this.startOffset = this.#ids.nextId * pageSizeBytes
     this.#chunks = new ChunkAllocator(pageSizeBytes)
     this.#root = this.#createTree(bucketFlag)
   }
 
   /** The file offset of the first page that this builder produces. */
-  readonly startBytes: number
+  readonly startOffset: number
 
   /**
    * The finished chunks, each consisting of whole pages. The caller removes them from this array.
@@ -90,8 +91,8 @@ export class PageBuilder {
   }
 
   /**
-   * Copies the pending items, so that the caller can reuse the memory of everything that it has
-   * added.
+   * Copies the items that are not on a page yet, so that the caller can reuse the memory of
+   * everything that it has added.
    */
   copyPending(): void {
     this.#bucket?.tree.copyPending()
@@ -107,7 +108,7 @@ export class PageBuilder {
   /** Writes the root bucket and completes the last chunk. */
   end(): void {
     assert(this.#bucket === undefined, 'endBucket() must be called first')
-    this.#meta = newMeta(this.#pageSizeBytes, this.#root.endAsRoot(), this.#ids.next)
+    this.#meta = newMeta(this.#pageSizeBytes, this.#root.endAsRoot(), this.#ids.nextId)
     this.#chunks.flush()
   }
 
@@ -119,8 +120,8 @@ export class PageBuilder {
 }
 
 /**
- * Returns the meta of a file that was written in one pass. It has no freelist, because no page is
- * free.
+ * Returns the meta for the pages of a `PageBuilder`. It has no freelist, so bbolt finds any free
+ * pages by scanning the tree.
  */
 export function newMeta(pageSizeBytes: number, root: number, highWaterMark: number): Meta {
   return { pageSizeBytes, root, freelist: undefined, highWaterMark, txid: 2n }
@@ -167,8 +168,8 @@ class TreeBuilder {
   }
 
   /**
-   * The reader has already verified the key order within the leaf, so only its first key is
-   * checked.
+   * Adds all items of `leaf`. The `Leaf` constructor has already verified their order, so only the
+   * first key is checked.
    */
   addLeaf(leaf: Leaf): void {
     if (leaf.count === 0) return
@@ -207,7 +208,8 @@ class TreeBuilder {
   }
 
   #reserveItem(keySize: number, valueSize: number): void {
-    // `assert()` is avoided here because it would build the message for every item.
+    // `assert(condition, message)` is avoided here because it would build the message for every
+    // item.
     if (keySize === 0 || keySize > keySizeMax) assert.fail(`key of ${keySize} bytes`)
     if (valueSize > valueSizeMax) assert.fail(`value of ${valueSize} bytes`)
     this.#layout.add(keySize, valueSize)
@@ -251,10 +253,10 @@ class TreeBuilder {
     return value
   }
 
-  #write({ level, id, pages, count }: PlannedPage): void {
-    const page = this.#chunks.allocateBlock(pages)
+  #write({ level, id, pageCount, count }: PlannedPage): void {
+    const page = this.#chunks.allocateBlock(pageCount)
     const flags = level === 0 ? pageFlag.leaf : pageFlag.branch
-    writePageHeader(page, { id, flags, count, overflow: pages - 1 })
+    writePageHeader(page, { id, flags, count, overflow: pageCount - 1 })
     const firstKey =
       level === 0 ? this.#writeLeaf(page, count) : this.#writeBranch(page, level, count)
     // Copy the key, because it may be a view that would keep a large buffer alive.

@@ -7,12 +7,15 @@ import { CorruptionError } from '../errors.js'
 import type { Leaf } from './leaf.js'
 import { pageFlag, pageHeaderSize, readPageId } from './page.js'
 import { PageFile } from './page-file.js'
-import { bucketLeaves, listBuckets, readActiveMeta } from './reader.js'
+import { listBuckets, readActiveMeta, readBucketLeaves } from './reader.js'
 import { PageSet } from './walk.js'
 
 export interface DatabaseCheckResult {
   readonly pageSizeBytes: number
-  /** The number of used pages times the page size. */
+  /**
+   * The logical size of the database: the high-water mark times the page size. This includes free
+   * pages.
+   */
   readonly sizeBytes: number
   /** The first `findingsMax` problems. A file full of garbage could have millions. */
   readonly findings: readonly CorruptionError[]
@@ -51,8 +54,9 @@ async function checkOpenFile(
   { onBucket, onLeaf }: CheckOptions,
 ): Promise<DatabaseCheckResult> {
   const meta = await readActiveMeta(file, handle)
-  // Bucket entries must stay valid while their trees are read, so only the trees' pages reuse
-  // memory.
+  // The bucket entries must stay valid while the buckets are scanned, so they are read through
+  // `pages`, which does not reuse memory. The buckets' contents are read through `scanPages`, which
+  // does.
   const pages = new PageFile(file, handle, meta, { reusesMemory: false })
   const scanPages = new PageFile(file, handle, meta, { reusesMemory: true })
   const findings: CorruptionError[] = []
@@ -65,7 +69,7 @@ async function checkOpenFile(
   for (const bucket of buckets) {
     onBucket?.(bucket.name)
     await catchCorruption(onDamage, async () => {
-      for await (const leaves of bucketLeaves(scanPages, bucket, walkOptions)) {
+      for await (const leaves of readBucketLeaves(scanPages, bucket, walkOptions)) {
         for (const leaf of leaves) onLeaf?.(leaf)
       }
     })

@@ -1,15 +1,16 @@
-// This module reads the right edge of a stored B+tree: the path from the root to the last leaf.
-// Appending keys that are greater than all existing ones changes only this path. The last leaf and
-// the branches above it are rewritten to new pages, which refer to the unchanged pages.
+// This module reads the right edge of a B+tree in a bbolt file: the path from the root to the last
+// leaf. Appending keys that are greater than all existing ones changes only this path. The last
+// leaf and the branches above it are rewritten to new pages, which refer to the unchanged pages. In
+// the diagram, [ ] is a branch, • a reference to a child, and ▪ a leaf:
 //
 //     level 2                [•  •]              retainedChildren[1]: all but the last child
 //     level 1       [• •]        [• • •]         retainedChildren[0]: all but the last child
-//     level 0        ▪ ▪          ▪ ▪ ▪ ← items
+//     level 0        ▪ ▪          ▪ ▪ ▪          items: the contents of the last leaf
 import { Leaf } from './leaf.js'
 import { bucketHeaderSize, type ChildRef, type Item, pageFlag, readPageId } from './page.js'
 import type { PageBlock, PageFile } from './page-file.js'
 import { type BucketEntry, parseInlineLeaf } from './reader.js'
-import { branchChildren, depthMax } from './walk.js'
+import { depthMax, parseBranchChildren } from './walk.js'
 
 export interface TreeEdge {
   /** The bucket's value in the root tree. It remains valid if nothing is appended to the bucket. */
@@ -46,7 +47,7 @@ export async function readEdge(pages: PageFile, bucket: BucketEntry): Promise<Tr
         `page flags ${block.header.flags}`,
       )
     }
-    const children = branchChildren(pages, block)
+    const children = parseBranchChildren(pages, block)
     lastChild = children.pop() ?? lastChild
     retainedChildren.unshift(children)
   }

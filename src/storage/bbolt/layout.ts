@@ -1,10 +1,10 @@
 // `TreeLayout` assigns the items of a bbolt B+tree to pages, using only their sizes. Items are
 // added in key order. Pages are emitted in ID order as soon as they are complete, and a parent
-// always follows its children:
+// always follows its children. For example, a tree may get these page IDs:
 //
-//     level 2                        12
-//     level 1          5                        11
-//     level 0     2    3    4         6    7    8    9    10
+//     level 2 (root)                        12
+//     level 1 (branches)      5                        11
+//     level 0 (leaves)   2    3    4         6    7    8    9    10
 //
 // A leaf is filled up to the page size, but a single large item may need a leaf of several pages.
 // Every branch must have at least two children, or etcd crashes at its next compaction. A full
@@ -14,12 +14,13 @@ import { pageHeaderSize, recordSize } from './page.js'
 
 /**
  * A page whose contents have been determined. It holds the `count` oldest unassigned elements of
- * its level: items at level 0, and pages of the level below at higher levels.
+ * its level: items at level 0, and pages of the level below at higher levels. `pageCount` is 1 plus
+ * the number of its overflow pages.
  */
 export interface PlannedPage {
   level: number
   id: number
-  pages: number
+  pageCount: number
   count: number
 }
 
@@ -31,19 +32,19 @@ export type PlannedTree = { root: number } | { inlineSizeBytes: number }
 
 /** Allocates the page IDs of one file. The first two pages are the meta pages. */
 export class PageIdAllocator {
-  #next: number
+  #nextId: number
 
   constructor(first = 2) {
-    this.#next = first
+    this.#nextId = first
   }
 
-  get next(): number {
-    return this.#next
+  get nextId(): number {
+    return this.#nextId
   }
 
   allocate(pageCount: number): number {
-    const id = this.#next
-    this.#next += pageCount
+    const id = this.#nextId
+    this.#nextId += pageCount
     return id
   }
 }
@@ -54,8 +55,8 @@ export class TreeLayout {
   readonly #onPage: (page: PlannedPage) => void
   readonly #branches: BranchLevel[] = []
   #leafSizeBytes = pageHeaderSize
-  #leafCount = 0
-  #leafKeySize = 0
+  #leafItemCount = 0
+  #leafFirstKeySize = 0
   #lastId = 0
 
   constructor(pageSizeBytes: number, ids: PageIdAllocator, onPage: (page: PlannedPage) => void) {
@@ -65,8 +66,8 @@ export class TreeLayout {
   }
 
   /**
-   * Adds a child that already exists in the file to `level`. Call this before adding any item, for
-   * the highest level first.
+   * Adds a page that already exists in the file as a child of a branch at `level`. Call this before
+   * adding any item, for the highest level first.
    */
   addExistingChild(level: number, keySize: number): void {
     this.#addChild(level, keySize)
@@ -78,14 +79,14 @@ export class TreeLayout {
    */
   fitsInLeaf(keySize: number, valueSize: number): boolean {
     const size = recordSize + keySize + valueSize
-    return this.#leafCount > 0 && this.#leafSizeBytes + size <= this.#pageSizeBytes
+    return this.#leafItemCount > 0 && this.#leafSizeBytes + size <= this.#pageSizeBytes
   }
 
   /** Adds the next item by its sizes. This may emit pages, none of which contains this item. */
   add(keySize: number, valueSize: number): void {
-    if (this.#leafCount > 0 && !this.fitsInLeaf(keySize, valueSize)) this.#endLeaf()
-    if (this.#leafCount === 0) this.#leafKeySize = keySize
-    this.#leafCount++
+    if (this.#leafItemCount > 0 && !this.fitsInLeaf(keySize, valueSize)) this.#endLeaf()
+    if (this.#leafItemCount === 0) this.#leafFirstKeySize = keySize
+    this.#leafItemCount++
     this.#leafSizeBytes += recordSize + keySize + valueSize
   }
 
@@ -96,11 +97,11 @@ export class TreeLayout {
   end(options: { mayInline: boolean }): PlannedTree {
     const isSmall = this.#branches.length === 0 && this.#leafSizeBytes <= this.#pageSizeBytes / 4
     if (options.mayInline && isSmall) return { inlineSizeBytes: this.#leafSizeBytes }
-    if (this.#leafCount > 0 || this.#branches.length === 0) this.#endLeaf()
+    if (this.#leafItemCount > 0 || this.#branches.length === 0) this.#endLeaf()
     // Finishing a level can create the level above it, so the array may grow during the loop.
     for (let index = 0; index < this.#branches.length; index++) {
       const level = this.#branches[index]
-      if (level === undefined || level.isOnlyChild) break
+      if (level === undefined || level.hasSingleChild) break
       level.end((count, sizeBytes, keySize) =>
         this.#endBranch(index + 1, count, sizeBytes, keySize),
       )
@@ -109,9 +110,9 @@ export class TreeLayout {
   }
 
   #endLeaf(): void {
-    this.#emitPage(0, this.#leafCount, this.#leafSizeBytes)
-    const keySize = this.#leafKeySize
-    this.#leafCount = 0
+    this.#emitPage(0, this.#leafItemCount, this.#leafSizeBytes)
+    const keySize = this.#leafFirstKeySize
+    this.#leafItemCount = 0
     this.#leafSizeBytes = pageHeaderSize
     this.#addChild(1, keySize)
   }
@@ -132,7 +133,7 @@ export class TreeLayout {
     const pageCount = Math.ceil(sizeBytes / this.#pageSizeBytes)
     const id = this.#ids.allocate(pageCount)
     this.#lastId = id
-    this.#onPage({ level, id, pages: pageCount, count })
+    this.#onPage({ level, id, pageCount, count })
   }
 }
 
@@ -154,7 +155,7 @@ class BranchLevel {
   #fullGroup: number[] | undefined
   #openGroup: number[] = []
   #openSizeBytes = pageHeaderSize
-  #isFirst = true
+  #isFirstBranch = true
 
   constructor(pageSizeBytes: number) {
     this.#pageSizeBytes = pageSizeBytes
@@ -164,8 +165,8 @@ class BranchLevel {
    * True if the level has only one child in total. That child is then the root, and the level is
    * not needed.
    */
-  get isOnlyChild(): boolean {
-    return this.#isFirst && this.#fullGroup === undefined && this.#openGroup.length === 1
+  get hasSingleChild(): boolean {
+    return this.#isFirstBranch && this.#fullGroup === undefined && this.#openGroup.length === 1
   }
 
   add(keySize: number, onBranch: OnBranch): void {
@@ -198,7 +199,7 @@ class BranchLevel {
   }
 
   #emitBranch(group: readonly number[], onBranch: OnBranch): void {
-    this.#isFirst = false
+    this.#isFirstBranch = false
     const sizeBytes = group.reduce((sum, keySize) => sum + recordSize + keySize, pageHeaderSize)
     onBranch(group.length, sizeBytes, group[0] ?? 0)
   }

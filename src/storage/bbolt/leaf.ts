@@ -12,8 +12,8 @@ export type CorruptionErrorFactory = (
 
 interface LeafLocation {
   /**
-   * The bytes of the leaf, starting with the page header. They span exactly the page block or the
-   * inline bucket.
+   * The bytes of the leaf, starting with the page header: either a page with its overflow pages, or
+   * the page that is embedded in the value of an inline bucket.
    */
   readonly data: Buffer
   readonly count: number

@@ -1,11 +1,11 @@
 // This module encodes and decodes the two meta pages at the start of a bbolt file, which point to
-// everything else. The valid one with the higher transaction ID is active. A snapshot file gives
-// them the IDs 2 and 1 regardless of their page, so the page number does not show which one is
-// active. The byte offsets of the fields are:
+// everything else. The valid one with the higher transaction ID is active. In a snapshot file, page
+// 0 has the transaction ID 2 and page 1 has the ID 1, but in general either page can be the active
+// one. The byte offsets of the fields are:
 //
 //     16 magic u32     20 version u32   24 page size u32      28 flags u32
 //     32 root u64      40 sequence u64  48 freelist page u64  56 high-water mark u64
-//     64 txid u64      72 FNV-1a 64 of the bytes from 16 to 72
+//     64 txid u64      72 checksum u64: FNV-1a of the bytes from 16 to 72
 import {
   pageFlag,
   pageHeaderSize,

@@ -24,7 +24,10 @@ const readSizeMax = 384 * 1024
  */
 const gapSizeMax = 16 * 1024
 
-/** bbolt cannot produce larger blocks, because its values are limited to 2 GiB. */
+/**
+ * The maximum size of a `PageBlock`. bbolt cannot produce larger ones, because its values are
+ * limited to 2 GiB.
+ */
 const blockSizeMax = 2 ** 31
 
 /**
@@ -43,8 +46,8 @@ interface Extent {
 interface PageFileOptions {
   /**
    * If true, memory that is returned with `release()` is reused for other pages. This suits scans
-   * that keep no page data, and saves the operating system from allocating and zeroing as much
-   * memory as the file is large.
+   * that keep no page data. Otherwise a scan makes the operating system allocate and zero memory
+   * for the whole file.
    */
   reusesMemory: boolean
 }

@@ -1,15 +1,14 @@
 // This module defines the byte layout of a bbolt page. A block is a page together with its overflow
 // pages, which follow it directly and share its header.
 //
-//     0        8      10     12        16               16 + 16 × count
-//     id u64   flags  count  overflow  element records  keys and values, packed, in order
+//     offset   0        8      10     12        16               16 + 16 × count
+//     field    id u64   flags  count  overflow  element records  keys and values, in order
 //
 //     branch record   pos u32, key size u32, child page id u64
 //     leaf record     flags u32, pos u32, key size u32, value size u32
 //
 // `pos` is the distance from the start of the record to its key. In a leaf, the value follows the
-// key. All numbers are little-endian, because that is the byte order of every platform that etcd
-// supports for this file.
+// key. bbolt uses the byte order of the machine; only little-endian files are supported here.
 import assert from 'node:assert'
 
 export const pageHeaderSize = 16

@@ -22,7 +22,10 @@ export { Leaf } from './leaf.js'
 export interface Database extends AsyncDisposable {
   readonly file: string
   readonly pageSizeBytes: number
-  /** The number of used pages times the page size. The file may be longer but is never shorter. */
+  /**
+   * The logical size of the database: the high-water mark times the page size. The file may be
+   * longer but is never shorter.
+   */
   readonly sizeBytes: number
   /** The names of the buckets, in ascending order. */
   readonly bucketNames: readonly string[]
@@ -52,8 +55,8 @@ export interface BucketEntry {
 }
 
 /**
- * etcd has ten buckets. A file with more than this limit is not an etcd database, and all of its
- * entries would have to be kept in memory.
+ * The maximum number of buckets, which bounds the memory for their entries. etcd has only ten, so a
+ * file that exceeds the limit is not an etcd database.
  */
 const bucketsMax = 1024
 
@@ -69,7 +72,7 @@ export async function openDatabase(
     })
     const visitedPages = new PageSet(pages.meta.highWaterMark)
     const buckets = await listBuckets(pages, { visitedPages })
-    return newDatabase(pages, buckets, handle)
+    return toDatabase(pages, buckets, handle)
   } catch (error) {
     await handle.close()
     throw error
@@ -78,7 +81,7 @@ export async function openDatabase(
 
 const scanOptions = { reusesMemory: true }
 
-function newDatabase(
+function toDatabase(
   pages: PageFile,
   buckets: readonly BucketEntry[],
   handle: FileHandle,
@@ -88,7 +91,10 @@ function newDatabase(
   async function* leafBatches(pageFile: PageFile, name: string, isLastOnly = false) {
     const bucket = bucketsByName.get(name)
     if (bucket === undefined) return
-    yield* bucketLeaves(pageFile, bucket, { visitedPages: new PageSet(highWaterMark), isLastOnly })
+    yield* readBucketLeaves(pageFile, bucket, {
+      visitedPages: new PageSet(highWaterMark),
+      isLastOnly,
+    })
   }
   async function* leaves(name: string, isLastOnly = false): AsyncGenerator<Leaf, void, void> {
     for await (const batch of leafBatches(pages, name, isLastOnly)) yield* batch
@@ -153,7 +159,7 @@ export async function listBuckets(
 }
 
 /** Yields the leaves of one bucket in batches, whether the bucket is a tree or is inline. */
-export async function* bucketLeaves(
+export async function* readBucketLeaves(
   pages: PageFile,
   { value, offset }: BucketEntry,
   walkOptions: FileWalkOptions,
@@ -196,7 +202,7 @@ export function parseInlineLeaf(pages: PageFile, data: Buffer, offset: number): 
 
 export interface ActiveMeta extends Meta {
   /** The ID of the page that holds this meta. */
-  page: 0 | 1
+  pageId: 0 | 1
 }
 
 /**
@@ -226,7 +232,7 @@ export async function readActiveMeta(file: string, handle: FileHandle): Promise<
   if (root < 2 || root >= highWaterMark) {
     throw corruptionError(32, `a root page from 2 to ${highWaterMark - 1}`, `page ${root}`)
   }
-  return { ...active.meta, page }
+  return { ...active.meta, pageId: page }
 }
 
 /** Returns an error for each damaged meta page, even if the other one makes the file usable. */
@@ -260,8 +266,8 @@ async function readMetaAt(handle: FileHandle, offset: number): Promise<MetaReadR
 }
 
 /**
- * Reads the second meta page. Its offset is one page, so the offset must equal the page size that
- * the meta records.
+ * Reads the second meta page at `offset`. That page starts one page into the file, so it is valid
+ * only if the page size that it records equals `offset`.
  */
 async function readSecondMetaAt(handle: FileHandle, offset: number): Promise<MetaReadResult> {
   const result = await readMetaAt(handle, offset)

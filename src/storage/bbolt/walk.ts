@@ -1,11 +1,11 @@
 // This module visits the leaves of one bbolt B+tree from left to right. It validates page headers,
 // record bounds, and key order both within a page and against the parent. It also checks that no
-// page is visited twice, which detects cycles. It keeps two batches of pages per tree level in
-// memory.
+// page is visited twice, which detects cycles.
 //
-// Leaves are yielded in groups that come from one fetch batch. A file can have hundreds of
-// thousands of leaves, and yielding each through its own promise would take longer than validating
-// it.
+// The children of a branch are read from the file in batches, and two batches per tree level are
+// kept in memory. Leaves are yielded in groups, each of which is all or part of one batch. A file
+// can have hundreds of thousands of leaves, and yielding each through its own promise would take
+// longer than validating it.
 import { CorruptionError } from '../errors.js'
 import { Leaf } from './leaf.js'
 import { type ChildRef, pageFlag, pageHeaderSize, readPageId, recordSize } from './page.js'
@@ -15,8 +15,8 @@ import { FetchedPages, fetchBatchBytes, type PageBlock, type PageFile } from './
 export const depthMax = 64
 
 /**
- * A group ends as soon as it reaches this size, so values of several megabytes are yielded one at a
- * time.
+ * A group of leaves ends as soon as it reaches this size, so values of several megabytes are
+ * yielded one at a time.
  */
 const groupBytesMax = 1024 * 1024
 
@@ -39,8 +39,8 @@ export class PageSet {
 
 export interface WalkOptions {
   /**
-   * The pages visited so far. All walks over one file share this set, to detect a page that belongs
-   * to two trees.
+   * The pages visited so far. Walks that share one set also detect a page that belongs to two
+   * trees.
    */
   visitedPages: PageSet
   /** True for the root tree, whose items are buckets. */
@@ -82,9 +82,9 @@ interface PendingPage {
 /** The children of one branch, and the walk's position among them. */
 interface WalkLevel {
   readonly children: readonly PendingPage[]
-  next: number
+  nextChildIndex: number
   fetched: FetchedPages
-  /** The index of the first child after the batches that have been fetched so far. */
+  /** The index of the first child after the batch in `fetched`. */
   fetchedEnd: number
   /** The next batch, which is read while the current one is processed. */
   prefetch: Promise<FetchedPages> | undefined
@@ -109,7 +109,7 @@ export async function* walkLeaves(
   }
   try {
     for (let level = levels.at(-1); level !== undefined; level = levels.at(-1)) {
-      if (level.next === level.children.length) {
+      if (level.nextChildIndex === level.children.length) {
         pages.release(level.fetched)
         levels.pop()
         continue
@@ -127,7 +127,7 @@ export async function* walkLeaves(
 
 function newLevel(children: readonly PendingPage[]): WalkLevel {
   const fetched = new FetchedPages([])
-  return { children, next: 0, fetched, fetchedEnd: 0, prefetch: undefined }
+  return { children, nextChildIndex: 0, fetched, fetchedEnd: 0, prefetch: undefined }
 }
 
 /**
@@ -154,11 +154,11 @@ async function fillGroup(
   const level = levels.at(-1)
   let sizeBytes = 0
   while (level !== undefined && level === levels.at(-1) && sizeBytes < groupBytesMax) {
-    const child = level.children[level.next]
-    if (child === undefined || (level.next >= level.fetchedEnd && group.length > 0)) break
-    level.next++
+    const child = level.children[level.nextChildIndex]
+    if (child === undefined || (level.nextChildIndex >= level.fetchedEnd && group.length > 0)) break
+    level.nextChildIndex++
     try {
-      if (level.next > level.fetchedEnd) await fetchNextBatch(pages, level)
+      if (level.nextChildIndex > level.fetchedEnd) await fetchNextBatch(pages, level)
       const block =
         pages.fetchedBlock(child.id, level.fetched) ??
         (await pages.readBlock(child.id, level.fetched))
@@ -193,7 +193,7 @@ async function fetchNextBatch(pages: PageFile, level: WalkLevel): Promise<void> 
   const size = Math.max(1, Math.floor(fetchBatchBytes / pages.meta.pageSizeBytes))
   const startFetch = (from: number): Promise<FetchedPages> =>
     pages.fetch(level.children.slice(from, from + size).map(({ id }) => id))
-  const from = level.next - 1
+  const from = level.nextChildIndex - 1
   const batch = level.prefetch ?? startFetch(from)
   level.prefetch = undefined
   level.fetched = await batch
@@ -241,7 +241,7 @@ export const leafKeySlice = (leaf: Leaf, index: number): KeySlice => ({
 /**
  * Returns the children of a branch without checking its keys against the bounds from its parent.
  */
-export function branchChildren(pages: PageFile, block: PageBlock): ChildRef[] {
+export function parseBranchChildren(pages: PageFile, block: PageBlock): ChildRef[] {
   const unboundedPage = { id: block.header.id, lowerBound: undefined, upperBound: undefined }
   const options = { visitedPages: new PageSet(0), holdsBuckets: false, isStrict: true }
   return parseBranch(pages, block, unboundedPage, options).map(({ id, lowerBound }) => ({

@@ -1,11 +1,12 @@
-// This module writes a complete bbolt file in one sequential pass, apart from the two meta pages.
-// `TreeLayout` assigns items to pages using only their sizes. A stream, such as a snapshot sent
-// over the network, can therefore get the meta pages first, after an extra pass over the sizes,
-// while a file gets them last. The bytes are the same in both cases.
+// This module writes a complete bbolt file in one sequential pass. The two meta pages come first in
+// the file but depend on all other pages, so there are two ways to produce the same bytes.
+// `writeDatabase` writes to a file and fills in the meta pages last. `planDatabase` is for a
+// stream, such as a snapshot sent over the network: it computes the meta pages in advance, in an
+// extra pass over the item sizes.
 //
-// Memory use is limited to one or two chunks, the items of the current leaf, and the first keys of
-// the pages that have no parent yet. The writer yields to the event loop between chunks and about
-// every thousand items, so that a server keeps handling requests while it writes its state.
+// Memory use is limited to one or two chunks of pages, the items of the current leaf, and the first
+// keys of the pages that have no parent yet. The writer yields to the event loop between chunks and
+// about every thousand items, so that a server keeps handling requests while it writes its state.
 import assert from 'node:assert'
 import path from 'node:path'
 import { setImmediate } from 'node:timers/promises'
@@ -28,8 +29,8 @@ export interface Bucket {
   readonly name: string
   readonly items: Iterable<Item>
   /**
-   * When appending to a file, the right edge of the bucket's existing tree, after which `items` are
-   * added.
+   * When appending to a file, the right edge of the bucket's existing tree (the path from its root
+   * to its last leaf), after which `items` are added.
    */
   readonly edge?: TreeEdge
 }
@@ -119,7 +120,7 @@ export async function writePages(
   buckets: readonly (Bucket | BucketStream)[],
   { pause = nextTurn, syncBytes = defaultSyncBytes }: Pick<WriteOptions, 'pause' | 'syncBytes'>,
 ): Promise<number> {
-  let position = builder.startBytes
+  let position = builder.startOffset
   let syncedPosition = position
   // One write and one sync can be in flight while the next chunk is being filled.
   let pendingWrite: Promise<void> = Promise.resolve()
@@ -153,7 +154,7 @@ export interface SaveOptions extends WriteOptions {
   /**
    * The file is renamed into place only after this promise resolves, and not at all if it rejects.
    */
-  after?: Promise<unknown>
+  renameAfter?: Promise<unknown>
 }
 
 /**
@@ -163,7 +164,7 @@ export interface SaveOptions extends WriteOptions {
 export async function saveDatabase(
   file: string,
   buckets: readonly (Bucket | BucketStream)[],
-  { after, ...options }: SaveOptions,
+  { renameAfter, ...options }: SaveOptions,
 ): Promise<{ sizeBytes: number }> {
   const { files } = options
   // etcd removes files with this name at startup, so a crash leaves no permanent garbage.
@@ -171,7 +172,7 @@ export async function saveDatabase(
   await files.remove(tempFile)
   try {
     const result = await createDatabase(tempFile, buckets, options)
-    await after
+    await renameAfter
     await files.rename(tempFile, file)
     await files.syncDir(path.dirname(file))
     return result
@@ -218,7 +219,7 @@ async function planMeta(
   }
   const tree = root.end({ mayInline: false })
   assert('root' in tree)
-  return newMeta(pageSizeBytes, tree.root, ids.next)
+  return newMeta(pageSizeBytes, tree.root, ids.nextId)
 }
 
 /**

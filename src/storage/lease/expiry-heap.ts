@@ -1,7 +1,7 @@
 // `ExpiryHeap` is a binary min-heap of lease IDs, ordered by the time at which they are due. It
 // tracks the position of each lease, because a renewal moves a lease and a revocation removes one.
 //
-//     entries   [ 5 | 7 9 | 8 12 10 ]       entries[i] is due no later than entries[2i+1], [2i+2]
+// Invariant: the entry at index i is due no later than its children at 2i + 1 and 2i + 2.
 
 interface HeapEntry {
   readonly id: bigint

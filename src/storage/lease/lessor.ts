@@ -14,7 +14,10 @@ import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import type { LeaseRecord } from '../schema.js'
 import { ExpiryHeap } from './expiry-heap.js'
 
-/** A larger TTL would overflow an int64 when converted to nanoseconds. */
+/**
+ * The maximum TTL, as in etcd. It is close to the longest duration that fits in an int64 of
+ * nanoseconds.
+ */
 const ttlSecondsMax = 9_000_000_000
 /**
  * The maximum number of leases that one expiry check reports, so that a burst of expiries does not
@@ -24,8 +27,8 @@ const expiredPerCheckMax = 500
 /** With at least this many leases, a new primary spreads out those that would expire together. */
 const spreadThreshold = 1000
 /**
- * The maximum number of expiries per second after spreading, which is three quarters of the
- * revocation rate.
+ * The maximum number of expiries per second after spreading. It is three quarters of etcd's limit
+ * of 1000 revocations per second.
  */
 const spreadPerSecond = 750
 /**
@@ -33,7 +36,10 @@ const spreadPerSecond = 750
  * int64 of nanoseconds, in seconds.
  */
 const foreverSeconds = 9_223_372_036
-/** How often the remaining TTL of a long lease is checkpointed to the Raft log. */
+/**
+ * How often the remaining TTL is checkpointed to the Raft log. Only leases with a TTL longer than
+ * this interval are checkpointed.
+ */
 const checkpointIntervalMs = 5 * 60_000
 /** The maximum number of lease checkpoints in one log entry. */
 const checkpointsMax = 1000
@@ -205,11 +211,14 @@ export class Lessor {
   }
 
   /**
-   * Returns the checkpoint that must be committed before a renewal to clear the lease's recorded
-   * remaining TTL, so that a later primary does not resume from the old value. Returns undefined if
-   * there is nothing to clear. It also covers a checkpoint that is still in flight, and postpones
-   * the next one. An expired lease keeps its checkpoint, because it cannot be renewed and the next
-   * primary would otherwise give it its full TTL again.
+   * Returns a checkpoint that clears the lease's recorded remaining TTL. It must be committed
+   * before the lease is renewed, or a later primary would resume from the old value. A checkpoint
+   * that has been proposed but not applied needs clearing too. As a side effect, the next regular
+   * checkpoint is postponed.
+   *
+   * Returns undefined if there is nothing to clear, or if the lease has expired. An expired lease
+   * cannot be renewed, and without its checkpoint the next primary would give it its full TTL
+   * again.
    */
   prepareCheckpointReset(id: bigint): LeaseCheckpoint | undefined {
     const lease = this.#byId.get(id)
@@ -234,7 +243,7 @@ export class Lessor {
   }
 
   /** Returns all lease IDs, earliest expiry first. */
-  leases(): bigint[] {
+  leaseIds(): bigint[] {
     return this.#sortedByExpiry().map(({ id }) => id)
   }
 
@@ -261,8 +270,8 @@ export class Lessor {
   }
 
   /**
-   * Makes this lessor the primary. Call it once this member is the leader and has applied
-   * everything that earlier leaders committed.
+   * Makes this lessor the primary and restarts every countdown, extended by `extendMs`. Call it
+   * once this member is the leader and has applied everything that earlier leaders committed.
    */
   promote(extendMs: number): void {
     this.#isPrimary = true
@@ -385,7 +394,7 @@ export class Lessor {
 }
 
 /**
- * Subtraction would not work here: leases that never expire must compare as equal, but Infinity -
- * Infinity is NaN.
+ * Compares without subtracting, because leases that never expire must compare as equal, but
+ * Infinity - Infinity is NaN.
  */
 const compareNumbers = (a: number, b: number): number => (a < b ? -1 : a > b ? 1 : 0)

@@ -2,9 +2,10 @@
 // client. It is a single FIFO for both events and control responses, which guarantees that
 // `created` precedes a watcher's first event and that nothing follows `canceled`.
 //
-// Events are not queued when the queue is full; the watcher becomes unsynced and later catches up
-// from history. Control responses are always queued, so the code that reads requests applies
-// backpressure by awaiting `waitForCapacity()` between them.
+// Events are not queued when the queue is full. The watcher becomes unsynced instead, and later
+// catches up with history batches, which are read from the stored records. Control responses are
+// always queued, so the code that reads requests applies backpressure by awaiting
+// `waitForCapacity()` between them.
 import { WatchBatch } from './watch-event.js'
 
 /**
@@ -18,24 +19,26 @@ const eventBatchesMax = 128
  */
 const batchesPerWatcher = 4
 /**
- * The per-watcher allowance applies only while the queued events are smaller than this in total.
+ * The `batchesPerWatcher` allowance applies only while the queued events total fewer bytes than
+ * this.
  */
 const smallBacklogBytes = 1024 * 1024
 /**
- * The lower limit for history batches, which are large and can be rebuilt once the queue has
- * capacity.
+ * The base limit on queued history batches. It is lower than `eventBatchesMax`, because history
+ * batches are large and can be read later, once the queue has capacity.
  */
 const historyBatchesMax = 8
 /**
- * A stream with many watchers may queue one history batch per watcher, up to this limit, so that it
- * does not need a sync round for every eight watchers.
+ * A stream with many watchers may exceed `historyBatchesMax` and queue one history batch per
+ * watcher, up to this limit. Otherwise each `WatchHub.sync` call could serve only eight of its
+ * watchers.
  */
 const historyBatchesHardMax = 128
 /** Once this many event batches are queued, consecutive batches of the same watcher are merged. */
 const mergeThreshold = 16
 /**
- * The maximum number of bytes to merge into the first batch. It is low because many clients reject
- * a message of 4 MiB.
+ * The maximum number of event bytes that merging adds to a batch. It is low because many clients
+ * reject a message larger than 4 MiB.
  */
 const mergedBytesMax = 64 * 1024
 /**
@@ -48,17 +51,17 @@ const batchesMax = 1024
 
 export class BatchQueue {
   /**
-   * The queued batches occupy the slots [#first, #end). Slots are reused, because every write needs
-   * one.
+   * The queued batches occupy the slots [#first, #end). Slots are reused to avoid allocations,
+   * because every write to a watched key pushes a batch.
    */
   readonly #batches: (WatchBatch | undefined)[] = []
   #first = 0
   #end = 0
-  #eventBatches = 0
+  #eventBatchCount = 0
   #eventBytes = 0
   readonly #watcherCount: () => number
   readonly #wakeScheduler: WakeScheduler
-  #closed = false
+  #isClosed = false
   #wakeConsumer: (() => void) | undefined
   readonly #capacityWaiters: (() => void)[] = []
 
@@ -67,23 +70,26 @@ export class BatchQueue {
     this.#wakeScheduler = wakeScheduler
   }
 
-  get closed(): boolean {
-    return this.#closed
+  get isClosed(): boolean {
+    return this.#isClosed
   }
 
   /** Whether another event batch may be pushed. */
   get canAcceptEvents(): boolean {
-    if (this.#eventBatches < eventBatchesMax) return true
+    if (this.#eventBatchCount < eventBatchesMax) return true
     return (
-      this.#eventBatches < batchesPerWatcher * this.#watcherCount() &&
+      this.#eventBatchCount < batchesPerWatcher * this.#watcherCount() &&
       this.#eventBytes < smallBacklogBytes
     )
   }
 
-  /** The number of history batches that may still be pushed. */
+  /**
+   * The number of history batches that may still be pushed. It is zero or negative if the queue is
+   * full.
+   */
   get historyCapacity(): number {
     const perWatcherLimit = Math.min(this.#watcherCount(), historyBatchesHardMax)
-    return Math.max(historyBatchesMax, perWatcherLimit) - this.#eventBatches
+    return Math.max(historyBatchesMax, perWatcherLimit) - this.#eventBatchCount
   }
 
   /** The number of queued events. */
@@ -97,7 +103,7 @@ export class BatchQueue {
   }
 
   push(batch: WatchBatch): void {
-    if (this.#closed) return
+    if (this.#isClosed) return
     this.#batches[this.#end++] = batch
     this.#updateTotals(batch, 1)
     if (this.#wakeConsumer !== undefined) this.#wake(this.#wakeConsumer)
@@ -108,7 +114,7 @@ export class BatchQueue {
    * consecutive batches of the same watcher.
    */
   take(): WatchBatch | undefined {
-    const isBehind = this.#eventBatches >= mergeThreshold
+    const isBehind = this.#eventBatchCount >= mergeThreshold
     const first = this.#takeOne()
     if (!isBehind || first === undefined || first.events.length === 0) return first
     const events = [...first.events]
@@ -148,13 +154,13 @@ export class BatchQueue {
    * time.
    */
   onceReadable(wake: () => void): void {
-    if (this.#closed || !this.isEmpty) this.#wake(wake)
+    if (this.#isClosed || !this.isEmpty) this.#wake(wake)
     else this.#wakeConsumer = wake
   }
 
   /** Resolves when the queue has capacity for the responses to further requests, or is closed. */
   waitForCapacity(): Promise<void> {
-    if (this.#closed || this.#length < batchesMax) return Promise.resolve()
+    if (this.#isClosed || this.#length < batchesMax) return Promise.resolve()
     return new Promise((resolve) => {
       this.#capacityWaiters.push(resolve)
     })
@@ -162,11 +168,11 @@ export class BatchQueue {
 
   /** Closes the queue and discards its batches, because the consumer is gone. */
   close(): void {
-    this.#closed = true
+    this.#isClosed = true
     this.#batches.length = 0
     this.#first = 0
     this.#end = 0
-    this.#eventBatches = 0
+    this.#eventBatchCount = 0
     this.#eventBytes = 0
     if (this.#wakeConsumer !== undefined) this.#wake(this.#wakeConsumer)
     this.#wakeCapacityWaiters()
@@ -183,7 +189,7 @@ export class BatchQueue {
 
   #updateTotals(batch: WatchBatch, sign: 1 | -1): void {
     if (batch.events.length === 0) return
-    this.#eventBatches += sign
+    this.#eventBatchCount += sign
     this.#eventBytes += sign * batchSizeBytes(batch)
   }
 

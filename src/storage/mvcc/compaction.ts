@@ -1,11 +1,13 @@
 // This module implements MVCC compaction: it incrementally removes the records that no read can
 // reach any more.
 //
-// `compact(6)` advances the compact revision immediately, and the records are removed later (†
-// marks a tombstone):
+// `Store.compact` advances the compact revision immediately, and a `CompactionJob` removes the
+// records later. This example compacts at revision 6. Its keys are a and b, the numbers are
+// revisions, and † marks a tombstone:
 //
-//     before   a: 2 4 6† 9    b: 3       records   [a2 b3 a4 a6† a9]
-//     after    a: 6† 9        b: 3       records   [b3 a6† a9]     the next compaction removes a6†
+//              revisions by key       list of all records
+//     before   a: 2 4 6† 9    b: 3    [a2 b3 a4 a6† a9]
+//     after    a: 6† 9        b: 3    [b3 a6† a9]           the next compaction removes a6†
 //
 // A job scans the records from oldest to newest while writes keep appending to the same list. It
 // collects the retained records in a new list, which replaces the old one when the scan reaches the
@@ -147,7 +149,7 @@ class CompactionJob {
 
   #drop(record: StoredRecord): void {
     record.release()
-    this.#state.bytes -= bucketItemBytes(record)
+    this.#state.sizeBytes -= bucketItemBytes(record)
     const { index } = record
     // The tree may hold a different `KeyIndex` by now, if the key was removed and then written
     // again.

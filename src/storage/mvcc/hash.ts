@@ -1,11 +1,11 @@
 // This module computes HashKV, the hash that members use to compare their data. It is a CRC-32C
-// over the three bytes `key`, followed by the key and value of each record in the `key` bucket, in
+// over the bucket name "key", followed by the key and value of each record in that bucket, in
 // order. These records are excluded:
 //
 //   - records that are newer than the requested revision;
 //   - records at or before the compact revision that a compaction at the requested revision
-//     would discard, because some members may not have removed them yet (but if every key is
-//     deleted at the requested revision, the records kept by the actual compaction are hashed);
+//     would discard, because some members may not have removed them yet (if no key exists at the
+//     requested revision, those that the actual compaction discards are excluded instead);
 //   - a tombstone exactly at the compact revision, which older etcd releases remove.
 //
 // The result does not depend on how many records the compaction has removed so far.
@@ -21,8 +21,8 @@ export interface RevisionHash {
 }
 
 /**
- * Records are buffered so that the checksum runs over long chunks. The buffer size does not affect
- * the result.
+ * The size of the buffer that collects records, so that the checksum runs over long chunks. It does
+ * not affect the result.
  */
 const bufferBytes = 64 * 1024
 const bucketName = Buffer.from('key')

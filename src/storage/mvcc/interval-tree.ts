@@ -1,11 +1,12 @@
 // `IntervalTree` efficiently finds the intervals [start, end) that contain a key. It is a treap: a
 // search tree by (start, end) that is also a heap by priority. The priority is a hash of the
-// interval, so the tree is balanced without randomness and has the same shape everywhere. Each node
-// stores the greatest end in its subtree, which lets a search skip subtrees that end too early.
+// interval, so the tree is balanced without randomness and has the same shape on every run. Each
+// node stores the greatest end in its subtree (`maxEnd`), which lets a search skip subtrees that
+// end too early:
 //
-//               [c, f) max z
-//              /            \
-//     [a, b) max b        [d, z) max z         a search for "g" skips [a, b)
+//               [c, f) maxEnd z
+//              /               \
+//     [a, b) maxEnd b        [d, z) maxEnd z         a search for "g" skips [a, b)
 
 interface Node<T> {
   readonly start: string
@@ -34,6 +35,7 @@ export class IntervalTree<T> {
     if (node.items.size === 0) this.#root = remove(this.#root, start, end)
   }
 
+  /** Calls `visit` for each item whose interval contains `key`. */
   visit(key: string, visit: (item: T) => void): void {
     visitNode(this.#root, key, visit)
   }

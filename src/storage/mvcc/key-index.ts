@@ -39,6 +39,7 @@ interface RecordFields {
 export class StoredRecord {
   /** The history of this record's key. It contains this record until a compaction removes it. */
   readonly index: KeyIndex
+  /** The revision of the transaction that made this change, which is the key's `mod_revision`. */
   readonly main: number
   /** The sub-revision times two, plus one if the record is a tombstone. */
   private readonly subAndTombstone: number
@@ -105,7 +106,10 @@ export class StoredRecord {
     return this.block.bytes.subarray(this.offset, this.offset + this.size)
   }
 
-  /** The size of the encoded fields that precede the value and the lease. */
+  /**
+   * The size in bytes of the encoded key, revisions and version, which precede the value and the
+   * lease.
+   */
   get headSize(): number {
     return valueFieldOffset(this.fieldBytes) - this.offset
   }
@@ -119,7 +123,10 @@ export class StoredRecord {
     return targetOffset + size
   }
 
-  /** Marks this record's bytes as unused, which may make its block sparse enough to evacuate. */
+  /**
+   * Marks this record's bytes as unused. Once most of a block is unused, compaction moves its
+   * remaining records elsewhere.
+   */
   release(): void {
     this.block.liveBytes -= this.size
   }

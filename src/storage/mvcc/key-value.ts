@@ -1,14 +1,15 @@
 // This module encodes and parses `mvccpb.KeyValue` by hand, in its canonical form: fields in
 // ascending order, with zero values omitted. The same bytes serve the `key` bucket, HashKV and
-// every response, so a value is encoded only once, directly into a slab block, when it is put.
+// every response, so a key-value is encoded only once, when it is put.
 //
-//     0a key  10 create_revision  18 mod_revision  20 version  2a value  30 lease
+//     field      key    create_revision   mod_revision   version   value   lease
+//     tag byte   0x0a   0x10              0x18           0x20      0x2a    0x30
 //
 // A tombstone contains only the key.
 import {
-  fieldSize,
+  bytesFieldSize as fieldSize,
   numberFieldSize,
-  writeField,
+  writeBytesField,
   writeNumberField,
 } from '../../protocol/etcd/field-writer.js'
 import {
@@ -223,5 +224,5 @@ function readLease(cursor: Cursor): bigint {
 }
 
 function writeBytes(target: Uint8Array, position: number, tag: number, bytes: Uint8Array): number {
-  return bytes.length === 0 ? position : writeField(target, position, tag, bytes)
+  return bytes.length === 0 ? position : writeBytesField(target, position, tag, bytes)
 }

@@ -12,8 +12,11 @@ export interface RangeReadOptions {
   readonly limit?: number
   /** If true, only the count is returned, with no items. */
   readonly countOnly?: boolean
-  /** If true, reading stops at the last returned item, so `count` may be too low. */
-  readonly isUncounted?: boolean
+  /**
+   * If true, the caller does not need `count`. A read at a past revision then does not count the
+   * keys beyond the limit, so `count` may be too low.
+   */
+  readonly skipsCount?: boolean
 }
 
 export interface RangeResult {
@@ -40,7 +43,7 @@ export const endText = (end: Buffer): string =>
 export function readRange(
   state: StoreState,
   { key, end, current }: { key: Buffer; end: Buffer | undefined; current: number },
-  { revision = 0, limit = 0, countOnly = false, isUncounted = false }: RangeReadOptions,
+  { revision = 0, limit = 0, countOnly = false, skipsCount = false }: RangeReadOptions,
 ): RangeResult {
   if (revision > current) throw new EtcdError('futureRevision')
   const readRevision = revision <= 0 ? current : revision
@@ -55,7 +58,7 @@ export function readRange(
   const itemsMax = limit > 0 ? limit : Number.POSITIVE_INFINITY
   if (readRevision < current) {
     if (countOnly) return { items: [], count: countAtRevision(state, interval, readRevision) }
-    return readAtRevision(state, interval, { at: readRevision, itemsMax, isUncounted })
+    return readAtRevision(state, interval, { at: readRevision, itemsMax, skipsCount })
   }
   if (countOnly) return { items: [], count: state.tree.countLiveIn(interval.start, interval.end) }
   return readLatest(state, interval, itemsMax)
@@ -83,7 +86,7 @@ function readLatest(state: StoreState, { start, end }: Interval, itemsMax: numbe
 function readAtRevision(
   state: StoreState,
   interval: Interval,
-  { at, itemsMax, isUncounted }: { at: number; itemsMax: number; isUncounted: boolean },
+  { at, itemsMax, skipsCount }: { at: number; itemsMax: number; skipsCount: boolean },
 ): RangeResult {
   const items: StoredRecord[] = []
   state.tree.walk(interval.start, interval.end, (index) => {
@@ -91,13 +94,14 @@ function readAtRevision(
     if (item !== undefined) items.push(item)
     return items.length < itemsMax
   })
-  const isTruncated = items.length >= itemsMax && !isUncounted
+  const isTruncated = items.length >= itemsMax && !skipsCount
   return { items, count: isTruncated ? countAtRevision(state, interval, at) : items.length }
 }
 
 /**
- * Counts the keys in the interval at a past revision. It scans the interval's keys or, if there are
- * fewer changes since that revision, undoes those changes on the current count.
+ * Counts the keys in the interval at a past revision, in the cheaper of two ways. It first scans
+ * the interval's keys. Once it has visited more keys than there are changes since that revision, it
+ * starts from the current count instead and undoes those changes.
  */
 function countAtRevision(
   { tree, records }: StoreState,

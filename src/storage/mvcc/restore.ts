@@ -2,11 +2,12 @@
 // revision order.
 //
 // The restored revision is the maximum of the last record's revision and the compact revisions,
-// because a compaction may have removed the last change. A record with an empty value is the marker
-// that a snapshot restore with a revision bump leaves; it represents a revision but no key.
+// because a compaction may have removed the last change. A record with an empty value is a marker
+// left by `snapshot restore --bump-revision`; it represents a revision but no key.
 //
-// A file can contain more records that await compaction than fit in memory together with the
-// retained ones, so they are removed while the file is still being read.
+// If a compaction was scheduled but not finished, the file still contains the records that it would
+// remove. They may not fit in memory together with the retained ones, so `Restorer` removes them in
+// repeated compaction passes while the file is still being read.
 
 import { CorruptionError } from '../errors.js'
 import { decodeRevision, type RevisionKey } from '../schema.js'
@@ -115,7 +116,10 @@ export class Restorer {
   }
 }
 
-/** Adds a record to `state`. Returns false if its bytes are not valid store output. */
+/**
+ * Adds a record to `state`. Returns false if its value is not a canonically encoded `KeyValue` that
+ * matches its revision key.
+ */
 function addRecord(
   state: StoreState,
   { main, sub, tombstone }: RevisionKey,

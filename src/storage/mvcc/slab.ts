@@ -1,11 +1,11 @@
-// This module is the slab allocator for the bytes of MVCC records. A request is a view of a network
-// buffer, so its bytes are copied into blocks that many records share. A small value then neither
-// pins a 64 KiB buffer nor needs its own ArrayBuffer.
+// This module is the slab allocator for the bytes of MVCC records. The key and value of a put
+// arrive as views of a network buffer, and are copied into blocks that many records share. A small
+// value then neither keeps a 64 KiB network buffer alive nor needs its own ArrayBuffer.
 //
-//     block  [ rec ][ rec ][ dropped ][ rec ][ free ... ]     liveBytes = size of retained records
+//     one block:  [ record ][ record ][ removed by compaction ][ record ][ free ... ]
 //
-// A block is garbage collected with its last view. Compaction moves records out of blocks that are
-// mostly dropped, so the retained records occupy at most about twice their size. Written bytes
+// A block is garbage collected with its last view. Compaction moves the live records out of blocks
+// that are mostly unused, so the live records occupy at most about twice their size. Written bytes
 // never change, so a view stays valid even after its record has moved.
 
 /** A block is large enough to amortize its cost over hundreds of records. */
@@ -20,6 +20,7 @@ export class SlabBlock {
   readonly bytes: Buffer
   /** The end of the allocated bytes. Invariant: 0 <= liveBytes <= usedBytes <= bytes.length. */
   usedBytes = 0
+  /** The total size of the records that are still in use and stored in this block. */
   liveBytes = 0
 
   constructor(sizeBytes: number) {

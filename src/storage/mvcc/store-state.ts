@@ -23,7 +23,7 @@ export interface StoreState {
    */
   compactRevision: number
   /** The total size of all records as items of the `key` bucket. */
-  bytes: number
+  sizeBytes: number
 }
 
 export function newStoreState(): StoreState {
@@ -33,13 +33,13 @@ export function newStoreState(): StoreState {
     records: [],
     revision: 1,
     compactRevision: -1,
-    bytes: 0,
+    sizeBytes: 0,
   }
 }
 
 export function appendRecord(state: StoreState, record: StoredRecord): void {
   state.records.push(record)
-  state.bytes += bucketItemBytes(record)
+  state.sizeBytes += bucketItemBytes(record)
 }
 
 /** Returns the size of a record in the `key` bucket, including its revision key. */
@@ -61,7 +61,7 @@ export interface StoreMemory {
 }
 
 /**
- * The estimated V8 heap cost of a key (its entries in both indexes and its string header) and of a
+ * The estimated V8 heap cost of a key (its B+tree entry, hash map entry and string header) and of a
  * record.
  */
 const keyHeapBytes = 150
@@ -69,12 +69,12 @@ const recordHeapBytes = 90
 /** The size of an encoded tombstone, excluding its key. */
 const tombstoneOverheadBytes = 4
 
-export function estimateMemory({ tree, records, bytes }: StoreState): StoreMemory {
+export function estimateMemory({ tree, records, sizeBytes }: StoreState): StoreMemory {
   const { size, liveCount, totalKeyLength } = tree
   const averageKeySize = size === 0 ? 0 : totalKeyLength / size
   return {
     heapBytes: size * keyHeapBytes + totalKeyLength + records.length * recordHeapBytes,
-    bufferBytes: bytes,
+    bufferBytes: sizeBytes,
     // Each deletion needs a record, a slot in the response and a slot in the list of changes.
     deletionHeapBytes: liveCount * (recordHeapBytes + 16),
     deletionBufferBytes: liveCount * (averageKeySize + tombstoneOverheadBytes),

@@ -1,17 +1,20 @@
-// `Store` is the MVCC key-value store. It keeps every revision of every key in memory.
+// `Store` is the MVCC key-value store. It keeps every uncompacted revision of every key in memory.
 //
 // Records are indexed twice: by key (a `TreeIndex` of `KeyIndex` objects) for reads, and in
-// revision order (`records`) for watch history, HashKV and checkpoints. Both indexes share the
-// `StoredRecord` objects. All operations are synchronous. A write transaction runs from `begin()`
-// to `end()` without yielding, so no reader sees a partial one.
+// revision order (`records`) for watch history, HashKV and writing the database file. Both indexes
+// share the `StoredRecord` objects. In this example, a and b are keys, the numbers are revisions,
+// and † marks a tombstone:
 //
-//     tree     a: [2 5†]   b: [3 6]          records   [a@2 b@3 a@5† b@6]       † = tombstone
+//     by key              a: [2 5†]   b: [3 6]
+//     in revision order   [a@2 b@3 a@5† b@6]
 //
-// Each record contains its lease ID; the store has no other involvement with leases.
+// All operations are synchronous. A write transaction runs from `begin()` to `end()` without
+// yielding, so no reader sees a partial one. Each record contains its lease ID; the store has no
+// other involvement with leases.
 //
 // The classes on the hot path of puts and ranges (`Store`, `WriteTxn`, `StoredRecord`, `KeyIndex`,
-// `TreeIndex` and `Slab`) use `private` instead of `#` fields. With `#` fields, a put took up to 9%
-// more CPU time in the store, measured in interleaved runs in separate processes.
+// `TreeIndex` and `Slab`) mostly use `private` instead of `#` fields. With `#` fields, a put took
+// up to 9% more CPU time in the store.
 import assert from 'node:assert'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { Compactor, recordsPerStep } from './compaction.js'
@@ -39,7 +42,7 @@ export type { StoreMemory } from './store-state.js'
 interface RestoreSession {
   /**
    * Adds the next record.
-   * @throws CorruptionError if the record is not valid store output.
+   * @throws CorruptionError if the record is malformed or out of order.
    */
   add(record: BucketRecord): void
   commit(): void
@@ -86,11 +89,11 @@ export class Store {
   }
 
   /**
-   * The total size of all records as items of the `key` bucket, which is the size of a checkpoint
-   * without page overhead.
+   * The total size of all records as items of the `key` bucket, excluding the overhead of bbolt
+   * pages.
    */
-  get bytes(): number {
-    return this.state.bytes
+  get sizeBytes(): number {
+    return this.state.sizeBytes
   }
 
   /**
@@ -253,7 +256,7 @@ export class Store {
 
   /**
    * Starts an incremental restore from a `key` bucket, whose records must be added in revision
-   * order. The store is unchanged until `finish()` replaces its contents.
+   * order. The store is unchanged until the session's `commit()` replaces its contents.
    */
   beginRestore(options: RestoreOptions): RestoreSession {
     const restorer = new Restorer(options)

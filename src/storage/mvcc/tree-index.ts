@@ -1,15 +1,15 @@
 // `TreeIndex` maps each key to its `KeyIndex`. It stores the keys twice: in a B+tree in byte order
-// for range operations, and in hash maps for single-key operations, which are the majority and take
-// a quarter of the tree's time. Restored keys are added to the hash maps lazily, on first access,
-// because hashing all of them would take half of the restore time.
+// for range operations, and in hash maps for single-key operations. Those are the majority, and a
+// hash lookup is four times as fast as a tree lookup. Restored keys are added to the hash maps
+// lazily, on first access, because hashing all of them would take half of the restore time.
 //
-// Each tree node counts the live keys in its subtree, so counting the keys in a range at the latest
-// revision takes two descents instead of a scan. Every range response includes that count, even if
-// it is limited to one key.
+// Each tree node counts the live (not deleted) keys in its subtree, so counting the keys in a range
+// at the latest revision takes two descents instead of a scan. Every range response includes that
+// count, even if it is limited to one key.
 //
-//                      [ "", "g", "q" ]        the first key of each child; the first child has
-//                     /       |        \       no lower bound, regardless of its key
-//          [a b c d e]   [g h k m]   [q s z]
+//     inner node         [ "", "g", "q" ]      the first key of each child; the first child has
+//                       /       |        \     no lower bound, regardless of its key
+//     leaves   [a b c d e]  [g h k m]   [q s z]
 //
 // Ranges are [start, end) over Latin-1 strings, and `openEnd` sorts after every key.
 import { KeyIndex } from './key-index.js'

@@ -6,8 +6,8 @@
 // batches have the same object shape, and the data that every response to a watcher repeats is
 // precomputed in `WatcherRef`.
 import {
+  bytesFieldSize,
   type EncodedMessage,
-  fieldSize,
   numberFieldSize,
   writeMessageField,
   writeNumberField,
@@ -37,7 +37,9 @@ export class WatchEvent implements EncodedMessage {
     this.prev = prev
     const kvSize = kv.tombstone ? kv.size + numberFieldSize(kv.main) : kv.size
     this.size =
-      (kv.tombstone ? 2 : 0) + fieldSize(kvSize) + (prev === undefined ? 0 : fieldSize(prev.size))
+      (kv.tombstone ? 2 : 0) +
+      bytesFieldSize(kvSize) +
+      (prev === undefined ? 0 : bytesFieldSize(prev.size))
   }
 
   get type(): 'put' | 'delete' {

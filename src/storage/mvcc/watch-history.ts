@@ -1,12 +1,13 @@
-// This module reads past events for unsynced watchers, one batch per watcher.
+// This module reads past events for unsynced watchers, which are those behind the store's latest
+// revision. Each call reads one batch per watcher.
 //
 // A watcher of one key or a few keys reads the histories of those keys, so other keys cost nothing.
 // Watchers of many keys share one scan of all records, which looks up each record in an interval
 // tree of their ranges. A thousand clients that reconnect together therefore cost one scan, not a
 // thousand.
 //
-//     records    ... 41 42 43 44 45 46 47 ...        watcher A is at 42, B at 44
-//                       └── the scan ──┘             both resume at 47 next time
+// For example, if watcher A is at revision 42 and B at 44, the scan starts at 42. If it ends after
+// 46, both resume at 47 in the next call.
 import { IntervalTree } from './interval-tree.js'
 import { compareRevisions, type StoredRecord } from './key-index.js'
 import type { Store } from './store.js'
@@ -23,8 +24,8 @@ const batchBytesMax = 1024 * 1024
  */
 const lookupCostFactor = 8
 /**
- * The maximum number of keys and records to look up individually. The lookups are repeated for
- * every batch, so their total cost is quadratic.
+ * The maximum number of keys and records to look up individually for one batch. Without a limit the
+ * total cost would be quadratic, because the lookups are repeated for every batch.
  */
 const lookupsMax = 4000
 /**
@@ -78,8 +79,8 @@ export function readHistory(
 
 /**
  * Collects the records for one batch, in revision order, from the histories of the keys in
- * `interval`. Returns undefined if there are so many that scanning all records from `since` on
- * would not cost much more.
+ * `interval`. Returns undefined if that takes more than `lookupsMax` lookups, or costs more than
+ * scanning all records from `since` on.
  */
 function lookUpRecordsByKey(store: Store, interval: { start: string; end: string }, since: number) {
   const { list, start } = store.recordsFrom(since)

@@ -1,14 +1,15 @@
 // `WatchHub` delivers the store's events to watchers: each event exactly once, in order, and in
 // complete revisions.
 //
-// `#notify` serves the synced watchers at the end of each write transaction. A watcher whose queue
-// is full becomes unsynced at that revision and catches up from history once the queue has
-// capacity. A slow client therefore uses no memory beyond its queue. It loses no events unless a
-// compaction overtakes it, which cancels the watcher and reports the revision from which it can
-// restart.
+// A watcher is synced if it has received everything up to the latest revision. `#notify` serves the
+// synced watchers at the end of each write transaction. A watcher whose queue is full becomes
+// unsynced at that revision and catches up from history once the queue has capacity. A slow client
+// therefore uses no memory beyond its queue. It loses no events unless a compaction overtakes it,
+// which cancels the watcher and reports the revision from which it can restart.
 //
-// This module has no timers. The server calls `sync()` on request and periodically (every 100 ms in
-// etcd), and it also calls each stream's `progressTick()`.
+// This module has no timers. The server calls `sync()` periodically (etcd does so every 100 ms) and
+// when the `onSyncNeeded` callback requests it. The server also calls each stream's
+// `progressTick()`.
 import { WakeScheduler } from './batch-queue.js'
 import { IntervalTree } from './interval-tree.js'
 import type { StoredRecord } from './key-index.js'
@@ -126,7 +127,7 @@ export class WatchHub {
   /**
    * Selects the watchers for the next round, stream by stream, as long as their queues have
    * capacity for one batch each. The first watcher determines where the history scan starts, so
-   * watchers that are further behind keep their position and wait for a later round.
+   * watchers that are further behind than it are left for a later round.
    */
   #selectForSync(streams: Iterable<WatchStreamState>): Watcher[] {
     const watchers: Watcher[] = []

@@ -38,7 +38,7 @@ export class WatchStream implements AsyncIterable<WatchBatch> {
    * result to the client.
    */
   create(request: WatchCreateOptions): WatchCreateResult {
-    assert(!this.#queue.closed, 'cannot create a watcher on a closed watch stream')
+    assert(!this.#queue.isClosed, 'cannot create a watcher on a closed watch stream')
     const failureReason = this.#rejectionReason(request)
     if (failureReason !== undefined) return this.rejectCreate(failureReason)
     const watcher = this.#createWatcher(request)
@@ -58,7 +58,7 @@ export class WatchStream implements AsyncIterable<WatchBatch> {
     const { revision } = this.#store
     const notice = { created: true, canceled: true, cancelReason: reason } as const
     this.#queue.push(new WatchBatch(undefined, revision, noEvents, notice))
-    return { watchId: noWatchId, failed: reason }
+    return { watchId: noWatchId, failureReason: reason }
   }
 
   /** Cancels a watcher. If there is no such watcher, returns false and sends no response. */
@@ -121,7 +121,7 @@ export class WatchStream implements AsyncIterable<WatchBatch> {
   }
 
   get isClosed(): boolean {
-    return this.#queue.closed
+    return this.#queue.isClosed
   }
 
   /**

@@ -1,12 +1,10 @@
 // This module defines the types that `WatchHub` and `WatchStream` share: the request to create a
-// watcher, its result, and the state of one watcher.
+// watcher, its result, and the state of one watcher. A watcher is in one of two states:
 //
-//              create                   caught up                   queue full
-//     start in the past ──► unsynced ─────────────────► synced ─────────────────► unsynced
-//     start in the future ───────────────────────────────▲
-//
-// A synced watcher receives each revision as it is committed. An unsynced watcher catches up from
-// the stored records, in batches, whenever its stream's queue has capacity.
+//     synced     It receives each revision as it is committed. A watcher is created synced if it
+//                starts after the latest revision, and becomes unsynced if its queue is full.
+//     unsynced   It catches up from the stored records, in batches, whenever its stream's queue
+//                has capacity. It becomes synced when it reaches the latest revision.
 import type { BatchQueue } from './batch-queue.js'
 import type { StoredRecord } from './key-index.js'
 import type { WatchEvent, WatcherRef } from './watch-event.js'
@@ -40,7 +38,7 @@ export interface WatchCreateResult {
   /** The ID of the new watcher, or -1 if the create failed. */
   readonly watchId: bigint
   /** etcd's error message, if the create failed. */
-  readonly failed?: string
+  readonly failureReason?: string
 }
 
 interface WatcherOptions extends WatcherRef {

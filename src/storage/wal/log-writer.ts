@@ -1,9 +1,9 @@
 // `LogWriter` appends records to the write-ahead log (WAL) and starts a new segment file when the
 // current one is full.
 //
-// All saves go through one queue. Saves that arrive during a write or sync accumulate and then
+// All writes go through one queue. Saves that arrive during a write or sync accumulate and then
 // share one write and one sync (group commit), so the cost per save falls as concurrency rises. A
-// synced save resolves only after its bytes are on disk.
+// synced save resolves only after its bytes are on disk. The main fields are:
 //
 //     #frames          the records of the next write, encoded when that write starts
 //     #endOffset       the file offset just past the last written record; zeros follow
@@ -14,7 +14,7 @@
 // A write that fails because the disk is full is undone: the file is truncated to `#endOffset` and
 // synced, so that a partial record cannot mix with the next write. After any other failure the
 // contents of the disk are unknown (a failed sync may succeed on retry even though the data is
-// lost), so the WAL is marked as broken and rejects all further operations.
+// lost), so the WAL is marked as broken and rejects all further operations except `close()`.
 import assert from 'node:assert/strict'
 import type { FileHandle } from '../../platform/files.js'
 import { isDiskFullError } from '../../platform/system-error.js'
@@ -53,7 +53,10 @@ export interface Wal {
    * before calling this.
    */
   saveSnapshot(snapshot: SnapshotPosition & { confState?: ConfState }): Promise<void>
-  /** Deletes the segments that are not needed to replay the log from the snapshot at `index`. */
+  /**
+   * Deletes the segments that are not needed to replay the log from the snapshot at `index`, but
+   * keeps at least the newest `segmentsKept`.
+   */
   release(index: number): Promise<void>
   /** Writes and syncs any pending records, then closes the file. */
   close(): Promise<void>
@@ -172,9 +175,9 @@ export class LogWriter implements Wal {
 
   async release(index: number): Promise<void> {
     this.#assertUsable()
-    // A reader starts at the last segment that begins before `index`, because that segment contains
-    // the entry.
-    const firstNeeded = this.#segments.findLastIndex((segment) => segment.index < index)
+    // Keep the last segment that begins before `index`, because a reader of that snapshot starts
+    // there.
+    const firstNeeded = this.#segments.findLastIndex((segment) => segment.firstIndex < index)
     const removableCount = Math.min(firstNeeded, this.#segments.length - segmentsKept)
     if (removableCount <= 0) return
     for (const { name } of this.#segments.splice(0, removableCount)) {

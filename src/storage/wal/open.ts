@@ -49,15 +49,16 @@ export async function createWal(
 }
 
 /**
- * Does the first half of `createWal`: it writes the WAL without publishing it. `dir` may already
- * exist and contain other files, such as `lost+found` at the root of a disk. A mount point or a
- * symbolic link cannot be replaced by renaming a sibling directory, so the first segment is created
- * inside `dir`, in the same way that etcd creates later segments.
+ * Does the first half of `createWal`: it writes the WAL under a temporary name. `dir` may already
+ * exist and contain other files, such as `lost+found` at the root of a disk. etcd builds a new WAL
+ * in a sibling directory and renames that to `dir`, which fails if `dir` is a mount point or a
+ * symbolic link. Here the first segment is therefore created inside `dir`, in the same way as later
+ * segments.
  */
 export async function prepareWal(
   dir: string,
   metadata: WalMetadata,
-  { first, ...options }: WalOptions & { first?: InitialRecords },
+  { first: initialRecords, ...options }: WalOptions & { first?: InitialRecords },
 ): Promise<PreparedWal> {
   const { files } = options
   const dirExists = await files.exists(dir)
@@ -77,8 +78,8 @@ export async function prepareWal(
     frames.addChecksum()
     frames.addMetadata(metadata)
     frames.addSnapshot({ index: 0, term: 0 })
-    for (const entry of first?.entries ?? []) frames.addEntry(entry)
-    if (first !== undefined) frames.addState(first.hardState)
+    for (const entry of initialRecords?.entries ?? []) frames.addEntry(entry)
+    if (initialRecords !== undefined) frames.addState(initialRecords.hardState)
     await handle.truncate(options.segmentBytes ?? defaultSegmentBytes)
     await handle.write([frames.bytes], 0)
     const dirs = dirExists ? [dir] : [dir, path.dirname(dir)]
@@ -88,8 +89,8 @@ export async function prepareWal(
     throw error
   }
   const end = { offset: frames.length, crc: frames.crc }
-  const lastIndex = first?.entries.at(-1)?.Index ?? 0
-  const writerState = { end, lastIndex, ...(first && { state: first.hardState }) }
+  const lastIndex = initialRecords?.entries.at(-1)?.Index ?? 0
+  const writerState = { end, lastIndex, ...(initialRecords && { state: initialRecords.hardState }) }
   return {
     async publish() {
       const segment = describeSegment(0, 0)
@@ -117,11 +118,11 @@ export async function openWal(
   options: WalOptions,
 ): Promise<OpenedWal> {
   const content = await readAndRepair(dir, from, options)
-  const { metadata, hardState, entries, segments, last, lastIndex, end } = content
-  const handle = await options.files.open(`${dir}/${last.name}`, 'write')
+  const { metadata, hardState, entries, segments, lastSegment, lastIndex, end } = content
+  const handle = await options.files.open(`${dir}/${lastSegment.name}`, 'write')
   try {
-    // Any bytes after a clean end were never synced. Zero them, because they would look like a
-    // damaged record if they were partly overwritten.
+    // Zero everything after the last record. Any bytes there were never synced, and they would look
+    // like a damaged record if they were partly overwritten.
     await zeroTail(handle, end.offset, options.segmentBytes ?? defaultSegmentBytes)
   } catch (error) {
     await handle.close()
@@ -133,15 +134,15 @@ export async function openWal(
 
 async function readAndRepair(dir: string, from: SnapshotPosition, options: WalOptions) {
   const content = await readWal(dir, from, options)
-  const { end, last } = content
+  const { end, lastSegment } = content
   if (end.torn === undefined) return content
-  const file = `${dir}/${last.name}`
+  const file = `${dir}/${lastSegment.name}`
   options.log.warn('repairing WAL: the last write was cut short', {
     file,
     offset: end.offset,
     found: end.torn,
   })
-  await repairSegment({ dir, name: last.name }, end.offset, options.files)
+  await repairSegment({ dir, name: lastSegment.name }, end.offset, options.files)
   const repaired = await readWal(dir, from, options)
   if (repaired.end.torn === undefined) return repaired
   throw new CorruptionError('wal', {

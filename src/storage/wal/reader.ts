@@ -29,7 +29,8 @@ export interface WalContents {
   lastIndex: number
   /** All segments in the directory, oldest first. */
   segments: Segment[]
-  last: Segment
+  lastSegment: Segment
+  /** Where and how the valid records of the last segment end. */
   end: SegmentEnd
 }
 
@@ -77,7 +78,12 @@ export async function readWal(
   }
   if (last === undefined) throw missingSegmentError(dir, 'no segment', 'a log')
   const endLocation = { file: `${dir}/${last.name}`, offset: end.offset }
-  return { ...replayer.finish(endLocation, end.torn !== undefined), segments, last, end }
+  return {
+    ...replayer.finish(endLocation, end.torn !== undefined),
+    segments,
+    lastSegment: last,
+    end,
+  }
 }
 
 /**
@@ -90,7 +96,7 @@ function segmentsFrom(
   from: SnapshotPosition | undefined,
 ) {
   const start =
-    from === undefined ? 0 : allSegments.findLastIndex(({ index }) => index <= from.index)
+    from === undefined ? 0 : allSegments.findLastIndex(({ firstIndex }) => firstIndex <= from.index)
   if (start < 0) {
     const first = allSegments[0]?.name ?? 'no segment'
     throw missingSegmentError(dir, first, `a segment that holds entry ${(from?.index ?? 0) + 1}`)
@@ -192,7 +198,8 @@ class WalReplayer {
     if (this.#startSnapshot === undefined) return
     const position = entry.Index - this.#startSnapshot.index - 1
     if (position < 0) {
-      // An entry at or before the snapshot replaces all later entries, including the retained ones.
+      // An entry at or before the snapshot's index overwrites all later entries, so discard those
+      // collected so far.
       this.#entries.length = 0
       this.#termAtSnapshot = position === -1 ? entry.Term : undefined
       return
@@ -231,10 +238,14 @@ class WalReplayer {
   }
 
   /**
-   * Checks that the log is complete and returns its contents. `isTorn` means that a torn record
-   * follows `end`; it will be truncated and may contain whatever is missing.
+   * Checks that the log is complete and returns its contents. `isTorn` means that a partially
+   * written record follows `end`. It affects only the error message, because that record may be the
+   * missing entry.
    */
-  finish(end: RecordLocation, isTorn: boolean): Omit<WalContents, 'segments' | 'last' | 'end'> {
+  finish(
+    end: RecordLocation,
+    isTorn: boolean,
+  ): Omit<WalContents, 'segments' | 'lastSegment' | 'end'> {
     if (this.#metadata === undefined) throw corruptionError(end, 'the end', 'metadata')
     const from = this.#startSnapshot
     if (from !== undefined && !this.#snapshots.some((snapshot) => snapshot.index === from.index)) {

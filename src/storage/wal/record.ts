@@ -2,9 +2,11 @@
 //
 // A record is a protobuf message in a frame that is aligned to eight bytes:
 //
-//     offset 0   u64 LE  length field: bits 0-55 = n, bits 56-63 = 0, or 0x80 | pad
-//     offset 8   n       08 TYPE  10 CRC  [1a LENGTH DATA]
-//     8 + n      pad     (8 - n mod 8) mod 8 zero bytes
+//     offset   size   contents
+//     0        8      length field, little-endian: bits 0-55 are n; bits 56-63 are 0x80 | pad,
+//                     or 0 if there is no padding
+//     8        n      the record: TYPE (tag 0x08), CRC (tag 0x10) and DATA (tag 0x1a)
+//     8 + n    pad    zero bytes up to the next multiple of 8
 //
 // CRC is the running CRC-32C over the data of all records up to and including this one. Entries and
 // hard states are encoded by hand, directly into the write buffer, because every write to the store
@@ -182,7 +184,8 @@ function putUint32(buffer: Buffer, offset: number, value: number): void {
 }
 
 function writeVarintField(buffer: Buffer, offset: number, tag: number, value: number): number {
-  // `assert()` is avoided here because it would build the message for every field of every entry.
+  // `assert(condition, message)` is avoided here because it would build the message for every field
+  // of every entry.
   if (!Number.isSafeInteger(value) || value < 0) assert.fail(`${value} does not fit a record`)
   buffer[offset] = tag
   return writeVarint(buffer, offset + 1, value)
@@ -228,21 +231,24 @@ export function decodeRecord(buffer: Buffer, start: number, end: number): LogRec
     const fieldNumber = Math.floor(tag.value / 8)
     const wireType = tag.value % 8
     const scalar =
-      wireType === 0 || wireType === 2 ? tryReadVarint(buffer, tag.next, end) : undefined
-    const next = fieldEnd(wireType, tag.next, scalar)
+      wireType === 0 || wireType === 2 ? tryReadVarint(buffer, tag.endOffset, end) : undefined
+    const next = fieldEnd(wireType, tag.endOffset, scalar)
     if (next === undefined || next > end) return undefined
     if (fieldNumber <= 3 && wireType !== (fieldNumber === 3 ? 2 : 0)) return undefined
     if (scalar !== undefined) {
       if (fieldNumber === 1) record.type = scalar.value
       if (fieldNumber === 2) record.crc = scalar.value
-      if (fieldNumber === 3) record.data = buffer.subarray(scalar.next, next)
+      if (fieldNumber === 3) record.data = buffer.subarray(scalar.endOffset, next)
     }
     offset = next
   }
   return record
 }
 
-/** Returns the end offset of a field's value, or undefined for an unsupported wire type. */
+/**
+ * Returns the end offset of a field's value, or undefined for an unsupported wire type. The
+ * protobuf wire types are 0 (varint), 1 (64 bits), 2 (length-delimited) and 5 (32 bits).
+ */
 function fieldEnd(
   wireType: number,
   offset: number,
@@ -250,11 +256,11 @@ function fieldEnd(
 ): number | undefined {
   switch (wireType) {
     case 0:
-      return scalar?.next
+      return scalar?.endOffset
     case 1:
       return offset + 8
     case 2:
-      return scalar && scalar.next + scalar.value
+      return scalar && scalar.endOffset + scalar.value
     case 5:
       return offset + 4
     default:
@@ -264,10 +270,10 @@ function fieldEnd(
 
 interface Varint {
   value: number
-  next: number
+  endOffset: number
 }
 
 function tryReadVarint(buffer: Buffer, start: number, end: number): Varint | undefined {
   const next = varintEnd(buffer, start, end)
-  return next < 0 ? undefined : { value: readVarint(buffer, start, next), next }
+  return next < 0 ? undefined : { value: readVarint(buffer, start, next), endOffset: next }
 }

@@ -5,7 +5,7 @@
 //     torn     In a write that a crash interrupted. This applies only to the last segment, and
 //              only if the file is too short for its last record or a sector of that record is
 //              all zeros because it never reached the disk.
-//     corrupt  At anything else that fails to parse or verify. This is thrown and never repaired.
+//     corrupt  At anything else that fails to parse or verify. This throws a CorruptionError.
 //
 // A sector is 512 bytes, aligned to the start of the file. These are etcd's rules, except that etcd
 // 3.4 also rejects a length of 10 MiB or more, which later versions treat as a torn write.
@@ -141,7 +141,10 @@ class SegmentScanner {
   }
 }
 
-/** Returns whether the part of `body` that lies in any one sector is all zeros. */
+/**
+ * Returns whether `body` has only zeros within at least one of the sectors that it overlaps.
+ * `fileOffset` is the position of `body` in the file.
+ */
 function hasZeroSector(body: Buffer, fileOffset: number): boolean {
   let offset = 0
   while (offset < body.length) {

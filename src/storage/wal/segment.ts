@@ -30,11 +30,11 @@ export interface Segment {
   name: string
   sequence: number
   /** The index of the first entry that the segment may contain. */
-  index: number
+  firstIndex: number
 }
 
 export function describeSegment(sequence: number, index: number): Segment {
-  return { name: `${hex(sequence)}-${hex(index)}.wal`, sequence, index }
+  return { name: `${hex(sequence)}-${hex(index)}.wal`, sequence, firstIndex: index }
 }
 
 export function parseSegmentName(name: string): Segment | undefined {
@@ -43,7 +43,7 @@ export function parseSegmentName(name: string): Segment | undefined {
   const sequence = Number.parseInt(match[1] ?? '', 16)
   const index = Number.parseInt(match[2] ?? '', 16)
   if (!Number.isSafeInteger(sequence) || !Number.isSafeInteger(index)) return undefined
-  return { name, sequence, index }
+  return { name, sequence, firstIndex: index }
 }
 
 /** Lists the segments in `dir`, oldest first, and logs a warning for each unexpected file. */

@@ -2,8 +2,11 @@
 // they send, where passwords are read from, and that passwords do not leak into output or the
 // process title.
 import { describe, expect, test } from 'vitest'
-import { grantPermissionOptions, revokePermissionOptions } from '../../../src/cli/commands/role.js'
-import { userAddOptions } from '../../../src/cli/commands/user.js'
+import {
+  parseGrantPermissionOptions,
+  parseRevokePermissionOptions,
+} from '../../../src/cli/commands/role.js'
+import { parseUserAddOptions } from '../../../src/cli/commands/user.js'
 import { titleWithoutSecrets } from '../../../src/cli/framework/argument.js'
 import { Permission_Type } from '../../../src/protocol/etcd/gen/auth.js'
 import * as rpc from '../../../src/protocol/etcd/gen/rpc.js'
@@ -91,7 +94,7 @@ describe('the password source of user add', () => {
     [{ newUserPassword: 'pw' }, 'a:b', 'a:b', { known: 'pw' }],
     [{ noPassword: true, newUserPassword: 'pw' }, 'a:b', 'a:b', 'nowhere'],
   ])('is chosen from the flags %j and the argument %s', (overrides, arg, user, password) => {
-    expect(userAddOptions({ ...flags, ...overrides }, [arg])).toEqual({ user, password })
+    expect(parseUserAddOptions({ ...flags, ...overrides }, [arg])).toEqual({ user, password })
   })
 })
 
@@ -114,12 +117,12 @@ describe('the key range of a permission', () => {
     (flags, [key = '', ...end], first, last) => {
       const range = { key: bytes(first), range_end: bytes(last) }
       const argv = ['r', 'ReadWrite', key, ...end]
-      expect(grantPermissionOptions({ ...none, ...flags }, argv)).toEqual({
+      expect(parseGrantPermissionOptions({ ...none, ...flags }, argv)).toEqual({
         role: 'r',
         permType: Permission_Type.READWRITE,
         range,
       })
-      const revoked = revokePermissionOptions({ ...none, ...flags }, ['r', key, ...end])
+      const revoked = parseRevokePermissionOptions({ ...none, ...flags }, ['r', key, ...end])
       expect(revoked).toMatchObject({ role: 'r', range })
     },
   )

@@ -4,8 +4,8 @@ import http from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { describe, expect, test } from 'vitest'
 import { parseResidentMemory } from '../../../src/cli/commands/check/datascale.js'
-import { perfVerdict } from '../../../src/cli/commands/check/perf.js'
-import { datascaleOptions, perfOptions } from '../../../src/cli/commands/check.js'
+import { evaluatePerfReport } from '../../../src/cli/commands/check/perf.js'
+import { parseDatascaleOptions, parsePerfOptions } from '../../../src/cli/commands/check.js'
 import { formatProgressBar } from '../../../src/cli/framework/progress-line.js'
 import { type Clock, systemClock } from '../../../src/platform/clock.js'
 import { startEmbedded } from '../../support/embedded.js'
@@ -31,9 +31,12 @@ test.each([
   '--load=%s selects the workload parameters',
   (load, perSecond, perfClients, keyCount, datascaleClients) => {
     const perf = { perSecond, clients: perfClients, durationMs: 60_000 }
-    expect(perfOptions({ load, ...commonFlags })).toEqual({ ...perf, ...commonFlags })
+    expect(parsePerfOptions({ load, ...commonFlags })).toEqual({ ...perf, ...commonFlags })
     const datascale = { keyCount, clients: datascaleClients }
-    expect(datascaleOptions({ load, ...commonFlags })).toEqual({ ...datascale, ...commonFlags })
+    expect(parseDatascaleOptions({ load, ...commonFlags })).toEqual({
+      ...datascale,
+      ...commonFlags,
+    })
   },
 )
 
@@ -116,7 +119,7 @@ test.each([
     'FAIL: too many errors\nFAIL: ERROR(a) -> 2\nFAIL: ERROR(b) -> 1\nPASS: Throughput is 150 writes/s\nPASS: Slowest request took 0.012346s\nPASS: Stddev is 0.001000s\nFAIL',
   ],
 ])('computes the perf verdict for %j', (report, text) => {
-  const { lines, isPassed } = perfVerdict(report, 150)
+  const { lines, isPassed } = evaluatePerfReport(report, 150)
   expect(lines.join('\n')).toBe(text)
   expect(isPassed).toBe(text.endsWith('\nPASS'))
 })

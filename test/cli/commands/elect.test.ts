@@ -1,7 +1,7 @@
 // Tests `elect`: argument parsing, and elections over a real socket among tsctl processes and with
 // the real etcdctl. One candidate leads at a time while the others wait or listen.
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
-import { electOptions } from '../../../src/cli/commands/elect.js'
+import { parseElectOptions } from '../../../src/cli/commands/elect.js'
 import { etcdctl } from '../../conformance/tools.js'
 import { startEmbedded } from '../../support/embedded.js'
 import { describeWithEtcd, startRealEtcd } from '../../support/real-etcd.js'
@@ -14,7 +14,7 @@ test.each([
   [['e', ''], false, { name: 'e', proposal: '' }],
   [['e'], true, { name: 'e', proposal: undefined }],
 ])('parses elect %j with listen=%j', (args, listen, expected) => {
-  expect(electOptions({ listen }, args)).toEqual(expected)
+  expect(parseElectOptions({ listen }, args)).toEqual(expected)
 })
 
 const wrongCount = 'elect takes one election name argument and an optional proposal argument'

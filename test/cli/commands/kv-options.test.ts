@@ -2,10 +2,10 @@
 // exit codes, and the requests that they send.
 import { Command } from 'commander'
 import { describe, expect, test } from 'vitest'
-import { compactionOptions } from '../../../src/cli/commands/compaction.js'
-import { delOptions } from '../../../src/cli/commands/del.js'
-import { getCommand, getOptions } from '../../../src/cli/commands/get.js'
-import { putOptions } from '../../../src/cli/commands/put.js'
+import { parseCompactionOptions } from '../../../src/cli/commands/compaction.js'
+import { parseDelOptions } from '../../../src/cli/commands/del.js'
+import { getCommand, parseGetOptions } from '../../../src/cli/commands/get.js'
+import { parsePutOptions } from '../../../src/cli/commands/put.js'
 import { bytesToArg, type DefinedCommand, UsageError } from '../../../src/cli/framework/command.js'
 import {
   DeleteRangeResponse,
@@ -21,7 +21,7 @@ function defaultFlags(command: DefinedCommand): Record<string, unknown> {
   return Object.fromEntries(options.map((one) => [one.attributeName(), one.defaultValue]))
 }
 
-type GetFlags = Parameters<typeof getOptions>[0]
+type GetFlags = Parameters<typeof parseGetOptions>[0]
 const getFlags = (flags: Partial<GetFlags>): GetFlags =>
   ({ ...defaultFlags(getCommand), ...flags }) as GetFlags
 
@@ -59,18 +59,20 @@ describe('get', () => {
     [{ minCreateRev: 5n, maxCreateRev: 3n }, ['k'], 'getMinCreateRev(=5) > getMaxCreateRev(=3)', 4],
     [{ minModRev: 5n, maxModRev: 3n }, ['k'], 'getMinModRev(=5) > getMaxModRev(=3)', 4],
   ])('rejects %o %o', (flags, args, message, code) => {
-    expect(usageErrorOf(() => getOptions(getFlags(flags), args))).toEqual([message, code])
+    expect(usageErrorOf(() => parseGetOptions(getFlags(flags), args))).toEqual([message, code])
   })
 
   test('validates its arguments in the same order as etcdctl', () => {
     const all = { prefix: true, fromKey: true, keysOnly: true, countOnly: true, order: 'x' }
-    expect(usageErrorOf(() => getOptions(getFlags(all), []))[0]).toBe(noKey)
-    expect(usageErrorOf(() => getOptions(getFlags(all), ['k']))[0]).toMatch(/^`--prefix`/)
+    expect(usageErrorOf(() => parseGetOptions(getFlags(all), []))[0]).toBe(noKey)
+    expect(usageErrorOf(() => parseGetOptions(getFlags(all), ['k']))[0]).toMatch(/^`--prefix`/)
     const fewer = { ...all, fromKey: false, consistency: 'x' }
-    expect(usageErrorOf(() => getOptions(getFlags(fewer), ['k', 'e']))[0]).toMatch(/^`--keys-only`/)
+    expect(usageErrorOf(() => parseGetOptions(getFlags(fewer), ['k', 'e']))[0]).toMatch(
+      /^`--keys-only`/,
+    )
     const last = { prefix: true, order: 'x', sortBy: 'y' }
-    expect(usageErrorOf(() => getOptions(getFlags(last), ['k', 'e']))[0]).toBe(tooMany)
-    expect(usageErrorOf(() => getOptions(getFlags(last), ['k']))[0]).toBe('bad sort order x')
+    expect(usageErrorOf(() => parseGetOptions(getFlags(last), ['k', 'e']))[0]).toBe(tooMany)
+    expect(usageErrorOf(() => parseGetOptions(getFlags(last), ['k']))[0]).toBe('bad sort order x')
   })
 
   const nul = Buffer.of(0)
@@ -98,7 +100,7 @@ describe('get', () => {
     [{ minCreateRev: 9n }, ['k'], { min_create_revision: '9', max_create_revision: '0' }],
     [{ keysOnly: true }, ['k'], { keys_only: true, count_only: false }],
   ])('builds the range request for %o %o', (flags, args, request) => {
-    expect(getOptions(getFlags(flags), args).request).toMatchObject(request)
+    expect(parseGetOptions(getFlags(flags), args).request).toMatchObject(request)
   })
 
   const message = Buffer.from(RangeResponse.encode(RangeResponse.fromPartial({})).finish())
@@ -154,11 +156,14 @@ describe('put', () => {
       parseError('8000000000000000', 'value out of range'),
     ],
   ])('rejects %o %o', (flags, args, message) => {
-    expect(usageErrorOf(() => putOptions({ ...noFlags, ...flags }, args))).toEqual([message, 128])
+    expect(usageErrorOf(() => parsePutOptions({ ...noFlags, ...flags }, args))).toEqual([
+      message,
+      128,
+    ])
   })
 
   test('parses the lease ID as a signed hexadecimal number', () => {
-    const leaseId = (lease: string) => putOptions({ ...noFlags, lease }, ['k', 'v']).leaseId
+    const leaseId = (lease: string) => parsePutOptions({ ...noFlags, lease }, ['k', 'v']).leaseId
     expect(leaseId('7FFFFFFFFFFFFFFF')).toBe(0x7fffffffffffffffn)
     expect(leaseId('-1')).toBe(-1n)
   })
@@ -226,7 +231,10 @@ describe('del', () => {
     [{ prefix: true, fromKey: true }, ['a'], conflictMessage('--prefix', '--from-key')],
     [{ prefix: true }, ['a', 'b'], tooMany],
   ])('rejects %o %o', (flags, args, message) => {
-    expect(usageErrorOf(() => delOptions({ ...noFlags, ...flags }, args))).toEqual([message, 128])
+    expect(usageErrorOf(() => parseDelOptions({ ...noFlags, ...flags }, args))).toEqual([
+      message,
+      128,
+    ])
   })
 
   test('warns and waits two seconds before deleting a range without --range', async () => {
@@ -265,7 +273,7 @@ describe('compaction', () => {
     [['abc'], parseError('abc'), 1],
     [['0x10'], parseError('0x10'), 1],
   ])('rejects %j', (args, message, code) => {
-    expect(usageErrorOf(() => compactionOptions({ physical: false }, args))).toEqual([
+    expect(usageErrorOf(() => parseCompactionOptions({ physical: false }, args))).toEqual([
       message,
       code,
     ])

@@ -4,7 +4,7 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
-import { lockOptions } from '../../../src/cli/commands/lock.js'
+import { parseLockOptions } from '../../../src/cli/commands/lock.js'
 import { systemClock } from '../../../src/platform/clock.js'
 import { etcdctl } from '../../conformance/tools.js'
 import { eventually } from '../../support/cluster.js'
@@ -24,7 +24,7 @@ test.each([
   [['name', 'echo', 'a b'], { ttl: 3 }, { command: ['echo', 'a b'], ttlSeconds: 3 }],
   [['name'], { ttl: -1 }, { ttlSeconds: -1 }],
 ])('parses lock %j %j', (args, flags, expected) => {
-  expect(lockOptions(flags, args)).toMatchObject(expected)
+  expect(parseLockOptions(flags, args)).toMatchObject(expected)
 })
 
 test.each([

@@ -4,7 +4,7 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { makeMirrorOptions } from '../../../src/cli/commands/make-mirror.js'
+import { parseMakeMirrorOptions } from '../../../src/cli/commands/make-mirror.js'
 import { RangeResponse } from '../../../src/protocol/etcd/gen/rpc.js'
 import { tsctl } from '../../conformance/tools.js'
 import { startCuttingProxy } from '../../support/cutting-proxy.js'
@@ -49,12 +49,12 @@ test.each([
   ],
   [{ maxTxnOps: 5n }, { opsMax: 5 }],
 ])('parses the make-mirror flags %o', (flags, expected) => {
-  expect(makeMirrorOptions({ ...defaults, ...flags }, ['d']).mirror).toMatchObject(expected)
+  expect(parseMakeMirrorOptions({ ...defaults, ...flags }, ['d']).mirror).toMatchObject(expected)
 })
 
 test('the destination has its own TLS settings', () => {
   const flags = { destCert: 'c', destKey: 'k', destCacert: 'a', destInsecureTransport: false }
-  const { destination } = makeMirrorOptions({ ...defaults, ...flags }, ['host:1'])
+  const { destination } = parseMakeMirrorOptions({ ...defaults, ...flags }, ['host:1'])
   expect(destination).toEqual({
     endpoints: ['host:1'],
     tls: {
@@ -65,7 +65,7 @@ test('the destination has its own TLS settings', () => {
       insecureTransport: false,
     },
   })
-  expect(makeMirrorOptions(defaults, ['host:1']).destination.tls).toEqual({
+  expect(parseMakeMirrorOptions(defaults, ['host:1']).destination.tls).toEqual({
     cert: undefined,
     key: undefined,
     cacert: undefined,

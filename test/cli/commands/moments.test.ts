@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { encodeFrame, frameKind } from '../../../src/data/backup/frames.js'
-import { folderStore } from '../../../src/data/backup/store.js'
+import { createFolderStore } from '../../../src/data/backup/store.js'
 import { createClusterSource } from '../../../src/data/keyspace/cluster-source.js'
 import { systemClock as clock } from '../../../src/platform/clock.js'
 import { systemFiles as files } from '../../../src/platform/files.js'
@@ -37,7 +37,7 @@ beforeAll(async () => {
   const put = (value: string) =>
     connection.kv.put({ key: Buffer.from('/app/mode'), value: Buffer.from(value) })
   await put('old')
-  const backupAgent = startTestAgent(folderStore(folder, files), connection)
+  const backupAgent = startTestAgent(createFolderStore(folder, files), connection)
   await backupAgent.waitForLog('took a snapshot')
   await put('live')
   await backupAgent.waitForRevision(3)

@@ -6,7 +6,7 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { runOptions } from '../../../src/cli/commands/run.js'
+import { parseRunOptions } from '../../../src/cli/commands/run.js'
 import { UsageError } from '../../../src/cli/framework/command.js'
 import { startEmbedded } from '../../support/embedded.js'
 import { programArgv } from '../../support/program.js'
@@ -27,7 +27,7 @@ const quotedPath = (name: string) => JSON.stringify(path.join(dir, name))
 
 describe('arguments', () => {
   const options = (flags: Record<string, unknown>, args: string[], env = {}) =>
-    runOptions({ port: 0, ...flags }, args, { env })
+    parseRunOptions({ port: 0, ...flags }, args, { env })
 
   test('a command is required', () => {
     expect(() => options({}, [])).toThrow(UsageError)
@@ -66,7 +66,7 @@ describe('arguments', () => {
 describe('a cluster', () => {
   test('needs at least one member, and allows --port only for a single member', () => {
     const options = (flags: Record<string, unknown>) =>
-      runOptions({ port: 0, ...flags }, ['x'], { env: {} })
+      parseRunOptions({ port: 0, ...flags }, ['x'], { env: {} })
     expect(options({}).members).toBe(1)
     expect(options({ members: 3 }).members).toBe(3)
     expect(() => options({ members: 0 })).toThrow('run needs at least one member')

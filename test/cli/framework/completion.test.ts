@@ -11,8 +11,8 @@ import { Command } from 'commander'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { table } from '../../../src/cli/commands/table.js'
 import {
-  commandFlagValues,
-  flagValues,
+  flagChoices,
+  flagChoicesByCommand,
   shellNames,
 } from '../../../src/cli/framework/completion-candidates.js'
 import { globalFlags } from '../../../src/cli/framework/global-flags.js'
@@ -38,7 +38,7 @@ test('every completed flag value appears in the help of that flag', async () => 
     for (const { declareArgs } of [definition, ...subcommands.map(({ command }) => command)]) {
       for (const { long, description } of declareArgs(new Command(name)).options) {
         const flag = (long ?? '').slice(2)
-        const commandValues = commandFlagValues[name]?.[flag]
+        const commandValues = flagChoicesByCommand[name]?.[flag]
         for (const value of commandValues ?? [])
           expect(description).toMatch(new RegExp(`\\b${value}\\b`))
         if (commandValues !== undefined) continue
@@ -46,7 +46,7 @@ test('every completed flag value appears in the help of that flag', async () => 
       }
     }
   }
-  for (const [flag, values] of Object.entries(flagValues)) {
+  for (const [flag, values] of Object.entries(flagChoices)) {
     const texts = descriptions.get(flag) ?? []
     expect(texts.length, flag).toBeGreaterThan(0)
     for (const text of texts) {
@@ -97,7 +97,7 @@ const completionCases: readonly (readonly [line: string, offered: readonly strin
   ['tsctl put --print', []],
   ['tsctl put mem', []],
   // Flag values are completed both as a separate argument and after `=`.
-  ['tsctl --write-out ', flagValues['write-out'] ?? []],
+  ['tsctl --write-out ', flagChoices['write-out'] ?? []],
   ['tsctl -w j', ['json', 'jsonl']],
   ['tsctl --table-style u', ['unicode']],
   ['tsctl get k --order ', ['ASCEND', 'DESCEND']],

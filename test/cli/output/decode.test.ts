@@ -39,17 +39,16 @@ test('escapes unprintable keys only on a terminal and only with --decode', async
   const printed = async (settings: Partial<FormatSettings>): Promise<string[]> => {
     const all = { hex: false, tableStyle: 'ascii', color: false, isTerminal: true } as const
     const format = await loadFormat('simple', { ...all, ...settings })
-    const chunks = [...format.range({ valuesOnly: false }).add(message)]
+    const chunks = [...format.createRangePrinter({ valuesOnly: false }).add(message)]
     const { stdout } = format.print({ kind: 'get', response })
     return [Buffer.concat(chunks).toString(), Buffer.from(stdout).toString()]
   }
   const raw = '/a\x1b[2J\ntext\n'
   const escaped = '"/a\\x1b[2J"\ntext\n'
-  expect(await printed({ decodedText: newValueDecoder([]).text })).toEqual([escaped, escaped])
-  expect(await printed({ decodedText: newValueDecoder([]).text, isTerminal: false })).toEqual([
-    raw,
-    raw,
-  ])
+  expect(await printed({ decodedText: newValueDecoder([]).renderText })).toEqual([escaped, escaped])
+  expect(await printed({ decodedText: newValueDecoder([]).renderText, isTerminal: false })).toEqual(
+    [raw, raw],
+  )
   expect(await printed({})).toEqual([raw, raw])
 })
 

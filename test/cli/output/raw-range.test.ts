@@ -63,7 +63,7 @@ async function printRaw(message: Buffer, variant: FormatVariant): Promise<Buffer
   const { name, valuesOnly = false } = variant
   const format = await loadFormat(name, settingsOf(variant))
   // A chunk is valid only until the next one is produced, so each is copied immediately.
-  const printer = format.range({ valuesOnly })
+  const printer = format.createRangePrinter({ valuesOnly })
   const printed: Buffer[] = []
   for (const one of printer.add(message)) printed.push(Buffer.from(one))
   for (const one of printer.end()) printed.push(Buffer.from(one))
@@ -91,8 +91,8 @@ describe.each(variants)('format $name (hex $hex, valuesOnly $valuesOnly)', (vari
   test('prints a range that is split across messages the same as a single message', async () => {
     const property = fc.asyncProperty(response, fc.array(fc.nat(12)), async (message, cuts) => {
       const { header, more, count, kvs } = message
-      const { range } = await loadFormat(variant.name, settingsOf(variant))
-      const printer = range({ valuesOnly: variant.valuesOnly === true })
+      const { createRangePrinter } = await loadFormat(variant.name, settingsOf(variant))
+      const printer = createRangePrinter({ valuesOnly: variant.valuesOnly === true })
       const parts = [0, ...cuts.sort((a, b) => a - b), kvs.length].map((from, at, all) => ({
         header: undefined,
         more: false,
@@ -214,7 +214,7 @@ test.each(['table', 'csv', 'jsonl'])('%s prints the rows of all messages', async
   const rangeResponse = { header: undefined, kvs, more: false, count: '3' }
   const { print } = await loadFormat(name, settings)
   const whole = String(print({ kind: 'get', response: rangeResponse }).stdout)
-  const printer = (await loadFormat(name, settings)).range({ valuesOnly: false })
+  const printer = (await loadFormat(name, settings)).createRangePrinter({ valuesOnly: false })
   let text = ''
   for (const one of kvs) {
     for (const chunk of printer.add(encode({ ...rangeResponse, kvs: [one] }))) text += String(chunk)

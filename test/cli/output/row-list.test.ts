@@ -26,7 +26,7 @@ async function* printChunks(
   name: string,
   overrides: Partial<FormatSettings> = {},
 ) {
-  const list: RowList<Row> = { columns, batches, simple: (out, { key }) => out.line(key) }
+  const list: RowList<Row> = { columns, batches, writeSimpleRow: (out, { key }) => out.line(key) }
   for await (const chunk of formatRowList(list, name, { ...settings, ...overrides })) {
     yield chunk.toString('latin1')
   }

@@ -13,7 +13,7 @@ export async function formatAsRows(name: string, values: readonly Value[]): Prom
   const columns = [{ name: 'a', value: ({ value }: { value: Value }) => value }]
   const batches = [values.map((value) => ({ value }))]
   const chunks: Buffer[] = []
-  const list = { columns, batches, simple: () => undefined }
+  const list = { columns, batches, writeSimpleRow: () => undefined }
   for await (const chunk of formatRowList(list, name, settings)) chunks.push(Buffer.from(chunk))
   return Buffer.concat(chunks).toString()
 }

@@ -110,7 +110,11 @@ function queueTests(serve: () => Promise<RunningServer>): void {
     const take = (value: string) =>
       joinQueue(connection, { name, session, value: Buffer.from(value) }, {})
     const [once, twice] = [await take('a'), await take('b')]
-    expect(twice).toMatchObject({ key: once.key, revision: once.revision, isFirst: true })
+    expect(twice).toMatchObject({
+      key: once.key,
+      createRevision: once.createRevision,
+      isFirst: true,
+    })
     const { kvs } = await connection.kv.range({ key: once.key })
     expect(kvs[0]?.value.toString()).toBe('a')
     await session.close()
@@ -138,7 +142,7 @@ function queueTests(serve: () => Promise<RunningServer>): void {
     const session = await openSession(direct, 60)
     const first = await joinQueue(direct, { name, session, value: Buffer.alloc(0) }, {})
     let isFirst = false
-    const revision = first.revision + 1n
+    const revision = first.createRevision + 1n
     const waiting = waitUntilFirst(proxied, { name, revision }, never).then(() => {
       isFirst = true
     })

@@ -7,7 +7,7 @@ import { quoteForLocalShell } from '../../../src/cli/framework/suggested-command
 import {
   diagnose,
   diagnosisTable,
-  explanationLine,
+  formatExplanation,
   type Symptom,
 } from '../../../src/connection/diagnosis/diagnosis.js'
 import { type Run, type RunOptions, run } from '../../cli/framework/run.js'
@@ -149,7 +149,7 @@ describe('the diagnosis table', () => {
       cause: "the private key it's is encrypted",
       remedy: expect.stringContaining("-in 'it'\\''s' -out"),
     })
-    expect(explanationLine({ symptom: 'refused', facts: {} })).toMatch(
+    expect(formatExplanation({ symptom: 'refused', facts: {} })).toMatch(
       /^nothing listens at \{where\}; /,
     )
   })

@@ -7,7 +7,7 @@ import net from 'node:net'
 import path from 'node:path'
 import { systemClock } from '../../../src/platform/clock.js'
 import { startServer } from '../../../src/sdk/test-server/library.js'
-import { createSelfSigned } from '../../../src/server/tls/self-signed.js'
+import { createSelfSignedCertificate } from '../../../src/server/tls/self-signed.js'
 import type { RunOptions } from '../../cli/framework/run.js'
 import { freePorts } from '../../support/free-ports.js'
 import { tlsFixture } from '../../support/tls-fixture.js'
@@ -364,7 +364,7 @@ export const endpointScenarios: readonly Scenario[] = [
       const file = path.join(await resources.dir(), 'server.crt')
       const start = async (remainingMs: number, port = 0) => {
         const nowMs = systemClock.wall() - yearMs + remainingMs
-        const tls = createSelfSigned(['127.0.0.1'], { nowMs, serial: Buffer.of(1) })
+        const tls = createSelfSignedCertificate(['127.0.0.1'], { nowMs, serial: Buffer.of(1) })
         await writeFile(file, tls.cert)
         return resources.own(await startServer({ port, tls }))
       }
@@ -405,7 +405,7 @@ export const endpointScenarios: readonly Scenario[] = [
     doctor: 'notYetValid',
     async setUp(resources) {
       const nowMs = systemClock.wall() + 30 * 24 * 3_600_000
-      const tls = createSelfSigned(['127.0.0.1'], { nowMs, serial: Buffer.of(1) })
+      const tls = createSelfSignedCertificate(['127.0.0.1'], { nowMs, serial: Buffer.of(1) })
       const { port } = resources.own(await startServer({ tls }))
       const file = path.join(await resources.dir(), 'server.crt')
       await writeFile(file, tls.cert)

@@ -5,7 +5,7 @@ import type { Connection } from '../../../src/connection/connect.js'
 import { finishedFiles, readChain } from '../../../src/data/backup/chain.js'
 import { openIndex } from '../../../src/data/backup/key-index.js'
 import { momentAt, openMomentRecords } from '../../../src/data/backup/moment.js'
-import { folderStore, type Store } from '../../../src/data/backup/store.js'
+import { createFolderStore, type Store } from '../../../src/data/backup/store.js'
 import { openBackupSource } from '../../../src/data/keyspace/backup-source.js'
 import { hashRecords } from '../../../src/data/snapshot/hashkv.js'
 import { type Clock, systemClock } from '../../../src/platform/clock.js'
@@ -24,7 +24,7 @@ async function newStore() {
   const files = new FakeFiles({ random: seededRandom(1) })
   await files.makeDir('/backup')
   await files.syncDir('/')
-  return { files, store: folderStore('/backup', files) }
+  return { files, store: createFolderStore('/backup', files) }
 }
 
 /**
@@ -40,7 +40,7 @@ async function contentOf(store: Store, at: { revision: number; compactRevision: 
   const records = await openMomentRecords(store, moment)
   try {
     const { compactRevision, revision: limit } = at
-    const { hash } = await hashRecords(records, { compactRevision, limit })
+    const { hash } = await hashRecords(records, { compactRevision, maxRevision: limit })
     return { texts: await formatRecords(records), hash }
   } finally {
     await records.close()
@@ -117,7 +117,7 @@ test('revisions compacted while no agent was running form a gap between two runs
   ])
   const location = { path: '/backup', revision: compacted - 1 }
   await expect(
-    openBackupSource({ files, bucket: noBucket, clock: systemClock }, location),
+    openBackupSource({ files, openBucket: noBucket, clock: systemClock }, location),
   ).rejects.toThrow(`the nearest moments are @${before} and @${compacted}`)
   await expectSameHash(store, connection)
 })
@@ -256,7 +256,7 @@ test('a file-by-file copy made while the backup is being written is a valid back
     }
     const { problems, runs } = await readChain(copy.store)
     expect(problems).toEqual([])
-    const revision = runs.at(-1)?.segments.at(-1)?.last ?? 0
+    const revision = runs.at(-1)?.segments.at(-1)?.lastRevision ?? 0
     await agent.waitForRevision(revision)
     const at = { revision, compactRevision: -1 }
     expect(await contentOf(copy.store, at)).toEqual(await contentOf(store, at))

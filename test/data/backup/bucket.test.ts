@@ -28,7 +28,7 @@ const storeIn = (bucket: FakeBucket): BucketStore =>
 const writerOf = async (store: Store): Promise<ChainWriter> =>
   new ChainWriter(store, await readChain(store), () => 1_000)
 const lastRevisionIn = async (bucket: FakeBucket): Promise<number> =>
-  lastSegment(await readChain(storeIn(bucket)))?.last ?? 0
+  lastSegment(await readChain(storeIn(bucket)))?.lastRevision ?? 0
 
 test('of twenty backup agents that start at the same time, exactly one continues', async () => {
   const bucket = newBucket()
@@ -36,7 +36,7 @@ test('of twenty backup agents that start at the same time, exactly one continues
     const writers = await Promise.all(Array.from({ length: 20 }, () => writerOf(storeIn(bucket))))
     const results = await Promise.allSettled(
       writers.map((writer, at) =>
-        writer.startSegment({ history, cluster, after, appliedIndexOffset: at }),
+        writer.startSegment({ history, clusterId: cluster, after, appliedIndexOffset: at }),
       ),
     )
     const errors = results.flatMap((one) => (one.status === 'rejected' ? [one.reason] : []))
@@ -55,14 +55,16 @@ test.each(['sync', 'begin'] as const)(
   async (next) => {
     const bucket = newBucket()
     const suspended = await writerOf(storeIn(bucket))
-    await suspended.startSegment({ history, cluster, after: 1 })
+    await suspended.startSegment({ history, clusterId: cluster, after: 1 })
     await suspended.append(changesFrom(2, 'k=2'), { isComplete: true })
     await suspended.sync()
     if (next === 'sync') await suspended.append(changesFrom(3, 'k=3'), { isComplete: true })
     const other = await writerOf(storeIn(bucket))
-    await other.startSegment({ history, cluster, after: 2 })
+    await other.startSegment({ history, clusterId: cluster, after: 2 })
     const resumed =
-      next === 'sync' ? suspended.sync() : suspended.startSegment({ history, cluster, after: 2 })
+      next === 'sync'
+        ? suspended.sync()
+        : suspended.startSegment({ history, clusterId: cluster, after: 2 })
     await expect(resumed).rejects.toThrow('only one follower may write')
     await other.append(changesFrom(3, 'k=other'), { isComplete: true })
     await other.close()
@@ -75,7 +77,7 @@ test('a second backup agent is rejected while the first is writing, and accepted
   const lock = () => lockBucket(bucket.newClient(), 'prod', uploadOptions)
   const first = await lock()
   const writer = await writerOf(first.store)
-  await writer.startSegment({ history, cluster, after: 1 })
+  await writer.startSegment({ history, clusterId: cluster, after: 1 })
   const second = expect(lock()).rejects.toThrow('is written by another follower already')
   for (let revision = 2; revision < 12; revision++) {
     await writer.append(changesFrom(revision, 'k=1'), { isComplete: true })
@@ -89,7 +91,7 @@ test('a second backup agent is rejected while the first is writing, and accepted
   const tell = (text: string): void => void logLines.push(text)
   const third = await lockBucket(bucket.newClient(), 'prod', { ...uploadOptions, log: tell })
   expect(logLines).toEqual([])
-  await (await writerOf(third.store)).startSegment({ history, cluster, after: 11 })
+  await (await writerOf(third.store)).startSegment({ history, clusterId: cluster, after: 11 })
   expect(await readChain(storeIn(bucket))).toMatchObject({ problems: [], runs: [{}] })
 })
 
@@ -99,7 +101,7 @@ test('consolidates the parts that a killed agent left, and keeps unrelated objec
     bucket.objects.set(name, Buffer.from('theirs'))
   }
   const writer = await writerOf(storeIn(bucket))
-  await writer.startSegment({ history, cluster, after: 1 })
+  await writer.startSegment({ history, clusterId: cluster, after: 1 })
   for (let revision = 2; revision < 30; revision++) {
     await writer.append(changesFrom(revision, `k=${revision}`), { isComplete: true })
     await writer.sync()
@@ -122,7 +124,7 @@ test('consolidates the parts that a killed agent left, and keeps unrelated objec
 test('a reader sees all synced data while parts are being merged', async () => {
   const bucket = newBucket()
   const writer = await writerOf(storeIn(bucket))
-  await writer.startSegment({ history, cluster, after: 1 })
+  await writer.startSegment({ history, clusterId: cluster, after: 1 })
   let [synced, isDone] = [1, false]
   const reading = (async () => {
     for (let reads = 0; !isDone || reads === 0; reads++) {
@@ -130,12 +132,13 @@ test('a reader sees all synced data while parts are being merged', async () => {
       const store = storeIn(bucket)
       const { problems, runs } = await readChain(store)
       expect(problems).toEqual([])
-      expect(runs.at(-1)?.segments.at(-1)?.last).toBeGreaterThanOrEqual(atLeast)
+      expect(runs.at(-1)?.segments.at(-1)?.lastRevision).toBeGreaterThanOrEqual(atLeast)
     }
   })()
   for (let revision = 2; revision < 600; revision++) {
     await writer.append(changesFrom(revision, `k=${revision}`), { isComplete: true })
-    if (revision % 200 === 0) await writer.startSegment({ history, cluster, after: revision })
+    if (revision % 200 === 0)
+      await writer.startSegment({ history, clusterId: cluster, after: revision })
     await writer.sync()
     synced = revision
   }
@@ -148,7 +151,7 @@ test('a reader sees all synced data while parts are being merged', async () => {
 test('an interrupted file removal does not corrupt the backup', async () => {
   const bucket = newBucket()
   const writer = await writerOf(storeIn(bucket))
-  for (const after of [1, 2]) await writer.startSegment({ history, cluster, after })
+  for (const after of [1, 2]) await writer.startSegment({ history, clusterId: cluster, after })
   const [{ name } = { name: '' }] = await storeIn(bucket).list()
   bucket.powerFailsAfter(1)
   await expect(storeIn(bucket).remove(name)).rejects.toThrow('no power')
@@ -164,7 +167,7 @@ test('rejects an S3 server that does not support conditional writes', async () =
     write: (name: string, content: Uint8Array) => user.write(name, content),
   }
   const writer = await writerOf(new BucketStore(unconditional, 'prod', uploadOptions))
-  await expect(writer.startSegment({ history, cluster, after: 1 })).rejects.toThrow(
+  await expect(writer.startSegment({ history, clusterId: cluster, after: 1 })).rejects.toThrow(
     'conditional writes',
   )
   // The bucket is left empty, so it can be used once the server has been upgraded.
@@ -182,7 +185,8 @@ test('a backup agent releases the memory of the files that it has finished', asy
     },
   }
   const writer = await writerOf(new BucketStore(watched, 'prod', uploadOptions))
-  for (let after = 1; after < 20; after++) await writer.startSegment({ history, cluster, after })
+  for (let after = 1; after < 20; after++)
+    await writer.startSegment({ history, clusterId: cluster, after })
   setFlagsFromString('--expose-gc')
   await new Promise(setImmediate)
   runInNewContext('gc')()

@@ -9,8 +9,8 @@ import { lastSegment, readChain } from '../../../src/data/backup/chain.js'
 import { ChainWriter, LostWritesError } from '../../../src/data/backup/chain-writer.js'
 import { encodeFrame, frameKind } from '../../../src/data/backup/frames.js'
 import { compactRevisionAt, momentAt, openMomentRecords } from '../../../src/data/backup/moment.js'
-import { changeBlocks, encodeRecord } from '../../../src/data/backup/records.js'
-import { folderStore, SecondWriterError, type Store } from '../../../src/data/backup/store.js'
+import { encodeRecord, readChangeBlocks } from '../../../src/data/backup/records.js'
+import { createFolderStore, SecondWriterError, type Store } from '../../../src/data/backup/store.js'
 import { openBackupSource } from '../../../src/data/keyspace/backup-source.js'
 import { KeyReader } from '../../../src/data/snapshot/key-reader.js'
 import { systemClock } from '../../../src/platform/clock.js'
@@ -26,7 +26,7 @@ async function newStore(seed = 1): Promise<{ files: FakeFiles; store: Store }> {
   const files = new FakeFiles({ random: seededRandom(seed) })
   await files.makeDir('/backup')
   await files.syncDir('/')
-  return { files, store: folderStore('/backup', files) }
+  return { files, store: createFolderStore('/backup', files) }
 }
 
 const writerOf = async (store: Store): Promise<ChainWriter> =>
@@ -56,14 +56,14 @@ test('a frame is encoded as the manual documents it', () => {
 test('a moment consists of the last snapshot before it and the changes since then', async () => {
   const { store } = await newStore()
   const writer = await writerOf(store)
-  await writer.startSegment({ history, cluster, after: 3 })
+  await writer.startSegment({ history, clusterId: cluster, after: 3 })
   await writer.append(changesFrom(4, 'a=4'), { isComplete: true })
   const first = await addSnapshot(writer, { 2: 'a=2', 3: 'b=3', 4: 'a=4' })
   await writer.append(changesFrom(5, 'b', 'c=6'), { isComplete: true })
-  await writer.startSegment({ history, cluster, after: 6, snapshot: first })
+  await writer.startSegment({ history, clusterId: cluster, after: 6, snapshot: first })
   await writer.append(changesFrom(7, 'a=7', 'a=8'), { isComplete: true })
   const second = await addSnapshot(writer, { 6: 'c=6', 8: 'a=8' }, { compacted: 8 })
-  await writer.startSegment({ history, cluster, after: 8, snapshot: second })
+  await writer.startSegment({ history, clusterId: cluster, after: 8, snapshot: second })
   await writer.append(changesFrom(9, 'd=9'), { isComplete: true })
   await writer.close()
 
@@ -83,9 +83,9 @@ test('each value is read from the file that contains it, even if offsets in othe
   const { store } = await newStore()
   const writer = await writerOf(store)
   const snapshot = await addSnapshot(writer, { 2: 'a=2', 3: 'b=3' })
-  await writer.startSegment({ history, cluster, after: 3, snapshot })
+  await writer.startSegment({ history, clusterId: cluster, after: 3, snapshot })
   await writer.append(changesFrom(4, 'c=4'), { isComplete: true })
-  await writer.startSegment({ history, cluster, after: 4 })
+  await writer.startSegment({ history, clusterId: cluster, after: 4 })
   await writer.append(changesFrom(5, 'd=5'), { isComplete: true })
   await writer.close()
   const moment = momentAt(await readChain(store), { history, revision: 5 })
@@ -93,7 +93,7 @@ test('each value is read from the file that contains it, even if offsets in othe
   const all = { from: Buffer.alloc(0), end: undefined }
   const texts: string[] = []
   if (records !== undefined) {
-    for await (const kvs of new KeyReader(records, 5).pairs(all, { withValues: true })) {
+    for await (const kvs of new KeyReader(records, 5).keyValues(all, { withValues: true })) {
       texts.push(...kvs.map(({ key, value }) => `${key}=${value}`))
     }
     await records.close()
@@ -105,17 +105,17 @@ test('a moment has the compact revision that the cluster had at that time', asyn
   const { store } = await newStore()
   const writer = await writerOf(store)
   const recordSample = async (revision: number, compacted: number) => {
-    const sample = { time: 1_000 * revision, revision, compacted }
+    const sample = { time: 1_000 * revision, revision, compactRevision: compacted }
     await writer.appendSample(sample)
     return sample
   }
   const snapshot = await addSnapshot(writer, {})
-  await writer.startSegment({ history, cluster, after: 1, snapshot })
+  await writer.startSegment({ history, clusterId: cluster, after: 1, snapshot })
   await writer.append(changesFrom(2, 'a=1', 'b=1', 'c=1'), { isComplete: true })
   await recordSample(3, 2)
   const sample = await recordSample(5, 4)
   await writer.append(changesFrom(5, 'a=2'), { isComplete: true })
-  await writer.startSegment({ history, cluster, after: 5, sample })
+  await writer.startSegment({ history, clusterId: cluster, after: 5, sample })
   await writer.append(changesFrom(6, 'b=2', 'c=2'), { isComplete: true })
   await recordSample(7, 6)
   await writer.close()
@@ -130,7 +130,7 @@ test('a moment has the compact revision that the cluster had at that time', asyn
 test('reads the last changes without reading earlier ones, even if a revision is large', async () => {
   const { files, store } = await newStore()
   const writer = await writerOf(store)
-  await writer.startSegment({ history, cluster, after: 1 })
+  await writer.startSegment({ history, clusterId: cluster, after: 1 })
   // The fourth revision is larger than one read.
   const counts = [3, 1, 2, 9, 1, 1, 4, 1]
   for (const [at, count] of counts.entries()) {
@@ -142,7 +142,7 @@ test('reads the last changes without reading earlier ones, even if a revision is
   if (file === undefined) throw new Error('there is no file')
   const countAfter = async (after: number): Promise<number> => {
     let count = 0
-    for await (const block of changeBlocks(store, file, { after, baseOffset: 0 }))
+    for await (const block of readChangeBlocks(store, file, { after, baseOffset: 0 }))
       count += block.count
     return count
   }
@@ -159,11 +159,11 @@ test('missing revisions split the backup into two runs', async () => {
   const { store } = await newStore()
   const writer = await writerOf(store)
   const first = await addSnapshot(writer, { 2: 'a=2' })
-  await writer.startSegment({ history, cluster, after: 2, snapshot: first })
+  await writer.startSegment({ history, clusterId: cluster, after: 2, snapshot: first })
   await writer.append(changesFrom(3, 'a=3'), { isComplete: true })
-  await writer.startSegment({ history, cluster, after: 9 })
+  await writer.startSegment({ history, clusterId: cluster, after: 9 })
   const second = await addSnapshot(writer, { 8: 'b=8', 9: 'a=9' }, { compacted: 8 })
-  await writer.startSegment({ history, cluster, after: 9, snapshot: second })
+  await writer.startSegment({ history, clusterId: cluster, after: 9, snapshot: second })
   await writer.close()
 
   const { runs, problems } = await readChain(store)
@@ -177,10 +177,10 @@ test('a missing file is reported and leaves a gap', async () => {
   const { store } = await newStore()
   const writer = await writerOf(store)
   const snapshot = await addSnapshot(writer, { 2: 'a=2' })
-  await writer.startSegment({ history, cluster, after: 2, snapshot })
+  await writer.startSegment({ history, clusterId: cluster, after: 2, snapshot })
   for (const after of [3, 4]) {
     await writer.append(changesFrom(after, `a=${after}`), { isComplete: true })
-    await writer.startSegment({ history, cluster, after })
+    await writer.startSegment({ history, clusterId: cluster, after })
   }
   await writer.close()
   const [, , middle = ''] = (await store.list()).map(({ name }) => name)
@@ -194,8 +194,8 @@ test('a missing file is reported and leaves a gap', async () => {
 test('a second writer is detected before it writes to the same file', async () => {
   const { store } = await newStore()
   const [one, other] = [await writerOf(store), await writerOf(store)]
-  await one.startSegment({ history, cluster, after: 1 })
-  await expect(other.startSegment({ history, cluster, after: 1 })).rejects.toThrow(
+  await one.startSegment({ history, clusterId: cluster, after: 1 })
+  await expect(other.startSegment({ history, clusterId: cluster, after: 1 })).rejects.toThrow(
     SecondWriterError,
   )
 })
@@ -207,7 +207,7 @@ test('reports the objects that a lifecycle rule has deleted', async () => {
   const openStore = () => new BucketStore(bucket.newClient(), 'prod', uploadOptions)
   const writer = await writerOf(openStore())
   const snapshot = await addSnapshot(writer, { 2: 'a=2' })
-  await writer.startSegment({ history, cluster, after: 2, snapshot })
+  await writer.startSegment({ history, clusterId: cluster, after: 2, snapshot })
   for (const revision of [3, 4, 5]) {
     await writer.append(changesFrom(revision, `a=${revision}`), { isComplete: true })
     await writer.sync()
@@ -220,7 +220,7 @@ test('reports the objects that a lifecycle rule has deleted', async () => {
   expect((await readChain(openStore())).problems).toEqual([missing])
 
   bucket.objects.set(part, content)
-  await (await writerOf(openStore())).startSegment({ history, cluster, after: 5 })
+  await (await writerOf(openStore())).startSegment({ history, clusterId: cluster, after: 5 })
   bucket.objects.delete(part)
   expect((await readChain(openStore())).problems[0]).toBe(missing)
   await expect(contentAt(openStore(), 5)).rejects.toThrow(`the rest ${reason}`)
@@ -228,7 +228,7 @@ test('reports the objects that a lifecycle rule has deleted', async () => {
   bucket.objects.delete(`prod/${snapshot.file}`)
   const machine = { files: new FakeFiles({ random: seededRandom(1) }), clock: systemClock }
   const reading = openBackupSource(
-    { ...machine, bucket: async () => bucket.newClient() },
+    { ...machine, openBucket: async () => bucket.newClient() },
     { path: 's3://fake/prod' },
   )
   await expect(reading).rejects.toThrow(new RegExp(`${snapshot.file}, which .* names, is missing`))
@@ -238,9 +238,9 @@ test('a changed byte is reported as corruption instead of being read as data', a
   const { files, store } = await newStore()
   const writer = await writerOf(store)
   const snapshot = await addSnapshot(writer, { 2: 'a=2' })
-  await writer.startSegment({ history, cluster, after: 2, snapshot })
+  await writer.startSegment({ history, clusterId: cluster, after: 2, snapshot })
   await writer.append(changesFrom(3, 'a=3', 'a=4'), { isComplete: true })
-  await writer.startSegment({ history, cluster, after: 4 })
+  await writer.startSegment({ history, clusterId: cluster, after: 4 })
   await writer.close()
   const [, { name = '', size = 0 } = {}] = await store.list()
   const handle = await files.open(`/backup/${name}`, 'write')
@@ -253,9 +253,9 @@ test('reports a truncated file and a file in a newer format', async () => {
   const { files, store } = await newStore()
   const writer = await writerOf(store)
   const snapshot = await addSnapshot(writer, { 2: 'a=2' })
-  await writer.startSegment({ history, cluster, after: 2, snapshot })
+  await writer.startSegment({ history, clusterId: cluster, after: 2, snapshot })
   await writer.append(changesFrom(3, 'a=3', 'a=4'), { isComplete: true })
-  await writer.startSegment({ history, cluster, after: 4 })
+  await writer.startSegment({ history, clusterId: cluster, after: 4 })
   const [, { name = '', size = 0 } = {}] = await store.list()
   const handle = await files.open(`/backup/${name}`, 'write')
   await handle.truncate(size - 1)
@@ -263,7 +263,7 @@ test('reports a truncated file and a file in a newer format', async () => {
   expect((await readChain(store)).problems).toEqual([`${name} has ${size - 1} bytes of ${size}`])
   await expect(contentAt(store, 4)).rejects.toThrow(`backup /backup/${name} at`)
   const header = Buffer.from(JSON.stringify({ format: 2, history, cluster, after: 4 }))
-  const later = await writer.create('changes')
+  const later = await writer.createFile('changes')
   await later.append(encodeFrame(frameKind.header, 0, [header]))
   await later.close()
   await writer.close()
@@ -306,7 +306,7 @@ test.each(backends)(
         const store = reopen()
         const chain = await readChain(store)
         expect(chain.problems).toEqual([])
-        const last = chain.runs.at(-1)?.segments.at(-1)?.last ?? 0
+        const last = chain.runs.at(-1)?.segments.at(-1)?.lastRevision ?? 0
         expect(last).toBeGreaterThanOrEqual(synced)
         expect(last).toBeLessThanOrEqual(revision)
         const expected = Array.from({ length: last - 1 }, (_, at) => `${at + 2} k=${at + 2}`)
@@ -339,7 +339,7 @@ async function runSteps(
   try {
     let writer = await writerOf(reopen())
     const begin = (extraFields = {}) =>
-      writer.startSegment({ history, cluster, after: revision, ...extraFields })
+      writer.startSegment({ history, clusterId: cluster, after: revision, ...extraFields })
     const append = () => {
       revision++
       return writer.append(changesFrom(revision, `k=${revision}`), { isComplete: true })
@@ -368,7 +368,7 @@ async function runSteps(
         const store = reopen()
         writer = await writerOf(store)
         // Unsynced changes may be lost, and the cluster would send them again.
-        revision = lastSegment(await readChain(store))?.last ?? 1
+        revision = lastSegment(await readChain(store))?.lastRevision ?? 1
         await begin()
       }
       if (!['append', 'part', 'reopen'].includes(step)) synced = revision

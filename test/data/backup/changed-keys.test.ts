@@ -4,12 +4,12 @@ import { expect, test } from 'vitest'
 import { finishedFiles, readChain } from '../../../src/data/backup/chain.js'
 import { ChainWriter } from '../../../src/data/backup/chain-writer.js'
 import {
-  changedKeys,
-  changesBetween,
+  findChangedKeys,
+  readChangesBetween,
   segmentsBetween,
 } from '../../../src/data/backup/changed-keys.js'
 import { writeIndex } from '../../../src/data/backup/key-index.js'
-import { folderStore } from '../../../src/data/backup/store.js'
+import { createFolderStore } from '../../../src/data/backup/store.js'
 import { FakeFiles, seededRandom } from '../../support/fake-files.js'
 import { changesFrom } from './changes.js'
 
@@ -17,9 +17,9 @@ test.each([1, 2, 3])('reports exactly the keys that changed (seed %i)', async (s
   const random = seededRandom(seed)
   const files = new FakeFiles({ random })
   await files.makeDir('/backup')
-  const store = folderStore('/backup', files)
+  const store = createFolderStore('/backup', files)
   const writer = new ChainWriter(store, await readChain(store), () => 1000)
-  const identity = { history: 'h', cluster: 'c' }
+  const identity = { history: 'h', clusterId: 'c' }
   await writer.startSegment({ ...identity, after: 1 })
   const [lostRevision, last] = [15, 40]
   const keys = new Map<number, string>()
@@ -43,11 +43,11 @@ test.each([1, 2, 3])('reports exactly the keys that changed (seed %i)', async (s
     for (let to = after; to <= last; to++) {
       const between = [...keys].filter(([revision]) => revision > after && revision <= to)
       const expected = new Set(between.map(([, key]) => key).filter((key) => /[b-f]/.test(key)))
-      const actual = await changedKeys(store, runs, { interval, after, to, maxKeys: 5 })
+      const actual = await findChangedKeys(store, runs, { interval, after, to, maxKeys: 5 })
       expect(actual).toEqual(after < lostRevision && to >= lostRevision ? undefined : expected)
       const files = segmentsBetween(runs, { after, to }) ?? []
       const reported: [number, string][] = []
-      for await (const changes of changesBetween(store, files, { interval, after, to })) {
+      for await (const changes of readChangesBetween(store, files, { interval, after, to })) {
         for (const { revision, pair } of changes) reported.push([revision, `${pair.key}`])
       }
       expect(reported).toEqual(actual ? between.filter(([, key]) => expected.has(key)) : [])

@@ -57,14 +57,14 @@ export async function addSnapshot(
       ? []
       : [{ key: metaKey.finishedCompactRevision, value: encodeRevision(compacted, 0) }]
   const bytes = await snapshotOf(database(records, meta))
-  const file = await writer.create('db')
+  const file = await writer.createFile('db')
   await file.append([bytes])
   await file.sync()
   await file.close()
   return {
     file: file.name,
     size: bytes.length,
-    compacted,
+    compactRevision: compacted,
     time: 0,
     revision: Math.max(1, ...Object.keys(texts).map(Number)),
     auth: { isEnabled: false, revision: 0 },

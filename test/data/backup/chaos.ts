@@ -14,8 +14,8 @@ import { openEnd } from '../../../src/connection/key-range.js'
 import { BucketStore } from '../../../src/data/backup/bucket-store.js'
 import { type Chain, lastSegment, readChain } from '../../../src/data/backup/chain.js'
 import { momentAt, openMomentRecords } from '../../../src/data/backup/moment.js'
-import { gapsOf } from '../../../src/data/backup/status.js'
-import { folderStore, type Store } from '../../../src/data/backup/store.js'
+import { findRevisionGaps } from '../../../src/data/backup/status.js'
+import { createFolderStore, type Store } from '../../../src/data/backup/store.js'
 import { revisionAtTime } from '../../../src/data/backup/timeline.js'
 import { verifyBackup } from '../../../src/data/backup/verify.js'
 import { openBucket } from '../../../src/data/s3/bucket.js'
@@ -50,7 +50,7 @@ type BackupTarget = Pick<ChaosOptions, 'place' | 'store' | 'files' | 'env'>
 
 export const folderTarget = (place: string): BackupTarget => ({
   place,
-  store: folderStore(place, systemFiles),
+  store: createFolderStore(place, systemFiles),
   files: systemFiles,
 })
 
@@ -321,7 +321,7 @@ async function compareWithSamples(
   const { states, hashes, compacted } = sampled
   const chain = await readChain(store)
   const history = historyOf(chain)
-  const gaps = gapsOf(chain, history)
+  const gaps = findRevisionGaps(chain, history)
   const problems: string[] = []
   let [sameStates, sameHashes, statesInGaps, hashesInGaps] = [0, 0, 0, 0]
   for (const { from, to } of gaps) {
@@ -338,12 +338,12 @@ async function compareWithSamples(
   for (const { revision, compactRevision, hash } of hashes) {
     const moment = momentAt(chain, { history, revision })
     // A hash also covers history, which a snapshot taken after a gap lacks.
-    if (moment === undefined || moment.snapshot.compacted > compactRevision) {
+    if (moment === undefined || moment.snapshot.compactRevision > compactRevision) {
       hashesInGaps++
       continue
     }
     const records = await openMomentRecords(store, moment)
-    const computed = await hashRecords(records, { compactRevision, limit: revision })
+    const computed = await hashRecords(records, { compactRevision, maxRevision: revision })
     await records.close()
     if (computed.hash === hash) sameHashes++
     else problems.push(`revision ${revision} has hash ${computed.hash}, not ${hash}`)
@@ -360,7 +360,7 @@ async function digestAt(store: Store, moment: Moment): Promise<string> {
   const all = { from: Buffer.alloc(0), end: undefined }
   const texts: string[] = []
   const reader = new KeyReader(records, moment.revision)
-  for await (const kvs of reader.pairs(all, { withValues: true })) {
+  for await (const kvs of reader.keyValues(all, { withValues: true })) {
     for (const { key, value, createRevision, modRevision, version, lease } of kvs) {
       const numbers = { create_revision: `${createRevision}`, mod_revision: `${modRevision}` }
       texts.push(

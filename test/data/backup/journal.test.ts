@@ -4,7 +4,7 @@ import { expect, test } from 'vitest'
 import { BucketStore } from '../../../src/data/backup/bucket-store.js'
 import { readChain } from '../../../src/data/backup/chain.js'
 import { Journal } from '../../../src/data/backup/journal.js'
-import { folderStore } from '../../../src/data/backup/store.js'
+import { createFolderStore } from '../../../src/data/backup/store.js'
 import { systemClock } from '../../../src/platform/clock.js'
 import { systemRandom } from '../../../src/platform/random.js'
 import type { Change } from '../../../src/protocol/etcd/key-value-view.js'
@@ -15,19 +15,20 @@ import { changesFrom } from './changes.js'
 test('a fragmented revision counts once it is complete or the next one arrives, and a gap is detected', async () => {
   const files = new FakeFiles({ random: seededRandom(1) })
   await files.makeDir('/backup')
-  const store = folderStore('/backup', files)
+  const store = createFolderStore('/backup', files)
   const { signal } = new AbortController()
   const deps = { store, signal, clock: systemClock, random: systemRandom, log: () => {} }
   const journal = await Journal.open(deps)
   await journal.resume(
-    { cluster: 'c', revision: 4, appliedIndexOffset: 0 },
+    { clusterId: 'c', revision: 4, appliedIndexOffset: 0 },
     { isSameHistory: false, hasAllRevisions: false },
   )
-  const lastWritten = async () => (await readChain(store)).runs.at(-1)?.segments.at(-1)?.last
+  const lastWritten = async () =>
+    (await readChain(store)).runs.at(-1)?.segments.at(-1)?.lastRevision
   const [five, six, seven, eight] = changesFrom(5, 'a=5', 'b=6', 'c=7', 'd=8')
   const lastAfter = async (change: Change | undefined, isWhole: boolean) => {
     await journal.write({ changes: change ? [change] : [], isComplete: isWhole })
-    return [journal.position?.last, await lastWritten()]
+    return [journal.position?.lastRevision, await lastWritten()]
   }
   expect(await lastAfter(five, true)).toEqual([5, 5])
   expect(await lastAfter(six, false)).toEqual([5, 5])
@@ -54,16 +55,16 @@ test('the position of a backup in a bucket advances only after the upload', asyn
   const store = new BucketStore(bucket, 'prod', { ...deps, intervalMs: 5000 })
   const journal = await Journal.open({ ...deps, store, random: systemRandom })
   await journal.resume(
-    { cluster: 'c', revision: 4, appliedIndexOffset: 0 },
+    { clusterId: 'c', revision: 4, appliedIndexOffset: 0 },
     { isSameHistory: false, hasAllRevisions: false },
   )
   for (const [at, revision] of [5, 6].entries()) {
     await journal.write({ changes: changesFrom(revision, 'a=1'), isComplete: true })
-    await journal.writeSample({ time: at, revision, compacted: 0 })
-    expect(journal.progress?.last).toBe([undefined, 5][at])
+    await journal.writeSample({ time: at, revision, compactRevision: 0 })
+    expect(journal.progress?.lastRevision).toBe([undefined, 5][at])
     triggerUpload()
-    while (journal.progress?.last !== revision) await new Promise(setImmediate)
-    expect(journal.progress.reached?.time).toBe(at)
+    while (journal.progress?.lastRevision !== revision) await new Promise(setImmediate)
+    expect(journal.progress.reachedSample?.time).toBe(at)
   }
   await journal.close()
 })

@@ -9,7 +9,7 @@ import { readKeyHistory } from '../../../src/data/backup/key-history.js'
 import { writeIndex } from '../../../src/data/backup/key-index.js'
 import { type Moment, momentAt, openMomentRecords } from '../../../src/data/backup/moment.js'
 import { storedKeyValue } from '../../../src/data/backup/records.js'
-import { folderStore, type Store } from '../../../src/data/backup/store.js'
+import { createFolderStore, type Store } from '../../../src/data/backup/store.js'
 import { verifyBackup } from '../../../src/data/backup/verify.js'
 import { KeyReader } from '../../../src/data/snapshot/key-reader.js'
 import { KeyValue } from '../../../src/protocol/etcd/gen/kv.js'
@@ -20,7 +20,7 @@ import { FakeFiles, seededRandom } from '../../support/fake-files.js'
 import { database, snapshotOf, withDigest } from '../snapshot/snapshot-files.js'
 import '../../support/seed.js'
 
-const identity = { history: 'h', cluster: 'c' }
+const identity = { history: 'h', clusterId: 'c' }
 
 /**
  * Writes the changes of consecutive revisions to several segments, with snapshots in between.
@@ -32,7 +32,7 @@ async function writeHistory(store: Store, random: (limit: number) => number): Pr
   const created = new Map<string, number>()
   const all: Change[] = []
   let revision = 1
-  let sample = { time, revision, compacted: 0 }
+  let sample = { time, revision, compactRevision: 0 }
   await writer.startSegment({ ...identity, after: 1, sample })
   while (revision < 40) {
     revision++
@@ -42,7 +42,11 @@ async function writeHistory(store: Store, random: (limit: number) => number): Pr
     await writer.append(changes, { isComplete: true })
     if (random(2) === 0) {
       // The changes may lag behind the sampled revision.
-      sample = { time, revision: Math.max(sample.revision, revision + random(9)), compacted: 0 }
+      sample = {
+        time,
+        revision: Math.max(sample.revision, revision + random(9)),
+        compactRevision: 0,
+      }
       await writer.appendSample(sample)
     }
     if (random(8) === 0) await writer.startSegment({ ...identity, after: revision, sample })
@@ -90,12 +94,12 @@ async function addSnapshot(writer: ChainWriter, all: readonly Change[], revision
     return { key, value: storedKeyValue(change) }
   })
   const bytes = reverseLeaves(await snapshotOf(database(items), { pageSizeBytes: pageSize }))
-  const file = await writer.create('db')
+  const file = await writer.createFile('db')
   await file.append([bytes])
   await file.sync()
   await file.close()
   const auth = { isEnabled: false, revision: 0 }
-  return { file: file.name, size: bytes.length, revision, compacted: -1, time: 0, auth }
+  return { file: file.name, size: bytes.length, revision, compactRevision: -1, time: 0, auth }
 }
 
 const pageSize = 1024
@@ -141,7 +145,7 @@ async function queryAll(store: Store, moment: Moment, keys: readonly string[]) {
   const results: unknown[] = [await reader.get(single.from).then(text)]
   const isWanted = ({ valueSize }: KeyValueView): boolean => valueSize % 2 === 0
   for (const options of [{ withValues: true }, { withValues: false, isWanted }]) {
-    for await (const kvs of reader.pairs(interval, options)) results.push(...kvs.map(text))
+    for await (const kvs of reader.keyValues(interval, options)) results.push(...kvs.map(text))
     results.push('and')
   }
   const { runs } = await readChain(store)
@@ -165,7 +169,7 @@ async function newBackup(seed: number) {
   const random = seededRandom(seed)
   const files = new FakeFiles({ random })
   await files.makeDir('/backup')
-  const store = folderStore('/backup', files)
+  const store = createFolderStore('/backup', files)
   const last = await writeHistory(store, random)
   const chain = await readChain(store)
   return { random, files, store, last, chain, finished: finishedFiles(chain.runs) }
@@ -220,13 +224,15 @@ test('a corrupt value is detected when it is read, and a corrupt index by verify
     await using records = await openMomentRecords(store, moment)
     const reader = new KeyReader(records, moment.revision)
     const kvs: KeyValueView[] = []
-    for await (const batch of reader.pairs(all, { withValues })) kvs.push(...batch)
+    for await (const batch of reader.keyValues(all, { withValues })) kvs.push(...batch)
     return kvs
   }
   const changed = (await listKeys(true)).find(
     ({ modRevision, valueSize }) => modRevision > moment.snapshot.revision && valueSize > 100,
   )
-  const file = moment.segments.find(({ last }) => last >= (changed?.modRevision ?? 0))?.name ?? ''
+  const file =
+    moment.segments.find(({ lastRevision }) => lastRevision >= (changed?.modRevision ?? 0))?.name ??
+    ''
   const content = await files.readFile(`/backup/${file}`)
   await damage(file, content.indexOf(changed?.value ?? '') + 50)
   expect(await listKeys(false)).not.toHaveLength(0)

@@ -86,7 +86,7 @@ describeWithS3('a backup in a bucket', () => {
       stopping.abort()
       await agent.ended
       await expect(locked.unlock()).rejects.toThrow('SlowDown')
-      const last = lastSegment(await readChain(reader()))?.last ?? 0
+      const last = lastSegment(await readChain(reader()))?.lastRevision ?? 0
       expect(last).toBeGreaterThanOrEqual(targetRevision)
       expectedChanges.push(
         ...(await clusterChanges(connection, { from: seenRevision + 1, to: last })),

@@ -5,7 +5,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { expect, test } from 'vitest'
-import { folderStore } from '../../../src/data/backup/store.js'
+import { createFolderStore } from '../../../src/data/backup/store.js'
 import { systemFiles as files } from '../../../src/platform/files.js'
 import { run } from '../../cli/framework/run.js'
 import { credentials, fillEverything, readWholeState } from '../../conformance/whole-state.js'
@@ -47,7 +47,7 @@ describeWithEtcd('a backup of etcd with users, TLS and leases', () => {
       await using before = await connected(etcd.endpoint, { tls })
       await fillEverything(before, 1000)
       await using connection = await connected(etcd.endpoint, { tls, user: credentials })
-      const agent = startTestAgent(folderStore(folder, files), connection, {
+      const agent = startTestAgent(createFolderStore(folder, files), connection, {
         snapshotEveryMs: 1500,
       })
       await agent.waitForLog('took a snapshot')

@@ -63,7 +63,7 @@ export function startTestAgent(
       }),
     async waitForRevision(revision) {
       for (;;) {
-        const last = (await readChain(store)).runs.at(-1)?.segments.at(-1)?.last ?? 0
+        const last = (await readChain(store)).runs.at(-1)?.segments.at(-1)?.lastRevision ?? 0
         if (last >= revision) return
         await new Promise((resolve) => systemClock.after(20, () => resolve(undefined)))
       }

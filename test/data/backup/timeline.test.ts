@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { readChain } from '../../../src/data/backup/chain.js'
 import { ChainWriter } from '../../../src/data/backup/chain-writer.js'
 import type { RevisionSample } from '../../../src/data/backup/segment-header.js'
-import { folderStore } from '../../../src/data/backup/store.js'
+import { createFolderStore } from '../../../src/data/backup/store.js'
 import { revisionAtTime } from '../../../src/data/backup/timeline.js'
 import { FakeFiles, seededRandom } from '../../support/fake-files.js'
 import { changesFrom } from './changes.js'
@@ -24,7 +24,7 @@ async function revisionsAt(
 ) {
   const files = new FakeFiles({ random: seededRandom(1) })
   await files.makeDir('/backup')
-  const store = folderStore('/backup', files)
+  const store = createFolderStore('/backup', files)
   let now = 0
   const writer = new ChainWriter(store, await readChain(store), () => now * 1000)
   let sample: RevisionSample | undefined
@@ -34,12 +34,12 @@ async function revisionsAt(
     else if (step === 'begin') {
       await writer.startSegment({
         history,
-        cluster,
+        clusterId: cluster,
         after: revision,
         ...(sample && { sample }),
       })
     } else {
-      sample = { time: now * 1000, revision, compacted }
+      sample = { time: now * 1000, revision, compactRevision: compacted }
       await writer.appendSample(sample)
     }
   }

@@ -8,7 +8,13 @@ import { EtcdError } from '../../../src/protocol/etcd/rpc-errors.js'
 const keys = Array.from({ length: 3000 }, (_, at) => Buffer.from(`${at}`))
 
 async function* plan() {
-  yield keys.map((key) => ({ key, value: key, before: undefined, expected: 0, lease: 0n }))
+  yield keys.map((key) => ({
+    key,
+    value: key,
+    before: undefined,
+    expectedModRevision: 0,
+    lease: 0n,
+  }))
 }
 
 test.each([[[]], [['0']], [['300', '700']], [['1100', '2999']], [['2999']]])(

@@ -29,7 +29,7 @@ function sourceOf(contents: Contents, timeline: string, sizes: readonly number[]
   const source: Partial<FakeSource> = {
     valuesRead: 0,
     timeline,
-    async *pairs(_range, { detail = 'keys' } = {}) {
+    async *keyValues(_range, { detail = 'keys' } = {}) {
       const names = Object.keys(contents).sort()
       for (let at = 0, turn = 0; at < names.length; turn++) {
         const size = sizes[turn % sizes.length] ?? 1

@@ -13,7 +13,7 @@ interface CountingConnection {
 export function countingConnection(real: Connection): CountingConnection {
   let [keysRead, callCount] = [0, 0]
   const countKeys = (message: Buffer): Buffer => {
-    keysRead += summarizeRange(message).count
+    keysRead += summarizeRange(message).kvCount
     return message
   }
   const connection: Connection = {

@@ -49,7 +49,7 @@ async function openContent(content: string): Promise<ExportSource> {
 const readRange = async (source: ExportSource, from: string, end: string): Promise<string[][]> => {
   const range = { key: Buffer.from(from), range_end: Buffer.from(end) }
   const found: string[][] = []
-  for await (const kvs of source.pairs(range, { detail: 'values' })) {
+  for await (const kvs of source.keyValues(range, { detail: 'values' })) {
     found.push(...kvs.map(({ key, value }) => [`${key}`, `${value}`]))
   }
   return found
@@ -58,7 +58,7 @@ const readRange = async (source: ExportSource, from: string, end: string): Promi
 describe.each(Object.keys(texts))('%s', (kind) => {
   test('returns any range of keys', async () => {
     const source = await openContent(texts[kind] ?? '')
-    expect([source.count, await source.revision()]).toEqual([count, 9])
+    expect([source.keyCount, await source.revision()]).toEqual([count, 9])
     const position = fc.integer({ min: -1, max: count })
     await fc.assert(
       fc.asyncProperty(position, fc.nat({ max: 700 }), async (from, size) => {
@@ -102,12 +102,12 @@ test('counts the keys of many ranges in one pass', async () => {
     name,
     directory,
     close,
-    count,
+    keyCount: count,
     revision: 9,
     ttls: new Map(),
-    pairs(range, options) {
+    keyValues(range, options) {
       passCount++
-      return source.pairs(range, options)
+      return source.keyValues(range, options)
     },
   })
   const position = fc.nat({ max: count })
@@ -120,12 +120,12 @@ test('counts the keys of many ranges in one pass', async () => {
       }))
       const counts = spans.map(([from, to = Math.min(from + 1, count)]) => Math.max(0, to - from))
       passCount = 0
-      expect(await counting.counts(ranges)).toEqual(counts)
+      expect(await counting.countKeys(ranges)).toEqual(counts)
       expect(passCount).toBe(1)
     }),
     { numRuns: 15, seed: 14 },
   )
-  expect(await counting.counts([{ key: openEnd, range_end: openEnd }])).toEqual([count])
+  expect(await counting.countKeys([{ key: openEnd, range_end: openEnd }])).toEqual([count])
 })
 
 test.each([

@@ -3,14 +3,14 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import {
-  distinctName,
+  disambiguateName,
   fileNamesToKey,
   isIgnoredName,
   keyToFileNames,
 } from '../../../src/data/keyspace/file-names.js'
 
 const separator = Buffer.from('/')
-const level = { basis: Buffer.from('app/'), separator }
+const level = { keyPrefix: Buffer.from('app/'), separator }
 
 test.each([
   ['db/host', 'db/host'],
@@ -34,7 +34,7 @@ test('the key that equals the directory prefix has a reserved file name', () => 
   expect(keyToFileNames(undefined, separator)).toEqual(['%value'])
   expect(fileNamesToKey(['%value'], level)).toEqual(Buffer.from('app'))
   expect(fileNamesToKey(['a', '%value'], level)).toEqual(Buffer.from('app/a'))
-  expect(fileNamesToKey(['%value'], { ...level, basis: Buffer.alloc(0) })).toBeUndefined()
+  expect(fileNamesToKey(['%value'], { ...level, keyPrefix: Buffer.alloc(0) })).toBeUndefined()
 })
 
 const part = fc.oneof(
@@ -50,7 +50,7 @@ test('every key round-trips, even on a file system that decomposes Unicode (NFD)
   fc.assert(
     fc.property(anyKey, (key) => {
       const names = keyToFileNames(key, separator)
-      const fullKey = Buffer.concat([level.basis, key])
+      const fullKey = Buffer.concat([level.keyPrefix, key])
       expect(fileNamesToKey(names, level)).toEqual(fullKey)
       expect(
         fileNamesToKey(
@@ -74,7 +74,7 @@ describe('a name that differs from another only in case', () => {
     ['aPP', 'aPp', 'aP%50'],
     ['%2Ea', '%2EA', '%2E%61'],
   ])('%s next to %s is escaped as %s', (name, other, expected) => {
-    expect(distinctName(name, other)).toBe(expected)
+    expect(disambiguateName(name, other)).toBe(expected)
     expect(fileNamesToKey([expected], level)).toEqual(fileNamesToKey([name], level))
   })
 })

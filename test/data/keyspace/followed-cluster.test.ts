@@ -7,7 +7,7 @@ import { openEnd, prefixRange } from '../../../src/connection/key-range.js'
 import { finishedFiles, readChain } from '../../../src/data/backup/chain.js'
 import { ChainWriter } from '../../../src/data/backup/chain-writer.js'
 import { writeIndex } from '../../../src/data/backup/key-index.js'
-import { folderStore } from '../../../src/data/backup/store.js'
+import { createFolderStore } from '../../../src/data/backup/store.js'
 import { takeSnapshot } from '../../../src/data/backup/take-snapshot.js'
 import { openBackupSource } from '../../../src/data/keyspace/backup-source.js'
 import { createClusterSource } from '../../../src/data/keyspace/cluster-source.js'
@@ -28,7 +28,7 @@ class Recorder {
   readonly #files = new FakeFiles({ random: () => 0 })
   /** The revisions that the backup contains. */
   readonly covered: number[] = []
-  readonly #store = folderStore('/backup', this.#files)
+  readonly #store = createFolderStore('/backup', this.#files)
   readonly #connection: Connection
   #writer: ChainWriter | undefined
   #last = 0
@@ -47,7 +47,7 @@ class Recorder {
       signal,
       wall: clock.wall,
     }
-    const snapshot = await takeSnapshot(await this.#writer.create('db'), snapshotDeps)
+    const snapshot = await takeSnapshot(await this.#writer.createFile('db'), snapshotDeps)
     this.#last = snapshot.revision
     this.covered.push(this.#last)
     await this.#startSegment({ snapshot })
@@ -72,14 +72,19 @@ class Recorder {
   }
 
   at(revision: number | undefined): Promise<Source> {
-    const deps = { files: this.#files, clock, bucket: () => Promise.reject(new Error()) }
+    const deps = { files: this.#files, clock, openBucket: () => Promise.reject(new Error()) }
     return openBackupSource(deps, { path: '/backup', revision })
   }
 
   async #startSegment(extraFields: object): Promise<void> {
     const { header } = await this.#connection.maintenance.status({})
     const cluster = BigInt(header?.cluster_id ?? 0).toString(16)
-    await this.#writer?.startSegment({ history: 'h', cluster, after: this.#last, ...extraFields })
+    await this.#writer?.startSegment({
+      history: 'h',
+      clusterId: cluster,
+      after: this.#last,
+      ...extraFields,
+    })
   }
 }
 
@@ -100,7 +105,7 @@ const text = (kv: { value: Buffer; modRevision: number } | undefined): string =>
 /** Wraps a source to hide its history, which forces a comparison of all values. */
 const withoutHistory = (source: ComparableSource): ComparableSource => ({
   timeline: {},
-  pairs: (range, options) => source.pairs(range, options),
+  keyValues: (range, options) => source.keyValues(range, options),
   get: (keys) => source.get(keys),
 })
 

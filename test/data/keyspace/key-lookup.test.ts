@@ -51,7 +51,7 @@ function pickerFor(store: ReadonlyMap<string, Buffer>, stats: CallStats): Cluste
 
 async function pickAll(picker: ClusterKeyLookup, names: readonly string[], keysOnly = false) {
   const found: (string | undefined)[] = []
-  for await (const kvs of picker.each(names.map(Buffer.from as (name: string) => Buffer), {
+  for await (const kvs of picker.lookUp(names.map(Buffer.from as (name: string) => Buffer), {
     keysOnly,
   })) {
     found.push(...kvs.map((kv) => kv && `${kv.key} ${kv.valueSize}`))
@@ -106,11 +106,11 @@ async function readFromFile(existing: readonly string[], requested: readonly str
   const single = listedKeys(existing)
   let singleCount = 0
   const source: Parameters<typeof lookUpByScan>[0] = {
-    pairs: (range) => listed.pairs(range, { firstMax: 20 }),
+    keyValues: (range) => listed.keyValues(range, { firstBatchMax: 20 }),
     async get([key = Buffer.alloc(0)]) {
       singleCount++
       const range = { key, range_end: Buffer.concat([key, Buffer.of(0)]) }
-      for await (const [kv] of single.pairs(range)) return [kv]
+      for await (const [kv] of single.keyValues(range)) return [kv]
       return [undefined]
     },
   }

@@ -95,7 +95,7 @@ test('random keys give the same names and counts as splitting each key', async (
         expect(await names(all, level, depthMax)).toEqual([...counts.keys()])
         const usage = await measureDirectory(listedKeys(all), level, { depthMax })
         expect(
-          new Map(usage.names.map((one) => [one.path.toString('latin1'), one.keyCount])),
+          new Map(usage.entries.map((one) => [one.path.toString('latin1'), one.keyCount])),
         ).toEqual(counts)
         expect(usage.total.keyCount).toBe(all.length)
       },
@@ -195,7 +195,7 @@ test('a name with many keys costs one read, and names with few keys share reads'
 
 test('only the largest names are kept if there are too many', async () => {
   const source = listedKeys(['a/1', 'a/2', 'b', 'c/1', 'c/2', 'c/3', 'd', 'e', 'f'])
-  const usage = await measureDirectory(source, levelAt(''), { depthMax: 1, namesMax: 2 })
-  expect(usage.names.map(({ path }) => path.toString())).toEqual(['c/', 'a/'])
+  const usage = await measureDirectory(source, levelAt(''), { depthMax: 1, entriesMax: 2 })
+  expect(usage.entries.map(({ path }) => path.toString())).toEqual(['c/', 'a/'])
   expect([usage.omittedCount, usage.total.keyCount]).toEqual([4, 9])
 })

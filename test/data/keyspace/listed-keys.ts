@@ -5,7 +5,7 @@ import type { Source } from '../../../src/data/keyspace/source.js'
 import { KeyValue } from '../../../src/protocol/etcd/gen/kv.js'
 import { KeyValueView } from '../../../src/protocol/etcd/key-value-view.js'
 
-export interface ListedKeys extends Pick<Source, 'pairs' | 'usage' | 'firstKeys'> {
+export interface ListedKeys extends Pick<Source, 'keyValues' | 'usage' | 'firstKeys'> {
   readonly calls: number
   readonly pairsRead: number
 }
@@ -51,9 +51,9 @@ export function listedKeys(names: readonly string[], { isFar = false } = {}): Li
     get pairsRead() {
       return pairsRead
     },
-    async *pairs(range, { firstMax = 1000 } = {}) {
+    async *keyValues(range, { firstBatchMax = 1000 } = {}) {
       const inside = within(range)
-      for (let at = 0, size = firstMax; at < inside.length; at += size, size *= 2) {
+      for (let at = 0, size = firstBatchMax; at < inside.length; at += size, size *= 2) {
         calls++
         const page = inside.slice(at, at + size)
         pairsRead += page.length
@@ -61,7 +61,7 @@ export function listedKeys(names: readonly string[], { isFar = false } = {}): Li
       }
     },
     async *usage(range) {
-      for await (const page of this.pairs(range)) {
+      for await (const page of this.keyValues(range)) {
         yield page.map(({ key }) => ({ key, sizeBytes: 1 }))
       }
     },

@@ -1,6 +1,6 @@
 // Tests the globs and regular expressions that users type on the command line.
 import { expect, test } from 'vitest'
-import { globPattern, regexPattern } from '../../../src/data/keyspace/pattern.js'
+import { compileGlob, compileRegex } from '../../../src/data/keyspace/pattern.js'
 
 test.each([
   ['*.json', 'a.json', 'ajson'],
@@ -14,7 +14,7 @@ test.each([
   ['käse*', 'käse\n1', 'kaese'],
   ['😀?', '😀😀', '😀'],
 ])('the glob %s matches %s and not %s', (glob, matching, nonMatching) => {
-  expect([globPattern(glob).test(matching), globPattern(glob).test(nonMatching)]).toEqual([
+  expect([compileGlob(glob).test(matching), compileGlob(glob).test(nonMatching)]).toEqual([
     true,
     false,
   ])
@@ -26,13 +26,13 @@ test.each([
   ['a\\-b', 'a-b', 'ab'],
   ['^b$', 'a\nb', 'ab'],
 ])('the expression %s matches %s and not %s', (text, matching, nonMatching) => {
-  expect([regexPattern(text).test(matching), regexPattern(text).test(nonMatching)]).toEqual([
+  expect([compileRegex(text).test(matching), compileRegex(text).test(nonMatching)]).toEqual([
     true,
     false,
   ])
 })
 
 test('rejects an invalid pattern', () => {
-  expect(() => regexPattern('a(')).toThrow(SyntaxError)
-  expect(() => globPattern('[z-a]')).toThrow(SyntaxError)
+  expect(() => compileRegex('a(')).toThrow(SyntaxError)
+  expect(() => compileGlob('[z-a]')).toThrow(SyntaxError)
 })

@@ -3,7 +3,7 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { decodeKeyValues } from '../../../src/data/keyspace/key-values.js'
-import { globPattern, regexPattern } from '../../../src/data/keyspace/pattern.js'
+import { compileGlob, compileRegex } from '../../../src/data/keyspace/pattern.js'
 import { createMatcher, type Search } from '../../../src/data/keyspace/search-filter.js'
 import { KeyValue } from '../../../src/protocol/etcd/gen/kv.js'
 import { RangeResponse } from '../../../src/protocol/etcd/gen/rpc.js'
@@ -19,7 +19,7 @@ function encodeResponse(stored: readonly KeyAndValue[]): Buffer {
 }
 
 function runSearch(stored: readonly KeyAndValue[], search: Partial<Search>): string[] {
-  const isWanted = createMatcher({ separator: Buffer.from('/'), regexes: [], ...search })
+  const isWanted = createMatcher({ separator: Buffer.from('/'), keyRegexes: [], ...search })
   const matches = [...decodeKeyValues(encodeResponse(stored), isWanted)].flat()
   // Read the fields only after all key-values have been collected, as a caller that retains them
   // does.
@@ -37,24 +37,28 @@ const stored = fc.array(fc.record({ key: text, value: text }), { maxLength: 30 }
 const lastName = (key: Buffer): string => key.subarray(key.lastIndexOf('/') + 1).toString()
 
 const searches: readonly [what: string, Partial<Search>, (one: KeyAndValue) => boolean][] = [
-  ['a glob', { name: globPattern('a?') }, ({ key }) => /^a.$/su.test(lastName(key))],
-  ['an expression', { regexes: [regexPattern('b.a')] }, ({ key }) => /b.a/mu.test(key.toString())],
+  ['a glob', { namePattern: compileGlob('a?') }, ({ key }) => /^a.$/su.test(lastName(key))],
+  [
+    'an expression',
+    { keyRegexes: [compileRegex('b.a')] },
+    ({ key }) => /b.a/mu.test(key.toString()),
+  ],
   [
     'two expressions',
-    { regexes: [regexPattern('^a'), regexPattern('(?i)k')] },
+    { keyRegexes: [compileRegex('^a'), compileRegex('(?i)k')] },
     ({ key }) => /^a/mu.test(key.toString()) && /k/imu.test(key.toString()),
   ],
-  ['a text', { value: Buffer.from('ab') }, ({ value }) => value.includes('ab')],
+  ['a text', { valueSubstring: Buffer.from('ab') }, ({ value }) => value.includes('ab')],
   [
     'a text in either',
-    { text: Buffer.from('ab') },
+    { keyOrValueSubstring: Buffer.from('ab') },
     ({ key, value }) => key.includes('ab') || value.includes('ab'),
   ],
-  ['no text', { value: Buffer.alloc(0) }, () => true],
-  ['a byte', { value: Buffer.of(0xff) }, ({ value }) => value.includes(0xff)],
+  ['no text', { valueSubstring: Buffer.alloc(0) }, () => true],
+  ['a byte', { valueSubstring: Buffer.of(0xff) }, ({ value }) => value.includes(0xff)],
   [
     'an expression for values',
-    { valueRegex: regexPattern('^b$') },
+    { valueRegex: compileRegex('^b$') },
     ({ value }) => /^b$/mu.test(value.toString()),
   ],
 ]
@@ -73,7 +77,7 @@ test.each(searches)('a search for %s finds exactly the matching keys', (_what, s
 
 test('a multi-byte separator ends a path segment, but part of it does not', () => {
   const all = ['a::b', 'a:b', 'b', '::b', 'b::'].map((key) => Buffer.from(key))
-  const search = { name: globPattern('b'), separator: Buffer.from('::') }
+  const search = { namePattern: compileGlob('b'), separator: Buffer.from('::') }
   const names = runSearch(
     all.map((key) => ({ key, value: Buffer.alloc(0) })),
     search,
@@ -87,9 +91,9 @@ test('a search continues beyond the first chunk that it scans', () => {
     value: Buffer.alloc(40, at % 1000 === 7 ? 'x' : 'y'),
   }))
   const expected = [7, 1007, 2007, 3007, 4007].map((at) => `${at} /many/${at}`)
-  expect(runSearch(all, { value: Buffer.from('x') })).toEqual(expected)
+  expect(runSearch(all, { valueSubstring: Buffer.from('x') })).toEqual(expected)
   expect(runSearch(all, { valueRegex: /x$/mu })).toEqual(expected)
-  expect(runSearch(all, { regexes: [/0?07$/mu], value: Buffer.from('x') })).toEqual(
+  expect(runSearch(all, { keyRegexes: [/0?07$/mu], valueSubstring: Buffer.from('x') })).toEqual(
     expected.slice(1),
   )
 })

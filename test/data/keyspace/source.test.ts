@@ -8,7 +8,7 @@ import fc from 'fast-check'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import type { Connection } from '../../../src/connection/connect.js'
 import { type KeyRange, openEnd, prefixRange } from '../../../src/connection/key-range.js'
-import { folderStore } from '../../../src/data/backup/store.js'
+import { createFolderStore } from '../../../src/data/backup/store.js'
 import { type OpenSourceDeps, openSource } from '../../../src/data/keyspace/open-source.js'
 import type { ReadDetail, Source } from '../../../src/data/keyspace/source.js'
 import { parseSourceSpec } from '../../../src/data/keyspace/source-spec.js'
@@ -62,7 +62,7 @@ async function listKeyValues(
   detail?: ReadDetail,
 ): Promise<KeyValueView[]> {
   const kvs: KeyValueView[] = []
-  for await (const batch of source.pairs(range, detail && { detail })) kvs.push(...batch)
+  for await (const batch of source.keyValues(range, detail && { detail })) kvs.push(...batch)
   return kvs
 }
 
@@ -119,7 +119,7 @@ function suite(kind: string, fixture: () => Fixture, { hasHistory }: Traits = fu
       call: {},
       clock,
       files,
-      bucket: noBucket,
+      openBucket: noBucket,
     }
     return openSource(parseSourceSpec(`${sourceSpecs[kind]}${at}`), deps)
   }
@@ -160,12 +160,12 @@ function suite(kind: string, fixture: () => Fixture, { hasHistory }: Traits = fu
     const isWanted = ({ valueSize }: KeyValueView): boolean => valueSize % 2 === 1
     const options = { detail: 'values', isWanted } as const
     const actual: KeyValueView[] = []
-    for await (const batch of opened.source.pairs(everything, options)) actual.push(...batch)
+    for await (const batch of opened.source.keyValues(everything, options)) actual.push(...batch)
     const expected = stateAt(history.last).filter(({ value }) => value.length % 2 === 1)
     expect(actual.map(toKeyState)).toEqual(expected)
     expect(actual).not.toHaveLength(0)
     const transient: KeyState[] = []
-    const batches = opened.source.transientPairs?.(everything, options) ?? [actual]
+    const batches = opened.source.transientKeyValues?.(everything, options) ?? [actual]
     for await (const batch of batches) for (const pair of batch) transient.push(toKeyState(pair))
     expect(transient).toEqual(expected)
   })
@@ -185,7 +185,7 @@ function suite(kind: string, fixture: () => Fixture, { hasHistory }: Traits = fu
         const expected = all.filter(isInside)
         const actual = await listKeyValues(opened.source, range)
         expect(actual.map(({ key }) => key.toString('latin1'))).toEqual(expected.map((k) => k.key))
-        expect(await opened.source.counts([range, everything])).toEqual([
+        expect(await opened.source.countKeys([range, everything])).toEqual([
           expected.length,
           all.length,
         ])
@@ -275,7 +275,7 @@ describe('the bundled server', () => {
       cleanups.push(() => rm(folder, { recursive: true }))
       const connection = await open(server.endpoint)
       cleanups.push(() => connection.close())
-      const agent = startTestAgent(folderStore(folder, files), connection)
+      const agent = startTestAgent(createFolderStore(folder, files), connection)
       await agent.waitForLog('took a snapshot')
       backupFixture = { ...(await createFixture(server)), specs: { backup: folder } }
       await agent.waitForRevision(backupFixture.history.last)

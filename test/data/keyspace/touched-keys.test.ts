@@ -5,7 +5,7 @@ import { expect, test } from 'vitest'
 import { openEnd, prefixRange } from '../../../src/connection/key-range.js'
 import { createClusterSource } from '../../../src/data/keyspace/cluster-source.js'
 import { compareSources } from '../../../src/data/keyspace/compare.js'
-import { findTouchedKeys } from '../../../src/data/keyspace/touched-keys.js'
+import { findChangedKeysByWatch } from '../../../src/data/keyspace/touched-keys.js'
 import { systemClock as clock } from '../../../src/platform/clock.js'
 import type { KeyValueView } from '../../../src/protocol/etcd/key-value-view.js'
 import { run } from '../../cli/framework/run.js'
@@ -140,10 +140,10 @@ test('does not watch a long history to find the keys of a few old revisions', as
   const past = () => {
     throw new Error('a watch was begun')
   }
-  const limits = { newest: 9000, changesMax: 10, bytesMax: 10 }
+  const limits = { newestRevision: 9000, changesMax: 10, bytesMax: 10 }
   const range = { key: openEnd, range_end: openEnd }
   const span = { first: 10, last: 12 }
-  expect(await findTouchedKeys(past, { ranges: [range], span, ...limits })).toBeUndefined()
+  expect(await findChangedKeysByWatch(past, { ranges: [range], span, ...limits })).toBeUndefined()
 })
 
 const text = (kv: KeyValueView | undefined): string | undefined => kv && String(kv.value)

@@ -25,8 +25,8 @@ test('decodes every kind that Kubernetes can store', () => {
     const { object: expected } = parseExactJson(line) as unknown as Recorded
     const bytes = Buffer.from(value, 'base64')
     expect(isKubernetesObject(bytes), key).toBe(true)
-    const { object, hasUnknown } = decodeKubernetesObject(bytes)
-    expect([object, hasUnknown], key).toEqual([expected, false])
+    const { object, hasUnknownFields } = decodeKubernetesObject(bytes)
+    expect([object, hasUnknownFields], key).toEqual([expected, false])
   }
 })
 
@@ -77,7 +77,7 @@ test('an unknown kind shows its metadata, and all other fields by number', () =>
   expect(decodeKubernetesObject(encodeStored('v9', 'Gizmo', raw))).toEqual({
     apiVersion: 'v9',
     kind: 'Gizmo',
-    hasUnknown: true,
+    hasUnknownFields: true,
     object: {
       apiVersion: 'v9',
       kind: 'Gizmo',
@@ -89,8 +89,8 @@ test('an unknown kind shows its metadata, and all other fields by number', () =>
 
 test('an unknown field is shown by its number, so that changes to it are visible', () => {
   const raw = encodeMessage([1, encodeMessage([1, 'a'], [15, 'x'])], [14, 'y'], [14, 'z'])
-  const { object, hasUnknown } = decodeKubernetesObject(encodeStored('v1', 'ConfigMap', raw))
-  expect(hasUnknown).toBe(true)
+  const { object, hasUnknownFields } = decodeKubernetesObject(encodeStored('v1', 'ConfigMap', raw))
+  expect(hasUnknownFields).toBe(true)
   expect(object).toMatchObject({
     metadata: { name: 'a', unknownFields: { 15: 'x' } },
     unknownFields: { 14: ['y', 'z'] },

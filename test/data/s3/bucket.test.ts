@@ -79,23 +79,23 @@ describeWithS3('a bucket', () => {
   })
 
   test('uploads a large object in parts and makes it visible atomically', async () => {
-    const upload = bucket().upload('large')
+    const upload = bucket().createUpload('large')
     const parts = [3, 6].map((size, at) => Buffer.alloc(size * 1_000_000, `${at}`))
     for (const part of parts) await upload.append([part])
     expect(await bucket().stat('large')).toBeUndefined()
     proxy.fault = loseResponses('POST', 1)
     await upload.finish()
     expect(Buffer.concat(parts).equals(await bucket().read('large', 0, 1e9))).toBe(true)
-    const left = bucket().upload('left')
+    const left = bucket().createUpload('left')
     await left.append([Buffer.alloc(2 ** 23)])
     // The existing object has the same size, as is common for nightly copies of a database.
     await bucket().write('left', Buffer.alloc(2 ** 23, 'old'))
-    const below = bucket().upload('less/below')
+    const below = bucket().createUpload('less/below')
     await below.append([Buffer.alloc(8_400_000)])
     await bucket().abortUploads('le')
     await expect(left.finish()).rejects.toThrow('could not be put together')
     await below.finish()
-    const failing = bucket().upload('failing')
+    const failing = bucket().createUpload('failing')
     await failing.append([Buffer.alloc(8_400_000)])
     proxy.fault = ({ method }) => (method === 'POST' ? 200 : 'none')
     await expect(failing.finish()).rejects.toMatchObject({ isTransient: true })
@@ -149,7 +149,7 @@ describeWithS3('a bucket', () => {
   })
 
   test('an expired session is a transient error only if the credentials are renewed', async () => {
-    const upload = bucket({ hasRenewableCredentials: true }).upload('session')
+    const upload = bucket({ hasRenewableCredentials: true }).createUpload('session')
     await upload.append([Buffer.alloc(2 ** 23)])
     proxy.fault = () => 400
     const expired = { code: 'ExpiredToken', message: expect.stringContaining('session') }

@@ -49,7 +49,7 @@ test('a window of any size returns every live key, in order', async () => {
       const inOrder = ([a]: readonly [string, unknown], [b]: readonly [string, unknown]) =>
         Buffer.compare(Buffer.from(a), Buffer.from(b))
       const actual: unknown[] = []
-      for await (const kvs of reader.pairs(interval, { withValues: true })) {
+      for await (const kvs of reader.keyValues(interval, { withValues: true })) {
         actual.push(...kvs.map((kv) => [`${kv.key}`, `${kv.value}`]))
       }
       const expected = [...live].filter(isInRange).sort(inOrder)

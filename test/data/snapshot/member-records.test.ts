@@ -24,7 +24,7 @@ const everything = { key: openEnd, range_end: openEnd }
 /** Returns the whole contents and history of a source as lines of text. */
 async function describeSource(source: Source): Promise<string[]> {
   const all = [`revision ${await source.revision()}`]
-  for await (const kvs of source.pairs(everything, { detail: 'values' })) {
+  for await (const kvs of source.keyValues(everything, { detail: 'values' })) {
     for (const pair of kvs) {
       const { createRevision, modRevision, version, lease } = pair
       const numbers = [createRevision, modRevision, version, lease].join(' ')

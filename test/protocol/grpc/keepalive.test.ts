@@ -127,7 +127,7 @@ describe('the client', () => {
       await nextTurn()
       clock.advance(0.001)
       // Stop once a call is waiting for send capacity rather than for the connection.
-      if ((await small).unprocessed && channel.peer !== undefined) break
+      if ((await small).unprocessed && channel.peerAddress !== undefined) break
     }
     clock.advance(5000)
     expect(await large).toMatchObject({ code: 4, unprocessed: false })

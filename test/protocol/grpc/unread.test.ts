@@ -54,7 +54,7 @@ async function startNonReadingClient(callCount: number) {
 test('builds large responses only up to the limit, lets small ones pass, and resumes when the client reads', async () => {
   const { server, streams, call, status, builtCount } = await startNonReadingClient(20)
   expect(await status(call('/t.S/Small'))).toBe('0')
-  expect(server.open.calls).toBeGreaterThanOrEqual(20)
+  expect(server.openCounts.calls).toBeGreaterThanOrEqual(20)
   expect(builtCount()).toBe(3)
   expect(await Promise.all(streams.map(status))).toEqual(Array(20).fill('0'))
   expect(builtCount()).toBe(20)
@@ -68,7 +68,7 @@ test('builds no response for a call that is canceled while it waits', async () =
   expect(await status(call('/t.S/Large'))).toBe('0')
   expect(builtCount()).toBe(4)
   await status(call('/t.S/Small'))
-  expect(server.open.calls).toBeLessThanOrEqual(1)
+  expect(server.openCounts.calls).toBeLessThanOrEqual(1)
 })
 
 test('rejects calls when too many are waiting for capacity', async () => {
@@ -106,5 +106,5 @@ test('small responses that flow control blocks count toward the same limit', asy
   })
   await Promise.all(closed)
   expect(await startCall().status).toBe('held back')
-  expect(server.open.calls).toBe(1)
+  expect(server.openCounts.calls).toBe(1)
 })

@@ -2,7 +2,7 @@
 // to a real etcd and to our server, started with the same flags, and the responses must have equal
 // status, headers and body.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { serverConfig } from '../../../src/server/config.js'
+import { resolveServerConfig } from '../../../src/server/config.js'
 import { checkAccess, stripPort } from '../../../src/server/http/access-control.js'
 import { type EmbeddedServer, startEmbedded } from '../../support/embedded.js'
 import { describeWithEtcd, type RealEtcd, startRealEtcd } from '../../support/real-etcd.js'
@@ -50,7 +50,7 @@ test.each([
   ['http://a', 'URL address does not have the form "host:port": http://a'],
   ['*,http://a:1', 'URL scheme must be http, https, unix, or unixs: *'],
 ])("--cors=%s is rejected with etcd's message", (text, reason) => {
-  expect(() => serverConfig({ cors: text.split(',') })).toThrow(`--cors: ${reason}`)
+  expect(() => resolveServerConfig({ cors: text.split(',') })).toThrow(`--cors: ${reason}`)
 })
 
 const origins = 'http://a.example:1,https://b.example:2'

@@ -26,7 +26,7 @@ const member = (id: bigint, overrides: Partial<MemberRecord> = {}): MemberRecord
 const snapOf = (members: readonly MemberRecord[]) => ({
   index: 3,
   term: 1,
-  tree: { members, removed: [] },
+  tree: { members, removedIds: [] },
   confState: ConfState.fromPartial({
     voters: members.filter(({ isLearner }) => !isLearner).map(({ id }) => id),
     learners: members.filter(({ isLearner }) => isLearner).map(({ id }) => id),

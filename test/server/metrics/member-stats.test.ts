@@ -19,14 +19,14 @@ test('the duration of an apply is the time since the previous one', () => {
     expect(stats.recordApply('Put', isSuccess)).toBe(tookMs)
   }
   const metrics = new MetricsRegistry()
-  const { success, failure } = stats.applies.get('Put') ?? {}
+  const { success, failure } = stats.applyDurations.get('Put') ?? {}
   metrics.register({
     etcd_server_apply_duration_seconds: () => [
       [{ success: 'true' }, success ?? new Histogram([])],
       [{ success: 'false' }, failure ?? new Histogram([])],
     ],
   })
-  const text = metrics.text()
+  const text = metrics.renderText()
   expect(text).toContain(
     'etcd_server_apply_duration_seconds_bucket{success="true",le="0.1024"} 2\n',
   )

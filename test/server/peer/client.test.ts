@@ -5,11 +5,11 @@ import type { AddressInfo } from 'node:net'
 import { describe, expect, test } from 'vitest'
 import { EtcdError } from '../../../src/protocol/etcd/rpc-errors.js'
 import {
+  fetchLeaseTimeToLive,
+  fetchPeerHashKv,
   getFirstVersion,
   getMembers,
   getVersion,
-  leaseTimeToLive,
-  peerHashKv,
   promoteMember,
   renewLease,
 } from '../../../src/server/peer/client.js'
@@ -113,9 +113,9 @@ describe('a lease', () => {
           : undefined,
     })
     const lease = { ttlSeconds: 60, remainingSeconds: -1, revision: 9 }
-    expect(await leaseTimeToLive(peer.url, id, true)).toEqual({ ...lease, keys })
-    expect(await leaseTimeToLive(peer.url, id, false)).toEqual({ ...lease, keys: [] })
-    expect(await leaseTimeToLive(peer.url, 1n, true)).toBeUndefined()
+    expect(await fetchLeaseTimeToLive(peer.url, id, true)).toEqual({ ...lease, keys })
+    expect(await fetchLeaseTimeToLive(peer.url, id, false)).toEqual({ ...lease, keys: [] })
+    expect(await fetchLeaseTimeToLive(peer.url, 1n, true)).toBeUndefined()
   })
 
   test.each(['notLeader', 'timeoutWaitAppliedIndex'] as const)(
@@ -126,7 +126,7 @@ describe('a lease', () => {
         leaseTimeToLive: failing(code),
       })
       await expect(renewLease(peer.url, id)).rejects.toEqual(new EtcdError(code))
-      await expect(leaseTimeToLive(peer.url, id, true)).rejects.toEqual(new EtcdError(code))
+      await expect(fetchLeaseTimeToLive(peer.url, id, true)).rejects.toEqual(new EtcdError(code))
     },
   )
 })
@@ -144,7 +144,7 @@ describe('a hash request', () => {
     const hash = 2 ** 32 - 1
     for (const revision of [98, 0]) {
       const expected = { revision, hash, compactRevision: revision, hashRevision: 0 }
-      expect(await peerHashKv(peer.url, revision)).toEqual(expected)
+      expect(await fetchPeerHashKv(peer.url, revision)).toEqual(expected)
     }
   })
 
@@ -154,7 +154,7 @@ describe('a hash request', () => {
         throw new EtcdError(code)
       },
     })
-    await expect(peerHashKv(peer.url, 5)).rejects.toEqual(new EtcdError(code))
+    await expect(fetchPeerHashKv(peer.url, 5)).rejects.toEqual(new EtcdError(code))
   })
 
   test('across clusters is rejected by both server and client', async () => {
@@ -166,7 +166,7 @@ describe('a hash request', () => {
         return hash
       },
     })
-    const requestHash = (id: bigint, url = peer.url) => peerHashKv(url, 0, { clusterId: id })
+    const requestHash = (id: bigint, url = peer.url) => fetchPeerHashKv(url, 0, { clusterId: id })
     expect(await requestHash(clusterId)).toEqual(hash)
     await expect(requestHash(clusterId + 1n)).rejects.toThrow('cluster ID mismatch')
     expect(requestCount).toBe(1)

@@ -1,6 +1,6 @@
 // Tests how a peer URL is converted to the address that is dialed.
 import { expect, test } from 'vitest'
-import { requestTarget } from '../../../src/server/peer/peer-url.js'
+import { buildRequestTarget } from '../../../src/server/peer/peer-url.js'
 
 test.each([
   ['http://127.0.0.1:2380', { hostname: '127.0.0.1', port: '2380' }],
@@ -10,7 +10,7 @@ test.each([
   ['http://[::1]:2380/path', { hostname: '::1', port: '2380' }],
   ['http://example', { hostname: 'example', port: 80 }],
 ])('resolves the dial target of %s', (url, target) => {
-  expect(requestTarget(url, '/raft', undefined)).toEqual({
+  expect(buildRequestTarget(url, '/raft', undefined)).toEqual({
     isTls: false,
     options: { ...target, path: '/raft' },
   })

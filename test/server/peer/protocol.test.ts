@@ -5,7 +5,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { MessageType } from '../../../src/protocol/etcd/gen/raft.js'
 import { LeaseKeepAliveRequest } from '../../../src/protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../../src/protocol/etcd/rpc-errors.js'
-import { getMembers, peerHashKv, renewLease } from '../../../src/server/peer/client.js'
+import { fetchPeerHashKv, getMembers, renewLease } from '../../../src/server/peer/client.js'
 import { encodeFramed, encodeMessage } from '../../../src/server/peer/message-stream.js'
 import type { PeerHandlers } from '../../../src/server/peer/transport.js'
 import { formatMemberHex } from '../../../src/storage/schema.js'
@@ -121,7 +121,7 @@ describeWithEtcd('the peer port, compared with a real etcd,', () => {
     const id = members.find(({ isLearner }) => !isLearner)?.id ?? 0n
     const learner = members.find(({ isLearner }) => isLearner)?.id ?? 0n
     own = { id, clusterId, learner, removed }
-    const hash = await peerHashKv(url, 0)
+    const hash = await fetchPeerHashKv(url, 0)
     const handlers: Partial<PeerHandlers> = {
       isRemoved: (other) => other === removed,
       members: () => members,

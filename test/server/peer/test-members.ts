@@ -5,7 +5,7 @@ import { type Clock, systemClock } from '../../../src/platform/clock.js'
 import type { Log } from '../../../src/platform/log.js'
 import { Message, MessageType } from '../../../src/protocol/etcd/gen/raft.js'
 import { HttpTransport, type PeerTransportDeps } from '../../../src/server/peer/http-transport.js'
-import { identityHeaders } from '../../../src/server/peer/identity.js'
+import { buildIdentityHeaders } from '../../../src/server/peer/identity.js'
 import { encodeMessage } from '../../../src/server/peer/message-stream.js'
 import { type PeerResponse, sendRequest } from '../../../src/server/peer/request.js'
 import type { PeerHandlers, PeerTransport } from '../../../src/server/peer/transport.js'
@@ -165,7 +165,7 @@ export function postMessage(to: TestMember, message: Message): Promise<PeerRespo
     url: to.url,
     path: '/raft',
     method: 'POST',
-    headers: identityHeaders(identity),
+    headers: buildIdentityHeaders(identity),
     body: encodeMessage(message),
     tls: undefined,
     agents: undefined,

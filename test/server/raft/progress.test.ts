@@ -26,18 +26,18 @@ const replicatingProgress = (match: number): Progress => {
 
 test('a probe sends one append with entries, then waits', () => {
   const progress = progressAt(0, 5)
-  progress.sentEntries(entries(0))
+  progress.recordSentEntries(entries(0))
   expect(progress.isPaused).toBe(false)
-  progress.sentEntries(entries(3))
+  progress.recordSentEntries(entries(3))
   expect(progress.isPaused).toBe(true)
   expect(progress.next).toBe(5)
 })
 
 test('replication sends appends without waiting for responses until the window is full', () => {
   const progress = replicatingProgress(4)
-  progress.sentEntries(entries(3))
+  progress.recordSentEntries(entries(3))
   expect([progress.next, progress.isPaused]).toEqual([8, false])
-  progress.sentEntries(entries(1))
+  progress.recordSentEntries(entries(1))
   expect([progress.next, progress.isPaused]).toEqual([9, true])
   // Acknowledging the first append frees capacity, and the later append stays in flight.
   expect(progress.acknowledge(7)).toBe(true)
@@ -47,15 +47,15 @@ test('replication sends appends without waiting for responses until the window i
 
 test('a few large appends also fill the window, and acknowledging them frees it', () => {
   const progress = replicatingProgress(4)
-  progress.sentEntries(entries(1, 84))
+  progress.recordSentEntries(entries(1, 84))
   expect(progress.isPaused).toBe(false)
   // An append of any size may be sent while the window is not full.
   progress.becomeReplicate()
-  progress.sentEntries(entries(1, 1_000))
+  progress.recordSentEntries(entries(1, 1_000))
   expect([progress.next, progress.isPaused]).toEqual([6, true])
   progress.acknowledge(5)
   progress.inflights.freeUpTo(5)
-  progress.sentEntries(entries(1, 83))
+  progress.recordSentEntries(entries(1, 83))
   expect(progress.isPaused).toBe(false)
 })
 

@@ -79,7 +79,7 @@ test('tailWithin() finds the longest tail that fits in a byte limit', () => {
   storage.append(Array.from({ length: 10 }, (_, at) => entry(1, at + 1, 84)))
   storage.compact(4)
   const limits = [600, 599, 500, 100, 99, 0]
-  expect(limits.map((bytes) => storage.tailWithin(bytes))).toEqual([5, 6, 6, 10, 11, 11])
+  expect(limits.map((bytes) => storage.firstIndexWithinBytes(bytes))).toEqual([5, 6, 6, 10, 11, 11])
 })
 
 test('applying a snapshot replaces the log, but creating one does not', () => {

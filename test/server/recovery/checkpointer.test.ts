@@ -2,13 +2,13 @@
 // much it writes, and that the file matches the state after any writes, deletions and compactions.
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { lineLog, silentLog } from '../../../src/platform/log.js'
+import { createLineLog, silentLog } from '../../../src/platform/log.js'
 import { systemRandom } from '../../../src/platform/random.js'
-import { serverConfig } from '../../../src/server/config.js'
+import { resolveServerConfig } from '../../../src/server/config.js'
 import { MemberStats } from '../../../src/server/metrics/member-stats.js'
 import { captureBuckets } from '../../../src/server/recovery/checkpoint.js'
 import { Checkpointer } from '../../../src/server/recovery/checkpointer.js'
-import { emptyState } from '../../../src/server/recovery/recover.js'
+import { createEmptyState } from '../../../src/server/recovery/recover.js'
 import { restoreState } from '../../../src/server/recovery/restore-state.js'
 import { SimpleTokens } from '../../../src/storage/auth/token.js'
 import { checkDatabase } from '../../../src/storage/bbolt/check.js'
@@ -25,7 +25,8 @@ async function createFixture({ entriesMax = 10_000 } = {}) {
   const clock = newManualClock()
   const files = new FakeFiles({ random: seededRandom(1) })
   const tokens = new SimpleTokens({ clock, random: systemRandom }, 300)
-  const newState = () => emptyState(serverConfig({}), 1n, { clock, random: systemRandom, tokens })
+  const newState = () =>
+    createEmptyState(resolveServerConfig({}), 1n, { clock, random: systemRandom, tokens })
   const state = newState()
   const { store } = state
   const snapshots: number[] = []
@@ -42,7 +43,7 @@ async function createFixture({ entriesMax = 10_000 } = {}) {
   await createDatabase(db, captureBuckets(state, position()), { files })
   const metrics = new MemberStats({ clock, log: silentLog }, 100)
   const lines: string[] = []
-  const logger = lineLog('info', (line) => lines.push(JSON.parse(line).msg), clock.wall)
+  const logger = createLineLog('info', (line) => lines.push(JSON.parse(line).msg), clock.wall)
   const deps = { state, snapDir: '/snap', wal, files, clock, logger, stats: metrics, position }
   const checkpointer = new Checkpointer(deps, entriesMax, { database: 0, snapshot: 0 })
 
@@ -59,9 +60,9 @@ async function createFixture({ entriesMax = 10_000 } = {}) {
   }
   async function idleOneSecond(): Promise<void> {
     // Wait first, because time that passes during a checkpoint counts as its cost.
-    await checkpointer.idle()
+    await checkpointer.waitUntilIdle()
     clock.advance(1000)
-    await checkpointer.idle()
+    await checkpointer.waitUntilIdle()
   }
   /** Checks the file and restores the state from it, as a server does at startup. */
   async function restored() {
@@ -78,7 +79,7 @@ async function createFixture({ entriesMax = 10_000 } = {}) {
       revision: eachStore.revision,
       compactRevision: eachStore.compactRevision,
       keys: eachStore.keyCount,
-      bytes: eachStore.bytes,
+      bytes: eachStore.sizeBytes,
       hash: eachStore.hashKv(0).hash,
     }))
     expect(at).toBe(index)
@@ -116,10 +117,10 @@ test('the database contains all writes after one idle second', async () => {
   const fixture = await createFixture()
   for (let at = 0; at < 100; at++) fixture.put(1, Buffer.from('v'), at)
   fixture.clock.advance(999)
-  await fixture.checkpointer.idle()
+  await fixture.checkpointer.waitUntilIdle()
   expect((await fixture.restored()).store.keyCount).toBe(0)
   fixture.clock.advance(1)
-  await fixture.checkpointer.idle()
+  await fixture.checkpointer.waitUntilIdle()
   expect((await fixture.restored()).store.keyCount).toBe(100)
   await fixture.expectSaved()
   expect(fixture.snapshots).toEqual([])
@@ -144,7 +145,7 @@ test('an abandoned checkpointer no longer writes to the files', async () => {
   fixture.clock.advance(60_000)
   fixture.put(1, Buffer.from('w'))
   fixture.clock.advance(60_000)
-  await fixture.checkpointer.idle()
+  await fixture.checkpointer.waitUntilIdle()
   expect((await fixture.restored()).store.keyCount).toBe(0)
 })
 
@@ -154,7 +155,7 @@ test('under continuous writes, a checkpoint is written after a few seconds', asy
     fixture.put(1, Buffer.from('v'), at)
     fixture.clock.advance(500)
   }
-  await fixture.checkpointer.idle()
+  await fixture.checkpointer.waitUntilIdle()
   expect((await fixture.restored()).store.keyCount).toBeGreaterThan(0)
 })
 
@@ -162,7 +163,7 @@ test('the database never lags by more than the configured entry count, however f
   const fixture = await createFixture({ entriesMax: 20 })
   for (let at = 0; at < 200; at++) {
     fixture.put(1, Buffer.from('v'), at)
-    if (at % 20 === 19) await fixture.checkpointer.idle()
+    if (at % 20 === 19) await fixture.checkpointer.waitUntilIdle()
   }
   expect((await fixture.restored()).index).toBe(200)
   expect(fixture.snapshots).toEqual([20, 40, 60, 80, 100, 120, 140, 160, 180, 200])
@@ -171,7 +172,7 @@ test('the database never lags by more than the configured entry count, however f
 test('large values trigger a checkpoint before the entry count is reached', async () => {
   const fixture = await createFixture()
   for (let at = 0; at < 33; at++) fixture.put(1, Buffer.alloc(megabyte), at)
-  await fixture.checkpointer.idle()
+  await fixture.checkpointer.waitUntilIdle()
   expect((await fixture.restored()).index).toBeGreaterThan(30)
 })
 
@@ -230,7 +231,7 @@ test('compacting recent changes does not rewrite a large database', async () => 
     fixture.put(100, Buffer.alloc(100, round), 50 * round)
     fixture.store.compact(fixture.store.revision)
     fixture.applied()
-    await fixture.checkpointer.beforeRemoval()
+    await fixture.checkpointer.saveBeforeRemoval()
     for (const _ of fixture.store.compactionSteps()) void _
     fixture.put(1)
     await fixture.idleOneSecond()
@@ -266,7 +267,7 @@ test('a missing database is rewritten', async () => {
   // The first attempt finds that the file is missing, and the retry follows after a delay.
   await fixture.idleOneSecond()
   fixture.clock.advance(10_000)
-  await fixture.checkpointer.idle()
+  await fixture.checkpointer.waitUntilIdle()
   await fixture.expectSaved()
 })
 
@@ -280,7 +281,7 @@ test('nothing is written while a database is being received from the leader', as
   expect(bytes).toBe(0)
   fixture.checkpointer.jumpTo(0)
   fixture.put(1)
-  await fixture.checkpointer.idle()
+  await fixture.checkpointer.waitUntilIdle()
   await fixture.expectSaved()
 })
 

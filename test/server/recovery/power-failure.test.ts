@@ -6,7 +6,7 @@ import type { Connection } from '../../../src/connection/connect.js'
 import { systemClock } from '../../../src/platform/clock.js'
 import { silentLog } from '../../../src/platform/log.js'
 import { systemRandom } from '../../../src/platform/random.js'
-import { serverConfig } from '../../../src/server/config.js'
+import { resolveServerConfig } from '../../../src/server/config.js'
 import { type Server, startServer } from '../../../src/server/server.js'
 import { connected, failure } from '../../connection/connecting.js'
 import { FakeFiles, seededRandom } from '../../support/fake-files.js'
@@ -29,7 +29,7 @@ afterEach(async () => {
 })
 
 async function start(files: FakeFiles): Promise<{ server: Server; endpoint: string }> {
-  const config = serverConfig({
+  const config = resolveServerConfig({
     dataDir: '/data',
     listenClientUrls: ['http://127.0.0.1:0'],
     listenPeerUrls: [],

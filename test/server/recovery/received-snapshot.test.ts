@@ -1,7 +1,7 @@
 // Tests receiving the database of a snapshot from the leader.
 import { expect, test } from 'vitest'
 import { Message, MessageType } from '../../../src/protocol/etcd/gen/raft.js'
-import { databaseReceiver } from '../../../src/server/recovery/received-snapshot.js'
+import { createDatabaseReceiver } from '../../../src/server/recovery/received-snapshot.js'
 import { FakeFiles, seededRandom } from '../../support/fake-files.js'
 
 const snapshot = Message.fromPartial({
@@ -12,7 +12,7 @@ const snapshot = Message.fromPartial({
 test('rejects a second transfer of a database while the first is still being written', async () => {
   const files = new FakeFiles({ random: seededRandom(1) })
   await files.makeDir('/snap')
-  const receive = databaseReceiver('/snap', files)
+  const receive = createDatabaseReceiver('/snap', files)
   async function* body(text: string): AsyncGenerator<Buffer> {
     yield Buffer.from(text)
   }

@@ -14,7 +14,7 @@ function layOut(sizes: readonly [key: number, value: number][], pageSizeBytes = 
   const layout = new TreeLayout(pageSizeBytes, ids, (page) => pages.push(page))
   for (const [key, value] of sizes) layout.add(key, value)
   const tree: PlannedTree = layout.end({ mayInline: true })
-  return { pages, tree, end: ids.next }
+  return { pages, tree, end: ids.nextId }
 }
 
 const repeat = (count: number, key: number, value: number): [number, number][] =>
@@ -24,7 +24,7 @@ test('a bucket is inline only if it fits in a quarter of a page', () => {
   // The page header (16), element (16), key (10) and value (214) total 256 bytes.
   expect(layOut([[10, 214]])).toEqual({ pages: [], tree: { inlineSizeBytes: 256 }, end: 2 })
   expect(layOut([[10, 215]])).toEqual({
-    pages: [{ level: 0, id: 2, pages: 1, count: 1 }],
+    pages: [{ level: 0, id: 2, pageCount: 1, count: 1 }],
     tree: { root: 2 },
     end: 3,
   })
@@ -36,16 +36,16 @@ test('an empty bucket is inline and takes 16 bytes for its page header', () => {
 
 test('a leaf takes items until the next one would exceed the page size', () => {
   // The header and two items of 504 bytes fill a 1024-byte page exactly.
-  expect(layOut(repeat(2, 8, 480)).pages).toEqual([{ level: 0, id: 2, pages: 1, count: 2 }])
+  expect(layOut(repeat(2, 8, 480)).pages).toEqual([{ level: 0, id: 2, pageCount: 1, count: 2 }])
   expect(layOut(repeat(2, 8, 481)).pages.map(({ count }) => count)).toEqual([1, 1, 2])
 })
 
 test('an item larger than a page gets a multi-page leaf, and page IDs continue after it', () => {
   expect(layOut([...repeat(1, 8, 5000), ...repeat(1, 8, 600)])).toEqual({
     pages: [
-      { level: 0, id: 2, pages: 5, count: 1 },
-      { level: 0, id: 7, pages: 1, count: 1 },
-      { level: 1, id: 8, pages: 1, count: 2 },
+      { level: 0, id: 2, pageCount: 5, count: 1 },
+      { level: 0, id: 7, pageCount: 1, count: 1 },
+      { level: 1, id: 8, pageCount: 1, count: 2 },
     ],
     tree: { root: 8 },
     end: 9,
@@ -92,7 +92,7 @@ test('every page except the root has a parent, IDs are contiguous, and branches 
       let next = 2
       for (const page of pages) {
         expect(page.id).toBe(next)
-        next += page.pages
+        next += page.pageCount
         if (page.level > 0) expect(page.count).toBeGreaterThanOrEqual(2)
       }
       expect(end).toBe(next)

@@ -122,7 +122,7 @@ test('does not keep in memory all the records that a scheduled compaction remove
   other.compact(49_990)
   for (const _ of other.compactionSteps()) void _
   expect(store.recordCount).toBe(other.recordCount)
-  expect(store.bytes).toBe(other.bytes)
+  expect(store.sizeBytes).toBe(other.sizeBytes)
   expect(store.keyCount).toBe(other.keyCount)
   expect(store.hashKv(0).hash).toBe(other.hashKv(0).hash)
 })

@@ -335,7 +335,7 @@ test('reads, hashes and restarts match the model for any history', () => {
         model.retainedVersions().map(encodeVersion),
       )
       const sizes = records.map(({ size, tombstone }) => size + (tombstone ? 18 : 17))
-      expect(store.bytes).toBe(sizes.reduce((sum, size) => sum + size, 0))
+      expect(store.sizeBytes).toBe(sizes.reduce((sum, size) => sum + size, 0))
       expectMatchesModel(restartStore(store), model)
     }),
     { numRuns: 200 },

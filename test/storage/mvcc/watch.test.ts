@@ -176,7 +176,7 @@ test.each([
   const { store } = hub
   const stream = new WatchStream(hub)
   stream.create({ key: bytes('a'), watchId: 7n })
-  expect(stream.create(request)).toEqual({ watchId: -1n, failed: reason })
+  expect(stream.create(request)).toEqual({ watchId: -1n, failureReason: reason })
   put(store, 'a', '3')
   expect(takeLines(stream)).toEqual([
     '7 created @5',

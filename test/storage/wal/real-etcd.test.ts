@@ -78,7 +78,7 @@ describeWithEtcd('a real etcd', () => {
       confState: { voters: [log.metadata.nodeId], learners: [] },
       tree: {
         members: [{ id: log.metadata.nodeId, isLearner: false, attributes: { name: 'default' } }],
-        removed: [],
+        removedIds: [],
         version: '3.4.0',
       },
     })
@@ -152,7 +152,7 @@ describeWithEtcd('a real etcd', () => {
     const attributes = { name: 'from-snap', clientUrls: ['http://localhost:1'] }
     const tree = {
       members: [{ id: nodeId, peerUrls, isLearner: false, attributes }],
-      removed: [0xabcn],
+      removedIds: [0xabcn],
       version: '3.4.0',
     }
     await writeSnapFile(memberPath(etcd, 'snap'), { index: 50, term: 1, confState, tree }, options)

@@ -34,7 +34,7 @@ export const declarePermissionArgs = <Flags>(command: ArgsDeclaration<Flags>) =>
  * Returns the `options` function for `auth can-i` or `auth who-can`. `command` is used in error
  * messages.
  */
-export const permissionQueryParser =
+export const createPermissionQueryParser =
   (command: string) =>
   (flags: RangeFlags, args: readonly string[]): PermissionQuery => {
     checkRangeFlags(flags)
@@ -61,7 +61,7 @@ const columns: readonly Column<PermissionQuery & { isAllowed: boolean }>[] = [
 ]
 
 async function hasPermission(ctx: CommandContext, { operation, range }: PermissionQuery) {
-  const budget = ctx.commandBudget()
+  const budget = ctx.startCommandTimeout()
   const { kv } = await ctx.connect()
   const request = operation === 'read' ? { request_range: range } : { request_delete_range: range }
   try {
@@ -75,7 +75,7 @@ async function hasPermission(ctx: CommandContext, { operation, range }: Permissi
 
 export const canICommand = defineCommand({
   declareArgs: declarePermissionArgs,
-  options: permissionQueryParser('can-i'),
+  options: createPermissionQueryParser('can-i'),
   async run(ctx, options) {
     const isAllowed = await hasPermission(ctx, options)
     await ctx.printRows(columns, [[{ ...options, isAllowed }]], (out) =>

@@ -7,7 +7,11 @@ import { type CommandContext, defineCommand } from '../../framework/command.js'
 import type { Column } from '../../output/column.js'
 import { displayText } from '../../output/display-text.js'
 import { isPrefixPermission, rolePermissions } from '../../output/response-text.js'
-import { declarePermissionArgs, type PermissionQuery, permissionQueryParser } from './can-i.js'
+import {
+  createPermissionQueryParser,
+  declarePermissionArgs,
+  type PermissionQuery,
+} from './can-i.js'
 
 interface AccessRow {
   /** The user name, which is absent for a role that no user has. */
@@ -22,6 +26,7 @@ const columns: readonly Column<AccessRow>[] = [
   { name: 'grants', isLeftAligned: true, value: ({ grants }) => grants },
 ]
 
+/** One permission, with the role that holds it. */
 interface Grant {
   role: string
   permission: Permission
@@ -29,7 +34,7 @@ interface Grant {
 
 async function findAccessRows(ctx: CommandContext, { operation, range }: PermissionQuery) {
   const { auth } = await ctx.connect()
-  const budget = ctx.commandBudget()
+  const budget = ctx.startCommandTimeout()
   const requiredType = Permission_Type[operation === 'read' ? 'READ' : 'WRITE']
   const { enabled } = await auth.authStatus(budget())
   if (!enabled)
@@ -115,6 +120,7 @@ function toRow(coveringGrants: readonly Grant[], user?: string): AccessRow {
   return { ...(user !== undefined && { user }), role, grants }
 }
 
+/** The names of the values of the protobuf enum Permission.Type. */
 const permissionNames = { 0: 'read', 1: 'write', 2: 'readwrite' } as const
 
 /** Formats a permission as the arguments of `role grant-permission`. */
@@ -130,7 +136,7 @@ function formatPermission(permission: Permission): string {
 
 export const whoCanCommand = defineCommand({
   declareArgs: declarePermissionArgs,
-  options: permissionQueryParser('who-can'),
+  options: createPermissionQueryParser('who-can'),
   async run(ctx, options) {
     const rows = await findAccessRows(ctx, options)
     await ctx.printRows(columns, [rows], (out, { user, role, grants }) => {

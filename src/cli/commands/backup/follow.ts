@@ -39,7 +39,7 @@ export const followCommand = defineCommand({
         parseLongDurationMs,
       )
       .option('--metrics <address>', 'serve Prometheus metrics at HOST:PORT/metrics'),
-  options: followOptions,
+  options: parseFollowOptions,
   async run(ctx, options) {
     const { folder, snapshotEveryMs, uploadEveryMs } = options
     // A signal is a normal way to stop, and the changes received so far are synced first.
@@ -52,7 +52,7 @@ export const followCommand = defineCommand({
     let metricsServer: Server | undefined
     try {
       let journal: Parameters<NonNullable<BackupAgentDeps['onOpen']>>[0] | undefined
-      const getStatus = createStatusProvider(store, { clock, reach: () => journal?.progress })
+      const getStatus = createStatusProvider(store, { clock, getPosition: () => journal?.progress })
       metricsServer = options.metrics && (await serveMetrics(getStatus, options.metrics))
       const connection = await ctx.connect()
       const readStore = await openStore(folder, ctx)
@@ -70,16 +70,19 @@ export const followCommand = defineCommand({
 })
 
 const dayMs = 24 * 60 * 60 * 1000
-/** With a shorter interval, the agent would do little but take snapshots. */
+/**
+ * The shortest allowed interval between snapshots. With a shorter one, the agent would do little
+ * but take snapshots.
+ */
 const snapshotEveryMsMin = 60_000
 /**
- * The default balances the changes that are lost if this machine fails against the cost of each
- * upload.
+ * The default interval between uploads. A longer one loses more changes if this machine fails, and
+ * a shorter one costs more S3 requests.
  */
 const uploadEveryMsDefault = 5000
 const uploadEveryMsMin = 100
 
-export function followOptions(
+export function parseFollowOptions(
   {
     snapshotEvery: snapshotEveryMs = dayMs,
     uploadEvery: uploadEveryMs = uploadEveryMsDefault,

@@ -1,9 +1,9 @@
 // This module serves the Prometheus metrics of `backup follow`. The backup's current position comes
-// from the running agent. The rest is read from the files once an hour, as `backup status` reads
-// it, because other processes verify and prune them.
+// from the running backup agent. The other values are read from the backup's files, as in `backup
+// status`, and refreshed every hour, because other processes verify and prune those files.
 import { createServer, type Server } from 'node:http'
 import type { BackupProgress } from '../../../data/backup/journal.js'
-import { type BackupStatus, backupStatus } from '../../../data/backup/status.js'
+import { type BackupStatus, readBackupStatus } from '../../../data/backup/status.js'
 import type { Store } from '../../../data/backup/store.js'
 import type { Clock } from '../../../platform/clock.js'
 import { CommandError, UsageError } from '../../framework/command.js'
@@ -20,13 +20,13 @@ const metrics: readonly Metric[] = [
   {
     name: 'reached_timestamp_seconds',
     help: 'Up to this time the backup has everything.',
-    value: ({ reached }) => toSeconds(reached?.time),
+    value: ({ reachedSample }) => toSeconds(reachedSample?.time),
   },
   { name: 'revision', help: 'The last revision on disk.', value: ({ revision }) => revision },
   {
     name: 'behind_revisions',
     help: 'Revisions that the cluster was ahead when it was asked last.',
-    value: ({ behind }) => behind,
+    value: ({ lagRevisions }) => lagRevisions,
   },
   {
     name: 'snapshot_timestamp_seconds',
@@ -74,35 +74,32 @@ type StatusProvider = () => Promise<BackupStatus | undefined>
  */
 export function createStatusProvider(
   store: Store,
-  {
-    clock,
-    reach: getPosition,
-  }: { clock: Pick<Clock, 'wall'>; reach(): BackupProgress | undefined },
+  { clock, getPosition }: { clock: Pick<Clock, 'wall'>; getPosition(): BackupProgress | undefined },
 ): StatusProvider {
   let cachedStatus: BackupStatus | undefined
   let cachedAt = { time: 0, runAfter: -1 }
   return async () => {
     const position = getPosition()
-    const { runAfter = -1 } = position ?? {}
-    // Reload when the agent starts a new run of consecutive revisions, because there may be a gap
-    // before it.
-    const isStale = clock.wall() - cachedAt.time >= hourMs || runAfter !== cachedAt.runAfter
+    const { runAfterRevision = -1 } = position ?? {}
+    // Reload also when the agent has started a new run of consecutive revisions (`runAfter` is the
+    // revision before that run), because there may be a gap before it.
+    const isStale = clock.wall() - cachedAt.time >= hourMs || runAfterRevision !== cachedAt.runAfter
     if (cachedStatus === undefined || isStale) {
-      cachedAt = { time: clock.wall(), runAfter }
-      const refresh = backupStatus(store).then((status) => {
+      cachedAt = { time: clock.wall(), runAfter: runAfterRevision }
+      const refresh = readBackupStatus(store).then((status) => {
         cachedStatus = status
       })
       if (cachedStatus === undefined) await refresh
       else refresh.catch(() => {})
     }
     if (cachedStatus === undefined || position === undefined) return cachedStatus
-    const { last: revision, reached, sample, snapshot } = position
+    const { lastRevision: revision, reachedSample, sample, snapshot } = position
     const behind = Math.max(0, (sample?.revision ?? 0) - revision)
     return {
       ...cachedStatus,
       revision,
-      reached,
-      behind,
+      reachedSample,
+      lagRevisions: behind,
       ...(snapshot && { snapshots: [snapshot] }),
     }
   }

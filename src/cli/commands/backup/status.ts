@@ -1,6 +1,6 @@
 // `backup status <folder>` prints how current and complete a backup is. With --max-lag, it exits
 // with 1 if the backup has fallen behind, for use in monitoring.
-import { type BackupStatus, backupStatus } from '../../../data/backup/status.js'
+import { type BackupStatus, readBackupStatus } from '../../../data/backup/status.js'
 import { formatLocalTime } from '../../../data/keyspace/time-spec.js'
 import { CommandError, defineCommand } from '../../framework/command.js'
 import { parseLongDurationMs } from '../../framework/flag-values.js'
@@ -12,7 +12,7 @@ interface StatusRow extends BackupStatus {
   lagSeconds: number | undefined
 }
 
-export const statusCommand = defineCommand({
+export const backupStatusCommand = defineCommand({
   declareArgs: (command) =>
     command
       .argument('<folder>')
@@ -26,18 +26,20 @@ export const statusCommand = defineCommand({
   },
   async run(ctx, options) {
     const { folder, maxLagMs } = options
-    const status = await backupStatus(await openBackupStore(ctx, folder))
+    const status = await readBackupStatus(await openBackupStore(ctx, folder))
     if (status === undefined)
       throw new CommandError(`${folder} has no changes yet`, { exitCode: 1 })
-    const { reached } = status
-    const lagMs = reached && Math.max(0, ctx.clock.wall() - reached.time)
+    const { reachedSample } = status
+    const lagMs = reachedSample && Math.max(0, ctx.clock.wall() - reachedSample.time)
     const lagSeconds = lagMs === undefined ? undefined : Math.round(lagMs / 100) / 10
     await ctx.printRows(columns, [[{ ...status, lagSeconds }]], (out, row) => {
       for (const line of formatStatusLines(row)) out.text(`${line}\n`)
     })
     if (maxLagMs === undefined || (lagMs !== undefined && lagMs <= maxLagMs)) return
     const state =
-      reached === undefined ? 'has not started' : `ends at ${formatLocalTime(reached.time)}`
+      reachedSample === undefined
+        ? 'has not started'
+        : `ends at ${formatLocalTime(reachedSample.time)}`
     const advice = 'check that `backup follow` is running and can reach the cluster'
     const message = `the backup ${state}: ${advice}`
     throw new CommandError(message, { exitCode: 1 })
@@ -50,9 +52,13 @@ const formatIsoTime = (time: number | undefined): string | undefined =>
 const columns: readonly Column<StatusRow>[] = [
   { name: 'cluster', isLeftAligned: true, value: ({ cluster }) => cluster },
   { name: 'revision', value: ({ revision }) => revision },
-  { name: 'reaches', isLeftAligned: true, value: ({ reached }) => formatIsoTime(reached?.time) },
+  {
+    name: 'reaches',
+    isLeftAligned: true,
+    value: ({ reachedSample }) => formatIsoTime(reachedSample?.time),
+  },
   { name: 'lagSeconds', value: ({ lagSeconds }) => lagSeconds },
-  { name: 'lagRevisions', value: ({ behind }) => behind },
+  { name: 'lagRevisions', value: ({ lagRevisions }) => lagRevisions },
   { name: 'snapshots', value: ({ snapshots }) => snapshots.length },
   {
     name: 'lastSnapshot',
@@ -70,10 +76,11 @@ const columns: readonly Column<StatusRow>[] = [
 ]
 
 function formatStatusLines(row: StatusRow): string[] {
-  const { cluster, revision, reached, lagSeconds, behind, snapshots, verification } = row
-  const lagSuffix = behind === 0 ? '' : `; the cluster was ${behind} revisions ahead`
-  const coverageText = reached
-    ? `${formatLocalTime(reached.time)}, ${lagSeconds} s ago${lagSuffix}`
+  const { cluster, revision, reachedSample, lagSeconds, lagRevisions, snapshots, verification } =
+    row
+  const lagSuffix = lagRevisions === 0 ? '' : `; the cluster was ${lagRevisions} revisions ahead`
+  const coverageText = reachedSample
+    ? `${formatLocalTime(reachedSample.time)}, ${lagSeconds} s ago${lagSuffix}`
     : 'nobody has listened yet'
   const lastSnapshot = snapshots.at(-1)
   const lastSnapshotSuffix = lastSnapshot

@@ -4,14 +4,21 @@
 import { httpGet } from '../../../connection/diagnosis/http-get.js'
 import { ConnectionError } from '../../../connection/errors.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
-import { tlsSettings } from '../../framework/connect-options.js'
+import { tlsSettingsFromFlags } from '../../framework/connect-options.js'
 import { catchInterrupts } from '../../framework/interrupts.js'
 import { startProgressBar } from '../../framework/progress-line.js'
 import { type LoadReport, runLoad } from './load.js'
-import { type CheckOptions, cleanUpCheck, failureLines, putRandomKey, setUpCheck } from './setup.js'
+import {
+  type CheckOptions,
+  cleanUpCheck,
+  formatFailureLines,
+  putRandomKey,
+  setUpCheck,
+} from './setup.js'
 
 export interface DatascaleOptions extends CheckOptions {
   keyCount: number
+  /** The number of concurrent clients. */
   clients: number
 }
 
@@ -42,7 +49,7 @@ export async function runDatascale(ctx: CommandContext, options: DatascaleOption
   )
   if (errors.size > 0) {
     await ctx.write(
-      failureLines(errors)
+      formatFailureLines(errors)
         .map((line) => `${line}\n`)
         .join(''),
     )
@@ -86,7 +93,7 @@ const memoryMetric = 'process_resident_memory_bytes'
 type MemoryReading = { bytes: number } | { problem: string }
 
 async function fetchResidentMemory(endpoint: string, { globals, env, clock }: CommandContext) {
-  const options = { tls: tlsSettings(globals), env, clock, idleTimeoutMs }
+  const options = { tls: tlsSettingsFromFlags(globals), env, clock, idleTimeoutMs }
   try {
     return parseResidentMemory((await httpGet(endpoint, '/metrics', options)).text)
   } catch (error) {
@@ -103,5 +110,7 @@ export function parseResidentMemory(metrics: string): MemoryReading {
   return Number.isNaN(bytes) ? { problem: `parse error: ${text} is no number` } : { bytes }
 }
 
-/** A stalled server must not block the check forever. */
+/**
+ * The idle timeout of the metrics request, so that a stalled server cannot block the check forever.
+ */
 const idleTimeoutMs = 10_000

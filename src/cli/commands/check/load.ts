@@ -6,11 +6,14 @@
 import type { Clock } from '../../../platform/clock.js'
 
 export interface LoadOptions {
+  /** The number of concurrent clients. */
   clients: number
+  /** The total number of requests after which the load ends. Without it, there is no such limit. */
   count?: number
   durationMs?: number
   /** The target rate in requests per second. Without it, clients send as fast as they can. */
   perSecond?: number
+  /** Sends one request for the client with this index. */
   send(client: number): Promise<unknown>
   /** Called after each request, whether or not it failed. */
   onDone?(): void

@@ -5,10 +5,18 @@ import { errorMessage } from '../../framework/endpoints.js'
 import { catchInterrupts } from '../../framework/interrupts.js'
 import { startProgressBar } from '../../framework/progress-line.js'
 import { type LoadReport, runLoad } from './load.js'
-import { type CheckOptions, cleanUpCheck, failureLines, putRandomKey, setUpCheck } from './setup.js'
+import {
+  type CheckOptions,
+  cleanUpCheck,
+  formatFailureLines,
+  putRandomKey,
+  setUpCheck,
+} from './setup.js'
 
 export interface PerfOptions extends CheckOptions {
+  /** The target rate in writes per second. */
   perSecond: number
+  /** The number of concurrent clients. */
   clients: number
   durationMs: number
 }
@@ -35,7 +43,7 @@ export async function runPerf(ctx: CommandContext, options: PerfOptions): Promis
   } catch (error) {
     await ctx.write(`FAIL: Cleanup failed during key deletion: ERROR(${errorMessage(error)})\n`)
   }
-  const { lines, isPassed } = perfVerdict(report, options.perSecond)
+  const { lines, isPassed } = evaluatePerfReport(report, options.perSecond)
   await ctx.write(lines.map((line) => `${line}\n`).join(''))
   if (!isPassed) throw new CommandError('', { exitCode: 1 })
 }
@@ -63,11 +71,11 @@ const latencySecondsMax = 0.5
 const stddevSecondsMax = 0.1
 
 /** Compares a load report with the limits, and returns etcdctl's result lines. */
-export function perfVerdict(
+export function evaluatePerfReport(
   { perSecond, slowestSeconds, stddevSeconds, errors }: LoadReport,
   targetPerSecond: number,
 ): { lines: string[]; isPassed: boolean } {
-  const lines = failureLines(errors)
+  const lines = formatFailureLines(errors)
   let isPassed = errors.size === 0
   const addResult = (isOk: boolean, passText: string, failText: string): void => {
     lines.push(isOk ? `PASS: ${passText}` : failText)
@@ -78,7 +86,8 @@ export function perfVerdict(
   addResult(isEnough, `Throughput is ${rate}`, `FAIL: Throughput too low: ${rate}`)
   const slowest = `${slowestSeconds.toFixed(6)}s`
   const isFast = slowestSeconds <= latencySecondsMax
-  // These two failure lines have no FAIL prefix, because scripts match etcdctl's exact output.
+  // As in etcdctl, the failure lines for the slowest request and the standard deviation have no
+  // FAIL prefix. Scripts match the exact output.
   addResult(isFast, `Slowest request took ${slowest}`, `Slowest request took too long: ${slowest}`)
   const stddev = `${stddevSeconds.toFixed(6)}s`
   addResult(stddevSeconds <= stddevSecondsMax, `Stddev is ${stddev}`, `Stddev too high: ${stddev}`)

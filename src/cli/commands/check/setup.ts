@@ -14,7 +14,8 @@ export interface CheckOptions {
 }
 
 /**
- * The clients share this many connections. With more, the check would only measure this process.
+ * The maximum number of connections, which the clients share. With more, this process would be the
+ * bottleneck, and the check would measure it instead of the cluster.
  */
 const connectionsMax = 50
 
@@ -76,7 +77,7 @@ export async function cleanUpCheck(
 }
 
 /** Formats the failed requests by error message. Returns no lines if none failed. */
-export function failureLines(errors: ReadonlyMap<string, number>): string[] {
+export function formatFailureLines(errors: ReadonlyMap<string, number>): string[] {
   if (errors.size === 0) return []
   const lines = [...errors].map(([text, count]) => `FAIL: ERROR(${text}) -> ${count}`)
   return ['FAIL: too many errors', ...lines]

@@ -1,6 +1,7 @@
-// This module implements `completion offers`, which the shell completion scripts call to get
-// candidates. Keys and members are fetched from the cluster that the typed flags select. It
-// responds quickly or with nothing, and never prompts for a password or runs a password command.
+// This module implements the hidden subcommand `completion offers`, which the shell completion
+// scripts call to get candidates. Keys and members are fetched from the cluster that the flags
+// typed so far select. The subcommand prints nothing if the cluster does not respond quickly, and
+// it never prompts for a password or runs a password command.
 
 import { type Connection, connect } from '../../../connection/connect.js'
 import { type KeyRange, prefixRange } from '../../../connection/key-range.js'
@@ -11,7 +12,7 @@ import { argToBytes, type CommandContext, type Environment } from '../../framewo
 import {
   type Candidate,
   type CandidateLookup,
-  completionsFor,
+  findCompletions,
 } from '../../framework/completion-candidates.js'
 import { resolveConnectOptions } from '../../framework/connect-options.js'
 import { loadCurrentContext } from '../../framework/contexts/current.js'
@@ -26,7 +27,10 @@ import { resolveSettings } from '../../framework/settings.js'
 /** The default lookup timeout, short enough to go unnoticed even with process startup added. */
 const timeoutMsDefault = 80
 
-/** Returns the lookup timeout from TSCTL_COMPLETION, which is a duration or `off` (0). */
+/**
+ * Returns the lookup timeout from TSCTL_COMPLETION, which is a duration or `off`. For `off` it
+ * returns 0, which disables lookups in the cluster.
+ */
 function lookupTimeoutMs({ TSCTL_COMPLETION: setting }: Environment): number {
   if (setting === 'off') return 0
   return setting ? parseGoDurationMs(setting) : timeoutMsDefault
@@ -50,11 +54,11 @@ export async function printCandidates(
   try {
     const line = rejoinArgs(args).map((arg) => arg.replace(/['"]/g, ''))
     line.push((line.pop() ?? '').replace(/\*$/, ''))
-    const { flagPrefix, candidates, resolved } = await completionsFor(line, table, ctx.program)
+    const { flagPrefix, candidates, resolved } = await findCompletions(line, table, ctx.program)
     const partial = (line.at(-1) ?? '').slice(flagPrefix.length)
     const matches =
       typeof candidates === 'string'
-        ? await lookUpCandidates(ctx, candidates, { typed: partial, found: resolved })
+        ? await lookUpCandidates(ctx, candidates, { partial, resolved })
         : candidates
     const lines = matches
       .filter(({ value }) => value.startsWith(partial) && shellSafePattern.test(value))
@@ -81,7 +85,7 @@ function rejoinArgs(args: readonly string[]): string[] {
 async function lookUpCandidates(
   ctx: CommandContext,
   kind: CandidateLookup,
-  { typed: partial, found }: { typed: string; found: ResolvedCommand },
+  { partial, resolved }: { partial: string; resolved: ResolvedCommand },
 ): Promise<readonly Candidate[]> {
   if (kind === 'contexts' || kind === 'sources') {
     const { names } = await readContexts(locateContextsFile(ctx.env))
@@ -91,8 +95,8 @@ async function lookUpCandidates(
   if (timeoutMs === 0) return []
   const timeout = new AbortController()
   ctx.clock.after(timeoutMs, () => timeout.abort())
-  const { kv, cluster } = await connectWithoutPrompt(ctx, found, {
-    limitMs: timeoutMs,
+  const { kv, cluster } = await connectWithoutPrompt(ctx, resolved, {
+    timeoutMs,
     signal: timeout.signal,
   })
   if (kind === 'members') {
@@ -118,7 +122,7 @@ const toFirstKeys = (response: RangeResponse | undefined): FirstKeys => ({
 async function connectWithoutPrompt(
   { env, program, clock, random, lookup }: CommandContext,
   { remainingArgs, flags }: ResolvedCommand,
-  { limitMs: timeoutMs, signal }: { limitMs: number; signal: AbortSignal },
+  { timeoutMs, signal }: { timeoutMs: number; signal: AbortSignal },
 ): Promise<Connection> {
   const parsed = parseCommandLine(remainingArgs, flags)
   const context = (await loadCurrentContext({ parsed, env, program }))()
@@ -143,8 +147,9 @@ const separator = '/'.charCodeAt(0)
 /**
  * Returns the completions of a partial key, up to the next separator:
  *
- *     /ap        /app/              (not the million keys under it)
- *     /app/m     /app/mode  /app/more/
+ *     partial key   completions
+ *     /ap           /app/              (not the million keys under it)
+ *     /app/m        /app/mode  /app/more/
  *
  * `ListingPlanner` skips over prefixes with many keys and probes several ranges at once, so this
  * takes only a few small requests to one member, however many keys there are.
@@ -154,23 +159,23 @@ export async function completeKey(
   fetchFirstKeys: FetchFirstKeys,
 ): Promise<Buffer[]> {
   const names: Buffer[] = []
-  const nameOf: FindSubdirectory = (key) => {
+  const findSubdirectory: FindSubdirectory = (key) => {
     const nameTo = key.indexOf(separator, partial.length)
     return nameTo < 0 ? undefined : { path: key.subarray(0, nameTo + 1), nameEnd: nameTo }
   }
-  const search = new ListingPlanner(prefixRange(partial), {
-    findSubdirectory: nameOf,
+  const planner = new ListingPlanner(prefixRange(partial), {
+    findSubdirectory,
     canSplit: true,
   })
   while (names.length < candidatesMax) {
-    const query = search.next()
+    const query = planner.nextQuery()
     if (query === undefined) break
     const isRead = 'read' in query
     const results = await (isRead
       ? fetchFirstKeys([query.read], readKeysMax)
       : fetchFirstKeys(query.ranges, query.keysMax))
-    for (const key of search.addResults(results)) {
-      const name = nameOf(key)?.path ?? key
+    for (const key of planner.addResults(results)) {
+      const name = findSubdirectory(key)?.path ?? key
       if (names.at(-1)?.equals(name) !== true) names.push(name)
     }
   }

@@ -7,7 +7,7 @@ import { contextFlags } from '../../framework/contexts/file.js'
 import type { GlobalFlag } from '../../framework/global-flags.js'
 import { formatFlagValue, parseEnvVariable } from '../../framework/settings.js'
 
-/** The global flags that were set explicitly, with their values. */
+/** The names of the flags that were set explicitly, and the values of all flags. */
 export interface ExplicitFlags {
   readonly explicitFlags: ReadonlySet<string>
   readonly values: Readonly<Record<string, unknown>>
@@ -52,7 +52,9 @@ function absoluteEndpoint(text: string): string {
 }
 
 /**
- * Replaces the credentials as a whole, so that nothing from a previous user remains with a new one.
+ * Clears the stored credentials that the new ones supersede, by setting their fields to undefined,
+ * so that a new user or token is never combined with an old password. It also splits
+ * `user:password` into two fields.
  */
 function replaceCredentials(fields: ContextFields): ContextFields {
   const { user, password, authJwtToken: token } = fields

@@ -13,6 +13,7 @@ import { UsageError } from '../../framework/command.js'
 import type { ContextFields } from '../../framework/contexts/edit.js'
 import { parseCsvList } from '../../framework/flag-values.js'
 
+/** The directory in which kubeadm stores etcd's certificates by default. */
 export const kubeadmFolder = '/etc/kubernetes/pki/etcd'
 
 const defaultEndpoint = 'https://127.0.0.1:2379'
@@ -21,10 +22,10 @@ const defaultEndpoint = 'https://127.0.0.1:2379'
  * Returns the context fields for `location`, which is the certificate directory, kubeadm's
  * directory, the manifest directory, or a manifest file.
  */
-export async function kubeadmFields(location: string, files: Files): Promise<ContextFields> {
+export async function readKubeadmFields(location: string, files: Files): Promise<ContextFields> {
   const absolutePath = path.resolve(location)
   const stat = await files.stat(absolutePath)
-  if (stat !== undefined && !stat.isDirectory) return fieldsFromManifest(absolutePath, files)
+  if (stat !== undefined && !stat.isDirectory) return readManifestFields(absolutePath, files)
   for (const folder of [
     absolutePath,
     path.join(absolutePath, 'pki', 'etcd'),
@@ -36,7 +37,7 @@ export async function kubeadmFields(location: string, files: Files): Promise<Con
     const manifests = path.join(folder, '..', '..', 'manifests')
     const manifest = await findManifest([manifests], files)
     // Without an etcd pod, etcd is external and needs the API server's client certificate.
-    if (manifest?.endsWith(apiServerManifest)) return fieldsFromManifest(manifest, files)
+    if (manifest?.endsWith(apiServerManifest)) return readManifestFields(manifest, files)
     const endpoints =
       manifest === undefined ? [defaultEndpoint] : (await readPod(manifest, files)).endpoints
     return { endpoints, cacert: path.join(folder, 'ca.crt'), ...keyPair }
@@ -46,7 +47,7 @@ export async function kubeadmFields(location: string, files: Files): Promise<Con
     folders.map((folder) => path.join(absolutePath, folder)),
     files,
   )
-  if (manifest !== undefined) return fieldsFromManifest(manifest, files)
+  if (manifest !== undefined) return readManifestFields(manifest, files)
   if (stat === undefined) throw new UsageError(`${location} does not exist`, 1)
   const missingFiles =
     `no ca.crt with a client certificate beside it, ` +
@@ -79,19 +80,19 @@ async function findClientKeyPair(folder: string, files: Files): Promise<ContextF
   return undefined
 }
 
-async function fieldsFromManifest(manifest: string, files: Files): Promise<ContextFields> {
-  const { endpoints, files: tlsFiles, isClient } = await readPod(manifest, files)
+async function readManifestFields(manifest: string, files: Files): Promise<ContextFields> {
+  const { endpoints, tlsFiles, isApiServer } = await readPod(manifest, files)
   const { cacert } = tlsFiles
-  const keyPair = !isClient && cacert && (await findClientKeyPair(path.dirname(cacert), files))
+  const keyPair = !isApiServer && cacert && (await findClientKeyPair(path.dirname(cacert), files))
   return { endpoints, ...tlsFiles, ...keyPair }
 }
 
 interface Pod {
   readonly endpoints: readonly string[]
   /** The paths of the TLS files on the host. */
-  readonly files: Readonly<Record<'cacert' | 'cert' | 'key', string | undefined>>
+  readonly tlsFiles: Readonly<Record<'cacert' | 'cert' | 'key', string | undefined>>
   /** Whether this is the API server's pod, whose TLS files are already those of a client. */
-  readonly isClient: boolean
+  readonly isApiServer: boolean
 }
 
 async function readPod(manifest: string, files: Files): Promise<Pod> {
@@ -117,16 +118,16 @@ async function readPod(manifest: string, files: Files): Promise<Pod> {
     const folder = mount && volumes.get(mount.name)
     return mount && folder && file ? path.join(folder, file.slice(mount.mountPath.length)) : file
   }
-  const isClient = etcd === undefined
+  const isApiServer = etcd === undefined
   return {
-    isClient,
-    endpoints: isClient
+    isApiServer,
+    endpoints: isApiServer
       ? parseCsvList(flags.get('etcd-servers') ?? defaultEndpoint)
       : memberClientUrls(flags),
-    files: {
-      cacert: hostPathOf(isClient ? 'etcd-cafile' : 'trusted-ca-file'),
-      cert: hostPathOf(isClient ? 'etcd-certfile' : 'cert-file'),
-      key: hostPathOf(isClient ? 'etcd-keyfile' : 'key-file'),
+    tlsFiles: {
+      cacert: hostPathOf(isApiServer ? 'etcd-cafile' : 'trusted-ca-file'),
+      cert: hostPathOf(isApiServer ? 'etcd-certfile' : 'cert-file'),
+      key: hostPathOf(isApiServer ? 'etcd-keyfile' : 'key-file'),
     },
   }
 }

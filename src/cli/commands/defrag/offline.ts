@@ -11,13 +11,19 @@ import { humanSize } from '../../output/numbers.js'
 
 export interface OfflineOptions {
   dataDir: string
-  /** How long to wait for a locked data directory. By default, the command fails immediately. */
+  /**
+   * How long to wait for the lock on the data directory. If it is absent, the command fails
+   * immediately when the directory is locked.
+   */
   timeoutMs?: number
 }
 
 export interface OfflineFlags {
   dataDir: string
-  /** The lock timeout in milliseconds, where 0 means no limit. */
+  /**
+   * The value of etcdutl's --timeout: how many milliseconds to wait for the lock on the data
+   * directory, where 0 means no limit.
+   */
   timeout: number
 }
 
@@ -32,7 +38,10 @@ export function checkRequiredFlags(flags: Readonly<Record<string, string>>): voi
   throw new ParseError(`required flag(s) ${names} not set`)
 }
 
-export const offlineOptions = ({ dataDir, timeout }: OfflineFlags): Required<OfflineOptions> => ({
+export const parseOfflineOptions = ({
+  dataDir,
+  timeout,
+}: OfflineFlags): Required<OfflineOptions> => ({
   dataDir,
   timeoutMs: timeout === 0 ? Number.POSITIVE_INFINITY : timeout,
 })
@@ -85,7 +94,7 @@ export const offlineDefragCommand = defineCommand({
   declareArgs: declareDataDirFlag,
   options(flags: OfflineFlags) {
     checkRequiredFlags({ 'data-dir': flags.dataDir })
-    return offlineOptions(flags)
+    return parseOfflineOptions(flags)
   },
   run: runOfflineDefrag,
 })

@@ -2,9 +2,9 @@
 // available. Each member must be healthy and caught up before the next one starts.
 //
 // The leader goes last. etcd applies nothing while it rewrites its database, so a leader in that
-// state blocks all writes. The leader therefore transfers leadership first, unless the other
-// members finished quickly: writes that arrive during a transfer are lost, and their clients wait
-// seconds for the error.
+// state blocks all writes. The leader therefore transfers leadership first. The transfer is skipped
+// if every other member took at most `leaderPauseMsMax`, because it has its own cost: writes that
+// arrive during a transfer are lost, and their clients wait seconds for the error.
 
 import { isHealthy, isLeader, isVoter } from '../../../connection/diagnosis/cluster-health.js'
 import type { MemberView } from '../../../connection/diagnosis/cluster-view.js'
@@ -103,7 +103,7 @@ async function transferLeadership(
   successor: MemberView,
 ): Promise<void> {
   await withEndpoint(ctx, leader.result?.endpoint ?? '', ({ maintenance }) =>
-    maintenance.moveLeader({ targetID: successor.member.ID }, ctx.commandBudget()()),
+    maintenance.moveLeader({ targetID: successor.member.ID }, ctx.startCommandTimeout()()),
   )
   await waitUntil(ctx, `every member follows ${memberName(successor)}`, (views) =>
     views.every(({ result }) => result?.status.leader === successor.member.ID),

@@ -12,6 +12,7 @@ import { displayText } from '../../output/display-text.js'
 /** Deleting more keys than this requires confirmation. */
 const unconfirmedKeysMax = 100
 
+/** The maximum number of keys that are listed before the confirmation prompt. */
 const listedKeysMax = 10
 
 const columns: readonly Column<{ key: Buffer }>[] = [
@@ -20,7 +21,7 @@ const columns: readonly Column<{ key: Buffer }>[] = [
 
 export function printKeys(ctx: CommandContext, range: KeyRange): Promise<void> {
   return withSource(ctx, undefined, async (source) => {
-    await ctx.printRows(columns, source.pairs(range), (out, { key }) => out.line(key))
+    await ctx.printRows(columns, source.keyValues(range), (out, { key }) => out.line(key))
   })
 }
 
@@ -34,7 +35,7 @@ export async function confirmDeletion(ctx: CommandContext, range: KeyRange): Pro
   const { kv } = await ctx.connect()
   const request = { ...range, keys_only: true, limit: String(listedKeysMax) }
   // Ignore failures, because a user may be allowed to delete keys but not to read them.
-  const response = await kv.range(request, ctx.commandBudget()()).catch(() => undefined)
+  const response = await kv.range(request, ctx.startCommandTimeout()()).catch(() => undefined)
   const count = Number(response?.count ?? 0)
   if (!isEverything && count <= unconfirmedKeysMax) return true
   const names = (response?.kvs ?? []).map(({ key }) => `  ${displayText(key)}\n`).join('')
@@ -59,12 +60,12 @@ export async function printUndoCommand(
   const undo = createUndoRecorder(ctx)
   try {
     const previousState = await openCommandSource(ctx, { kind: 'cluster', revision: revision - 1 })
-    for await (const kvs of previousState.pairs(range, { detail: 'values' })) {
+    for await (const kvs of previousState.keyValues(range, { detail: 'values' })) {
       const keys = kvs.map((before) => ({ key: before.key, before, isDeleted: true }))
       if (!(await undo.add(keys, commit))) break
     }
   } catch (error) {
-    undo.fail(commit, error)
+    undo.recordFailure(commit, error)
   }
   await undo.finish()
 }

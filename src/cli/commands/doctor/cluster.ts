@@ -35,18 +35,19 @@ export async function checkCluster(
   if (rejection !== undefined) return [problemFinding(rejection)]
   const views = reports.map(({ view }) => view)
   const members = await queryKnownMembers(indexEndpointViews(views), probeDeps)
-  const { voterCount, respondingCount, toleratedCount, leader, ...quorum } = assessQuorum(members)
+  const { voterCount, respondingCount, toleratedFailureCount, leaderName, ...quorum } =
+    assessQuorum(members)
   const symptoms = members.length === 0 ? diagnoseUnformedCluster(views) : quorum.observations
   const findings: Finding[] = []
   if (members.length > 0 && voterCount === 0 && symptoms.length === 0) {
     findings.push(okFinding('quorum', 'this server does not list its members'))
   } else if (respondingCount === voterCount && voterCount > 0) {
-    const toleratedText = toleratedCount === 0 ? 'none' : String(toleratedCount)
+    const toleratedText = toleratedFailureCount === 0 ? 'none' : String(toleratedFailureCount)
     findings.push(
       okFinding('quorum', `all ${voterCount} members answer, and ${toleratedText} may fail`),
     )
   }
-  if (leader !== undefined) findings.push(okFinding('leader', leader))
+  if (leaderName !== undefined) findings.push(okFinding('leader', leaderName))
   const user = ctx.globals.user.replace(/:.*/s, '')
   const facts = { where: reports.map(({ endpoint }) => endpoint).join(', '), user }
   findings.push(...symptoms.map((symptom) => problemFinding(withDefaultFacts(symptom, facts))))
@@ -77,7 +78,7 @@ export async function checkCluster(
     )
   } catch (error) {
     return await recheckAfterTimeout(
-      withReasons(findings, findingsForError(error, facts)),
+      mergeErrorFindings(findings, findingsForError(error, facts)),
       reports,
       probeDeps,
     )
@@ -85,12 +86,17 @@ export async function checkCluster(
 }
 
 /**
- * Appends `reasons` to the findings. If both report a full disk, the earlier finding, which names
- * the member, is raised to a failure instead.
+ * Appends `errorFindings`, which describe a failed request, to `findings`. If both lists report a
+ * full disk, nothing is appended. Instead, the earlier finding, which names the member, is raised
+ * to a failure.
  */
-function withReasons(findings: readonly Finding[], reasons: readonly Finding[]): Finding[] {
+function mergeErrorFindings(
+  findings: readonly Finding[],
+  errorFindings: readonly Finding[],
+): Finding[] {
   const isDiskFull = ({ problem }: Finding): boolean => problem === 'diskFull'
-  if (!findings.some(isDiskFull) || !reasons.some(isDiskFull)) return [...findings, ...reasons]
+  if (!findings.some(isDiskFull) || !errorFindings.some(isDiskFull))
+    return [...findings, ...errorFindings]
   return findings.map((finding) =>
     isDiskFull(finding) ? { ...finding, result: 'failure' } : finding,
   )
@@ -102,8 +108,9 @@ const withDefaultFacts = (symptom: Observation, facts: Observation['facts']): Ob
 })
 
 /**
- * Probes the members again after a timeout. They keep reporting a leader for a while after losing
- * it, so the timeout may have been caused by that loss.
+ * Checks the quorum again if a request timed out. Members keep reporting a leader for a while after
+ * losing it, so the first check may have missed the real cause. If there is such a cause, it
+ * replaces the findings about the timeout and the leader.
  */
 async function recheckAfterTimeout(
   findings: readonly Finding[],
@@ -192,7 +199,7 @@ async function isAuthEnabled(auth: Connection['auth'], callOptions: { deadlineMs
 }
 
 /** A key that is not expected to exist. No check writes it. */
-const key = Buffer.from('\0tsctl doctor')
+const probeKey = Buffer.from('\0tsctl doctor')
 
 /** etcd itself logs a request as slow above this duration. */
 const slowMs = 100
@@ -204,12 +211,13 @@ const slowMs = 100
  * the Raft log.
  */
 const probeRequests = {
-  read: ({ kv }: Connection, callOptions: { deadlineMs: number }) => kv.range({ key }, callOptions),
+  read: ({ kv }: Connection, callOptions: { deadlineMs: number }) =>
+    kv.range({ key: probeKey }, callOptions),
   write: ({ kv }: Connection, callOptions: { deadlineMs: number }) =>
     kv.txn(
       {
-        compare: [{ key, target: compareVersion, result: compareLess, version: '0' }],
-        success: [{ request_delete_range: { key } }],
+        compare: [{ key: probeKey, target: compareVersion, result: compareLess, version: '0' }],
+        success: [{ request_delete_range: { key: probeKey } }],
       },
       callOptions,
     ),
@@ -219,7 +227,10 @@ const probeRequests = {
 const compareVersion = 0
 const compareLess = 2
 
-/** The timeout of each request. Waiting longer would only confirm that the cluster is slow. */
+/**
+ * The timeout of the login, alarm and latency requests. Waiting longer would only confirm that the
+ * cluster is slow.
+ */
 const requestTimeoutMs = 5000
 
 async function checkLatency(
@@ -233,8 +244,8 @@ async function checkLatency(
     if (error instanceof GuardError)
       return [okFinding(operation, 'not tried: the context forbids it')]
     const symptoms = diagnoseError(error, facts)
-    // A "permission denied" error is still timed, because the request went through consensus before
-    // it was rejected.
+    // An unsupported request is not a problem. A request that fails with "permission denied" is
+    // timed like a successful one, because it went through consensus before it was rejected.
     if (isUnsupported(error))
       return [okFinding(operation, `this server does not take it: ${serverMessageOf(error)}`)]
     if (!symptoms.some(({ symptom }) => symptom === 'permissionDenied'))
@@ -242,10 +253,14 @@ async function checkLatency(
   }
   const ms = (ctx.clock.now() - startMs).toFixed(1)
   if (Number(ms) <= slowMs) return [okFinding(operation, `${ms} ms`)]
-  const sign = operation === 'read' ? 'slowRead' : 'slowWrite'
-  return [problemFinding({ symptom: sign, facts: { ...facts, ms } })]
+  const latencySymptom = operation === 'read' ? 'slowRead' : 'slowWrite'
+  return [problemFinding({ symptom: latencySymptom, facts: { ...facts, ms } })]
 }
 
+/**
+ * Reports the active alarms. In etcd's protobuf enums, alarm action 0 is GET, alarm type 1 is
+ * NOSPACE, and alarm type 2 is CORRUPT.
+ */
 async function checkAlarms({ connection, facts, members }: ClusterCheckDeps): Promise<Finding[]> {
   const callOptions = { deadlineMs: requestTimeoutMs }
   const response = await connection.maintenance.alarm({ action: 0 }, callOptions).catch((error) => {
@@ -261,7 +276,8 @@ async function checkAlarms({ connection, facts, members }: ClusterCheckDeps): Pr
 }
 
 /**
- * The distances from the current revision at which reads test whether history is still retained.
+ * The numbers of revisions before the current one at which `checkHistory` tries a read, to estimate
+ * how much history is retained.
  */
 const historyDepths = [10_000, 100_000, 1_000_000, 10_000_000]
 

@@ -16,12 +16,17 @@ import {
 } from '../../../connection/diagnosis/diagnosis.js'
 import { inspectEndpoint, type PortInfo } from '../../../connection/diagnosis/http-probe.js'
 import type { CommandContext } from '../../framework/command.js'
-import { tlsSettings } from '../../framework/connect-options.js'
+import { tlsSettingsFromFlags } from '../../framework/connect-options.js'
 import { type Finding, okFinding, problemFinding } from './finding.js'
 
 export interface EndpointReport {
   readonly endpoint: string
+  /** The endpoint's status response and member list, or the error that the request failed with. */
   readonly view: EndpointView
+  /**
+   * The result of probing the endpoint's TCP port and TLS handshake, or undefined if it was not
+   * probed.
+   */
   readonly port: PortInfo | undefined
   readonly findings: readonly Finding[]
   /** Whether an etcd member or a proxy responded, even if only with an error. */
@@ -38,7 +43,7 @@ export async function checkEndpoint(
 ): Promise<EndpointReport> {
   const view = await queryEndpoint(endpoint, probeDeps)
   const user = ctx.globals.user.replace(/:.*/s, '')
-  const settings = tlsSettings(ctx.globals)
+  const settings = tlsSettingsFromFlags(ctx.globals)
   const diagnosisDeps = { clock: ctx.clock, lookup: ctx.lookup, settings }
   const symptoms = await Promise.all(
     diagnoseError(view.error, { where: endpoint, user }).map((symptom) =>
@@ -70,9 +75,13 @@ export async function checkEndpoint(
       problemFinding({ symptom: 'other', facts: { where: endpoint, detail } }, endpoint),
     )
   }
-  return { endpoint, view, port: portProbe?.view, findings, isReached, rejections }
+  return { endpoint, view, port: portProbe?.portInfo, findings, isReached, rejections }
 }
 
+/**
+ * The index of the last diagnosis step that concerns a single endpoint. A problem in a later step
+ * is a rejection of the client.
+ */
 const lastStepIndex = diagnosisSteps.indexOf('version')
 const stepIndex = (symptom: Observation): number => diagnosisSteps.indexOf(diagnose(symptom).step)
 
@@ -85,13 +94,16 @@ async function probeEndpointPort(
 ): Promise<PortProbe | undefined> {
   const deps = { clock, lookup, timeoutMs }
   // Unreadable TLS files have already been reported as a finding.
-  return inspectEndpoint(endpoint, tlsSettings(globals), deps).catch(() => undefined)
+  return inspectEndpoint(endpoint, tlsSettingsFromFlags(globals), deps).catch(() => undefined)
 }
 
-function transportFindings(endpoint: string, { address, isSecure, view }: PortProbe): Finding[] {
+function transportFindings(
+  endpoint: string,
+  { address, isSecure, portInfo }: PortProbe,
+): Finding[] {
   const ok = (step: DiagnosisStep, description: string): Finding =>
     okFinding(step, description, endpoint)
-  const { ip = 'an address', connectMs } = view
+  const { ip = 'an address', connectMs } = portInfo
   const findings: Finding[] = []
   if ('path' in address) findings.push(ok('name', 'a socket file'), ok('address', address.path))
   else {
@@ -103,8 +115,8 @@ function transportFindings(endpoint: string, { address, isSecure, view }: PortPr
   }
   if (connectMs !== undefined) findings.push(ok('tcp', `connected in ${connectMs.toFixed(1)} ms`))
   findings.push(
-    ok('tls', isSecure ? describeCertificateChain(view) : 'not used'),
-    ...checkCertificateExpiry(endpoint, view),
+    ok('tls', isSecure ? describeCertificateChain(portInfo) : 'not used'),
+    ...checkCertificateExpiry(endpoint, portInfo),
   )
   findings.push(ok('http2', 'spoken'))
   return findings

@@ -1,14 +1,15 @@
 // This module implements `doctor --from` for files. It checks whether a data directory, snapshot or
-// backup is intact, which etcd versions can open it, and whether an upgrade would fail. Each
-// upgrade problem is a trace that a bug in an etcd release left in the files; its effect was
-// confirmed by starting later versions on such directories.
+// backup is intact, which etcd versions can open it, and whether an upgrade would fail. The upgrade
+// checks look for data that bugs in etcd releases left in the files; the effect of each was
+// confirmed by starting later versions on such directories. "The log" is the member's write-ahead
+// log (WAL), which a snapshot does not have.
 import { fileKindOf } from '../../../data/backup/file-names.js'
 import { verifyBackup } from '../../../data/backup/verify.js'
 import { isBackup } from '../../../data/keyspace/backup-source.js'
 import {
   type DatabaseInfo,
-  type Examination,
-  examine,
+  inspectSnapshot,
+  type SnapshotInspection,
   type WalInfo,
 } from '../../../data/snapshot/examine.js'
 import type { CommandContext } from '../../framework/command.js'
@@ -22,14 +23,14 @@ import { checkStoredTypes } from './stored-types.js'
 export async function checkFiles(ctx: CommandContext, path: string): Promise<FileFinding[]> {
   const { files } = ctx
   if (await isBackup(path, files)) return checkBackup(ctx, path)
-  const examination = await examine(path, { files })
-  const { database, log } = examination
+  const examination = await inspectSnapshot(path, { files })
+  const { database, wal } = examination
   const sizeBytes = (await files.stat(examination.file))?.size ?? 0
   const findings = [...checkIntegrity(path, examination, sizeBytes)]
   if (database === undefined) return findings
   findings.push(...checkVersions(database))
-  if (log === undefined) findings.push(...checkSnapshotMembers(database))
-  else if (!('problem' in log)) findings.push(...checkUpgradeProblems(database, log))
+  if (wal === undefined) findings.push(...checkSnapshotMembers(database))
+  else if (!('problem' in wal)) findings.push(...checkUpgradeProblems(database, wal))
   if (findings.some(({ result }) => result === 'failure')) return findings
   const from = { kind: 'path', path } as const
   return [...findings, ...(await withSource(ctx, from, (source) => checkStoredTypes(ctx, source)))]
@@ -68,7 +69,7 @@ async function checkBackup(ctx: CommandContext, path: string): Promise<FileFindi
 
 function* checkIntegrity(
   path: string,
-  { file, report, database, log }: Examination,
+  { file, report, database, wal }: SnapshotInspection,
   sizeBytes: number,
 ): Iterable<FileFinding> {
   const [firstProblem] = report.findings
@@ -80,41 +81,41 @@ function* checkIntegrity(
       problem: 'damagedDatabase',
       seen: `${file}${offsetSuffix}: ${firstProblem.what}; ${report.findingCount} in all`,
       remedy:
-        log === undefined
+        wal === undefined
           ? 'take another backup'
           : 'remove the member and add it again, so that it copies the data from the ' +
             'others, or restore a backup',
     }
   } else {
-    const isCopy = log === undefined && report.digest === 'missing'
+    const isCopy = wal === undefined && report.digest === 'missing'
     const hint = isCopy ? '; a copy without a digest, so restore it with --skip-hash-check' : ''
     yield okFileFinding('database', `sound, ${humanSize(sizeBytes)}${hint}`)
   }
-  if (log === undefined) return
-  if ('problem' in log) {
+  if (wal === undefined) return
+  if ('problem' in wal) {
     yield {
       step: 'log',
       result: 'failure',
       problem: 'damagedLog',
-      seen: log.problem,
+      seen: wal.problem,
       remedy:
         'remove the member and add it again. If it is the last one, create a new one from ' +
         'its database: ' +
         `snapshot restore ${file} --skip-hash-check loses the changes that only the log has`,
     }
-  } else if (database !== undefined && database.index > log.lastIndex) {
+  } else if (database !== undefined && database.consistentIndex > wal.lastIndex) {
     yield {
       step: 'log',
       result: 'failure',
       problem: 'shortLog',
-      seen: `the database is at entry ${database.index}, and the log ends at ${log.lastIndex}`,
+      seen: `the database is at entry ${database.consistentIndex}, and the log ends at ${wal.lastIndex}`,
       remedy: `the directory has parts of different members: find the log that belongs to ${path}`,
     }
   } else {
-    const tornSuffix = log.isTorn
+    const tornSuffix = wal.isTorn
       ? '; its last write is incomplete, which the next start repairs'
       : ''
-    yield okFileFinding('log', `sound, up to entry ${log.lastIndex}${tornSuffix}`)
+    yield okFileFinding('log', `sound, up to entry ${wal.lastIndex}${tornSuffix}`)
   }
 }
 

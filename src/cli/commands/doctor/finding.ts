@@ -28,16 +28,16 @@ export const okFinding = (step: DiagnosisStep, description: string, endpoint = '
   seen: description,
 })
 
-/** Converts a symptom to a warning or a failure, with its cause and remedy. */
-export function problemFinding(symptom: Observation, endpoint = ''): Finding {
+/** Converts an observed problem to a warning or a failure, with its cause and remedy. */
+export function problemFinding(observation: Observation, endpoint = ''): Finding {
   const {
     step,
     symptom: problem,
     cause: description,
     remedy,
     isWarning,
-  } = diagnose(symptom, quoteForLocalShell)
-  const result = isWarning || symptom.isTolerated ? 'warning' : 'failure'
+  } = diagnose(observation, quoteForLocalShell)
+  const result = isWarning || observation.isTolerated ? 'warning' : 'failure'
   return { step, endpoint, result, problem, seen: description, remedy }
 }
 

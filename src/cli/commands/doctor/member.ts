@@ -9,11 +9,13 @@ const quotaWarningPercent = 80
 
 /** Fragmentation is not reported for databases smaller than this. */
 const fragmentedBytesMin = 100_000_000
+/** A database is reported as fragmented if at least this percentage of its file is free space. */
 const fragmentedPercent = 50
 
 /**
- * Smaller clock differences do not affect leases or certificates, and the HTTP Date header has only
- * one-second resolution.
+ * The largest tolerated difference between a member's clock and the local one. Smaller differences
+ * do not affect leases or certificates, and the member's time comes from the HTTP Date header,
+ * which has only one-second resolution.
  */
 const clockSkewMsMax = 5000
 
@@ -83,10 +85,11 @@ function checkClock(
 const membershipFixPatch = 26
 
 /**
- * Returns upgrade advice based on a running member's version. Only `doctor --from` can detect
- * whether its files are affected, because no RPC returns the member list stored in the database.
+ * Returns upgrade advice if a running member's version lacks the repair of `membershipFixPatch`.
+ * Only `doctor --from` can detect whether the member's files need that repair, because no RPC
+ * returns the member list stored in the database.
  */
-export function upgradeAdvice(endpoint: string, version: string): readonly Finding[] {
+export function getUpgradeAdvice(endpoint: string, version: string): readonly Finding[] {
   const [, minor, patch] = /^3\.(\d+)\.(\d+)/.exec(version) ?? []
   const lacksFix = Number(minor) < 5 || (minor === '5' && Number(patch) < membershipFixPatch)
   if (!lacksFix) return []

@@ -86,7 +86,7 @@ export async function checkStoredTypes(
 ): Promise<FileFinding[]> {
   const { kubernetesTypeOf } = await import('../../output/decode.js')
   const counts = new Map<string, number>()
-  for await (const kvs of source.pairs(prefixRange(registryPrefix), { detail: 'values' })) {
+  for await (const kvs of source.keyValues(prefixRange(registryPrefix), { detail: 'values' })) {
     ctx.signal.throwIfAborted()
     for (const { value } of kvs) {
       const type = kubernetesTypeOf(value)
@@ -116,7 +116,7 @@ export async function checkStoredTypes(
       result: 'warning',
       problem: 'oldStoredVersion',
       seen: `${count} stored as ${type}, which Kubernetes ${version} and later cannot read`,
-      remedy: `before that upgrade, write them again: ${rewriteCommand(type)}`,
+      remedy: `before that upgrade, write them again: ${formatRewriteCommand(type)}`,
     }),
   )
   return [...encryptedFindings, ...warnings]
@@ -125,10 +125,10 @@ export async function checkStoredTypes(
 const registryPrefix = Buffer.from('/registry/')
 
 /**
- * Returns the kubectl command that rewrites all objects of a type. kubectl calls `policy/v1beta1
- * PodDisruptionBudget` poddisruptionbudget.policy.
+ * Returns the kubectl command that rewrites all objects of a type. For example, the type
+ * `policy/v1beta1 PodDisruptionBudget` becomes the kubectl resource `poddisruptionbudget.policy`.
  */
-function rewriteCommand(type: string): string {
+function formatRewriteCommand(type: string): string {
   const [apiVersion = '', kind = ''] = type.split(' ')
   const group = apiVersion.replace(/\/.*/, '')
   return `kubectl get ${kind.toLowerCase()}.${group} -A -o json | kubectl replace -f -`

@@ -25,7 +25,7 @@ export async function detectSyntax(value: Buffer): Promise<ValueSyntax | undefin
   const { isCollection, parseAllDocuments } = await import('yaml')
   const parseDocuments = (source: string) => {
     const parsed = parseAllDocuments(source)
-    // For empty input, the library returns a special object with the same fields instead of an
+    // The library declares a separate return type for empty input, so normalize the result to an
     // array.
     return Array.isArray(parsed) ? parsed : [parsed]
   }
@@ -64,7 +64,7 @@ interface JsonLayout {
  * Returns the layout for the valid JSON `text`, or undefined if it already has several lines, whose
  * formatting is left alone.
  */
-export function jsonLayout(text: string): JsonLayout | undefined {
+export function createJsonLayout(text: string): JsonLayout | undefined {
   const line = text.trimEnd()
   if (line.includes('\n')) return undefined
   const tokens = tokenizeJson(line)
@@ -92,7 +92,8 @@ interface Spacing {
 }
 
 /**
- * The known spacing styles: that of JavaScript, Go and jq; that of Python; and a mix of the two.
+ * The known styles of spacing in single-line JSON: no spaces (JavaScript, Go and jq), a space after
+ * commas and colons (Python), and a space after colons only.
  */
 const spacings: readonly [Spacing, ...Spacing[]] = [{}, { ',': ', ', ':': ': ' }, { ':': ': ' }]
 

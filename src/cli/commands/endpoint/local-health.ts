@@ -5,7 +5,7 @@
 import { httpGet } from '../../../connection/diagnosis/http-get.js'
 import { formatGoDuration } from '../../../protocol/etcd/duration.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
-import { tlsSettings } from '../../framework/connect-options.js'
+import { tlsSettingsFromFlags } from '../../framework/connect-options.js'
 import { elapsedNs, errorMessage } from '../../framework/endpoints.js'
 import type { EndpointHealth } from '../../output/result.js'
 
@@ -29,7 +29,12 @@ export async function runLocalHealth(ctx: CommandContext): Promise<void> {
 
 async function checkLiveness(ctx: CommandContext, endpoint: string): Promise<EndpointHealth> {
   const { env, clock, globals } = ctx
-  const options = { tls: tlsSettings(globals), env, clock, idleTimeoutMs: globals.commandTimeoutMs }
+  const options = {
+    tls: tlsSettingsFromFlags(globals),
+    env,
+    clock,
+    idleTimeoutMs: globals.commandTimeoutMs,
+  }
   const startMs = ctx.clock.now()
   let error = ''
   try {

@@ -2,8 +2,8 @@
 // compared and edited with ordinary tools.
 //
 // The files are written to a staging directory inside the target, and replace any earlier export
-// once they are complete. The list file, which holds the header and key metadata, is moved last, so
-// a directory without it is an interrupted export.
+// once they are complete. The metadata file, which holds the export header and details such as each
+// key's lease, is moved last, so a directory without it is an interrupted export.
 import path from 'node:path'
 import type {
   StoredExportEnd,
@@ -12,7 +12,7 @@ import type {
   StoredExportRow,
 } from '../../../data/keyspace/export-file.js'
 import {
-  distinctName,
+  disambiguateName,
   folderKeysMax,
   isIgnoredName,
   keyToFileNames,
@@ -26,7 +26,9 @@ import { startProgressLine } from '../../framework/progress-line.js'
 import { formatJson, type Value } from '../../output/value.js'
 
 export interface FolderExportOptions {
+  /** The file system directory to write to. */
   folder: string
+  /** The key prefix that is exported, with its separator. */
   directory: KeyDirectory
   header: StoredExportHeader
   rows: AsyncIterable<readonly StoredExportRow[]>
@@ -50,7 +52,7 @@ export async function exportToFolder(
   const progress = await startProgressLine(ctx, () => `${count} of ${header.count} keys`)
   try {
     const tree = new FileTreeWriter(files, stagingDir)
-    const listLines: string[] = [toJsonLine({ ...header })]
+    const metadataLines: string[] = [toJsonLine({ ...header })]
     for await (const rows of options.rows) {
       for (const row of rows) {
         await tree.add(
@@ -60,12 +62,16 @@ export async function exportToFolder(
         const { key, lease, ttl } = row
         const endsLine = row.value.at(-1) === 0x0a || undefined
         const entry: StoredExportListEntry = { key, lease, ttl, endsLine }
-        if (lease !== undefined || endsLine) listLines.push(toJsonLine({ ...entry }))
+        if (lease !== undefined || endsLine) metadataLines.push(toJsonLine({ ...entry }))
         count++
       }
     }
-    listLines.push(toJsonLine({ end: count } satisfies StoredExportEnd))
-    await writeFile(files, path.join(stagingDir, metadataFileName), Buffer.from(listLines.join('')))
+    metadataLines.push(toJsonLine({ end: count } satisfies StoredExportEnd))
+    await writeFile(
+      files,
+      path.join(stagingDir, metadataFileName),
+      Buffer.from(metadataLines.join('')),
+    )
     await promoteStagedExport(files, { stagingDir, folder })
   } catch (error) {
     await files.remove(stagingDir)
@@ -108,7 +114,8 @@ async function promoteStagedExport(
   files: Files,
   { stagingDir, folder }: { stagingDir: string; folder: string },
 ) {
-  // Until the list file is back, readers treat the directory as incomplete.
+  // Remove the metadata file first: until the new one is in place, readers treat the directory as
+  // incomplete.
   await files.remove(path.join(folder, metadataFileName))
   for (const name of await files.list(folder)) {
     if (name !== stagingName && !isIgnoredName(name)) await files.remove(path.join(folder, name))
@@ -148,6 +155,10 @@ class FileTreeWriter {
     await writeFile(this.#files, path.join(folder, name), value)
   }
 
+  /**
+   * Creates a directory if necessary and returns its path. A key can also be the prefix of other
+   * keys, so an existing file of that name is moved into the directory as `valueFileName`.
+   */
   async #ensureFolder(parent: string, preferredName: string): Promise<string> {
     const name = this.#availableName(parent, preferredName)
     const folder = path.join(parent, name)
@@ -171,7 +182,7 @@ class FileTreeWriter {
     for (;;) {
       const existing = this.#entries.get(caseFoldedPath(folder, name))
       if (existing === undefined || existing.name === name) return name
-      name = distinctName(name, existing.name)
+      name = disambiguateName(name, existing.name)
     }
   }
 }

@@ -20,7 +20,7 @@ export interface ManifestExportOptions {
   folder: string | undefined
 }
 
-interface KeyedObject extends Omit<StoredObject, 'manifest'> {
+interface KeyedObject extends Omit<StoredObject, 'formatManifest'> {
   key: Buffer
 }
 
@@ -30,7 +30,7 @@ const batchSize = 64
 export async function exportManifests(
   ctx: CommandContext,
   source: Source,
-  { level: directory, ...options }: ManifestExportOptions & { level: KeyDirectory },
+  { directory, ...options }: ManifestExportOptions & { directory: KeyDirectory },
 ): Promise<void> {
   const { namespace, folder, encryptionConfig } = options
   const encryptionKeys =
@@ -39,7 +39,10 @@ export async function exportManifests(
   const candidates: KeyedObject[] = []
   for await (const { key, value } of readValues(source, directory, namespace)) {
     try {
-      const { manifest: _, ...object } = parseStoredObject(value, { key, keys: encryptionKeys })
+      const { formatManifest: _, ...object } = parseStoredObject(value, {
+        key,
+        keys: encryptionKeys,
+      })
       const { kind, name, namespace: objectNamespace } = object
       const isInNamespace =
         objectNamespace === namespace || (kind === 'Namespace' && name === namespace)
@@ -51,7 +54,8 @@ export async function exportManifests(
     }
   }
   const selectedObjects = selectObjects(ctx, candidates)
-  const write = folder === undefined ? streamWriter(ctx) : await folderWriter(ctx, folder)
+  const write =
+    folder === undefined ? createStreamWriter(ctx) : await createFolderWriter(ctx, folder)
   for (let offset = 0; offset < selectedObjects.length; offset += batchSize) {
     const batch = selectedObjects.slice(offset, offset + batchSize)
     const kvs = await source.get(batch.map(({ key }) => key))
@@ -61,7 +65,7 @@ export async function exportManifests(
         throw new CommandError(`${displayText(object.key)} is gone`, { exitCode: 1 })
       await write(
         object,
-        parseStoredObject(value, { key: object.key, keys: encryptionKeys }).manifest(),
+        parseStoredObject(value, { key: object.key, keys: encryptionKeys }).formatManifest(),
       )
     }
   }
@@ -90,7 +94,7 @@ async function* readValues(
 ): AsyncGenerator<{ key: Buffer; value: Uint8Array }, void, undefined> {
   for (const range of directoryRanges(directory)) {
     if (namespace === undefined) {
-      for await (const kvs of source.pairs(range, { detail: 'values' })) yield* kvs
+      for await (const kvs of source.keyValues(range, { detail: 'values' })) yield* kvs
       continue
     }
     const [middleSegment, lastSegment] = [
@@ -99,7 +103,7 @@ async function* readValues(
     ]
     const isWanted = ({ key }: { key: Buffer }): boolean =>
       key.includes(middleSegment) || key.subarray(-lastSegment.length).equals(lastSegment)
-    for await (const kvs of source.pairs(range, { detail: 'keys', isWanted })) {
+    for await (const kvs of source.keyValues(range, { detail: 'keys', isWanted })) {
       for (let offset = 0; offset < kvs.length; offset += batchSize) {
         const keys = kvs.slice(offset, offset + batchSize).map(({ key }) => key)
         for (const kv of await source.get(keys)) if (kv !== undefined) yield kv
@@ -137,7 +141,7 @@ function selectObjects(
 
 type ManifestWriter = (object: KeyedObject, manifest: string) => Promise<void>
 
-const streamWriter = (ctx: CommandContext): ManifestWriter => {
+const createStreamWriter = (ctx: CommandContext): ManifestWriter => {
   let isFirst = true
   return async (_object, manifest) => {
     await ctx.write(`${isFirst ? '' : '---\n'}${manifest}`)
@@ -149,7 +153,10 @@ const streamWriter = (ctx: CommandContext): ManifestWriter => {
  * Returns a writer that creates one file per object. File names start with the apply order, because
  * `kubectl apply -f DIR` processes files by name.
  */
-async function folderWriter({ files }: CommandContext, folder: string): Promise<ManifestWriter> {
+async function createFolderWriter(
+  { files }: CommandContext,
+  folder: string,
+): Promise<ManifestWriter> {
   const stat = await files.stat(folder)
   if (stat !== undefined && !(stat.isDirectory && (await files.list(folder)).length === 0)) {
     throw new CommandError(`${folder} exists and is not empty: choose another one`, { exitCode: 1 })

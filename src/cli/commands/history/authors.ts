@@ -1,12 +1,12 @@
-// This module implements `history --who`. The user who made each change comes from the log of a
-// stopped member. Kubernetes writes all objects as one user, so for those it adds the field manager
-// that last modified the object.
+// This module implements `history --who`. The user who made each change comes from the write-ahead
+// log of a stopped member. Kubernetes writes all objects as the same etcd user, so for Kubernetes
+// objects the output also names the field manager that last modified the object.
 
 import type { SourceSpec } from '../../../data/keyspace/source-spec.js'
 import { readAuthors } from '../../../data/snapshot/authors.js'
 import { openMemberRecords } from '../../../data/snapshot/member-records.js'
 import type { CommandContext } from '../../framework/command.js'
-import { type DecodeOptions, loadDecoding } from '../../framework/decode-flags.js'
+import { type DecodeOptions, loadValueDecoder } from '../../framework/decode-flags.js'
 import type { Column } from '../../output/column.js'
 import type { EventRow } from '../../output/key-value-columns.js'
 
@@ -28,7 +28,7 @@ export async function loadAuthorLookup(
   options: DecodeOptions & { from: SourceSpec | undefined },
 ): Promise<AuthorLookup> {
   const userOf = await loadUserLookup(ctx, options.from)
-  const decoding = await loadDecoding(ctx.files, { ...options, shouldDecode: true })
+  const decoding = await loadValueDecoder(ctx.files, { ...options, shouldDecode: true })
   return ({ kv }) => {
     if (kv === undefined) return undefined
     const user = userOf?.(Number(kv.modRevision))
@@ -49,7 +49,7 @@ async function loadUserLookup(
     return undefined
   }
   await using records = await openMemberRecords(path, { files })
-  const { firstRevision, hasUsers, of } = await readAuthors(path, records, { files })
+  const { firstRevision, hasUsers, findUsers } = await readAuthors(path, records, { files })
   if (firstRevision === undefined) ctx.warn(`the log in ${path} has no changes\n`)
   else if (hasUsers)
     ctx.warn(`the log in ${path} records users from revision ${firstRevision} on\n`)
@@ -58,7 +58,7 @@ async function loadUserLookup(
     ctx.warn(`the log in ${path}, ${since}, records no users: authentication was disabled\n`)
   }
   return (revision) =>
-    of(revision)
+    findUsers(revision)
       ?.map((user) => user || 'nobody')
       .join(' or ')
 }

@@ -27,6 +27,7 @@ export interface ListNode extends SourcePosition {
   readonly items: readonly DocumentNode[]
 }
 
+/** A JSON object or a YAML mapping. `values` holds its fields by name. */
 export interface MappingNode extends SourcePosition {
   readonly kind: 'names'
   readonly values: ReadonlyMap<string, DocumentNode>

@@ -18,8 +18,8 @@ import {
 import { looksLikeJson, parseJson } from './json.js'
 
 /**
- * The size limit for nested documents. The YAML parser needs about 200 bytes of memory per byte of
- * input.
+ * The size limit for JSON objects and YAML documents, in characters. The YAML parser needs about
+ * 200 bytes of memory per byte of input.
  */
 const nestedCharactersMax = 4 * 1024 * 1024
 
@@ -202,8 +202,8 @@ function parseEnvValue(text: string, line: number): string | undefined {
   if (quotedText === undefined) return undefined
   const trailingText = trimmedText.slice(quotedText.length)
   if (!/^\s*(#.*)?$/.test(trailingText)) {
-    // This is ambiguous: a shell concatenates the two parts, while other programs keep the quotes
-    // as part of the value.
+    // Text after the closing quote is rejected because it is ambiguous: a shell concatenates the
+    // two parts, while other programs keep the quotes as part of the value.
     const hint = 'quote the entire value'
     throw new WrittenProblem(
       line,

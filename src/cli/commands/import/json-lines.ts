@@ -14,7 +14,7 @@ import {
   createExportSource,
   type ExportSource,
 } from '../../../data/keyspace/export-source.js'
-import { batchMax, createKeyValue } from '../../../data/keyspace/key-values.js'
+import { batchKeysMax, createKeyValue } from '../../../data/keyspace/key-values.js'
 import type { ClosableText } from '../../../data/keyspace/open-export.js'
 import { readLines, type TextInput } from '../../../data/keyspace/text-lines.js'
 import { UsageError } from '../../framework/command.js'
@@ -35,10 +35,10 @@ export async function openJsonLines(text: ClosableText): Promise<ExportSource | 
     name,
     directory: { prefix: Buffer.alloc(0), separator: Buffer.from('/') },
     revision: 0,
-    count,
+    keyCount: count,
     ttls: new Map(),
     close: () => text.close(),
-    async *pairs(range) {
+    async *keyValues(range) {
       for await (const entries of readEntryBatches(text)) {
         yield entries.filter(({ key }) => compareToRange(key, range) === 0).map(createKeyValue)
       }
@@ -47,8 +47,9 @@ export async function openJsonLines(text: ClosableText): Promise<ExportSource | 
 }
 
 /**
- * Matches the start of other formats. The output of `get -w json` must be ruled out early, because
- * it is a single line of any length.
+ * Matches the start of a file that cannot be JSON Lines: one that does not begin with `{`, or the
+ * output of `get -w json`. The latter must be ruled out before reading a line, because it is a
+ * single line of any length.
  */
 const otherFormatPattern = /^\ufeff?\s*([^\s{]|\{\s*"header")/
 
@@ -88,7 +89,7 @@ async function* readEntryBatches(text: TextInput): AsyncGenerator<ImportEntry[],
       if (value === undefined)
         throw lineError('the value is not text; was it written with --decode?')
       entries.push({ key, value, line })
-      if (entries.length < batchMax) continue
+      if (entries.length < batchKeysMax) continue
       yield entries
       entries = []
     }
@@ -105,8 +106,9 @@ function unquotedField(line: string, field: string): Buffer | undefined {
 }
 
 /**
- * Reads the whole file once and counts its keys, so that an invalid line or a duplicate key is
- * rejected before anything is written.
+ * Reads the whole file and counts its keys, so that an invalid line or a duplicate key is rejected
+ * before anything is written. A Bloom filter finds suspected duplicates, which `rejectDuplicates`
+ * then checks exactly in another pass.
  */
 async function validateAndCount(text: TextInput): Promise<number> {
   const seenKeys = new KeyBloomFilter()

@@ -33,8 +33,8 @@ const literalPattern =
 const stringPattern = /"[^"\\\n]*(?:\\.[^"\\\n]*)*"/y
 
 /**
- * Returns whether `text` starts like JSON. YAML can also start with a bracket, but its field names
- * are then unquoted.
+ * Returns whether `text` starts like JSON: with `[`, or with `{` followed by a quoted name, a
+ * comment or `}`. YAML can also start with `{`, but its field names are then usually unquoted.
  */
 export function looksLikeJson(text: string): boolean {
   whitespacePattern.lastIndex = 0

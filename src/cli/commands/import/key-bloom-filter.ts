@@ -11,7 +11,7 @@ const keysMaxDefault = 5_000_000
 
 export class KeyBloomFilter {
   readonly #keysMax: number
-  /** New keys are added to the last table. */
+  /** The bit tables, oldest first. A key is looked up in all of them and added to the last one. */
   readonly #tables: Uint32Array[] = []
   #count = 0
   readonly #hash = new KeyHash()
@@ -34,6 +34,10 @@ export class KeyBloomFilter {
     return wasSeen
   }
 
+  /**
+   * Returns whether all bits of the current hash were already set in `table`. With `shouldSet`, it
+   * also sets them.
+   */
   #probe(table: Uint32Array, shouldSet: boolean): boolean {
     const { high, low } = this.#hash
     let allBitsSet = true

@@ -20,8 +20,8 @@ import {
  */
 const expandedCharactersMax = 16 * 1024 * 1024
 /**
- * The number of characters charged for each expanded node, because even a node without text uses
- * memory.
+ * The number of characters that each expanded node counts toward `expandedCharactersMax`, because
+ * even a node without text uses memory.
  */
 const charactersPerNode = 64
 

@@ -4,7 +4,7 @@
 import {
   type CommandContext,
   type CommandLine,
-  hexParseError,
+  describeHexParseError,
   parseHex,
   UsageError,
 } from '../../framework/command.js'
@@ -13,6 +13,7 @@ import {
 export interface MemberRef {
   /** The member ID in decimal, as in API messages. Empty if the argument is not a valid ID. */
   readonly memberId: string
+  /** The argument as typed, to be tried as a member name. It is absent if only IDs are accepted. */
   readonly name?: string
 }
 
@@ -25,7 +26,7 @@ export function parseMemberRef(
   line: Pick<CommandLine, 'program'> | undefined,
   invalidIdError: (problem: string) => UsageError,
 ): MemberRef {
-  const problem = hexParseError(arg, 'unsigned')
+  const problem = describeHexParseError(arg, 'unsigned')
   const acceptsNames = line?.program === 'tsctl'
   if (problem !== undefined && !acceptsNames) throw invalidIdError(problem)
   const memberId = problem === undefined ? String(parseHex(arg)) : ''
@@ -40,7 +41,7 @@ export async function resolveMemberId(
 ): Promise<string> {
   if (name === undefined) return memberId
   const { cluster } = await ctx.connect()
-  const listPromise = cluster.memberList({ linearizable: false }, ctx.commandBudget()())
+  const listPromise = cluster.memberList({ linearizable: false }, ctx.startCommandTimeout()())
   // A valid ID works without the member list, so ignore a failure here. The request that follows
   // will report it.
   const { members } =
@@ -51,5 +52,5 @@ export async function resolveMemberId(
     throw new UsageError(`several members are named ${name}; specify an ID`, 1)
   if (match !== undefined) return match.ID
   if (memberId !== '') return memberId
-  throw invalidIdError(hexParseError(name, 'unsigned') ?? '')
+  throw invalidIdError(describeHexParseError(name, 'unsigned') ?? '')
 }

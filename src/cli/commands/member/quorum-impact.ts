@@ -12,6 +12,10 @@ import type { MemberView } from '../../../connection/diagnosis/cluster-view.js'
 import type { CommandContext } from '../../framework/command.js'
 import { surveyMembers } from '../../framework/endpoints.js'
 
+/**
+ * The addition of a member, where `add` is its name, or the removal of the member with the decimal
+ * ID `removeId`.
+ */
 export type MembershipChange = { add: string; isLearner: boolean } | { removeId: string }
 
 /** The time that each member has to respond to the status request. */
@@ -28,7 +32,7 @@ export async function confirmMembershipChange(
   // If the cluster is unreachable, continue: the membership request itself will report the error.
   const members = await surveyMembers(ctx, { timeoutMs: statusTimeoutMs }).catch(() => undefined)
   if (members === undefined) return true
-  const { text, losesQuorum } = quorumImpactOf(change, members)
+  const { text, losesQuorum } = assessQuorumImpact(change, members)
   ctx.warn(`${text}\n`)
   if (!losesQuorum) return true
   const endpointList = (await ctx.endpoints()).join(', ')
@@ -36,13 +40,14 @@ export async function confirmMembershipChange(
 }
 
 export interface QuorumImpact {
+  /** The description that is shown to the user. */
   text: string
   /** Whether too few healthy members would remain to form a quorum. */
   losesQuorum: boolean
 }
 
 /** Describes the quorum and the failure tolerance that the cluster would have after `change`. */
-export function quorumImpactOf(
+export function assessQuorumImpact(
   change: MembershipChange,
   members: readonly MemberView[],
 ): QuorumImpact {

@@ -1,7 +1,7 @@
 // `tsctl member replace` removes a failed member and adds a learner to take over its name. The old
-// member is removed first, because a cluster that contains both needs a larger quorum than it may
-// be able to reach. Conditions that would make the cluster reject the new member are checked before
-// anything changes.
+// member is removed first, because a cluster in which both members vote needs a larger quorum,
+// which it might not reach. Conditions that would make the cluster reject the new member are
+// checked before anything changes.
 
 import type { Connection } from '../../../connection/connect.js'
 import { pause } from '../../../connection/retry.js'
@@ -39,7 +39,7 @@ export async function replaceMember(ctx: CommandContext, options: ReplaceOptions
   if (endpoints.length === 0) throw nothingChangedError('no other member responds')
   const connection = await ctx.connect({ endpoints })
   const name = oldMember.name || BigInt(oldMember.ID).toString(16)
-  const budget = ctx.commandBudget()
+  const budget = ctx.startCommandTimeout()
   const removeResponse = await connection.cluster.memberRemove({ ID: memberId }, budget())
   const peerUrls = peerUrlList.join(',')
   const addResponse = await addLearnerWithRetry(ctx, connection, peerUrlList).catch((error) => {
@@ -49,8 +49,8 @@ export async function replaceMember(ctx: CommandContext, options: ReplaceOptions
     ctx.warn(`${problem} To add it, run:\n  ${addCommand}\n`)
     throw error
   })
-  // Print only after both changes, because a closed output or an unsupported format would abort the
-  // command halfway.
+  // Print only after both changes have been made. Printing can fail, for example on a closed output
+  // or an unsupported format, and must not stop the command between them.
   try {
     await ctx.print({ kind: 'memberRemove', response: removeResponse, memberId })
     await ctx.print({ kind: 'memberAdd', response: addResponse, name, peerUrls })
@@ -100,7 +100,7 @@ async function addLearnerWithRetry(
   { cluster }: Pick<Connection, 'cluster'>,
   peerUrlList: readonly string[],
 ) {
-  const budget = ctx.commandBudget()
+  const budget = ctx.startCommandTimeout()
   for (;;) {
     try {
       return await cluster.memberAdd({ peerURLs: [...peerUrlList], isLearner: true }, budget())

@@ -13,8 +13,11 @@ import { argToBytes, CommandError, goQuote } from '../../framework/command.js'
 
 /** The conditions that the key must meet for the put to take effect. */
 export interface PutCondition {
+  /** Whether the key must not exist (--if-absent). */
   readonly isAbsent: boolean
+  /** The revision at which the key must have been last modified (--if-rev). */
   readonly revision: bigint | undefined
+  /** The value that the key must have (--if-value). */
   readonly value: string | undefined
 }
 
@@ -30,7 +33,7 @@ export interface ConditionalPutOptions {
  * Runs the put in a transaction. If the condition fails, revokes the lease that it granted and
  * throws a `CommandError`.
  */
-export async function conditionalPut(
+export async function putConditionally(
   { kv, lease }: Pick<Connection, 'kv' | 'lease'>,
   { key, condition, ttlSeconds, request }: ConditionalPutOptions,
   budget: () => { deadlineMs: number },
@@ -59,6 +62,10 @@ export async function conditionalPut(
   throw new CommandError(`nothing written: ${goQuote(key)} ${state}`, { exitCode: 7 })
 }
 
+/**
+ * Converts the condition to comparisons. In etcd's protobuf enums, result 0 is EQUAL, and the
+ * targets 1, 2 and 3 are CREATE, MOD and VALUE.
+ */
 function buildCompares(key: Buffer, condition: PutCondition): DeepPartial<Compare>[] {
   const { isAbsent, revision, value } = condition
   return [

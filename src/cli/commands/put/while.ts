@@ -17,7 +17,7 @@ export interface PutWhileOptions {
 /** Creates the key, runs the command, and deletes the key when the command exits. */
 export async function putWhile(ctx: CommandContext, options: PutWhileOptions): Promise<void> {
   const { value, ttlSeconds, command } = options
-  const budget = ctx.commandBudget()
+  const budget = ctx.startCommandTimeout()
   const connection = await ctx.connect()
   const key = argToBytes(options.key)
   const name = displayText(key)
@@ -25,7 +25,7 @@ export async function putWhile(ctx: CommandContext, options: PutWhileOptions): P
     key,
     value: argToBytes(value),
     ttlSeconds,
-    isNew: true,
+    failsIfExists: true,
     call: budget(),
     onChange: (exists) =>
       ctx.warn(exists ? `${name} was restored\n` : `${name} was deleted; writing it again\n`),

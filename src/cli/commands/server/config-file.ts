@@ -1,6 +1,7 @@
-// This module reads an etcd configuration file (--config-file, YAML or JSON) and converts it to
+// This module parses an etcd configuration file (--config-file, YAML or JSON) and converts it to
 // flag values:
 //
+//   in the file                         flag                   value
 //   name: m1                            name                   m1
 //   log-outputs: [stderr]        ──►    log-outputs            stderr
 //   client-transport-security:
@@ -42,8 +43,11 @@ const isSection = (key: string): boolean =>
  * Parses the file into flag values and a list of unknown keys.
  * @throws UsageError if the content is not YAML or a key has an invalid value
  */
-export function readConfigFile(content: string): { texts: FlagLookup; unknownKeys: string[] } {
-  const texts = new Map<string, string>()
+export function parseConfigFile(content: string): {
+  flagLookup: FlagLookup
+  unknownKeys: string[]
+} {
+  const valuesByFlag = new Map<string, string>()
   const unknownKeys: string[] = []
   const readSection = (section: unknown, path: readonly string[]): void => {
     for (const [key, value] of Object.entries(
@@ -54,14 +58,14 @@ export function readConfigFile(content: string): { texts: FlagLookup; unknownKey
       const setting = settingsByKey.get(dottedKey)
       if (isSection(dottedKey)) readSection(value, keyPath)
       else if (isEmptyValue(value)) continue
-      else if (setting !== undefined) texts.set(setting.flag, toFlagValue(setting, value))
+      else if (setting !== undefined) valuesByFlag.set(setting.flag, toFlagValue(setting, value))
       else if (securitySections.includes(path[0]?.toLowerCase() ?? ''))
         throw unknownSecurityKeyError(keyPath)
       else unknownKeys.push(keyPath.join('.'))
     }
   }
   readSection(parseYaml(content), [])
-  return { texts: (name) => texts.get(name), unknownKeys }
+  return { flagLookup: (name) => valuesByFlag.get(name), unknownKeys }
 }
 
 const isEmptyValue = (value: unknown): boolean =>

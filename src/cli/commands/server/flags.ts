@@ -30,8 +30,8 @@ export interface ServerSettings {
 }
 
 /**
- * Declares the server flags on `command`. `except` lists the flags that the command sets itself.
- * Such a command also has its own defaults, so its help omits the server defaults.
+ * Declares the server flags on `command`, omitting those in `except`. A command that passes
+ * `except` (`tsctl run`) has its own defaults, so its help does not show the server's defaults.
  */
 export function declareServerFlags<Flags>(
   command: ArgsDeclaration<Flags>,
@@ -40,15 +40,16 @@ export function declareServerFlags<Flags>(
   for (const setting of allSettings) {
     const { flag, about, former = [], isKeyOnly } = setting
     if (isKeyOnly || except?.includes(flag)) continue
-    const value =
+    const placeholder =
       'kind' in setting ? helpPlaceholder(setting) : 'isSwitch' in setting ? '' : ' <string>'
-    const option = command.createOption(`--${flag}${value}`, about)
+    const option = command.createOption(`--${flag}${placeholder}`, about)
     if ('kind' in setting && except === undefined) option.default(undefined, formatDefault(setting))
-    // An ignored boolean flag accepts any value, like the flags that etcd itself ignores.
+    // An unsupported boolean flag accepts any value instead of only a boolean, like the flags that
+    // etcd itself ignores.
     if ('isSwitch' in setting) option.argParser((text) => text)
     command.addOption(isUnsupported(setting) ? option.hideHelp() : option)
-    for (const item of former)
-      command.addOption(command.createOption(`--${item}${value}`, about).hideHelp())
+    for (const formerFlag of former)
+      command.addOption(command.createOption(`--${formerFlag}${placeholder}`, about).hideHelp())
   }
   return command
 }
@@ -61,26 +62,27 @@ const isUnsupported = (setting: SettingDescription): setting is UnsupportedSetti
  * @throws UsageError
  */
 export function parseServerSettings(
-  texts: FlagLookup,
+  flagLookup: FlagLookup,
   { logLevel, except = [] }: { logLevel: LogLevel; except?: readonly string[] },
 ): ServerSettings {
-  const allowedTexts: FlagLookup = (name) => (except.includes(name) ? undefined : texts(name))
+  const allowedFlagLookup: FlagLookup = (name) =>
+    except.includes(name) ? undefined : flagLookup(name)
   const gates = parseFlagValue(
     featureGatesSetting.flag,
-    allowedTexts(featureGatesSetting.flag) ?? '',
+    allowedFlagLookup(featureGatesSetting.flag) ?? '',
     parseFeatureGates,
   )
   return {
-    overrides: { ...gates.config, ...parseSettings(settings, allowedTexts) },
+    overrides: { ...gates.config, ...parseSettings(settings, allowedFlagLookup) },
     log: {
       ...defaultsOf(logSettings),
       level: logLevel,
-      ...parseSettings(logSettings, allowedTexts),
+      ...parseSettings(logSettings, allowedFlagLookup),
     },
     ignored: [
       ...gates.ignored.map((name) => `${featureGatesSetting.flag}=${name}`),
       ...unsupportedSettings
-        .filter((setting) => requestsUnsupportedBehavior(setting, allowedTexts))
+        .filter((setting) => requestsUnsupportedBehavior(setting, allowedFlagLookup))
         .map(({ flag }) => flag),
     ],
   }
@@ -90,25 +92,26 @@ export function parseServerSettings(
  * Parses the settings in `table` that have a value.
  * @throws UsageError
  */
-function parseSettings<T extends Settings>(table: T, texts: FlagLookup): Partial<ConfigOf<T>> {
+function parseSettings<T extends Settings>(table: T, flagLookup: FlagLookup): Partial<ConfigOf<T>> {
   const entries = Object.entries(table).flatMap(([name, setting]) => {
-    const text = flagValueOf(setting, texts)
+    const text = flagValueOf(setting, flagLookup)
     if (text === undefined || (text === '' && setting.isEmptyDefault)) return []
     const parse = (candidate: string) =>
-      parseSettingValue(candidate, { setting, otherFlags: texts })
+      parseSettingValue(candidate, { setting, otherFlags: flagLookup })
     return [[name, parseFlagValue(setting.flag, text, parse)]]
   })
-  // The names and types come from `table`.
+  // The cast is safe: the entries have the names of the settings in `table`, and each value was
+  // parsed according to its setting.
   return Object.fromEntries(entries) as Partial<ConfigOf<T>>
 }
 
 /** Returns the value of a setting under its current name or a former one. */
 function flagValueOf(
   { flag, former = [] }: SettingDescription,
-  texts: FlagLookup,
+  flagLookup: FlagLookup,
 ): string | undefined {
   for (const name of [flag, ...former]) {
-    const text = texts(name)
+    const text = flagLookup(name)
     if (text !== undefined) return text
   }
   return undefined
@@ -128,12 +131,13 @@ function parseFlagValue<T>(flag: string, text: string, parse: (text: string) => 
 }
 
 /**
- * Returns whether an unsupported setting requests behavior that this server lacks.
- * @throws UsageError if ignoring the setting would be unsafe
+ * Returns whether an unsupported setting was given a value that this server ignores, which calls
+ * for a warning.
+ * @throws UsageError if ignoring the value would be unsafe
  */
-function requestsUnsupportedBehavior(setting: UnsupportedSetting, texts: FlagLookup): boolean {
+function requestsUnsupportedBehavior(setting: UnsupportedSetting, flagLookup: FlagLookup): boolean {
   const { flag, about, allowedValues, silentValues = [] } = setting
-  const rawText = flagValueOf(setting, texts)
+  const rawText = flagValueOf(setting, flagLookup)
   const text = setting.isSwitch ? normalizeBoolean(rawText) : rawText
   if (text === undefined || silentValues.includes(text)) return false
   if (allowedValues === undefined) return true
@@ -155,8 +159,8 @@ function normalizeBoolean(text: string | undefined): string | undefined {
 }
 
 /**
- * The feature gates whose behavior is not configurable in this server, like the flags that they
- * replaced in etcd 3.6.
+ * The feature gates that are accepted but have no effect in this server. The flags that they
+ * replaced in etcd 3.6 have no effect either.
  */
 const ignoredGates: readonly string[] = [
   'FastLeaseKeepAlive',

@@ -1,6 +1,7 @@
-// This module parses the text of a server setting according to the setting's kind. Environment
-// variables often have uppercase values. Such a value means the same as in etcd or, where etcd
-// would fail, what was evidently intended.
+// This module parses the text of a server setting according to the setting's kind, such as a
+// duration or a list of URLs. Choices and log levels are matched case-insensitively, because
+// environment variables often have uppercase values. This also accepts some values that etcd would
+// reject.
 
 import type { LogLevel } from '../../../platform/log.js'
 import { formatMilliseconds } from '../../../protocol/etcd/duration.js'
@@ -61,7 +62,10 @@ export function helpPlaceholder({ kind }: Setting): string {
   return name === '' ? '' : ` <${name}>`
 }
 
-/** Returns the default as a user would type it, or undefined if it is empty, zero or false. */
+/**
+ * Returns the default as a user would type it, or undefined if it is empty, zero or false. The
+ * default of --auth-token is written `simple`.
+ */
 export function formatDefault({ kind, value }: Setting): string | undefined {
   if (kind === 'token') return 'simple'
   if (!value) return undefined
@@ -102,7 +106,7 @@ function oneOf<T extends string>(text: string, allowed: readonly T[]): T {
   return match
 }
 
-/** Parses a version such as 3.4 or 3.4.0, keeping only its major and minor numbers. */
+/** Parses a version such as 3.4 or 3.4.2, and returns it with a patch number of 0. */
 function parseVersion(text: string): string {
   const [, numbers] = /^v?(\d+\.\d+)(\.\d+)?$/.exec(text) ?? []
   if (numbers === undefined) throw new ValueError(`${text} is not a version`)
@@ -110,8 +114,8 @@ function parseVersion(text: string): string {
 }
 
 /**
- * Parses the auto-compaction retention. A number without a unit means hours in periodic mode and
- * revisions in revision mode.
+ * Parses the auto-compaction retention, and returns a number of revisions in revision mode and
+ * milliseconds in periodic mode. In periodic mode, a number without a unit means hours.
  */
 function parseRetention(text: string, mode: string | undefined): number {
   if (mode?.toLowerCase() === 'revision') return parseSafeInt(text)
@@ -120,7 +124,10 @@ function parseRetention(text: string, mode: string | undefined): number {
 
 const levels = ['debug', 'info', 'warn', 'error', 'panic', 'fatal'] as const
 
-/** Parses a log level. etcd's `panic` level maps to `error`. */
+/**
+ * Parses a log level. `warning` is accepted for `warn`, and etcd's `panic` and `dpanic` map to
+ * `error`.
+ */
 function parseLogLevel(text: string): LogLevel {
   const level = oneOf(text.replace(/^dpanic$/i, 'panic').replace(/^warning$/i, 'warn'), levels)
   return level === 'panic' ? 'error' : level

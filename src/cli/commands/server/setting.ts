@@ -26,7 +26,7 @@ export const settingsByGate: ReadonlyMap<string, string> = new Map(
 /** The --feature-gates flag, which sets several other settings. */
 export const featureGatesSetting: SettingDescription = {
   flag: 'feature-gates',
-  about: `name=true,...; known: ${[...settingsByGate.keys()].toSorted().join(', ')}`,
+  about: `feature gates as NAME=true,...; known: ${[...settingsByGate.keys()].toSorted().join(', ')}`,
 }
 
 export const allSettings: readonly (SettingDescription | Setting | UnsupportedSetting)[] = [
@@ -40,8 +40,9 @@ export type FlagLookup = (name: string) => string | undefined
 
 /**
  * Combines the command-line flags (keyed by camelCase name) with the ETCD_* variables. A flag takes
- * precedence over its variable. As in etcd, an empty variable counts as unset, so an empty line in
- * an environment file keeps the default.
+ * precedence over its variable. As in etcd, an empty variable counts as unset, so `ETCD_NAME=` in
+ * an environment file keeps the default. The name is also tried with a leading byte-order mark,
+ * which container engines leave in front of the first variable of a Windows file.
  */
 export function createFlagLookup(
   flags: Readonly<Record<string, unknown>>,
@@ -56,9 +57,9 @@ export function createFlagLookup(
 }
 
 /**
- * Cleans up a value from an environment file. Shells and systemd strip trailing whitespace, a
- * Windows CR and one pair of surrounding quotes, but container engines leave them in the value. A
- * Windows byte-order mark likewise stays in front of the first variable name.
+ * Removes surrounding whitespace, including a Windows CR, and one pair of surrounding quotes from a
+ * variable's value. Shells and systemd do this when they read an environment file, but container
+ * engines do not.
  */
 function unquoteEnvValue(value: string): string {
   const text = value.trim()

@@ -1,6 +1,6 @@
 // This module formats the server's log for a terminal. It is loaded lazily because it needs the
 // code that measures text width.
-import { escapeControls } from '../../output/display-text.js'
+import { escapeControlCharacters } from '../../output/display-text.js'
 import { truncateText } from '../../output/text-width.js'
 
 /**
@@ -15,9 +15,8 @@ export function formatTerminalLogLine(line: string, columns = Infinity): string 
   })
   const isInformational = level === 'info' || level === 'debug'
   const levelLabel = isInformational ? '' : `${String(level).toUpperCase().padEnd(5)} `
-  const text = escapeControls([`${time} ${levelLabel}${msg}`, ...fieldTexts].join(' ')).replaceAll(
-    '\n',
-    ' ',
-  )
+  const text = escapeControlCharacters(
+    [`${time} ${levelLabel}${msg}`, ...fieldTexts].join(' '),
+  ).replaceAll('\n', ' ')
   return `${isInformational ? truncateText(text, columns) : text}\n`
 }

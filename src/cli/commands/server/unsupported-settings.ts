@@ -8,17 +8,24 @@
 /** An etcd setting that this server recognizes but does not implement. */
 export interface UnsupportedSetting {
   readonly flag: string
-  /** The reason why the setting has no effect. */
+  /** The reason why the setting has no effect or is rejected. */
   readonly about: string
+  /** Former names of the flag, which are also accepted. */
   readonly former?: readonly string[]
+  /** Additional keys for the setting in a configuration file. */
   readonly keys?: readonly string[]
+  /** Whether the setting exists only in configuration files, not as a flag. */
   readonly isKeyOnly?: boolean
+  /** Whether the flag is a boolean, which needs no value. */
   readonly isSwitch?: boolean
   /** If present, the setting is rejected unless its value is empty or one of these. */
   readonly allowedValues?: readonly string[]
   /** The values that match what this server does anyway, for which no warning is logged. */
   readonly silentValues?: readonly string[]
-  /** The warning that etcd logs for this setting. It is logged instead of our generic warning. */
+  /**
+   * The warning that etcd logs for this setting. It is logged instead of this server's generic
+   * warning.
+   */
   readonly warning?: string
 }
 
@@ -100,7 +107,8 @@ export const unsupportedSettings: readonly UnsupportedSetting[] = [
     booleanFlag('debug'),
   ]),
 
-  // Without discovery the members would not find each other, and each would start its own cluster.
+  // Discovery is not implemented. If these flags were ignored, the members would not find each
+  // other, and each would start its own cluster.
   ...rejectedGroup('each member would start its own cluster', [
     'discovery',
     'discovery-proxy',

@@ -4,7 +4,7 @@ import path from 'node:path'
 import { parseS3Location } from '../../../data/s3/location.js'
 import { createEtcdutlLog } from '../../../data/snapshot/etcdutl-log.js'
 import {
-  bumpProblem,
+  findBumpProblem,
   type RestoreOptions,
   restoreDefaults,
   restoreSnapshot,
@@ -48,7 +48,7 @@ export const restoreCommand = defineCommand({
       )
       .option(
         '--initial-cluster-token <string>',
-        'distinguishes clusters with the same members',
+        'token that distinguishes clusters with the same members',
         restoreDefaults.initialClusterToken,
       )
       .option(
@@ -83,18 +83,18 @@ export const restoreCommand = defineCommand({
       initialCluster,
       initialClusterToken,
       initialAdvertisePeerUrls,
-      // A bump that would overflow the revision is rejected later, once the snapshot's last
-      // revision is known.
+      // A `bumpRevision` that would overflow the revision is rejected later, once the snapshot's
+      // last revision is known.
       skipHashCheck,
       markCompacted,
       bumpRevision: Number(flags.bumpRevision),
     }
-    const problem = bumpProblem(restore)
+    const problem = findBumpProblem(restore)
     if (problem !== undefined) throw new UsageError(problem)
     return { file, restore }
   },
   async run(ctx, { file, restore }) {
-    // Ctrl-C removes the partly restored directory.
+    // Catch Ctrl-C, so that the partly restored directory is removed before the command exits.
     ctx.catchInterrupts()
     const { files, signal } = ctx
     const log = createEtcdutlLog(ctx)

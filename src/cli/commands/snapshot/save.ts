@@ -17,7 +17,7 @@ import {
   defineCommand,
   UsageError,
 } from '../../framework/command.js'
-import { isFatal } from '../../framework/endpoints.js'
+import { isFatalError } from '../../framework/endpoints.js'
 import { withSpinner } from '../../framework/progress-line.js'
 import { parseSourceFlag } from '../../framework/sources.js'
 import { parseObjectLocation, uploadViaTempFile, withUpload } from './upload.js'
@@ -37,7 +37,7 @@ export const saveCommand = defineCommand({
         'read from a backup (FOLDER@14:05), a stopped member or a file',
         parseSourceFlag,
       ),
-  options: ({ from }: { from: SourceSpec | undefined }, args) => saveOptions(args, from),
+  options: ({ from }: { from: SourceSpec | undefined }, args) => parseSaveOptions(args, from),
   async run(ctx, { file, from }) {
     if (parseObjectLocation(file) === undefined) await checkTargetPath(ctx, file)
     if (from !== undefined) {
@@ -55,15 +55,18 @@ export const saveCommand = defineCommand({
       const detail = `not multiple [${endpoints.join(' ')}]`
       throw saveError(`snapshot must be requested to one selected node, ${detail}`)
     }
-    // Ctrl-C cancels the stream and removes the partial file.
+    // Catch Ctrl-C, so that the stream is canceled and the partial file is removed before the
+    // command exits.
     ctx.catchInterrupts()
-    const result = await save(ctx, file).catch(async (error: Error) => {
-      // This throws if standard output has failed, which aborts the command just like Ctrl-C.
+    const result = await saveFromServer(ctx, file).catch(async (error: Error) => {
+      // A failure of standard output aborts `ctx.signal`, just like Ctrl-C. This empty write throws
+      // that failure, so that it is not reported as an interruption.
       await ctx.write('')
       if (ctx.signal.aborted) throw saveError('interrupted, nothing was saved', error)
-      // Invalid TLS files, formats and domains keep their own errors, as in every other command.
+      // Configuration errors, such as an invalid TLS file, output format or discovery domain, keep
+      // their own message and exit code, as in every other command.
       const isConnectionFailure = error instanceof ConnectionError && error.exitCode === 2
-      if (isFatal(error) && !isConnectionFailure) throw error
+      if (isFatalError(error) && !isConnectionFailure) throw error
       throw saveError(streamErrorMessage(error), error)
     })
     const version = result.version === '' ? '' : `Server version ${result.version}\n`
@@ -93,7 +96,7 @@ async function checkTargetPath({ files }: CommandContext, file: string): Promise
 /** The file name that means standard output. */
 const standardOutput = '-'
 
-export function saveOptions(args: readonly string[], from?: SourceSpec): SaveOptions {
+export function parseSaveOptions(args: readonly string[], from?: SourceSpec): SaveOptions {
   const [file, ...rest] = args
   if (file === undefined || rest.length > 0) {
     throw new UsageError('snapshot save expects one argument <filename>')
@@ -113,11 +116,11 @@ function streamErrorMessage(error: Error): string {
   return error instanceof EtcdError && cause instanceof Error ? cause.message : error.message
 }
 
-/** Every failure of `snapshot save` exits with code 5. */
+/** Creates the error for a failed save, which has exit code 5 as in etcdctl. */
 const saveError = (message: string, cause?: unknown): CommandError =>
   new CommandError(message, { exitCode: 5, cause })
 
-async function save(ctx: CommandContext, file: string) {
+async function saveFromServer(ctx: CommandContext, file: string) {
   const { commandTimeoutMs, isCommandTimeoutSet } = ctx.globals
   const timeout = isCommandTimeoutSet ? { deadlineMs: commandTimeoutMs } : {}
   const connection = await ctx.connect()

@@ -13,7 +13,7 @@ import { type CommandContext, CommandError, UsageError } from '../../framework/c
  */
 export function parseObjectLocation(file: string): S3Location | undefined {
   const location = parseS3Location(file)
-  if (location === undefined || (location.name !== '' && !file.endsWith('/'))) return location
+  if (location === undefined || (location.objectName !== '' && !file.endsWith('/'))) return location
   throw new UsageError(`${file} needs a name for the snapshot: s3://BUCKET/NAME`)
 }
 
@@ -26,16 +26,17 @@ export async function withUpload<T>(
   location: S3Location,
   work: (target: SnapshotTarget) => Promise<T>,
 ): Promise<T> {
-  const bucket = await ctx.bucket(location.bucket, location.endpoint)
-  const { name } = location
-  // An object with the same name as a folder would hide the backup in that folder. Write-only
-  // credentials cannot list, so they skip this check.
-  const children = await bucket.list(`${name}/`).catch(ignoreAccessDenied)
+  const bucket = await ctx.openBucket(location.bucket, location.endpoint)
+  const { objectName } = location
+  // An object named like an existing folder (a prefix that contains objects) would hide a backup in
+  // that folder, so reject the name. Write-only credentials cannot list objects, so this check is
+  // skipped for them.
+  const children = await bucket.list(`${objectName}/`).catch(ignoreAccessDenied)
   if (children.length > 0) {
-    const problem = `${bucket.name}/${name} is a folder that contains ${children[0]?.name}`
+    const problem = `${bucket.name}/${objectName} is a folder that contains ${children[0]?.name}`
     throw new CommandError(`${problem}: choose another name`, { exitCode: 1 })
   }
-  const upload = bucket.upload(name)
+  const upload = bucket.createUpload(objectName)
   try {
     const result = await work({ write: (data) => upload.append([data]) })
     await upload.finish()

@@ -48,8 +48,8 @@ function roleOf(row: StatusRow): string | undefined {
 
 function healthOf(row: StatusRow): string {
   if (row.result === undefined) return 'no answer'
-  const trouble = reportedProblem(row)
-  return trouble === undefined ? 'healthy' : healthLabels[trouble]
+  const problem = reportedProblem(row)
+  return problem === undefined ? 'healthy' : healthLabels[problem]
 }
 
 const healthLabels = { noLeader: 'no leader', diskFull: 'disk full', memoryFull: 'memory full' }
@@ -68,7 +68,8 @@ function sizeColumn(
 }
 
 /**
- * Returns the database quota. Servers always report it from etcd 3.6 on; older ones report none.
+ * Returns the database quota, or undefined if the member did not report one. Only etcd 3.6 and
+ * later report it.
  */
 const quotaOf = ({ result }: StatusRow): string | undefined =>
   result?.status.dbSizeQuota === '0' ? undefined : result?.status.dbSizeQuota

@@ -9,8 +9,8 @@ import type { Compare, DeepPartial } from '../../../protocol/etcd/gen/rpc.js'
 import {
   argToBytes,
   CommandError,
+  describeHexParseError,
   goQuote,
-  hexParseError,
   parseHex,
 } from '../../framework/command.js'
 import { parseDecimalInt64, ValueError } from '../../framework/flag-values.js'
@@ -40,6 +40,7 @@ export function parseCompare(line: string): DeepPartial<Compare> {
 const malformedError = (detail: string): CommandError =>
   new CommandError(`malformed comparison: ${detail}`, { exitCode: 3 })
 
+/** The operators, mapped to the protobuf enum Compare.CompareResult. */
 const resultsByOperator: ReadonlyMap<string, Compare['result']> = new Map([
   ['=', 0],
   ['>', 1],
@@ -47,6 +48,10 @@ const resultsByOperator: ReadonlyMap<string, Compare['result']> = new Map([
   ['!=', 3],
 ] as const)
 
+/**
+ * Parses the value of a comparison into its `target` (the protobuf enum Compare.CompareTarget) and
+ * the matching value field.
+ */
 type TargetParser = (value: string) => DeepPartial<Compare>
 
 const parseVersion: TargetParser = (value) => ({
@@ -63,7 +68,7 @@ const parseModRevision: TargetParser = (value) => ({
 })
 const parseValueBytes: TargetParser = (value) => ({ target: 3, value: argToBytes(value) })
 const parseLease: TargetParser = (value) => {
-  const problem = hexParseError(value, 'signed')
+  const problem = describeHexParseError(value, 'signed')
   if (problem !== undefined) throw new ValueError(problem)
   return { target: 4, lease: String(parseHex(value)) }
 }

@@ -15,9 +15,15 @@ import {
   ParseError,
   parseCommandLine,
 } from '../../framework/parse.js'
-import { type DelFlags, delCommand, delOptions, warnAndDelay } from '../del.js'
-import { type GetFlags, getCommand, getOptions } from '../get.js'
-import { missingValueMessage, type PutFlags, putCommand, putOptions, putRequest } from '../put.js'
+import { type DelFlags, delCommand, parseDelOptions, warnAndDelay } from '../del.js'
+import { type GetFlags, getCommand, parseGetOptions } from '../get.js'
+import {
+  buildPutRequest,
+  missingValueMessage,
+  type PutFlags,
+  parsePutOptions,
+  putCommand,
+} from '../put.js'
 
 type Operation = DeepPartial<RequestOp>
 
@@ -33,15 +39,19 @@ interface OperationContext extends Pick<CommandContext, 'warn' | 'clock'> {
 export async function parseOperation(ctx: OperationContext, line: string): Promise<Operation> {
   const [commandName = '', ...rest] = tokenizeLine(line)
   if (rest.length === 0) throw invalidInputError(`invalid txn compare request: ${line}`)
-  const kind = findOperationKind(commandName)
-  if (kind === undefined) throw invalidInputError(`invalid txn request: ${line}`)
-  const allFlags = collectFlags(kind.command.declareArgs)
+  const operationKind = findOperationKind(commandName)
+  if (operationKind === undefined) throw invalidInputError(`invalid txn request: ${line}`)
+  const allFlags = collectFlags(operationKind.command.declareArgs)
   try {
     const flags = allFlags.filter(({ name }) => !standaloneOnlyFlags.has(name))
     const { values, positionals } = parseCommandLine(rest, flags)
-    const warning = operationWarning(line, positionals)
+    const warning = findOperationWarning(line, positionals)
     if (warning !== undefined) ctx.onWarning?.(warning)
-    return await kind.operation({ ...defaultFlagValues(allFlags), ...values }, positionals, ctx)
+    return await operationKind.operation(
+      { ...defaultFlagValues(allFlags), ...values },
+      positionals,
+      ctx,
+    )
   } catch (error) {
     if (!(error instanceof ParseError)) throw error
     ctx.warn(`${error.message}\n`)
@@ -49,7 +59,10 @@ export async function parseOperation(ctx: OperationContext, line: string): Promi
   }
 }
 
-/** The flags that work only outside a transaction. etcdctl has none of them. */
+/**
+ * The flags of `get`, `put` and `del` that are rejected as unknown inside a transaction. etcdctl
+ * has none of them.
+ */
 const standaloneOnlyFlags: ReadonlySet<string> = new Set([
   'snapshot',
   'decode',
@@ -82,7 +95,7 @@ interface OperationKind {
   ): Operation | Promise<Operation>
 }
 
-function kind<Flags>(
+function defineOperationKind<Flags>(
   command: DefinedCommand,
   operation: (
     flags: Flags,
@@ -96,18 +109,18 @@ function kind<Flags>(
 }
 
 const operationKinds: Readonly<Record<string, OperationKind>> = {
-  get: kind(getCommand, (flags: GetFlags, args) => {
-    return { request_range: getOptions(flags, args).request }
+  get: defineOperationKind(getCommand, (flags: GetFlags, args) => {
+    return { request_range: parseGetOptions(flags, args).request }
   }),
-  put: kind(putCommand, (flags: PutFlags, args) => {
-    const options = putOptions(flags, args)
+  put: defineOperationKind(putCommand, (flags: PutFlags, args) => {
+    const options = parsePutOptions(flags, args)
     // The value cannot come from standard input, because the transaction itself is read from there.
     if (options.value === undefined && !options.ignoreValue)
       throw new UsageError(missingValueMessage)
-    return { request_put: putRequest(options, argToBytes(options.value ?? '')) }
+    return { request_put: buildPutRequest(options, argToBytes(options.value ?? '')) }
   }),
-  del: kind(delCommand, async (flags: DelFlags, args, ctx) => {
-    const options = delOptions(flags, args)
+  del: defineOperationKind(delCommand, async (flags: DelFlags, args, ctx) => {
+    const options = parseDelOptions(flags, args)
     await warnAndDelay(ctx, options)
     return { request_delete_range: { ...options.range, prev_kv: options.prevKv } }
   }),
@@ -135,7 +148,7 @@ const quotedTextPattern = /"(?:[^"\\]|\\.)*"|`[^`]*`/gsu
  * Returns a warning if a comparison has typographic quotes or text after its value, which is
  * ignored.
  */
-export function compareWarning(line: string): string | undefined {
+export function findCompareWarning(line: string): string | undefined {
   const [, value] = line.matchAll(quotedTextPattern)
   if (value === undefined)
     return typographicQuotePattern.test(line) ? typographicQuotesWarning : undefined
@@ -147,7 +160,7 @@ export function compareWarning(line: string): string | undefined {
  * Returns a warning if an operation has an unclosed quote, typographic quotes or ignored arguments.
  * `args` are its positional arguments.
  */
-export function operationWarning(line: string, args: readonly string[]): string | undefined {
+export function findOperationWarning(line: string, args: readonly string[]): string | undefined {
   if (/["']/.test(stripTokens(line))) return 'ignoring an unclosed quote'
   if (typographicQuotePattern.test(line.replace(quotedTextPattern, '')))
     return typographicQuotesWarning

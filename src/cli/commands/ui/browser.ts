@@ -3,8 +3,8 @@ import { spawn } from 'node:child_process'
 import type { Environment } from '../../framework/command.js'
 
 /**
- * Returns the command that opens a URL in the default browser, or undefined if there is no local
- * display.
+ * Returns the command that opens a URL in the default browser, or undefined in an SSH session or if
+ * there is no display.
  */
 export function browserCommand(
   platform: NodeJS.Platform,

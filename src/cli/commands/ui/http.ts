@@ -1,9 +1,11 @@
 // This module is the HTTP server of the web UI. It listens on 127.0.0.1 only.
 //
-//     GET  /  /page.js                the application itself, which contains no data
-//     POST /ask/NAME                  calls the method NAME; request and response are JSON
-//     POST /stream/NAME               calls a streaming method; each result is a line of JSON
-//     POST /ask/NAME?of=SOURCE        calls the method on another source (cluster or file)
+//     request                     purpose
+//     GET  / and /page.js         the application itself, which contains no data
+//     POST /ask/NAME              calls the method NAME; request and response are JSON
+//     POST /stream/NAME           calls a streaming method; each result is a line of JSON
+//
+// With `?of=SOURCE`, either kind of method is called on another source (a cluster or a file).
 //
 // Any website open in the same browser can send requests to this server. Method calls therefore
 // need a token that appears only in the printed URL and is sent in a header that other sites cannot
@@ -35,8 +37,8 @@ export interface WebUiOptions {
 /** The request size limit. It fits etcd's largest value (1.5 MiB) even with heavy JSON escaping. */
 const requestBytesMax = 8 * 1024 * 1024
 /**
- * The limits on concurrent requests across all open tabs. Each tab uses one stream for updates and
- * another for searches.
+ * The limits on concurrent `/ask` and `/stream` requests across all open tabs. Each tab uses one
+ * stream for updates and another for searches.
  */
 const inFlightMax = { ask: 64, stream: 32 } as const
 /** The interval between heartbeat lines on a stream, which reveal a disconnected client. */
@@ -83,7 +85,8 @@ export async function serveWebUi(
 ): Promise<WebUiServer> {
   const token = random.bytes(18).toString('base64url')
   const shutdown = new AbortController()
-  // Every open stream adds a listener to this signal.
+  // Every open stream adds a listener to this signal, so disable Node's warning about too many
+  // listeners.
   setMaxListeners(0, shutdown.signal)
   const inFlight = { ask: 0, stream: 0 }
 
@@ -103,7 +106,7 @@ export async function serveWebUi(
       const session = await sessions.get(searchParams.get('of') ?? undefined)
       const call = { session, name, request, response }
       if (kind === 'ask') await handleCall(call)
-      else await handleStream(call, { clock, ended: shutdown.signal })
+      else await handleStream(call, { clock, shutdown: shutdown.signal })
     } finally {
       inFlight[kind]--
     }
@@ -137,7 +140,8 @@ function sendError(request: IncomingMessage, response: ServerResponse, error: un
 }
 
 /**
- * Maps an error to an HTTP status. An expected failure of a method is not an internal server error.
+ * Maps an error to an HTTP status: 502 for a transient failure of a method, 409 for any other
+ * expected failure, and 500 for an unexpected error.
  */
 function httpStatusOf(error: unknown): number {
   if (!(error instanceof ScreenError)) return 500
@@ -164,7 +168,7 @@ type StreamingMethod = (params: never, signal: AbortSignal) => AsyncIterable<unk
 
 async function handleStream(
   { session, name, request, response }: MethodCall,
-  { clock, ended: shutdown }: { clock: CommandContext['clock']; ended: AbortSignal },
+  { clock, shutdown }: { clock: CommandContext['clock']; shutdown: AbortSignal },
 ): Promise<void> {
   const method = findMethod<StreamingMethod>(session.streams, name)
   const params = await readJsonBody(request)

@@ -39,7 +39,7 @@ export async function openSessions(
     canWrite,
     version,
     createHealthPoller,
-    async findings(sourceCtx) {
+    async runDoctorChecks(sourceCtx) {
       const { runAllChecks } = await import('../doctor.js')
       const findings = await runAllChecks(sourceCtx)
       return findings.map(({ step, result, seen, remedy }) => ({ step, result, seen, remedy }))
@@ -61,7 +61,8 @@ async function resolveStartingPoint(ctx: CommandContext, from: SourceSpec | unde
       at,
     }
   }
-  // A file whose name really contains the `@` takes precedence.
+  // `PATH@X` normally means the file PATH at the revision or time X, but a file whose name really
+  // contains the `@` takes precedence.
   const literalPath = `${location.path}@${at}`
   const isLiteralPath = at !== undefined && (await ctx.files.exists(literalPath))
   const file = isLiteralPath ? { ...location, path: literalPath } : location
@@ -93,8 +94,8 @@ function createHealthPoller(ctx: CommandContext): () => Promise<HealthPoll> {
 
 /**
  * Summarizes the cluster's health for the UI. A busy member occasionally times out, so after one
- * timeout its previous status is kept. A member that times out twice in a row has not responded for
- * seconds.
+ * timeout its previous status is kept and the summary reports that it has not responded yet. After
+ * a second timeout in a row, it has been silent for seconds and is shown as failed.
  */
 export function summarizeHealth(
   currentReports: readonly MemberView[],
@@ -102,8 +103,8 @@ export function summarizeHealth(
 ): HealthPoll {
   const reports = currentReports.map((view) => {
     const previousReport = previousReports.find(({ member }) => member.ID === view.member.ID)
-    const isLate = view.isTimedOut === true && previousReport?.isTimedOut !== true
-    return { ...((isLate && previousReport) || view), isTimedOut: isLate }
+    const isFirstTimeout = view.isTimedOut === true && previousReport?.isTimedOut !== true
+    return { ...((isFirstTimeout && previousReport) || view), isTimedOut: isFirstTimeout }
   })
   const timedOutNames = reports
     .filter(({ isTimedOut }) => isTimedOut)

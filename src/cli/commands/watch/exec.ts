@@ -40,8 +40,8 @@ async function loadEventFormatter(): Promise<(event: Event) => Uint8Array> {
 }
 
 /**
- * Returns the ETCD_WATCH_* variables. The values include quotes, because keys can contain arbitrary
- * bytes.
+ * Returns the ETCD_WATCH_* variables. All values except the revision are quoted Go strings, because
+ * keys and values can contain arbitrary bytes.
  */
 function eventVariables(revision: string, { type, kv }: Event): Record<string, string> {
   return {

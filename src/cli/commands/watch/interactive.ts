@@ -16,11 +16,11 @@ import {
 import {
   declareWatchFlags,
   followWatch,
+  parseWatchOptions,
   type WatchEnvironment,
   type WatchFlags,
   type WatchOptions,
   WatchRangeError,
-  watchOptions,
 } from './single-watch.js'
 
 export async function runInteractiveWatch(ctx: CommandContext, environment: WatchEnvironment) {
@@ -29,7 +29,8 @@ export async function runInteractiveWatch(ctx: CommandContext, environment: Watc
   const signal = AbortSignal.any([ctx.signal, sessionEnd.signal])
   const watches = new Set<Watch>()
   const watchTasks: Promise<void>[] = []
-  // If the command for any event fails, the whole session ends immediately.
+  // If the command that runs for an event fails, `failed` rejects, which ends all watches
+  // immediately.
   let fail: (reason: unknown) => void = () => {}
   const failed = new Promise<never>((_resolve, reject) => {
     fail = reject
@@ -40,8 +41,8 @@ export async function runInteractiveWatch(ctx: CommandContext, environment: Watc
    * Starts a watch and resolves on its first response. A `progress` line would have no effect
    * before that.
    */
-  const startWatch = ({ create, command }: WatchOptions): Promise<void> => {
-    const watch = connection.watch(create, { signal })
+  const startWatch = ({ createRequest, command }: WatchOptions): Promise<void> => {
+    const watch = connection.watch(createRequest, { signal })
     watches.add(watch)
     return new Promise((resolve) => {
       const task = followWatch(ctx, watch, { command, onResponse: () => resolve() })
@@ -110,9 +111,9 @@ function parseRequestLine(
     // The cast is safe: the parser sets the flags that `declareWatchFlags` declares, with their
     // declared types.
     const mergedFlags = { ...defaults, ...(values as Partial<WatchFlags>) }
-    const watch = watchOptions(
+    const watch = parseWatchOptions(
       mergedFlags,
-      { args: positionals, beforeSeparator: positionalsBeforeSeparator },
+      { args: positionals, countBeforeSeparator: positionalsBeforeSeparator },
       environment,
     )
     return { kind: 'watch', watch }

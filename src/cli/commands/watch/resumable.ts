@@ -30,60 +30,65 @@ interface WatchStep {
 
 /** The options of `watch` that need progress tracking. */
 export interface ResumableWatchOptions {
+  /** Whether to start with the existing keys, each as a put event. */
   initial: boolean
   /** The path of the file that stores the checkpoint. */
-  state: string | undefined
+  stateFile: string | undefined
+  /** The only type of event to report, or undefined for both. */
   only: 'put' | 'delete' | undefined
   /** The number of events after which the watch stops. */
-  count: number | undefined
+  eventCount: number | undefined
   timeoutMs: number | undefined
 }
 
 /** Yields watch responses, and saves the checkpoint after the consumer has handled each one. */
-export async function* resumableWatch(
+export async function* startResumableWatch(
   ctx: CommandContext,
-  { connection, create }: { connection: Connection; create: WatchCreate },
+  { connection, createRequest }: { connection: Connection; createRequest: WatchCreate },
   options: ResumableWatchOptions,
 ): AsyncGenerator<WatchResponse, void, undefined> {
-  const { only, state, count, timeoutMs } = options
+  const { only, stateFile, eventCount, timeoutMs } = options
   const timeoutController = new AbortController()
   const timer =
     timeoutMs === undefined
       ? undefined
       : ctx.clock.after(timeoutMs, () => timeoutController.abort())
   const signal = AbortSignal.any([ctx.signal, timeoutController.signal])
-  let remainingCount = count ?? Number.POSITIVE_INFINITY
+  let remainingCount = eventCount ?? Number.POSITIVE_INFINITY
   try {
-    const checkpoint = state === undefined ? undefined : await readCheckpoint(ctx, state)
-    const steps = watchSteps(ctx, { connection, create, checkpoint, signal }, options)
+    const checkpoint = stateFile === undefined ? undefined : await readCheckpoint(ctx, stateFile)
+    const steps = watchSteps(ctx, { connection, createRequest, checkpoint, signal }, options)
     let previous = checkpoint ?? { revision: 0n, extraEvents: 0 }
     for await (const { response, checkpointAfter } of steps) {
       const events = response.events.slice(0, remainingCount)
       remainingCount -= events.length
       const isProgress =
-        create.progress_notify === true && response.watch_id !== syntheticWatchIds.reached
+        createRequest.progress_notify === true && response.watch_id !== syntheticWatchIds.checkpoint
       const shouldYield = events.length > 0 || response.canceled || isProgress
       if (shouldYield) yield { ...response, events }
       const nextCheckpoint = checkpointAfter(events.length, previous)
-      if (state !== undefined && nextCheckpoint !== undefined)
-        await writeCheckpoint(ctx, state, nextCheckpoint)
+      if (stateFile !== undefined && nextCheckpoint !== undefined)
+        await writeCheckpoint(ctx, stateFile, nextCheckpoint)
       previous = nextCheckpoint ?? previous
       if (remainingCount === 0) return
     }
   } finally {
     timer?.cancel()
   }
-  if (timeoutController.signal.aborted && count !== undefined) {
+  if (timeoutController.signal.aborted && eventCount !== undefined) {
     const eventNoun = only === undefined ? 'changes' : only === 'put' ? 'puts' : 'deletions'
-    throw new CommandError(`only ${count - remainingCount} of ${count} ${eventNoun} arrived`, {
-      exitCode: 7,
-    })
+    throw new CommandError(
+      `only ${eventCount - remainingCount} of ${eventCount} ${eventNoun} arrived`,
+      {
+        exitCode: 7,
+      },
+    )
   }
 }
 
 interface WatchParams {
   connection: Connection
-  create: WatchCreate
+  createRequest: WatchCreate
   /** The checkpoint saved by an earlier run, if any. */
   checkpoint: Checkpoint | undefined
   signal: AbortSignal
@@ -92,13 +97,13 @@ interface WatchParams {
 async function* watchSteps(
   ctx: CommandContext,
   params: WatchParams,
-  { initial, only, state }: ResumableWatchOptions,
+  { initial, only, stateFile }: ResumableWatchOptions,
 ): AsyncGenerator<WatchStep, void, undefined> {
   const request: WatchCreate = {
-    ...params.create,
+    ...params.createRequest,
     // Progress notifications advance the checkpoint of an idle watch, which would otherwise fall
     // behind the compaction revision.
-    progress_notify: params.create.progress_notify === true || state !== undefined,
+    progress_notify: params.createRequest.progress_notify === true || stateFile !== undefined,
     ...(only !== undefined && { filters: [filters[only]] }),
   }
   const { connection, signal, checkpoint } = params
@@ -120,14 +125,14 @@ async function* watchSteps(
     if (position.list !== undefined) {
       const revision =
         only === 'delete'
-          ? await currentRevision(ctx, params)
+          ? await fetchCurrentRevision(ctx, params)
           : yield* listExistingKeys(ctx, params, position)
       yield toStep(checkpointResponse(String(revision)))
       position = { revision: BigInt(revision), extraEvents: 0 }
     }
     const resumeFailure = yield* resumeWatch(ctx, {
       ...params,
-      create: request,
+      createRequest: request,
       checkpoint: position,
     })
     if (resumeFailure === undefined) return
@@ -159,10 +164,10 @@ async function* resumeWatch(
   ctx: CommandContext,
   params: WatchParams & { checkpoint: Checkpoint },
 ): AsyncGenerator<WatchStep, ResumeFailure | undefined, undefined> {
-  const { connection, create, checkpoint, signal } = params
+  const { connection, createRequest, checkpoint, signal } = params
   const { revision } = checkpoint
   const startRevision = String(revision + 1n)
-  const clusterRevision = await currentRevision(ctx, params)
+  const clusterRevision = await fetchCurrentRevision(ctx, params)
   if (clusterRevision < revision) {
     const evidence = `it is at revision ${clusterRevision}, before ${revision}`
     const reason = `the cluster was restored: ${evidence}`
@@ -170,7 +175,7 @@ async function* resumeWatch(
   }
   let skipCount = checkpoint.extraEvents
   for await (const response of connection.watch(
-    { ...create, start_revision: startRevision },
+    { ...createRequest, start_revision: startRevision },
     { signal },
   )) {
     if (response.canceled && response.compact_revision !== '0') {
@@ -182,8 +187,9 @@ async function* resumeWatch(
       .filter((event) => revisionOf(event) === startRevision)
     skipCount -= response.events.length > 0 ? skipCount : 0
     const events = response.events.slice(alreadyHandled.length)
-    // Do not use the header revision as the checkpoint here, because it may be ahead of events that
-    // are still to come.
+    // If all events of this response were already handled, set the checkpoint to their revision. An
+    // empty response would move it to the header revision, which may be ahead of events that are
+    // still to come.
     yield toStep(
       alreadyHandled.length > 0 && events.length === 0
         ? checkpointResponse(startRevision)
@@ -216,12 +222,16 @@ async function* listExistingKeys(
   { revision: listingRevision, list }: Checkpoint,
 ): AsyncGenerator<WatchStep, number, undefined> {
   const { since = 0n, after } = list ?? {}
-  const { key, range_end: end = Buffer.alloc(0) } = params.create
-  const source = sourceAt(ctx, params, after === undefined ? undefined : Number(listingRevision))
+  const { key, range_end: end = Buffer.alloc(0) } = params.createRequest
+  const source = createSourceAt(
+    ctx,
+    params,
+    after === undefined ? undefined : Number(listingRevision),
+  )
   const startKey = after === undefined ? key : Buffer.concat([after, Buffer.of(0)])
   try {
     // Pin the source's revision with a request for keys that the user has permission to read.
-    await source.counts([{ key, range_end: end }])
+    await source.countKeys([{ key, range_end: end }])
     const revision = await source.revision()
     const stepFor = (events: readonly Event[], isLast: boolean): WatchStep => ({
       response: WatchResponse.fromPartial({
@@ -243,7 +253,7 @@ async function* listExistingKeys(
     const ranges =
       after !== undefined && end.length === 0 ? [] : [{ key: startKey, range_end: end }]
     for (const range of ranges) {
-      for await (const kvs of source.pairs(range, { detail: 'values' })) {
+      for await (const kvs of source.keyValues(range, { detail: 'values' })) {
         const events = kvs.filter((kv) => BigInt(kv.modRevision) > since).map(toPutEvent)
         if (events.length === 0) continue
         if (pendingEvents.length > 0) yield stepFor(pendingEvents, false)
@@ -265,14 +275,18 @@ async function* listExistingKeys(
   }
 }
 
-async function currentRevision(ctx: CommandContext, params: WatchParams): Promise<number> {
-  const { key, range_end: end = Buffer.alloc(0) } = params.create
-  const source = sourceAt(ctx, params, undefined)
-  await source.counts([{ key, range_end: end }])
+async function fetchCurrentRevision(ctx: CommandContext, params: WatchParams): Promise<number> {
+  const { key, range_end: end = Buffer.alloc(0) } = params.createRequest
+  const source = createSourceAt(ctx, params, undefined)
+  await source.countKeys([{ key, range_end: end }])
   return source.revision()
 }
 
-function sourceAt(ctx: CommandContext, params: WatchParams, revision: number | undefined): Source {
+function createSourceAt(
+  ctx: CommandContext,
+  params: WatchParams,
+  revision: number | undefined,
+): Source {
   const { connection, signal } = params
   const call = { deadlineMs: ctx.globals.commandTimeoutMs, signal }
   return createClusterSource(
@@ -299,19 +313,20 @@ const toStep = (response: WatchResponse): WatchStep => ({
   checkpointAfter: (count, previous) => checkpointAfterEvents(response, count, previous),
 })
 
+/** The server-side filter for each value of --only. A filter names the events to exclude. */
 const filters = {
   put: WatchCreateRequest_FilterType.NODELETE,
   delete: WatchCreateRequest_FilterType.NOPUT,
 } as const
 
 /**
- * The watch IDs of synthetic responses: `initial` carries existing keys, and `reached` only
- * advances the checkpoint.
+ * The watch IDs of the responses that this module creates itself: `initial` carries existing keys,
+ * and `checkpoint` only advances the checkpoint.
  */
-const syntheticWatchIds = { initial: '-2', reached: '-3' } as const
+const syntheticWatchIds = { initial: '-2', checkpoint: '-3' } as const
 
 const checkpointResponse = (revision = '0'): WatchResponse =>
-  WatchResponse.fromPartial({ watch_id: syntheticWatchIds.reached, header: { revision } })
+  WatchResponse.fromPartial({ watch_id: syntheticWatchIds.checkpoint, header: { revision } })
 
 const revisionOf = ({ kv }: Event): string => kv?.mod_revision ?? '0'
 
@@ -325,7 +340,9 @@ function checkpointAfterEvents(
   if (canceled) return undefined
   const last = events[count - 1]
   if (last === undefined) {
-    // On old servers, the response to a progress request (watch ID -1) can overtake events.
+    // A progress notification advances the checkpoint to its header revision. The response to an
+    // explicit progress request (watch ID -1) does not, because on old servers it can overtake
+    // events.
     const isUpToDate = !created && id !== '-1' && events.length === 0
     return isUpToDate && header !== undefined
       ? { revision: BigInt(header.revision), extraEvents: 0 }

@@ -9,12 +9,12 @@ import type { WatchResponse } from '../../../protocol/etcd/gen/rpc.js'
 import {
   argToBytes,
   type CommandContext,
-  decodeHelp,
+  decodeFlagHelp,
   type Environment,
   goQuote,
   UsageError,
 } from '../../framework/command.js'
-import { decodeOptions, encryptionConfigFlag } from '../../framework/decode-flags.js'
+import { encryptionConfigFlag, parseDecodeOptions } from '../../framework/decode-flags.js'
 import {
   parseInt64,
   parseSafeInt,
@@ -27,9 +27,10 @@ import type { ResumableWatchOptions } from './resumable.js'
 export type WatchFlags = FlagsOf<typeof declareWatchFlags>
 
 export interface WatchOptions {
-  create: WatchCreate
+  createRequest: WatchCreate
   /** The command to run once for each event, or empty for none. */
   command: readonly string[]
+  /** The values of --initial, --state, --only, --count and --timeout. */
   resumable: ResumableWatchOptions
   /** Whether to print the time at which each event was received. */
   withTime: boolean
@@ -53,9 +54,9 @@ export const declareWatchFlags = (command: ArgsDeclaration) =>
     .option('--rev <revision>', 'start at this revision instead of now', parseInt64, 0n)
     .option('--prev-kv', 'also print the previous key and value', false)
     .option('--progress-notify', 'request periodic progress notifications from the server', false)
-    .option('--decode', decodeHelp, false)
+    .option('--decode', decodeFlagHelp, false)
     .option(...encryptionConfigFlag)
-    .option('--time', 'print the time of each change')
+    .option('--time', 'print the time at which each change was received')
     .option('--initial', 'start with the existing keys, each as a put', false)
     .option('--state <file>', 'save the last revision to this file and resume from it next time')
     .option('--only <event>', 'print only this event type: put or delete', parseEventType)
@@ -71,7 +72,7 @@ function parseEventType(text: string): 'put' | 'delete' {
   throw new ValueError('must be put or delete')
 }
 
-export function watchEnvironment(env: Environment): WatchEnvironment {
+export function parseWatchEnvironment(env: Environment): WatchEnvironment {
   const key = env.ETCDCTL_WATCH_KEY ?? ''
   const rangeEnd = env.ETCDCTL_WATCH_RANGE_END ?? ''
   if (key === '' && rangeEnd !== '') {
@@ -84,30 +85,30 @@ export function watchEnvironment(env: Environment): WatchEnvironment {
 export interface WatchArgs {
   args: readonly string[]
   /** The number of arguments before `--`, or undefined if there is no `--`. */
-  beforeSeparator: number | undefined
+  countBeforeSeparator: number | undefined
 }
 
 /**
- * Validates the flags and arguments of one watch. Throws a `WatchRangeError` for errors after which
- * `watch -i` continues with the next line.
+ * Validates the flags and arguments of one watch. `watch -i` continues with the next line after a
+ * `WatchRangeError`, and exits after any other error.
  */
-export function watchOptions(
+export function parseWatchOptions(
   flags: WatchFlags,
-  { args, beforeSeparator }: WatchArgs,
+  { args, countBeforeSeparator }: WatchArgs,
   environment: WatchEnvironment,
 ): WatchOptions {
   const { prefix, rev, prevKv, progressNotify } = flags
-  decodeOptions(flags) // Only validates; the output format reads these flags.
-  if (beforeSeparator !== undefined && beforeSeparator === args.length) {
+  parseDecodeOptions(flags) // Only validates; the output format reads these flags.
+  if (countBeforeSeparator !== undefined && countBeforeSeparator === args.length) {
     throw new UsageError('bad number of arguments (found separator --, but no commands)')
   }
-  const keyArgs = args.slice(0, beforeSeparator)
+  const keyArgs = args.slice(0, countBeforeSeparator)
   if (environment.key !== '' && keyArgs.length > 0) {
     throw new UsageError('bad number of arguments (found conflicting environment key)')
   }
   const [key, ...otherKeys] = environment.key === '' ? keyArgs : environmentKeys(environment)
   if (key === undefined) {
-    throw new (beforeSeparator === undefined ? UsageError : WatchRangeError)(
+    throw new (countBeforeSeparator === undefined ? UsageError : WatchRangeError)(
       'bad number of arguments',
     )
   }
@@ -116,7 +117,7 @@ export function watchOptions(
   if (prefix && rangeEnd !== undefined) {
     throw new WatchRangeError('`range_end` and `--prefix` are mutually exclusive')
   }
-  const create = {
+  const createRequest = {
     ...(prefix
       ? prefixRange(argToBytes(key))
       : { key: argToBytes(key), range_end: argToBytes(rangeEnd ?? '') }),
@@ -131,9 +132,9 @@ export function watchOptions(
     )
   }
   return {
-    create,
-    command: beforeSeparator === undefined ? [] : args.slice(beforeSeparator),
-    resumable: { initial, state, only, count: eventCount, timeoutMs },
+    createRequest,
+    command: countBeforeSeparator === undefined ? [] : args.slice(countBeforeSeparator),
+    resumable: { initial, stateFile: state, only, eventCount, timeoutMs },
     withTime: flags.time === true,
   }
 }
@@ -148,8 +149,8 @@ interface FollowOptions {
   command: readonly string[]
   onResponse?: (watchResponse: WatchResponse) => void
   /**
-   * Whether events include the previous key and value. Omitted when concurrent watches can differ
-   * in this.
+   * Whether the watch requested the previous key and value (--prev-kv). `watch -i` leaves it
+   * undefined, because only some of its concurrent watches may have requested them.
    */
   withPrevious?: boolean
   withTime?: boolean
@@ -187,8 +188,8 @@ async function formatReceiveTime(at: number): Promise<{ at: number; text: string
 }
 
 /**
- * Removes the header and the cancel reason from the response to a rejected watch before it is
- * printed.
+ * Returns the response as it is printed. If the server rejected the watch, the response has both
+ * `created` and `canceled` set, and its header, `created` and cancel reason are cleared.
  */
 function toPrintableResponse(watchResponse: WatchResponse): WatchResponse {
   if (!watchResponse.created) return watchResponse

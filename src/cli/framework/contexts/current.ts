@@ -1,11 +1,14 @@
 // This module decides which context (saved cluster configuration) applies to a command. It avoids
 // opening the contexts file where it can, so a user without contexts pays for only one existence
-// check.
+// check. The first matching row applies:
 //
-//     --endpoints a:1                      none, because a context describes another cluster
-//     --context prod, TSCTL_CONTEXT=prod   prod
-//     ETCDCTL_ENDPOINTS=a:1                none
-//     none of these                        the one that `context use` selected; none for `etcdctl`
+//     condition                                      context
+//     invoked as etcdutl                             none
+//     --endpoints or --discovery-srv                 none, because it may be for another cluster
+//     --context prod or TSCTL_CONTEXT=prod           prod
+//     ETCDCTL_ENDPOINTS or ETCDCTL_DISCOVERY_SRV     none
+//     invoked as etcdctl                             none
+//     otherwise                                      the one that `context use` selected
 import type { Environment } from '../command.js'
 import type { ClusterContext } from '../global-flags.js'
 import type { ParsedArgs } from '../parse.js'

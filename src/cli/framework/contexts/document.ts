@@ -1,6 +1,7 @@
-// This module parses the YAML of the contexts file. Every scalar is read as a literal string, so
-// the password 0123 does not become 123 or 83. Errors give the line number but never quote the
-// file, which may contain passwords.
+// This module parses the YAML of the contexts file, in which users save cluster configurations by
+// name. Every scalar is read as a literal string, so the password 0123 does not become the number
+// 123, or 83 as octal. Errors give the line number but never quote the file, which may contain
+// passwords.
 import {
   type Document,
   isMap,
@@ -36,7 +37,7 @@ const yamlErrorMessages: Readonly<Record<string, string>> = {
 }
 
 /** Creates an error that points to a line of the contexts file. */
-export const configError = (file: string, line: number, message: string): UsageError =>
+export const createConfigError = (file: string, line: number, message: string): UsageError =>
   new UsageError(`${file}:${line}: ${message}`, 1)
 
 /**
@@ -51,7 +52,7 @@ export function parseContextsDocument(text: string, file: string): ContextsDocum
   const [firstError] = [...yaml.errors, ...yaml.warnings]
   if (firstError !== undefined) {
     const message = yamlErrorMessages[firstError.code] ?? 'invalid YAML'
-    throw configError(file, lineAt(firstError.pos[0]), message)
+    throw createConfigError(file, lineAt(firstError.pos[0]), message)
   }
   const lineOf = (keys: readonly string[]): number => {
     let node: unknown = yaml.contents
@@ -75,7 +76,7 @@ function resolveContent(
   visit(yaml, {
     Alias(_key, alias) {
       if (alias.resolve(yaml) !== undefined) return
-      throw configError(
+      throw createConfigError(
         file,
         lineOfOffset(alias.range?.[0] ?? 0),
         yamlErrorMessages.BAD_ALIAS ?? '',

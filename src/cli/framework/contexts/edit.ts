@@ -1,6 +1,7 @@
-// This module edits the contexts file while preserving comments, order and unknown fields. The file
-// is written under a temporary name and renamed, so readers never see a partial file. Only its
-// owner can read it, because it may contain passwords.
+// This module edits the contexts file, in which users save cluster configurations by name, while
+// preserving comments, order and unknown fields. The file is written under a temporary name and
+// renamed, so readers never see a partial file. Only its owner can read it, because it may contain
+// passwords.
 import { mkdir, open, realpath, rename, rm } from 'node:fs/promises'
 import path from 'node:path'
 import { type Document, isMap, isNode, isScalar, type YAMLMap } from 'yaml'
@@ -8,7 +9,7 @@ import { systemErrorText } from '../../../platform/system-error.js'
 import { UsageError } from '../command.js'
 import {
   type ContextsDocument,
-  configError,
+  createConfigError,
   findMapEntry,
   parseContextsDocument,
 } from './document.js'
@@ -62,12 +63,13 @@ function setContext(
   const keyPath = ['contexts', name]
   const existingNode = yaml.getIn(keyPath, true)
   if (!isMap(existingNode) && !isEmpty(existingNode)) {
-    throw configError(file, lineOf(keyPath), `${name} is an alias (*); edit the file by hand`)
+    throw createConfigError(file, lineOf(keyPath), `${name} is an alias (*); edit the file by hand`)
   }
   if (isEmpty(yaml.get('contexts', true))) yaml.set('contexts', yaml.createNode({}))
   if (!isMap(existingNode)) yaml.setIn(keyPath, yaml.createNode({}))
   const context = yaml.getIn(keyPath, true)
-  if (!isMap(context)) throw configError(file, lineOf(['contexts']), 'contexts is not a mapping')
+  if (!isMap(context))
+    throw createConfigError(file, lineOf(['contexts']), 'contexts is not a mapping')
   for (const [field, value] of Object.entries(fields)) {
     const existingName = spellingInFile(context, field)
     if (value === undefined) context.delete(existingName)

@@ -7,13 +7,13 @@
 //         cacert: ca.crt                     # relative to this file; ~/ is the home directory
 //         user: root
 //         passwordCommand: pass show etcd/prod
-//         readOnly: true
-//         protect: [/registry/]
-//         backup: /backup/prod               # written by `backup follow`; or s3://BUCKET/prod
+//         readOnly: true                     # reject all writes
+//         protect: [/registry/]              # reject deletions under these prefixes
+//         backup: /backup/prod               # where `backup follow` writes; or s3://BUCKET/prod
 //
 // The other fields are named after the global flags. Case, `-` and `_` are ignored in field names,
-// so that writing `read-only` does not silently disable the guard. Unknown fields are assumed to
-// come from a newer version.
+// so that writing `read-only` for `readOnly` does not silently allow writes. Unknown fields are not
+// an error, because they may come from a newer version.
 import { readFile } from 'node:fs/promises'
 import path from 'node:path'
 import { directoryRanges } from '../../../data/keyspace/key-directory.js'
@@ -31,13 +31,14 @@ import type { ContextsLocation } from './location.js'
 export interface Contexts {
   readonly file: string
   /** The name of the context that `context use` selected. */
-  readonly current: string | undefined
+  readonly currentName: string | undefined
   readonly names: readonly string[]
   /**
-   * Returns the context with this name.
-   * @throws UsageError if it does not exist or is invalid
+   * Returns the context with this name. `isExplicit` is false if the name is that of the current
+   * context rather than one that the user gave.
+   * @throws UsageError if the context does not exist or is invalid
    */
-  context(name: string, isExplicit: boolean): ClusterContext
+  getContext(name: string, isExplicit: boolean): ClusterContext
   /**
    * Returns the fields of a context that this version does not recognize, with their line numbers.
    */
@@ -73,8 +74,10 @@ export async function loadContext(
   // Skip the YAML parser, which is slow to load, if the file cannot have a current context.
   if (name === undefined && !text?.includes('current')) return undefined
   const contexts = await parseContexts(text, location)
-  const selectedName = name ?? contexts.current
-  return selectedName === undefined ? undefined : contexts.context(selectedName, name !== undefined)
+  const selectedName = name ?? contexts.currentName
+  return selectedName === undefined
+    ? undefined
+    : contexts.getContext(selectedName, name !== undefined)
 }
 
 export const readContexts = async (location: ContextsLocation): Promise<Contexts> =>
@@ -99,13 +102,13 @@ async function parseContexts(
 ): Promise<Contexts> {
   if (file === undefined) return emptyContexts('home directory (HOME or XDG_CONFIG_HOME)')
   if (text === undefined) return emptyContexts(file)
-  const { configError, parseContextsDocument } = await import('./document.js')
+  const { createConfigError, parseContextsDocument } = await import('./document.js')
   const document = parseContextsDocument(text, file)
   const mappingAt = (value: unknown, keys: readonly string[]): Record<string, unknown> => {
     if (isBlank(value)) return {}
     if (typeof value === 'object' && !Array.isArray(value)) return { ...value }
     const label = keys.at(-1) ?? 'the file'
-    throw configError(
+    throw createConfigError(
       file,
       document.lineOf(keys),
       `${label} is not a mapping (lines of \`name: value\`)`,
@@ -115,23 +118,27 @@ async function parseContexts(
   const contextsByName = mappingAt(contexts, ['contexts'])
   const names = Object.keys(contextsByName)
   if (!isBlank(current) && typeof current !== 'string') {
-    throw configError(file, document.lineOf(['current']), 'current is not the name of a context')
+    throw createConfigError(
+      file,
+      document.lineOf(['current']),
+      'current is not the name of a context',
+    )
   }
   return {
     file,
-    current: isBlank(current) ? undefined : current,
+    currentName: isBlank(current) ? undefined : current,
     names,
-    context(name, isExplicit) {
+    getContext(name, isExplicit) {
       if (!Object.hasOwn(contextsByName, name)) {
         if (!isExplicit) {
           const available = `the file has ${formatNames(names)}`
           const message = `the current context ${name} does not exist; ${available}`
-          throw configError(file, document.lineOf(['current']), message)
+          throw createConfigError(file, document.lineOf(['current']), message)
         }
         throw new UsageError(`no context ${name} in ${file}; it has ${formatNames(names)}`, 1)
       }
       const fields = mappingAt(contextsByName[name], ['contexts', name])
-      return { name, isExplicit, ...new ContextParser({ document, name, home }).context(fields) }
+      return { name, isExplicit, ...new ContextParser({ document, name, home }).parse(fields) }
     },
     unknownFields: (name) =>
       Object.keys(mappingAt(contextsByName[name], ['contexts', name]))
@@ -147,9 +154,9 @@ const isBlank = (value: unknown): value is undefined | null | '' =>
 
 const emptyContexts = (missing: string): Contexts => ({
   file: missing,
-  current: undefined,
+  currentName: undefined,
   names: [],
-  context(name) {
+  getContext(name) {
     throw new UsageError(`no context ${name}: there is no ${missing}`, 1)
   },
   unknownFields: () => [],
@@ -167,7 +174,7 @@ class ContextParser {
     this.#home = options.home
   }
 
-  context(fields: Readonly<Record<string, unknown>>): Omit<ClusterContext, 'name' | 'isExplicit'> {
+  parse(fields: Readonly<Record<string, unknown>>): Omit<ClusterContext, 'name' | 'isExplicit'> {
     const byName = new Map<string, { field: string; value: unknown }>()
     for (const [field, value] of Object.entries(fields)) {
       const normalizedName = normalizeFieldName(field)
@@ -195,7 +202,7 @@ class ContextParser {
     return {
       values: withSplitUser(values),
       passwordCommand: read('passwordCommand', parseString),
-      backup: read('backup', (value) => {
+      backupLocation: read('backup', (value) => {
         const location = this.#resolvePath(parseString(value))
         // Attach the S3 endpoint to the URL, because another cluster's backup may be on a different
         // server.

@@ -1,5 +1,6 @@
-// This module reads the environment to locate the contexts file and to determine whether the
-// environment selects a cluster itself.
+// This module locates the contexts file, in which users save cluster configurations by name. It
+// also determines whether environment variables select a cluster, in which case the current context
+// is not used.
 import path from 'node:path'
 import type { Environment } from '../command.js'
 import { fileExists } from './existing.js'

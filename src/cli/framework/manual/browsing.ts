@@ -1,4 +1,6 @@
-// This module holds the manual pages of the commands that explore many keys at once.
+// This module holds the manual pages of the commands that explore many keys at once. `parsePages`
+// reads this text. Its line markers are `#` command, `-` example title, `<` hidden setup, `$`
+// example command, `!` reason why the example is not run for the docs, and `*` note for scripts.
 export const browsingPages = `# ls
 Lists the entries directly under PREFIX, like a directory listing. An entry that ends with a slash
 has more keys under it. The command skips over those keys, so it stays fast however many there are.

@@ -1,5 +1,7 @@
 // This module holds the manual pages of the bulk commands, which export, import, copy and roll back
-// many keys.
+// many keys. `parsePages` reads this text. Its line markers are `#` command, `-` example title, `<`
+// hidden setup, `$` example command, `!` reason why the example is not run for the docs, and `*`
+// note for scripts.
 export const bulkPages = `# export
 Prints the keys at and under PREFIX with their values, from the cluster or, with --from, from a
 backup or an older revision. Binary values are base64-encoded, in fields named accordingly. The last

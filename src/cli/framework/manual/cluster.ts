@@ -1,5 +1,7 @@
 // This module holds the manual pages of the commands for members, endpoints and cluster
-// maintenance.
+// maintenance. `parsePages` reads this text. Its line markers are `#` command, `-` example title,
+// `<` hidden setup, `$` example command, `!` reason why the example is not run for the docs, and
+// `*` note for scripts.
 export const clusterPages = `# status
 Prints the state of the whole cluster, whichever member --endpoints points to: the leader, the total
 and used size of each database, the log entries that each member has yet to apply, response times,

@@ -1,5 +1,7 @@
 // This module holds the manual pages of the `context` commands, which manage saved cluster
-// configurations.
+// configurations. `parsePages` reads this text. Its line markers are `#` command, `-` example
+// title, `<` hidden setup, `$` example command, `!` reason why the example is not run for the docs,
+// and `*` note for scripts.
 export const contextPages = `# context
 A context is a named cluster configuration: endpoints, certificates, user, and restrictions on what
 commands may change. Select one for a single command with \`--context NAME\` or TSCTL_CONTEXT, or

@@ -1,5 +1,7 @@
 // This module holds the manual pages of the commands that read, write and watch keys, and of the
-// lease commands.
+// lease commands. `parsePages` reads this text. Its line markers are `#` command, `-` example
+// title, `<` hidden setup, `$` example command, `!` reason why the example is not run for the docs,
+// and `*` note for scripts.
 export const keyPages = `# get
 Prints keys and their values: a single key, the range from KEY up to but not including RANGE_END,
 or, with --prefix, all keys that begin with KEY.

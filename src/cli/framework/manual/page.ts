@@ -21,7 +21,7 @@ export interface ManualPage {
 
 export interface Example {
   readonly title: string
-  readonly setup: string[]
+  readonly setupCommands: string[]
   readonly commands: string[]
   skipReason?: string
 }
@@ -44,8 +44,8 @@ function parsePage(text: string): ManualPage {
     const example = examples.at(-1)
     if (marker === undefined) description.push(line)
     else if (marker === '*') scriptNotes.push(rest)
-    else if (marker === '-') examples.push({ title: rest, setup: [], commands: [] })
-    else if (marker === '<') example?.setup.push(rest)
+    else if (marker === '-') examples.push({ title: rest, setupCommands: [], commands: [] })
+    else if (marker === '<') example?.setupCommands.push(rest)
     else if (marker === '$') example?.commands.push(rest)
     else if (example !== undefined) example.skipReason = rest
   }

@@ -1,4 +1,6 @@
-// This module holds the manual pages of the `backup` and `snapshot` commands.
+// This module holds the manual pages of the `backup` and `snapshot` commands. `parsePages` reads
+// this text. Its line markers are `#` command, `-` example title, `<` hidden setup, `$` example
+// command, `!` reason why the example is not run for the docs, and `*` note for scripts.
 export const snapshotPages = `# backup
 A continuous backup records every change to a cluster in a directory. Commands with --from can read
 it at any point in time: FOLDER@14:05, FOLDER@20m, FOLDER@1756. For a single-file backup, see

@@ -1,5 +1,7 @@
 // This module holds the manual pages of the utility and concurrency commands, and of the built-in
-// server.
+// server. `parsePages` reads this text. Its line markers are `#` command, `-` example title, `<`
+// hidden setup, `$` example command, `!` reason why the example is not run for the docs, and `*`
+// note for scripts.
 export const toolPages = `# version
 Prints the etcdctl version that tsctl is compatible with, and the API version.
 - print the etcdctl and API versions

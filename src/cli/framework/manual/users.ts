@@ -1,4 +1,6 @@
-// This module holds the manual pages of the `auth`, `user` and `role` commands.
+// This module holds the manual pages of the `auth`, `user` and `role` commands. `parsePages` reads
+// this text. Its line markers are `#` command, `-` example title, `<` hidden setup, `$` example
+// command, `!` reason why the example is not run for the docs, and `*` note for scripts.
 export const userPages = `# auth
 Without authentication, every client has full access. To enable it, add the user \`root\` and run
 \`auth enable\`. After that, every command needs --user or a client certificate.

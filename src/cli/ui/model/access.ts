@@ -1,5 +1,5 @@
-// This module loads the data of the access view from a cluster: its users, its roles with their
-// permissions, and its leases with their keys.
+// This module loads what the UIs' access view shows about a cluster: its users, its roles with
+// their permissions, and its leases with their keys.
 
 import type { CallOptions } from '../../../connection/calls.js'
 import type { Connection } from '../../../connection/connect.js'
@@ -45,7 +45,8 @@ async function loadAuthOverview(
 ): Promise<AuthOverview> {
   const emptyOverview = { users: [], roles: [], isTruncated: false }
   try {
-    // etcd 3.4 has no AuthStatus RPC, so it cannot report whether authentication is enabled.
+    // etcd 3.4 has no AuthStatus RPC, so errors other than a denied permission are ignored and
+    // `isEnabled` stays undefined.
     const status = await auth.authStatus(callOptions).catch((error) => {
       if (error instanceof EtcdError && error.code === 'permissionDenied') throw error
       return undefined

@@ -8,25 +8,29 @@ import { argToBytes } from '../../framework/argument.js'
 import type { ChangeCounts } from './protocol.js'
 import { changeKindOf } from './rows.js'
 
+/**
+ * Compares the past state `older` with the latest state `now`, and returns one `ChangeCounts` for
+ * each prefix, in the same order.
+ */
 export async function countChangesBelow(
   { older, now }: { older: Source; now: Source },
   prefixes: readonly string[],
   signal?: AbortSignal,
 ): Promise<ChangeCounts[]> {
   const counters = prefixes.map((prefix) => {
-    return { start: argToBytes(prefix), marks: { added: 0, changed: 0, deleted: 0 } }
+    return { start: argToBytes(prefix), counts: { added: 0, changed: 0, deleted: 0 } }
   })
   const range = prefixRange(commonPrefix(counters.map(({ start }) => start)))
   for await (const batch of compareSources({ before: older, after: now }, range)) {
     if (signal?.aborted) break
     for (const difference of batch) {
       const changeKind = changeKindOf(difference)
-      for (const { start, marks } of counters) {
-        if (difference.key.subarray(0, start.length).equals(start)) marks[changeKind]++
+      for (const { start, counts } of counters) {
+        if (difference.key.subarray(0, start.length).equals(start)) counts[changeKind]++
       }
     }
   }
-  return counters.map(({ marks }) => marks)
+  return counters.map(({ counts }) => counts)
 }
 
 /**

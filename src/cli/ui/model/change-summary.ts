@@ -1,8 +1,9 @@
 // This module summarizes a change to a value on one line:
 //
-//     requests.burst 400 → 1200, + queue 64        an object, field by field
-//     5m → 30s                                     a short text
-//     +3 −1 lines                                  a long text
+//     summary                                      kind of value
+//     requests.burst 400 → 1200, + queue 64        an object, compared field by field
+//     5m → 30s                                     a text in which one line changed
+//     +3 −1 lines                                  any other text
 import { isKubernetesObject } from '../../../data/kubernetes/object.js'
 import type { ValueDiff } from '../../output/value-diff.js'
 import { describeBinary } from './preview.js'
@@ -20,8 +21,8 @@ export type ChangeSummarizer = (versions: ValueVersions) => string
 const maxSummaryLength = 300
 
 /**
- * Above this combined size only the two sizes are reported, because a diff would be slow and too
- * long to read.
+ * If the old and new values together exceed this size, only their sizes are reported, because a
+ * diff would be slow and too long to read.
  */
 const maxComparedBytes = 256 * 1024
 
@@ -37,9 +38,10 @@ export async function createChangeSummarizer(): Promise<ChangeSummarizer> {
 
 function summarizeChange({ key, before, after }: ValueVersions, diff: ValueDiff): string {
   if (after === undefined) return 'deleted'
-  const kind = describeBinary(after)
-  if (before === undefined) return kind ?? textPreview(after)
-  if (kind !== undefined && !isKubernetesObject(after)) return `${kind}, other bytes`
+  const binaryDescription = describeBinary(after)
+  if (before === undefined) return binaryDescription ?? textPreview(after)
+  if (binaryDescription !== undefined && !isKubernetesObject(after))
+    return `${binaryDescription}, other bytes`
   if (before.length + after.length > maxComparedBytes) {
     return `${before.length} → ${after.length} bytes`
   }
@@ -54,7 +56,10 @@ function summarizeChange({ key, before, after }: ValueVersions, diff: ValueDiff)
   return lines.length === 0 ? 'the same value again' : `+${added?.length} −${removed?.length} lines`
 }
 
-/** Shortens a line of a field diff, which has the form `~ a.b: 1 -> 2`. */
+/**
+ * Shortens a line of a field diff. The line starts with `+` (added), `-` (removed) or `~`
+ * (changed), as in `~ a.b: 1 -> 2`.
+ */
 function summarizeField(line: string): string {
   const [, mark = '', name = '', rest = ''] = /^(.) (.*?): (.*)$/s.exec(line) ?? []
   if (mark === '-') return `− ${name}`

@@ -1,5 +1,6 @@
 // This module derives a `CommandContext` that targets a different cluster. Code that takes a
-// context then works unchanged on that cluster: its guards apply, and printed commands name it.
+// `CommandContext` then works unchanged on that cluster: the cluster's guards (its configured write
+// restrictions) apply, and suggested commands refer to it.
 
 import type { OtherCluster } from '../../../data/keyspace/source-spec.js'
 import type { CommandContext } from '../../framework/command.js'
@@ -7,7 +8,10 @@ import { readContexts } from '../../framework/contexts/file.js'
 import { locateContextsFile } from '../../framework/contexts/location.js'
 import { clusterEndpoints } from '../../framework/other-cluster.js'
 
-/** Returns a context like `ctx` whose connections and settings refer to the cluster `target`. */
+/**
+ * Returns a `CommandContext` like `ctx` whose connections and settings refer to the cluster
+ * `target`.
+ */
 export async function contextForCluster(
   ctx: CommandContext,
   target: OtherCluster,
@@ -18,8 +22,8 @@ export async function contextForCluster(
     endpoints: async () => endpoints,
     settings: {
       ...ctx.settings,
-      // Flags that were given for the original cluster do not apply to a cluster that is selected
-      // by context name.
+      // `all` lists the global flags as they were resolved for the original cluster. They do not
+      // apply to a cluster that is selected by its name in the contexts file.
       all: 'context' in target ? [] : ctx.settings.all,
       options: { ...ctx.settings.options, endpoints, discoverySrv: '' },
       context: await readNamedContext(ctx, target),
@@ -33,5 +37,5 @@ export async function contextForCluster(
 
 async function readNamedContext({ env }: CommandContext, target: OtherCluster) {
   if (!('context' in target)) return undefined
-  return (await readContexts(locateContextsFile(env))).context(target.context, true)
+  return (await readContexts(locateContextsFile(env))).getContext(target.context, true)
 }

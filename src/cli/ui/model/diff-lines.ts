@@ -9,6 +9,7 @@ type Lines = ValueComparison['lines']
 export type CharRange = readonly [from: number, to: number]
 
 export interface DiffLine {
+  /** `+` for an added line, `-` for a deleted line, and a space for an unchanged line. */
   readonly mark: ' ' | '+' | '-'
   readonly text: string
   /**
@@ -69,14 +70,15 @@ export function toDiffLines(lines: Lines): (DiffLine | undefined)[] {
 
 /**
  * Pairs lines by position wherever a run of deleted lines is followed by equally many added lines.
- * The map leads from each index to its partner's, in both directions.
+ * The result maps the index of each paired line to the index of its partner.
  */
 function pairReplacedLines(lines: Lines): Map<number, number> {
   const partners = new Map<number, number>()
   for (let start = 0; start < lines.length; ) {
     const deletedEnd = endOfRun(lines, start, '-')
     const addedEnd = endOfRun(lines, deletedEnd, '+')
-    // If the runs differ in length, there is no way to know which lines belong together.
+    // Runs of different lengths stay unpaired, because there is no way to know which lines belong
+    // together.
     for (
       let index = start;
       deletedEnd - start === addedEnd - deletedEnd && index < deletedEnd;
@@ -98,7 +100,7 @@ function endOfRun(lines: Lines, from: number, mark: '+' | '-'): number {
 
 /**
  * Returns the range of `text` that differs from `other`, widened to whole words and numbers for
- * readability. Returns undefined if nearly the whole line differs.
+ * readability. Returns undefined if that range covers more than 80% of the line.
  */
 function findChangedRange(text: string, other: string): CharRange | undefined {
   let from = 0

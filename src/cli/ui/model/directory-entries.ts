@@ -31,19 +31,20 @@ export async function listSubdirectories(
   sources: readonly Source[],
   prefix: string,
 ): Promise<Subdirectories> {
-  const listings = await Promise.all(sources.map((source) => subdirectoriesIn(source, prefix)))
+  const listings = await Promise.all(sources.map((source) => scanSubdirectories(source, prefix)))
   const names = [...new Set(listings.flatMap((listing) => listing.names))].sort()
   const isTruncated =
     names.length > maxSubdirectories || listings.some((listing) => listing.isTruncated)
   return { names: names.slice(0, maxSubdirectories), isTruncated }
 }
 
-async function subdirectoriesIn(source: Source, prefix: string): Promise<Subdirectories> {
+async function scanSubdirectories(source: Source, prefix: string): Promise<Subdirectories> {
   const names: string[] = []
-  const level = { prefix: argToBytes(prefix), separator }
+  const directory = { prefix: argToBytes(prefix), separator }
   let scannedCount = 0
-  for await (const batch of listDirectory(source, level, { depthMax: 1 })) {
-    for (const { hasMore, path } of batch) if (hasMore) names.push(prefix + bytesToArg(path))
+  for await (const batch of listDirectory(source, directory, { depthMax: 1 })) {
+    for (const { isDirectory, path } of batch)
+      if (isDirectory) names.push(prefix + bytesToArg(path))
     scannedCount += batch.length
     if (names.length > maxSubdirectories || scannedCount > maxScannedEntries)
       return { names, isTruncated: true }
@@ -52,15 +53,18 @@ async function subdirectoriesIn(source: Source, prefix: string): Promise<Subdire
 }
 
 /**
- * The maximum number of entries in a page. It is large enough for the next page to arrive before
- * the user scrolls to it.
+ * The maximum number of entries in a page. It is large enough that the next page arrives before the
+ * user has scrolled through this one.
  */
 const maxPageEntries = 1000
 
 /** The number of entries that fill a terminal. */
 const terminalPageEntries = 60
 
-/** Returns one page of the keys and subdirectories directly below `prefix`. */
+/**
+ * Returns one page of the keys and subdirectories directly below `prefix`. The page starts after
+ * the path `after`, or ends before the path `before`.
+ */
 export async function listEntries(
   source: Source,
   { prefix, after, before, isShort }: Methods['names']['params'],
@@ -68,7 +72,7 @@ export async function listEntries(
   if (before !== undefined) return listEntriesBefore(source, prefix, before)
   const max = isShort ? terminalPageEntries : maxPageEntries
   const names: DirectoryEntry[] = []
-  for await (const batch of entriesFrom(
+  for await (const batch of listEntriesFrom(
     source,
     prefix,
     after && firstKeyAfter(argToBytes(after)),
@@ -80,8 +84,10 @@ export async function listEntries(
 }
 
 /**
- * Returns the entries of the last page of keys before `before`. If these keys belong to too few
- * entries, as when all are in one subdirectory, earlier keys are read instead.
+ * Returns the page of entries that ends before the path `before`, or the last page if `before` is
+ * ''. Keys cannot be read backward, so this seeks to `maxPageEntries` keys before the end and lists
+ * from there. If those keys form too few entries to fill a terminal, as when all are in one
+ * subdirectory, it repeats with the keys before them.
  */
 async function listEntriesBefore(
   source: Source,
@@ -91,10 +97,10 @@ async function listEntriesBefore(
   const directoryRange = prefixRange(argToBytes(prefix))
   let range = before === '' ? directoryRange : { ...directoryRange, range_end: argToBytes(before) }
   for (;;) {
-    const [count = 0] = await source.counts([range])
+    const [count = 0] = await source.countKeys([range])
     const { key } = (await seekToOffset(source, { range, skip: count - maxPageEntries })).range
     const names: DirectoryEntry[] = []
-    for await (const batch of entriesFrom(source, prefix, key)) {
+    for await (const batch of listEntriesFrom(source, prefix, key)) {
       const earlierEntries = batch.filter(
         ({ path }) => before === '' || compareKeys(path, before) < 0,
       )
@@ -108,7 +114,7 @@ async function listEntriesBefore(
   }
 }
 
-async function* entriesFrom(
+async function* listEntriesFrom(
   source: Source,
   prefix: string,
   from: Buffer | '' | undefined,
@@ -119,9 +125,9 @@ async function* entriesFrom(
     { prefix: argToBytes(prefix), separator },
     options,
   )) {
-    yield batch.map(({ hasMore, path }) => ({
+    yield batch.map(({ isDirectory, path }) => ({
       path: prefix + bytesToArg(path),
-      isDirectory: hasMore,
+      isDirectory,
     }))
   }
 }
@@ -130,5 +136,5 @@ async function* entriesFrom(
  * Returns the first key that can follow an entry: the end of the prefix range for a directory, or
  * the next possible key for a key.
  */
-const firstKeyAfter = (name: Buffer): Buffer =>
-  name.at(-1) === separator[0] ? prefixEnd(name) : Buffer.concat([name, openEnd])
+const firstKeyAfter = (entryPath: Buffer): Buffer =>
+  entryPath.at(-1) === separator[0] ? prefixEnd(entryPath) : Buffer.concat([entryPath, openEnd])

@@ -8,8 +8,9 @@ export interface ViewLocation {
   readonly view: 'keys' | 'space' | 'cluster' | 'access'
   /** The current directory: a prefix that ends with the separator, or empty for all keys. */
   readonly in: string
+  /** The selected key, if any. */
   readonly key?: string | undefined
-  /** The past moment (a revision or a time) that is shown. */
+  /** The past moment (a revision or a time) that is shown, or undefined for the latest state. */
   readonly at?: string | undefined
   /**
    * Whether the UI shows the state at `at` by itself, instead of comparing it with the latest
@@ -22,13 +23,16 @@ export interface ViewLocation {
    */
   readonly from?: string | undefined
   readonly to?: string | undefined
+  /** The text that is being searched for, if any. */
   readonly find?: string | undefined
+  /** Whether the list shows only the keys that have changed since `at`. */
   readonly isOnlyChanged?: boolean | undefined
-  /** The key whose permissions the access view checks. `may` is the permission to check. */
+  /** The key for which the access view shows who has the permission `may`. */
   readonly who?: string | undefined
   readonly may?: 'read' | 'write' | undefined
 }
 
+/** The parts of the command that depend on the cluster or file, and not on the view. */
 export interface CommandBase {
   /** The start of the command, such as `tsctl --context prod`. */
   readonly command: string
@@ -70,8 +74,8 @@ export function equivalentCommand(location: ViewLocation, { command, from }: Com
   if (isComparison)
     return formatCommand(commandArgs(['diff'], key === undefined ? directoryArgs : [key], fromFlag))
   if (key === undefined) return formatCommand(commandArgs(['ls', '-l'], directoryArgs, fromFlag))
-  // `--rev` takes only revisions. A time requires a backup, and goes into the value of
-  // `--snapshot`.
+  // `get --rev` accepts only a revision. A time can be resolved only in a backup, so it is passed
+  // as `--snapshot BACKUP@TIME`.
   const isRevision = at !== undefined && /^\d+$/.test(at)
   const file = isRevision || from === undefined ? from : sourceFor(at)
   const revisionFlag = isRevision ? ['--rev', at] : []
@@ -79,8 +83,8 @@ export function equivalentCommand(location: ViewLocation, { command, from }: Com
 }
 
 /**
- * Returns the value of `--from` for a moment of the file `from`, or of the cluster if `from` is
- * empty.
+ * Returns the value of `--from` that selects `moment` in the file `from`, such as `backup@20m`. If
+ * `from` is empty, the value refers to the cluster, as in `1800` or `@20m`.
  */
 export const formatSourceAt = (moment: string, from = ''): string =>
   from === '' && /^\d+$/.test(moment) ? moment : `${from}@${moment}`

@@ -52,8 +52,8 @@ export function formatDuration(seconds: number): string {
 }
 
 /**
- * Makes stored text safe to display by escaping invisible characters, bidirectional controls and
- * bytes that are not valid UTF-8.
+ * Makes stored text safe to display by escaping control characters (except tab and newline),
+ * invisible characters, bidirectional controls and bytes that are not valid UTF-8.
  */
 export const escapeInvisible = (text: string): string =>
   text.replace(invisiblePattern, (character) => {

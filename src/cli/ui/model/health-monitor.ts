@@ -37,7 +37,8 @@ export class HealthMonitor {
     return this.#hasNoQuorum
   }
 
-  async cluster(): Promise<ClusterHealth> {
+  /** Returns the result of the latest poll, together with the retained samples. */
+  async getHealth(): Promise<ClusterHealth> {
     // A UI is displaying the status, so poll more often than the background timer does.
     if (this.#clock.now() - this.#polledAtMs > foregroundIntervalMs)
       this.#latestPoll = this.#startPoll()

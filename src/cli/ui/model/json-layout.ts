@@ -5,15 +5,18 @@
 interface EditableJson {
   /** The JSON, indented over several lines. */
   readonly text: string
-  /** Converts edited text back to one line, with the spacing of the original. */
+  /**
+   * Converts edited text back to one line, with the spacing of the original. Text that is no longer
+   * a valid JSON object or array is returned unchanged.
+   */
   toStored(text: string): string
 }
 
 const tokenPattern = /"(?:[^"\\]|\\.)*"|[{}[\],:]|[^\s{}[\],:"]+/g
 
 /**
- * Indents `original` for editing. Returns undefined if it is not a JSON object or array, or if it
- * already has its own formatting.
+ * Indents `original` for editing. Returns undefined if it is not a JSON object or array, or if
+ * `toStored` could not reproduce its whitespace, as when it already spans several lines.
  */
 export function indentForEditing(original: string): EditableJson | undefined {
   if (!isJsonContainer(original)) return undefined

@@ -1,7 +1,7 @@
 // A `Listing` holds the rows (keys) below a prefix, however many there are. Rows are loaded a page
-// at a time around the visible range. Distant pages are evicted and keep only their boundary and
-// row count, so memory use stays flat. Rows that were never loaded form one large page of the same
-// kind:
+// at a time around the visible range. Distant pages are evicted and keep only their row count and
+// the key after which they start, so memory use stays flat. A run of rows that were never loaded is
+// represented like one large evicted page:
 //
 //     rows      0 ………… 999   1000 ……… 1999   2000 ………………………… 998,999   999,000 …… 999,999
 //     page      loaded       evicted         never loaded              loaded and visible
@@ -13,6 +13,7 @@ import type { Row, RowPage, RowsParams } from './protocol.js'
 interface Page {
   /** The key after which the page starts, or undefined for the first page. */
   readonly after: string | undefined
+  /** The number of rows in the page, whether or not they are loaded. */
   readonly count: number
   /** The rows, or undefined if the page was evicted or never loaded. */
   readonly rows: readonly Row[] | undefined
@@ -156,8 +157,9 @@ export function withPage(listing: Listing, index: number, result: RowPage): List
 }
 
 /**
- * Returns the listing resized to `count` rows, so that every row has a position. Only the unloaded
- * page at the end changes its size.
+ * Returns the listing resized to `count` rows, so that the user can scroll to rows that are not
+ * loaded yet. An unloaded page at the end is added or resized for that purpose; loaded pages never
+ * change.
  */
 export function withCount({ pages, hasMore }: Listing, count: number): Listing {
   const missingCount = count - rowCount({ pages, hasMore })

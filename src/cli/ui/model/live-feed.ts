@@ -11,7 +11,10 @@ import type { LiveUpdate, Row } from './protocol.js'
 import { addObservation, downsample, type RevisionObservation } from './revision-times.js'
 import { toRow } from './rows.js'
 
-/** The maximum number of observations to keep. */
+/**
+ * The maximum number of observations (records of when a revision was current) to keep. Beyond that
+ * they are thinned out to half as many.
+ */
 const maxObservations = 100_000
 
 /**

@@ -1,6 +1,7 @@
-// `OldRevisionReader` provides the data that shows how much space old revisions use in a running
-// cluster. Only a complete database reveals that, so it downloads a copy from one member, and only
-// at the user's request. It prefers a follower, which has less work than the leader.
+// `OldRevisionReader` downloads a copy of the database from one member of a running cluster, so
+// that a UI can show how much space old revisions use. etcd's API does not report that for
+// individual keys. The copy is downloaded only at the user's request, and preferably from a
+// follower, which has less work than the leader.
 
 import type { Source } from '../../../data/keyspace/source.js'
 import type { CommandContext } from '../../framework/command.js'
@@ -31,7 +32,9 @@ export class OldRevisionReader {
     const member = chooseMember(await this.#members())
     const { name, size, role = '' } = member ?? {}
     const revision = await (await this.#source?.catch(() => undefined))?.revision()
-    return name === undefined || size === undefined ? undefined : { name, role, size, revision }
+    return name === undefined || size === undefined
+      ? undefined
+      : { memberName: name, role, size, revision }
   }
 
   /** Downloads a new copy and closes the previous one. */

@@ -1,7 +1,8 @@
-// `Planner` makes the changes that a user requests in a UI. Each change first becomes a plan, which
-// is previewed, checked against guards and permissions, and executed exactly as previewed. It can
-// then be undone. A key is written only if it has not changed since the plan was made, so
-// concurrent changes are never overwritten.
+// `Planner` makes the changes that a user requests in a UI. Each change first becomes a plan: a
+// list of steps that each write or delete one key. The plan is checked against the user's
+// permissions and the context's guards (configured write restrictions), previewed, and then
+// executed exactly as previewed. It can be undone afterward. A key is written only if it has not
+// changed since the plan was made, so concurrent changes are never overwritten.
 
 import type { Connection } from '../../../connection/connect.js'
 import { type KeyRange, prefixRange } from '../../../connection/key-range.js'
@@ -20,14 +21,15 @@ import { diffValues } from './value.js'
 
 interface PlannerDeps {
   connect(): Promise<Connection>
-  /** Opens the latest state, bypassing the cache. */
+  /** Opens the latest state of the cluster. It is never served from a cache. */
   openLatest(): Promise<Source>
+  /** Opens the state at a past revision or time. */
   openAt(at: string): Promise<Source>
   /**
    * Creates a recorder of old values, so that a write can still be undone after the next
    * compaction.
    */
-  newUndo(): UndoRecorder
+  createUndoRecorder(): UndoRecorder
   formatCommand(args: readonly string[]): string
   /** The deadline of each RPC. */
   deadlineMs: number
@@ -55,7 +57,7 @@ const separator = Buffer.from('/')
 export class Planner {
   readonly #deps: PlannerDeps
   readonly #plans = new Map<number, PreparedPlan>()
-  readonly #writes = new Map<number, PreparedPlan & { undoableWrites: WriteResult }>()
+  readonly #writes = new Map<number, PreparedPlan & { result: WriteResult }>()
   #lastId = 0
 
   constructor(deps: PlannerDeps) {
@@ -67,7 +69,7 @@ export class Planner {
     const { title, steps, notes, command } = prepared
     const id = ++this.#lastId
     storeBounded(this.#plans, id, prepared)
-    const refusal = await this.#findRejection(steps)
+    const rejection = await this.#findRejection(steps)
     const summarize = await createChangeSummarizer()
     const [firstStep, ...others] = steps
     const isSingleKey = firstStep !== undefined && others.length === 0
@@ -79,14 +81,18 @@ export class Planner {
       lines: isSingleKey
         ? await diffValues(firstStep.key, firstStep.before?.value, firstStep.value)
         : [],
-      undoableWrites: steps.length - deleted,
-      deleted,
+      writtenCount: steps.length - deleted,
+      deletedCount: deleted,
       notes: [...notes],
-      refusal,
+      refusal: rejection,
       command,
     }
   }
 
+  /**
+   * Executes the plan with the given ID. Keys that have changed since it was made, or that the user
+   * may not write, are skipped and reported.
+   */
   async write(id: number): Promise<WriteResult> {
     const prepared = this.#plans.get(id)
     if (prepared === undefined)
@@ -97,23 +103,27 @@ export class Planner {
     async function* changes(): AsyncGenerator<readonly PlannedChange[]> {
       yield prepared?.steps ?? []
     }
-    const undo = this.#deps.newUndo()
+    const undo = this.#deps.createUndoRecorder()
     const revisions = new Set<number>()
-    const { written, deleted, conflicts, denied } = await applyChanges(connection, changes(), {
-      call: callOptions,
-      leaseFor: async (lease) => String(lease),
-      onDone: () => undefined,
-      async onWritten(batch, writeInfo) {
-        revisions.add(writeInfo.revision)
-        await undo.add(
-          batch.map((change) => ({ ...change, isDeleted: change.value === undefined })),
-          writeInfo,
-        )
+    const { writtenCount, deletedCount, conflictingKeys, deniedKeys } = await applyChanges(
+      connection,
+      changes(),
+      {
+        call: callOptions,
+        leaseFor: async (lease) => String(lease),
+        onProgress: () => undefined,
+        async onWritten(batch, writeInfo) {
+          revisions.add(writeInfo.revision)
+          await undo.add(
+            batch.map((change) => ({ ...change, isDeleted: change.value === undefined })),
+            writeInfo,
+          )
+        },
       },
-    }).finally(() => undo.finish())
+    ).finally(() => undo.finish())
     const skippedKeys = [
-      ...conflicts.map((key) => ({ key: bytesToArg(key), reason: 'changed' as const })),
-      ...denied.map((key) => ({ key: bytesToArg(key), reason: 'denied' as const })),
+      ...conflictingKeys.map((key) => ({ key: bytesToArg(key), reason: 'changed' as const })),
+      ...deniedKeys.map((key) => ({ key: bytesToArg(key), reason: 'denied' as const })),
     ]
     const skippedKeySet = new Set(skippedKeys.map(({ key }) => key))
     const steps = prepared.steps.filter(({ key }) => !skippedKeySet.has(bytesToArg(key)))
@@ -127,26 +137,26 @@ export class Planner {
     const result = {
       id: writeId,
       title: prepared.title,
-      undoableWrites: written,
-      deleted,
+      writtenCount,
+      deletedCount,
       revision,
       skippedKeys,
     }
-    storeBounded(this.#writes, writeId, { ...prepared, steps, command, undoableWrites: result })
+    storeBounded(this.#writes, writeId, { ...prepared, steps, command, result })
     return result
   }
 
   /** Returns the writes that can be undone, newest first. */
   undoableWrites(): WriteResult[] {
-    return [...this.#writes.values()].map(({ undoableWrites }) => undoableWrites).reverse()
+    return [...this.#writes.values()].map(({ result }) => result).reverse()
   }
 
   async #findRejection(steps: readonly PlannedChange[]): Promise<string | undefined> {
     const connection = await this.#deps.connect()
     for (const { key, value } of steps) {
       const deleted = value === undefined ? { key, range_end: Buffer.alloc(0) } : undefined
-      const refusal = connection.guard?.refusal(deleted)
-      if (refusal !== undefined) return `${refusal.message}; ${refusal.hint}`
+      const rejection = connection.guard?.refusal(deleted)
+      if (rejection !== undefined) return `${rejection.message}; ${rejection.hint}`
     }
     async function* changes(): AsyncGenerator<readonly PlannedChange[]> {
       yield steps
@@ -213,7 +223,7 @@ export class Planner {
     const lease = kv?.lease ?? 0n
     const step = {
       key,
-      expected: revision,
+      expectedModRevision: revision,
       value: argToBytes(value),
       lease,
       before: copyContent(kv),
@@ -226,15 +236,23 @@ export class Planner {
 
   async #deletionSteps(range: KeyRange): Promise<PlannedChange[]> {
     const steps = new StepCollector()
-    for await (const kvs of (await this.#deps.openLatest()).pairs(range, { detail: 'values' })) {
+    for await (const kvs of (await this.#deps.openLatest()).keyValues(range, {
+      detail: 'values',
+    })) {
       for (const kv of kvs) {
         const { modRevision: expected } = kv
         const before = copyContent(kv)
-        steps.add({ key: Buffer.from(kv.key), before, expected, value: undefined, lease: 0n })
+        steps.add({
+          key: Buffer.from(kv.key),
+          before,
+          expectedModRevision: expected,
+          value: undefined,
+          lease: 0n,
+        })
       }
     }
-    rejectKubernetesObjects(steps.all)
-    return steps.all
+    rejectKubernetesObjects(steps.steps)
+    return steps.steps
   }
 
   async #prepareRestore({
@@ -242,33 +260,35 @@ export class Planner {
     prefix,
     at,
   }: ChangeIntent & { what: 'putBack' }): Promise<PreparedPlan> {
-    const [now, wanted] = [await this.#deps.openLatest(), await this.#deps.openAt(at)]
-    const level: KeyDirectory = { prefix: argToBytes(key ?? prefix), separator }
+    const [latest, desired] = [await this.#deps.openLatest(), await this.#deps.openAt(at)]
+    const directory: KeyDirectory = { prefix: argToBytes(key ?? prefix), separator }
     const ranges =
       key === undefined
-        ? directoryRanges(level).slice(-1)
-        : [{ key: level.prefix, range_end: Buffer.alloc(0) }]
+        ? directoryRanges(directory).slice(-1)
+        : [{ key: directory.prefix, range_end: Buffer.alloc(0) }]
     const rules = { prune: key !== undefined, onlyNew: false, leases: 'skip' } as const
     const steps = new StepCollector()
     const skippedCounts = { extra: 0, leased: 0 }
-    for await (const batch of planSync({ current: now, desired: wanted }, ranges, rules)) {
+    for await (const batch of planSync({ current: latest, desired }, ranges, rules)) {
       for (const change of batch) {
         if (typeof change !== 'string') steps.add(copyChange(change))
         else if (change === 'extra' || change === 'leased') skippedCounts[change]++
       }
     }
-    rejectKubernetesObjects(steps.all)
+    rejectKubernetesObjects(steps.steps)
     const notes = [
       ...skippedKeysNote(skippedCounts.extra, ['is newer and stays', 'are newer and stay']),
       ...skippedKeysNote(skippedCounts.leased, ['has a lease and stays', 'have a lease and stay']),
     ]
-    // `rollback` keeps a key that was created later unless it has `--prune`, which would also
-    // affect the keys below it. Print `del` in that case.
-    const deletesKey = key !== undefined && steps.all.some(({ value }) => value === undefined)
+    // If the key did not exist at `at`, the equivalent command is `del`. `rollback` would delete
+    // the key only with `--prune`, which would also affect the keys below it.
+    const deletesKey = key !== undefined && steps.steps.some(({ value }) => value === undefined)
     const childRanges = key === undefined ? [] : [prefixRange(argToBytes(`${key}/`))]
-    const counts = await Promise.all([now, wanted].map((source) => source.counts(childRanges)))
-    // `rollback` also restores the keys below a key. With a different separator there are none, so
-    // only the key itself is restored.
+    const counts = await Promise.all(
+      [latest, desired].map((source) => source.countKeys(childRanges)),
+    )
+    // `rollback KEY` also restores the keys below `KEY/`. If there are any, `--separator //`
+    // excludes them, so that the command restores only the key itself.
     const separatorFlags = counts.flat().some(Boolean) ? ['--separator', '//'] : []
     const args = deletesKey
       ? commandArgs(['del'], [key])
@@ -278,17 +298,19 @@ export class Planner {
           ['--from', formatSourceAt(at), ...separatorFlags],
         )
     const title = `Put ${key ?? (prefix || 'all keys')} back as at ${at}`
-    return { title, steps: steps.all, notes, command: this.#deps.formatCommand(args) }
+    return { title, steps: steps.steps, notes, command: this.#deps.formatCommand(args) }
   }
 
-  async #prepareUndo(write: number): Promise<PreparedPlan> {
-    const executedPlan = this.#writes.get(write)
+  async #prepareUndo(writeId: number): Promise<PreparedPlan> {
+    const executedPlan = this.#writes.get(writeId)
     if (executedPlan === undefined)
       throw new ScreenError('this change is too old to be undone here')
-    const now = await (await this.#deps.openLatest()).get(executedPlan.steps.map(({ key }) => key))
+    const latest = await (await this.#deps.openLatest()).get(
+      executedPlan.steps.map(({ key }) => key),
+    )
     let changedSinceCount = 0
     const steps = executedPlan.steps.flatMap((step, index): PlannedChange[] => {
-      const kv = now[index]
+      const kv = latest[index]
       const isUnchangedSinceWrite =
         step.value === undefined ? kv === undefined : kv?.value.equals(step.value) === true
       if (!isUnchangedSinceWrite) {
@@ -297,7 +319,9 @@ export class Planner {
       }
       const { value, lease = 0n } = step.before ?? {}
       const expected = kv?.modRevision ?? 0
-      return [{ key: step.key, before: copyContent(kv), expected, value, lease }]
+      return [
+        { key: step.key, before: copyContent(kv), expectedModRevision: expected, value, lease },
+      ]
     })
     const notes = skippedKeysNote(changedSinceCount, [
       'was changed since and stays',
@@ -337,14 +361,14 @@ const copyContent = (kv: PlannedChange['before']): PlannedChange['before'] =>
 
 /** Collects the changes of a plan, and throws once they exceed the size limits. */
 class StepCollector {
-  readonly all: PlannedChange[] = []
+  readonly steps: PlannedChange[] = []
   #sizeBytes = 0
 
   add(step: PlannedChange): void {
     const { key, value, before } = step
-    this.all.push(step)
+    this.steps.push(step)
     this.#sizeBytes += key.length + (value?.length ?? 0) + (before?.value.length ?? 0)
-    if (this.all.length <= maxSteps && this.#sizeBytes <= maxPlanBytes) return
+    if (this.steps.length <= maxSteps && this.#sizeBytes <= maxPlanBytes) return
     throw new ScreenError(
       `more than ${maxSteps} keys, or too much data, to change in the UI: use the command line`,
     )

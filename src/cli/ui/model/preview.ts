@@ -16,8 +16,8 @@ const imageFormats: readonly (readonly [type: string, name: string, mark: string
 ]
 
 /**
- * Detects an image format by its magic bytes. SVG is deliberately not detected, because it is
- * markup that can contain scripts.
+ * Detects an image format by its magic bytes, and returns its MIME type and display name. SVG is
+ * deliberately not detected, because it is markup that can contain scripts.
  */
 export function detectImageFormat(
   value: Buffer,

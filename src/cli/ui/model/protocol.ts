@@ -9,8 +9,8 @@
 import type { Interval, RevisionObservation } from './revision-times.js'
 
 /**
- * A point in a source's history, written as it is after `@` in a source: a revision such as `1800`,
- * or a time. Undefined means the latest state.
+ * A point in a source's history: a revision such as `1800`, or a time. It has the same syntax as
+ * the part after `@` in `--from backup@20m`. Undefined means the latest state.
  */
 export type Moment = string | undefined
 
@@ -57,8 +57,8 @@ export interface Methods {
   /** Describes a member's database file. The result is undefined if the source is not a cluster. */
   file: { params: object; result: DatabaseFile | undefined }
   /**
-   * Downloads the copy that `DatabaseFile.copy` describes. After that, `space` also reports the
-   * size of old revisions.
+   * Downloads a copy of a member's database (see `DatabaseCopy`). After that, `space` also reports
+   * the size of old revisions.
    */
   oldRevisions: { params: object; result: { revision: number } }
   cluster: { params: object; result: ClusterHealth }
@@ -75,8 +75,8 @@ export interface StreamMethods {
   /** Searches below a prefix for keys whose name or value contains the text. */
   find: { params: { prefix: string; text: string; at: Moment }; result: SearchBatch }
   /**
-   * Like `rows`, but returns only keys that changed since the moment. Each result contains all rows
-   * found so far.
+   * Like `rows`, but returns only keys that changed since the moment `at`. Each result contains all
+   * rows found so far.
    */
   changes: { params: RowsParams; result: RowPage & { scannedCount: number } }
   /** Streams the changes that clients make from now on. */
@@ -118,13 +118,18 @@ export interface Timeline {
   problem: string | undefined
 }
 
-/** The description of a session's source and initial view, which a UI requests first. */
+/**
+ * The description of a session's source and initial view. It is the first thing that a UI requests.
+ */
 export interface SessionInfo {
   version: string
   /** The name of the source, as shown in the header. */
   name: string
   kind: 'cluster' | 'file'
-  /** The start of every equivalent command, such as `tsctl --context prod`. */
+  /**
+   * The start of every tsctl command that the UI shows as the equivalent of a view, such as `tsctl
+   * --context prod`.
+   */
   command: string
   /** The value of `--from` in such commands, or undefined if the source is a cluster. */
   from: string | undefined
@@ -133,7 +138,10 @@ export interface SessionInfo {
   key: string | undefined
   at: Moment
   canWrite: boolean
-  /** The reason why a guard rejects all writes, if one does. */
+  /**
+   * The reason why the context's guard (its configured write restrictions) rejects all writes, if
+   * it does.
+   */
   refusal: string | undefined
   /** The prefixes below which keys cannot be deleted. */
   protected: string[]
@@ -154,7 +162,7 @@ export type EntryPage = { names: DirectoryEntry[]; hasMore: boolean }
 
 /** An entry of a directory, which is either a key or a subdirectory. */
 export interface DirectoryEntry {
-  /** The full path. That of a directory ends with the separator. */
+  /** The full path. It ends with `/` if the entry is a directory. */
   path: string
   isDirectory: boolean
 }
@@ -193,11 +201,14 @@ export interface Row {
   /** The preview of the value, or undefined if the key has been deleted. */
   value: Preview | undefined
   /**
-   * When comparing with a moment: the value at that moment, or undefined if the key did not exist
-   * yet.
+   * If the rows are compared with a past moment, the value at that moment. It is undefined if the
+   * key did not exist then.
    */
   oldValue?: Preview | undefined
-  /** When comparing with a moment: how the key has changed since then, if it has. */
+  /**
+   * If the rows are compared with a past moment, how the key has changed since then. It is
+   * undefined for an unchanged key.
+   */
   mark?: ChangeKind | undefined
 }
 
@@ -226,7 +237,9 @@ export interface ValueDetails {
   /** The type of the value, such as `JSON`, `text`, `v1 ConfigMap` or `PNG image`. */
   kind: string
   size: number
-  created: number
+  /** The revision at which the key was created. */
+  createRevision: number
+  /** The revision of the key's last change. */
   revision: number
   version: number
   /** The key's lease. `seconds` is its granted TTL, or undefined if the lease no longer exists. */
@@ -243,11 +256,12 @@ export interface ValueDetails {
   /** Whether only the start of the value is included. */
   isTruncated: boolean
   /**
-   * Whether the value is withheld because it is a secret. `isRevealed` in the request includes it.
+   * Whether the value is withheld because it is a secret. A request with `isRevealed` returns the
+   * value.
    */
   isMasked: boolean
   /** For an object that only Kubernetes should change, the kubectl command that changes it. */
-  managedBy: string | undefined
+  kubectlHint: string | undefined
   /** The value as a `data:` URL, if it is an image. */
   imageUrl: string | undefined
 }
@@ -263,8 +277,8 @@ export interface KeyHistory {
 
 export interface KeyChange {
   revision: number
-  // `from` and `to` are readable revisions before and after the change. They are equal if the
-  // earlier state is unknown.
+  // `from` and `to` are revisions at which the key can be read as it was before and after the
+  // change. They are equal if the earlier state is unknown.
   from: number
   to: number
   /** The time of the change in milliseconds since the Unix epoch, if it is known. */
@@ -291,7 +305,8 @@ export interface ValueComparison {
 
 export interface SpaceUsage {
   /** The entries of the directory, largest first. */
-  names: Usage[]
+  entries: Usage[]
+  /** The sum of the entries that are too small to be listed. */
   rest: Usage
   total: Usage
 }
@@ -309,7 +324,7 @@ export interface DatabaseFile {
  * to.
  */
 export interface DatabaseCopy {
-  name: string
+  memberName: string
   /** The member's role: `follower`, or `leader` if no follower is available. */
   role: string
   /** The number of bytes that are downloaded and stored temporarily on this machine. */
@@ -319,7 +334,10 @@ export interface DatabaseCopy {
 }
 
 export interface Usage {
-  /** The full path. It is empty for the sum of the entries that are too small to show. */
+  /**
+   * The full path. It is empty if this `Usage` is the sum of the entries that are too small to
+   * show.
+   */
   name: string
   keyCount: number
   bytes: number
@@ -330,6 +348,7 @@ export interface Usage {
 }
 
 export interface ClusterHealth {
+  /** A short summary of the cluster's health, for display. */
   verdict: string
   state: 'good' | 'worse' | 'bad'
   members: MemberHealth[]
@@ -348,8 +367,8 @@ export interface MemberHealth {
   inUse: number | undefined
   quota: number | undefined
   raftLag: number | undefined
-  // If only this is undefined, the member is responding slowly and the other metrics are from an
-  // earlier poll.
+  // If this is undefined but the other metrics are set, the member is responding slowly and those
+  // metrics are from an earlier poll.
   roundTripMs: number | undefined
   // Problems of a member that does respond, such as no leader, a full disk or alarms.
   warnings: string[]
@@ -369,8 +388,10 @@ export interface HealthSample {
 
 /** The result of one check of `tsctl doctor`. */
 export interface Finding {
+  /** The name of the check. */
   step: string
   result: 'ok' | 'warning' | 'failure'
+  /** What the check observed. */
   seen: string
   remedy: string | undefined
 }
@@ -381,6 +402,7 @@ export interface AccessOverview {
    * not report it.
    */
   isEnabled: boolean | undefined
+  /** The error message if the users and roles cannot be read. */
   problem: string | undefined
   users: { name: string; roles: string[] }[]
   roles: { name: string; grants: Grant[] }[]
@@ -408,6 +430,7 @@ export interface LeaseSummary {
   secondsLeft: number
   secondsGranted: number
   keys: string[]
+  /** Whether the lease has more keys than `keys` lists. */
   isTruncated: boolean
 }
 
@@ -426,12 +449,13 @@ export interface Plan {
   /** The ID to pass to `write`. */
   id: number
   title: string
-  /** The first of the planned changes. A large plan lists only some of them. */
+  /** The planned changes. For a large plan, only the first ones are listed. */
   items: PlanItem[]
   /** The diff of the value, if the plan changes a single key. */
   lines: ValueComparison['lines']
-  undoableWrites: number
-  deleted: number
+  /** The number of keys that the plan creates or changes. */
+  writtenCount: number
+  deletedCount: number
   /** Notes on which keys stay unchanged, and why. */
   notes: string[]
   /** The reason why the plan cannot be executed, if there is one. */
@@ -450,8 +474,9 @@ export interface WriteResult {
   /** The ID to pass in an `undo` intent. */
   id: number
   title: string
-  undoableWrites: number
-  deleted: number
+  /** The number of keys that were created or changed. */
+  writtenCount: number
+  deletedCount: number
   revision: number
   /**
    * The keys that were skipped because another client changed them or the user may not write them.

@@ -11,19 +11,20 @@ const maxScannedKeys = 20_000
 const maxRecentRows = 12
 
 /**
- * Returns the key count and the latest changes. Keys last changed at or before the revision
- * `oldest` are omitted, because those changes predate the history.
+ * Returns the key count and the latest changes. `oldest` is the oldest revision that can still be
+ * viewed. Keys last changed at or before it are omitted, because those changes predate the
+ * available history.
  */
-export async function recentChanges(
+export async function findRecentChanges(
   source: Source,
   prefix: string,
   oldest: number,
 ): Promise<RecentChanges> {
   const range = prefixRange(argToBytes(prefix))
-  const [count = 0] = await source.counts([range])
+  const [count = 0] = await source.countKeys([range])
   if (count > maxScannedKeys) return { count, rows: [] }
   let newest: { key: Buffer; revision: number }[] = []
-  for await (const kvs of source.pairs(range)) {
+  for await (const kvs of source.keyValues(range)) {
     for (const { key, modRevision: revision } of kvs) {
       if (revision > oldest) newest.push({ key: Buffer.from(key), revision })
       if (newest.length > 100) newest = mostRecent(newest)

@@ -4,7 +4,7 @@
 // start of its own:
 //
 //     revision  48294               48299
-//               23:40 ── 23:44      23:44 ── 23:58       48299 was written at 23:44
+//     observed  23:40 ── 23:44      23:44 ── 23:58       48299 was written at 23:44
 //
 // The module is pure and uses no Node APIs, because the web UI also runs it in the browser.
 

@@ -19,8 +19,8 @@ import { seekToOffset } from './seek.js'
 const maxPageBytes = 16 * 1024 * 1024
 
 /**
- * Returns a page of the current keys. If `older` is given, each row also has the value in that
- * source, and deleted keys are included.
+ * Returns a page of the keys in `now`, the latest state. If the past state `older` is given, each
+ * row also has the value in that state, and keys deleted since then are included.
  */
 export async function listRows(
   { older, now }: { older: Source | undefined; now: Source },
@@ -30,11 +30,11 @@ export async function listRows(
   const requestedRange = requestedKeyRange(params)
   const sources = older === undefined ? [now] : [now, older]
   const { range, skip, skipped } = await findPageStart(sources, requestedRange, params)
-  const options = { detail: 'values', firstMax: skip + max + 1 } as const
+  const options = { detail: 'values', firstBatchMax: skip + max + 1 } as const
   const batches =
     older === undefined
-      ? now.pairs(range, options)
-      : mergeByKey(older.pairs(range, options), now.pairs(range, options))
+      ? now.keyValues(range, options)
+      : mergeByKey(older.keyValues(range, options), now.keyValues(range, options))
   const rows: Row[] = []
   let remainingSkip = skip
   let sizeBytes = 0
@@ -107,7 +107,7 @@ async function findPageStart(sources: readonly Source[], range: KeyRange, params
   if (near === undefined && skip === 0) return { range, skip: 0, skipped: 0 }
   const precedingRange = near === undefined ? range : { ...range, range_end: argToBytes(near) }
   const counts = await Promise.all(
-    sources.map(async (source) => (await source.counts([precedingRange]))[0] ?? 0),
+    sources.map(async (source) => (await source.countKeys([precedingRange]))[0] ?? 0),
   )
   const count = Math.max(...counts)
   // Center the page on `near`. If `skip` is past the end because keys were deleted, use the last
@@ -185,7 +185,7 @@ export async function* searchRows(
     return matches(kv, nameOffset)
   }
   const range = prefixRange(argToBytes(prefix))
-  for await (const kvs of source.pairs(range, { detail: 'values', isWanted: countAndMatch })) {
+  for await (const kvs of source.keyValues(range, { detail: 'values', isWanted: countAndMatch })) {
     for (const kv of kvs.slice(0, maxMatches - count)) rows.push(toRow(kv))
     count += rows.length
     if (count >= maxMatches) break

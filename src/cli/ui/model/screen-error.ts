@@ -6,8 +6,8 @@ export class ScreenError extends Error {
   override readonly name = 'ScreenError'
 
   /**
-   * Whether a retry may succeed, because the cause is something other than a rejection by the
-   * cluster.
+   * Whether a retry may succeed. That is the case if the error has an underlying cause, and that
+   * cause is not a rejection of the user's credentials or permissions.
    */
   get isTransient(): boolean {
     return this.cause !== undefined && !isRejection(this.cause)

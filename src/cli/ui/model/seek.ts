@@ -1,13 +1,15 @@
-// This module finds the key at a given offset in a large range. Keys have no index, but every
-// source can count the keys in a range, and most can do so without reading them. The range is
-// therefore split into subranges, and the one that contains the offset is split again:
+// This module finds the key at a given offset in a large range. Keys cannot be looked up by offset,
+// but every source (a cluster, a file or a backup) can count the keys in a range, and most can do
+// so without reading them. The range is therefore split into subranges, and the one that contains
+// the offset is split again:
 //
-//     /a/0000 … /a/9999, row 7,250      /a/0 … /a/6    7,000 keys
-//                                       /a/7           1,000 keys: contains the row
+//     range              offset     subranges      key count
+//     /a/0000 … /a/9999  7,250      /a/0 … /a/6    7,000
+//                                   /a/7           1,000 (contains the offset)
 import { type KeyRange, openEnd, prefixEnd } from '../../../connection/key-range.js'
 import type { Source } from '../../../data/keyspace/source.js'
 
-type CountableSource = Pick<Source, 'pairs' | 'counts'>
+type CountableSource = Pick<Source, 'keyValues' | 'countKeys'>
 
 /** A position, given as a key range and the number of keys to skip at its start. */
 export interface RangePosition {
@@ -19,8 +21,9 @@ export interface RangePosition {
 const maxKeysToSkip = 500
 
 /**
- * The maximum number of bytes of the first key that one round splits on. Later bytes are handled in
- * the next round.
+ * Each round of `seekToOffset` splits the range at the ends of prefixes of its first key. This is
+ * the maximum number of prefix lengths that one round tries; longer prefixes are left to the next
+ * round.
  */
 const maxBytesPerRound = 64
 
@@ -78,7 +81,7 @@ function commonPrefixLength({ key, range_end: end }: KeyRange): number {
 }
 
 async function firstKey(source: CountableSource, range: KeyRange): Promise<Buffer | undefined> {
-  for await (const [kv] of source.pairs(range, { firstMax: 1 })) if (kv) return kv.key
+  for await (const [kv] of source.keyValues(range, { firstBatchMax: 1 })) if (kv) return kv.key
   return undefined
 }
 
@@ -100,7 +103,7 @@ async function narrowToSubrange(
     range_end: starts[index + 1] ?? end,
   }))
   let remaining = skip
-  for (const [index, count] of (await source.counts(subranges)).entries()) {
+  for (const [index, count] of (await source.countKeys(subranges)).entries()) {
     const subrange = subranges[index]
     if (subrange && (remaining <= count || index === subranges.length - 1))
       return { range: subrange, skip: remaining }

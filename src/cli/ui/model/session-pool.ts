@@ -17,20 +17,23 @@ export interface SessionPool {
   close(): Promise<void>
 }
 
-/** The maximum number of open sessions. Each one keeps polling its cluster. */
+/**
+ * The maximum number of open sessions. It is small because each session of a cluster keeps polling
+ * that cluster.
+ */
 const maxOpenSessions = 8
 
-export function createSessionPool(deps: Omit<SessionDeps, 'sources'>): SessionPool {
+export function createSessionPool(deps: Omit<SessionDeps, 'listSources'>): SessionPool {
   const { ctx, file } = deps
   const initialContextName = file === undefined ? ctx.settings.context?.name : undefined
   const initialDeps: SessionDeps = {
     ...deps,
-    async sources() {
-      const home =
+    async listSources() {
+      const initialSource =
         initialContextName === undefined
           ? (file?.path ?? (await ctx.endpoints()).join(', '))
           : undefined
-      return { ...(await listSources(ctx)), initialSource: home }
+      return { ...(await listSources(ctx)), initialSource }
     },
   }
   /** The open sessions, with the most recently used one last. */

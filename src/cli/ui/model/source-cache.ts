@@ -14,8 +14,8 @@ import { ScreenError } from './screen-error.js'
 import { withSerializableReads } from './serializable-reads.js'
 
 /**
- * The maximum number of open sources: the latest state, one past moment, and the two sides of a
- * comparison.
+ * The maximum number of moments at which the source stays open: the latest state, one past moment,
+ * and the two sides of a comparison.
  */
 const maxOpenSources = 4
 
@@ -113,8 +113,9 @@ export class SourceCache {
   async #open(ctx: CommandContext, moment: Moment): Promise<Source> {
     const { spec, path: readablePath } = this.#deps
     const source = await openCommandSource(ctx, specAtMoment(spec, moment))
-    // A cluster source takes its revision from its first response. Without this read it would
-    // request a key that the user may not be allowed to read.
+    // A cluster source takes its revision from its first response. Read a permitted key first,
+    // because the source would otherwise learn its revision by requesting a key that the user may
+    // not be allowed to read.
     if (spec === undefined && readablePath !== '') await source.get([argToBytes(readablePath)])
     return source
   }

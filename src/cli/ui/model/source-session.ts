@@ -26,7 +26,7 @@ import type {
   SourceList,
   StreamMethods,
 } from './protocol.js'
-import { recentChanges } from './recent-changes.js'
+import { findRecentChanges } from './recent-changes.js'
 import { listRows, searchRows, streamChangedRows, toRow } from './rows.js'
 import { ScreenError } from './screen-error.js'
 import { SourceCache } from './source-cache.js'
@@ -51,9 +51,9 @@ export interface SessionDeps {
   /** Creates a function that polls the status of the members each time it is called. */
   createHealthPoller(ctx: CommandContext): () => Promise<HealthPoll>
   /** Runs the checks of `tsctl doctor`. */
-  findings(ctx: CommandContext): Promise<readonly Finding[]>
+  runDoctorChecks(ctx: CommandContext): Promise<readonly Finding[]>
   /** Lists the other sources that the UI can switch to. */
-  sources(): Promise<SourceList>
+  listSources(): Promise<SourceList>
 }
 
 /** One handler for each request/response method of the UI protocol. */
@@ -96,10 +96,10 @@ export function createSourceSession(deps: SessionDeps): SourceSession {
   const health = isCluster ? new HealthMonitor(deps.createHealthPoller(ctx), ctx.clock) : undefined
   const hasNoQuorum = (): boolean => health?.hasNoQuorum ?? false
   const cache = new SourceCache({ ctx, spec: file, live, path: deps.path, hasNoQuorum })
-  const folder = isCluster ? ctx.settings.context?.backup : file.path
+  const folder = isCluster ? ctx.settings.context?.backupLocation : file.path
   const timeline = new TimelineLoader(ctx, { isCluster, folder, live, path: deps.path })
   const oldRevisionReader =
-    health && new OldRevisionReader(ctx, async () => (await health.cluster()).members)
+    health && new OldRevisionReader(ctx, async () => (await health.getHealth()).members)
   let planner: Promise<Planner> | undefined
   let initialInfo: Promise<InitialInfo> | undefined
   const start = async (): Promise<SessionInfo> => {
@@ -113,8 +113,8 @@ export function createSourceSession(deps: SessionDeps): SourceSession {
       initialInfo = undefined
       throw error
     })
-    // The first call blocks the whole UI and has only just read the revision, so it is not read
-    // again.
+    // The UI shows nothing until the first call returns. That call has only just read the revision,
+    // so it does not read it again.
     const revision = isFirst ? info.revision : await (await cache.at(undefined)).revision()
     return { ...info, revision, writes: (await planner)?.undoableWrites() ?? [] }
   }
@@ -130,7 +130,7 @@ export function createSourceSession(deps: SessionDeps): SourceSession {
         const rows = includeRows && keyMethods.rows(params).catch(() => undefined)
         return { ...info, rows: (await rows) || undefined }
       },
-      sources: () => deps.sources(),
+      sources: () => deps.listSources(),
       ...keyMethods,
       async space({ prefix, at }) {
         // Prefer the database copy if there is one: unlike the cluster's API, it shows the size of
@@ -190,9 +190,9 @@ function keyHandlers(
   MethodHandlers,
   'start' | 'sources' | 'space' | keyof typeof fileHandlers | keyof typeof readOnlyHandlers
 > {
-  const now = (): Promise<Source> => cache.at(undefined)
+  const openLatest = (): Promise<Source> => cache.at(undefined)
   return {
-    timeline: async () => timeline.load(await now()),
+    timeline: async () => timeline.load(await openLatest()),
     async moment({ at }) {
       const revision = await (await cache.at(at)).revision()
       return { revision, time: await timeline.timeOfRevision(revision) }
@@ -200,28 +200,29 @@ function keyHandlers(
     async levels({ prefix, at }) {
       // List both states, so that directories created or deleted since the moment appear with their
       // changes.
-      const sources = at === undefined ? [await now()] : [await cache.at(at), await now()]
+      const sources =
+        at === undefined ? [await openLatest()] : [await cache.at(at), await openLatest()]
       return listSubdirectories(sources, prefix)
     },
     names: async (params) => listEntries(await cache.at(params.at), params),
     async counts({ prefixes, at }) {
       const ranges = prefixes.map((prefix) => prefixRange(argToBytes(prefix)))
-      return { counts: await (await cache.at(at)).counts(ranges) }
+      return { counts: await (await cache.at(at)).countKeys(ranges) }
     },
     async rows(params) {
       const older = params.at === undefined ? undefined : await cache.at(params.at)
-      return listRows({ older, now: await now() }, params)
+      return listRows({ older, now: await openLatest() }, params)
     },
     async previews({ keys, at }) {
       const kvs = await (await cache.at(at)).get(keys.map(argToBytes))
       return { rows: kvs.map((kv) => (kv === undefined ? null : toRow(kv))) }
     },
     async recent({ prefix }) {
-      const source = await now()
-      return recentChanges(source, prefix, (await timeline.load(source)).oldest)
+      const source = await openLatest()
+      return findRecentChanges(source, prefix, (await timeline.load(source)).oldest)
     },
     async marks({ prefixes, at }, signal) {
-      const sides = { older: await cache.at(at), now: await now() }
+      const sides = { older: await cache.at(at), now: await openLatest() }
       return { marks: await countChangesBelow(sides, prefixes, signal) }
     },
     async value({ key, at, isRevealed = false }) {
@@ -230,7 +231,7 @@ function keyHandlers(
       return kv && loadValueDetails(kv, { source, isRevealed })
     },
     async history({ key }) {
-      const source = await now()
+      const source = await openLatest()
       const { oldest } = await timeline.load(source)
       const timeOf = (revision: number) => timeline.timeOfRevision(revision)
       return loadKeyHistory(argToBytes(key), source, { oldest, timeOf })
@@ -307,13 +308,13 @@ function wrapHandlers<A extends Partial<MethodHandlers>>(
 }
 
 function clusterHandlers(
-  { ctx, findings }: SessionDeps,
+  { ctx, runDoctorChecks }: SessionDeps,
   { health, oldRevisionReader }: { health: HealthMonitor; oldRevisionReader: OldRevisionReader },
 ): HandlersFor<keyof typeof fileHandlers> {
   const callOptions = { deadlineMs: ctx.globals.commandTimeoutMs }
   return {
-    cluster: () => health.cluster(),
-    findings: async () => ({ findings: [...(await findings(ctx))] }),
+    cluster: () => health.getHealth(),
+    findings: async () => ({ findings: [...(await runDoctorChecks(ctx))] }),
     access: async () => loadAccessOverview(await ctx.connect(), callOptions),
     async file() {
       const { maintenance } = await ctx.connect()
@@ -347,17 +348,20 @@ const readOnlyHandlers = {
   write: async () => rejectRequest('this session is read-only'),
 }
 
-/** Loads the planner lazily for the first change, so that it does not delay the first keys. */
+/**
+ * Loads the planner, which previews and executes writes. It is loaded only when the user makes the
+ * first change, so that it does not delay showing the first keys.
+ */
 async function loadPlanner({ ctx }: SessionDeps, cache: SourceCache): Promise<Planner> {
-  const [{ Planner: Plans }, { createUndoRecorder }] = await Promise.all([
+  const [{ Planner: PlannerClass }, { createUndoRecorder }] = await Promise.all([
     import('./planner.js'),
     import('../../framework/undo.js'),
   ])
-  return new Plans({
+  return new PlannerClass({
     connect: () => ctx.connect(),
     openLatest: () => cache.reopenLatest(),
     openAt: (at) => cache.at(at),
-    newUndo: () => createUndoRecorder(ctx),
+    createUndoRecorder: () => createUndoRecorder(ctx),
     formatCommand: (args) => formatSuggestedCommand(args, ctx),
     deadlineMs: ctx.globals.commandTimeoutMs,
   })

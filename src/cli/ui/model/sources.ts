@@ -6,7 +6,7 @@ import { locateContextsFile } from '../../framework/contexts/location.js'
 import type { SourceList } from './protocol.js'
 import type { Interval } from './revision-times.js'
 
-type SourceListDeps = Pick<CommandContext, 'env' | 'files' | 'bucket'>
+type SourceListDeps = Pick<CommandContext, 'env' | 'files' | 'openBucket'>
 
 export async function listSources(ctx: SourceListDeps): Promise<Omit<SourceList, 'initialSource'>> {
   const { env, files } = ctx
@@ -21,7 +21,7 @@ export async function listSources(ctx: SourceListDeps): Promise<Omit<SourceList,
   try {
     const contexts = await readContexts(contextsLocation)
     for (const name of contexts.names) {
-      const { values, guard, backup: folder } = contexts.context(name, true)
+      const { values, guard, backupLocation: folder } = contexts.getContext(name, true)
       const addresses = Array.isArray(values.endpoints) ? values.endpoints : [values.discoverySrv]
       sources.clusters.push({
         name,

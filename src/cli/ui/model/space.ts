@@ -11,7 +11,10 @@ import type { SpaceUsage, Usage } from './protocol.js'
 const maxEntries = 300
 const maxChildren = 80
 
-/** A directory with a single subdirectory is collapsed, so more levels are read than are shown. */
+/**
+ * The number of directory levels to measure. The treemap shows only two, but `pruneTree` skips
+ * directories whose only entry is a subdirectory, so it needs the deeper ones.
+ */
 const maxDepth = 5
 
 type UsageTree = Usage & { children: UsageTree[] }
@@ -20,15 +23,18 @@ export async function loadSpaceUsage(
   source: Pick<Source, 'usage'>,
   prefix: string,
 ): Promise<SpaceUsage> {
-  const level = { prefix: argToBytes(prefix), separator: Buffer.from('/') }
-  const base = bytesToArg(childPrefix(level))
-  const measured = await measureDirectory(source, level, { depthMax: maxDepth, namesMax: 50_000 })
+  const directory = { prefix: argToBytes(prefix), separator: Buffer.from('/') }
+  const base = bytesToArg(childPrefix(directory))
+  const measured = await measureDirectory(source, directory, {
+    depthMax: maxDepth,
+    entriesMax: 50_000,
+  })
   const toTree = ({ path, ...sizes }: EntryUsage): UsageTree => {
     const { keyCount, bytes: size, pastBytes } = sizes
     return { name: base + bytesToArg(path), keyCount, bytes: size, pastBytes, children: [] }
   }
   const trees = new Map(
-    measured.names.map((entry) => [base + bytesToArg(entry.path), toTree(entry)]),
+    measured.entries.map((entry) => [base + bytesToArg(entry.path), toTree(entry)]),
   )
   const topLevel: UsageTree[] = []
   for (const tree of trees.values()) {
@@ -37,7 +43,7 @@ export async function loadSpaceUsage(
   }
   const names = topLevel.slice(0, maxEntries).map(pruneTree)
   const total = { ...toTree(measured.total), name: prefix }
-  return { names, rest: remainingUsage(total, names), total }
+  return { entries: names, rest: remainingUsage(total, names), total }
 }
 
 /** Returns the usage that remains of `total` after subtracting `entries`. */

@@ -20,7 +20,8 @@ import {
 } from './revision-times.js'
 
 /**
- * The maximum number of observations to send, which exceeds the pixel width of the widest timeline.
+ * The maximum number of observations (records of when a revision was current) in a timeline. More
+ * would not be visible, because no timeline is that many pixels wide.
  */
 const maxObservations = 2000
 
@@ -41,7 +42,7 @@ interface BackupInfo {
   readonly problem: string | undefined
 }
 
-const noBackupTimes: BackupTimes = { covered: [], snapshots: [], samples: [] }
+const noBackupTimes: BackupTimes = { coveredRanges: [], snapshotRevisions: [], samples: [] }
 
 export class TimelineLoader {
   readonly #ctx: CommandContext
@@ -57,7 +58,7 @@ export class TimelineLoader {
     const { times, problem } = await this.#backupInfo()
     const newest = await source.revision()
     const sourceRange = { from: await this.#oldestRevision(source), to: newest }
-    const ranges = mergeRanges([...times.covered, sourceRange])
+    const ranges = mergeRanges([...times.coveredRanges, sourceRange])
     const gaps = ranges
       .slice(1)
       .map(({ from }, index) => ({ from: ranges[index]?.to ?? 0, to: from }))
@@ -65,7 +66,7 @@ export class TimelineLoader {
       oldest: Math.max(1, ranges[0]?.from ?? newest),
       newest,
       gaps: gaps.map(({ from, to }) => ({ from: from + 1, to: to - 1 })),
-      snapshots: [...times.snapshots],
+      snapshots: [...times.snapshotRevisions],
       observations: [...downsample(await this.#allObservations(), maxObservations)],
       problem,
     }
@@ -79,8 +80,9 @@ export class TimelineLoader {
     const { path } = this.#deps
     const key = path === '' ? openEnd : argToBytes(path)
     try {
-      // Try a read of one key first. It is cheap, whereas a watch from revision 1 may read the
-      // whole history.
+      // First check whether revision 1 can still be read, which is cheap. The watch below reports
+      // the compaction revision, but on a cluster that was never compacted it may read the whole
+      // history.
       await connection.kv.range({ key, count_only: true, revision: '1' }, callOptions)
       return 1
     } catch (error) {
@@ -123,8 +125,8 @@ export class TimelineLoader {
     const { folder, isCluster } = this.#deps
     const noBackup = { times: noBackupTimes, observations, problem: undefined }
     if (folder === undefined) return noBackup
-    // These modules are loaded lazily: most clusters have no backup, and the first keys should not
-    // wait for them.
+    // These modules are loaded lazily, because most clusters have no backup and loading them would
+    // delay showing the first keys.
     const [{ isBackup }, { readBackupTimes }] = await Promise.all([
       import('../../../data/keyspace/backup-source.js'),
       import('../../../data/keyspace/backup-times.js'),

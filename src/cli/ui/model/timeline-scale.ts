@@ -20,12 +20,15 @@ export interface TimelineScale {
   readonly length: number
 }
 
-export const positionOf = (
+export const positionOfRevision = (
   { oldest, newest, offset, length }: TimelineScale,
   revision: number,
 ): number => offset + ((revision - oldest) / Math.max(1, newest - oldest)) * length
 
-/** Returns the revision at `position`, snapping to one of `changes` if it is close enough. */
+/**
+ * Returns the revision at `position`. If one of the revisions in `changes` is drawn within
+ * `snapDistance` of that position, it is returned instead.
+ */
 export function revisionAt(
   scale: TimelineScale,
   position: number,
@@ -37,7 +40,7 @@ export function revisionAt(
   const nearestChange = nearest(changes, exactRevision)
   const shouldSnap =
     nearestChange !== undefined &&
-    Math.abs(positionOf(scale, nearestChange) - position) < snapDistance
+    Math.abs(positionOfRevision(scale, nearestChange) - position) < snapDistance
   return shouldSnap ? nearestChange : exactRevision
 }
 
@@ -56,7 +59,7 @@ function nearest(revisions: readonly number[], target: number): number | undefin
  * Returns the revision of the next change in the direction `step`, or the end of the timeline if
  * there is none.
  */
-export function nextChange(
+export function findNextChange(
   { oldest, newest }: Pick<TimelineScale, 'oldest' | 'newest'>,
   { at, changes, step }: { at: number; changes: readonly number[]; step: 1 | -1 },
 ): number {
@@ -78,7 +81,7 @@ export const distinctPositions = (
   ...new Set(
     revisions
       .filter((candidate) => candidate >= scale.oldest && candidate <= scale.newest)
-      .map((candidate) => Math.round(positionOf(scale, candidate))),
+      .map((candidate) => Math.round(positionOfRevision(scale, candidate))),
   ),
 ]
 
@@ -89,9 +92,9 @@ interface Label {
 
 /**
  * Returns as many labels as fit below the line: times where they are known, and revisions
- * elsewhere. `width` is that of the longest label, including its spacing.
+ * elsewhere. `width` is the space to reserve for each label, including the gap after it.
  */
-export function timelineLabels(
+export function chooseTimelineLabels(
   scale: TimelineScale,
   {
     observations,
@@ -103,7 +106,7 @@ export function timelineLabels(
   const labels: Label[] = []
   let nextFreePosition = Number.NEGATIVE_INFINITY
   const addLabel = (revision: number, text: string): void => {
-    const position = positionOf(scale, revision)
+    const position = positionOfRevision(scale, revision)
     const isInside =
       revision >= scale.oldest && position + width <= scale.offset + scale.length + labelOverhang
     if (position < nextFreePosition || !isInside) return
@@ -114,11 +117,11 @@ export function timelineLabels(
   // Omit revision labels if the part of the line before the first known time is narrower than one
   // label.
   const isShort =
-    positionOf(scale, Math.min(firstTimedRevision, scale.newest)) - scale.offset < width
+    positionOfRevision(scale, Math.min(firstTimedRevision, scale.newest)) - scale.offset < width
   for (const candidate of isShort ? [] : roundRevisions(scale)) {
     if (
       candidate < firstTimedRevision &&
-      positionOf(scale, firstTimedRevision) - positionOf(scale, candidate) > width
+      positionOfRevision(scale, firstTimedRevision) - positionOfRevision(scale, candidate) > width
     )
       addLabel(candidate, formatNumber(candidate))
   }
@@ -139,7 +142,7 @@ const labelOverhang = 30
 
 const hourOf = (time: number): number => Math.floor(time / 3_600_000)
 
-/** Returns about six evenly spaced revisions that are round numbers. */
+/** Returns up to seven evenly spaced revisions that are round numbers. */
 function roundRevisions({ oldest, newest }: TimelineScale): readonly number[] {
   const steps = Array.from({ length: 14 }, (_, zeros) =>
     [1, 2, 5].map((multiple) => multiple * 10 ** zeros),
@@ -168,10 +171,11 @@ export function formatMoment(
 }
 
 /**
- * Returns shortcuts to commonly wanted moments, such as "An hour ago", as far as the timeline
- * covers them.
+ * Returns shortcuts to common points in the past, such as "An hour ago", as far as the timeline
+ * covers them. If it covers none of those times, shortcuts such as "100 revisions ago" are returned
+ * instead.
  */
-export function momentShortcuts(
+export function listMomentShortcuts(
   { oldest, newest, observations }: Pick<Timeline, 'oldest' | 'newest' | 'observations'>,
   now: number,
 ): readonly { name: string; revision: number; time: number | undefined }[] {

@@ -10,7 +10,10 @@ import { describeBinary, detectImageFormat, isSecret, isText } from './preview.j
 import type { KeyChange, KeyHistory, ValueComparison, ValueDetails } from './protocol.js'
 import { type Interval, isApproximate } from './revision-times.js'
 
-/** The maximum number of bytes of a value to display. `tsctl get` prints all of it. */
+/**
+ * The maximum number of bytes of a value that are decoded, dumped or compared for display. Text of
+ * up to `maxCompleteBytes` is still sent in full.
+ */
 const maxDisplayedBytes = 256 * 1024
 
 /**
@@ -31,11 +34,11 @@ export async function loadValueDetails(
   const metadata = {
     key: bytesToArg(key),
     size: value.length,
-    created: kv.createRevision,
+    createRevision: kv.createRevision,
     revision: kv.modRevision,
     version: kv.version,
     lease: await loadLease(kv, source),
-    managedBy: kubectlEditHint({ key, value }),
+    kubectlHint: kubectlEditHint({ key, value }),
     isMasked,
   }
   const kind = describeBinary(value)
@@ -68,9 +71,13 @@ async function loadLease({ lease }: KeyValueView, source: Source): Promise<Value
   return { id: hexId(String(lease)), seconds }
 }
 
-/** The maximum number of changes to return. `tsctl history` shows older ones. */
+/** The maximum number of changes in the history of a key. `tsctl history` shows older ones. */
 const maxChanges = 200
 
+/**
+ * Returns the latest changes of `key`, newest first. `oldest` is the oldest revision that can be
+ * read, and `timeOf` supplies the time of a change if the source does not record it.
+ */
 export async function loadKeyHistory(
   key: Buffer,
   source: Source,

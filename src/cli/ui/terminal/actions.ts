@@ -1,5 +1,5 @@
-// This module defines what each key does in the terminal UI, as pure functions from a state to the
-// next state. The shortcuts match those of the web UI (`tsctl ui`).
+// This module defines what each key press does in the terminal UI, as pure functions from a state
+// to the next state. The shortcuts match those of the web UI (`tsctl ui`).
 
 import { parentDirectory } from '../model/format.js'
 import type { ChangeIntent, Moment } from '../model/protocol.js'
@@ -17,8 +17,8 @@ import {
 } from './state.js'
 
 /**
- * A side effect that runs once. In contrast, the data that the UI needs for rendering is derived
- * from the state.
+ * A side effect that a key press triggers once. Loading data for display is not an effect:
+ * `pendingQueries()` derives those requests from the state.
  */
 export type Effect =
   | { readonly do: 'plan'; readonly intent: ChangeIntent }
@@ -51,45 +51,47 @@ export const shortcutHelp: readonly (readonly [keys: string, what: string])[] = 
   ['Ctrl-Z  q', 'to the shell for a while, and for good'],
 ]
 
-export function handleKey(state: State, key: string): Transition {
-  if (key === 'ctrl-c') return [state, { do: 'quit' }]
-  if (key === 'ctrl-z') return [state, { do: 'suspend' }]
-  if (key === 'ctrl-l') return [state, { do: 'redraw' }]
-  if (state.plan !== undefined) return handlePlanKey(state, state.plan.id, key)
-  if (state.input !== undefined) return handlePromptKey(state, state.input, key)
+export function handleKeyPress(state: State, keyName: string): Transition {
+  if (keyName === 'ctrl-c') return [state, { do: 'quit' }]
+  if (keyName === 'ctrl-z') return [state, { do: 'suspend' }]
+  if (keyName === 'ctrl-l') return [state, { do: 'redraw' }]
+  if (state.plan !== undefined) return handlePlanKey(state, state.plan.id, keyName)
+  if (state.input !== undefined) return handlePromptKey(state, state.input, keyName)
   if (state.isHelpOpen) return { ...state, isHelpOpen: false }
-  if (state.sourceCursor !== undefined) return handleSourceListKey(state, state.sourceCursor, key)
+  if (state.sourceCursor !== undefined)
+    return handleSourceListKey(state, state.sourceCursor, keyName)
   const next = withFailuresRetried(state)
   return (
-    handleMovementKey(next, key) ??
-    (Object.hasOwn(actions, key) ? actions[key]?.(next) : undefined) ??
+    handleMovementKey(next, keyName) ??
+    (Object.hasOwn(actions, keyName) ? actions[keyName]?.(next) : undefined) ??
     next
   )
 }
 
-function handlePlanKey(state: State, planId: number, key: string): Transition {
-  const lines = { down: 1, j: 1, up: -1, k: -1, pagedown: 10, pageup: -10 }[key]
-  if (lines !== undefined) return { ...state, scroll: Math.max(0, state.scroll + lines) }
+function handlePlanKey(state: State, planId: number, keyName: string): Transition {
+  const lines = { down: 1, j: 1, up: -1, k: -1, pagedown: 10, pageup: -10 }[keyName]
+  if (lines !== undefined)
+    return { ...state, scrollOffset: Math.max(0, state.scrollOffset + lines) }
   const isRejected = state.plan?.refusal !== undefined
-  const closedState = { ...state, plan: undefined, scroll: 0 }
-  if (key === 'y' && !isRejected)
+  const closedState = { ...state, plan: undefined, scrollOffset: 0 }
+  if (keyName === 'y' && !isRejected)
     return [
       { ...closedState, message: 'Writing…' },
       { do: 'write', plan: planId },
     ]
-  return isRejected || /^(n|q|escape|enter)$/.test(key)
+  return isRejected || /^(n|q|escape|enter)$/.test(keyName)
     ? { ...closedState, message: 'Nothing was changed' }
     : state
 }
 
-function handleSourceListKey(state: State, index: number, key: string): Transition {
+function handleSourceListKey(state: State, index: number, keyName: string): Transition {
   const names = sourceNames(state)
-  const step = { down: 1, j: 1, up: -1, k: -1 }[key]
+  const step = { down: 1, j: 1, up: -1, k: -1 }[keyName]
   if (step !== undefined) {
     return { ...state, sourceCursor: Math.max(0, Math.min(names.length - 1, index + step)) }
   }
   const closedState = { ...state, sourceCursor: undefined }
-  if (key !== 'enter') return /^(escape|q|left|c)$/.test(key) ? closedState : state
+  if (keyName !== 'enter') return /^(escape|q|left|c)$/.test(keyName) ? closedState : state
   return index < names.length ? [closedState, { do: 'open', source: names[index] }] : state
 }
 
@@ -107,7 +109,7 @@ function sourceNames(state: State): readonly (string | undefined)[] {
   ]
 }
 
-function handleMovementKey(state: State, key: string): State | undefined {
+function handleMovementKey(state: State, keyName: string): State | undefined {
   const { height } = computeLayout(state.size)
   const steps: Readonly<Record<string, number>> = {
     down: 1,
@@ -127,7 +129,7 @@ function handleMovementKey(state: State, key: string): State | undefined {
     end: Infinity,
     G: Infinity,
   }
-  const step = Object.hasOwn(steps, key) ? steps[key] : undefined
+  const step = Object.hasOwn(steps, keyName) ? steps[keyName] : undefined
   if (step === undefined) return undefined
   if (state.view === 'keys' && state.focus === 'list') {
     const { list, search, cursor } = state
@@ -150,8 +152,8 @@ function handleMovementKey(state: State, key: string): State | undefined {
     return moveChangeSelection(state, step)
   }
   // The renderer clamps the offset, because only it knows the number of lines.
-  const scroll = Math.max(0, Math.min(1e6, state.scroll + step))
-  return { ...state, scroll }
+  const scroll = Math.max(0, Math.min(1e6, state.scrollOffset + step))
+  return { ...state, scrollOffset: scroll }
 }
 
 function moveChangeSelection(state: State, step: number): State {
@@ -161,7 +163,7 @@ function moveChangeSelection(state: State, step: number): State {
     0,
     Math.min(changes.length - 1, selectedChangeIndex(state, changes) + step),
   )
-  return { ...state, selectedRevision: changes[index]?.revision ?? 0, scroll: 0 }
+  return { ...state, selectedRevision: changes[index]?.revision ?? 0, scrollOffset: 0 }
 }
 
 const actions: Readonly<Record<string, (state: State) => Transition>> = {
@@ -183,7 +185,13 @@ const actions: Readonly<Record<string, (state: State) => Transition>> = {
   h: (state) =>
     selectedKey(state) === undefined
       ? withMessage(state, 'A prefix has no history: choose a key')
-      : { ...state, focus: 'history', selectedRevision: 0, scroll: 0, comparedMoment: undefined },
+      : {
+          ...state,
+          focus: 'history',
+          selectedRevision: 0,
+          scrollOffset: 0,
+          comparedMoment: undefined,
+        },
   '[': (state) => stepThroughHistory(state, 1),
   ']': (state) => stepThroughHistory(state, -1),
   D: (state) => {
@@ -231,7 +239,7 @@ const withMessage = (state: State, message: string): State => ({ ...state, messa
 
 const withPrompt = (state: State, input: Prompt): State => ({ ...state, view: 'keys', input })
 
-const withView = (state: State, view: State['view']): State => ({ ...state, view, scroll: 0 })
+const withView = (state: State, view: State['view']): State => ({ ...state, view, scrollOffset: 0 })
 
 const selectedValue = (state: State) => {
   const key = selectedKey(state) ?? ''
@@ -239,13 +247,14 @@ const selectedValue = (state: State) => {
 }
 
 /**
- * Handles Esc by leaving one thing: the view, the comparison, the pane, the search or the moment,
- * in that order.
+ * Handles Esc by undoing the first of these that applies: a view other than the keys view, a
+ * comparison, the focus on the right pane, a search, or viewing a past revision.
  */
 function goBack(state: State): State {
   if (state.view !== 'keys') return withView(state, 'keys')
-  if (state.comparedMoment !== undefined) return { ...state, comparedMoment: undefined, scroll: 0 }
-  if (state.focus !== 'list') return { ...state, focus: 'list', scroll: 0 }
+  if (state.comparedMoment !== undefined)
+    return { ...state, comparedMoment: undefined, scrollOffset: 0 }
+  if (state.focus !== 'list') return { ...state, focus: 'list', scrollOffset: 0 }
   if (state.search !== undefined) return withCursor({ ...state, search: undefined }, 0)
   return state.at === undefined ? state : withMoment(state, undefined)
 }
@@ -253,13 +262,13 @@ function goBack(state: State): State {
 function enterSelection(state: State): State {
   const entry = selectedEntry(state)
   if (entry === undefined || state.view !== 'keys') return state
-  if (!entry.isDirectory) return { ...state, focus: 'value', scroll: 0 }
+  if (!entry.isDirectory) return { ...state, focus: 'value', scrollOffset: 0 }
   return openDirectory(state, entry.path)
 }
 
 function leavePane(state: State): State {
   if (state.view !== 'keys') return withView(state, 'keys')
-  if (state.focus !== 'list') return { ...state, focus: 'list', scroll: 0 }
+  if (state.focus !== 'list') return { ...state, focus: 'list', scrollOffset: 0 }
   const entry = selectedEntry(state)
   // Leaving a search shows the selected match in its own directory.
   if (state.search !== undefined && entry !== undefined) return goToPath(state, entry.path)
@@ -303,7 +312,7 @@ const withMoment = (state: State, moment: Moment): State => {
 function stepThroughHistory(state: State, step: number): State {
   if (selectedKey(state) === undefined) return state
   if (state.focus !== 'history')
-    return { ...state, focus: 'history', selectedRevision: 0, scroll: 0 }
+    return { ...state, focus: 'history', selectedRevision: 0, scrollOffset: 0 }
   return moveChangeSelection(state, step)
 }
 
@@ -328,9 +337,9 @@ function editSelection(state: State): Transition {
   if (state.at !== undefined) return withMessage(state, pastRevisionMessage)
   const { result } = selectedValue(state)
   if (result === undefined) return withMessage(state, 'Choose a key to edit')
-  const { key, stored: value, revision, isText, isMasked, managedBy } = result
-  if (managedBy !== undefined)
-    return withMessage(state, `This is a Kubernetes object: ${managedBy}`)
+  const { key, stored: value, revision, isText, isMasked, kubectlHint } = result
+  if (kubectlHint !== undefined)
+    return withMessage(state, `This is a Kubernetes object: ${kubectlHint}`)
   if (isMasked) return withMessage(state, 'This is a secret: s shows it')
   if (!isText)
     return withMessage(state, 'An editor would change this value, because it is not text')
@@ -349,13 +358,13 @@ function restoreSelection(state: State): Transition {
   return [state, { do: 'plan', intent: { what: 'putBack', ...target, at: moment } }]
 }
 
-function handlePromptKey(state: State, input: Prompt, key: string): Transition {
-  if (key === 'escape') return { ...state, input: undefined }
-  if (key === 'enter') return submitPrompt({ ...state, input: undefined }, input)
-  const next = applyEditingKey(input, key)
+function handlePromptKey(state: State, input: Prompt, keyName: string): Transition {
+  if (keyName === 'escape') return { ...state, input: undefined }
+  if (keyName === 'enter') return submitPrompt({ ...state, input: undefined }, input)
+  const next = applyEditingKey(input, keyName)
   if (next !== undefined) return { ...state, input: next }
   // The names of special keys are longer than one character, so this inserts only printable ones.
-  return [...key].length === 1 ? insertText(state, input, key) : state
+  return [...keyName].length === 1 ? insertText(state, input, keyName) : state
 }
 
 function submitPrompt(state: State, { what, text, key }: Prompt): Transition {
@@ -367,7 +376,12 @@ function submitPrompt(state: State, { what, text, key }: Prompt): Transition {
       return withMoment(state, moment === '' || moment === 'now' ? undefined : moment)
     }
     case 'compare':
-      return { ...state, comparedMoment: text.trim().replace(/^@/, ''), scroll: 0, focus: 'list' }
+      return {
+        ...state,
+        comparedMoment: text.trim().replace(/^@/, ''),
+        scrollOffset: 0,
+        focus: 'list',
+      }
     case 'newKey':
       if (text === '') return withMessage(state, 'A key needs a name')
       return { ...state, input: createPrompt('newValue', '', text) }

@@ -1,6 +1,7 @@
 // This module decodes terminal input into events: named keys, pasted text and mouse actions. Node's
 // readline decodes keys but not mouse reports, so those are extracted first.
 //
+//     input                       meaning
 //     ESC [ < 0 ; 12 ; 3 M        button 0 pressed at column 12, row 3
 //     ESC [ < 65 ; 12 ; 3 M       wheel down
 //     ESC [ 200~ … ESC [ 201~     pasted text

@@ -1,5 +1,6 @@
 // This module divides a terminal of a given size into the areas of the terminal UI:
 //
+//     example                                                    area
 //     prod   3 of 3 members well   revision 1759                 header
 //     entries            │ the value under the cursor            panes (`height` lines)
 //     ───────────────────┴──────────────────────────
@@ -10,10 +11,10 @@ import type { TerminalSize } from './state.js'
 export interface Layout {
   /** The height of the panes in lines. */
   readonly height: number
-  readonly listColumns: number
+  readonly listWidth: number
   /** The zero-based column at which the value pane starts. */
   readonly valueStartColumn: number
-  readonly valueColumns: number
+  readonly valueWidth: number
   /** Whether both panes are shown side by side. */
   readonly isSplit: boolean
 }
@@ -28,9 +29,9 @@ export function computeLayout({ columns, rows }: TerminalSize): Layout {
   if (columns < minSplitColumns) {
     return {
       height,
-      listColumns: columns,
+      listWidth: columns,
       valueStartColumn: 0,
-      valueColumns: columns,
+      valueWidth: columns,
       isSplit: false,
     }
   }
@@ -38,16 +39,16 @@ export function computeLayout({ columns, rows }: TerminalSize): Layout {
   const valueStartColumn = listColumns + 2
   return {
     height,
-    listColumns,
+    listWidth: listColumns,
     valueStartColumn,
-    valueColumns: columns - valueStartColumn,
+    valueWidth: columns - valueStartColumn,
     isSplit: true,
   }
 }
 
 /**
- * Returns how many lines of the value pane the history takes: at most a third, or half if it has
- * the focus.
+ * Returns how many lines of the value pane the key's history takes: up to a third of `height`, or
+ * half if the history has the focus. Even a very small pane allows it two lines.
  */
 export function historyHeight(height: number, changeCount: number, isFocused: boolean): number {
   const maxLines = Math.max(2, Math.floor(isFocused ? height / 2 : height / 3))

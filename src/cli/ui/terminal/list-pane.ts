@@ -3,7 +3,7 @@
 
 import { formatCount, formatNumber } from '../model/format.js'
 import type { DirectoryEntry, Row } from '../model/protocol.js'
-import { groupAt } from './queries.js'
+import { entryGroupAt } from './queries.js'
 import { escapeToOneLine, fitToWidth, type StyledLine, truncateToWidth } from './spans.js'
 import { cachedResult, listedEntries, type State } from './state.js'
 
@@ -14,13 +14,13 @@ interface PaneSize {
 
 export function renderListPane(state: State, { columns, height }: PaneSize): StyledLine[] {
   const { search, cursor, list, prefix, focus } = state
-  const names = listedEntries(state).slice(cursor.top, cursor.top + height)
-  if (names.length === 0) return [[' ', ['faint', emptyMessage(state)]]]
+  const entries = listedEntries(state).slice(cursor.top, cursor.top + height)
+  if (entries.length === 0) return [[' ', ['faint', emptyMessage(state)]]]
   const nameOffset = search === undefined ? prefix.length : 0
-  const labels = names.map(({ path }) => escapeToOneLine(path.slice(nameOffset)))
+  const labels = entries.map(({ path }) => escapeToOneLine(path.slice(nameOffset)))
   const widest = Math.max(...labels.map((name) => name.length))
   const nameColumns = Math.min(widest, Math.max(12, Math.floor(columns * 0.6)))
-  const lines = names.map((name, row): StyledLine => {
+  const lines = entries.map((name, row): StyledLine => {
     const index = cursor.top + row
     const isSelected = index === cursor.index
     const text = fitToWidth(labels[row] ?? '', nameColumns)
@@ -32,8 +32,8 @@ export function renderListPane(state: State, { columns, height }: PaneSize): Sty
     }
     return [cursorMark, name.isDirectory ? ['heading', text] : text, '  ', ['faint', summary]]
   })
-  const isAtEnd = cursor.top + names.length >= list.names.length
-  if (search === undefined && list.hasMore && isAtEnd && names.length < height) {
+  const isAtEnd = cursor.top + entries.length >= list.names.length
+  if (search === undefined && list.hasMore && isAtEnd && entries.length < height) {
     lines.push([['faint', '  … more: / finds them']])
   }
   return lines
@@ -57,7 +57,7 @@ function emptyMessage({ search, list, sessionInfo, at, prefix }: State): string 
 function entrySummary(state: State, { path, isDirectory }: DirectoryEntry, index: number): string {
   const { search, at } = state
   if (search !== undefined) return formatPreview(search.rows[index])
-  const { directories, keys } = groupAt(state.list.names, index)
+  const { directories, keys } = entryGroupAt(state.list.names, index)
   if (isDirectory) {
     const { result } = cachedResult(state, 'counts', { prefixes: directories, at })
     const count = result?.counts[directories.indexOf(path)]

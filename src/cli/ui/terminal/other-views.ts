@@ -17,14 +17,14 @@ export function renderOtherView(state: State): readonly StyledLine[] {
   switch (state.view) {
     case 'space':
       return renderResult(cachedResult(state, 'space', { prefix, at }), (space) =>
-        spaceLines(space, prefix, terminalSize.columns),
+        renderSpaceUsage(space, prefix, terminalSize.columns),
       )
     case 'cluster': {
-      const lines = renderResult(cachedResult(state, 'cluster', {}), clusterLines)
-      return [...lines, ...findingLines(state)]
+      const lines = renderResult(cachedResult(state, 'cluster', {}), renderClusterHealth)
+      return [...lines, ...renderFindings(state)]
     }
     case 'access':
-      return renderResult(cachedResult(state, 'access', {}), accessLines)
+      return renderResult(cachedResult(state, 'access', {}), renderAccessOverview)
     case 'keys':
       return []
   }
@@ -34,7 +34,7 @@ export function renderOtherView(state: State): readonly StyledLine[] {
  * Renders the clusters of the user's contexts and their backups, with the cursor on
  * `selectedIndex`.
  */
-export function sourceLines(state: State, selectedIndex: number): readonly StyledLine[] {
+export function renderSourceList(state: State, selectedIndex: number): readonly StyledLine[] {
   return renderResult(
     cachedResult(state, 'sources', {}),
     ({ initialSource, clusters, backups, problem }) => {
@@ -70,14 +70,14 @@ function renderResult<Result>(
 
 const barColumns = 20
 
-function spaceLines(
-  { names, total, rest: { keyCount: remainingKeys } }: SpaceUsage,
+function renderSpaceUsage(
+  { entries, total, rest: { keyCount: remainingKeys } }: SpaceUsage,
   prefix: string,
   columns: number,
 ): StyledLine[] {
-  const largest = Math.max(1, ...names.map(({ bytes }) => bytes))
+  const largest = Math.max(1, ...entries.map(({ bytes }) => bytes))
   const width = Math.max(12, columns - barColumns - 32)
-  const lines = names.map(({ name, keyCount, bytes }): StyledLine => {
+  const lines = entries.map(({ name, keyCount, bytes }): StyledLine => {
     const bar = '█'.repeat(Math.round((bytes / largest) * barColumns))
     const size = formatSize(bytes).padStart(8)
     const metrics = `${size} ${formatCount(keyCount, 'key').padStart(16)}  `
@@ -90,12 +90,19 @@ function spaceLines(
   return [[' ', ['heading', heading]], [], ...lines, ...rest]
 }
 
-function clusterLines({ verdict, state, members, samples }: ClusterHealth): StyledLine[] {
+function renderClusterHealth({ verdict, state, members, samples }: ClusterHealth): StyledLine[] {
   const style = ({ good: 'good', worse: 'changed', bad: 'bad' } as const)[state]
-  return [[' ', [style, verdict]], [], ...members.map(memberLine), [], ...sparklines(samples), []]
+  return [
+    [' ', [style, verdict]],
+    [],
+    ...members.map(renderMember),
+    [],
+    ...renderSparklines(samples),
+    [],
+  ]
 }
 
-function memberLine(member: MemberHealth): StyledLine {
+function renderMember(member: MemberHealth): StyledLine {
   const { name, address, role = '', problem, warnings } = member
   const identity = ` ${fitToWidth(name, 16)} ${fitToWidth(address, 22)} ${fitToWidth(role, 9)}`
   if (problem !== undefined) return [identity, ['bad', problem]]
@@ -108,7 +115,7 @@ function memberLine(member: MemberHealth): StyledLine {
 const sparklineSamples = 60
 
 /** Renders sparklines of the writes per second and of the slowest member's response time. */
-function sparklines(samples: readonly HealthSample[]): StyledLine[] {
+function renderSparklines(samples: readonly HealthSample[]): StyledLine[] {
   const recentSamples = samples.slice(-sparklineSamples - 1)
   const writes = recentSamples.slice(1).map(({ revision, time }, index) => {
     const before = recentSamples[index]
@@ -124,18 +131,18 @@ function sparklines(samples: readonly HealthSample[]): StyledLine[] {
   return [
     [
       ` ${fitToWidth('Writes a second', 18)}`,
-      ...sparkline(writes, (value) => formatNumber(Math.round(value))),
+      ...renderSparkline(writes, (value) => formatNumber(Math.round(value))),
     ],
     [
       ` ${fitToWidth('Slowest answer', 18)}`,
-      ...sparkline(slowest, (value) => `${value.toFixed(1)} ms`),
+      ...renderSparkline(slowest, (value) => `${value.toFixed(1)} ms`),
     ],
   ]
 }
 
 const blocks = '▁▂▃▄▅▆▇█'
 
-function sparkline(
+function renderSparkline(
   values: readonly (number | undefined)[],
   format: (value: number) => string,
 ): StyledLine {
@@ -160,7 +167,7 @@ const findingSymbols = {
   failure: ['bad', '✗'],
 } as const
 
-function findingLines(state: State): StyledLine[] {
+function renderFindings(state: State): StyledLine[] {
   const { result: report } = cachedResult(state, 'findings', {})
   return (report?.findings ?? []).flatMap(({ step, result, seen, remedy }): StyledLine[] => [
     [' ', findingSymbols[result], ` ${step}: ${seen}`],
@@ -168,7 +175,13 @@ function findingLines(state: State): StyledLine[] {
   ])
 }
 
-function accessLines({ isEnabled, problem, users, roles, leases }: AccessOverview): StyledLine[] {
+function renderAccessOverview({
+  isEnabled,
+  problem,
+  users,
+  roles,
+  leases,
+}: AccessOverview): StyledLine[] {
   const authStatus = isEnabled === undefined ? 'not known' : isEnabled ? 'on' : 'off'
   const grantText = (grant: AccessOverview['roles'][number]['grants'][number]): string => {
     const permission = grant.canRead ? (grant.canWrite ? 'read and write' : 'read') : 'write'

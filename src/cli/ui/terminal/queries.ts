@@ -27,7 +27,9 @@ const maxListEntries = 100_000
 export function pendingQueries(state: State): Query[] {
   return requiredQueries(state).filter((query) => {
     const cached = state.results.get(queryKey(query))
-    // A list that is not loaded needs its entries again, even if a result for them is cached.
+    // While the list is waiting to be loaded, its entries (the `names` method) are requested even
+    // if a result is cached, because only a new result fills the list. A cached failure is retried
+    // only once it is stale.
     const isList = query.method === 'names' && !state.list.isLoaded
     return cached === undefined || cached.isStale || (isList && cached.problem === undefined)
   })
@@ -137,11 +139,11 @@ export interface EntryGroup {
  * Returns the paths in the query group that contains the entry at `index`, divided into directories
  * and keys.
  */
-export function groupAt(names: readonly DirectoryEntry[], index: number): EntryGroup {
+export function entryGroupAt(entries: readonly DirectoryEntry[], index: number): EntryGroup {
   const first = index - (index % groupSize)
-  const group = names.slice(first, first + groupSize)
+  const group = entries.slice(first, first + groupSize)
   const paths = (isDirectory: boolean): string[] =>
-    group.filter((name) => name.isDirectory === isDirectory).map(({ path }) => path)
+    group.filter((entry) => entry.isDirectory === isDirectory).map(({ path }) => path)
   return { directories: paths(true), keys: paths(false) }
 }
 
@@ -150,11 +152,11 @@ function summaryQueries(state: State): Query[] {
   const { at, cursor, size, search } = state
   // Search results already include their previews.
   if (search !== undefined) return []
-  const names = listedEntries(state)
-  const last = Math.min(names.length, cursor.top + computeLayout(size).height) - 1
+  const entries = listedEntries(state)
+  const last = Math.min(entries.length, cursor.top + computeLayout(size).height) - 1
   const queries: Query[] = []
   for (let first = cursor.top - (cursor.top % groupSize); first <= last; first += groupSize) {
-    const { directories, keys } = groupAt(names, first)
+    const { directories, keys } = entryGroupAt(entries, first)
     if (keys.length > 0) queries.push({ method: 'previews', params: { keys, at } })
     if (directories.length > 0)
       queries.push({ method: 'counts', params: { prefixes: directories, at } })

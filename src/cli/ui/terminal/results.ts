@@ -16,13 +16,14 @@ import {
 } from './state.js'
 
 /**
- * The maximum number of cached results. The oldest ones belong to content that is no longer on the
- * screen.
+ * The maximum number of cached results. The oldest one is evicted first, because its content is
+ * normally no longer on the screen.
  */
 const maxCachedResults = 80
 
 export function withResult(state: State, query: Query, result: unknown): State {
-  // Only the first page of a directory is cached, for when the user returns to it.
+  // Later pages of a directory are not cached. Only the first page is needed again when the user
+  // returns to the directory.
   const isLaterPage = query.method === 'names' && query.params.after !== undefined
   const results = isLaterPage ? state.results : cacheResult(state, { query, result })
   const next = { ...state, results }
@@ -80,7 +81,8 @@ function withEntries(state: State, after: string | undefined, page: EntryPage): 
     after === undefined &&
     compareKeys(lastPath, targetPath) < 0
   ) {
-    // The target is beyond the first page, so restart the list just before it.
+    // The target is beyond the first page, so reload the list from just before it. The target's
+    // path without its last character sorts just before the target.
     const before = targetPath.slice(0, -1)
     if (before.length > state.prefix.length && !before.endsWith('/')) {
       return { ...state, list: { ...unloadedList(targetPath), after: before } }
@@ -127,7 +129,7 @@ export function withCursor(state: State, targetIndex: number): State {
   const { height } = computeLayout(state.size)
   const cursor = { index, top: scrollTopFor({ index, top: state.cursor.top }, height) }
   if (index === state.cursor.index) return { ...state, cursor }
-  return { ...state, cursor, scroll: 0, selectedRevision: 0, comparedMoment: undefined }
+  return { ...state, cursor, scrollOffset: 0, selectedRevision: 0, comparedMoment: undefined }
 }
 
 /** A directory with more keys than this is not recounted after every change. */
@@ -189,35 +191,38 @@ function isAffected(
 }
 
 function applyKeyChange(
-  names: readonly DirectoryEntry[],
+  entries: readonly DirectoryEntry[],
   key: string,
   { prefix, list, exists }: Pick<State, 'prefix' | 'list'> & { exists: boolean },
 ): readonly DirectoryEntry[] {
-  if (!key.startsWith(prefix)) return names
+  if (!key.startsWith(prefix)) return entries
   const end = key.indexOf('/', prefix.length + (key.startsWith('/', prefix.length) ? 1 : 0))
   const entry: DirectoryEntry =
     end < 0 ? { path: key, isDirectory: false } : { path: key.slice(0, end + 1), isDirectory: true }
-  const index = insertionIndex(names, entry.path)
-  const isListed = names[index]?.path === entry.path
-  // A deletion removes only a key. The next count shows whether a directory has become empty.
-  if (!exists) return isListed && !entry.isDirectory ? withoutPaths(names, new Set([key])) : names
+  const index = insertionIndex(entries, entry.path)
+  const isListed = entries[index]?.path === entry.path
+  // A deletion removes the entry of a key, but never that of a directory. The next `counts` result
+  // shows whether the directory has become empty.
+  if (!exists)
+    return isListed && !entry.isDirectory ? withoutPaths(entries, new Set([key])) : entries
   // An entry outside the loaded range is loaded later with its page.
-  const isOutside = index === 0 ? list.after !== undefined : index === names.length && list.hasMore
-  if (isListed || isOutside) return names
-  return [...names.slice(0, index), entry, ...names.slice(index)]
+  const isOutside =
+    index === 0 ? list.after !== undefined : index === entries.length && list.hasMore
+  if (isListed || isOutside) return entries
+  return [...entries.slice(0, index), entry, ...entries.slice(index)]
 }
 
 const withoutPaths = (
-  names: readonly DirectoryEntry[],
+  entries: readonly DirectoryEntry[],
   removedPaths: ReadonlySet<string>,
-): readonly DirectoryEntry[] => names.filter(({ path }) => !removedPaths.has(path))
+): readonly DirectoryEntry[] => entries.filter(({ path }) => !removedPaths.has(path))
 
 /** Returns the index at which `path` is or would be inserted, by binary search. */
-function insertionIndex(names: readonly DirectoryEntry[], path: string): number {
-  let [low, high] = [0, names.length]
+function insertionIndex(entries: readonly DirectoryEntry[], path: string): number {
+  let [low, high] = [0, entries.length]
   while (low < high) {
     const middle = (low + high) >> 1
-    if (compareKeys(names[middle]?.path ?? '', path) < 0) low = middle + 1
+    if (compareKeys(entries[middle]?.path ?? '', path) < 0) low = middle + 1
     else high = middle
   }
   return low

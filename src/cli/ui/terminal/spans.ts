@@ -38,7 +38,7 @@ export function truncateToWidth(text: string, columns: number): string {
     text.length > 4 * columns ? text.slice(0, 4 * columns) : text,
     columns,
   )
-  // There may be no space for even one character next to the ellipsis.
+  // If not even one character fits next to the ellipsis, return only the ellipsis.
   return textWidth(truncated) <= columns ? truncated : '…'
 }
 
@@ -48,7 +48,10 @@ export function fitToWidth(text: string, columns: number): string {
   return truncated + ' '.repeat(Math.max(0, columns - textWidth(truncated)))
 }
 
-/** Joins two parts so that `right` ends at the right edge. It is omitted if both do not fit. */
+/**
+ * Joins two parts so that `right` ends at the right edge. `right` is omitted if there is not enough
+ * space for both.
+ */
 export function alignLeftAndRight(
   left: StyledLine,
   right: StyledLine,

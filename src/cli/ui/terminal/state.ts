@@ -23,10 +23,12 @@ export interface State {
   readonly size: TerminalSize
   /** The current time in milliseconds since the Unix epoch. */
   readonly now: number
+  /** The newest known revision of the cluster or file. */
   readonly revision: number
   readonly view: ViewLocation['view']
   /** The current directory: a prefix that ends with the separator, or empty for all keys. */
   readonly prefix: string
+  /** The past revision or time that is shown, or undefined for the latest state. */
   readonly at: Moment
   readonly list: EntryList
   /** The active search, whose results are shown instead of the directory. */
@@ -35,7 +37,7 @@ export interface State {
   /** The pane that receives the arrow keys. */
   readonly focus: 'list' | 'value' | 'history'
   /** The number of lines by which the value, or another view, is scrolled. */
-  readonly scroll: number
+  readonly scrollOffset: number
   /** The revision of the selected change in the history, or 0 for the newest one. */
   readonly selectedRevision: number
   /** The moment (a revision or a time) that the value is compared with. */
@@ -47,6 +49,7 @@ export interface State {
   readonly plan: Plan | undefined
   /** The writes made in this session, newest first. */
   readonly writes: readonly WriteResult[]
+  /** The cached outcomes of queries, keyed by `queryKey()`. */
   readonly results: ReadonlyMap<string, CachedResult>
   /** A status message, which is shown until the next key press. */
   readonly message: string | undefined
@@ -69,6 +72,7 @@ export interface EntryList {
    * ones arrive.
    */
   readonly isLoaded: boolean
+  /** The error message if the entries could not be loaded. */
   readonly problem?: string | undefined
   /** Whether to load the last page and move the cursor to its last entry. */
   readonly shouldJumpToEnd?: boolean
@@ -153,7 +157,7 @@ export function initialState(sessionInfo: SessionInfo, size: TerminalSize, now: 
     search: undefined,
     cursor: { index: 0, top: 0 },
     focus: 'list',
-    scroll: 0,
+    scrollOffset: 0,
     selectedRevision: 0,
     comparedMoment: undefined,
     revealedKey: undefined,

@@ -29,7 +29,8 @@ export interface TerminalUiDeps {
   /** Suspends the process, as Ctrl-Z does, and resolves when it resumes. */
   suspend(): Promise<void>
   /**
-   * Registers the function with which other code can borrow the terminal to show its own prompt.
+   * Registers `lend`, which suspends the UI while `prompt` runs. Other code calls it when it needs
+   * the terminal for a prompt of its own.
    */
   registerLender(lend: <T>(prompt: () => Promise<T>) => Promise<T>): void
   /** Opens a value in the user's editor and passes the edited text to `use`. */
@@ -77,7 +78,10 @@ class TerminalUi {
   #searchController: AbortController | undefined
   /** Whether a render is scheduled. */
   #isRenderScheduled = false
-  /** Whether an editor, a shell or a prompt currently has the terminal. */
+  /**
+   * Whether the UI has released the terminal to an editor, the shell (after Ctrl-Z) or an external
+   * prompt.
+   */
   #isTerminalLent = false
   /** The work that must finish before the UI exits, such as a write or an editor session. */
   #pendingWork: Promise<unknown> = Promise.resolve()
@@ -150,7 +154,7 @@ class TerminalUi {
     const { keyboard } = this.#deps
     const decodeInput = createInputDecoder((event) => this.dispatch(event))
     const onData = (chunk: Uint8Array): void => {
-      // While the terminal is lent out, input belongs to the borrower.
+      // Ignore input while an editor, the shell or an external prompt has the terminal.
       if (!this.#isTerminalLent) decodeInput(chunk)
     }
     return new Promise((resolve) => {
@@ -159,15 +163,15 @@ class TerminalUi {
         resolve()
       }
       this.#stopController.signal.addEventListener('abort', stop)
-      // The terminal has been closed.
+      // Input ends when the terminal is closed.
       keyboard.once('end', () => this.stop())
       keyboard.on('data', onData)
     })
   }
 
   /**
-   * Schedules a render, followed by the pending queries. The queries come second because they may
-   * load modules.
+   * Schedules a render, and then sends the pending queries. Rendering comes first because a query
+   * may load modules, which would delay the frame.
    */
   #scheduleRender(): void {
     if (this.#isRenderScheduled) return

@@ -30,6 +30,10 @@ export class Terminal {
     this.#write = write
   }
 
+  /**
+   * Takes over the terminal: enables raw mode and mouse and paste reports, and switches to the
+   * alternate screen.
+   */
   acquire(): void {
     this.#isAcquired = true
     this.#keyboard.setRawMode?.(true)
@@ -39,8 +43,8 @@ export class Terminal {
   }
 
   /**
-   * Restores the terminal. A second call does nothing, because it would move the cursor back to its
-   * saved position.
+   * Restores the terminal. A second call does nothing, because leaving the alternate screen again
+   * would move the cursor back to its saved position.
    */
   release(): void {
     if (!this.#isAcquired) return

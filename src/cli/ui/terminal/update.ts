@@ -3,12 +3,18 @@
 
 import { formatCount } from '../model/format.js'
 import type { LiveUpdate, Plan, SearchBatch, SessionInfo, WriteResult } from '../model/protocol.js'
-import { handleKey, type Transition } from './actions.js'
+import { handleKeyPress, type Transition } from './actions.js'
 import { computeLayout } from './layout.js'
 import { insertText } from './prompt.js'
 import { withCursor, withFailure, withLiveUpdate, withResult, withTick } from './results.js'
 import { initialState, type Query, type State, type TerminalSize } from './state.js'
 
+/**
+ * An input to `update()`. Besides user input and the timer, `answered` and `failed` report the
+ * outcome of a query, `news` a live update from the watch, `found` a batch of search results,
+ * `planned` the preview of a change, `written` its execution, `opened` a switch to another cluster
+ * or backup, and `said` a status message.
+ */
 export type Event =
   /** `key` is a character such as `j`, or a key name such as `down` or `ctrl-c`. */
   | { readonly what: 'key'; readonly key: string }
@@ -37,7 +43,7 @@ const linesPerWheelStep = 3
 export function update(state: State, event: Event): Transition {
   switch (event.what) {
     case 'key':
-      return handleKey({ ...state, message: undefined }, event.key)
+      return handleKeyPress({ ...state, message: undefined }, event.key)
     case 'pasted':
       // Ignore a paste outside a prompt, so that text meant for another window cannot trigger
       // shortcuts.
@@ -62,7 +68,7 @@ export function update(state: State, event: Event): Transition {
       // Drop the plan if the user is now in a prompt or the help, where a keystroke could confirm
       // it unseen.
       if (state.input !== undefined || state.isHelpOpen) return state
-      return { ...state, plan: event.plan, scroll: 0, message: undefined }
+      return { ...state, plan: event.plan, scrollOffset: 0, message: undefined }
     case 'written':
       return withWriteResult(state, event.written)
     case 'opened':
@@ -73,9 +79,9 @@ export function update(state: State, event: Event): Transition {
 }
 
 function handleClick(state: State, { column, row }: { column: number; row: number }): Transition {
-  const { isSplit, listColumns, height } = computeLayout(state.size)
+  const { isSplit, listWidth, height } = computeLayout(state.size)
   const isOnList =
-    row > 0 && row <= height && (isSplit ? column < listColumns : state.focus === 'list')
+    row > 0 && row <= height && (isSplit ? column < listWidth : state.focus === 'list')
   // Ignore clicks while something covers the list or a prompt is open.
   const { view, plan, input, isHelpOpen, sourceCursor } = state
   const isListActive =
@@ -83,18 +89,18 @@ function handleClick(state: State, { column, row }: { column: number; row: numbe
   if (view !== 'keys' || !isListActive || !isOnList) return state
   const index = state.cursor.top + row - 1
   // A click on the selected entry opens it.
-  if (index === state.cursor.index) return handleKey(state, 'enter')
+  if (index === state.cursor.index) return handleKeyPress(state, 'enter')
   return withCursor({ ...state, focus: 'list' }, index)
 }
 
 function handleWheel(state: State, { column, by }: { column: number; by: number }): State {
-  const { isSplit, listColumns } = computeLayout(state.size)
-  const isOnList = isSplit ? column < listColumns : state.focus === 'list'
+  const { isSplit, listWidth } = computeLayout(state.size)
+  const isOnList = isSplit ? column < listWidth : state.focus === 'list'
   const lines = by * linesPerWheelStep
   if (state.view === 'keys' && state.plan === undefined && isOnList) {
     return withCursor(state, state.cursor.index + lines)
   }
-  return { ...state, scroll: Math.max(0, state.scroll + lines) }
+  return { ...state, scrollOffset: Math.max(0, state.scrollOffset + lines) }
 }
 
 function withSearchBatch(
@@ -110,7 +116,7 @@ function withSearchBatch(
 
 function withWriteResult(state: State, result: WriteResult): State {
   const { skippedKeys, revision, title } = result
-  const count = result.undoableWrites + result.deleted
+  const count = result.writtenCount + result.deletedCount
   const outcome =
     count === 0 ? 'Nothing was written' : `${title}: done at revision ${revision}, u undoes it`
   const skippedTexts = skippedKeys.map(({ key, reason }) => `${key} ${skipReasons[reason]}`)

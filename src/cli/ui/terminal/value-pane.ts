@@ -23,24 +23,26 @@ export function renderValuePane(state: State, pane: PaneSize): StyledLine[] {
   const entry = selectedEntry(state)
   if (entry === undefined) return []
   const { path, isDirectory } = entry
-  return isDirectory ? directoryLines(state, path, pane) : keyLines(state, path, pane)
+  return isDirectory ? renderDirectory(state, path, pane) : renderKey(state, path, pane)
 }
 
-/** Wraps an error message instead of truncating it, because it includes the remedy. */
-const problemLines = (problem: string, columns: number): StyledLine[] =>
+/**
+ * Wraps an error message instead of truncating it, because its end explains how to fix the problem.
+ */
+const renderProblem = (problem: string, columns: number): StyledLine[] =>
   wrapText(escapeToOneLine(problem), columns).map((line) => [['bad', line]])
 
-function directoryLines(state: State, prefix: string, { columns }: PaneSize): StyledLine[] {
+function renderDirectory(state: State, prefix: string, { columns }: PaneSize): StyledLine[] {
   const params = { prefix, after: undefined, at: state.at }
   const { result, problem } = cachedResult(state, 'names', params)
-  if (problem !== undefined) return problemLines(problem, columns)
+  if (problem !== undefined) return renderProblem(problem, columns)
   return (result?.names ?? []).map(({ path, isDirectory }) => {
     const name = path.slice(prefix.length)
     return [isDirectory ? ['heading', name] : name]
   })
 }
 
-function keyLines(state: State, key: string, { columns, height }: PaneSize): StyledLine[] {
+function renderKey(state: State, key: string, { columns, height }: PaneSize): StyledLine[] {
   const { at, revealedKey, focus, comparedMoment } = state
   const params = { key, at, isRevealed: revealedKey === key }
   const { result: value, problem } = cachedResult(state, 'value', params)
@@ -53,22 +55,26 @@ function keyLines(state: State, key: string, { columns, height }: PaneSize): Sty
     (comparedMoment === undefined ? undefined : { from: comparedMoment, to: at })
   const lines =
     problem !== undefined
-      ? problemLines(problem, columns)
+      ? renderProblem(problem, columns)
       : diffBounds === undefined
-        ? valueLines(value, columns)
-        : differenceLines(state, { key, ...diffBounds, columns })
-  const top = Math.max(0, Math.min(state.scroll, lines.length - availableRows))
+        ? renderValue(value, columns)
+        : renderDiff(state, { key, ...diffBounds, columns })
+  const top = Math.max(0, Math.min(state.scrollOffset, lines.length - availableRows))
   const visibleLines = lines.slice(top, top + availableRows)
   return [
-    keyHeader(key, value, columns),
+    renderKeyHeader(key, value, columns),
     ...visibleLines,
     ...Array.from({ length: availableRows - visibleLines.length }, (): StyledLine => []),
     [],
-    ...(history === undefined ? [] : historyLines(state, history, historyRows)),
+    ...(history === undefined ? [] : renderHistory(state, history, historyRows)),
   ]
 }
 
-function keyHeader(key: string, value: ValueDetails | undefined, columns: number): StyledLine {
+function renderKeyHeader(
+  key: string,
+  value: ValueDetails | undefined,
+  columns: number,
+): StyledLine {
   const metadata =
     value === undefined
       ? ''
@@ -87,7 +93,7 @@ const wrappedLinesCache = new WeakMap<
   { columns: number; lines: readonly StyledLine[] }
 >()
 
-function valueLines(value: ValueDetails | undefined, columns: number): readonly StyledLine[] {
+function renderValue(value: ValueDetails | undefined, columns: number): readonly StyledLine[] {
   if (value === undefined) return []
   const cached = wrappedLinesCache.get(value)
   if (cached?.columns === columns) return cached.lines
@@ -102,17 +108,17 @@ function valueLines(value: ValueDetails | undefined, columns: number): readonly 
   return lines
 }
 
-function differenceLines(
+function renderDiff(
   state: State,
   { columns, ...params }: { key: string; from: string; to: Moment; columns: number },
 ): readonly StyledLine[] {
   const { result, problem } = cachedResult(state, 'difference', params)
-  if (problem !== undefined) return problemLines(problem, columns)
+  if (problem !== undefined) return renderProblem(problem, columns)
   if (result === undefined) return []
-  return [[['faint', diffHeading(result)]], ...result.lines.map(diffLine)]
+  return [[['faint', formatDiffHeading(result)]], ...result.lines.map(renderDiffLine)]
 }
 
-function diffHeading({ from, to }: ValueComparison): string {
+function formatDiffHeading({ from, to }: ValueComparison): string {
   if (from === to)
     return from === 0 ? 'It did not exist at either moment' : `No change: revision ${from}`
   const [older, newer] = [from, to].map((revision) =>
@@ -121,12 +127,12 @@ function diffHeading({ from, to }: ValueComparison): string {
   return `${older} → ${newer}`
 }
 
-function diffLine({ mark, text }: ValueComparison['lines'][number]): StyledLine {
+function renderDiffLine({ mark, text }: ValueComparison['lines'][number]): StyledLine {
   const line = `${mark} ${text}`
   return [mark === ' ' ? line : [mark === '+' ? 'good' : 'bad', line]]
 }
 
-function historyLines(state: State, history: KeyHistory, height: number): StyledLine[] {
+function renderHistory(state: State, history: KeyHistory, height: number): StyledLine[] {
   if (height === 0) return []
   const { changes, isTruncated, isCompacted } = history
   const isHistoryFocused = state.focus === 'history'

@@ -8,7 +8,7 @@ import type { Plan } from '../model/protocol.js'
 import { shortcutHelp } from './actions.js'
 import { computeLayout } from './layout.js'
 import { renderListPane } from './list-pane.js'
-import { renderOtherView, sourceLines } from './other-views.js'
+import { renderOtherView, renderSourceList } from './other-views.js'
 import { selectedChangeBounds } from './queries.js'
 import {
   alignLeftAndRight,
@@ -26,6 +26,7 @@ import { renderValuePane } from './value-pane.js'
 export interface LineSegment {
   /** The zero-based column at which the segment starts. */
   readonly column: number
+  /** The width of the segment in terminal columns. */
   readonly columns: number
   readonly text: string
 }
@@ -55,34 +56,34 @@ export function renderFrame(state: State, paint: Paint): Frame {
 
 function renderBody(state: State, paint: Paint): LineSegment[][] {
   const { columns } = state.size
-  const { height, isSplit, listColumns, valueStartColumn, valueColumns } = computeLayout(state.size)
+  const { height, isSplit, listWidth, valueStartColumn, valueWidth } = computeLayout(state.size)
   const pane = (lines: readonly StyledLine[], column: number, width: number): LineSegment[] =>
     Array.from({ length: height }, (_, row) => {
       return { column, columns: width, text: renderLine(lines[row] ?? [], width, paint) }
     })
   const overlayLines = renderOverlay(state)
   if (overlayLines !== undefined) {
-    const top = Math.max(0, Math.min(state.scroll, overlayLines.length - height))
+    const top = Math.max(0, Math.min(state.scrollOffset, overlayLines.length - height))
     return pane(overlayLines.slice(top), 0, columns).map((segment) => [segment])
   }
-  const list = () => pane(renderListPane(state, { columns: listColumns, height }), 0, listColumns)
+  const list = () => pane(renderListPane(state, { columns: listWidth, height }), 0, listWidth)
   const value = () =>
-    pane(renderValuePane(state, { columns: valueColumns, height }), valueStartColumn, valueColumns)
+    pane(renderValuePane(state, { columns: valueWidth, height }), valueStartColumn, valueWidth)
   if (!isSplit) return (state.focus === 'list' ? list() : value()).map((segment) => [segment])
-  const divider = { column: listColumns, columns: 2, text: paint('faint', '│') }
+  const divider = { column: listWidth, columns: 2, text: paint('faint', '│') }
   const right = value()
   return list().map((segment, row) => [segment, divider, ...right.slice(row, row + 1)])
 }
 
 /**
- * Returns the lines that replace both panes, if any: the help, a plan, the list of sources or
- * another view.
+ * Returns the lines that replace both panes, if any: the help, the preview of a change (a plan),
+ * the list of clusters and backups, or a view other than the keys view.
  */
 function renderOverlay(state: State): readonly StyledLine[] | undefined {
   if (state.isHelpOpen)
     return shortcutHelp.map(([keys, description]) => [` ${fitToWidth(keys, 13)} ${description}`])
-  if (state.plan !== undefined) return planLines(state.plan)
-  if (state.sourceCursor !== undefined) return sourceLines(state, state.sourceCursor)
+  if (state.plan !== undefined) return renderPlan(state.plan)
+  if (state.sourceCursor !== undefined) return renderSourceList(state, state.sourceCursor)
   return state.view === 'keys' ? undefined : renderOtherView(state)
 }
 
@@ -92,9 +93,9 @@ const changeSymbols = {
   deleted: ['bad', '-'],
 } as const
 
-function planLines(plan: Plan): StyledLine[] {
-  const { title, items, undoableWrites, deleted, notes, refusal } = plan
-  const omittedCount = undoableWrites + deleted - items.length
+function renderPlan(plan: Plan): StyledLine[] {
+  const { title, items, writtenCount, deletedCount, notes, refusal } = plan
+  const omittedCount = writtenCount + deletedCount - items.length
   return [
     [' ', ['heading', title]],
     [],
@@ -137,7 +138,7 @@ function horizontalRule({
   isHelpOpen,
   sourceCursor,
 }: State): string {
-  const { isSplit, listColumns } = computeLayout(size)
+  const { isSplit, listWidth } = computeLayout(size)
   const rule = '─'.repeat(size.columns)
   if (
     !isSplit ||
@@ -148,7 +149,7 @@ function horizontalRule({
   ) {
     return rule
   }
-  return `${rule.slice(0, listColumns)}┴${rule.slice(listColumns + 1)}`
+  return `${rule.slice(0, listWidth)}┴${rule.slice(listWidth + 1)}`
 }
 
 /** Returns the tsctl command that prints what the UI currently shows. */
@@ -182,18 +183,18 @@ const hints = '? help  / find  h history  e edit  n new  d delete  u undo  D dif
 
 function renderFooter(state: State): { line: StyledLine; caret?: number } {
   const { input, plan, message } = state
-  if (input !== undefined) return promptLine(input, state.size.columns)
+  if (input !== undefined) return renderPrompt(input, state.size.columns)
   if (plan !== undefined) return { line: [' ', ['heading', confirmationPrompt(plan)]] }
   return { line: [message === undefined ? ['faint', ` ${hints}`] : ` ${message}`] }
 }
 
-function confirmationPrompt({ undoableWrites, deleted, refusal }: Plan): string {
-  const count = undoableWrites + deleted
+function confirmationPrompt({ writtenCount, deletedCount, refusal }: Plan): string {
+  const count = writtenCount + deletedCount
   if (refusal !== undefined || count === 0) return 'Esc goes back'
-  return `${deleted === count ? 'Delete' : 'Write'} ${formatCount(count, 'key')}? [y/N]`
+  return `${deletedCount === count ? 'Delete' : 'Write'} ${formatCount(count, 'key')}? [y/N]`
 }
 
-function promptLine(
+function renderPrompt(
   { what: kind, text, caret: caretOffset }: Prompt,
   columns: number,
 ): { line: StyledLine; caret: number } {

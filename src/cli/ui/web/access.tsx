@@ -143,7 +143,10 @@ function PermissionTable({ overview }: { overview: AccessResult }): JSX.Element 
   )
 }
 
-/** Emphasizes write permissions, because those are what readers look for. */
+/**
+ * Shows permissions in bold if they include writing, because that matters most when reviewing
+ * access.
+ */
 const renderPermissions = (permissions: string): JSX.Element | string =>
   permissions.includes('write') ? <b>{permissions}</b> : permissions
 

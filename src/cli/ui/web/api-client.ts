@@ -22,9 +22,12 @@ export function setRequestSource(name: string | undefined): void {
   source = name
 }
 
+/** A failed request to the `tsctl ui` process. */
 export class AskError extends Error {
   override readonly name = 'AskError'
-  /** The HTTP status. It is 0 if `tsctl ui` is unreachable, and 502 if the cluster is. */
+  /**
+   * The HTTP status. It is 0 if `tsctl ui` is unreachable, and 502 if the cluster is unreachable.
+   */
   readonly status: number
 
   constructor(message: string, status: number) {
@@ -73,7 +76,7 @@ export async function callMethod<Q extends keyof Methods>(
 /** Sends the `start` request, which every page load needs, before the rendering code has loaded. */
 export function prefetchStart(): void {
   prefetchedStart = post('/ask/start', { includeRows: true })
-  // The caller that later takes the response receives the error.
+  // Prevent an unhandled rejection. `callMethod()` throws the error when it uses this response.
   prefetchedStart.catch(() => undefined)
 }
 

@@ -38,8 +38,8 @@ export function ClusterView(): JSX.Element {
 }
 
 /**
- * Returns a key that changes when a member fails or recovers. The findings are then out of date and
- * are reloaded.
+ * Returns a string that changes when a member fails or recovers. It is the `key` prop of
+ * `Findings`, so that component then remounts and reruns its checks.
  */
 const healthFingerprint = ({ state, members }: ClusterResult): string =>
   JSON.stringify([state === 'bad', members.map(({ problem, warnings }) => [!problem, warnings])])
@@ -129,7 +129,7 @@ interface Plot {
   readonly unit: string
   /** The series, one for each line. A value is null where there was no response. */
   readonly lines: readonly { name: string; values: readonly (number | null)[] }[]
-  readonly digits: number
+  readonly fractionDigits: number
 }
 
 function buildPlots({ samples, members }: ClusterResult): readonly Plot[] {
@@ -146,23 +146,28 @@ function buildPlots({ samples, members }: ClusterResult): readonly Plot[] {
     }))
   const writes = samples.map((sample, index) => writesPerSecond(samples[index - 1], sample))
   return [
-    { title: 'Writes', unit: '/s', digits: 1, lines: [{ name: 'cluster', values: writes }] },
+    {
+      title: 'Writes',
+      unit: '/s',
+      fractionDigits: 1,
+      lines: [{ name: 'cluster', values: writes }],
+    },
     {
       title: 'Answer time',
       unit: ' ms',
-      digits: 1,
+      fractionDigits: 1,
       lines: seriesPerMember(({ roundTripMs }) => roundTripMs),
     },
     {
       title: 'Entries to apply',
       unit: '',
-      digits: 0,
+      fractionDigits: 0,
       lines: seriesPerMember(({ raftLag }) => raftLag),
     },
     {
       title: 'Database size',
       unit: ' MB',
-      digits: 1,
+      fractionDigits: 1,
       lines: seriesPerMember((metrics) => metrics.size / 1e6),
     },
   ]
@@ -217,7 +222,7 @@ interface PlotProps {
 }
 
 function PlotView({ plot, samples, hoveredIndex, onHover }: PlotProps): JSX.Element {
-  const { lines, digits, unit } = plot
+  const { lines, fractionDigits, unit } = plot
   const values = lines.flatMap((line) => line.values.filter((value) => value !== null))
   const axisMax = roundAxisMax(Math.max(0, ...values))
   const lastIndex = Math.max(1, samples.length - 1)
@@ -241,7 +246,7 @@ function PlotView({ plot, samples, hoveredIndex, onHover }: PlotProps): JSX.Elem
           )}
           {lines.map(({ name, values: series }, index) => (
             <b key={name} class={`line${index % 3}`}>
-              {series[displayedIndex]?.toFixed(digits) ?? '–'}{' '}
+              {series[displayedIndex]?.toFixed(fractionDigits) ?? '–'}{' '}
             </b>
           ))}
           {unit}

@@ -25,7 +25,7 @@ import { momentToRestore } from './route.js'
 
 export function DetailPane(): JSX.Element {
   const { route, intent, editing, revision, liveUpdate } = useApp()
-  // The editor stays open even if the user selects another key.
+  // Keep showing the key that is being edited, even if the user selects another key.
   const editedValue = editing === 'new' ? undefined : editing
   const { key, at } = editedValue ? { key: editedValue.key, at: undefined } : route
   const [revealedKey, setRevealedKey] = useState<string>()
@@ -129,10 +129,10 @@ function MissingKey(): JSX.Element {
  */
 function ValueActions({ value }: { value: ValueDetails }): JSX.Element {
   const { sessionInfo, route, navigate, showToast, setEditing, setIntent, history } = useApp()
-  const { key, revision, stored, isText, managedBy } = value
+  const { key, revision, stored, isText, kubectlHint } = value
   const { at } = route
   const restoreMoment = momentToRestore(route)
-  const canChange = sessionInfo.canWrite && managedBy === undefined
+  const canChange = sessionInfo.canWrite && kubectlHint === undefined
   const change = history.result?.changes.find((candidate) => candidate.revision === revision)
   /** Toggles the comparison with the value before the last change. */
   const toggleComparison = (): void => {
@@ -176,6 +176,10 @@ function ValueActions({ value }: { value: ValueDetails }): JSX.Element {
   )
 }
 
+/**
+ * Renders the value or a diff. `mayExist` is true while the value is still loading, so that "No
+ * such key" is not shown too early.
+ */
 function ValueContent({
   value,
   mayExist,

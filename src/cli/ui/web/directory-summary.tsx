@@ -11,8 +11,8 @@ export function DirectorySummary(): JSX.Element {
   const { sessionInfo, route, revision, timeline, isReady, navigate, setIntent } = useApp()
   const { in: directory, at } = route
   const keyCount = useRef(0)
-  // This request scans all keys in the directory, so a large directory is refreshed only every
-  // tenth revision.
+  // This request scans all keys in the directory, so a directory of more than 1,000 keys is
+  // refreshed only every tenth revision.
   const { result, params } = useQuery(
     'recent',
     at || !isReady ? undefined : { prefix: directory },

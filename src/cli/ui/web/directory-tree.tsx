@@ -47,8 +47,8 @@ function RootNode({
   onSelect(prefix: string): void
 }): JSX.Element {
   const { at } = useApp().route
-  // The root has no change counts: each directory shows its own, and a total would need another
-  // scan of all keys.
+  // While a past revision is shown, the root has no badge. Each directory shows its own change
+  // counts, and a total would need another scan of all keys.
   const renderCount = useCountBadges(at === undefined ? [path] : undefined)
   const name = path === '' ? 'All keys' : path
   return <TreeNode path={path} name={name} depth={0} badge={renderCount(0)} onSelect={onSelect} />
@@ -65,7 +65,8 @@ interface BranchProps {
 function Branch({ prefix, depth, expanded, onSelect, onToggle }: BranchProps): JSX.Element | null {
   const { route, liveUpdate, isReady } = useApp()
   const params = isReady ? { prefix, at: route.at } : undefined
-  // New directories are rare, so they are reloaded only when a live update requests a full reload.
+  // New directories are rare, so the subdirectories are reloaded only after a live update without
+  // `rows`, which means that the changes were too many to list or were missed.
   const { result } = useQuery(
     'levels',
     params,
@@ -171,8 +172,9 @@ function TreeNode({
 const largeDirectoryKeys = 20_000
 
 /**
- * Loads the key counts, or the change counts, of all `prefixes` in one request. Returns a function
- * that renders the count at an index.
+ * Loads the key counts of all `prefixes` in one request or, while a past revision is shown, their
+ * counts of changes since then. Returns a function that renders the badge of the prefix at an
+ * index.
  */
 function useCountBadges(prefixes: string[] | undefined): (index: number) => JSX.Element {
   const { route, revision, isReady, writes } = useApp()
@@ -186,7 +188,8 @@ function useCountBadges(prefixes: string[] | undefined): (index: number) => JSX.
     version,
   )
   largestCount.current = Math.max(0, ...(countsQuery.result?.counts ?? []))
-  // This request compares all keys, so it is repeated only after a write made in this session.
+  // The `marks` request compares all keys, so it is not repeated on every new revision, but only
+  // after a write made in this session.
   const changeParams = at && requestedPrefixes ? { prefixes: requestedPrefixes, at } : undefined
   const changesQuery = useQuery('marks', changeParams, writes.length)
   return (index) => {

@@ -4,7 +4,7 @@
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import { escapeInvisible, formatCount, formatTime } from '../model/format.js'
-import { formatRevisionTime, momentShortcuts } from '../model/timeline-scale.js'
+import { formatRevisionTime, listMomentShortcuts } from '../model/timeline-scale.js'
 import { callMethod } from './api-client.js'
 import { CopyableCommand, focusRows, Icon, Popover } from './components.js'
 import { useApp, useQuery } from './hooks.js'
@@ -158,7 +158,7 @@ function MomentPicker({ onClose }: { onClose(): void }): JSX.Element {
         Now <span class="dim mono">{revision}</span>
       </button>
       {timeline !== undefined &&
-        momentShortcuts(timeline, now).map(({ name, revision: shortcutRevision, time }) => (
+        listMomentShortcuts(timeline, now).map(({ name, revision: shortcutRevision, time }) => (
           <button
             type="button"
             class="choice"

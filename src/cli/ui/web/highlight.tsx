@@ -4,8 +4,8 @@ import type { JSX } from 'preact'
 import type { DiffLine } from '../model/diff-lines.js'
 
 /**
- * These patterns match a field name before a colon, and a number, `true`, `false` or `null`.
- * Everything else is plain text.
+ * `fieldPattern` matches a field name before a colon. `literalPattern` matches a number, `true`,
+ * `false` or `null` at the end of a line. Everything else is plain text.
  */
 const fieldPattern = /^(\s*(?:- )*)("(?:[^"\\]|\\.)*"|[\w./-]+)(?=:(?:\s|$))/
 const literalPattern = /(?<=[:[,]\s*)(-?\d[\d.eE+-]*|true|false|null)(?=,?$)/

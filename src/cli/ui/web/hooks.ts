@@ -1,6 +1,6 @@
-// This module contains what all components of the web UI share: the `AppState` context with the
-// current route and its actions, and the `useQuery` hook, which keeps showing a result until the
-// next one arrives.
+// This module contains what the components of the web UI share: the `AppState` context, and the
+// `useQuery` hook for requests to the server. `AppState` holds the route (the view, directory, key
+// and revision in the URL), the data loaded for it, and the actions that change it.
 import { createContext } from 'preact'
 import { useContext, useEffect, useLayoutEffect, useState } from 'preact/hooks'
 import type {
@@ -41,10 +41,11 @@ export interface AppState {
   /** The latest batch of changes from the cluster. */
   readonly liveUpdate: LiveUpdate | undefined
   /** Shows a message that disappears by itself. */
-  showToast(paramsJson: string): void
+  showToast(message: string): void
   /** The change that is being previewed, if any. Setting it to undefined closes the preview. */
   readonly intent: ChangeIntent | undefined
   setIntent(intent: ChangeIntent | undefined): void
+  /** The writes made in this session, newest first. */
   readonly writes: readonly WriteResult[]
   onWritten(result: WriteResult): void
   /** The tsctl command that is equivalent to the previewed change. */
@@ -77,9 +78,11 @@ const slowThresholdMs = 300
 const emptyQueryState = { result: undefined, params: undefined, error: undefined, isSlow: false }
 
 /**
- * Calls a method, and calls it again whenever `params` or `version` changes. No call is made while
- * `params` is undefined. `debounceMs` delays the call, so that moving through a list does not send
- * a request for every key.
+ * Calls the server method `name`, and calls it again whenever `params` or `version` changes.
+ * `version` is any value whose change means that the result may be stale. The previous result is
+ * returned until the next one arrives, and no call is made while `params` is undefined.
+ * `debounceMs` delays the call, so that moving through a list does not send a request for every
+ * key.
  */
 export function useQuery<Q extends keyof Methods>(
   name: Q,

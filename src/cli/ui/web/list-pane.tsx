@@ -99,7 +99,9 @@ const formatSearchProgress = (
 ): string =>
   `${formatKeyCount(count)} found${isDone ? ' among' : ', looked at'} ${formatNumber(scannedCount)}`
 
-/** Renders the bar that summarizes how the directory has changed since the moment `at`. */
+/**
+ * Renders the bar that summarizes how the directory has changed since the revision or time `at`.
+ */
 function ChangesSinceBar({ at }: { at: string }): JSX.Element {
   const { route, sessionInfo, navigate, setIntent, rowList, timeline } = useApp()
   const { listing, error } = rowList
@@ -139,10 +141,11 @@ function SearchField(): JSX.Element {
   const { route, navigate, showToast } = useApp()
   const field = useRef<HTMLInputElement>(null)
   const { in: prefix, find = '' } = route
-  // The field has its own state, because a typed path is not a search and does not appear in the
-  // route.
+  // The field has its own state, because a typed path is not a search and is therefore not stored
+  // in `route.find`.
   const [inputText, setInputText] = useState(find)
-  // Use a layout effect, because a later update would overwrite a character typed in the meantime.
+  // Copy `route.find` into the field in a layout effect. A normal effect runs later, and could
+  // overwrite a character typed in the meantime.
   useLayoutEffect(() => setInputText(find), [find, prefix])
   const goToPath = async (path: string): Promise<void> => {
     focusRows()

@@ -62,10 +62,13 @@ function useRoute(sessionInfo: SessionInfo): [Route, AppState['navigate']] {
   return [route, navigate]
 }
 
-/** Subscribes to live updates while the page is open. After a reconnect, everything is reloaded. */
+/**
+ * Subscribes to live updates while the page is open, and reconnects if the stream ends. Returns the
+ * newest known revision and the latest update.
+ */
 function useLiveUpdates(
   sessionInfo: SessionInfo,
-): [revision: number, news: LiveUpdate | undefined] {
+): [revision: number, liveUpdate: LiveUpdate | undefined] {
   const [liveUpdate, setLiveUpdate] = useState<LiveUpdate>()
   useEffect(() => {
     const abortController = new AbortController()
@@ -74,7 +77,8 @@ function useLiveUpdates(
         let isFirst = true
         try {
           for await (const update of callStream('live', {}, abortController.signal)) {
-            // Changes made while the stream was disconnected are unknown, so request a full reload.
+            // Changes made while the stream was disconnected are unknown. An update without `rows`
+            // makes the components reload their data.
             const hasMissedChanges = isFirst && update.revision > sessionInfo.revision
             setLiveUpdate(hasMissedChanges ? { ...update, rows: undefined } : update)
             isFirst = false
@@ -227,13 +231,13 @@ function App({ sessionInfo, openSource }: AppProps): JSX.Element {
   )
 }
 
-function formatWriteResult({ undoableWrites, deleted, skippedKeys }: WriteResult): string {
-  const changedCount = undoableWrites + deleted
+function formatWriteResult({ writtenCount, deletedCount, skippedKeys }: WriteResult): string {
+  const changedCount = writtenCount + deletedCount
   const skippedNote =
     skippedKeys.length === 0
       ? ''
       : `; ${formatCount(skippedKeys.length, 'key')} skipped (changed concurrently or not writable)`
-  const verb = undoableWrites === 0 ? 'deleted' : 'written'
+  const verb = writtenCount === 0 ? 'deleted' : 'written'
   return `${formatCount(changedCount, 'key')} ${verb}${skippedNote}. u undoes it`
 }
 

@@ -1,6 +1,7 @@
 // This module renders the web UI's value editor and its plans. A plan is the preview of a change,
 // with a button that executes it. Edits, deletions, restores and undos all work the same way: they
-// are previewed, checked against guards, and written, and they can be undone.
+// are checked against the context's write restrictions, previewed and then written, and they can be
+// undone.
 import type { JSX } from 'preact'
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { toDiffLines } from '../model/diff-lines.js'
@@ -18,7 +19,10 @@ const changeSymbols: Readonly<Record<ChangeKind, string>> = {
   deleted: '−',
 }
 
-/** Renders the plan for the current intent in place of the detail pane. */
+/**
+ * Renders the plan for `intent`, the change that the user has requested, in place of the detail
+ * pane.
+ */
 export function PlanView(): JSX.Element {
   const { intent, setIntent } = useApp()
   const { result, params, error, isSlow } = useQuery('plan', intent)
@@ -49,20 +53,20 @@ export function PlanView(): JSX.Element {
   )
 }
 
-function summarizePlan({ items, undoableWrites, deleted }: Plan): string {
+function summarizePlan({ items, writtenCount, deletedCount }: Plan): string {
   const added = items.filter(({ mark }) => mark === 'added').length
-  const changed = undoableWrites - added
+  const changed = writtenCount - added
   const phrases = [
     ...(added > 0 ? [`${added} to write again`] : []),
     ...(changed > 0 ? [`${changed} to change`] : []),
-    ...(deleted > 0 ? [`${deleted} to delete`] : []),
+    ...(deletedCount > 0 ? [`${deletedCount} to delete`] : []),
   ]
   return phrases.join(', ') || 'nothing to change'
 }
 
 function PlanItems({ plan }: { plan: Plan | undefined }): JSX.Element | null {
   if (plan === undefined) return null
-  const omittedCount = plan.undoableWrites + plan.deleted - plan.items.length
+  const omittedCount = plan.writtenCount + plan.deletedCount - plan.items.length
   return (
     <div class="items">
       {plan.items.map(({ key, mark, summary }) => (
@@ -106,7 +110,7 @@ function PlanActions({
   const { onWritten, showToast, setCommand } = useApp()
   const [isWriting, setWriting] = useState(false)
   useEffect(() => setCommand(plan?.command), [plan?.command, setCommand])
-  const count = (plan?.undoableWrites ?? 0) + (plan?.deleted ?? 0)
+  const count = (plan?.writtenCount ?? 0) + (plan?.deletedCount ?? 0)
   const write = (): void => {
     if (plan === undefined || isWriting) return
     setWriting(true)
@@ -114,8 +118,8 @@ function PlanActions({
       .then(onWritten, (error: Error) => showToast(error.message))
       .finally(() => setWriting(false))
   }
-  const isDeleting = plan !== undefined && plan.deleted > 0
-  const verb = isDeleting && plan.undoableWrites === 0 ? 'Delete' : 'Write'
+  const isDeleting = plan !== undefined && plan.deletedCount > 0
+  const verb = isDeleting && plan.writtenCount === 0 ? 'Delete' : 'Write'
   return (
     <div class="doing">
       {plan?.refusal !== undefined && <RejectionNotice reason={plan.refusal} />}

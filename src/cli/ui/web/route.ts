@@ -14,8 +14,9 @@ export interface Route extends ViewLocation {
 }
 
 /**
- * Returns the moment that a restore goes back to: the state after the selected change, or else the
- * older side of the comparison, or else the moment being viewed.
+ * Returns the revision or time that a restore goes back to. In order of preference, that is the
+ * state after the selected change (`to`), the older side of the comparison (`from`), or the past
+ * state being viewed (`at`).
  */
 export const momentToRestore = ({ to, from, at }: Route): string | undefined => to ?? from ?? at
 
@@ -52,8 +53,8 @@ export function formatRoute({ view, isOnlyChanged, ...fields }: Route): string {
 }
 
 /**
- * Percent-encodes text, but keeps slashes for readability. A byte that is not valid UTF-8 becomes
- * %HH like any other byte.
+ * Percent-encodes text, but keeps slashes for readability. The lone surrogates U+DC80 to U+DCFF
+ * stand for bytes of a key that are not valid UTF-8, and are encoded as those bytes.
  */
 const encodeParam = (text: string): string =>
   text.replace(/[\udc80-\udcff]|[^\udc80-\udcff]+/gu, (part) => {

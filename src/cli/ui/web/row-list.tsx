@@ -95,7 +95,8 @@ function useRowSelection({ scrolling, reveal, count, isGrowing }: ReturnType<typ
     setPendingMove(row === undefined ? { index, route } : undefined)
     if (row === undefined) return
     select(row)
-    // The row may already have been selected and then scrolled out of view.
+    // Scroll explicitly: if the row was already selected, the route does not change, and the row
+    // could stay out of view.
     const rowIndex = indexOfKey(listing, row.key)
     if (rowIndex !== undefined) reveal(rowIndex)
   }
@@ -123,7 +124,7 @@ export function RowList(): JSX.Element {
   const isPast = route.at !== undefined
   const goToParent = (): void =>
     navigate({ in: parentDirectory(route.in), key: undefined, find: undefined }, true)
-  const isNew = ({ key, revision }: Row): boolean =>
+  const isJustChanged = ({ key, revision }: Row): boolean =>
     liveUpdate?.rows?.some(
       (changedRow) => changedRow.key === key && changedRow.revision === revision,
     ) === true
@@ -142,7 +143,7 @@ export function RowList(): JSX.Element {
           pendingIndex === undefined || pendingIndex === Infinity
             ? (selectedIndex ?? -1)
             : pendingIndex
-        handleListKey(event, { from, pageRows, moveTo, goToParent })
+        handleListKey(event, { selectedIndex: from, pageRows, moveTo, goToParent })
       }}
     >
       <div class={isPast ? 'heads past' : 'heads'} role="presentation">
@@ -164,7 +165,7 @@ export function RowList(): JSX.Element {
                 top={(first + index) * rowHeight - scrolling.shift}
                 isSelected={row.key === route.key}
                 isPast={isPast}
-                isNew={isNew(row)}
+                isJustChanged={isJustChanged(row)}
                 previousKey={rows[index - 1]?.key}
                 lastChangeText={timeline === undefined ? '' : formatLastChange(row, timeline)}
                 onSelect={() => select(row)}
@@ -180,8 +181,8 @@ const pastColumnTitle = (at: string, timeline: Timeline | undefined): string =>
   timeline === undefined ? 'Then' : formatMoment(at, timeline, Date.now())
 
 /**
- * Formats the time of a row's last change, or its revision if the time is unknown. A change that
- * predates the history yields ''.
+ * Formats the time of a row's last change, or its revision if the time is unknown. Returns '' if
+ * the time is unknown and the change is not newer than the oldest viewable revision.
  */
 function formatLastChange({ revision }: Row, { oldest, observations }: Timeline): string {
   const time = revisionTime(observations, revision)
@@ -191,7 +192,7 @@ function formatLastChange({ revision }: Row, { oldest, observations }: Timeline)
 
 interface ListNavigation {
   /** The index of the selected row, or -1 if there is none. */
-  readonly from: number
+  readonly selectedIndex: number
   readonly pageRows: number
   moveTo(index: number): void
   goToParent(): void
@@ -199,16 +200,16 @@ interface ListNavigation {
 
 function handleListKey(
   event: KeyboardEvent,
-  { from, pageRows, moveTo, goToParent }: ListNavigation,
+  { selectedIndex, pageRows, moveTo, goToParent }: ListNavigation,
 ): void {
   // Ignore modified keys: Ctrl+Enter confirms a write, and Alt+Left belongs to the browser.
   if (event.ctrlKey || event.metaKey || event.altKey) return
   const focusValue = (): void => document.querySelector<HTMLElement>('.shown')?.focus()
   const actions: Readonly<Record<string, () => void>> = {
-    ArrowDown: () => moveTo(from + 1),
-    ArrowUp: () => moveTo(from - 1),
-    PageDown: () => moveTo(from + pageRows),
-    PageUp: () => moveTo(from - pageRows),
+    ArrowDown: () => moveTo(selectedIndex + 1),
+    ArrowUp: () => moveTo(selectedIndex - 1),
+    PageDown: () => moveTo(selectedIndex + pageRows),
+    PageUp: () => moveTo(selectedIndex - pageRows),
     Home: () => moveTo(0),
     End: () => moveTo(Infinity),
     Enter: focusValue,
@@ -231,8 +232,11 @@ interface KeyRowProps {
   top: number
   isSelected: boolean
   isPast: boolean
-  isNew: boolean
-  /** The key of the previous row. A directory that repeats from that row is de-emphasized. */
+  isJustChanged: boolean
+  /**
+   * The key of the previous row. If both keys are in the same directory, this row de-emphasizes the
+   * directory part of its key.
+   */
   previousKey: string | undefined
   lastChangeText: string
   onSelect(): void
@@ -251,7 +255,7 @@ function KeyRow({
   top,
   isSelected,
   isPast,
-  isNew,
+  isJustChanged,
   previousKey,
   lastChangeText,
   onSelect,
@@ -262,7 +266,7 @@ function KeyRow({
   const name = key.slice(route.in.length + folder.length)
   const repeatsFolder =
     previousKey !== undefined && splitKey(previousKey.slice(route.in.length))[0] === folder
-  const className = [isPast ? 'row past' : 'row', mark ?? '', isNew ? 'new' : ''].join(' ')
+  const className = [isPast ? 'row past' : 'row', mark ?? '', isJustChanged ? 'new' : ''].join(' ')
   return (
     // biome-ignore lint/a11y/useKeyWithClickEvents: the list handles keyboard events.
     // biome-ignore lint/a11y/useFocusableInteractive: the list uses aria-activedescendant.

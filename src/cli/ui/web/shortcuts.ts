@@ -1,6 +1,6 @@
 // This module implements the global keyboard shortcuts of the web UI, which match those of `tsctl
-// browse`. The focused element handles a key first: lists take the arrow keys, and text fields take
-// letters.
+// browse`. The focused element handles a key press first: lists take the arrow keys, and text
+// fields take letters.
 
 import { copyText } from './components.js'
 import type { AppState } from './hooks.js'
@@ -67,8 +67,9 @@ export function handleShortcut(event: KeyboardEvent, app: AppState): void {
 }
 
 /**
- * Handles Esc by leaving one thing: the editor, the plan, the view, the search, the comparison, the
- * moment or the key, in that order.
+ * Handles Esc by leaving the first of these that applies: the editor, the preview of a change, a
+ * view other than the keys view, the search, the comparison, the past revision, or the selected
+ * key.
  */
 function goBack({ route, navigate, intent, setIntent, editing, setEditing }: AppState): void {
   if (editing !== undefined) setEditing(undefined)

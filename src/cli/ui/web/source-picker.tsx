@@ -7,6 +7,10 @@ import { useQuery } from './hooks.js'
 interface SourcePickerProps {
   /** The context name or backup directory that is currently shown. */
   current: string | undefined
+  /**
+   * Receives the context name or backup directory, or '' for the source that the UI was started
+   * with.
+   */
   onSelect(source: string): void
 }
 
@@ -14,7 +18,8 @@ export function SourcePicker({ current, onSelect }: SourcePickerProps): JSX.Elem
   const { result } = useQuery('sources', {})
   const list = useRef<HTMLDivElement>(null)
   useEffect(() => {
-    // The list loads after the popover has opened, so the popover could not focus it.
+    // Inside a popover, focus the first choice here. The popover could not do that when it opened,
+    // because the list had not loaded yet.
     if (list.current?.closest('.box')) list.current.querySelector('button')?.focus()
   }, [result])
   if (result === undefined) return null

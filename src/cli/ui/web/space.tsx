@@ -66,11 +66,12 @@ export function SpaceView(): JSX.Element {
 }
 
 /**
- * Renders the button that downloads a database copy. The download is never automatic, and the label
+ * Renders the button that downloads a copy of a member's database, which is needed to show the size
+ * of old revisions. The copy can be large, so it is never downloaded automatically and the label
  * states its size.
  */
 function OldRevisionsButton({
-  copy: { name, role, size: bytes, revision },
+  copy: { memberName, role, size: bytes, revision },
   onDownloaded,
 }: {
   copy: DatabaseCopy
@@ -88,7 +89,7 @@ function OldRevisionsButton({
       .finally(() => setDownloading(false))
   }
   const article = role === 'leader' ? 'the' : 'a'
-  const downloadText = `${formatSize(bytes)} from ${escapeInvisible(name)}, ${article} ${role}`
+  const downloadText = `${formatSize(bytes)} from ${escapeInvisible(memberName)}, ${article} ${role}`
   return (
     <>
       {revision !== undefined && <span class="dim">as at revision {revision}</span>}
@@ -106,7 +107,10 @@ function OldRevisionsButton({
   )
 }
 
-/** Renders the parts of the database file, each with the operation that reclaims it. */
+/**
+ * Renders a bar that divides the database file into used and free space. The legend names the
+ * operation that reclaims old revisions (compaction) and free pages (defrag).
+ */
 function DatabaseFileBar({
   file,
   keyBytes,
@@ -124,7 +128,8 @@ function DatabaseFileBar({
       ? (['old', inUse - currentBytes, 'old revisions and tables', 'go with a compaction'] as const)
       : (['old', inUse, 'in use', ''] as const),
     ['free', file.size - inUse, 'free pages', 'go with defrag'] as const,
-    // Servers before etcd 3.6 do not report their quota.
+    // Servers before etcd 3.6 do not report their quota, so the remaining capacity is omitted for
+    // them.
     ...(quota === undefined
       ? []
       : [['room', Math.max(0, quota - file.size), `left of ${formatSize(quota)}`, ''] as const]),
@@ -166,7 +171,7 @@ const layOutEntries = (entries: readonly Usage[], bounds: Pick<Rectangle, 'width
     bounds,
   )
 
-function Treemap({ result: { names, rest } }: { result: SpaceResult }): JSX.Element {
+function Treemap({ result: { entries, rest } }: { result: SpaceResult }): JSX.Element {
   const container = useRef<HTMLDivElement>(null)
   const [bounds, setBounds] = useState({ width: 0, height: 0 })
   const openEntry = useOpenEntry()
@@ -221,7 +226,7 @@ function Treemap({ result: { names, rest } }: { result: SpaceResult }): JSX.Elem
   }
   return (
     <div class="areas" ref={container}>
-      {layOutEntries([...names, rest], bounds).map(([usage, rect]) =>
+      {layOutEntries([...entries, rest], bounds).map(([usage, rect]) =>
         renderTile(usage, false, rect),
       )}
     </div>
@@ -234,11 +239,11 @@ function tileTooltip({ name, bytes, keyCount, pastBytes }: Usage): string {
   return `${escapeInvisible(name)}\n${sizeText}${oldRevisionsText}`
 }
 
-function UsageList({ result: { names, rest } }: { result: SpaceResult }): JSX.Element {
+function UsageList({ result: { entries, rest } }: { result: SpaceResult }): JSX.Element {
   const { route } = useApp()
   const openEntry = useOpenEntry()
-  const largest = Math.max(1, ...names.map(totalBytes))
-  const hasOldRevisions = names.some(({ pastBytes }) => pastBytes !== undefined)
+  const largest = Math.max(1, ...entries.map(totalBytes))
+  const hasOldRevisions = entries.some(({ pastBytes }) => pastBytes !== undefined)
   return (
     <div class={hasOldRevisions ? 'usage with-past' : 'usage'}>
       <div class="heads">
@@ -247,7 +252,7 @@ function UsageList({ result: { names, rest } }: { result: SpaceResult }): JSX.El
         {hasOldRevisions && <span class="figure">Old</span>}
         <span class="figure">Size</span>
       </div>
-      {names.map((usage) => (
+      {entries.map((usage) => (
         <button type="button" class="name" key={usage.name} onClick={() => openEntry(usage.name)}>
           <i style={{ width: `${(100 * totalBytes(usage)) / largest}%` }} />
           <span class="mono">{escapeInvisible(usage.name.slice(route.in.length))}</span>

@@ -1,6 +1,7 @@
-// This module renders the web UI's timeline, a slider over all revisions that can be viewed. It
-// marks only what the UI has already loaded: the last changes of the listed keys, the revisions
-// that its watch observed, the history of the selected key, and the backup's snapshots and times.
+// This module renders the web UI's timeline, a slider over all revisions that can be viewed. Its
+// marks and labels need no extra requests, because they come from data that the UI has already
+// loaded: the last changes of the listed keys, the history of the selected key, the backup's
+// snapshots, and the known times of revisions.
 import type { JSX } from 'preact'
 import { useMemo, useRef, useState } from 'preact/hooks'
 import { formatTime } from '../model/format.js'
@@ -8,13 +9,13 @@ import { loadedRows } from '../model/listing.js'
 import type { Timeline } from '../model/protocol.js'
 import { revisionTime } from '../model/revision-times.js'
 import {
+  chooseTimelineLabels,
   distinctPositions,
+  findNextChange,
   formatMoment,
-  nextChange,
-  positionOf,
+  positionOfRevision,
   revisionAt,
   type TimelineScale,
-  timelineLabels,
 } from '../model/timeline-scale.js'
 import { useApp, useWidth } from './hooks.js'
 
@@ -65,7 +66,7 @@ function TimelineSlider({ timeline }: { timeline: Timeline }): JSX.Element {
   const onKeyDown = (event: KeyboardEvent): void => {
     const stops = changes.key.length > 0 ? changes.key : changes.directory
     const step = (direction: 1 | -1): number =>
-      nextChange(scale, { at, changes: stops, step: direction })
+      findNextChange(scale, { at, changes: stops, step: direction })
     const next = {
       ArrowLeft: () => step(-1),
       ArrowRight: () => step(1),
@@ -82,7 +83,7 @@ function TimelineSlider({ timeline }: { timeline: Timeline }): JSX.Element {
     return text.startsWith('revision') ? text : `${revision}  ${text}`
   }
   const tooltipLeft = (revision: number): number =>
-    Math.max(0, Math.min(width - 110, positionOf(scale, revision) - 40))
+    Math.max(0, Math.min(width - 110, positionOfRevision(scale, revision) - 40))
   return (
     <div
       class="scale"
@@ -126,8 +127,8 @@ function Ticks({ timeline, scale, changes, at }: TicksProps): JSX.Element {
   const { route } = useApp()
   const { oldest, newest, gaps, snapshots, observations } = timeline
   const end = scale.offset + scale.length
-  const x = (revision: number): number => positionOf(scale, revision)
-  const labels = timelineLabels(scale, { observations, now: Date.now(), width: labelWidth })
+  const x = (revision: number): number => positionOfRevision(scale, revision)
+  const labels = chooseTimelineLabels(scale, { observations, now: Date.now(), width: labelWidth })
   const [from, to] = [Number(route.from), Number(route.to ?? newest)]
   return (
     <svg width={end + 8} height={height} aria-hidden="true">
@@ -209,7 +210,9 @@ function TimelineStatus(): JSX.Element {
 }
 
 interface ChangeRevisions {
+  /** The revisions at which the listed keys last changed. */
   readonly directory: readonly number[]
+  /** The revisions at which the selected key changed. */
   readonly key: readonly number[]
 }
 

@@ -1,6 +1,6 @@
 // This module renders the page that replaces the web UI while a cluster is unreachable or a backup
 // is unreadable. It shows the error with its suggested remedy, and the other sources that the user
-// can open. The failed request is retried automatically.
+// can open. If the error is retryable, `useQuery` repeats the failed request in the background.
 import type { JSX } from 'preact'
 import { escapeInvisible } from '../model/format.js'
 import { AskError, isRetryable } from './api-client.js'

@@ -57,7 +57,8 @@ export function useListing(
   const [state, setState] = useState(() => initialState(sessionInfo))
   const loaderRef = useRef<ListingLoader | undefined>(undefined)
   useLayoutEffect(() => {
-    // Only the first loader reuses the existing rows. Rows that were shown earlier may have missed
+    // Only the first loader reuses the existing rows, which came with the server's `start`
+    // response. Later loaders start empty, because rows that were shown earlier may have missed
     // live updates.
     const existingState = loaderRef.current === undefined ? state : emptyState
     const key = route.key ?? loaderRef.current?.firstVisibleKey(route)
@@ -141,8 +142,8 @@ class ListingLoader {
 
   start(): void {
     const { find } = this.#query
-    // The first rows arrived with the `start` response. Further pages are loaded once those are
-    // rendered.
+    // If there are rows already, they came with the server's `start` response. `setVisibleRange()`
+    // loads further pages once those rows are rendered.
     if (this.#state.listing !== emptyListing) return
     const loading = find === undefined ? this.#loadMissingPages() : this.#search(find)
     loading.catch((error: Error) => {
@@ -171,8 +172,8 @@ class ListingLoader {
   }
 
   /**
-   * Returns the first visible key if `next` differs only in its moment, so that the same keys stay
-   * in view.
+   * Returns the first visible key if `next` differs from this query only in `at` (the revision
+   * shown), so that the next loader can keep the same keys in view.
    */
   firstVisibleKey(next: ListingQuery): string | undefined {
     const isSameQuery =
@@ -230,7 +231,8 @@ class ListingLoader {
             : await callMethod('rows', { prefix, ...pageBounds, at }, this.#abortController.signal)
         this.#nextReloadAtMs = Date.now() + reloadBackoffFactor * (Date.now() - requestedAtMs)
         const listing = withPage(this.#state.listing, index, result)
-        // The row of the target key is about to be scrolled into view.
+        // The row of the target key is about to be scrolled into view, so treat it as visible
+        // already. Otherwise the next iteration would load the page at the old position.
         const from =
           pageBounds.near === undefined ? undefined : indexOfKey(listing, pageBounds.near)
         if (from !== undefined) this.#visibleRange = { from, to: from + 1 }
@@ -277,7 +279,8 @@ class ListingLoader {
   async #loadCount(): Promise<void> {
     this.#isCounted = true
     const { in: prefix, at, isOnlyChanged } = this.#query
-    // The number of changed keys is unknown until all keys have been compared.
+    // Do not count if only changed keys are listed, because their number is unknown until all keys
+    // have been compared.
     if (isOnlyChanged) return
     // A comparison lists both current and past keys, so count both and use the larger number.
     const moments = new Set([undefined, at])

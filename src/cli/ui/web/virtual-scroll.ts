@@ -11,14 +11,15 @@ const maxHeight = 8_000_000
 const edgeHeight = maxHeight / 4
 
 /**
- * A larger scroll step than this comes from the scroll bar. Dragging it half a pixel moves farther,
- * and a wheel does not move this far even in a slow frame.
+ * A scroll step larger than this is treated as a jump made with the scroll bar. In a compressed
+ * list, dragging the bar by half a pixel already exceeds it, whereas a wheel stays below it even in
+ * a slow frame.
  */
 const minJumpPixels = 2000
 
 /**
- * Maps an offset in something of height `from` to the corresponding offset in something of height
- * `to`.
+ * Maps an offset from the list to the element, or the other way around. `from` is the height of the
+ * one that `offset` refers to, and `to` is the height of the other.
  */
 function mapOffset(offset: number, { from, to }: { from: number; to: number }): number {
   if (offset <= edgeHeight || from === to) return offset
@@ -71,8 +72,9 @@ export function useVirtualScroll(
       expectedScrollTop,
       scrollHeight - clientHeight - expectedScrollTop,
     )
-    // A jump follows the scroll bar. Wheel and touch scrolling move the list pixel for pixel, so
-    // the bar drifts; it is corrected before it would reach an end too early.
+    // After a jump, the list's position is derived from the scroll bar. Wheel and touch scrolling
+    // instead move the list pixel for pixel, so the bar drifts from its mapped position. It is
+    // moved back before it would reach an end earlier than the list does.
     if (Math.abs(nextTop - top) > minJumpPixels)
       updatePosition(mapOffset(scrollTop, { from: elementHeight, to: height }), element)
     else if (Math.abs(expectedScrollTop - scrollTop) > Math.max(0, distanceToEnd / 2))

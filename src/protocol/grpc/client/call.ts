@@ -24,9 +24,10 @@ const { setImmediate } = globalThis
 const maxTimerMs = 2 ** 31 - 1
 
 /**
- * The server also cancels a call at its deadline, and the caller should get the same error
- * whichever side is first. A cancellation by the server counts as an expired deadline if it comes
- * at most this early, and after at least half of the call's time has passed.
+ * The server also cancels a call at its deadline, and the caller should get DeadlineExceeded
+ * whichever side is first. A cancellation by the server therefore counts as an expired deadline if
+ * it comes at most this long before the deadline, and after at least half of the call's time has
+ * passed.
  */
 const deadlineToleranceMs = 1000
 
@@ -54,13 +55,13 @@ export interface CallOptions {
    */
   readonly idempotent?: boolean
   /**
-   * Whether the call may also be sent to another server if its connection stalls before the
-   * response arrives.
+   * Whether the call may be sent a second time, to another server, if its connection stalls
+   * (receives no data) before the response arrives.
    */
   readonly isRepeatable?: boolean
   /**
-   * The number of this attempt, starting at 1. It is meant for layers between the caller and the
-   * channel.
+   * The number of this attempt, starting at 1, if the caller retries. The channel itself ignores
+   * it; it is for wrappers that report each attempt.
    */
   readonly attempt?: number
   /**
@@ -75,7 +76,7 @@ export interface CallOptions {
   readonly receiveMaxBytes?: number
   /**
    * A pool of reusable buffers. The reader of a stream may add a message that it no longer needs,
-   * so that a later message reuses its memory.
+   * so that a later message of the same size reuses its memory.
    */
   readonly spare?: Buffer[]
 }
@@ -127,7 +128,7 @@ export class Call implements WaitingCall, PendingCall, StreamReader, StreamOwner
   #reader: MessageReader | undefined // Set when the response headers arrive.
   #finalStatus: { error: RpcError | undefined } | undefined // Set when the trailers arrive.
   #isDone = false
-  #unprocessedCount = 0
+  #unprocessedAttempts = 0
 
   constructor(deps: CallDeps, path: string, options: CallOptions, delegate: CallDelegate) {
     this.#deps = deps
@@ -139,6 +140,10 @@ export class Call implements WaitingCall, PendingCall, StreamReader, StreamOwner
     this.#deadline = deadlineMs === undefined ? undefined : deps.clock.now() + deadlineMs
   }
 
+  /**
+   * Starts the deadline timer and passes the call to the dialer, which calls `start()` once a
+   * connection is available.
+   */
   dispatch(): void {
     const { signal, deadlineMs } = this.#options
     if (signal?.aborted === true) {
@@ -184,8 +189,8 @@ export class Call implements WaitingCall, PendingCall, StreamReader, StreamOwner
   }
 
   /**
-   * Cancels the current stream, which has received nothing, and restarts the call on another
-   * connection.
+   * Cancels the current stream, which has not received a response yet, and restarts the call on
+   * another connection.
    */
   failOver(): void {
     const stream = this.#stream
@@ -219,7 +224,7 @@ export class Call implements WaitingCall, PendingCall, StreamReader, StreamOwner
       return
     }
     this.end(
-      new RpcError(Status.canceled, 'context canceled', { cause, ...this.#unprocessedFlag() }),
+      new RpcError(Status.canceled, 'context canceled', { cause, ...this.#unprocessedOption() }),
     )
   }
 
@@ -245,11 +250,11 @@ export class Call implements WaitingCall, PendingCall, StreamReader, StreamOwner
   #expire(): void {
     const wasConnected = this.#connection?.wasReady === true
     const cause = wasConnected ? undefined : this.#deps.dialer.timeoutCause
-    const errorOptions = { cause, ...this.#unprocessedFlag() }
+    const errorOptions = { cause, ...this.#unprocessedOption() }
     this.end(new RpcError(Status.deadlineExceeded, 'context deadline exceeded', errorOptions))
   }
 
-  #unprocessedFlag(): { unprocessed: boolean } {
+  #unprocessedOption(): { unprocessed: boolean } {
     return { unprocessed: this.#stream === undefined }
   }
 
@@ -339,8 +344,8 @@ export class Call implements WaitingCall, PendingCall, StreamReader, StreamOwner
    * with `cause`.
    */
   #retryUnprocessed(cause: RpcError): void {
-    this.#unprocessedCount++
-    if (this.#unprocessedCount <= maxTransparentRetries && this.#delegate.isReplayable()) {
+    this.#unprocessedAttempts++
+    if (this.#unprocessedAttempts <= maxTransparentRetries && this.#delegate.isReplayable()) {
       this.#detachStream()
       this.#deps.dialer.schedule(this)
       return

@@ -7,7 +7,7 @@ import { SecureDialer } from '../tls/secure-dial.js'
 import type { CallOptions } from './call.js'
 import { type ClientStream, StreamingCall } from './client-stream.js'
 import { Dialer, type DialerOptions } from './dialer.js'
-import { unaryCall } from './unary-call.js'
+import { sendUnaryCall } from './unary-call.js'
 
 export type { Address, TlsOptions } from '../address.js'
 export type { CallOptions } from './call.js'
@@ -24,7 +24,7 @@ export interface ChannelOptions extends Omit<DialerOptions, 'isSpread' | 'tls' |
    * Returns the current TLS options. It is called before each new connection, and must return the
    * same object until the options change.
    */
-  readonly renewedTls?: (() => TlsOptions) | undefined
+  readonly getCurrentTls?: (() => TlsOptions) | undefined
   readonly sendMaxBytes: number
   readonly receiveMaxBytes: number
   readonly userAgent?: string
@@ -41,7 +41,10 @@ export interface Channel {
    * last one.
    */
   stream(path: string, options?: CallOptions): ClientStream
-  /** A human-readable error that explains why no address could be reached. */
+  /**
+   * A human-readable error with the last connection failure of each address, or undefined if none
+   * has failed since the last successful connection.
+   */
   readonly lastConnectError: Error | undefined
   /**
    * Sends later calls to another address, if one is reachable. Calls in progress stay on their
@@ -56,7 +59,7 @@ export interface Channel {
 export interface DialingChannel extends Channel {
   readonly everConnected: boolean
   /** The formatted address of the current connection, if there is one. */
-  readonly peer: string | undefined
+  readonly peerAddress: string | undefined
 }
 
 /**
@@ -83,7 +86,7 @@ export function openChannel(options: ChannelOptions): DialingChannel {
   })
   const deps = { sendMaxBytes, receiveMaxBytes, dialer, clock }
   return {
-    unary: (path, request, callOptions = {}) => unaryCall(deps, path, request, callOptions),
+    unary: (path, request, callOptions = {}) => sendUnaryCall(deps, path, request, callOptions),
     stream: (path, callOptions = {}) => new StreamingCall(deps, path, callOptions),
     get lastConnectError() {
       return dialer.lastError
@@ -91,8 +94,8 @@ export function openChannel(options: ChannelOptions): DialingChannel {
     get everConnected() {
       return dialer.everConnected
     },
-    get peer() {
-      return dialer.current?.name
+    get peerAddress() {
+      return dialer.currentConnection?.name
     },
     switchAddress: () => dialer.switchAddress(),
     close: () => dialer.close(),
@@ -102,13 +105,13 @@ export function openChannel(options: ChannelOptions): DialingChannel {
 /** Returns a TLS dialer that is recreated whenever the TLS options change. */
 function newSecureDialer(
   initialOptions: TlsOptions,
-  { renewedTls, lookup }: ChannelOptions,
+  { getCurrentTls, lookup }: ChannelOptions,
 ): Pick<SecureDialer, 'connect'> {
   let [lastOptions, dialer] = [initialOptions, new SecureDialer(initialOptions, lookup)]
-  if (renewedTls === undefined) return dialer
+  if (getCurrentTls === undefined) return dialer
   return {
     connect(address, now) {
-      const options = renewedTls()
+      const options = getCurrentTls()
       if (options !== lastOptions)
         [lastOptions, dialer] = [options, new SecureDialer(options, lookup)]
       return dialer.connect(address, now)

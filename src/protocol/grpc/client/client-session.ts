@@ -66,6 +66,7 @@ export interface SessionObserver {
 
 export class ClientSession {
   readonly address: Address
+  /** The formatted address, for messages. */
   readonly name: string
   #state: 'dialing' | 'open' | 'ready' | 'draining' | 'closed' = 'dialing'
   #wasReady = false
@@ -99,10 +100,11 @@ export class ClientSession {
       timeoutMs: options.keepaliveTimeoutMs,
       bytesRead: () => socket.bytesRead,
       ping: () => this.#http2?.ping(),
-      // A server that has stopped reading has no streams left once their deadlines pass, but its
-      // full send buffer blocks new ones. It must still be pinged.
+      // A full send buffer also counts as in use. If the server stops reading, the streams end at
+      // their deadlines, but the full buffer blocks new ones, so only a ping can reveal that the
+      // connection is dead.
       isInUse: () =>
-        this.#http2 !== undefined && (this.#http2.streamCount > 0 || this.#http2.isFull),
+        this.#http2 !== undefined && (this.#http2.streamCount > 0 || this.#http2.isSendBufferFull),
       onDead: () => this.close(new Error('keepalive ping failed to receive ACK within timeout')),
     })
     if (options.hasOtherAddresses) {
@@ -133,6 +135,7 @@ export class ClientSession {
     return this.#state
   }
 
+  /** Whether the connection ever reached the `ready` state. */
   get wasReady(): boolean {
     return this.#wasReady
   }

@@ -11,9 +11,9 @@ import { Call, type CallDelegate, type CallDeps, type CallOptions } from './call
 const highWaterMarkBytes = 256 * 1024
 
 /**
- * The limit on request data that is kept for a transparent retry. A watch or snapshot request is
- * far smaller. A stream that has sent more has either received a response or is not worth the
- * memory.
+ * The limit on request data that is kept so that it can be sent again (replayed) in a transparent
+ * retry. A watch or snapshot request is far smaller. A call that has sent more is not retried,
+ * because keeping its requests is not worth the memory.
  */
 const maxReplayBytes = 64 * 1024
 
@@ -104,7 +104,10 @@ export class StreamingCall implements ClientStream, CallDelegate {
     this.#call.abandon()
   }
 
-  /** Fails over only once, because a healthy server may also be slow to send its first message. */
+  /**
+   * Restarts the call on another server. This happens at most once, because a healthy server may
+   * also be slow to send its first message.
+   */
   onStall(): void {
     if (!this.#isReplayable || this.#hasFailedOver) return
     this.#hasFailedOver = true

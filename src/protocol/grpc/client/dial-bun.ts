@@ -1,6 +1,6 @@
-// This module provides `dial()` in the single executable, using Bun's native sockets. Loading and
-// using `node:net` in Bun takes half as long as a whole short command, whereas native sockets need
-// no loading.
+// This module provides `dial()`, which opens a client socket, in the single executable, where it
+// uses Bun's native sockets. Loading and using `node:net` in Bun takes half as long as a whole
+// short command such as `get`, whereas native sockets need no loading.
 import type { Address } from '../address.js'
 import type { ClientSocket } from './dial.js'
 
@@ -49,6 +49,7 @@ type ErrorWithCode = Error & { readonly code?: string }
 export interface Handshake {
   /** The reason why the server's certificate is not trusted, if any. */
   readonly verifyError: ErrorWithCode | undefined
+  /** Bun's own socket, from which the TLS version and the server's certificate can be read. */
   readonly native: unknown
 }
 

@@ -1,6 +1,7 @@
-// `DialError` explains why an address could not be reached, with a category for programs and a
-// reason for users. The most common mistakes (nothing is listening, or only one side uses TLS) look
-// alike in the errors that the libraries throw. The original error is kept as `cause`.
+// `DialError` explains why an address could not be reached, with a category (`fault`) for programs
+// and a `reason` for users. It exists because Node's socket and TLS errors make the most common
+// mistakes (nothing is listening, or only one side uses TLS) hard to distinguish. The original
+// error is kept as `cause`.
 import { type Address, formatAddress } from '../address.js'
 import { Http2ConnectionError } from '../h2/frames.js'
 import { parseTlsAlert, type TlsAlert } from '../tls/tls-alert.js'
@@ -14,8 +15,8 @@ export type DialFault =
   | 'noAnswer'
   | 'noRoute'
   | 'forbidden'
-  // The connection was established, but the peer sent nothing, or sent something other than HTTP/2
-  // or TLS.
+  // The connection was established, but the peer sent nothing, closed it, or did not use the
+  // expected protocol (HTTP/2 or TLS).
   | 'silent'
   | 'hungUp'
   | 'noHttp2'
@@ -27,7 +28,8 @@ export type DialFault =
   | 'notYetValid'
   | 'wrongPurpose'
   | 'wrongName'
-  // Problems with the client's certificate.
+  // Problems with the client's certificate, followed by the fallbacks for any other TLS error and
+  // any other error.
   | 'certificateMissing'
   | 'certificateRefused'
   | 'tlsFailed'

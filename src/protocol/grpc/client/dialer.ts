@@ -41,7 +41,8 @@ export type DialDiagnoser = (failures: readonly DialError[]) => Promise<readonly
 /** A call that is waiting for a connection. */
 export interface WaitingCall {
   /**
-   * Whether the call may be sent before the peer's SETTINGS have confirmed that it supports HTTP/2.
+   * Whether the call is eager: it is idempotent, so it may be sent before the peer's SETTINGS have
+   * confirmed that it supports HTTP/2.
    */
   readonly isEager: boolean
   start(connection: ClientSession): void
@@ -69,16 +70,16 @@ export class Dialer {
   #isClosed = false
   readonly #options: DialerOptions
   readonly #waitingCalls = new Set<WaitingCall>()
-  readonly #connections = new Set<ClientSession>() // All that are not closed.
+  readonly #connections = new Set<ClientSession>() // All connections that are not closed.
   // The current round's attempts and their timeouts.
   readonly #attempts = new Map<ClientSession, Timer>()
   readonly #errors = new Map<Address, DialError>() // The last failure of each address.
   readonly #diagnoses = new Map<Address, { fault: DialFault; diagnosis: DialDiagnosis }>()
   #isDiagnosing = false
   readonly #pool: Pool | undefined
-  #untriedAddresses: Address[] = [] // In the current round.
+  #untriedAddresses: Address[] = [] // The current round has yet to try these.
   #isRoundActive = false
-  #current: ClientSession | undefined
+  #currentConnection: ClientSession | undefined
   #firstAddressIndex = 0 // The index of the address that a round starts with.
   #failedRounds = 0
   #nextRoundAt = Number.NEGATIVE_INFINITY // In `clock.now()` time.
@@ -103,11 +104,14 @@ export class Dialer {
     return this.#isClosed
   }
 
-  get current(): ClientSession | undefined {
-    return this.#current
+  get currentConnection(): ClientSession | undefined {
+    return this.#currentConnection
   }
 
-  /** An error with the last failure of each address, or undefined if none has failed yet. */
+  /**
+   * An error with the last failure of each address, or undefined if none has failed since the last
+   * successful connection.
+   */
   get lastError(): Error | undefined {
     return this.#combineErrors(this.#errors)
   }
@@ -142,8 +146,9 @@ export class Dialer {
       return
     }
     // A connection can become unusable before its close event is emitted.
-    if (this.#current?.acceptsCalls === false) this.#onConnectionLost(this.#current)
-    const connection = this.#pool?.next() ?? this.#current
+    if (this.#currentConnection?.acceptsCalls === false)
+      this.#onConnectionLost(this.#currentConnection)
+    const connection = this.#pool?.next() ?? this.#currentConnection
     if (this.#waitingCalls.size === 0 && connection?.hasCapacity === true) {
       call.start(connection)
       return
@@ -154,7 +159,7 @@ export class Dialer {
       return
     }
     this.#waitingCalls.add(call)
-    if (this.#current !== undefined) return // `onCapacity` will start it.
+    if (this.#currentConnection !== undefined) return // `onCapacity` will start the call.
     if (!this.#isRoundActive) this.#scheduleRound()
     else if (call.isEager) this.#startEagerCalls()
   }
@@ -165,14 +170,18 @@ export class Dialer {
     if (this.#waitingCalls.size === 0) this.#cancelBackoff()
   }
 
+  /**
+   * Directs later calls to the next address, unless the pool already balances them across several.
+   */
   switchAddress(): void {
-    if (this.#current !== undefined && !this.#pool?.isBalancing) this.#switchFrom(this.#current)
+    if (this.#currentConnection !== undefined && !this.#pool?.isBalancing)
+      this.#switchFrom(this.#currentConnection)
   }
 
   /** Directs later calls to the next address. Calls in progress stay on `connection`. */
   #switchFrom(connection: ClientSession): void {
     const { addresses } = this.#options
-    if (connection !== this.#current || addresses.length === 1) return
+    if (connection !== this.#currentConnection || addresses.length === 1) return
     this.#firstAddressIndex = (addresses.indexOf(connection.address) + 1) % addresses.length
     this.#onConnectionLost(connection)
     connection.drain()
@@ -187,7 +196,7 @@ export class Dialer {
     this.#isClosed = true
     this.#endRound()
     this.#cancelBackoff()
-    this.#current = undefined
+    this.#currentConnection = undefined
     const calls = [...this.#waitingCalls]
     this.#waitingCalls.clear()
     for (const call of calls) call.end(closingError({ unprocessed: true }))
@@ -266,8 +275,8 @@ export class Dialer {
   }
 
   /**
-   * Starts the idempotent calls on a connection that is open but has not yet received the peer's
-   * SETTINGS.
+   * Starts the eager (idempotent) calls on a connection that is open but has not yet received the
+   * peer's SETTINGS.
    */
   #startEagerCalls(): void {
     for (const connection of this.#attempts.keys()) {
@@ -277,9 +286,12 @@ export class Dialer {
     }
   }
 
-  /** Starts waiting calls in order, for as long as the connection has capacity. */
+  /**
+   * Starts waiting calls in order, for as long as the connection has capacity. A connection that is
+   * not yet ready gets only eager calls.
+   */
   #startWaitingCalls(connection: ClientSession): void {
-    const isCurrent = connection === this.#current
+    const isCurrent = connection === this.#currentConnection
     for (const call of this.#waitingCalls) {
       if (!isCurrent && !call.isEager) continue
       if (!connection.hasCapacity) return
@@ -296,7 +308,7 @@ export class Dialer {
     this.#endRound()
     this.#errors.clear()
     this.#everConnected = true
-    this.#current = connection
+    this.#currentConnection = connection
     this.#pool?.add(connection)
     this.#startWaitingCalls(connection)
   }
@@ -376,8 +388,8 @@ export class Dialer {
   }
 
   #onConnectionLost(connection: ClientSession): void {
-    if (this.#current !== connection) return
-    this.#current = undefined
+    if (this.#currentConnection !== connection) return
+    this.#currentConnection = undefined
     if (connection.wasUsed) this.#failedRounds = 0
     else this.#backOff() // A connection that never carried a call counts as a failure.
     if (this.#waitingCalls.size > 0) this.#scheduleRound()

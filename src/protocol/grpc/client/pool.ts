@@ -1,7 +1,8 @@
 // `Pool` balances the calls of a busy channel round-robin across all its addresses. The first few
-// calls use the dialer's connection, so that a program that makes few calls opens no extra
-// connections. An unreachable address is skipped and retried later. A stalled connection gets no
-// calls until it receives data again, unless all connections are stalled.
+// calls use the one connection that the channel's `Dialer` has established, so that a program that
+// makes few calls opens no extra connections. An unreachable address is skipped and retried later.
+// A stalled connection (one on which calls wait but no data arrives) gets no calls until it
+// receives data again, unless all usable connections are stalled.
 import type { Clock } from '../../../platform/clock.js'
 import type { Address } from '../address.js'
 import type { ClientSession } from './client-session.js'

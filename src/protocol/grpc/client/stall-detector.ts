@@ -1,10 +1,10 @@
 // `StallDetector` detects a stalled connection: calls are waiting, but not a single byte arrives,
 // as when the host hangs. A channel with other addresses can then fail over long before a keepalive
-// ping would time out. One timer serves all calls of a connection, and it runs only while a call is
-// waiting:
+// ping would time out.
 //
-//     call sent       check: the call is waiting      check: same call, no new bytes: stalled
-//     |---------------|-------------------------------|
+// One timer serves all calls of a connection, and it runs only while a call is waiting. The
+// connection is stalled if two consecutive checks find the same oldest waiting call and no bytes
+// were received between them.
 import type { Clock, Timer } from '../../../platform/clock.js'
 
 // Captured at load time, so that fake timers installed later by a test affect only the test's own

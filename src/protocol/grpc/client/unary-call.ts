@@ -7,7 +7,7 @@ import { RpcError, Status } from '../status.js'
 import { Call, type CallDelegate, type CallDeps, type CallOptions } from './call.js'
 
 /** Sends one request, and resolves with the response message or rejects with an `RpcError`. */
-export function unaryCall(
+export function sendUnaryCall(
   deps: CallDeps,
   path: string,
   request: Uint8Array,
@@ -44,9 +44,10 @@ interface UnaryCallState {
 const maxAttempts = 3
 
 /**
- * One attempt of a unary call. If its connection stalls, the call is hedged: another attempt is
- * started alongside it. The first attempt to finish decides the result, even if it fails, because
- * the caller can then retry without the stalled server.
+ * One attempt of a unary call. If its connection stalls (receives no data) and the call has
+ * `isRepeatable`, the call is hedged: another attempt is started on another server alongside it.
+ * The first attempt to finish decides the result, even if it fails, because the caller can then
+ * retry without waiting for the stalled server.
  */
 class UnaryAttempt implements CallDelegate {
   readonly #state: UnaryCallState

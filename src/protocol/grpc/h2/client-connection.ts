@@ -3,8 +3,8 @@
 //
 // A response consists of optional informational (1xx) headers, headers with :status, data and
 // trailers. It may also be a single header block that serves as both headers and trailers. A stream
-// that was opened and is no longer in the table is closed. Frames for it were already in flight,
-// and are ignored.
+// that was opened and is no longer in the `StreamTable` is closed. Frames that still arrive for it
+// were already in flight, and are ignored.
 
 import { validateResponseHeaders } from './field-section.js'
 import { FrameDispatcher, type Http2Endpoint, type Transport } from './frame-dispatcher.js'
@@ -29,8 +29,9 @@ import { type StreamPolicy, StreamTable } from './stream-table.js'
 const maxHeaderListBytes = 64 * 1024
 
 /**
- * The limit on unsent output for a server that keeps sending PING or SETTINGS frames without
- * reading the acknowledgments. Requests alone stop at 256 KiB.
+ * The limit on unsent output, above which the connection fails. Only a server that keeps sending
+ * PING or SETTINGS frames without reading the acknowledgments can reach it, because no more request
+ * data is written once 256 KiB is unsent.
  */
 const maxPendingBytes = 4 * 1024 * 1024
 
@@ -65,7 +66,7 @@ export class ClientConnection implements Http2Endpoint, StreamPolicy {
   #nextStreamId = 1
   #phase: 'open' | 'draining' | 'over' = 'open'
   #isReady = false
-  #wasFull = false
+  #wasAtCapacity = false
 
   constructor(transport: Transport, options: ClientConnectionOptions) {
     this.#transport = transport
@@ -103,7 +104,7 @@ export class ClientConnection implements Http2Endpoint, StreamPolicy {
   get hasCapacity(): boolean {
     const isFull = this.streamCount >= this.#maxConcurrentStreams || this.#scheduler.isFull
     const hasCapacity = this.acceptsStreams && !isFull
-    if (!hasCapacity) this.#wasFull = true
+    if (!hasCapacity) this.#wasAtCapacity = true
     return hasCapacity
   }
 
@@ -125,7 +126,7 @@ export class ClientConnection implements Http2Endpoint, StreamPolicy {
   }
 
   /** Whether more than 256 KiB of output is waiting for the server to read it. */
-  get isFull(): boolean {
+  get isSendBufferFull(): boolean {
     return this.#scheduler.isFull
   }
 
@@ -224,7 +225,7 @@ export class ClientConnection implements Http2Endpoint, StreamPolicy {
   onConnectionError(error: Http2ConnectionError): void {
     this.#options.onConnectionError(error)
     if (this.isClosed) return
-    this.#dispatcher.goaway(0, error.code)
+    this.#dispatcher.sendGoaway(0, error.code)
     this.#close()
   }
 
@@ -265,8 +266,8 @@ export class ClientConnection implements Http2Endpoint, StreamPolicy {
   }
 
   #notifyCapacity(): void {
-    if (!this.#wasFull || !this.hasCapacity) return
-    this.#wasFull = false
+    if (!this.#wasAtCapacity || !this.hasCapacity) return
+    this.#wasAtCapacity = false
     this.#options.onCapacity()
   }
 

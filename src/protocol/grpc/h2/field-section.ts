@@ -16,7 +16,7 @@ export interface FieldSection {
   readonly headers: Headers
   /** The bitwise OR of the `pseudoBit` values of the pseudo-header fields that are present. */
   readonly pseudoMask: number
-  /** The first reason found why the section is invalid as both headers and trailers, if any. */
+  /** The first violation found of the rules that apply to headers and trailers alike, if any. */
   readonly violation: string | undefined
   /**
    * Whether the section exceeds the size limit. If so, `headers` has only the fields before the

@@ -8,7 +8,7 @@ export interface Field {
   readonly value: string
   /** The size that counts against table and header list limits (RFC 7541 §4.1). */
   readonly size: number
-  /** The `pseudoBit` value of a pseudo-header field, or 0 for a regular field. */
+  /** The bit from `pseudoBit` for a pseudo-header field, or 0 for a regular field. */
   readonly pseudo: number
   /** The reason why the name is invalid, regardless of the value. */
   readonly nameViolation: string | undefined

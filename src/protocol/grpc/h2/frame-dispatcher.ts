@@ -108,7 +108,7 @@ export class FrameDispatcher {
     this.#scheduler.sendControlFrame(frameType.ping, 0, 0, payload)
   }
 
-  goaway(lastStreamId: number, code: ErrorCode, debugData = ''): void {
+  sendGoaway(lastStreamId: number, code: ErrorCode, debugData = ''): void {
     const payload = Buffer.alloc(minGoawayBytes + debugData.length)
     payload.writeUInt32BE(lastStreamId, 0)
     payload.writeUInt32BE(code, 4)
@@ -220,5 +220,5 @@ export class FrameDispatcher {
 
 const emptyPingPayload = Buffer.alloc(8)
 
-/** The size of the last stream ID and the error code. */
+/** The minimum size of a GOAWAY payload: the last stream ID and the error code. */
 const minGoawayBytes = 8

@@ -1,8 +1,8 @@
 // This module defines the frame types, flags and error codes of HTTP/2 (RFC 9113 §6, §7), and the
 // connection errors (§5.4.1) that several frame types share. Every frame has a nine-byte header:
 //
-//     0          3      4       5              9
-//     | length   | type | flags | R, stream id | payload ...
+//     offset   0        3      4       5              9
+//     field    | length | type | flags | R, stream id | payload ...
 //
 // The length is that of the payload. The reserved bit R is ignored.
 
@@ -76,10 +76,13 @@ export const protocolError = (message: string) =>
 export const frameSizeError = (what: string, bytes: number) =>
   new Http2ConnectionError(errorCode.frameSize, `invalid size of ${what}: ${bytes} bytes`)
 
-export const flowControlError = (whose: string) =>
-  new Http2ConnectionError(errorCode.flowControl, `flow-control window exceeded for ${whose}`)
+export const flowControlError = (subject: string) =>
+  new Http2ConnectionError(errorCode.flowControl, `flow-control window exceeded for ${subject}`)
 
-/** Returns the ENHANCE_YOUR_CALM error for a peer that sends too many of something. */
+/**
+ * Returns the ENHANCE_YOUR_CALM error for a peer that sends too many frames or fields of one kind,
+ * which `what` names.
+ */
 export const floodError = (what: string) =>
   new Http2ConnectionError(errorCode.enhanceYourCalm, `too many ${what}`)
 

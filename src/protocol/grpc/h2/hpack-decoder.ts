@@ -1,13 +1,14 @@
 // `HpackDecoder` decodes header blocks (RFC 7541 §6). A block is a sequence of these
 // representations:
 //
-//     1 index                          an indexed field
-//     01 index [name] value            a literal field that is added to the dynamic table
-//     001 size                         a dynamic table size update, only before the first field
-//     0000 or 0001 index [name] value  a literal field that is not indexed
+//     first bits     followed by          meaning
+//     1              index                an indexed field
+//     01             index [name] value   a literal field that is added to the dynamic table
+//     001            size                 a dynamic table size update, before the first field
+//     0000 or 0001   index [name] value   a literal field that is not indexed
 //
-// An integer starts in the remaining bits of the first byte. Index 0 means that a literal name
-// follows.
+// The index or size is an integer that starts in the remaining bits of the first byte. Index 0
+// means that a literal name follows.
 //
 // A client that repeatedly calls the same methods sends identical short blocks, so decoded blocks
 // are cached until the dynamic table changes.
@@ -81,8 +82,8 @@ export class HpackDecoder {
     if (cached !== undefined && bytesEqual(cached.bytes, block, start, end)) return cached.section
     const cacheBefore = this.#cache
     const section = this.#readBlock(block, start, end)
-    // Do not cache a block that changed the table, or one with joined values, which are new strings
-    // of a length that the client controls.
+    // A block that changed the table must be decoded every time. A block with joined values (from
+    // repeated names) is not cached either, because the client could make those strings very long.
     if (this.#cache === cacheBefore && !section.hasJoinedValues) {
       this.#cache[slot] = { bytes: Buffer.from(block.subarray(start, end)), section }
     }

@@ -17,8 +17,8 @@ import {
 const maxIntegerBytes = 5
 
 /**
- * The size of the block cache, which is searched linearly. Successful calls need only two blocks:
- * headers and trailers.
+ * The number of slots in the block cache, which is searched linearly. Successful calls need only
+ * two blocks: headers and trailers.
  */
 const cacheSlots = 4
 

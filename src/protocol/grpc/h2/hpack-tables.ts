@@ -1,16 +1,16 @@
 // This module implements the HPACK tables, whose fields a header block references by index (RFC
 // 7541 §2.3). The 61 static entries are followed by the connection's dynamic entries, newest first:
 //
-//     1 ... 61 | 62    ...    61 + count
-//     static   | newest ... oldest (evicted first)
+//     index   1 ... 61 | 62     ... 61 + number of dynamic entries
+//     entry   static   | newest ... oldest (evicted first)
 import { type Field, fieldOverheadBytes, newField } from './field.js'
 import { HpackError } from './huffman.js'
 
 type TableEntry = readonly [name: string, value: string]
 
 /**
- * The static table (RFC 7541 Appendix A), in which index 0 is unused. It is built with little code,
- * because every short command pays for that at startup.
+ * The static table (RFC 7541 Appendix A), in which index 0 is unused. It is written in a compact
+ * form, because loading more code would slow down the start of every command.
  */
 export const staticTable: readonly (TableEntry | undefined)[] = [
   undefined,

@@ -46,7 +46,7 @@ interface TreeLevel {
   readonly firstLeaf: number
   /** The first code of this level that is an internal node. */
   readonly firstInner: number
-  /** The index in `symbols` of the symbol for `firstLeaf`. */
+  /** The index in `CodeTree.symbols` of the symbol for `firstLeaf`. */
   readonly firstSymbol: number
   /** The state number of the node `firstInner`. */
   readonly firstState: number
@@ -90,8 +90,8 @@ const invalidTransition = 0xffff_ffff
 interface StateMachine extends CodeTree {
   /**
    * The transitions, indexed by state * 16 + the next four bits. They are computed lazily, and 0
-   * means not yet computed. No real transition is 0, because returning to the root always emits a
-   * symbol.
+   * means not yet computed. No real transition is 0, because a return to state 0 (the root) always
+   * sets `symbolFlag`.
    */
   readonly transitions: Uint32Array
   /**
@@ -107,7 +107,8 @@ const stateCount = codeLengths.length
 function buildStateMachine(): StateMachine {
   const tree = buildCodeTree()
   const mayEnd = new Uint8Array(stateCount)
-  // The node reached by 1 bits alone is the last internal node of its level.
+  // Padding consists of zero to seven 1 bits. At each of those levels, it leads to the last
+  // internal node, whose state number is one less than the first state of the next level.
   for (const { firstState } of tree.levels.slice(1, 9)) mayEnd[firstState - 1] = 1
   return { ...tree, transitions: new Uint32Array(stateCount * 16), mayEnd }
 }

@@ -18,7 +18,7 @@ const volatileNames: ReadonlySet<string> = new Set([
 ])
 
 /**
- * The size limit for an indexed field, chosen so that half a dozen of the largest fit in the table.
+ * The size limit for an indexed field. Eight fields of this size fill a table of the default size.
  */
 const maxIndexedFieldBytes = 512
 
@@ -30,7 +30,8 @@ export function shouldIndex(name: string, value: string): boolean {
 
 /**
  * Encodes the headers of a connection's first call without `HpackEncoder`, whose setup would take a
- * tenth of a short command's time. The peer's dynamic table ends up the same as with the encoder.
+ * tenth of the time of a short command such as `get`. The peer's dynamic table ends up the same as
+ * with the encoder.
  */
 export function encodeFirstHeaders(fields: readonly HeaderField[]): Buffer {
   let maxSize = 0
@@ -40,7 +41,9 @@ export function encodeFirstHeaders(fields: readonly HeaderField[]): Buffer {
   for (const [name, value] of fields) {
     if (!isValidFieldValue(value))
       throw new TypeError(`invalid header field: ${JSON.stringify([name, value])}`)
-    // These two fields are in the static table, so the encoder would not index them either.
+    // :method and :scheme are in the static table, so `HpackEncoder` would not add them to the
+    // dynamic table either. The first byte is 0x40 for a literal that is added to it, and 0 for one
+    // that is not.
     const isStatic = name === ':method' || name === ':scheme'
     block[offset++] = isStatic || !shouldIndex(name, value) ? 0 : 0x40
     offset = writeString(block, writeString(block, offset, name), value)

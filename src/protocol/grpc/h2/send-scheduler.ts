@@ -1,8 +1,8 @@
 // `SendScheduler` decides when and in which order an HTTP/2 connection sends its frames. All frames
 // from one turn of the event loop are sent in one write. DATA is limited by the stream's window,
-// the connection's window, and the amount buffered in the socket. Streams that are blocked by the
-// last two send one frame each in round-robin order, so that a large response does not delay the
-// others.
+// the connection's window, and the amount buffered in the socket. Streams that had to wait for the
+// connection's window or for the socket take turns, one frame each, so that a large response does
+// not delay the others.
 
 import { FrameWriter } from './frame-writer.js'
 import { defaultWindowBytes, flag, frameType, maxFramePayloadBytes, maxUint31 } from './frames.js'
@@ -22,8 +22,8 @@ export interface FrameSink {
 }
 
 /**
- * This is enough to keep a fast peer busy. Further data stays in the streams' queues, where it can
- * still be canceled.
+ * The amount of unsent output above which no more DATA frames are written. It is enough to keep a
+ * fast peer busy. Further data stays in the streams' queues, where it can still be canceled.
  */
 const maxPendingBytes = 256 * 1024
 
@@ -53,7 +53,7 @@ export class SendScheduler {
     this.#onEnded = onEnded
   }
 
-  /** The number of outgoing bytes that the peer has not yet accepted. */
+  /** The number of outgoing bytes that are still buffered in this process. */
   get pendingBytes(): number {
     return this.#sink.pendingBytes + this.#writer.size
   }

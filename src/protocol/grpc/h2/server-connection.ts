@@ -28,8 +28,8 @@ import { type StreamPolicy, StreamTable } from './stream-table.js'
 const maxPendingBytes = 1024 * 1024
 
 /**
- * How long to wait for the acknowledgment of the ping after the first GOAWAY before sending the
- * second anyway.
+ * A graceful shutdown sends two GOAWAY frames with a ping between them (see `drain()`). This is how
+ * long to wait for the ping's acknowledgment before sending the second GOAWAY anyway.
  */
 const goawayPingTimeoutMs = 5_000
 
@@ -39,12 +39,15 @@ const goawayPingTimeoutMs = 5_000
  */
 const lingerMs = 1_000
 
-/** The limit on the number of `lingerMs` periods while the last responses are still being sent. */
+/**
+ * While responses are still being sent after GOAWAY, the wait of `lingerMs` is repeated, up to this
+ * many times in total.
+ */
 const maxLingerPeriods = 60
 
 /**
- * The number of locally reset streams that are remembered, because trailers already in flight are
- * not a protocol error (RFC 9113 §5.1).
+ * The number of streams reset by the server whose IDs are remembered. The client may already have
+ * sent trailers on such a stream, and they must not be treated as a protocol error (RFC 9113 §5.1).
  */
 const maxRememberedResets = 100
 
@@ -144,7 +147,7 @@ export class ServerConnection implements Http2Endpoint, StreamPolicy {
       return
     }
     this.#phase = 'warned'
-    this.#dispatcher.goaway(maxUint31, errorCode.none)
+    this.#dispatcher.sendGoaway(maxUint31, errorCode.none)
     this.#dispatcher.ping(goawayPingPayload)
     this.#timer = this.#options.clock.after(goawayPingTimeoutMs, () =>
       this.#sendFinalGoaway(errorCode.none),
@@ -157,7 +160,7 @@ export class ServerConnection implements Http2Endpoint, StreamPolicy {
    */
   fail(code: ErrorCode, debugData = ''): void {
     if (this.isClosed) return
-    this.#dispatcher.goaway(this.#lastStreamId, code, debugData)
+    this.#dispatcher.sendGoaway(this.#lastStreamId, code, debugData)
     this.#finish(1)
   }
 
@@ -240,8 +243,8 @@ export class ServerConnection implements Http2Endpoint, StreamPolicy {
   }
 
   /**
-   * While new streams are refused, any ID is allowed, because the client may have opened streams
-   * before it received GOAWAY.
+   * Returns whether frames may refer to this stream. While new streams are refused, any ID is
+   * allowed, because the client may have opened streams before it received GOAWAY.
    */
   wasOpen(id: number): boolean {
     return id <= this.#lastStreamId || this.#isRefusing
@@ -256,7 +259,8 @@ export class ServerConnection implements Http2Endpoint, StreamPolicy {
   }
 
   /**
-   * If the response is complete and the client is still sending, ask it to stop (RFC 9113 §8.1).
+   * If the response is complete and the client is still sending, resets the stream with NO_ERROR so
+   * that the client stops (RFC 9113 §8.1).
    */
   onDataDelivered(stream: Stream): void {
     if (stream.isLocalDone) stream.reset(errorCode.none)
@@ -271,11 +275,13 @@ export class ServerConnection implements Http2Endpoint, StreamPolicy {
   }
 
   /**
-   * A stream error that the client causes counts as a reset by the client. Otherwise it could start
-   * and abandon handlers without limit by making the server reset their streams.
+   * Rate-limits the client's resets. A stream error that the client causes counts as one too.
+   * Otherwise the client could start and abandon handlers without limit by making the server reset
+   * their streams.
    */
   onPeerReset(): void {
-    // Calls in progress continue. A legitimate client with that many resets can reconnect.
+    // Shut down gracefully, so that calls in progress can finish and a legitimate client with that
+    // many resets can reconnect.
     if (!this.#resetLimiter.tryConsume()) this.#sendFinalGoaway(errorCode.enhanceYourCalm)
   }
 
@@ -297,7 +303,7 @@ export class ServerConnection implements Http2Endpoint, StreamPolicy {
     if (this.#isRefusing) return
     this.#phase = 'draining'
     this.#timer?.cancel()
-    this.#dispatcher.goaway(this.#lastStreamId, code)
+    this.#dispatcher.sendGoaway(this.#lastStreamId, code)
     if (this.#streams.size === 0) this.#finish()
   }
 

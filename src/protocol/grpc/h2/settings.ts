@@ -21,7 +21,10 @@ const settingId = {
 
 const entryBytes = 6
 
-/** HTTP/2 defines seven settings and extensions add a few, so no legitimate peer sends hundreds. */
+/**
+ * The limit on entries in one SETTINGS frame. HTTP/2 defines seven settings and extensions add a
+ * few, so no legitimate peer reaches it.
+ */
 const maxEntries = 32
 
 /** The settings that the peer has announced. */
@@ -87,7 +90,7 @@ export function applySettings(
         if (value < maxFramePayloadBytes || value > 2 ** 24 - 1) {
           throw protocolError(`MAX_FRAME_SIZE ${value}`)
         }
-        break // Frames larger than the default are never sent.
+        break // The value is only validated, because we never send larger frames.
       // Unknown settings are ignored, as is the header list limit, which our headers stay far
       // below.
       default:

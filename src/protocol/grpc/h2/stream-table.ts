@@ -34,6 +34,7 @@ export interface StreamPolicy {
    * earlier or the peer may believe that it is.
    */
   wasOpen(id: number): boolean
+  /** Called for a DATA frame that has no payload and does not end its stream. */
   onEmptyData(): void
   /** Called for a DATA frame on a stream that is already closed. */
   onDataAfterClose(id: number): void

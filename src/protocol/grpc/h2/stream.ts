@@ -72,7 +72,8 @@ interface StreamOptions {
   readonly receiveWindowBytes: number
   /**
    * Whether received data is buffered while the stream is paused. Otherwise it is still delivered,
-   * and the reader gets at most one more window.
+   * but the receive window is not replenished, so the peer can send at most one more window of
+   * data.
    */
   readonly buffersWhilePaused: boolean
 }
@@ -84,6 +85,7 @@ export class Stream {
   reader: StreamReader | undefined
   owner: StreamOwner | undefined
   #isRemoteDone = false
+  /** Whether we have sent END_STREAM. */
   isLocalDone = false
   #isClosed = false
   /**
@@ -102,8 +104,12 @@ export class Stream {
   #queue: Buffer[] | undefined
   queuedBytes = 0
   hasSentHeaders = false
+  /**
+   * Whether END_STREAM is to be sent after the queued data, so that nothing more may be written.
+   */
   isEnding = false
   #trailers: HeaderFields | undefined
+  /** Whether the last `write()` returned false, so that the reader is waiting for `onDrain()`. */
   needsDrain = false
   readonly #host: StreamHost
   /**
@@ -144,6 +150,7 @@ export class Stream {
     return this.#hasReceivedHeaders
   }
 
+  /** Whether the peer has sent END_STREAM. */
   get isRemoteDone(): boolean {
     return this.#isRemoteDone
   }
@@ -179,8 +186,8 @@ export class Stream {
   }
 
   /**
-   * Sends the headers of our request or response. If this is not called, `grpcResponseHeaders` are
-   * sent.
+   * Sends the headers of our request or response. If this is not called before the first `write()`
+   * or `end()`, `grpcResponseHeaders` are sent.
    */
   sendHeaders(headers: HeaderFields): void {
     if (this.#isWritable && !this.hasSentHeaders) this.#host.sendHeaders(this, headers)
@@ -346,8 +353,8 @@ export class ReceiveWindow {
 }
 
 /**
- * The size limit of a block that collects several chunks. The first block is smaller, because most
- * streams buffer little.
+ * The size up to which the blocks of a `CoalescingBuffer` grow. The first block is smaller, because
+ * most streams buffer little.
  */
 const maxBlockBytes = 16 * 1024
 

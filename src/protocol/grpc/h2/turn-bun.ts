@@ -1,9 +1,13 @@
-// This module provides `afterTurn()`, which defers a connection's write, in the single executable.
-// In Bun, the first `nextTick()` loads code that takes longer than a short command needs to print
-// its result. The first writes of a process therefore use a microtask, which is late enough because
-// their frames are produced synchronously.
+// This module provides `afterTurn()` in the single executable, which runs on Bun. HTTP/2
+// connections use it to send all frames from one turn of the event loop in one write. In Bun, the
+// first `nextTick()` loads code, which takes longer than a short command such as `get` needs to
+// print its result. The first writes of a process therefore use a microtask, which is late enough
+// because their frames are produced synchronously.
 
-/** The number of calls that use a microtask. It is more than a short command needs. */
+/**
+ * The number of `afterTurn()` calls that use a microtask before `nextTick()` takes over. It is more
+ * than a short command needs.
+ */
 const maxMicrotaskCalls = 8
 
 let microtaskCalls = 0

@@ -1,20 +1,22 @@
 // `ConnectionLimiter` limits the number of connections that a process accepts across all its ports.
-// Each connection needs a file descriptor, and so do the next log segment and the next checkpoint.
-// A server would fail if clients used up all descriptors, so some are reserved and excess
-// connections are rejected.
+// Each connection needs a file descriptor, but the server also needs descriptors to open its next
+// write-ahead log segment and checkpoint file. It would fail if clients used up all descriptors, so
+// some are reserved and excess connections are rejected.
 import { readFileSync } from 'node:fs'
 import type { Socket } from 'node:net'
 
 /**
- * The number of descriptors that clients cannot use. It is the same as in etcd, which does not
- * start with fewer; here `maxReservedFraction` always leaves some for clients.
+ * The number of descriptors that clients cannot use. etcd reserves the same number, and does not
+ * start if the open file limit is lower. This server does start, because `maxReservedFraction`
+ * always leaves some descriptors for clients.
  */
 const reservedFromClients = 150
 /**
- * The smaller reserve that applies to other cluster members. They can still connect when clients
- * cannot, which keeps the cluster running.
+ * The number of descriptors that connections from other cluster members cannot use. It is lower, so
+ * that members can still connect when clients cannot, which keeps the cluster running.
  */
 const reservedFromMembers = 75
+/** The largest fraction of the open file limit that is reserved. */
 const maxReservedFraction = 0.6
 
 export class ConnectionLimiter {

@@ -41,8 +41,8 @@ export class Http1Server {
       )
     }
     if (onClientError !== undefined) this.#server.on('clientError', onClientError)
-    // This server never listens, but Node starts its checks for idle and slow connections only on
-    // this event.
+    // This server never listens, so emit the event manually: Node starts its checks for idle and
+    // slow connections only on this event.
     this.#server.emit('listening')
   }
 

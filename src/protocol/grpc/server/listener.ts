@@ -83,6 +83,7 @@ export class Listener {
     for (const socket of this.#undetectedSockets) socket.destroy()
   }
 
+  /** The number of open connections. */
   get openCount(): number {
     return this.#sockets.size
   }
@@ -226,7 +227,7 @@ type Protocol = 'http2' | 'http1' | 'tls' | 'unknown'
 /**
  * Detects the protocol from the first bytes of a connection. HTTP/2 starts with a fixed preface
  * (PRI * HTTP/2.0 ...), HTTP/1.1 with an uppercase method other than PRI, and TLS with a handshake
- * record (0x16 0x03). Returns undefined if more bytes are needed; three are always enough.
+ * record (the byte 0x16). Returns undefined if more bytes are needed; three are always enough.
  */
 export function detectProtocol(bytes: Uint8Array): Protocol | undefined {
   const [first, second, third] = bytes

@@ -20,9 +20,10 @@ export interface ServerCall {
   readonly signal: AbortSignal
   readonly peer: Peer
   /**
-   * Reserves `bytes` of the connection's budget for unread responses, after which the handler must
-   * send that response. The promise resolves when the budget is available, and rejects if too many
-   * calls are waiting. Returns undefined if the response is too small to need a reservation.
+   * Reserves `bytes` for a response before the handler builds it. Each connection has a memory
+   * budget for responses that its client has not read yet. The promise resolves when enough of it
+   * is free, and the handler must then send the response. It rejects if too many calls are waiting
+   * or the call is canceled. Returns undefined if the response is too small to need a reservation.
    */
   reserveResponse?(bytes: number): Promise<void> | undefined
 }
@@ -145,7 +146,7 @@ export class IncomingCall implements ServerCall {
         return
       }
       const reservation = { bytes, grant }
-      if (this.#session.reserve(reservation)) {
+      if (this.#session.reserveBudget(reservation)) {
         // If the stream closes first, cancel the reservation, so that the response is never built.
         this.#closeCallbacks ??= []
         this.#closeCallbacks.push(() => this.#session.cancelReservation(reservation) && cancel())
@@ -170,7 +171,7 @@ export class IncomingCall implements ServerCall {
   #releaseUnread(): void {
     const bytes = this.#unreadBytes
     this.#unreadBytes = 0
-    if (bytes > 0) this.#session.release(bytes)
+    if (bytes > 0) this.#session.releaseBudget(bytes)
   }
 
   /**

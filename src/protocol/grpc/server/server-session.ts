@@ -40,14 +40,15 @@ const maxPendingReservations = 1_000
 const idlePingIntervalMs = 2 * 60 * 60 * 1000
 
 /**
- * An upper bound for a ping acknowledgment, a few window updates and TLS overhead. If more was
- * written, it included response data.
+ * The most that the server writes between two client pings if it sends only control frames: a ping
+ * acknowledgment, a few window updates and TLS overhead. If more was written, it included response
+ * data.
  */
 const maxControlBytes = 256
 
 /**
- * The receive window of each call. It is more than the largest request accepted in practice needs
- * to have in flight.
+ * The receive window of each call, which bounds the request data that a client may have in flight.
+ * In practice, no request needs a larger one.
  */
 const streamWindowBytes = 1024 * 1024
 
@@ -71,6 +72,7 @@ export interface ServerKeepalive {
   readonly permitWithoutStream: boolean
   /** How long the connection may receive nothing before the server pings. 0 disables pings. */
   readonly timeMs: number
+  /** How long to wait for data after a ping before closing the connection. */
   readonly timeoutMs: number
 }
 
@@ -123,7 +125,7 @@ export class ServerSession {
   readonly #writeWatchdog: WriteWatchdog
   #lastPingAt = Number.NEGATIVE_INFINITY
   readonly #bytesWritten: () => number
-  #bytesAtPing = 0
+  #bytesWrittenAtLastPing = 0
 
   constructor(socket: net.Socket, options: ServerSessionOptions, listener: ServerSessionListener) {
     this.#options = options
@@ -189,7 +191,7 @@ export class ServerSession {
    * Reserves budget for a response, and calls its `grant` either now or when the client has read
    * enough earlier responses. Returns false if too many reservations are already pending.
    */
-  reserve(reservation: ResponseReservation): boolean {
+  reserveBudget(reservation: ResponseReservation): boolean {
     if (this.#pendingReservations.length >= maxPendingReservations) return false
     this.#pendingReservations.push(reservation)
     this.#grantReservations()
@@ -218,11 +220,11 @@ export class ServerSession {
   }
 
   /** Releases the budget of a response that has been sent or discarded. */
-  release(bytes: number): void {
+  releaseBudget(bytes: number): void {
     this.#unreadBytes -= bytes
     if (bytes < largeResponseBytes) this.#smallUnreadBytes -= bytes
-    // Defer this. When a client disconnects, its calls close one after another, and the responses
-    // that are still pending must not be built in between.
+    // Grant reservations later, not now. When a client disconnects, its calls close one after
+    // another, and the responses of those that are still waiting must not be built in between.
     if (this.#pendingReservations.length > 0) setImmediate(() => this.#grantReservations())
   }
 
@@ -279,8 +281,8 @@ export class ServerSession {
     // A large response is transmitted long after it was queued, and grpc-go sends pings meanwhile
     // to estimate the bandwidth. Those pings are not strikes.
     const writtenBytes = this.#bytesWritten()
-    if (writtenBytes - this.#bytesAtPing > maxControlBytes) this.resetPingStrikes()
-    this.#bytesAtPing = writtenBytes
+    if (writtenBytes - this.#bytesWrittenAtLastPing > maxControlBytes) this.resetPingStrikes()
+    this.#bytesWrittenAtLastPing = writtenBytes
     if (now - this.#lastPingAt < minIntervalMs) this.#pingStrikes++
     this.#lastPingAt = now
     if (this.#pingStrikes <= maxPingStrikes) return
@@ -304,7 +306,10 @@ export function identifyPeer(socket: net.Socket): Peer {
   return typeof commonName === 'string' ? { address, commonName } : { address }
 }
 
-/** The interval between checks. A blocked connection is closed after two to three intervals. */
+/**
+ * The interval between the checks of `WriteWatchdog`. A blocked connection is closed after two to
+ * three intervals.
+ */
 const writeCheckIntervalMs = 60_000
 
 interface WriteWatchdogOptions {

@@ -28,9 +28,10 @@ export interface ServerStream extends ServerCall, AsyncIterable<Buffer> {
    */
   write(...messages: Uint8Array[]): Promise<void>
   /**
-   * Like `write()`, but takes framed messages and avoids creating a promise, for high-volume
-   * senders. Returns undefined if more can be written immediately. The caller may reuse the buffer
-   * afterward. Streams that are not gRPC calls omit this method.
+   * Like `write()`, but takes messages that already have their gRPC prefixes, and avoids creating a
+   * promise, for high-volume senders. Returns undefined if more can be written immediately. The
+   * caller may reuse the buffer afterward. Implementations that do not send over gRPC omit this
+   * method.
    */
   writeFramed?(messages: FramedMessages): Promise<void> | undefined
 }

@@ -29,6 +29,10 @@ export type Handler =
 export interface GrpcServerOptions extends ServerSessionOptions {
   /** The handlers by full method path: /package.Service/Method. */
   readonly handlers: ReadonlyMap<string, Handler>
+  /**
+   * Handles every request that is not gRPC. HTTP/2 requests are adapted to Node's HTTP/1.1 types.
+   * Without this handler, such requests are rejected.
+   */
   readonly http1?: (request: IncomingMessage, response: ServerResponse) => void
   /**
    * Handles an HTTP/1.1 request with an Upgrade header, and returns whether it took over the
@@ -53,7 +57,7 @@ export interface GrpcServer {
    */
   listen(address: ListenTarget): Promise<{ port: number }>
   /** The numbers of connections and calls that are currently open. */
-  readonly open: OpenCounts
+  readonly openCounts: OpenCounts
   /** Stops the ports and their connections from keeping the process alive. */
   unref(): void
   /** Destroys all connections, but keeps listening. */
@@ -95,7 +99,7 @@ class Server implements GrpcServer {
     return { port }
   }
 
-  get open(): OpenCounts {
+  get openCounts(): OpenCounts {
     const sessions = [...this.#sessions]
     return {
       connections: [...this.#listeners].reduce((sum, { openCount }) => sum + openCount, 0),
@@ -150,7 +154,7 @@ class Server implements GrpcServer {
   #onStream(stream: Stream, session: ServerSession): void {
     const { headers } = stream
     if (!isGrpcContentType(headers['content-type'] ?? '') || headers[':method'] !== 'POST') {
-      this.#onPlainHttp(stream, session)
+      this.#onNonGrpcRequest(stream, session)
       return
     }
     const call = new IncomingCall(stream, session, this.#options)
@@ -195,7 +199,7 @@ class Server implements GrpcServer {
    * Serves an HTTP/2 request that is not gRPC, for example /health from a curl that negotiated h2
    * over TLS.
    */
-  #onPlainHttp(stream: Stream, session: ServerSession): void {
+  #onNonGrpcRequest(stream: Stream, session: ServerSession): void {
     const { http1, clock } = this.#options
     if (http1 === undefined) {
       stream.sendHeaders([[':status', '415']])

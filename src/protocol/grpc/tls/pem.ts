@@ -37,14 +37,14 @@ export function formatPemBlock(label: string, body: string): string {
 
 /** Parses the certificates in a PEM text. Throws OpenSSL's error if one of them is malformed. */
 export function parseCertificates(text: string): X509Certificate[] {
-  return pemBlocks(text, 'CERTIFICATE').map((certificate) => new X509Certificate(certificate))
+  return findPemBlocks(text, 'CERTIFICATE').map((certificate) => new X509Certificate(certificate))
 }
 
 /**
- * Returns the blocks whose label is `kind`. Each ends with a newline, so that they can be
- * concatenated.
+ * Returns the blocks that have the label `kind`, such as CERTIFICATE. Each ends with a newline, so
+ * that they can be concatenated.
  */
-export function pemBlocks(text: string, kind: string): string[] {
+export function findPemBlocks(text: string, kind: string): string[] {
   const blocks = [...text.matchAll(blockPattern)].filter(([, label]) => label === kind)
   return blocks.map(([blockText]) => `${blockText}\n`)
 }

@@ -59,7 +59,8 @@ export class SecureDialer {
     if (!/^TLSv1\.[23]$/.test(native.getTLSVersion())) return new Error('TLS is too old')
     const { subjectaltname, raw } = native.getPeerCertificate()
     const { dns, ip } = parseAltNames(subjectaltname)
-    // This quick comparison handles the normal case. The certificate is parsed only if it fails.
+    // This string comparison handles the normal case quickly. Only if it fails does
+    // `verifyHostname()` parse the certificate.
     const isNameValid = isIp(hostname) ? ip.includes(hostname) : matchesAnyDnsName(dns, hostname)
     return isNameValid ? undefined : verifyHostname(hostname, raw)
   }

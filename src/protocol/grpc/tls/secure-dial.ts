@@ -3,14 +3,16 @@
 //
 // OpenSSL verifies the signatures, dates and purposes of a certificate chain up to a trusted
 // certificate. Go lets a chain end at any trusted certificate, but OpenSSL only at a self-signed
-// one. Two workarounds make the same CA files work here, on every version of Node.
+// one. Two workarounds make the CA files that work with etcdctl work here too, on every version of
+// Node.
 //
-// First, an intermediate CA is passed to OpenSSL with a trust attribute for TLS, as `openssl x509
-// -addtrust` writes it. OpenSSL then ends the chain there, and checks everything except the dates
-// of that certificate.
+// First, a trusted intermediate CA is passed to OpenSSL with a trust attribute for TLS, as `openssl
+// x509 -addtrust` writes it. OpenSSL then ends the chain there, but does not check the dates of
+// that certificate, so it is passed only while it is valid.
 //
-// Second, a trusted leaf certificate is compared with the one that the server presents. OpenSSL has
-// rejected the chain in that case, so the remaining checks are made here.
+// Second, a leaf certificate in the CA file is compared with the one that the server presents.
+// OpenSSL does not accept such a chain, so this module checks the dates, the purpose and the host
+// name itself.
 
 import { X509Certificate } from 'node:crypto'
 import { isIP, type LookupFunction } from 'node:net'
@@ -18,7 +20,7 @@ import tls, { type PeerCertificate, type SecureContext, type TLSSocket } from 'n
 import type { Address, TlsOptions } from '../address.js'
 import type { ClientSocket } from '../client/dial.js'
 import { openWithReadBuffer } from '../client/read-buffer.js'
-import { formatPemBlock, pemBlocks } from './pem.js'
+import { findPemBlocks, formatPemBlock } from './pem.js'
 import { isSelfIssued, verifyHostname } from './server-certificate.js'
 
 /** A TLS client socket whose server has yet to be verified. */
@@ -65,7 +67,7 @@ export class SecureDialer {
           : { host: address.host, port: address.port }),
         ...(this.#lookup !== undefined && { lookup: this.#lookup }),
         onread,
-        secureContext: this.#contextAt(now),
+        secureContext: this.#secureContextAt(now),
         ALPNProtocols: ['h2'],
         rejectUnauthorized: !this.#options.insecureSkipVerify && this.#trustedLeaves.length === 0,
         checkServerIdentity: (_host: string, { raw }: PeerCertificate) =>
@@ -78,7 +80,7 @@ export class SecureDialer {
     return { socket, verifyServer: (now) => this.#verifyServer(socket, hostname, now) }
   }
 
-  #contextAt(now: number): SecureContext {
+  #secureContextAt(now: number): SecureContext {
     const validIntermediates = this.#intermediates.filter(
       (certificate) => verifyValidityPeriod(certificate, now) === undefined,
     )
@@ -116,7 +118,7 @@ export class SecureDialer {
 function partitionCertificates(text: string): { roots: string[]; others: X509Certificate[] } {
   const roots: string[] = []
   const others: X509Certificate[] = []
-  for (const block of pemBlocks(text, 'CERTIFICATE')) {
+  for (const block of findPemBlocks(text, 'CERTIFICATE')) {
     const der = Buffer.from(block.replace(/-----.*-----/g, ''), 'base64')
     if (isSelfIssued(der)) roots.push(block)
     else others.push(new X509Certificate(block))

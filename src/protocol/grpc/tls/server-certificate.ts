@@ -66,16 +66,18 @@ function matchesDnsName(pattern: string, host: string): boolean {
 
 /**
  * Returns whether a certificate's issuer equals its subject, as in a root CA, and false if `der` is
- * not a certificate. Node can also determine this, but takes half a millisecond per certificate,
- * and a system trusts about 150 of them. In DER, each element consists of a tag, a length and
- * contents:
+ * not a certificate. The DER bytes are read directly, because Node's parser takes half a
+ * millisecond per certificate, and a system trusts about 150 of them. Each DER element consists of
+ * a tag (shown in hex), a length (LEN) and contents. A certificate starts with two nested
+ * sequences:
  *
- *     30 LEN  30 LEN  a0 LEN version (may be absent)
- *                     02 LEN serial number
- *                     30 LEN signature algorithm
- *                     30 LEN issuer
- *                     30 LEN validity
- *                     30 LEN subject
+ *     certificate   signed part   fields of the signed part
+ *     30 LEN        30 LEN        a0 LEN version (may be absent)
+ *                                 02 LEN serial number
+ *                                 30 LEN signature algorithm
+ *                                 30 LEN issuer
+ *                                 30 LEN validity
+ *                                 30 LEN subject
  */
 export function isSelfIssued(der: Buffer): boolean {
   const firstField = contentsOffset(der, contentsOffset(der, 0))
@@ -89,7 +91,7 @@ export function isSelfIssued(der: Buffer): boolean {
 
 /**
  * Returns the offset of the contents of the DER element at `offset`. A length below 0x80 takes one
- * byte.
+ * byte. Otherwise the low seven bits of that byte give the number of length bytes that follow.
  */
 function contentsOffset(der: Buffer, offset: number): number {
   const length = der[offset + 1] ?? 0

@@ -1,6 +1,7 @@
-// `TlsAcceptor` performs the server's TLS handshake on connections that were accepted elsewhere. It
-// calls `ServerTls.latest` before each handshake, so that it always presents the newest
-// certificate. After the handshake, `ServerTls.refusal` may still reject the client.
+// `TlsAcceptor` performs the server's TLS handshake on connections that were accepted elsewhere.
+// Two optional callbacks customize it: `ServerTls.latest` is called before each handshake, so that
+// the newest certificate is presented, and `ServerTls.refusal` may still reject the client after
+// the handshake.
 
 import { constants } from 'node:crypto'
 import type net from 'node:net'

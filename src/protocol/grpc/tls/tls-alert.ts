@@ -1,7 +1,7 @@
 // This module recognizes the TLS alert that a peer sent before closing the connection, and
-// describes it in Go's wording, which is what users search logs for. OpenSSL's error codes contain
-// a protocol version that varies between releases: ERR_SSL_SSLV3_ALERT_BAD_CERTIFICATE,
-// ERR_SSL_SSL/TLS_ALERT_BAD_CERTIFICATE.
+// describes it in Go's wording, which is what users search logs for. An alert is identified by the
+// end of OpenSSL's error code, because the middle names a protocol version that varies between
+// releases: ERR_SSL_SSLV3_ALERT_BAD_CERTIFICATE or ERR_SSL_SSL/TLS_ALERT_BAD_CERTIFICATE.
 
 const alertTexts = {
   BAD_CERTIFICATE: 'bad certificate',

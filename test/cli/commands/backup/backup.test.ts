@@ -4,7 +4,7 @@ import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { followOptions } from '../../../../src/cli/commands/backup/follow.js'
+import { parseFollowOptions } from '../../../../src/cli/commands/backup/follow.js'
 import {
   createStatusProvider,
   parseMetricsAddress,
@@ -12,7 +12,7 @@ import {
 } from '../../../../src/cli/commands/backup/metrics.js'
 import type { Connection } from '../../../../src/connection/connect.js'
 import { fileKindOf, indexedFileName } from '../../../../src/data/backup/file-names.js'
-import { folderStore } from '../../../../src/data/backup/store.js'
+import { createFolderStore } from '../../../../src/data/backup/store.js'
 import { type Clock, systemClock } from '../../../../src/platform/clock.js'
 import { systemFiles as files } from '../../../../src/platform/files.js'
 import { startTestAgent } from '../../../data/backup/test-agent.js'
@@ -57,7 +57,7 @@ beforeAll(async () => {
   connection = await open(server.endpoint)
   folder = await mkdtemp(path.join(tmpdir(), 'backup-command-'))
   // Take snapshots back to back, to get the series that would normally build up over days.
-  const store = folderStore(folder, files)
+  const store = createFolderStore(folder, files)
   const backupAgent = startTestAgent(store, connection, {
     snapshotEveryMs: 0,
     clock: fastPollClock,
@@ -113,14 +113,23 @@ test('status works as a probe: it fails if the backup lags or is missing', async
 
 test('the metrics endpoint reports the stored status, and then the in-memory state of the agent', async () => {
   let reads = 0
-  const store = folderStore(folder, files)
+  const store = createFolderStore(folder, files)
   const list = async () => {
     if (reads++ === 0) throw new Error('the disk is away')
     return store.list()
   }
-  const sample = { time: 5000, revision: 9, compacted: 0 }
-  const reach = { runAfter: 0, last: 3, sample, reached: sample, snapshot: undefined }
-  const now = createStatusProvider({ ...store, list }, { clock: systemClock, reach: () => reach })
+  const sample = { time: 5000, revision: 9, compactRevision: 0 }
+  const reach = {
+    runAfterRevision: 0,
+    lastRevision: 3,
+    sample,
+    reachedSample: sample,
+    snapshot: undefined,
+  }
+  const now = createStatusProvider(
+    { ...store, list },
+    { clock: systemClock, getPosition: () => reach },
+  )
   const metricsServer = await serveMetrics(now, parseMetricsAddress('127.0.0.1:0'))
   try {
     const { port } = metricsServer.address() as AddressInfo
@@ -130,7 +139,7 @@ test('the metrics endpoint reports the stored status, and then the in-memory sta
     expect(text).toMatch(/^# HELP tsctl_backup_reached_timestamp_seconds .*\n# TYPE .* gauge\n/)
     expect(text).toContain('\ntsctl_backup_revision 3\n')
     const readsOfFirst = reads
-    reach.last = 7
+    reach.lastRevision = 7
     expect(await scrape()).toMatch(
       /\ntsctl_backup_revision 7\n(.*\n)*tsctl_backup_behind_revisions 2\n/,
     )
@@ -178,6 +187,6 @@ test.each([
 })
 
 test('follow rejects a snapshot interval under a minute and a missing folder', () => {
-  expect(() => followOptions({ snapshotEvery: 1000 }, ['b'])).toThrow('at least 1m')
-  expect(() => followOptions({ snapshotEvery: 1e9 }, [])).toThrow('takes one folder')
+  expect(() => parseFollowOptions({ snapshotEvery: 1000 }, ['b'])).toThrow('at least 1m')
+  expect(() => parseFollowOptions({ snapshotEvery: 1e9 }, [])).toThrow('takes one folder')
 })

@@ -1,6 +1,6 @@
 // Tests which versions of a running member need an intermediate upgrade before etcd 3.6.
 import { expect, test } from 'vitest'
-import { upgradeAdvice } from '../../../../src/cli/commands/doctor/member.js'
+import { getUpgradeAdvice } from '../../../../src/cli/commands/doctor/member.js'
 
 test.each([
   ['3.4.23', 1],
@@ -10,5 +10,5 @@ test.each([
   ['3.7.4', 0],
   ['', 0],
 ])('version "%s" has %i findings before an upgrade to 3.6', (version, count) => {
-  expect(upgradeAdvice('127.0.0.1:2379', version)).toHaveLength(count)
+  expect(getUpgradeAdvice('127.0.0.1:2379', version)).toHaveLength(count)
 })

@@ -3,8 +3,8 @@
 import { PassThrough } from 'node:stream'
 import { expect, test } from 'vitest'
 import {
+  assessQuorumImpact,
   type MembershipChange,
-  quorumImpactOf,
 } from '../../../../src/cli/commands/member/quorum-impact.js'
 import { main } from '../../../../src/cli/main.js'
 import type { MemberView } from '../../../../src/connection/diagnosis/cluster-view.js'
@@ -57,7 +57,7 @@ test.each<[string, MembershipChange, string, boolean]>([
   ['hhd', { removeId: '2' }, 'and 1 is healthy: the cluster cannot accept writes', true],
   ['hhl', { removeId: '3' }, 'This member does not vote', false],
 ])('describes the quorum of the cluster %s after %j', (letters, change, text, isLost) => {
-  const effect = quorumImpactOf(change, cluster(letters))
+  const effect = assessQuorumImpact(change, cluster(letters))
   expect(effect.text).toContain(text)
   expect(effect.losesQuorum).toBe(isLost)
 })

@@ -2,7 +2,7 @@
 // the context.
 import { expect, test } from 'vitest'
 import { prefixRange } from '../../../../src/connection/key-range.js'
-import { folderStore } from '../../../../src/data/backup/store.js'
+import { createFolderStore } from '../../../../src/data/backup/store.js'
 import { type Files, systemFiles } from '../../../../src/platform/files.js'
 import { startTestAgent } from '../../../data/backup/test-agent.js'
 import { open } from '../../../data/keyspace/sample-history.js'
@@ -22,7 +22,7 @@ test('reverts many compacted revision ranges without opening a snapshot for each
     Number((await kv.put({ key: Buffer.from(key), value: Buffer.from(value) })).header?.revision)
   const keys = Array.from({ length: spanCount }, (_, index) => `app/${100 + index}`)
   for (const key of keys) await put(key, 'old')
-  const backupAgent = startTestAgent(folderStore(backup.dir, systemFiles), connection)
+  const backupAgent = startTestAgent(createFolderStore(backup.dir, systemFiles), connection)
   await backupAgent.waitForLog('took a snapshot')
   const revisions: number[] = []
   for (const key of keys) {

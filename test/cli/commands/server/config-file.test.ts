@@ -1,6 +1,6 @@
 // Tests reading an etcd configuration file into the string values of the equivalent flags.
 import { describe, expect, test } from 'vitest'
-import { readConfigFile } from '../../../../src/cli/commands/server/config-file.js'
+import { parseConfigFile } from '../../../../src/cli/commands/server/config-file.js'
 import { parseServerSettings } from '../../../../src/cli/commands/server/flags.js'
 import { decodeTextFile } from '../../../../src/cli/framework/file-text.js'
 import { parseCsvList } from '../../../../src/cli/framework/flag-values.js'
@@ -40,8 +40,8 @@ colour: blue
 `
 
 test('keys map to flags, with the TLS keys in their own sections', () => {
-  const { texts, unknownKeys } = readConfigFile(sample)
-  const { overrides, log, ignored } = parseServerSettings(texts, { logLevel: 'info' })
+  const { flagLookup, unknownKeys } = parseConfigFile(sample)
+  const { overrides, log, ignored } = parseServerSettings(flagLookup, { logLevel: 'info' })
   expect(overrides).toEqual({
     name: 'm1',
     snapshotCount: 10_000,
@@ -66,18 +66,22 @@ test('keys map to flags, with the TLS keys in their own sections', () => {
 })
 
 test('a JSON file is accepted', () => {
-  const { texts } = readConfigFile('{"name": "m2", "pre-vote": false}')
-  expect([texts('name'), texts('pre-vote'), texts('data-dir')]).toEqual(['m2', 'false', undefined])
+  const { flagLookup } = parseConfigFile('{"name": "m2", "pre-vote": false}')
+  expect([flagLookup('name'), flagLookup('pre-vote'), flagLookup('data-dir')]).toEqual([
+    'm2',
+    'false',
+    undefined,
+  ])
 })
 
 test('an unquoted number keeps its exact text', () => {
-  const { texts } = readConfigFile('initial-cluster-token: 12345678901234567890')
-  expect(texts('initial-cluster-token')).toBe('12345678901234567890')
+  const { flagLookup } = parseConfigFile('initial-cluster-token: 12345678901234567890')
+  expect(flagLookup('initial-cluster-token')).toBe('12345678901234567890')
 })
 
 test('list items may contain commas', () => {
-  const { texts } = readConfigFile('peer-transport-security: {allowed-cn: ["Doe, J", b]}')
-  expect(parseCsvList(texts('peer-cert-allowed-cn') ?? '')).toEqual(['Doe, J', 'b'])
+  const { flagLookup } = parseConfigFile('peer-transport-security: {allowed-cn: ["Doe, J", b]}')
+  expect(parseCsvList(flagLookup('peer-cert-allowed-cn') ?? '')).toEqual(['Doe, J', 'b'])
 })
 
 test.each([
@@ -85,8 +89,8 @@ test.each([
   ['Discovery-Config: {endpoints: [a:1, b:2]}', 'discovery-endpoints=a:1,b:2'],
   ['discovery-srv: example.org', 'discovery-srv=example.org'],
 ])('rejects %s, because ignoring it would split the cluster', (content, setting) => {
-  const { texts } = readConfigFile(content)
-  expect(() => parseServerSettings(texts, { logLevel: 'info' })).toThrow(
+  const { flagLookup } = parseConfigFile(content)
+  expect(() => parseServerSettings(flagLookup, { logLevel: 'info' })).toThrow(
     `--${setting} is not supported here: each member would start its own cluster`,
   )
 })
@@ -96,13 +100,13 @@ test.each([
   'peer-transport-security: {crl-file: a.crl}',
   'PeerTLSInfo: {AllowedCN: a}',
 ])('rejects %s, because ignoring it would drop an access restriction', (content) => {
-  expect(() => readConfigFile(content)).toThrow(
+  expect(() => parseConfigFile(content)).toThrow(
     'is not a known TLS setting and would not be enforced',
   )
 })
 
 test('an empty file sets nothing', () => {
-  expect(readConfigFile('# nothing\n').texts('name')).toBeUndefined()
+  expect(parseConfigFile('# nothing\n').flagLookup('name')).toBeUndefined()
 })
 
 test.each([
@@ -112,7 +116,7 @@ test.each([
   ['name: {m1: m2}', 'invalid name in the configuration file: not a string'],
   ['log-outputs: [{a: b}]', 'invalid log-outputs in the configuration file: not a string'],
 ])('rejects %j', (content, message) => {
-  expect(() => readConfigFile(content)).toThrow(message)
+  expect(() => parseConfigFile(content)).toThrow(message)
 })
 
 describe('the encoding of the file', () => {
@@ -124,7 +128,7 @@ describe('the encoding of the file', () => {
     ['UTF-16 of Windows', Buffer.from(`\ufeff${text}`, 'utf16le')],
     ['big-endian UTF-16', Buffer.concat([Buffer.from([0xfe, 0xff]), bigEndian])],
   ])('%s is accepted', (_, content) => {
-    expect(readConfigFile(decodeTextFile(content, 'c.yml')).texts('name')).toBe('m\u00fc')
+    expect(parseConfigFile(decodeTextFile(content, 'c.yml')).flagLookup('name')).toBe('m\u00fc')
   })
 
   test.each([

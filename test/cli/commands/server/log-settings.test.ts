@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { expect, test } from 'vitest'
 import { resolveLogConfig } from '../../../../src/cli/commands/server/log-settings.js'
-import { lineLog } from '../../../../src/platform/log.js'
+import { createLineLog } from '../../../../src/platform/log.js'
 import { defaultsOf } from '../../../../src/server/setting.js'
 import { type LogSettings, logSettings } from '../../../../src/server/settings.js'
 import { startServerProcess } from '../../../support/server-process.js'
@@ -56,7 +56,7 @@ test.each<[Partial<LogSettings>, string]>([
 
 test('the console format separates the parts of a line with tabs', () => {
   const lines: string[] = []
-  const log = lineLog(
+  const log = createLineLog(
     'info',
     (line) => lines.push(line),
     () => 0,

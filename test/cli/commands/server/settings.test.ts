@@ -2,7 +2,7 @@
 // UPDATE_GOLDEN=1 regenerates the page of the manual.
 import { readFileSync, writeFileSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
-import { readConfigFile } from '../../../../src/cli/commands/server/config-file.js'
+import { parseConfigFile } from '../../../../src/cli/commands/server/config-file.js'
 import {
   allSettings,
   featureGatesSetting,
@@ -31,8 +31,8 @@ describe.each(['3.5', '3.6', '3.7'])('the settings of etcd %s', (release) => {
     const content = (key: string): string =>
       key.split('.').reduceRight((value, part) => `{"${part}": ${value}}`, '"1"')
     for (const key of readFixtureList(`keys-${release}`)) {
-      expect(readConfigFile(content(key)).unknownKeys).toEqual([])
-      expect(readConfigFile(content(key.toUpperCase())).unknownKeys).toEqual([])
+      expect(parseConfigFile(content(key)).unknownKeys).toEqual([])
+      expect(parseConfigFile(content(key.toUpperCase())).unknownKeys).toEqual([])
     }
   })
 })

@@ -1,7 +1,10 @@
 // Tests the warnings about transaction input. Like etcdctl, `txn` ignores parts of some lines, but
 // it also reports what it ignored.
 import { describe, expect, test } from 'vitest'
-import { compareWarning, operationWarning } from '../../../../src/cli/commands/txn/operation.js'
+import {
+  findCompareWarning,
+  findOperationWarning,
+} from '../../../../src/cli/commands/txn/operation.js'
 import { TxnResponse } from '../../../../src/protocol/etcd/gen/rpc.js'
 import { run } from '../../framework/run.js'
 
@@ -16,7 +19,7 @@ test.each([
   ['val("“k”") = "v"', undefined],
   ['nonsense', undefined],
 ])('warns only if part of the comparison %s is misread or ignored', (line, warning) => {
-  expect(compareWarning(line)).toBe(warning)
+  expect(findCompareWarning(line)).toBe(warning)
 })
 
 test.each([
@@ -29,7 +32,7 @@ test.each([
   ['put a “b', ['a', '“b'], 'typographic quotes are treated as text; use "'],
   ['get a b', ['a', 'b'], undefined],
 ])('warns only if part of the operation %s is misread or ignored', (line, args, warning) => {
-  expect(operationWarning(line, args)).toBe(warning)
+  expect(findOperationWarning(line, args)).toBe(warning)
 })
 
 describe('transaction input', () => {

@@ -11,9 +11,9 @@ import { newManualClock } from '../../../support/manual-clock.js'
 function slowSource(valueAt: (index: number) => string) {
   const clock = newManualClock()
   const seen = { batches: 0 }
-  const source: Pick<Source, 'timeline' | 'pairs' | 'get' | 'revision'> = {
+  const source: Pick<Source, 'timeline' | 'keyValues' | 'get' | 'revision'> = {
     timeline: {},
-    async *pairs() {
+    async *keyValues() {
       for (; seen.batches < 10; seen.batches++) {
         clock.advance(1000)
         yield Array.from({ length: 100 }, (_, at): KeyValueView => {

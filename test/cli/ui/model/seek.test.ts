@@ -21,14 +21,14 @@ function fakeSource(keys: readonly Buffer[]) {
   }
   const within = ({ key, range_end: end }: KeyRange): readonly Buffer[] =>
     keys.slice(indexOf(key), end.equals(openEnd) ? keys.length : indexOf(end))
-  const source: Pick<Source, 'pairs' | 'counts'> = {
-    async *pairs(range) {
+  const source: Pick<Source, 'keyValues' | 'countKeys'> = {
+    async *keyValues(range) {
       calls.read++
       yield within(range)
         .slice(0, 1)
         .map((key) => ({ key }) as KeyValueView)
     },
-    async counts(ranges) {
+    async countKeys(ranges) {
       calls.counts++
       return ranges.map((range) => within(range).length)
     },

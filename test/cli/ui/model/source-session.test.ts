@@ -220,7 +220,7 @@ describe('a change', () => {
     const at = await revision()
     const plan = await createPlan({ what: 'put', key: 'mode', value: 'test', revision: at })
     await run('put', 'mode', 'theirs')
-    const { skippedKeys, undoableWrites: count } = await page.call('write', { plan: plan.id })
+    const { skippedKeys, writtenCount: count } = await page.call('write', { plan: plan.id })
     expect([count, skippedKeys]).toEqual([0, [{ key: 'mode', reason: 'changed' }]])
     expect(await value('mode')).toBe('theirs\n')
     const stalePlan = createPlan({ what: 'put', key: 'mode', value: 'test', revision: at })
@@ -235,7 +235,7 @@ describe('a change', () => {
     await run('del', '/app/b')
     await run('put', '/app/c', '3')
     const done = await written({ what: 'putBack', key: undefined, prefix: '/app/', at })
-    expect(done).toMatchObject({ undoableWrites: 2, deleted: 0 })
+    expect(done).toMatchObject({ writtenCount: 2, deletedCount: 0 })
     expect(await run('get', '/app/', '--prefix')).toBe('/app/a\n1\n/app/b\n2\n/app/c\n3\n')
     await written({ what: 'undo', write: done.id })
     expect(await run('get', '/app/', '--prefix')).toBe('/app/a\n9\n/app/c\n3\n')
@@ -245,7 +245,7 @@ describe('a change', () => {
     await run('put', '/app/a', '1')
     const plan = await createPlan({ what: 'deleteLevel', prefix: '/app/' })
     await run('put', '/app/b', '2')
-    expect(await page.call('write', { plan: plan.id })).toMatchObject({ deleted: 1 })
+    expect(await page.call('write', { plan: plan.id })).toMatchObject({ deletedCount: 1 })
     expect(await run('get', '', '--prefix')).toBe('/app/b\n2\n')
   })
 
@@ -449,7 +449,7 @@ test('reads the old revisions of a cluster only on request, and names the member
     (await page.call('space', { prefix: '/app/', at: now })).total.pastBytes ?? 'not known'
   expect(await past()).toBe('not known')
   const { copy } = (await page.call('file', {})) ?? {}
-  expect(copy).toMatchObject({ name: 'default', role: 'leader' })
+  expect(copy).toMatchObject({ memberName: 'default', role: 'leader' })
   expect(copy?.size).toBeGreaterThan(1000)
   const read = await page.call('oldRevisions', {})
   expect(read.revision).toBe(await revision())
@@ -540,7 +540,7 @@ test('does not scan all keys of a very large directory for subdirectories', asyn
       yield Array.from({ length: 1000 }, (_, at) => ({ key: Buffer.from(`a/${read + at}`) }))
     }
   }
-  const source = { pairs } as Partial<Source> as Source
+  const source = { keyValues: pairs } as Partial<Source> as Source
   expect(await listSubdirectories([source], 'a/')).toEqual({ names: [], isTruncated: true })
   expect(read).toBeLessThan(30_000)
 })

@@ -10,13 +10,13 @@ test('omits small entries from the chart but includes them in the totals', async
     },
   }
   const all = await loadSpaceUsage(source, '')
-  const [big] = all.names
+  const [big] = all.entries
   expect([big?.name, big?.keyCount, all.rest.keyCount]).toEqual(['/big/', 400, 0])
   // Eighty entries are drawn at their real size, and one more represents the rest.
   expect(big?.children?.length).toBe(81)
   expect(big?.children?.at(-1)).toMatchObject({ name: '', keyCount: 320, bytes: 3200 })
   const directory = await loadSpaceUsage(source, '/big/')
-  expect([directory.names.length, directory.rest.keyCount, directory.rest.bytes]).toEqual([
+  expect([directory.entries.length, directory.rest.keyCount, directory.rest.bytes]).toEqual([
     300, 100, 1000,
   ])
 })

@@ -8,13 +8,13 @@ import {
   revisionTime,
 } from '../../../../src/cli/ui/model/revision-times.js'
 import {
+  chooseTimelineLabels,
+  findNextChange,
   formatRevisionTime,
-  momentShortcuts,
-  nextChange,
-  positionOf,
+  listMomentShortcuts,
+  positionOfRevision,
   revisionAt,
   type TimelineScale,
-  timelineLabels,
 } from '../../../../src/cli/ui/model/timeline-scale.js'
 
 const noon = new Date(2026, 11, 24, 12).getTime()
@@ -65,7 +65,7 @@ describe('the timeline ruler', () => {
   const scale: TimelineScale = { oldest: 1000, newest: 2000, offset: 40, length: 1000 }
 
   test('snaps to a change near the pointer', () => {
-    expect(positionOf(scale, 1500)).toBe(540)
+    expect(positionOfRevision(scale, 1500)).toBe(540)
     expect(revisionAt(scale, 541, [1503, 1700])).toBe(1503)
     expect(revisionAt(scale, 541, [1520])).toBe(1501)
     expect([revisionAt(scale, -5, []), revisionAt(scale, 5000, [])]).toEqual([1000, 2000])
@@ -73,14 +73,14 @@ describe('the timeline ruler', () => {
 
   test('steps from change to change, and then to either end', () => {
     const step = (at: number, step: 1 | -1) =>
-      nextChange(scale, { at, step, changes: [1700, 1200] })
+      findNextChange(scale, { at, step, changes: [1700, 1200] })
     expect([step(2000, -1), step(1700, -1), step(1200, -1)]).toEqual([1700, 1200, 1000])
     expect([step(1000, 1), step(1200, 1), step(1700, 1)]).toEqual([1200, 1700, 2000])
   })
 
   test('is labeled with times where they are known, and with revisions elsewhere', () => {
     const readings = readingsOf([1500, -13 * 60], [1700, 0], [1705, 61], [1900, 130])
-    const labels = timelineLabels(scale, { observations: readings, now: noon, width: 80 })
+    const labels = chooseTimelineLabels(scale, { observations: readings, now: noon, width: 80 })
     expect(labels.map(({ text }) => text)).toEqual([
       ...['1,000', '1,200', '1,400', '23 Dec 23:00', '12:00', '14:10'],
     ])
@@ -89,14 +89,14 @@ describe('the timeline ruler', () => {
   test('offers preset times, or revisions if no times are known', () => {
     const line = { oldest: 1000, newest: 2000 }
     const readings = readingsOf([1500, -13 * 60], [1700, 0])
-    const presets = momentShortcuts({ ...line, observations: readings }, noon + 30 * minute)
+    const presets = listMomentShortcuts({ ...line, observations: readings }, noon + 30 * minute)
     expect(presets.map(({ name, revision }) => `${name} ${revision}`)).toEqual([
       '20 minutes ago 1700',
       'An hour ago 1500',
       'Midnight 1500',
       'The oldest that is left 1000',
     ])
-    const [first] = momentShortcuts({ ...line, observations: [] }, noon)
+    const [first] = listMomentShortcuts({ ...line, observations: [] }, noon)
     expect(first).toMatchObject({ name: '10 revisions ago', revision: 1990 })
   })
 })

@@ -49,7 +49,7 @@ describe('several addresses', () => {
       { clock },
     )
     expect(await channel.unary('/t.S/Echo', hello)).toEqual(hello)
-    expect(channel.peer).toBe(`${host}:${port}`)
+    expect(channel.peerAddress).toBe(`${host}:${port}`)
     expect(channel.lastConnectError).toBeUndefined()
   })
 
@@ -69,7 +69,7 @@ describe('several addresses', () => {
     await arrived.opened
     clock.advance(250)
     expect(await call).toEqual(hello)
-    expect(channel.peer).toBe(`${host}:${port}`)
+    expect(channel.peerAddress).toBe(`${host}:${port}`)
     clock.advance(300) // No call is waiting on the established connection, so its monitoring stops.
     await new Promise(setImmediate)
     expect(clock.pendingCount).toBe(0) // The timeout of the abandoned attempt was canceled with it.
@@ -80,10 +80,10 @@ describe('several addresses', () => {
     const b = await serve({ '/t.S/Echo': echo })
     const channel = open([a.address, b.address])
     await channel.unary('/t.S/Echo', hello)
-    expect(channel.peer).toBe(`${host}:${a.port}`)
+    expect(channel.peerAddress).toBe(`${host}:${a.port}`)
     await a.server.close(0)
     expect(await channel.unary('/t.S/Echo', hello)).toEqual(hello)
-    expect(channel.peer).toBe(`${host}:${b.port}`)
+    expect(channel.peerAddress).toBe(`${host}:${b.port}`)
   })
 
   test('calls are balanced across reachable servers only once there are many', async () => {
@@ -121,7 +121,7 @@ describe('several addresses', () => {
     await responses.next()
     channel.switchAddress()
     await channel.unary('/t.S/Echo', hello)
-    expect(channel.peer).toBe(`${host}:${b.port}`)
+    expect(channel.peerAddress).toBe(`${host}:${b.port}`)
     await stream.write(Buffer.from('still here'))
     expect(String((await responses.next()).value)).toBe('still here')
     stream.end()
@@ -248,7 +248,7 @@ describe('waiting for a server', () => {
     const lost = once(server.sessions[0] ?? new net.Server(), 'close')
     server.sessions[0]?.destroy()
     await lost
-    await until(() => channel.peer === undefined)
+    await until(() => channel.peerAddress === undefined)
     expect(server.sessions.length).toBe(1)
     await channel.unary('/t.S/M', hello)
     expect(server.sessions.length).toBe(2)
@@ -416,7 +416,7 @@ describe('unix sockets', () => {
       await stream.write(hello)
       stream.end()
       expect(await collect(stream)).toEqual(['hello'])
-      expect(channel.peer).toBe(`unix:${file}`)
+      expect(channel.peerAddress).toBe(`unix:${file}`)
     })
   }
 

@@ -41,13 +41,13 @@ test('disconnects a client that neither reads nor sends', async () => {
     }
     isAccepted = await Promise.race([sent, turns()])
   }
-  for (let minute = 0; server.open.connections > 0; minute++) {
+  for (let minute = 0; server.openCounts.connections > 0; minute++) {
     // The disconnect must come before keepalive would detect the stall, after two hours.
     expect(minute).toBeLessThan(100)
     clock.advance(60_000)
     for (let turn = 0; turn < 50; turn++) await new Promise((resolve) => setImmediate(resolve))
   }
-  expect(server.open).toEqual({ connections: 0, http2Sessions: 0, calls: 0 })
+  expect(server.openCounts).toEqual({ connections: 0, http2Sessions: 0, calls: 0 })
   expect(clock.pendingCount).toBe(0)
 })
 
@@ -59,8 +59,8 @@ test('sends GOAWAY and disconnects a client after a protocol error', async () =>
   )
   expect((await client.frame(({ type }) => type === goaway))?.payload.readUInt32BE(4)).toBe(6)
   await client.frame(() => false)
-  while (server.open.connections > 0) await new Promise((resolve) => setImmediate(resolve))
-  expect(server.open).toEqual({ connections: 0, http2Sessions: 0, calls: 0 })
+  while (server.openCounts.connections > 0) await new Promise((resolve) => setImmediate(resolve))
+  expect(server.openCounts).toEqual({ connections: 0, http2Sessions: 0, calls: 0 })
   expect(clock.pendingCount).toBe(0)
 })
 
@@ -71,7 +71,7 @@ test('keeps an idle client connected and sends it a single ping', async () => {
   clock.advance(60_000)
   await client.frame(({ type, flags }) => type === ping && flags === 0)
   for (let minute = 0; minute < 10; minute++) clock.advance(60_000)
-  expect(server.open.connections).toBe(1)
+  expect(server.openCounts.connections).toBe(1)
   await client.settled()
   expect(pings()).toHaveLength(1)
 })

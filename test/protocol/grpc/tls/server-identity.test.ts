@@ -103,7 +103,7 @@ test('stops trusting a CA that expires during the lifetime of the client', async
   await channel.unary('/t.S/Echo', Buffer.from('hello'))
   year = 2121
   server.destroyConnections()
-  while (channel.peer !== undefined) await new Promise(setImmediate)
+  while (channel.peerAddress !== undefined) await new Promise(setImmediate)
   const call = failure(channel.unary('/t.S/Echo', Buffer.from('hello')))
   while (channel.lastConnectError === undefined) await new Promise(setImmediate)
   expect(channel.lastConnectError.message).toContain(unknown)
