@@ -11,7 +11,7 @@ const cacheFolder = (folder) => path.join(folder, `cache-${process.versions.v8}`
  * Returns a `require` function for the chunks in `folder`, which evaluates each chunk once.
  * `onScript` receives the name and the compiled script of each chunk.
  */
-function newChunkLoader(folder, onScript) {
+function createChunkLoader(folder, onScript) {
   const { Script } = require('node:vm')
   const caches = cacheFolder(folder)
   const modules = new Map()
@@ -42,10 +42,10 @@ function readIfPresent(file) {
 
 /** Returns the fastest way to load the chunks in `folder` on this version of Node. */
 function chooseLoader(folder) {
-  if (fs.existsSync(cacheFolder(folder))) return newChunkLoader(folder)
+  if (fs.existsSync(cacheFolder(folder))) return createChunkLoader(folder)
   // The build ran on another version of Node. From version 22.8, Node can keep a cache of its own.
   require('node:module').enableCompileCache?.()
   return (id) => require(path.join(folder, id))
 }
 
-module.exports = { cacheFolder, chooseLoader, newChunkLoader }
+module.exports = { cacheFolder, chooseLoader, createChunkLoader }

@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { PassThrough, Readable } from 'node:stream'
 
-const { cacheFolder, newChunkLoader } = createRequire(import.meta.url)('../bin/chunk-loader.js')
+const { cacheFolder, createChunkLoader } = createRequire(import.meta.url)('../bin/chunk-loader.js')
 
 const fastPathCommands = ['put k v', 'get k', 'del other', 'member list']
 
@@ -32,9 +32,9 @@ const longerCommands = ['watch k --rev=1 --count=1', 'txn', 'ls', 'member list -
  */
 export async function writeCodeCaches(folder) {
   fs.mkdirSync(cacheFolder(folder))
-  const client = newRecorder(folder)
+  const client = createRecorder(folder)
   // V8 shares compiled code between scripts with the same name, so the server uses another path.
-  const server = newRecorder(`${folder}/.`)
+  const server = createRecorder(`${folder}/.`)
   const { endpoint, stop } = await startServer(server.load('./main.cjs'))
   const argsOf = (line) => [...line.split(' '), `--endpoints=${endpoint}`]
   try {
@@ -52,10 +52,10 @@ export async function writeCodeCaches(folder) {
 }
 
 /** Returns a chunk loader that can write the caches of the chunks that it has loaded. */
-function newRecorder(folder) {
+function createRecorder(folder) {
   const scripts = new Map()
   return {
-    load: newChunkLoader(folder, (name, script) => scripts.set(name, script)),
+    load: createChunkLoader(folder, (name, script) => scripts.set(name, script)),
     writeMissingCaches() {
       for (const [name, script] of scripts) {
         const file = path.join(cacheFolder(folder), name)

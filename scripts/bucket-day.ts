@@ -11,7 +11,7 @@ import type { Bucket } from '../src/data/s3/bucket.js'
 import { changesFrom } from '../test/data/backup/changes.js'
 import { FakeBucket } from '../test/support/fake-bucket.js'
 import { seededRandom } from '../test/support/fake-files.js'
-import { newManualClock } from '../test/support/manual-clock.js'
+import { createManualClock } from '../test/support/manual-clock.js'
 
 const { values } = parseArgs({
   options: {
@@ -57,7 +57,7 @@ const bucket: Bucket = {
   },
 }
 
-const clock = newManualClock()
+const clock = createManualClock()
 const { signal } = new AbortController()
 const everyMs = Number(values['upload-every']) * 1000
 const store = new BucketStore(bucket, 'day', {

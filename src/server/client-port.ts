@@ -9,10 +9,10 @@ import {
   listenHttp,
 } from '../protocol/grpc/server/http1.js'
 import {
+  createGrpcServer,
   type GrpcServer,
   type Handler,
   type ListenTarget,
-  newGrpcServer,
   type OpenCounts,
   type ServerKeepalive,
   type ServerTls,
@@ -30,7 +30,7 @@ import { CallMetrics } from './metrics/calls.js'
 import { registerMemberMetrics } from './metrics/member.js'
 import type { MetricsRegistry, Sample } from './metrics/registry.js'
 import type { ServiceDeps } from './rpc/service-deps.js'
-import { newServiceHandlers } from './rpc/services.js'
+import { createServiceHandlers } from './rpc/services.js'
 
 /** Options for a program that embeds the server. */
 export interface EmbedOptions {
@@ -92,7 +92,7 @@ export class ClientPort {
     const calls = new CallMetrics(metrics, service, { isExtensive })
     registerMemberMetrics(metrics, service)
     const { wrap = (_path, handler) => handler } = options
-    this.methods = newServiceHandlers(service)
+    this.methods = createServiceHandlers(service)
     const handlers = new Map(
       [...this.methods].map(([path, handler]) => {
         return [path, calls.instrument(path, wrap(path, handler))] as const
@@ -110,7 +110,7 @@ export class ClientPort {
     }
     this.#http = { ...httpDeps, ...registerHealthMetrics(metrics) }
     const hasSeparateHttpUrls = config.listenClientHttpUrls.length > 0
-    this.#grpc = newGrpcServer({
+    this.#grpc = createGrpcServer({
       handlers,
       ...(!hasSeparateHttpUrls && {
         http1: (request, response) => handleHttp(this.#http, request, response),

@@ -106,7 +106,7 @@ export function startAutoCompaction(
 }
 
 function startRevisionCompactor(retainedRevisions: number, deps: AutoCompactorDeps): Timer {
-  const compactTo = newCompactionRunner(
+  const compactTo = createCompactionRunner(
     'revision',
     { 'revision-compaction-retention': retainedRevisions },
     deps,
@@ -122,7 +122,7 @@ function startPeriodicCompactor(retentionMs: number, deps: AutoCompactorDeps): T
   const intervalMs = Math.min(retentionMs, hourMs)
   const sampleIntervalMs = intervalMs / samplesPerInterval
   const retainedSamples = Math.ceil(retentionMs / sampleIntervalMs)
-  const compactTo = newCompactionRunner(
+  const compactTo = createCompactionRunner(
     'periodic',
     { 'compact-period': formatMilliseconds(retentionMs) },
     deps,
@@ -145,7 +145,7 @@ function startPeriodicCompactor(retentionMs: number, deps: AutoCompactorDeps): T
  * not the leader, the revision is not positive, or the previous compaction was at the same
  * revision.
  */
-function newCompactionRunner(
+function createCompactionRunner(
   mode: ServerConfig['autoCompactionMode'],
   settings: LogFields,
   { isLeader, compact, log }: AutoCompactorDeps,

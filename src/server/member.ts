@@ -14,7 +14,7 @@ import { Leadership } from './leadership.js'
 import type { VersionMonitor } from './membership/cluster-version.js'
 import { FirstStartCheck, hasNeverRun } from './membership/first-start.js'
 import { confChangeLogLine } from './membership/membership.js'
-import { fetchPeerVersions, newVersionMonitor, Publication } from './membership/publication.js'
+import { createVersionMonitor, fetchPeerVersions, Publication } from './membership/publication.js'
 import { Reconfigurer } from './membership/reconfigure.js'
 import { MemberStats } from './metrics/member-stats.js'
 import type { Network } from './network.js'
@@ -24,11 +24,11 @@ import type { PeerHandlers, PeerTransport } from './peer/transport.js'
 import { createPeerHandlers, PeerLink } from './peer-link.js'
 import type { Platform } from './platform.js'
 import { Proposer, RequestIds } from './proposer.js'
-import { DatabaseSize, MemoryBudget, newQuotaCheck } from './quota.js'
+import { createQuotaCheck, DatabaseSize, MemoryBudget } from './quota.js'
 import type { RawNode } from './raft/raw-node.js'
-import { newRaft, trimLog } from './raft-settings.js'
+import { createRaft, trimLog } from './raft-settings.js'
 import { captureBuckets, type LogPosition } from './recovery/checkpoint.js'
-import { type Checkpointer, newCheckpointer } from './recovery/checkpointer.js'
+import { type Checkpointer, createCheckpointer } from './recovery/checkpointer.js'
 import { installSnapshot, saveSnapshot } from './recovery/received-snapshot.js'
 import type { RecoveredMember } from './recovery/recover.js'
 import { Access } from './rpc/access.js'
@@ -101,20 +101,20 @@ export class Member {
       this.#fail = resolve
     })
     recovered.state.auth.expireLoginsUpTo(recovered.log.lastIndex())
-    this.#raft = newRaft(config, recovered, platform)
+    this.#raft = createRaft(config, recovered, platform)
     this.#compactionRemover = new CompactionRemover(recovered.state.store, platform, this.#stats)
-    this.#applier = this.#newApplier()
-    this.#checkpointer = newCheckpointer(config, recovered, platform, {
+    this.#applier = this.#createApplier()
+    this.#checkpointer = createCheckpointer(config, recovered, platform, {
       applier: this.#applier,
       stats: this.#stats,
     })
     const isFirstStart = network !== undefined && hasNeverRun(recovered)
-    this.#node = this.#newNode(isFirstStart)
-    this.#leases = this.#newLeases()
-    this.transport = network?.newTransport(this.#newPeerHandlers())
+    this.#node = this.#createNode(isFirstStart)
+    this.#leases = this.#createLeases()
+    this.transport = network?.createTransport(this.#createPeerHandlers())
     this.#peerLink = this.#linkPeers()
     this.#leadership = new Leadership(this.#sharedDeps())
-    this.service = this.#newService()
+    this.service = this.#createService()
     this.#publication = new Publication({
       ...this.#sharedDeps(),
       name: config.name,
@@ -128,8 +128,8 @@ export class Member {
       ],
     })
     this.ready = this.#publication.ready
-    if (isFirstStart) this.#firstStartCheck = this.#newFirstStart(network)
-    this.#versionMonitor = newVersionMonitor({
+    if (isFirstStart) this.#firstStartCheck = this.#createFirstStart(network)
+    this.#versionMonitor = createVersionMonitor({
       ...this.#sharedDeps(),
       maxVersion: config.maxClusterVersion,
       proposer: this.service.proposer,
@@ -158,13 +158,13 @@ export class Member {
     }
   }
 
-  #newLeases(): LeaderLeases {
+  #createLeases(): LeaderLeases {
     const write = (checkpoint: LeaseCheckpoint) => writeLeaseCheckpoints(this.service, [checkpoint])
     const writeCheckpoint = this.#config.leaseCheckpoint ? write : undefined
     return new LeaderLeases({ ...this.#sharedDeps(), writeCheckpoint })
   }
 
-  #newFirstStart({ fetchMembers }: Network): FirstStartCheck {
+  #createFirstStart({ fetchMembers }: Network): FirstStartCheck {
     return new FirstStartCheck({
       ...this.#sharedDeps(),
       fetchMembers,
@@ -273,7 +273,7 @@ export class Member {
     return new PeerLink({ ...this.#recovered, transport, position, reportSnapshot })
   }
 
-  #newPeerHandlers(): PeerHandlers {
+  #createPeerHandlers(): PeerHandlers {
     return createPeerHandlers({
       ...this.#recovered,
       node: this.#node,
@@ -294,7 +294,7 @@ export class Member {
     this.#peerLink?.syncPeers()
   }
 
-  #newApplier(): Applier {
+  #createApplier(): Applier {
     const { state, consistent } = this.#recovered
     return new Applier(
       {
@@ -326,7 +326,7 @@ export class Member {
     await this.#compactionRemover.remove()
   }
 
-  #newNode(isIsolated: boolean): Node {
+  #createNode(isIsolated: boolean): Node {
     const { state, wal, log, snapshotIndex } = this.#recovered
     const { snapshotCatchupEntries } = this.#config
     const { clock, log: logger } = this.#platform
@@ -373,7 +373,7 @@ export class Member {
     return new Node(deps, { ...timeouts, sync: !unsafeNoFsync, isIsolated }, snapshotIndex)
   }
 
-  #newService(): ServiceDeps {
+  #createService(): ServiceDeps {
     const { state, memberId, clusterId } = this.#recovered
     const config = this.#config
     const sharedDeps = this.#sharedDeps()
@@ -410,7 +410,7 @@ export class Member {
       memory,
       stats: this.#stats,
       slow: this.#slowRequests,
-      quotaCheck: newQuotaCheck(config, { ...sharedDeps, size, memory, proposer }),
+      quotaCheck: createQuotaCheck(config, { ...sharedDeps, size, memory, proposer }),
       capture: () => captureBuckets(state, this.#applier.position),
     }
   }

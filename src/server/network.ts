@@ -5,7 +5,7 @@ import type { PeerRequestOptions } from './peer/client.js'
 import type { PeerHandlers, PeerTransport } from './peer/transport.js'
 
 export interface Network {
-  newTransport(handlers: PeerHandlers): PeerTransport
+  createTransport(handlers: PeerHandlers): PeerTransport
   /** The options for HTTP requests to peers, such as TLS and the cluster ID. */
   peerRequestOptions: Partial<PeerRequestOptions>
   fetchMembers: FetchMembers

@@ -1,7 +1,7 @@
 // This module connects the Raft node to the peer transport. `PeerLink` forwards outgoing messages
 // and keeps the transport's peers in sync with the membership. A snapshot for a lagging member is
 // created here at the time of sending, from the state that has been applied by then.
-// `peerHandlers` serves incoming messages and requests.
+// `createPeerHandlers` serves incoming messages and requests.
 
 import type { Clock } from '../platform/clock.js'
 import type { Files } from '../platform/files.js'

@@ -86,7 +86,7 @@ interface QuotaDeps {
  * been accepted by a member with a larger quota or more memory. Those entries stay applied, but the
  * member with the least capacity raises the alarm for the whole cluster.
  */
-export function newQuotaCheck(config: ServerConfig, deps: QuotaDeps): QuotaCheck {
+export function createQuotaCheck(config: ServerConfig, deps: QuotaDeps): QuotaCheck {
   const quota = new Quota(config.quotaBackendBytes || defaultQuotaBytes, deps.size)
   const { memory, alarms, memberId } = deps
   const isAlarmRaised = () =>

@@ -21,7 +21,7 @@ const messageBytesMax = 1024 * 1024
  */
 const inflightBytesMax = 64 * messageBytesMax
 
-export function newRaft(
+export function createRaft(
   config: ServerConfig,
   recovered: RecoveredMember,
   { random }: Platform,

@@ -62,7 +62,7 @@ export class ReadRounds {
    * @throws EtcdError timeout, or the error that is passed to `fail`
    */
   join(): Promise<void> {
-    this.#nextBatch ??= newBatch(this.#deps.clock.now())
+    this.#nextBatch ??= createBatch(this.#deps.clock.now())
     const { promise } = this.#nextBatch
     this.startRound()
     return promise
@@ -164,7 +164,7 @@ export class ReadRounds {
   }
 }
 
-function newBatch(startedMs: number): Batch {
+function createBatch(startedMs: number): Batch {
   let [resolve, reject]: [() => void, (error: Error) => void] = [() => {}, () => {}]
   const promise = new Promise<void>((...callbacks) => {
     ;[resolve, reject] = callbacks

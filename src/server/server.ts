@@ -88,7 +88,7 @@ export async function startServer(
     checkVersion(recovered)
     recovered.wal = createTimedWal(recovered.wal, metrics, platform)
     const { isBackground = false } = options
-    const network = newPeerNetwork(config, recovered, platform, {
+    const network = createPeerNetwork(config, recovered, platform, {
       identity: peerPortTls,
       isBackground,
       metrics,
@@ -220,7 +220,7 @@ function advertisedClientUrls(
  * Creates the peer network. Returns undefined for a member without peer URLs to listen on, and for
  * one without a data directory, which could not receive a snapshot.
  */
-function newPeerNetwork(
+function createPeerNetwork(
   config: ServerConfig,
   { memberId, clusterId }: RecoveredMember,
   { clock, log }: Platform,
@@ -239,7 +239,7 @@ function newPeerNetwork(
     // Do not send the cluster ID, because a member that lost its data may have been restarted with
     // different flags.
     fetchMembers: ({ peerUrls }) => fetchPeerMembers(peerUrls, tls),
-    newTransport: (handlers) =>
+    createTransport: (handlers) =>
       new HttpTransport({
         localId: memberId,
         clusterId,

@@ -40,7 +40,7 @@ const inProcessTool: Tool = {
     return { code, stdout: stdout.toString('latin1'), lastError: lastLine(stderr) }
   },
   start(args, env) {
-    const output = newOutputCollector()
+    const output = createOutputCollector()
     const stdout = output.sink(true)
     const ended = main(args, {
       stdin: new PassThrough(),
@@ -82,7 +82,7 @@ const externalTool = (file: string): Tool => ({
   },
   start(args, env) {
     const child = spawn(file, [...args], { env: programEnv(env), timeout: timeoutMs })
-    const output = newOutputCollector()
+    const output = createOutputCollector()
     child.stdout.pipe(output.sink(true))
     child.stderr.pipe(output.sink(false))
     const ended = once(child, 'close')
@@ -106,7 +106,7 @@ const programEnv = (env: Env) => {
 const lastLine = (stderr: string): string => stderr.trimEnd().split('\n').at(-1) ?? ''
 
 /** Collects a command's output and lets callers wait for a pattern in it. */
-function newOutputCollector() {
+function createOutputCollector() {
   let stdout = ''
   let all = ''
   const waiters = new Set<() => void>()

@@ -16,7 +16,7 @@ import {
 } from '../../src/protocol/etcd/gen/rpc.js'
 import { MemberUrlError } from '../../src/protocol/etcd/member-url.js'
 import { toClientError } from '../../src/sdk/client/errors.js'
-import { newManualClock } from '../support/manual-clock.js'
+import { createManualClock } from '../support/manual-clock.js'
 import { connected, defaults, failure, onManualClock, untilUnreachable } from './connecting.js'
 import { respondInOrder, startFakeServer, status } from './fake-server.js'
 
@@ -314,7 +314,7 @@ test('a new connection does not reuse an old shared login', async () => {
   await using server = await startFakeServer({
     unary: { 'Auth/Authenticate': () => tokenResponse('token') },
   })
-  const clock = newManualClock()
+  const clock = createManualClock()
   const user = { name: 'root', password: 'secret' }
   const sharedLogin = {}
   const options = { ...defaults, endpoints: [server.endpoint], user }
@@ -360,7 +360,7 @@ test('a login that hangs on one member does not block other connections', async 
   const user = { name: 'root', password: 'secret' }
   const sharedLogin = {}
   const controller = new AbortController()
-  const clock = newManualClock()
+  const clock = createManualClock()
   const open = ({ endpoint }: typeof healthy) =>
     connect(
       { ...defaults, endpoints: [endpoint], user },

@@ -8,7 +8,7 @@ import {
   RangeResponse,
   WatchResponse,
 } from '../../src/protocol/etcd/gen/rpc.js'
-import { newManualClock } from '../support/manual-clock.js'
+import { createManualClock } from '../support/manual-clock.js'
 import { connected, defaults, failure } from './connecting.js'
 import { respondInOrder, startFakeServer, status, untilAborted } from './fake-server.js'
 
@@ -107,7 +107,7 @@ test('closing ends operations that wait for their next retry', async () => {
     },
   })
   // The clock never advances, so no operation reaches a second attempt.
-  const clock = newManualClock()
+  const clock = createManualClock()
   const connection = await connect(
     { ...defaults, endpoints: [server.endpoint] },
     { clock, random: systemRandom },
@@ -160,7 +160,7 @@ test('a closed connection starts no new operation', async () => {
 test('aborting the signal of the connection ends operations that have no signal of their own', async () => {
   await using server = await startQuietServer()
   const controller = new AbortController()
-  const deps = { clock: newManualClock(), random: systemRandom, signal: controller.signal }
+  const deps = { clock: createManualClock(), random: systemRandom, signal: controller.signal }
   const connection = await connect({ ...defaults, endpoints: [server.endpoint] }, deps)
   const { pendingReads, callErrors } = await startOperations(connection)
   controller.abort()

@@ -8,7 +8,7 @@ import {
 } from '../../src/connection/connect.js'
 import { systemClock } from '../../src/platform/clock.js'
 import { systemRandom } from '../../src/platform/random.js'
-import { type ManualClock, newManualClock } from '../support/manual-clock.js'
+import { createManualClock, type ManualClock } from '../support/manual-clock.js'
 
 export const defaults: Omit<ConnectOptions, 'endpoints'> = {
   dialTimeoutMs: 60_000,
@@ -39,7 +39,7 @@ export async function onManualClock(
   endpoint: string,
   options: Partial<ConnectOptions> = {},
 ): Promise<{ connection: Disposable<Connection>; clock: ManualClock }> {
-  const clock = newManualClock()
+  const clock = createManualClock()
   const connection = await connect(
     { ...defaults, endpoints: [endpoint], ...options },
     { clock, random: systemRandom },

@@ -4,7 +4,7 @@
 import { systemClock } from '../../src/platform/clock.js'
 import { silentLog } from '../../src/platform/log.js'
 import {
-  newGrpcServer,
+  createGrpcServer,
   type ServerCall,
   type ServerStream,
 } from '../../src/protocol/grpc/server/server.js'
@@ -45,7 +45,7 @@ export async function startFakeServer({ unary, streams }: FakeHandlers): Promise
     }
     handlers.set(`/etcdserverpb.${path}`, { kind: 'stream', handle: recordingHandler })
   }
-  const server = newGrpcServer({
+  const server = createGrpcServer({
     handlers,
     receiveMaxBytes: 2 ** 21,
     keepalive: { minTimeMs: 0, permitWithoutStream: true, timeMs: 0, timeoutMs: 0 },

@@ -5,7 +5,7 @@ import { openSession } from '../../src/connection/concurrency/session.js'
 import type { Connection } from '../../src/connection/connect.js'
 import { LeaseExpiry, readClocks } from '../../src/connection/lease-expiry.js'
 import { LeaseKeepAliveResponse } from '../../src/protocol/etcd/gen/rpc.js'
-import { newManualClock } from '../support/manual-clock.js'
+import { createManualClock } from '../support/manual-clock.js'
 
 /** Returns a clock whose time the test sets and whose timers never fire. */
 function stoppedTimers() {
@@ -24,7 +24,7 @@ function stoppedTimers() {
 
 describe('a lease', () => {
   test('expires one TTL after the renewal request, not after the response', () => {
-    const clock = newManualClock()
+    const clock = createManualClock()
     const life = new LeaseExpiry(clock, 10_000)
     clock.advance(5000)
     const requestedAt = readClocks(clock)

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { pause, withJitter, withRetry } from '../../src/connection/retry.js'
 import type { Random } from '../../src/platform/random.js'
 import { RpcError, Status } from '../../src/protocol/grpc/status.js'
-import { newManualClock } from '../support/manual-clock.js'
+import { createManualClock } from '../support/manual-clock.js'
 import { failure } from './connecting.js'
 
 const midpointRandom: Random = { below: (limit) => Math.floor(limit / 2), bytes: Buffer.alloc }
@@ -27,7 +27,7 @@ interface Script {
 /** Runs a call that fails with each of the errors in turn and then succeeds. */
 async function run({ errors, endpointCount = 1, isRepeatable = true, repair }: Script) {
   const remainingErrors = [...errors]
-  const clock = newManualClock()
+  const clock = createManualClock()
   const waits: number[] = []
   let attempts = 0
   let switches = 0
@@ -135,7 +135,7 @@ test('jitter changes the delay by at most 10%', () => {
 })
 
 test('a retry delay ends at the deadline, and rejects on abort', async () => {
-  const clock = newManualClock()
+  const clock = createManualClock()
   const short = pause({ clock }, 1000, { deadline: 10 })
   clock.advance(10)
   await short

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { silentLog } from '../../src/platform/log.js'
 import { EtcdError } from '../../src/protocol/etcd/rpc-errors.js'
 import { startAutoCompaction } from '../../src/server/compactor.js'
-import { newManualClock } from '../support/manual-clock.js'
+import { createManualClock } from '../support/manual-clock.js'
 
 const minute = 60_000
 
@@ -11,7 +11,7 @@ function startCompactor(
   config: Parameters<typeof startAutoCompaction>[0],
   onCompact: (revision: number) => Promise<unknown> = async () => {},
 ) {
-  const clock = newManualClock()
+  const clock = createManualClock()
   const requestedRevisions: number[] = []
   const warnings: string[] = []
   const store = { revision: 100 }

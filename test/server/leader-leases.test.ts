@@ -7,7 +7,7 @@ import { systemClock } from '../../src/platform/clock.js'
 import { EtcdError } from '../../src/protocol/etcd/rpc-errors.js'
 import { LeaderLeases } from '../../src/server/leader-leases.js'
 import { Lessor } from '../../src/storage/lease/lessor.js'
-import { newManualClock } from '../support/manual-clock.js'
+import { createManualClock } from '../support/manual-clock.js'
 import { startTestMember, type TestMember } from './peer/test-members.js'
 
 const self = 1n
@@ -26,7 +26,7 @@ function memberWith(options: {
   clock?: typeof systemClock
   isPrimary?: boolean
 }) {
-  const lessor = new Lessor({ clock: newManualClock(), minTtlSeconds: 1, deleteKeys: () => {} })
+  const lessor = new Lessor({ clock: createManualClock(), minTtlSeconds: 1, deleteKeys: () => {} })
   lessor.grant(lease, ttlSeconds)
   if (options.isPrimary ?? true) lessor.promote(0)
   const node = {
@@ -96,7 +96,7 @@ describe('a leader', () => {
     const confirm = () => {
       throw fault
     }
-    const { leases } = memberWith({ leader: self, confirm, clock: newManualClock() })
+    const { leases } = memberWith({ leader: self, confirm, clock: createManualClock() })
     await expect(leases.renew(lease, neverAborted)).rejects.toBe(fault)
     await expect(leases.timeToLive(lease, true, neverAborted)).rejects.toBe(fault)
   })
@@ -127,7 +127,7 @@ describe('a follower', () => {
   })
 
   test('waits for a leader until the request timeout or until the client cancels', async () => {
-    const clock = newManualClock()
+    const clock = createManualClock()
     const { leases } = memberWith({ leader: 0n, clock })
     const renewal = leases.renew(lease, neverAborted)
     const client = new AbortController()

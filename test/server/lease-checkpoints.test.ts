@@ -13,7 +13,7 @@ import { startLeaseCheckpoints } from '../../src/server/background.js'
 import { requestField } from '../../src/server/proposer.js'
 import { connected } from '../connection/connecting.js'
 import { copyLiveDataDir } from '../support/embedded.js'
-import { newManualClock } from '../support/manual-clock.js'
+import { createManualClock } from '../support/manual-clock.js'
 import { describeWithEtcd, startRealEtcd } from '../support/real-etcd.js'
 
 const lease = '4711'
@@ -114,7 +114,7 @@ describe('a one-hour lease, after six minutes and a crash,', () => {
 })
 
 test('a checkpoint whose proposal fails does not stop the next one', async () => {
-  const clock = newManualClock()
+  const clock = createManualClock()
   const due = [[{ id: 1n, remainingTtlSeconds: 3300 }], [{ id: 1n, remainingTtlSeconds: 3000 }]]
   const proposed: unknown[] = []
   const propose = (field: number, message: Uint8Array) => {

@@ -18,7 +18,7 @@ import { RawNode } from '../../src/server/raft/raw-node.js'
 import { MemoryStorage } from '../../src/server/raft/storage.js'
 import { NoSpaceError } from '../../src/storage/errors.js'
 import { thrownErrorCode } from '../support/error-code.js'
-import { type ManualClock, newManualClock } from '../support/manual-clock.js'
+import { createManualClock, type ManualClock } from '../support/manual-clock.js'
 
 const self = 1n
 const other = 2n
@@ -51,7 +51,7 @@ class FakeDisk {
 }
 
 class NodeHarness implements AsyncDisposable {
-  readonly clock: ManualClock = newManualClock()
+  readonly clock: ManualClock = createManualClock()
   readonly disk = new FakeDisk()
   readonly node: Node
   /** For each applied entry, its index and the durable commit index at that time. */

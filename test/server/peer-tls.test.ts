@@ -13,7 +13,7 @@ import { getMembers } from '../../src/server/peer/client.js'
 import type { PeerTls } from '../../src/server/peer/peer-url.js'
 import { createSystemPlatform } from '../../src/server/platform.js'
 import { type Server, startServer } from '../../src/server/server.js'
-import { newAdmission } from '../../src/server/tls/admission.js'
+import { createAdmission } from '../../src/server/tls/admission.js'
 import { eventually } from '../support/cluster.js'
 import { openPlainChannel } from '../support/open-plain-channel.js'
 import { freePorts } from '../support/real-etcd.js'
@@ -107,7 +107,7 @@ test('does not talk to a dialed member whose certificate name is not allowed, ev
     scheme: 'https',
     listen: { host: '127.0.0.1', port: 0, tls: await readCertAndKey('stranger') },
   })
-  const admission = await newAdmission(
+  const admission = await createAdmission(
     { commonNames: ['one'], hostnames: [], crlFile: undefined, isAddressChecked: false },
     systemFiles,
   )

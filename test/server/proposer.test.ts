@@ -8,7 +8,7 @@ import { type Outcome, parseIdHeader } from '../../src/server/apply.js'
 import { encodeLogEntry, Proposer, RequestIds, requestField } from '../../src/server/proposer.js'
 import { RequestWait } from '../../src/server/wait.js'
 import type { Identity } from '../../src/storage/auth/token.js'
-import { newManualClock } from '../support/manual-clock.js'
+import { createManualClock } from '../support/manual-clock.js'
 
 function proposedRequest(who: Identity | undefined): InternalRaftRequest {
   const entries: Buffer[] = []
@@ -18,7 +18,7 @@ function proposedRequest(who: Identity | undefined): InternalRaftRequest {
   }
   const deps = { node, wait: new RequestWait<Outcome>(), ids: new RequestIds(7n, 0) }
   const limits = { requestBytesMax: 1000, timeoutMs: 1000 }
-  const proposer = new Proposer({ ...deps, clock: newManualClock() }, limits)
+  const proposer = new Proposer({ ...deps, clock: createManualClock() }, limits)
   const put = PutRequest.fromPartial({ key: Buffer.from('k'), value: Buffer.from('v') })
   void proposer.propose(requestField.put, PutRequest.encode(put).finish(), { identity: who })
   return InternalRaftRequest.decode(entries[0] ?? Buffer.alloc(0))

@@ -4,12 +4,12 @@ import { expect, test } from 'vitest'
 import { createLineLog } from '../../src/platform/log.js'
 import { EtcdError } from '../../src/protocol/etcd/rpc-errors.js'
 import { ReadRounds } from '../../src/server/read-rounds.js'
-import { newManualClock } from '../support/manual-clock.js'
+import { createManualClock } from '../support/manual-clock.js'
 
 const requestTimeoutMs = 7_000
 
-function newRounds(applied = 10) {
-  const clock = newManualClock()
+function createRounds(applied = 10) {
+  const clock = createManualClock()
   const requests: Buffer[] = []
   const lines: string[] = []
   const log = createLineLog('warn', (line) => lines.push(JSON.parse(line).msg), clock.wall)
@@ -30,7 +30,7 @@ function newRounds(applied = 10) {
 }
 
 test('reads that arrive while a ReadIndex request is in flight share the next one', async () => {
-  const { rounds, requests, join, settled } = newRounds()
+  const { rounds, requests, join, settled } = createRounds()
   for (const name of ['a', 'b', 'c']) join(name)
   expect(requests).toHaveLength(1)
   rounds.onReadIndex(10, requests[0] as Buffer)
@@ -49,7 +49,7 @@ test('reads that arrive while a ReadIndex request is in flight share the next on
 })
 
 test('a ReadIndex request is retried with the same context and finally times out', async () => {
-  const { rounds, clock, requests, lines, join, settled } = newRounds()
+  const { rounds, clock, requests, lines, join, settled } = createRounds()
   join('a')
   for (let ms = 0; ms < requestTimeoutMs - 100; ms += 100) {
     clock.advance(100)
@@ -71,7 +71,7 @@ test('a ReadIndex request is retried with the same context and finally times out
 })
 
 test('a read times out if its index is not applied in time', async () => {
-  const { rounds, clock, requests, join, settled } = newRounds()
+  const { rounds, clock, requests, join, settled } = createRounds()
   join('a')
   rounds.onReadIndex(11, requests[0] as Buffer)
   clock.advance(requestTimeoutMs)
@@ -82,7 +82,7 @@ test('a read times out if its index is not applied in time', async () => {
 })
 
 test('a failure rejects all waiting reads', async () => {
-  const { rounds, requests, join, settled } = newRounds()
+  const { rounds, requests, join, settled } = createRounds()
   join('known')
   rounds.onReadIndex(11, requests[0] as Buffer)
   join('asked')

@@ -76,7 +76,7 @@ export const mutations: readonly Mutation[] = [
   {
     name: 'an entry is committed when one member has it',
     install: () =>
-      patchMethod(ProgressTracker.prototype, '', () => {
+      patchMethod(ProgressTracker.prototype, 'quorumIndex', () => {
         return function (this: ProgressTracker) {
           return Math.max(...this.voters.map((id) => this.progress.get(id)?.match ?? 0))
         }

@@ -239,7 +239,7 @@ export class SimulatedMember {
     bend(recovered)
     const running = this.#instrumentWal(life, recovered)
     const member = new Member(this.#config, recovered, platform, {
-      newTransport: (handlers) => network.attach(recovered.memberId, life, handlers),
+      createTransport: (handlers) => network.attach(recovered.memberId, life, handlers),
       peerRequestOptions: { tls: refuseToDial },
       fetchMembers: ({ id }) => network.askMembers({ id: recovered.memberId, life }, id),
     })

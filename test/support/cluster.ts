@@ -84,7 +84,7 @@ export interface ProcessCluster extends AsyncDisposable {
 
 /** Creates a new cluster and starts all of its members. */
 export async function startProcessCluster(options: ClusterOptions): Promise<ProcessCluster> {
-  const cluster = await newCluster(options)
+  const cluster = await createCluster(options)
   try {
     const flags = [`--initial-cluster=${cluster.initialCluster()}`]
     await Promise.all(cluster.members.map((member) => member.start(flags)))
@@ -95,7 +95,7 @@ export async function startProcessCluster(options: ClusterOptions): Promise<Proc
   return cluster
 }
 
-async function newCluster(options: ClusterOptions): Promise<ProcessCluster> {
+async function createCluster(options: ClusterOptions): Promise<ProcessCluster> {
   const {
     programs,
     flags = [],

@@ -15,7 +15,7 @@ interface PendingTimer {
   callback: () => void
 }
 
-export function newManualClock(): ManualClock {
+export function createManualClock(): ManualClock {
   let now = 0
   const calls = new Set<PendingTimer>()
   const waiters: (() => void)[] = []

@@ -19,7 +19,7 @@ import {
   parseDecodeOptions,
 } from '../framework/decode-flags.js'
 import { parseSeparator, parseSourceFlag, withSource } from '../framework/sources.js'
-import { changeColumns, newChangeWriter } from '../output/change-rows.js'
+import { changeColumns, createChangeWriter } from '../output/change-rows.js'
 import type { Decode } from '../output/value.js'
 import type { ValueChange, ValueDiff } from '../output/value-diff.js'
 
@@ -104,7 +104,7 @@ export const diffCommand = defineCommand({
           }
         }
         const columns = changeColumns({ names: changeNames, hasValues: !keysOnly, decode })
-        await ctx.printRows(columns, rows(), newChangeWriter(valueDiff, await ctx.loadPaint()))
+        await ctx.printRows(columns, rows(), createChangeWriter(valueDiff, await ctx.loadPaint()))
       }),
     )
     if (count > 0 && failsOnDifference) throw new CommandError('', { exitCode: 7 })
@@ -159,4 +159,4 @@ const toValueChange = ({ key, before, after }: Difference): ValueChange => ({
 })
 
 const loadValueDiff = async (settings: { decode: Decode | undefined }): Promise<ValueDiff> =>
-  (await import('../output/value-diff.js')).newValueDiff(settings)
+  (await import('../output/value-diff.js')).createValueDiff(settings)

@@ -164,7 +164,7 @@ const exactTimeToleranceMs = 10_000
 const indent = (lines: string): string => lines.replace(/^(?=.)/gm, '    ')
 
 const loadValueDiff = async (settings: { decode: Decode | undefined }): Promise<ValueDiff> =>
-  (await import('../output/value-diff.js')).newValueDiff(settings)
+  (await import('../output/value-diff.js')).createValueDiff(settings)
 
 /** Yields the rows lazily, because one batch may contain a hundred thousand changes. */
 function* toEventRows(

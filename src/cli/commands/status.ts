@@ -10,7 +10,7 @@ import { surveyMembers } from '../framework/endpoints.js'
 import { parseShortDurationMs } from '../framework/flag-values.js'
 import type { Paint } from '../output/colors.js'
 import { type Column, cellText, columnTitle } from '../output/column.js'
-import { newTableCellRenderer } from '../output/display-text.js'
+import { createTableCellRenderer } from '../output/display-text.js'
 import { loadTerminal, type Terminal } from '../output/terminal.js'
 import { buildStatusRows, type StatusRow, statusColumns } from './status/rows.js'
 
@@ -94,7 +94,7 @@ const droppableColumns = [
 
 const textColumns = statusColumns.filter(({ name }) => name !== 'id')
 
-const cellFormatter = newTableCellRenderer({ hex: false })
+const cellFormatter = createTableCellRenderer({ hex: false })
 
 interface StatusText {
   readonly text: string

@@ -42,8 +42,8 @@ export async function loadValueDecoder(
   { shouldDecode, encryptionConfigPath }: DecodeOptions,
 ): Promise<ValueDecoder | undefined> {
   if (!shouldDecode) return undefined
-  const { newValueDecoder } = await import('../output/decode.js')
-  if (encryptionConfigPath === undefined) return newValueDecoder([])
+  const { createValueDecoder } = await import('../output/decode.js')
+  if (encryptionConfigPath === undefined) return createValueDecoder([])
   const { readEncryptionKeys } = await import('./encryption-config.js')
-  return newValueDecoder(await readEncryptionKeys(files, encryptionConfigPath))
+  return createValueDecoder(await readEncryptionKeys(files, encryptionConfigPath))
 }

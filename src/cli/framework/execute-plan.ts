@@ -18,7 +18,7 @@ import {
 } from '../../data/keyspace/plan.js'
 import type { Source } from '../../data/keyspace/source.js'
 import type { OtherCluster } from '../../data/keyspace/source-spec.js'
-import { changeColumns, newChangeWriter } from '../output/change-rows.js'
+import { changeColumns, createChangeWriter } from '../output/change-rows.js'
 import { displayText } from '../output/display-text.js'
 import type { ValueChange } from '../output/value-diff.js'
 import { type CommandContext, CommandError, UsageError } from './command.js'
@@ -146,7 +146,7 @@ async function* effectiveChanges(
 async function printPlan(ctx: CommandContext, plan: Plan, { diff }: PlanFlags): Promise<void> {
   const names = { '+': 'add', '-': 'delete', '~': 'change' }
   const valueDiff = diff
-    ? await (await import('../output/value-diff.js')).newValueDiff()
+    ? await (await import('../output/value-diff.js')).createValueDiff()
     : undefined
   async function* rows(): AsyncGenerator<readonly ValueChange[]> {
     for await (const changes of effectiveChanges(plan)) {
@@ -154,7 +154,7 @@ async function printPlan(ctx: CommandContext, plan: Plan, { diff }: PlanFlags): 
     }
   }
   const columns = changeColumns({ names, hasValues: diff === true })
-  await ctx.printRows(columns, rows(), newChangeWriter(valueDiff, await ctx.loadPaint()))
+  await ctx.printRows(columns, rows(), createChangeWriter(valueDiff, await ctx.loadPaint()))
 }
 
 /**

@@ -1,6 +1,6 @@
 // This module builds the explanation that is printed above a command's error: what failed, why, and
 // what to do. It derives symptoms (`Observation` objects) from the error, probes the cluster if the
-// error alone is not enough, and formats each symptom with `explanationLine`. It is loaded only
+// error alone is not enough, and formats each symptom with `formatExplanation`. It is loaded only
 // after a failure and by `doctor`.
 
 import {

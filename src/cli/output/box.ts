@@ -112,7 +112,7 @@ export function* drawStreaming(
   const widths = titles.map((title, columnIndex) =>
     rows.reduce((width, row) => Math.max(width, cellWidth(row[columnIndex] ?? '')), title.length),
   )
-  const drawer = newBoxDrawer({ titles, widths, isLeftAligned, widthOf: cellWidth }, appearance)
+  const drawer = createBoxDrawer({ titles, widths, isLeftAligned, widthOf: cellWidth }, appearance)
   yield drawer.header
   // Without rows, the Unicode style omits the line below the header, whereas the ASCII style draws
   // it.
@@ -154,7 +154,7 @@ export interface BoxDrawer {
  * Returns a streaming drawer. The column widths are fixed, so each row is drawn independently of
  * the others.
  */
-export function newBoxDrawer(
+export function createBoxDrawer(
   { titles, widths, isLeftAligned, widthOf }: Layout,
   appearance: TableAppearance,
 ): BoxDrawer {

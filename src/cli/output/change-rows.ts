@@ -53,7 +53,7 @@ const valueColumn = (name: 'before' | 'after', decode?: Decode): Column<ValueCha
 })
 
 /** Returns a function that writes a change in the simple format. */
-export const newChangeWriter =
+export const createChangeWriter =
   (diff: ValueDiff | undefined, paint: Paint) =>
   (out: OutputBuffer, change: ValueChange): void => {
     out.text(`${paintDiffLine(paint, changeMark(change))} `).line(change.key)

@@ -30,7 +30,7 @@ export interface ValueDecoder {
 /**
  * Creates a decoder. `keys` are the Kubernetes API server's keys for values that it has encrypted.
  */
-export function newValueDecoder(keys: EncryptionKeys): ValueDecoder {
+export function createValueDecoder(keys: EncryptionKeys): ValueDecoder {
   /** Returns the plaintext of a value, or a string that explains why it cannot be decrypted. */
   const tryDecrypt = (value: Uint8Array, key: Uint8Array): Uint8Array | string => {
     if (keys.length === 0 || !isEncrypted(value)) return value

@@ -16,7 +16,7 @@ export function displayText(bytes: Uint8Array): string {
 }
 
 /** Returns the `CellRenderer` for tables. */
-export const newTableCellRenderer = ({ hex }: { hex: boolean }): CellRenderer => ({
+export const createTableCellRenderer = ({ hex }: { hex: boolean }): CellRenderer => ({
   bytes: hex ? hexText : displayText,
   text: escapeControlCharacters,
 })

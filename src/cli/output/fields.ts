@@ -53,7 +53,7 @@ export function createFieldsFormat({ hex }: { hex: boolean }): Format {
     if (formatResult === undefined) throw UnsupportedFormatError.unsupportedResult('fields')
     return { stdout: formatResult(result, ids) }
   }
-  return { print, createRangePrinter: () => newRangePrinter(ids) }
+  return { print, createRangePrinter: () => createRangePrinter(ids) }
 }
 
 interface IdFormatters {
@@ -271,7 +271,7 @@ const chunkBytes = 256 * 1024
  * Returns a printer that decodes and formats one key-value at a time, so that at most one chunk of
  * text is in memory besides the message. Formatting 300,000 key-values at once used 2.7 GB.
  */
-function newRangePrinter(ids: IdFormatters): RangePrinter {
+function createRangePrinter(ids: IdFormatters): RangePrinter {
   const out = new OutputBuffer({ hex: false })
   let summary: RangeResponse | undefined
   return {

@@ -157,7 +157,7 @@ const chunkBytes = 64 * 1024
  * Returns a printer that writes the key-values of encoded RangeResponses as rows, reading them in
  * place. It does not call `writer.end()`, so that more rows can follow.
  */
-export function newRowRangePrinter(writer: RowWriter<unknown>): RangePrinter {
+export function createRowRangePrinter(writer: RowWriter<unknown>): RangePrinter {
   const out = new OutputBuffer({ hex: false })
   return {
     *add(message) {

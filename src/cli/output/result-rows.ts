@@ -7,7 +7,7 @@ import {
   summarizeRange,
 } from '../../protocol/etcd/range-summary.js'
 import type { Column } from './column.js'
-import { newRowRangePrinter } from './key-value-columns.js'
+import { createRowRangePrinter } from './key-value-columns.js'
 import { OutputBuffer } from './output-buffer.js'
 import type { Format, FormatSettings, RangePrinter, Result, ResultOf, RowWriter } from './result.js'
 import { buildResultTable, type ResultTable } from './result-tables.js'
@@ -46,12 +46,12 @@ export async function createRowBasedFormat(
     print,
     createRangePrinter(options) {
       if (options.countOnly === true)
-        return newCountPrinter((summary) => print({ ...summary, ...options }))
+        return createCountPrinter((summary) => print({ ...summary, ...options }))
       const table = tableForResult(
         { kind: 'get', response: emptyRangeResponse, ...options },
         settings,
       )
-      return newRowRangePrinter(writerFor(table?.columns ?? []))
+      return createRowRangePrinter(writerFor(table?.columns ?? []))
     },
     end() {
       const out = new OutputBuffer({ hex: false })
@@ -67,7 +67,7 @@ function tableForResult(result: Result, settings: FormatSettings): ResultTable |
 }
 
 /** Returns a printer for --count-only, which prints nothing until the count is known at the end. */
-function newCountPrinter(print: (result: ResultOf<'get'>) => { stdout: Buffer }): RangePrinter {
+function createCountPrinter(print: (result: ResultOf<'get'>) => { stdout: Buffer }): RangePrinter {
   let summary = emptyRangeResponse
   return {
     add(message) {

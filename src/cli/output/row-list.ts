@@ -48,7 +48,11 @@ export async function* formatRowList<Row>(
 ): AsyncGenerator<Buffer> {
   const { hex, isTerminal, decodedText } = settings
   const out = new OutputBuffer({ hex, quotesUnprintable: isTerminal, decodedText })
-  const writer = await newRowWriter(columns, { simple: writeSimpleRow, name: formatName, settings })
+  const writer = await createRowWriter(columns, {
+    simple: writeSimpleRow,
+    name: formatName,
+    settings,
+  })
   for await (const batch of batches) {
     for (const row of batch) {
       writer.writeRow(out, row)
@@ -60,7 +64,7 @@ export async function* formatRowList<Row>(
   if (out.sizeBytes > 0) yield out.take()
 }
 
-async function newRowWriter<Row>(
+async function createRowWriter<Row>(
   columns: readonly Column<Row>[],
   format: { simple: SimpleRowWriter<Row>; name: string; settings: FormatSettings },
 ): Promise<RowWriter<Row>> {

@@ -2,9 +2,9 @@
 // have been printed cannot change, so the column widths are fixed from the first rows and the
 // terminal's width. Long cells are truncated, and columns that do not fit are omitted.
 
-import { type BoxDrawer, newBoxDrawer, type TableAppearance } from './box.js'
+import { type BoxDrawer, createBoxDrawer, type TableAppearance } from './box.js'
 import { type Column, cellText, columnTitle } from './column.js'
-import { newTableCellRenderer } from './display-text.js'
+import { createTableCellRenderer } from './display-text.js'
 import type { Terminal } from './terminal.js'
 
 export interface StreamingTable {
@@ -32,12 +32,12 @@ interface FittedColumn {
   width: number
 }
 
-export function newStreamingTable(
+export function createStreamingTable(
   columns: readonly Column<unknown>[],
   { hex, appearance, terminal }: { hex: boolean; appearance: TableAppearance; terminal: Terminal },
 ): StreamingTable {
   const { width, textWidth, truncateText } = terminal
-  const renderer = newTableCellRenderer({ hex })
+  const renderer = createTableCellRenderer({ hex })
   const singleLineCell = (column: Column<unknown>, row: unknown): string =>
     cellText(column, row, renderer).replaceAll('\n', ' ').trim()
   let layout: { fitted: readonly FittedColumn[]; drawer: BoxDrawer } | undefined
@@ -69,7 +69,7 @@ export function newStreamingTable(
     const isLeftAligned = fitted.map(({ column }) => column.isLeftAligned ?? false)
     return {
       fitted,
-      drawer: newBoxDrawer({ titles, widths, isLeftAligned, widthOf: textWidth }, appearance),
+      drawer: createBoxDrawer({ titles, widths, isLeftAligned, widthOf: textWidth }, appearance),
     }
   }
 

@@ -10,8 +10,8 @@ import { emptyRangeResponse } from '../../protocol/etcd/range-summary.js'
 import { drawTable } from './box.js'
 import { loadPaint } from './colors.js'
 import { cellText, columnTitle } from './column.js'
-import { newTableCellRenderer, truncateCell } from './display-text.js'
-import { newRowRangePrinter } from './key-value-columns.js'
+import { createTableCellRenderer, truncateCell } from './display-text.js'
+import { createRowRangePrinter } from './key-value-columns.js'
 import { OutputBuffer } from './output-buffer.js'
 import { formatRecords, isWiderThanTerminal } from './record-list.js'
 import { formatUserDetail, progressLine } from './response-text.js'
@@ -22,7 +22,7 @@ import {
   UnsupportedFormatError,
 } from './result.js'
 import { buildResultTable } from './result-tables.js'
-import { newStreamingTable, type StreamingTable } from './streaming-table.js'
+import { createStreamingTable, type StreamingTable } from './streaming-table.js'
 import { loadTerminal } from './terminal.js'
 
 export async function createTableFormat(settings: FormatSettings): Promise<Format> {
@@ -42,7 +42,11 @@ export async function createTableFormat(settings: FormatSettings): Promise<Forma
     }
     if (result.kind === 'watch' && terminal !== undefined) {
       const isFirst = watchTable === undefined
-      watchTable ??= newStreamingTable(table.columns, { hex: settings.hex, appearance, terminal })
+      watchTable ??= createStreamingTable(table.columns, {
+        hex: settings.hex,
+        appearance,
+        terminal,
+      })
       const stdout = watchTable.add(table.rows)
       return isFirst && watchTable.isTruncated ? { stdout, stderr: truncationHint } : { stdout }
     }
@@ -61,7 +65,7 @@ export async function createTableFormat(settings: FormatSettings): Promise<Forma
       )
       const writer = createWriter(table?.columns ?? [])
       return {
-        add: newRowRangePrinter(writer).add,
+        add: createRowRangePrinter(writer).add,
         end() {
           const out = new OutputBuffer({ hex: false })
           writer.end(out)
@@ -106,7 +110,7 @@ export async function createTableRowFormat(settings: FormatSettings): Promise<Ro
   const { hex, tableStyle, color, width } = settings
   const appearance = { tableStyle, paint: await loadPaint(color) }
   const terminal = await loadTerminal(width)
-  const renderer = newTableCellRenderer({ hex })
+  const renderer = createTableCellRenderer({ hex })
   return (columns) => {
     const rows: string[][] = []
     let usedBytes = 0

@@ -36,7 +36,7 @@ const maxEdits = 1000
  * Loads the diff library and returns a `ValueDiff`. Values that `decode` turns into objects are
  * compared field by field.
  */
-export async function newValueDiff({
+export async function createValueDiff({
   decode,
 }: {
   decode?: Decode | undefined

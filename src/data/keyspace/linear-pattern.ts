@@ -327,9 +327,9 @@ class LazyDfa {
     if (cached !== undefined) return cached
     if (this.#states.size >= statesMax) {
       this.#states = new Map()
-      this.#initialState = newState([], charKind.nothing)
+      this.#initialState = createState([], charKind.nothing)
     }
-    const state = newState([...new Set(nodes)], before)
+    const state = createState([...new Set(nodes)], before)
     this.#states.set(cacheKey, state)
     return state
   }
@@ -341,7 +341,7 @@ class LazyDfa {
   }
 }
 
-const newState = (nodes: readonly NfaNode[], before: CharKind): DfaState => ({
+const createState = (nodes: readonly NfaNode[], before: CharKind): DfaState => ({
   nodes,
   previousCharKind: before,
   transitions: new Map(),

@@ -105,7 +105,7 @@ export class Etcd {
     // biome-ignore lint/complexity/noArguments: a setting that is missing is no default.
     const isMissing = target === undefined ? arguments.length > 0 : 'endpoints' in options
     if (isMissing && options.endpoints === undefined) warnAboutDefaultEndpoint()
-    this.#link = newLink(options)
+    this.#link = createLink(options)
     this.#prefix = toBuffer(prefix)
   }
 
@@ -404,7 +404,7 @@ const readRequestFields = ({ revision, serializable }: GetSettings) => ({
   ...(serializable && { serializable }),
 })
 
-function newLink(options: EtcdOptions): ClientLink {
+function createLink(options: EtcdOptions): ClientLink {
   const { endpoints = defaultEndpoint, user, password, tls = {}, timeout, onCall } = options
   const list = typeof endpoints === 'string' ? endpoints.split(',') : [...endpoints]
   const { ca, ...rest } = tls

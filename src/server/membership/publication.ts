@@ -203,7 +203,7 @@ export function fetchPeerVersions({
  * Creates the `VersionMonitor` of a member, and makes it check again whenever the downgrade state
  * changes.
  */
-export function newVersionMonitor(deps: VersionDeps): VersionMonitor {
+export function createVersionMonitor(deps: VersionDeps): VersionMonitor {
   const { memberId, membership, node, proposer, peerRequestOptions, requestTimeoutMs } = deps
   const localVersion = {
     etcdserver: etcdVersion,

@@ -79,7 +79,7 @@ export class CallMetrics {
 
   /** Returns a handler that calls `handler` and records metrics for the method at `path`. */
   instrument(path: string, handler: Handler): Handler {
-    const method = newMethodMetrics(path, { isExtensive: this.#isExtensive })
+    const method = createMethodMetrics(path, { isExtensive: this.#isExtensive })
     this.#byPath.set(path, method)
     return handler.kind === 'unary'
       ? this.#instrumentUnary(method, handler)
@@ -277,7 +277,10 @@ const longMethods: Readonly<Record<string, { name: HistogramName; bucketCount: n
   },
 }
 
-function newMethodMetrics(path: string, { isExtensive }: { isExtensive: boolean }): MethodMetrics {
+function createMethodMetrics(
+  path: string,
+  { isExtensive }: { isExtensive: boolean },
+): MethodMetrics {
   const [, service = '', name = ''] = path.split('/')
   const labels = {
     grpc_method: name,
@@ -296,13 +299,13 @@ function newMethodMetrics(path: string, { isExtensive }: { isExtensive: boolean 
     succeeded: 0,
     failed: new Map(),
     seconds: isExtensive ? new Histogram(callBuckets) : undefined,
-    request: type === undefined ? undefined : newRequestTimes(type),
+    request: type === undefined ? undefined : createRequestTimes(type),
     longSeconds:
       bucketCount === undefined ? undefined : new Histogram(exponentialBuckets(0.01, bucketCount)),
   }
 }
 
-const newRequestTimes = (type: string) => {
+const createRequestTimes = (type: string) => {
   return { type, success: new Histogram(diskBuckets), failure: new Histogram(diskBuckets) }
 }
 

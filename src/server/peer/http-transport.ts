@@ -14,7 +14,7 @@ import { formatMemberHex } from '../../storage/schema.js'
 import { sendError, sendJsonError } from './http-io.js'
 import type { PeerIdentity } from './identity.js'
 import { findMemberRoute, type MemberRouteDeps, serveProbing } from './member-routes.js'
-import { newPipeline, Peer, type PeerDeps } from './peer.js'
+import { createPipeline, Peer, type PeerDeps } from './peer.js'
 import type { PeerTlsSource } from './peer-url.js'
 import type { Pipeline } from './pipeline.js'
 import { type RaftRouteDeps, serveMessage, serveSnapshot, serveStream } from './raft-routes.js'
@@ -118,7 +118,7 @@ export class HttpTransport implements PeerTransport {
     const remote = this.#remotes.get(id)
     remote?.context.urls.update(urls)
     this.#remotes.delete(id)
-    const pipeline = remote ?? newPipeline(id, urls, this.#peerDeps)
+    const pipeline = remote ?? createPipeline(id, urls, this.#peerDeps)
     const peer = new Peer(id, pipeline, this.#peerDeps)
     this.#peers.set(id, peer)
     if (this.#paused.has(id)) peer.pause()
@@ -144,7 +144,7 @@ export class HttpTransport implements PeerTransport {
   addRemote(id: bigint, urls: readonly string[]): void {
     if (this.#isClosed || id === this.#deps.localId) return
     if (this.#peers.has(id) || this.#remotes.has(id) || this.#remotes.size >= remotesMax) return
-    this.#remotes.set(id, newPipeline(id, urls, this.#peerDeps))
+    this.#remotes.set(id, createPipeline(id, urls, this.#peerDeps))
   }
 
   send(messages: readonly Message[]): void {

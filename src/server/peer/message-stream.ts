@@ -52,7 +52,7 @@ const isLinkHeartbeat = ({ type, from, to }: Message): boolean =>
   type === MessageType.MsgHeartbeat && from === 0n && to === 0n
 
 /** Creates the encoder for a "message" stream. */
-export function newMessageEncoder(): StreamEncoder {
+export function createMessageEncoder(): StreamEncoder {
   return { encode: encodeFramed, heartbeat: Buffer.concat(encodeFramed(linkHeartbeat)) }
 }
 
@@ -181,7 +181,7 @@ const messageItemHeader = Buffer.from([itemType.message])
 const entriesMax = 1024 * 1024
 
 /** Creates the encoder for one connection of a "msgappv2" stream. */
-export function newAppendEncoder(): StreamEncoder {
+export function createAppendEncoder(): StreamEncoder {
   let term = 0
   let index = 0
   return {
@@ -268,7 +268,7 @@ export function* parseAppends(ends: StreamEnds, onMessage: (message: Message) =>
           remainingCount > 0 ? remainingBytes : Number.MAX_SAFE_INTEGER,
         )
       }
-      onMessage(newAppendMessage(ends, { term, index, entries, commit: sizeOrCommit }))
+      onMessage(createAppendMessage(ends, { term, index, entries, commit: sizeOrCommit }))
       index += entries.length
     } else if (type === itemType.message) {
       const message = decodeMessage(yield* readLengthPrefixed(itemBytesMax))
@@ -281,7 +281,7 @@ export function* parseAppends(ends: StreamEnds, onMessage: (message: Message) =>
   }
 }
 
-function newAppendMessage(
+function createAppendMessage(
   { from, to }: StreamEnds,
   { term, index, entries, commit }: Pick<Message, 'term' | 'index' | 'entries' | 'commit'>,
 ): Message {

@@ -10,8 +10,8 @@ import type { ServerResponse } from 'node:http'
 import { type Message, MessageType } from '../../protocol/etcd/gen/raft.js'
 import { formatMemberHex } from '../../storage/schema.js'
 import {
-  newAppendEncoder,
-  newMessageEncoder,
+  createAppendEncoder,
+  createMessageEncoder,
   parseAppends,
   parseMessages,
 } from './message-stream.js'
@@ -42,7 +42,7 @@ export interface PeerDeps extends Omit<PeerContext, 'peerId' | 'urls' | 'metrics
  * Creates the `Pipeline` to a destination that may not be a member yet. A `Peer` can take it over
  * later.
  */
-export function newPipeline(id: bigint, urls: readonly string[], deps: PeerDeps): Pipeline {
+export function createPipeline(id: bigint, urls: readonly string[], deps: PeerDeps): Pipeline {
   const context = {
     ...deps,
     peerId: id,
@@ -72,7 +72,7 @@ export class Peer {
     this.#metrics = context.metrics
     this.#snapshots = new SnapshotSender(context, (ok) => deps.onSnapshotDone(id, ok))
     this.#prober = new Prober(context, agents)
-    this.#readers = [this.#newReader('message'), this.#newReader('msgapp')]
+    this.#readers = [this.#createReader('message'), this.#createReader('msgapp')]
     for (const reader of this.#readers) reader.start()
   }
 
@@ -112,7 +112,7 @@ export class Peer {
     this.#writers.get(kind)?.end()
     const writer = new StreamWriter({
       response,
-      encoder: kind === 'message' ? newMessageEncoder() : newAppendEncoder(),
+      encoder: kind === 'message' ? createMessageEncoder() : createAppendEncoder(),
       clock,
       onSent: (bytes) => {
         this.#metrics.sentBytes += bytes
@@ -154,7 +154,7 @@ export class Peer {
     this.#pipeline.close()
   }
 
-  #newReader(kind: StreamKind): StreamReader {
+  #createReader(kind: StreamKind): StreamReader {
     const { identity, log, onMessage } = this.#deps
     const ends = () => ({ from: this.#id, to: identity().localId })
     const deliver = (message: Message) => onMessage(this.#id, message)
@@ -169,7 +169,7 @@ export class Peer {
     return new StreamReader({
       ...this.#pipeline.context,
       kind,
-      newParser: () =>
+      createParser: () =>
         kind === 'message' ? parseMessages(deliver) : parseAppends(ends(), deliver),
       onUp: () => onStateChange(true),
       onDown: () => onStateChange(false),

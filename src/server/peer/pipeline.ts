@@ -8,7 +8,7 @@ import type { Message } from '../../protocol/etcd/gen/raft.js'
 import { buildIdentityHeaders, type PeerIdentity } from './identity.js'
 import { encodeMessage } from './message-stream.js'
 import type { PeerTlsSource, UrlPicker } from './peer-url.js'
-import { destroyAgents, newAgents, type PeerAgents, sendRequest } from './request.js'
+import { createAgents, destroyAgents, type PeerAgents, sendRequest } from './request.js'
 import type { PeerMetrics } from './traffic.js'
 
 /** The limits on concurrent requests and on queued messages, as in etcd. */
@@ -43,7 +43,7 @@ export class Pipeline {
    * The connection pools. They are shared with the `Prober`, whose requests keep the connections
    * from idling out.
    */
-  readonly agents: PeerAgents = newAgents()
+  readonly agents: PeerAgents = createAgents()
   readonly #abort = new AbortController()
   readonly #queue: Message[] = []
   #activePostCount = 0

@@ -46,7 +46,7 @@ export interface PeerAgents {
   https: https.Agent
 }
 
-export function newAgents(): PeerAgents {
+export function createAgents(): PeerAgents {
   return { http: new http.Agent({ keepAlive: true }), https: new https.Agent({ keepAlive: true }) }
 }
 

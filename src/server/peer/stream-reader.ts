@@ -25,7 +25,7 @@ export type StreamKind = 'message' | 'msgapp'
 interface StreamReaderDeps extends PeerContext {
   kind: StreamKind
   /** Creates the parser for a new connection. No parser state carries over between connections. */
-  newParser(): ByteParser
+  createParser(): ByteParser
   onUp(): void
   onDown(): void
 }
@@ -141,8 +141,8 @@ export class StreamReader {
   }
 
   #read(response: http.IncomingMessage, setFailureReason: (reason: string) => void): void {
-    const { clock, metrics, newParser, onUp, onDown } = this.#deps
-    const feed = new ByteFeed(newParser())
+    const { clock, metrics, createParser, onUp, onDown } = this.#deps
+    const feed = new ByteFeed(createParser())
     const abandon = (reason: string) => {
       setFailureReason(reason)
       response.destroy()

@@ -55,7 +55,7 @@ export class ProgressTracker {
       // A new member starts as active, so that it has time to respond before a quorum check counts
       // it as down.
       const progress =
-        oldProgress.get(id) ?? this.#newProgress(Math.max(lastIndex, 1), isLearner, true)
+        oldProgress.get(id) ?? this.#createProgress(Math.max(lastIndex, 1), isLearner, true)
       progress.isLearner = isLearner
       newProgress.set(id, progress)
     }
@@ -69,7 +69,7 @@ export class ProgressTracker {
   reset(next: number): void {
     this.resetVotes()
     for (const [id, { isLearner }] of this.#progress) {
-      this.#progress.set(id, this.#newProgress(next, isLearner, false))
+      this.#progress.set(id, this.#createProgress(next, isLearner, false))
     }
   }
 
@@ -100,7 +100,7 @@ export class ProgressTracker {
     return voteResult(this.voters, this.#votes)
   }
 
-  #newProgress(next: number, isLearner: boolean, recentActive: boolean): Progress {
+  #createProgress(next: number, isLearner: boolean, recentActive: boolean): Progress {
     const inflightLimits = this.#inflightLimits
     return new Progress({ next, isLearner, recentActive, inflightLimits })
   }

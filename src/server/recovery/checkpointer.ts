@@ -247,7 +247,7 @@ export class Checkpointer {
  * Creates the checkpointer of a recovered member. Returns undefined if the member keeps nothing on
  * disk.
  */
-export function newCheckpointer(
+export function createCheckpointer(
   config: ServerConfig,
   { snapDir, state, wal, consistent, snapshotIndex }: RecoveredMember,
   { files, clock, log: logger }: Platform,

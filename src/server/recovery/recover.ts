@@ -94,7 +94,7 @@ export async function recoverMember(
     ? await forceNewCluster(config, openedWal, snap)
     : openedWal
   const state = newState(clusterIdValue)
-  const log = newMemoryLog(raftLog.hardState, raftLog.entries, snap)
+  const log = createMemoryLog(raftLog.hardState, raftLog.entries, snap)
   const { index, term } = await restoreNewestDatabase(dataDir, state, snap, files)
   // A database written by etcd 3.4 stores no term.
   const consistent = { index, term: log.term(index) ?? term }
@@ -176,7 +176,7 @@ async function bootstrapMember(
   if (dataDir.hasDb) await rejectLostWal(dataDir, files)
   const joinResult = await join(config)
   const bootstrap =
-    joinResult === undefined ? newClusterBootstrap(config) : joinBootstrap(joinResult)
+    joinResult === undefined ? createClusterBootstrap(config) : joinBootstrap(joinResult)
   const state = newState(bootstrap.clusterId)
   const buckets = captureBuckets(state, { index: 0, term: 0 })
   const wal = await createInitialFiles(dataDir, buckets, bootstrap, options)
@@ -214,7 +214,7 @@ const walMetadata = ({ memberId, clusterId }: BootstrapData) => ({ nodeId: membe
 
 /** Bootstraps a member without a data directory. None of its data outlives the process. */
 export function bootstrapInMemory(config: ServerConfig, newState: StateFactory): RecoveredMember {
-  const bootstrap = newClusterBootstrap(config)
+  const bootstrap = createClusterBootstrap(config)
   const state = newState(bootstrap.clusterId)
   return {
     ...bootstrap,
@@ -248,7 +248,7 @@ interface BootstrapData {
 }
 
 /** Returns the initial data of a member of a new cluster. */
-function newClusterBootstrap(config: ServerConfig): BootstrapData {
+function createClusterBootstrap(config: ServerConfig): BootstrapData {
   const members = initialClusterMembers(config)
   const localMember = members.find(({ name }) => name === config.name)
   if (localMember === undefined)
@@ -256,7 +256,7 @@ function newClusterBootstrap(config: ServerConfig): BootstrapData {
   const entries = bootstrapEntries(members)
   const hardState = { term: 1, vote: 0n, commit: entries.length }
   const clusterIdValue = clusterId(members.map(({ id }) => id))
-  const log = newMemoryLog(hardState, entries, undefined)
+  const log = createMemoryLog(hardState, entries, undefined)
   return { memberId: localMember.id, clusterId: clusterIdValue, hardState, entries, log }
 }
 
@@ -269,7 +269,7 @@ function joinBootstrap({ memberId, clusterId }: JoinResult): BootstrapData {
   return { memberId, clusterId, hardState, entries: [], log: new MemoryStorage() }
 }
 
-function newMemoryLog(
+function createMemoryLog(
   hardState: raft.HardState,
   entries: readonly raft.Entry[],
   snap: SnapFile | undefined,

@@ -46,7 +46,7 @@ export function* rangeChunks(
   const limit = Math.max(Number(request.limit), 0)
   let remainingKeys = limit > 0 ? Math.min(limit, countResult.count) : countResult.count
   let keysMax = firstChunkKeys
-  const readNext = newItemReader(store, { ...request, revision })
+  const readNext = createItemReader(store, { ...request, revision })
   for (;;) {
     const size = Math.min(keysMax, remainingKeys)
     const items = readNext(size)
@@ -66,7 +66,7 @@ export function* rangeChunks(
  * Returns a function that reads the next items of the range. In key order, each chunk is read only
  * when it is needed. Any other order requires reading the whole range first.
  */
-function newItemReader(
+function createItemReader(
   store: RangeReader,
   request: RangeRequest,
 ): (countMax: number) => StoredRecord[] {
@@ -82,7 +82,7 @@ function newItemReader(
   const end = normalizeRangeEnd(request.range_end)
   const revision = Number(request.revision)
   return (countMax) => {
-    // Set `isUncounted`, because counting the remaining keys for every chunk would take quadratic
+    // Set `skipsCount`, because counting the remaining keys for every chunk would take quadratic
     // time.
     const limit = Math.max(countMax, 1)
     const { items } = store.range(key, end, { revision, limit, skipsCount: true })

@@ -21,7 +21,7 @@ import { watchService } from './watch.js'
 import { withWireValidation } from './well-formed.js'
 
 /** Returns the handlers of all services, by full method path. */
-export function newServiceHandlers(deps: ServiceDeps): ReadonlyMap<string, Handler> {
+export function createServiceHandlers(deps: ServiceDeps): ReadonlyMap<string, Handler> {
   const methods = [
     ...kvService(deps),
     ...watchService(deps),

@@ -34,7 +34,7 @@ export async function sendSnapshot(
 ): Promise<void> {
   const plan = await planDatabase(capture())
   const write = framedWriter(stream)
-  const encodeResponse = newResponseEncoder(Buffer.from(membership.storageVersion))
+  const encodeResponse = createResponseEncoder(Buffer.from(membership.storageVersion))
   const digest = createHash('sha256')
   let remainingBytes = plan.sizeBytes
   for await (const chunk of plan.chunks()) {
@@ -52,7 +52,7 @@ export async function sendSnapshot(
  * Returns a function that encodes one response. Its result is valid only until the next call,
  * because the buffer is reused.
  */
-function newResponseEncoder(
+function createResponseEncoder(
   version: Buffer,
 ): (blob: Buffer, remainingBytes: number) => FramedMessages {
   const sizeMax =

@@ -47,7 +47,7 @@ export type Admission =
  * Creates the checks for `rules`.
  * @throws ConfigError if the CRL cannot be read
  */
-export async function newAdmission(rules: AdmissionRules, files: Files): Promise<Admission> {
+export async function createAdmission(rules: AdmissionRules, files: Files): Promise<Admission> {
   const { commonNames, hostnames, crlFile, isAddressChecked } = rules
   const isRestricted = commonNames.length > 0 || hostnames.length > 0 || crlFile !== undefined
   if (!isRestricted && !isAddressChecked) return undefined

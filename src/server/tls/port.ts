@@ -10,7 +10,7 @@ import type { ServerTls, TlsProtocol } from '../../protocol/grpc/server/server.j
 import { ConfigError, type ServerConfig } from '../config.js'
 import type { PeerTls } from '../peer/peer-url.js'
 import type { Platform } from '../platform.js'
-import { type Admission, type AdmissionRules, newAdmission } from './admission.js'
+import { type Admission, type AdmissionRules, createAdmission } from './admission.js'
 import { type PortFileNames, PortFiles, type PortMaterial, readTrustedCa } from './port-files.js'
 import { loadOrCreateSelfSigned } from './self-signed.js'
 
@@ -49,7 +49,7 @@ async function loadPortTls(
   const { port, names, rules, autoTlsUrls } = settings
   checkRules(settings)
   const protocol = tlsProtocol(config)
-  const admission = await newAdmission(rules, platform.files)
+  const admission = await createAdmission(rules, platform.files)
   const toServerTls = ({ cert, key, ca }: PortMaterial): ServerTls => ({
     cert,
     key,

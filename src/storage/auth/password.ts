@@ -57,7 +57,7 @@ export class PasswordHasher {
     if (bytes.length > passwordBytesMax) {
       throw new PasswordError(`bcrypt: password length exceeds ${passwordBytesMax} bytes`)
     }
-    const params = this.#newHashParams()
+    const params = this.#createHashParams()
     return formatHash({ ...params, digest: await this.#enqueue(() => bcryptSteps(bytes, params)) })
   }
 
@@ -77,7 +77,7 @@ export class PasswordHasher {
    * contain plaintext passwords, because applying an entry is synchronous.
    */
   hashSync(password: string): string {
-    const params = this.#newHashParams()
+    const params = this.#createHashParams()
     const steps = bcryptSteps(Buffer.from(password), params)
     for (;;) {
       const step = steps.next()
@@ -85,7 +85,7 @@ export class PasswordHasher {
     }
   }
 
-  #newHashParams(): Omit<BcryptHash, 'digest'> {
+  #createHashParams(): Omit<BcryptHash, 'digest'> {
     return { cost: this.#cost, salt: this.#random.bytes(saltBytes) }
   }
 

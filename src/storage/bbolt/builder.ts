@@ -108,7 +108,7 @@ export class PageBuilder {
   /** Writes the root bucket and completes the last chunk. */
   end(): void {
     assert(this.#bucket === undefined, 'endBucket() must be called first')
-    this.#meta = newMeta(this.#pageSizeBytes, this.#root.endAsRoot(), this.#ids.nextId)
+    this.#meta = createMeta(this.#pageSizeBytes, this.#root.endAsRoot(), this.#ids.nextId)
     this.#chunks.flush()
   }
 
@@ -123,7 +123,7 @@ export class PageBuilder {
  * Returns the meta for the pages of a `PageBuilder`. It has no freelist, so bbolt finds any free
  * pages by scanning the tree.
  */
-export function newMeta(pageSizeBytes: number, root: number, highWaterMark: number): Meta {
+export function createMeta(pageSizeBytes: number, root: number, highWaterMark: number): Meta {
   return { pageSizeBytes, root, freelist: undefined, highWaterMark, txid: 2n }
 }
 

@@ -103,7 +103,7 @@ export async function* walkLeaves(
   const levels: WalkLevel[] = []
   try {
     checkPageId(pages, root.id, root.referenceOffset)
-    levels.push(newLevel([{ id: root.id, lowerBound: undefined, upperBound: undefined }]))
+    levels.push(createLevel([{ id: root.id, lowerBound: undefined, upperBound: undefined }]))
   } catch (error) {
     if (!tryReportDamage(error, options)) throw error
   }
@@ -125,7 +125,7 @@ export async function* walkLeaves(
   }
 }
 
-function newLevel(children: readonly PendingPage[]): WalkLevel {
+function createLevel(children: readonly PendingPage[]): WalkLevel {
   const fetched = new FetchedPages([])
   return { children, nextChildIndex: 0, fetched, fetchedEnd: 0, prefetch: undefined }
 }
@@ -171,7 +171,7 @@ async function fillGroup(
         group.push(content)
         sizeBytes += block.data.length
       } else {
-        levels.push(newLevel(options.isLastOnly ? content.slice(-1) : content))
+        levels.push(createLevel(options.isLastOnly ? content.slice(-1) : content))
       }
     } catch (error) {
       if (!tryReportDamage(error, options)) return { error }

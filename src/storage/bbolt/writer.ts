@@ -11,7 +11,7 @@ import assert from 'node:assert'
 import path from 'node:path'
 import { setImmediate } from 'node:timers/promises'
 import type { FileHandle, Files } from '../../platform/files.js'
-import { newMeta, PageBuilder } from './builder.js'
+import { createMeta, PageBuilder } from './builder.js'
 import type { TreeEdge } from './edge.js'
 import { PageIdAllocator, TreeLayout } from './layout.js'
 import { Leaf } from './leaf.js'
@@ -219,7 +219,7 @@ async function planMeta(
   }
   const tree = root.end({ mayInline: false })
   assert('root' in tree)
-  return newMeta(pageSizeBytes, tree.root, ids.nextId)
+  return createMeta(pageSizeBytes, tree.root, ids.nextId)
 }
 
 /**

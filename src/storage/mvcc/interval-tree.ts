@@ -25,7 +25,7 @@ export class IntervalTree<T> {
   add(start: string, end: string, item: T): void {
     const node = findNode(this.#root, start, end)
     if (node !== undefined) node.items.add(item)
-    else this.#root = insert(this.#root, newNode(start, end, item))
+    else this.#root = insert(this.#root, createNode(start, end, item))
   }
 
   delete(start: string, end: string, item: T): void {
@@ -41,7 +41,7 @@ export class IntervalTree<T> {
   }
 }
 
-function newNode<T>(start: string, end: string, item: T): Node<T> {
+function createNode<T>(start: string, end: string, item: T): Node<T> {
   const priority = hash(end, hash(start, 0x811c9dc5))
   const items = new Set([item])
   return { start, end, priority, items, left: undefined, right: undefined, maxEnd: end }

@@ -15,7 +15,7 @@ import { compactSync } from './compaction.js'
 import { compareRevisions, type Revision, StoredRecord } from './key-index.js'
 import { type ParsedKeyValue, parseKeyValue, tombstoneSize } from './key-value.js'
 import { allocateInBlock } from './slab.js'
-import { appendRecord, newStoreState, type StoreState } from './store-state.js'
+import { appendRecord, createStoreState, type StoreState } from './store-state.js'
 
 /**
  * The location of one item of the `key` bucket within a page. Offsets are cheaper than views of the
@@ -52,7 +52,7 @@ const compactionGrowthRatio = 0.25
 
 /** Builds the store state one record at a time, so that the file can be read incrementally. */
 export class Restorer {
-  readonly #state = newStoreState()
+  readonly #state = createStoreState()
   readonly #options: RestoreOptions
   #lastRevision: Revision = { main: 0, sub: -1 }
   #recordCount = 0

@@ -26,7 +26,7 @@ export interface StoreState {
   sizeBytes: number
 }
 
-export function newStoreState(): StoreState {
+export function createStoreState(): StoreState {
   return {
     tree: new TreeIndex(),
     slab: new Slab(),

@@ -26,8 +26,8 @@ import { type BucketRecord, type RestoreOptions, Restorer } from './restore.js'
 import { allocateInBlock } from './slab.js'
 import {
   appendRecord,
+  createStoreState,
   estimateMemory,
-  newStoreState,
   type StoreMemory,
   type StoreState,
 } from './store-state.js'
@@ -55,7 +55,7 @@ interface RestoreSession {
 type ChangeListener = (changes: readonly StoredRecord[], revision: number) => void
 
 export class Store {
-  private state: StoreState = newStoreState()
+  private state: StoreState = createStoreState()
   private compactor = new Compactor(this.state, -1)
   private readonly listeners: ChangeListener[] = []
   private readonly restoreListeners: ((previousRevision: number) => void)[] = []

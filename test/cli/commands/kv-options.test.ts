@@ -12,7 +12,7 @@ import {
   PutResponse,
   RangeResponse,
 } from '../../../src/protocol/etcd/gen/rpc.js'
-import { newManualClock } from '../../support/manual-clock.js'
+import { createManualClock } from '../../support/manual-clock.js'
 import { lastLine, run } from '../framework/run.js'
 
 /** Returns the flag values that the parser produces when no flag is given. */
@@ -238,7 +238,7 @@ describe('del', () => {
   })
 
   test('warns and waits two seconds before deleting a range without --range', async () => {
-    const clock = newManualClock()
+    const clock = createManualClock()
     const deleteRange = async () => DeleteRangeResponse.fromPartial({ deleted: '2' })
     const connection = () => ({ kv: { deleteRange } })
     const running = run(['del', 'a', 'b'], { connection, clock })
@@ -256,7 +256,7 @@ describe('del', () => {
   test.each([[['a', 'b', '--range']], [['a']], [['a', '--prefix']]])(
     '%j deletes immediately',
     async (argv) => {
-      const clock = newManualClock()
+      const clock = createManualClock()
       const deleteRange = async () => DeleteRangeResponse.fromPartial({})
       const connection = () => ({ kv: { deleteRange } })
       const result = await run(['del', ...argv], { connection, clock })

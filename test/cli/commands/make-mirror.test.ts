@@ -9,7 +9,7 @@ import { RangeResponse } from '../../../src/protocol/etcd/gen/rpc.js'
 import { tsctl } from '../../conformance/tools.js'
 import { startCuttingProxy } from '../../support/cutting-proxy.js'
 import { startEmbedded } from '../../support/embedded.js'
-import { newManualClock } from '../../support/manual-clock.js'
+import { createManualClock } from '../../support/manual-clock.js'
 import { describeWithEtcd, startRealEtcd } from '../../support/real-etcd.js'
 import { lastLine, run } from '../framework/run.js'
 
@@ -127,7 +127,7 @@ test('the destination may be a context, with its credentials', async () => {
 })
 
 test('the running total is printed every thirty seconds', async () => {
-  const clock = newManualClock()
+  const clock = createManualClock()
   const kvs = ['a', 'b', 'c'].map((key) => ({ key: bytes(key), value: bytes('v') }))
   const response = RangeResponse.fromPartial({ kvs, header: { revision: '5', raft_term: '2' } })
   let end = (): void => {}

@@ -8,7 +8,7 @@ import { CommandError, UsageError } from '../../../src/cli/framework/command.js'
 import { TxnResponse } from '../../../src/protocol/etcd/gen/rpc.js'
 import { quoteGoString } from '../../../src/protocol/etcd/quote.js'
 import { startEmbedded } from '../../support/embedded.js'
-import { newManualClock } from '../../support/manual-clock.js'
+import { createManualClock } from '../../support/manual-clock.js'
 import { describeWithEtcd, startRealEtcd } from '../../support/real-etcd.js'
 import { lastLine, run } from '../framework/run.js'
 
@@ -100,7 +100,7 @@ describe('the comparison parser', () => {
  */
 async function startParsing(line: string) {
   const warnings: string[] = []
-  const clock = newManualClock()
+  const clock = createManualClock()
   const parsed = parseOperation({ warn: (text) => void warnings.push(text), clock }, line)
   return { said: warnings, clock, reading: parsed }
 }

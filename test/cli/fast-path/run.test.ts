@@ -9,7 +9,7 @@ import { RpcError, Status } from '../../../src/protocol/grpc/status.js'
 import { deadPort, rawServer, serve } from '../../protocol/grpc/harness.js'
 import { bareServer, sendResponse } from '../../protocol/grpc/http2-server.js'
 import { type EmbeddedServer, startEmbedded } from '../../support/embedded.js'
-import { newManualClock } from '../../support/manual-clock.js'
+import { createManualClock } from '../../support/manual-clock.js'
 import { run } from '../framework/run.js'
 import { runWithFastPath } from './run.js'
 
@@ -116,7 +116,7 @@ describe('with a failing or unusual server', () => {
     [4000, { code: 0, stdout: 'OK\n', usedFullCli: false }],
     [5000, { code: 1, stderr: expect.stringMatching(/Error: context deadline exceeded\n$/) }],
   ])('a write whose response takes %i ms is sent once', async (delayMs, expected) => {
-    const clock = newManualClock()
+    const clock = createManualClock()
     let count = 0
     const { port } = await servePuts(async () => {
       count++
@@ -131,7 +131,7 @@ describe('with a failing or unusual server', () => {
   test.each(['get k', 'put k v'])(
     '`%s` falls back if the first endpoint does not respond',
     async (line) => {
-      const clock = newManualClock()
+      const clock = createManualClock()
       const silent = await rawServer((socket) => socket.once('data', () => clock.advance(300)))
       const { port } = await bareServer((stream) => sendResponse(stream, ''))
       const args = [...line.split(' '), `--endpoints=127.0.0.1:${silent},127.0.0.1:${port}`]

@@ -2,7 +2,7 @@
 // terminal reports.
 import { expect, test } from 'vitest'
 import { startProgressLine, withSpinner } from '../../../src/cli/framework/progress-line.js'
-import { newManualClock } from '../../support/manual-clock.js'
+import { createManualClock } from '../../support/manual-clock.js'
 
 /** A fake terminal. If `isStopped` is set, writes complete only when the test calls `flush`. */
 class FakeTerminal {
@@ -31,7 +31,7 @@ const asStream = (terminal: FakeTerminal) =>
   terminal as Partial<NodeJS.WriteStream> as NodeJS.WriteStream
 
 async function drawFrames(terminal: FakeTerminal, frames: number): Promise<void> {
-  const clock = newManualClock()
+  const clock = createManualClock()
   const line = await startProgressLine({ stderr: asStream(terminal), clock }, () => 'at work')
   clock.advance(frames * 80)
   line.stop()
@@ -63,7 +63,7 @@ test('writes only one frame to a stopped terminal, however long the work takes',
 
 test('replaces control characters in a file name', async () => {
   const terminal = new FakeTerminal(80)
-  const deps = { stderr: asStream(terminal), clock: newManualClock() }
+  const deps = { stderr: asStream(terminal), clock: createManualClock() }
   await withSpinner(deps, 'Reading a\x1b[2J\nb', async () => undefined)
   expect(terminal.text).toContain('Reading a?[2J?b')
 })

@@ -3,7 +3,11 @@
 import { readFileSync } from 'node:fs'
 import path from 'node:path'
 import { describe, expect, test } from 'vitest'
-import { decodeValue, newValueDecoder, renderDecodedValue } from '../../../src/cli/output/decode.js'
+import {
+  createValueDecoder,
+  decodeValue,
+  renderDecodedValue,
+} from '../../../src/cli/output/decode.js'
 import { loadFormat } from '../../../src/cli/output/format.js'
 import type { FormatSettings } from '../../../src/cli/output/result.js'
 import { RangeResponse } from '../../../src/protocol/etcd/gen/rpc.js'
@@ -45,10 +49,13 @@ test('escapes unprintable keys only on a terminal and only with --decode', async
   }
   const raw = '/a\x1b[2J\ntext\n'
   const escaped = '"/a\\x1b[2J"\ntext\n'
-  expect(await printed({ decodedText: newValueDecoder([]).renderText })).toEqual([escaped, escaped])
-  expect(await printed({ decodedText: newValueDecoder([]).renderText, isTerminal: false })).toEqual(
-    [raw, raw],
-  )
+  expect(await printed({ decodedText: createValueDecoder([]).renderText })).toEqual([
+    escaped,
+    escaped,
+  ])
+  expect(
+    await printed({ decodedText: createValueDecoder([]).renderText, isTerminal: false }),
+  ).toEqual([raw, raw])
   expect(await printed({})).toEqual([raw, raw])
 })
 

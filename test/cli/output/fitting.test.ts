@@ -2,7 +2,7 @@
 // when invoked as etcdctl, tables have their full width.
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { noPaint } from '../../../src/cli/output/colors.js'
-import { newStreamingTable } from '../../../src/cli/output/streaming-table.js'
+import { createStreamingTable } from '../../../src/cli/output/streaming-table.js'
 import { textWidth, truncateText, wrapText } from '../../../src/cli/output/text-width.js'
 import { type EmbeddedServer, startEmbedded } from '../../support/embedded.js'
 import { run } from '../framework/run.js'
@@ -83,7 +83,7 @@ test('a streaming table keeps its initial column widths', () => {
     { name: 'revision', value: ({ revision }: { revision: number }) => revision },
   ]
   // The cast is safe because the rows below match these columns.
-  const table = newStreamingTable(columns as never, {
+  const table = createStreamingTable(columns as never, {
     hex: false,
     appearance: { tableStyle: 'ascii', paint: noPaint },
     terminal: { width: 40, textWidth, wrapText, truncateText },

@@ -15,7 +15,7 @@ const isUpdate = process.env.UPDATE_GOLDEN === '1'
 
 type LoadFormat = typeof loadFormat
 
-/** Returns `formatFor` from the build, loaded as the command loads it. */
+/** Returns `loadFormat` from the build, loaded as the command loads it. */
 function builtFormatFor(): LoadFormat {
   const chunks = path.join(checkout, 'dist/cli')
   const { chooseLoader } = createRequire(import.meta.url)(

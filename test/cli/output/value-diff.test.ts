@@ -1,7 +1,7 @@
 // These tests check the human-readable diff of two values: text is compared by line, objects by
 // field, and binary data by size.
 import { expect, test } from 'vitest'
-import { newValueDiff } from '../../../src/cli/output/value-diff.js'
+import { createValueDiff } from '../../../src/cli/output/value-diff.js'
 
 const key = Buffer.from('k')
 const bytes = (text: string | undefined) => (text === undefined ? undefined : Buffer.from(text))
@@ -24,12 +24,12 @@ test.each([
   ],
   ['binary data', 'a\0b', 'c', ['-3 B of binary data', '+1 B of binary data']],
 ])('shows the diff for %s', async (_what, before, after, expected) => {
-  const diff = await newValueDiff()
+  const diff = await createValueDiff()
   expect(diff({ key, before: bytes(before), after: bytes(after) })).toEqual(expected)
 })
 
 test('compares decoded values field by field', async () => {
-  const diff = await newValueDiff({ decode: (value) => JSON.parse(String(value)) })
+  const diff = await createValueDiff({ decode: (value) => JSON.parse(String(value)) })
   const before = { a: 1, list: [{ b: 'x' }, 2], gone: null, same: { c: [] } }
   const after = { a: 2, list: [{ b: 'y' }, 2, 3], same: { c: [] }, added: { d: true } }
   const json = (value: unknown): Buffer => Buffer.from(JSON.stringify(value))
@@ -43,7 +43,7 @@ test('compares decoded values field by field', async () => {
 })
 
 test('truncates a long line and reports its length', async () => {
-  const diff = await newValueDiff()
+  const diff = await createValueDiff()
   const [before, after] = ['😀ä'.repeat(30_000), '\t']
   const expectedLine = `-${before.slice(0, 9999)}… (${1 + before.length} characters)`
   expect(diff({ key, before: bytes(before), after: bytes(after) })).toEqual([expectedLine, '+\\t'])
@@ -54,7 +54,7 @@ test('truncates a long line and reports its length', async () => {
 })
 
 test('falls back to replacing all lines if long texts have nothing in common', async () => {
-  const diff = await newValueDiff()
+  const diff = await createValueDiff()
   const diffLines = diff({ key, before: bytes(lines(0, 3000)), after: bytes(lines(5000, 8000)) })
   expect([diffLines.length, diffLines[0], diffLines.at(-1)]).toEqual([6000, '-0', '+7999'])
 })

@@ -41,7 +41,7 @@ export function describeGolden(client: GoldenClient, server: ServerKind): void {
   const quick = groups.filter((name) => !slow.includes(name))
   // With the single executable every command is a process, so only the quick groups run.
   const names = binary === undefined ? [...slow, ...quick] : quick
-  const groupRuns = names.map(newGroup)
+  const groupRuns = names.map(createGroup)
 
   describe.skipIf(isMissing)(`${pair}${note}`, () => {
     const home = process.cwd()
@@ -82,7 +82,7 @@ export function describeGolden(client: GoldenClient, server: ServerKind): void {
   })
 }
 
-function newGroup(name: string): Group {
+function createGroup(name: string): Group {
   const scenes = casesWithSetup(name)
   const settle: ((result: Result) => void)[] = []
   const results = scenes.map(() => new Promise<Result>((resolve) => settle.push(resolve)))

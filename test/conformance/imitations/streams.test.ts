@@ -5,7 +5,7 @@ import { LockRequest, LockResponse } from '../../../src/protocol/etcd/gen/lock.j
 import * as rpc from '../../../src/protocol/etcd/gen/rpc.js'
 import { outcomeOf } from '../../server/token-client.js'
 import { eventually } from '../../support/cluster.js'
-import { newManualClock } from '../../support/manual-clock.js'
+import { createManualClock } from '../../support/manual-clock.js'
 import { openPlainChannel } from '../../support/open-plain-channel.js'
 import {
   bytes,
@@ -202,7 +202,7 @@ describeOnBothServers({}, (server) => {
   })
 
   it('21: a canceled or expired lock call stops waiting and deletes its key, without affecting the holder', async () => {
-    const clock = newManualClock()
+    const clock = createManualClock()
     const channel = openPlainChannel(server().port, { clock })
     const lock = async (lease: string, options: object) => {
       const request = LockRequest.encode({ name: bytes('waited for'), lease }).finish()

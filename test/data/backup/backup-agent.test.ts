@@ -20,7 +20,7 @@ import { formatRecords } from './changes.js'
 import { clusterChanges, put, writeRandom } from './random-writes.js'
 import { startTestAgent } from './test-agent.js'
 
-async function newStore() {
+async function createStore() {
   const files = new FakeFiles({ random: seededRandom(1) })
   await files.makeDir('/backup')
   await files.syncDir('/')
@@ -66,7 +66,7 @@ const fastClock: Clock = {
 test('no change is lost or duplicated, whichever step the power fails at', async () => {
   await using server = await startEmbedded({ storage: 'memory' })
   const connection = await open(server.endpoint)
-  const { files, store } = await newStore()
+  const { files, store } = await createStore()
   const random = seededRandom(7)
   let revision = 1
   const fastOptions = { clock: fastClock }
@@ -93,7 +93,7 @@ test('no change is lost or duplicated, whichever step the power fails at', async
 test('revisions compacted while no agent was running form a gap between two runs', async () => {
   await using server = await startEmbedded({ storage: 'memory' })
   const connection = await open(server.endpoint)
-  const { files, store } = await newStore()
+  const { files, store } = await createStore()
   const random = seededRandom(3)
   const first = startTestAgent(store, connection)
   await first.waitForLog('took a snapshot')
@@ -125,7 +125,7 @@ test('revisions compacted while no agent was running form a gap between two runs
 test('a compaction during the first snapshot loses nothing that the cluster still has', async () => {
   await using server = await startEmbedded({ storage: 'memory' })
   const connection = await open(server.endpoint)
-  const { store } = await newStore()
+  const { store } = await createStore()
   const random = seededRandom(13)
   async function* snapshot(...options: Parameters<Connection['snapshot']>) {
     for (let count = 0; count < 20; count++) await writeRandom(connection, random)
@@ -141,7 +141,7 @@ test('a compaction during the first snapshot loses nothing that the cluster stil
 })
 
 test('a recreated cluster starts a new history, even with the same IDs and revisions', async () => {
-  const { store } = await newStore()
+  const { store } = await createStore()
   const [port] = await freePorts(1)
   const config = { listenClientUrls: [`http://127.0.0.1:${port}`] }
   const values = ['1', '2', '3']
@@ -175,7 +175,7 @@ test('a recreated cluster starts a new history, even with the same IDs and revis
 test('fragmented watch responses are written as they arrive', async () => {
   await using server = await startEmbedded({ storage: 'memory' })
   const connection = await open(server.endpoint)
-  const { store } = await newStore()
+  const { store } = await createStore()
   const first = startTestAgent(store, connection)
   await first.waitForLog('took a snapshot')
   await first.stop()
@@ -209,7 +209,7 @@ test('fragmented watch responses are written as they arrive', async () => {
 test('waits while the disk is full, and loses nothing', async () => {
   await using server = await startEmbedded({ storage: 'memory' })
   const connection = await open(server.endpoint)
-  const { files, store } = await newStore()
+  const { files, store } = await createStore()
   const after: Clock['after'] = (delayMs, callback) =>
     systemClock.after(Math.min(delayMs, 100), callback)
   const agent = startTestAgent(store, connection, { clock: { ...systemClock, after } })
@@ -238,7 +238,7 @@ test('waits while the disk is full, and loses nothing', async () => {
 test('a file-by-file copy made while the backup is being written is a valid backup', async () => {
   await using server = await startEmbedded({ storage: 'memory' })
   const connection = await open(server.endpoint)
-  const [{ files, store }, copy] = [await newStore(), await newStore()]
+  const [{ files, store }, copy] = [await createStore(), await createStore()]
   // Take snapshots continuously, so that the copies include unfinished ones.
   const agent = startTestAgent(store, connection, { snapshotEveryMs: 100 })
   await agent.waitForLog('took a snapshot')
@@ -272,7 +272,7 @@ test('a user without the root role gets an error that names the required role', 
   await auth.authEnable()
   const user = { name: 'reader', password: 'p' }
   await using connection = await connected(server.endpoint, { user })
-  const { store } = await newStore()
+  const { store } = await createStore()
   const error = await startTestAgent(store, connection).ended
   expect(String(error)).toContain('needs a user with the root role')
 })
@@ -281,7 +281,7 @@ describeWithEtcd('a real etcd', () => {
   test('the agent catches up with thousands of changes, and the hashes match', async () => {
     await using etcd = await startRealEtcd()
     const connection = await open(etcd.endpoint)
-    const { store } = await newStore()
+    const { store } = await createStore()
     const first = startTestAgent(store, connection)
     await first.waitForLog('took a snapshot')
     await first.stop()

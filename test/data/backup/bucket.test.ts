@@ -22,7 +22,7 @@ const clock = {
   after: (ms: number, callback: () => void) => systemClock.after(ms / 100, callback),
 }
 const uploadOptions = { clock, intervalMs: 5000, signal, log: () => {} }
-const newBucket = () => new FakeBucket({ random: seededRandom(1) })
+const createBucket = () => new FakeBucket({ random: seededRandom(1) })
 const storeIn = (bucket: FakeBucket): BucketStore =>
   new BucketStore(bucket.newClient(), 'prod', uploadOptions)
 const writerOf = async (store: Store): Promise<ChainWriter> =>
@@ -31,7 +31,7 @@ const lastRevisionIn = async (bucket: FakeBucket): Promise<number> =>
   lastSegment(await readChain(storeIn(bucket)))?.lastRevision ?? 0
 
 test('of twenty backup agents that start at the same time, exactly one continues', async () => {
-  const bucket = newBucket()
+  const bucket = createBucket()
   for (const after of [1, 2]) {
     const writers = await Promise.all(Array.from({ length: 20 }, () => writerOf(storeIn(bucket))))
     const results = await Promise.allSettled(
@@ -53,7 +53,7 @@ test('of twenty backup agents that start at the same time, exactly one continues
 test.each(['sync', 'begin'] as const)(
   'a backup agent that was superseded while suspended fails at its next %s',
   async (next) => {
-    const bucket = newBucket()
+    const bucket = createBucket()
     const suspended = await writerOf(storeIn(bucket))
     await suspended.startSegment({ history, clusterId: cluster, after: 1 })
     await suspended.append(changesFrom(2, 'k=2'), { isComplete: true })
@@ -73,7 +73,7 @@ test.each(['sync', 'begin'] as const)(
 )
 
 test('a second backup agent is rejected while the first is writing, and accepted after it has stopped', async () => {
-  const bucket = newBucket()
+  const bucket = createBucket()
   const lock = () => lockBucket(bucket.newClient(), 'prod', uploadOptions)
   const first = await lock()
   const writer = await writerOf(first.store)
@@ -96,7 +96,7 @@ test('a second backup agent is rejected while the first is writing, and accepted
 })
 
 test('consolidates the parts that a killed agent left, and keeps unrelated objects', async () => {
-  const bucket = newBucket()
+  const bucket = createBucket()
   for (const name of ['prod', 'prod.db', 'prod/sub/x', 'other/y']) {
     bucket.objects.set(name, Buffer.from('theirs'))
   }
@@ -122,7 +122,7 @@ test('consolidates the parts that a killed agent left, and keeps unrelated objec
 })
 
 test('a reader sees all synced data while parts are being merged', async () => {
-  const bucket = newBucket()
+  const bucket = createBucket()
   const writer = await writerOf(storeIn(bucket))
   await writer.startSegment({ history, clusterId: cluster, after: 1 })
   let [synced, isDone] = [1, false]
@@ -149,7 +149,7 @@ test('a reader sees all synced data while parts are being merged', async () => {
 })
 
 test('an interrupted file removal does not corrupt the backup', async () => {
-  const bucket = newBucket()
+  const bucket = createBucket()
   const writer = await writerOf(storeIn(bucket))
   for (const after of [1, 2]) await writer.startSegment({ history, clusterId: cluster, after })
   const [{ name } = { name: '' }] = await storeIn(bucket).list()
@@ -160,7 +160,7 @@ test('an interrupted file removal does not corrupt the backup', async () => {
 })
 
 test('rejects an S3 server that does not support conditional writes', async () => {
-  const bucket = newBucket()
+  const bucket = createBucket()
   const user = bucket.newClient()
   const unconditional = {
     ...user,
@@ -175,7 +175,7 @@ test('rejects an S3 server that does not support conditional writes', async () =
 })
 
 test('a backup agent releases the memory of the files that it has finished', async () => {
-  const user = newBucket().newClient()
+  const user = createBucket().newClient()
   const written: WeakRef<Uint8Array>[] = []
   const watched: typeof user = {
     ...user,

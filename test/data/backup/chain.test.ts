@@ -22,7 +22,7 @@ import '../../support/seed.js'
 const history = 'h1'
 const cluster = 'c1'
 
-async function newStore(seed = 1): Promise<{ files: FakeFiles; store: Store }> {
+async function createStore(seed = 1): Promise<{ files: FakeFiles; store: Store }> {
   const files = new FakeFiles({ random: seededRandom(seed) })
   await files.makeDir('/backup')
   await files.syncDir('/')
@@ -54,7 +54,7 @@ test('a frame is encoded as the manual documents it', () => {
 })
 
 test('a moment consists of the last snapshot before it and the changes since then', async () => {
-  const { store } = await newStore()
+  const { store } = await createStore()
   const writer = await writerOf(store)
   await writer.startSegment({ history, clusterId: cluster, after: 3 })
   await writer.append(changesFrom(4, 'a=4'), { isComplete: true })
@@ -80,7 +80,7 @@ test('a moment consists of the last snapshot before it and the changes since the
 })
 
 test('each value is read from the file that contains it, even if offsets in other files are close', async () => {
-  const { store } = await newStore()
+  const { store } = await createStore()
   const writer = await writerOf(store)
   const snapshot = await addSnapshot(writer, { 2: 'a=2', 3: 'b=3' })
   await writer.startSegment({ history, clusterId: cluster, after: 3, snapshot })
@@ -102,7 +102,7 @@ test('each value is read from the file that contains it, even if offsets in othe
 })
 
 test('a moment has the compact revision that the cluster had at that time', async () => {
-  const { store } = await newStore()
+  const { store } = await createStore()
   const writer = await writerOf(store)
   const recordSample = async (revision: number, compacted: number) => {
     const sample = { time: 1_000 * revision, revision, compactRevision: compacted }
@@ -128,7 +128,7 @@ test('a moment has the compact revision that the cluster had at that time', asyn
 })
 
 test('reads the last changes without reading earlier ones, even if a revision is large', async () => {
-  const { files, store } = await newStore()
+  const { files, store } = await createStore()
   const writer = await writerOf(store)
   await writer.startSegment({ history, clusterId: cluster, after: 1 })
   // The fourth revision is larger than one read.
@@ -156,7 +156,7 @@ test('reads the last changes without reading earlier ones, even if a revision is
 })
 
 test('missing revisions split the backup into two runs', async () => {
-  const { store } = await newStore()
+  const { store } = await createStore()
   const writer = await writerOf(store)
   const first = await addSnapshot(writer, { 2: 'a=2' })
   await writer.startSegment({ history, clusterId: cluster, after: 2, snapshot: first })
@@ -174,7 +174,7 @@ test('missing revisions split the backup into two runs', async () => {
 })
 
 test('a missing file is reported and leaves a gap', async () => {
-  const { store } = await newStore()
+  const { store } = await createStore()
   const writer = await writerOf(store)
   const snapshot = await addSnapshot(writer, { 2: 'a=2' })
   await writer.startSegment({ history, clusterId: cluster, after: 2, snapshot })
@@ -192,7 +192,7 @@ test('a missing file is reported and leaves a gap', async () => {
 })
 
 test('a second writer is detected before it writes to the same file', async () => {
-  const { store } = await newStore()
+  const { store } = await createStore()
   const [one, other] = [await writerOf(store), await writerOf(store)]
   await one.startSegment({ history, clusterId: cluster, after: 1 })
   await expect(other.startSegment({ history, clusterId: cluster, after: 1 })).rejects.toThrow(
@@ -235,7 +235,7 @@ test('reports the objects that a lifecycle rule has deleted', async () => {
 })
 
 test('a changed byte is reported as corruption instead of being read as data', async () => {
-  const { files, store } = await newStore()
+  const { files, store } = await createStore()
   const writer = await writerOf(store)
   const snapshot = await addSnapshot(writer, { 2: 'a=2' })
   await writer.startSegment({ history, clusterId: cluster, after: 2, snapshot })
@@ -250,7 +250,7 @@ test('a changed byte is reported as corruption instead of being read as data', a
 })
 
 test('reports a truncated file and a file in a newer format', async () => {
-  const { files, store } = await newStore()
+  const { files, store } = await createStore()
   const writer = await writerOf(store)
   const snapshot = await addSnapshot(writer, { 2: 'a=2' })
   await writer.startSegment({ history, clusterId: cluster, after: 2, snapshot })
@@ -270,7 +270,7 @@ test('reports a truncated file and a file in a newer format', async () => {
   await expect(readChain(store)).rejects.toThrow('was written by a newer tsctl')
 })
 
-const newBucket = async (seed: number) => {
+const createBucket = async (seed: number) => {
   const files = new FakeBucket({ random: seededRandom(seed) })
   const signal = new AbortController().signal
   const uploadOptions = { clock: systemClock, intervalMs: 1, signal, log: () => {} }
@@ -281,14 +281,14 @@ const newBucket = async (seed: number) => {
   return { files, store }
 }
 
-const newFolder = async (seed: number) => {
-  const { files, store } = await newStore(seed)
+const createFolder = async (seed: number) => {
+  const { files, store } = await createStore(seed)
   return { files, store: () => store }
 }
 
 const backends = [
-  { what: 'a folder', createBackend: newFolder },
-  { what: 'a bucket', createBackend: newBucket },
+  { what: 'a folder', createBackend: createFolder },
+  { what: 'a bucket', createBackend: createBucket },
 ]
 
 test.each(backends)(

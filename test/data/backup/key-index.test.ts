@@ -165,7 +165,7 @@ const withoutIndexes = (store: Store): Store => ({
 
 const { signal } = new AbortController()
 
-async function newBackup(seed: number) {
+async function createBackup(seed: number) {
   const random = seededRandom(seed)
   const files = new FakeFiles({ random })
   await files.makeDir('/backup')
@@ -181,7 +181,7 @@ const keys = fc.array(key, { minLength: 3, maxLength: 3 })
 test('results with indexes equal those without, even if indexes are missing or corrupt', async () => {
   let indexedCount = 0
   const property = fc.asyncProperty(fc.nat(), keys, async (seed, queryKeys) => {
-    const { random, files, store, last, chain, finished } = await newBackup(seed)
+    const { random, files, store, last, chain, finished } = await createBackup(seed)
     for (const one of finished) {
       if (random(6) === 0) continue
       await writeIndex(store, one, { readStore: store, signal, tableRecords: 1 + random(40) })
@@ -205,7 +205,7 @@ test('results with indexes equal those without, even if indexes are missing or c
 })
 
 test('a corrupt value is detected when it is read, and a corrupt index by verify', async () => {
-  const { files, store, chain, finished } = await newBackup(5)
+  const { files, store, chain, finished } = await createBackup(5)
   for (const one of finished) await writeIndex(store, one, { readStore: store, signal })
   const damage = async (name: string, offset: number) => {
     await using handle = await files.open(`/backup/${name}`, 'write')

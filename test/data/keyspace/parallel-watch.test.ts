@@ -10,7 +10,7 @@ import {
 } from '../../../src/data/keyspace/parallel-watch.js'
 import { systemClock } from '../../../src/platform/clock.js'
 import type { Change } from '../../../src/protocol/etcd/key-value-view.js'
-import { newManualClock } from '../../support/manual-clock.js'
+import { createManualClock } from '../../support/manual-clock.js'
 import { describeWithEtcd, startRealEtcd } from '../../support/real-etcd.js'
 import { open } from './sample-history.js'
 
@@ -26,7 +26,7 @@ const change = (revision: number, valueBytes: number): Change => ({
  * Returns a fake server that sends 1000 changes at a time and pauses for `pauseMs` between batches.
  */
 function slowServer(revisions: readonly number[], { valueBytes = 10, pauseMs = 100 } = {}) {
-  const clock = newManualClock()
+  const clock = createManualClock()
   const open = new Set<number>()
   const watchStarts: number[] = []
   let mostOpen = 0

@@ -11,9 +11,9 @@ import { silentLog } from '../../../src/platform/log.js'
 import type { ChannelOptions, DialingChannel } from '../../../src/protocol/grpc/client/channel.js'
 import type { ListenTarget } from '../../../src/protocol/grpc/server/listener.js'
 import {
+  createGrpcServer,
   type GrpcServerOptions,
   type Handler,
-  newGrpcServer,
 } from '../../../src/protocol/grpc/server/server.js'
 import { RpcError } from '../../../src/protocol/grpc/status.js'
 import { freePorts } from '../../support/free-ports.js'
@@ -58,7 +58,7 @@ export async function serve(
   options: Partial<GrpcServerOptions> & { at?: ListenTarget } = {},
 ) {
   const { at = { host: '127.0.0.1', port: 0 }, ...rest } = options
-  const server = newGrpcServer({
+  const server = createGrpcServer({
     handlers: new Map(Object.entries(handlers)),
     receiveMaxBytes: 2 * 1024 * 1024,
     keepalive,

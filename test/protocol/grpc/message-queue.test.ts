@@ -4,7 +4,7 @@ import { expect, test } from 'vitest'
 import { MessageQueue } from '../../../src/protocol/grpc/message-queue.js'
 import { RpcError, Status } from '../../../src/protocol/grpc/status.js'
 
-function newQueue() {
+function createQueue() {
   const events: string[] = []
   const queue = new MessageQueue({
     pause: () => events.push('pause'),
@@ -18,7 +18,7 @@ const streamError = new RpcError(Status.unavailable, 'gone')
 const done = { value: undefined, done: true }
 
 test('delivers messages in order, whether the read or the message comes first', async () => {
-  const { queue } = newQueue()
+  const { queue } = createQueue()
   const earlyRead = queue.next()
   queue.push(Buffer.from('a'))
   queue.push(Buffer.from('b'))
@@ -30,7 +30,7 @@ test('delivers messages in order, whether the read or the message comes first', 
 })
 
 test('pauses the stream when full and resumes it when half empty', async () => {
-  const { queue, events } = newQueue()
+  const { queue, events } = createQueue()
   const message = Buffer.alloc(64 * 1024)
   for (let i = 0; i < 3; i++) queue.push(message)
   expect(events).toEqual([])
@@ -44,13 +44,13 @@ test('pauses the stream when full and resumes it when half empty', async () => {
 })
 
 test('empty messages also count toward the limit', () => {
-  const { queue, events } = newQueue()
+  const { queue, events } = createQueue()
   for (let i = 0; i < 5000; i++) queue.push(Buffer.alloc(0))
   expect(events).toEqual(['pause'])
 })
 
 test('throws the final error once, after the queued messages', async () => {
-  const { queue } = newQueue()
+  const { queue } = createQueue()
   queue.push(Buffer.from('a'))
   queue.end(streamError)
   expect(String((await queue.next()).value)).toBe('a')
@@ -60,7 +60,7 @@ test('throws the final error once, after the queued messages', async () => {
 
 test('an abort discards queued messages, even after the stream has ended', async () => {
   for (const isEnded of [false, true]) {
-    const { queue } = newQueue()
+    const { queue } = createQueue()
     queue.push(Buffer.from('a'))
     if (isEnded) queue.end()
     queue.abort(streamError)
@@ -70,7 +70,7 @@ test('an abort discards queued messages, even after the stream has ended', async
 })
 
 test('breaking out of the loop notifies the stream and discards later messages', async () => {
-  const { queue, events } = newQueue()
+  const { queue, events } = createQueue()
   queue.push(Buffer.from('a'))
   queue.push(Buffer.from('b'))
   for await (const _ of { [Symbol.asyncIterator]: () => queue }) break
@@ -80,7 +80,7 @@ test('breaking out of the loop notifies the stream and discards later messages',
 })
 
 test('small queued messages do not retain the socket chunks that contained them', async () => {
-  const { queue } = newQueue()
+  const { queue } = createQueue()
   const count = 1000
   for (let i = 0; i < count; i++) {
     const socketChunk = Buffer.allocUnsafeSlow(65_536).fill(i)
@@ -97,7 +97,7 @@ test('small queued messages do not retain the socket chunks that contained them'
 })
 
 test('return() resolves a pending read', async () => {
-  const { queue, events } = newQueue()
+  const { queue, events } = createQueue()
   const waiting = queue.next()
   expect(await queue.return()).toEqual(done)
   expect(await waiting).toEqual(done)

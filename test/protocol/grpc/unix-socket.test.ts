@@ -7,7 +7,7 @@ import { expect, test } from 'vitest'
 import { openPort } from '../../../src/protocol/grpc/server/listener.js'
 import { onTestEnd, tempDir } from './harness.js'
 
-function newServer(): net.Server {
+function createServer(): net.Server {
   const server = net.createServer((socket) => socket.destroy())
   onTestEnd(() => void server.close())
   return server
@@ -15,23 +15,23 @@ function newServer(): net.Server {
 
 test('replaces the stale socket file of a killed server', async () => {
   const path = `${await tempDir()}/etcd.sock`
-  const killed = newServer()
+  const killed = createServer()
   await openPort(killed, { path: `${path}.first` })
   // Closing removes only the original path, so the hard link remains as if the server had been
   // killed.
   await link(`${path}.first`, path)
   killed.close()
   await once(killed, 'close')
-  await openPort(newServer(), { path })
+  await openPort(createServer(), { path })
   await once(net.connect(path), 'connect')
 })
 
 test('does not replace a socket in use or a regular file', async () => {
   const path = `${await tempDir()}/etcd.sock`
-  await openPort(newServer(), { path })
-  await expect(openPort(newServer(), { path })).rejects.toThrow('EADDRINUSE')
+  await openPort(createServer(), { path })
+  await expect(openPort(createServer(), { path })).rejects.toThrow('EADDRINUSE')
   await once(net.connect(path), 'connect')
   await writeFile(`${path}.txt`, 'notes')
-  await expect(openPort(newServer(), { path: `${path}.txt` })).rejects.toThrow('EADDRINUSE')
+  await expect(openPort(createServer(), { path: `${path}.txt` })).rejects.toThrow('EADDRINUSE')
   expect(await readFile(`${path}.txt`, 'utf8')).toBe('notes')
 })

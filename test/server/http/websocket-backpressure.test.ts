@@ -10,7 +10,7 @@ import {
   handshakeRejection,
   rejectHandshake,
 } from '../../../src/server/http/websocket.js'
-import { newManualClock } from '../../support/manual-clock.js'
+import { createManualClock } from '../../support/manual-clock.js'
 import { clientFrame } from './websocket-client.js'
 
 const headers = {
@@ -37,7 +37,7 @@ async function acceptStalledClient() {
     },
     highWaterMark: 100,
   })
-  const clock = newManualClock()
+  const clock = createManualClock()
   const options = { clock, messageBytesMax: 1_000_000, protocol: undefined, onFailure: () => {} }
   const request = { method: 'GET', headers } as unknown as IncomingMessage
   const connection = await acceptHandshake(request, socket, Buffer.alloc(0), options)
@@ -94,7 +94,7 @@ test('a client that does not respond to the close frame is disconnected after a 
 const rejection = handshakeRejection({ method: 'POST', headers: {} }, {}) ?? ''
 
 test('a rejected client that does not disconnect is disconnected after a timeout', async () => {
-  const clock = newManualClock()
+  const clock = createManualClock()
   const written: string[] = []
   const socket = new Duplex({
     read() {},
@@ -118,7 +118,7 @@ test('a write error while rejecting a client is reported and leaves no timer', a
     read() {},
     write: (_chunk, _encoding, done) => done(new Error('write ECONNRESET')),
   })
-  const clock = newManualClock()
+  const clock = createManualClock()
   rejectHandshake(socket, rejection, { clock, onFailure: ({ message }) => failures.push(message) })
   await new Promise((resolve) => socket.once('close', resolve))
   expect(failures).toEqual(['write ECONNRESET'])

@@ -15,7 +15,7 @@ import { encodeV2Request } from '../../../src/storage/v2-request.js'
 import { connected } from '../../connection/connecting.js'
 import { eventually } from '../../support/cluster.js'
 import { createInProcessMembers } from '../../support/in-process-members.js'
-import { newManualClock } from '../../support/manual-clock.js'
+import { createManualClock } from '../../support/manual-clock.js'
 
 const member = (id: bigint, isStarted = false): MemberRecord => ({
   id,
@@ -66,7 +66,7 @@ test('a single member is treated as new immediately', async () => {
   const membership = new Membership(9n)
   membership.restore([member(1n)], [])
   await new Promise<void>((onNew, onLost) => {
-    const clock = newManualClock() // This clock never advances.
+    const clock = createManualClock() // This clock never advances.
     const askMembers = async () => []
     const times = { clock, retryMs: 100, confirmDelayMs: 1_000 }
     const deps = { memberId: 1n, membership, fetchMembers: askMembers, log: silentLog, ...times }

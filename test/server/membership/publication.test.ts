@@ -6,7 +6,7 @@ import { EtcdError, type EtcdErrorCode } from '../../../src/protocol/etcd/rpc-er
 import { Membership } from '../../../src/server/membership/membership.js'
 import { Publication } from '../../../src/server/membership/publication.js'
 import type { MemberRecord } from '../../../src/storage/schema.js'
-import { newManualClock } from '../../support/manual-clock.js'
+import { createManualClock } from '../../support/manual-clock.js'
 
 const retryMs = 100
 const urls = ['http://127.0.0.1:2379']
@@ -28,7 +28,7 @@ function setUpPublication(members: number, versions: readonly (string | undefine
     [],
   )
   membership.agreedVersion = '3.7.0'
-  const clock = newManualClock()
+  const clock = createManualClock()
   const proposals: PendingProposal[] = []
   const recordAs = (way: PendingProposal['way']) => () =>
     new Promise<never>((resolve, reject) => {

@@ -3,13 +3,13 @@ import { expect, test } from 'vitest'
 import { silentLog } from '../../../src/platform/log.js'
 import { Message, MessageType } from '../../../src/protocol/etcd/gen/raft.js'
 import { LateHeartbeatDetector } from '../../../src/server/metrics/member-stats.js'
-import { newManualClock } from '../../support/manual-clock.js'
+import { createManualClock } from '../../support/manual-clock.js'
 
 const message = (to: bigint, type: MessageType): Message =>
   Message.fromPartial({ type, to, from: 1n, term: 1 })
 
 test('a heartbeat more than two intervals after the last one to the same member is late', () => {
-  const clock = newManualClock()
+  const clock = createManualClock()
   const late = new LateHeartbeatDetector({ clock, log: silentLog }, 100)
   const beat = (to: bigint) => late.onSend([message(to, MessageType.MsgHeartbeat)])
   const counts: number[] = []

@@ -3,10 +3,10 @@ import { expect, test } from 'vitest'
 import { silentLog } from '../../../src/platform/log.js'
 import { MemberStats } from '../../../src/server/metrics/member-stats.js'
 import { Histogram, MetricsRegistry } from '../../../src/server/metrics/registry.js'
-import { newManualClock } from '../../support/manual-clock.js'
+import { createManualClock } from '../../support/manual-clock.js'
 
 test('the duration of an apply is the time since the previous one', () => {
-  const clock = newManualClock()
+  const clock = createManualClock()
   const stats = new MemberStats({ clock, log: silentLog }, 100)
   clock.advance(5_000) // Nothing is applied during this time.
   stats.startApplying()
@@ -37,7 +37,7 @@ test('the duration of an apply is the time since the previous one', () => {
 })
 
 test('the duration of a failed operation is recorded too', async () => {
-  const clock = newManualClock()
+  const clock = createManualClock()
   const stats = new MemberStats({ clock, log: silentLog }, 100)
   const failing = stats.timed(stats.databaseSaves, async () => {
     clock.advance(3_000)

@@ -6,10 +6,10 @@ import { type Entry, Message, MessageType } from '../../../src/protocol/etcd/gen
 import {
   ByteFeed,
   type ByteParser,
+  createAppendEncoder,
+  createMessageEncoder,
   decodeMessage,
   encodeMessage,
-  newAppendEncoder,
-  newMessageEncoder,
   parseAppends,
   parseMessages,
   readLengthPrefixed,
@@ -36,10 +36,10 @@ function encodeAll(encoder: StreamEncoder, messages: readonly Message[]): Buffer
 /** Returns the messages that a parser produces from these chunks. */
 function read(
   chunks: readonly Buffer[],
-  newParser: (onMessage: (message: Message) => void) => ByteParser,
+  createParser: (onMessage: (message: Message) => void) => ByteParser,
 ): Message[] {
   const messages: Message[] = []
-  const feed = new ByteFeed(newParser((message) => messages.push(message)))
+  const feed = new ByteFeed(createParser((message) => messages.push(message)))
   for (const chunk of chunks) feed.push(chunk)
   return messages
 }
@@ -77,7 +77,7 @@ describe('a single message', () => {
 
 describe('the message stream', () => {
   test('uses the 30-byte link heartbeat of etcd 3.4', () => {
-    expect(Buffer.from(newMessageEncoder().heartbeat).toString('hex')).toBe(
+    expect(Buffer.from(createMessageEncoder().heartbeat).toString('hex')).toBe(
       hex(`00 00 00 00 00 00 00 1e 08 08 10 00 18 00 20 00 28 00 30 00 40 00
            4a 0a 12 08 0a 02 28 00 10 00 18 00 50 00 58 00`).toString('hex'),
     )
@@ -91,7 +91,7 @@ describe('the message stream', () => {
     const real = raftMessage({ from, to, term: 3 })
     const bytes = Buffer.concat([
       hex(heartbeat),
-      encodeAll(newMessageEncoder(), [real]),
+      encodeAll(createMessageEncoder(), [real]),
       hex(heartbeat),
     ])
     expect(canonical(readMessages([bytes]))).toEqual(canonical([real]))
@@ -110,7 +110,7 @@ describe('the message stream', () => {
       }),
       append({ term: 7, entries: [entry(7, 1, 'x'.repeat(300))] }),
     ]
-    const bytes = encodeAll(newMessageEncoder(), messages)
+    const bytes = encodeAll(createMessageEncoder(), messages)
     for (let at = 0; at <= bytes.length; at++) {
       const chunks = [bytes.subarray(0, at), bytes.subarray(at)]
       expect(canonical(readMessages(chunks)), `cut at ${at}`).toEqual(canonical(messages))
@@ -131,7 +131,7 @@ describe('the message stream', () => {
 
 describe('the append stream', () => {
   test('sends the first append in full and later ones without their log position', () => {
-    const encoder = newAppendEncoder()
+    const encoder = createAppendEncoder()
     const first = append({ term: 2, logTerm: 1, index: 3, commit: 3, entries: [entry(2, 4)] })
     const noop = encoder.encode(first)
     expect(noop[0]).toEqual(Buffer.from([2]))
@@ -153,20 +153,20 @@ describe('the append stream', () => {
     ['when it goes back', { term: 2, logTerm: 2, index: 4 }],
     ['when it leaves entries out', { term: 2, logTerm: 2, index: 6 }],
   ])('sends a full message %s', (_, position) => {
-    const encoder = newAppendEncoder()
+    const encoder = createAppendEncoder()
     encodeAll(encoder, [append({ term: 2, logTerm: 1, index: 4, entries: [entry(2, 5)] })])
     expect(encodeAll(encoder, [append(position)])[0]).toBe(2)
   })
 
   test('sends the first append in full even if it starts at the initial position', () => {
-    const encoder = newAppendEncoder()
+    const encoder = createAppendEncoder()
     expect(encodeAll(encoder, [append({ term: 1 })])[0]).toBe(2)
   })
 
   test('round-trips any sequence of appends, split anywhere', () => {
     fc.assert(
       fc.property(appendRun, fc.array(fc.nat(4000), { maxLength: 6 }), (messages, cuts) => {
-        const bytes = encodeAll(newAppendEncoder(), messages)
+        const bytes = encodeAll(createAppendEncoder(), messages)
         const at = [0, ...cuts.map((cut) => cut % (bytes.length + 1)), bytes.length]
         at.sort((x, y) => x - y)
         const chunks = at.slice(1).map((end, i) => bytes.subarray(at[i], end))
@@ -176,7 +176,7 @@ describe('the append stream', () => {
   })
 
   test('is parsed the same wherever it is split', () => {
-    const encoder = newAppendEncoder()
+    const encoder = createAppendEncoder()
     const messages = [
       append({ term: 2, logTerm: 1, index: 3, commit: 3, entries: [entry(2, 4)] }),
       append({

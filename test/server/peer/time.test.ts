@@ -5,10 +5,10 @@ import http from 'node:http'
 import net, { type AddressInfo } from 'node:net'
 import { afterEach, describe, expect, test } from 'vitest'
 import { MessageType } from '../../../src/protocol/etcd/gen/raft.js'
-import { encodeFramed, newMessageEncoder } from '../../../src/server/peer/message-stream.js'
+import { createMessageEncoder, encodeFramed } from '../../../src/server/peer/message-stream.js'
 import { formatMemberHex } from '../../../src/storage/schema.js'
 import { freePorts } from '../../support/free-ports.js'
-import { newManualClock } from '../../support/manual-clock.js'
+import { createManualClock } from '../../support/manual-clock.js'
 import {
   clusterId,
   raftMessage,
@@ -101,12 +101,12 @@ const silent: http.RequestListener = (_, response) => {
 
 describe('a stream dialed by a peer', () => {
   test.each([
-    ['message', Buffer.from(newMessageEncoder().heartbeat)],
+    ['message', Buffer.from(createMessageEncoder().heartbeat)],
     ['msgapp', Buffer.from([0])],
   ])(
     'of kind %s sends three heartbeats in five seconds, also between messages',
     async (kind, heartbeat) => {
-      const clock = newManualClock()
+      const clock = createManualClock()
       await using member = await startTestMember({ id: a, clock })
       member.transport.addPeer(b, ['http://127.0.0.1:1'])
       const stream = (await dial(member, kind)).read()
@@ -134,7 +134,7 @@ describe('a stream dialed by a peer', () => {
   })
 
   test('has a bounded buffer for a peer that does not read, and closes after five seconds', async () => {
-    const clock = newManualClock()
+    const clock = createManualClock()
     await using member = await startTestMember({ id: a, clock })
     member.transport.addPeer(b, ['http://127.0.0.1:1'])
     const stream = await dial(member)
@@ -160,7 +160,7 @@ describe('a stream dialed by a peer', () => {
 
 describe('a stream dialed to a peer', () => {
   test('is closed and redialed after five seconds without data', async () => {
-    const clock = newManualClock()
+    const clock = createManualClock()
     const peer = await startPeer(silent)
     await using member = await startTestMember({ id: a, clock })
     member.transport.addPeer(b, [peer.url])
@@ -174,7 +174,7 @@ describe('a stream dialed to a peer', () => {
   })
 
   test('is redialed every 100 ms, with all headers, while the peer does not know the member', async () => {
-    const clock = newManualClock()
+    const clock = createManualClock()
     let headers: http.IncomingHttpHeaders = {}
     const peer = await startPeer((request, response) => {
       headers = request.headers
@@ -198,7 +198,7 @@ describe('a stream dialed to a peer', () => {
   })
 
   test('is never redialed after the peer reports that the member was removed', async () => {
-    const clock = newManualClock()
+    const clock = createManualClock()
     const peer = await startPeer((_, response) => {
       response.writeHead(410).end('removed member\n')
     })
@@ -210,7 +210,7 @@ describe('a stream dialed to a peer', () => {
   })
 
   test('stays open as long as data arrives in time', async () => {
-    const clock = newManualClock()
+    const clock = createManualClock()
     const streams: http.ServerResponse[] = []
     const peer = await startPeer((request, response) => {
       silent(request, response)
@@ -245,7 +245,7 @@ describe('a stream dialed to a peer', () => {
   })
 
   test('is closed and redialed when it carries malformed data', async () => {
-    const clock = newManualClock()
+    const clock = createManualClock()
     const peer = await startPeer((_, response) => {
       response.writeHead(200)
       response.write(Buffer.alloc(64, 0xff))
@@ -262,7 +262,7 @@ describe('a stream dialed to a peer', () => {
 })
 
 test('an unreachable peer is logged as info at first, and a peer that returns an error as a warning', async () => {
-  const clock = newManualClock()
+  const clock = createManualClock()
   const levels: string[] = []
   const note = (level: string) => (msg: string) => {
     if (msg.startsWith('peer stream is down')) levels.push(level)
@@ -282,7 +282,7 @@ test('an unreachable peer is logged as info at first, and a peer that returns an
 })
 
 test('a peer is probed every four seconds, over a pooled and a new connection', async () => {
-  const clock = newManualClock()
+  const clock = createManualClock()
   const peer = await startPeer((request, response) => {
     if (request.url === '/raft/probing') response.end('{"OK":true,"Now":"2026-01-01T00:00:00Z"}\n')
     else silent(request, response)
@@ -315,7 +315,7 @@ describe('messages sent as HTTP requests', () => {
   })
 
   test('time out when the peer stalls', async () => {
-    const clock = newManualClock()
+    const clock = createManualClock()
     const peer = await startPeer(() => {})
     await using member = await startTestMember({ id: a, clock })
     member.transport.addRemote(b, [peer.url])
@@ -350,7 +350,7 @@ describe('a snapshot sent to a disconnected peer', () => {
     server.listen(0, '127.0.0.1')
     await once(server, 'listening')
     cleanups.push(() => server.close())
-    const clock = newManualClock()
+    const clock = createManualClock()
     await using member = await startTestMember({ id: a, clock })
     member.transport.addPeer(b, [`https://127.0.0.1:${(server.address() as AddressInfo).port}`])
     await until(() => dialCount === 2)
@@ -366,7 +366,7 @@ describe('a snapshot sent to a disconnected peer', () => {
    * went down and came back up.
    */
   async function interruptedSnapshot() {
-    const clock = newManualClock()
+    const clock = createManualClock()
     let snapshotResponse: http.ServerResponse | undefined
     const peer = await startPeer((request, response) => {
       if (request.url !== '/raft/snapshot') return silent(request, response)
@@ -412,7 +412,7 @@ describe('a snapshot sent to a disconnected peer', () => {
 
 /** Advances the clock in steps until the peer has been dialed. */
 async function advanceUntilDialed(
-  clock: ReturnType<typeof newManualClock>,
+  clock: ReturnType<typeof createManualClock>,
   isDialed: () => boolean,
   stepMs: number,
 ): Promise<void> {

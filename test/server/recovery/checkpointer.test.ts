@@ -15,14 +15,14 @@ import { checkDatabase } from '../../../src/storage/bbolt/check.js'
 import { createDatabase } from '../../../src/storage/bbolt/writer.js'
 import type { Wal } from '../../../src/storage/wal/open.js'
 import { FakeFiles, seededRandom } from '../../support/fake-files.js'
-import { newManualClock } from '../../support/manual-clock.js'
+import { createManualClock } from '../../support/manual-clock.js'
 
 const db = '/snap/db'
 const megabyte = 1024 * 1024
 
 /** Creates the state, files and checkpointer of a member without running a server. */
 async function createFixture({ entriesMax = 10_000 } = {}) {
-  const clock = newManualClock()
+  const clock = createManualClock()
   const files = new FakeFiles({ random: seededRandom(1) })
   const tokens = new SimpleTokens({ clock, random: systemRandom }, 300)
   const newState = () =>

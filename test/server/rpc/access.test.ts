@@ -7,10 +7,10 @@ import { IndexWait } from '../../../src/server/wait.js'
 import { PasswordHasher } from '../../../src/storage/auth/password.js'
 import { AuthStore } from '../../../src/storage/auth/store.js'
 import { SimpleTokens } from '../../../src/storage/auth/token.js'
-import { newManualClock } from '../../support/manual-clock.js'
+import { createManualClock } from '../../support/manual-clock.js'
 
 function setUpAccess({ isCertificateChecked = true } = {}) {
-  const tokens = new SimpleTokens({ clock: newManualClock(), random: systemRandom }, 300)
+  const tokens = new SimpleTokens({ clock: createManualClock(), random: systemRandom }, 300)
   const auth = new AuthStore({ tokens, passwords: new PasswordHasher(4, systemRandom) })
   auth.addUser({ name: 'root', password: Buffer.alloc(0), noPassword: true })
   auth.grantRole('root', 'root')

@@ -9,11 +9,11 @@ import {
 import { connected } from '../../connection/connecting.js'
 import { bytes } from '../../support/bytes.js'
 import { type EmbeddedOptions, startEmbedded } from '../../support/embedded.js'
-import { newManualClock } from '../../support/manual-clock.js'
+import { createManualClock } from '../../support/manual-clock.js'
 import { openPlainChannel } from '../../support/open-plain-channel.js'
 
 async function startFixture(options: EmbeddedOptions = {}) {
-  const clock = newManualClock()
+  const clock = createManualClock()
   const server = await startEmbedded({ storage: 'memory', clock, ...options })
   const client = await connected(server.endpoint)
   const put = (key: string, lease: string) => client.kv.put({ key: bytes(key), lease })

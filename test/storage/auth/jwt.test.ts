@@ -3,7 +3,7 @@
 import { createHmac, createPublicKey, generateKeyPairSync, type KeyObject } from 'node:crypto'
 import { describe, expect, test } from 'vitest'
 import { type JwtOptions, JwtTokens } from '../../../src/storage/auth/jwt.js'
-import { newManualClock } from '../../support/manual-clock.js'
+import { createManualClock } from '../../support/manual-clock.js'
 
 const login = { user: 'ann', tokenPrefix: '', index: 42, revision: 7 }
 const rsa = generateKeyPairSync('rsa', { modulusLength: 2048 })
@@ -33,7 +33,7 @@ const publicPem = (key: KeyObject) =>
   Buffer.from(key.export({ type: 'spki', format: 'pem' }) as string)
 
 function createTokens(options: Omit<JwtOptions, 'ttlMs'>) {
-  const clock = newManualClock()
+  const clock = createManualClock()
   return { clock, tokens: new JwtTokens({ ttlMs: 300_000, ...options }, clock) }
 }
 

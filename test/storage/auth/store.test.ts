@@ -7,7 +7,7 @@ import { PasswordHasher } from '../../../src/storage/auth/password.js'
 import { AuthStore } from '../../../src/storage/auth/store.js'
 import { SimpleTokens } from '../../../src/storage/auth/token.js'
 import { bytes } from '../../support/bytes.js'
-import { newManualClock } from '../../support/manual-clock.js'
+import { createManualClock } from '../../support/manual-clock.js'
 
 const { READ, WRITE, READWRITE } = Type
 const permission = (key: string, end = '', permType: Type = READWRITE) => ({
@@ -17,14 +17,14 @@ const permission = (key: string, end = '', permType: Type = READWRITE) => ({
 })
 const keys = (key: string, end = '') => ({ key: bytes(key), end: bytes(end) })
 
-function newStore(): AuthStore {
-  const tokens = new SimpleTokens({ clock: newManualClock(), random: systemRandom }, 300)
+function createStore(): AuthStore {
+  const tokens = new SimpleTokens({ clock: createManualClock(), random: systemRandom }, 300)
   return new AuthStore({ tokens, passwords: new PasswordHasher(4, systemRandom) })
 }
 
 let auth: AuthStore
 beforeEach(() => {
-  auth = newStore()
+  auth = createStore()
 })
 
 const addUser = (name: string) => auth.addUser({ name, password: bytes('hash'), noPassword: false })
@@ -292,7 +292,7 @@ describe('logins', () => {
 test('restoring the persisted records reproduces the state', () => {
   addFixtures()
   auth.enable()
-  const copy = newStore()
+  const copy = createStore()
   copy.restore(auth.records())
   expect(copy.records()).toEqual(auth.records())
   expect(copy.isEnabled).toBe(true)

@@ -2,10 +2,10 @@
 import { expect, test } from 'vitest'
 import { systemRandom } from '../../../src/platform/random.js'
 import { SimpleTokens } from '../../../src/storage/auth/token.js'
-import { newManualClock } from '../../support/manual-clock.js'
+import { createManualClock } from '../../support/manual-clock.js'
 
-function newTokens() {
-  const clock = newManualClock()
+function createTokens() {
+  const clock = createManualClock()
   const tokens = new SimpleTokens({ clock, random: systemRandom }, 300)
   const logIn = (user: string, index: number) => {
     const login = { user, tokenPrefix: tokens.generatePrefix(), index, revision: 7 }
@@ -16,7 +16,7 @@ function newTokens() {
 }
 
 test('a token consists of 16 letters and the log index of its login', () => {
-  const { tokens, logIn } = newTokens()
+  const { tokens, logIn } = createTokens()
   const token = logIn('ann', 42)
   expect(token).toMatch(/^[A-Za-z]{16}\.42$/)
   expect(tokens.identify(token, 9)).toEqual({ user: 'ann', revision: 9 })
@@ -24,7 +24,7 @@ test('a token consists of 16 letters and the log index of its login', () => {
 })
 
 test.each(['', 'abc', 'abc.1', 'abc.1.2', '.'])('%j identifies no user', (token) => {
-  const { userOf, logIn } = newTokens()
+  const { userOf, logIn } = createTokens()
   logIn('ann', 1)
   expect(userOf(token)).toBeUndefined()
 })
@@ -37,11 +37,11 @@ test.each([
   ['a.b.42', 0],
   ['letters.99999999999999999999', 0],
 ])('%s can be validated from log index %i on', (token, index) => {
-  expect(newTokens().tokens.requiredIndex(token)).toBe(index)
+  expect(createTokens().tokens.requiredIndex(token)).toBe(index)
 })
 
 test('a token expires 300 seconds after its last use', () => {
-  const { clock, logIn, userOf } = newTokens()
+  const { clock, logIn, userOf } = createTokens()
   const used = logIn('ann', 1)
   const unused = logIn('bob', 2)
   clock.advance(299_000)
@@ -55,7 +55,7 @@ test('a token expires 300 seconds after its last use', () => {
 })
 
 test('a login removes expired tokens and keeps the others', () => {
-  const { clock, logIn, userOf } = newTokens()
+  const { clock, logIn, userOf } = createTokens()
   const first = logIn('ann', 1)
   const second = logIn('bob', 2)
   clock.advance(200_000)
@@ -67,7 +67,7 @@ test('a login removes expired tokens and keeps the others', () => {
 })
 
 test('tokens can be revoked for one user or for all users', () => {
-  const { tokens, logIn, userOf } = newTokens()
+  const { tokens, logIn, userOf } = createTokens()
   const annTokens = [logIn('ann', 1), logIn('ann', 2)]
   const bobToken = logIn('bob', 3)
   tokens.invalidateUser('ann')

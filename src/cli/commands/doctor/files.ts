@@ -108,7 +108,9 @@ function* checkIntegrity(
       step: 'log',
       result: 'failure',
       problem: 'shortLog',
-      seen: `the database is at entry ${database.consistentIndex}, and the log ends at ${wal.lastIndex}`,
+      seen:
+        `the database is at entry ${database.consistentIndex}, ` +
+        `and the log ends at ${wal.lastIndex}`,
       remedy: `the directory has parts of different members: find the log that belongs to ${path}`,
     }
   } else {

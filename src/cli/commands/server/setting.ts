@@ -26,7 +26,9 @@ export const settingsByGate: ReadonlyMap<string, string> = new Map(
 /** The --feature-gates flag, which sets several other settings. */
 export const featureGatesSetting: SettingDescription = {
   flag: 'feature-gates',
-  about: `feature gates as NAME=true,...; known: ${[...settingsByGate.keys()].toSorted().join(', ')}`,
+  about:
+    `feature gates as NAME=true,...; ` +
+    `known: ${[...settingsByGate.keys()].toSorted().join(', ')}`,
 }
 
 export const allSettings: readonly (SettingDescription | Setting | UnsupportedSetting)[] = [

@@ -27,11 +27,11 @@ const maxSummaryLength = 300
 const maxComparedBytes = 256 * 1024
 
 export async function createChangeSummarizer(): Promise<ChangeSummarizer> {
-  const [{ newValueDiff }, { decodeValue }] = await Promise.all([
+  const [{ createValueDiff }, { decodeValue }] = await Promise.all([
     import('../../output/value-diff.js'),
     import('../../output/decode.js'),
   ])
-  const pendingDiff = newValueDiff({ decode: decodeValue })
+  const pendingDiff = createValueDiff({ decode: decodeValue })
   const valueDiff = await pendingDiff
   return (versions) => summarizeChange(versions, valueDiff).slice(0, maxSummaryLength)
 }

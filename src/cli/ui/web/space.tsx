@@ -89,7 +89,8 @@ function OldRevisionsButton({
       .finally(() => setDownloading(false))
   }
   const article = role === 'leader' ? 'the' : 'a'
-  const downloadText = `${formatSize(bytes)} from ${escapeInvisible(memberName)}, ${article} ${role}`
+  const member = `${escapeInvisible(memberName)}, ${article} ${role}`
+  const downloadText = `${formatSize(bytes)} from ${member}`
   return (
     <>
       {revision !== undefined && <span class="dim">as at revision {revision}</span>}

@@ -72,7 +72,7 @@ export function openChannel(options: ChannelOptions): DialingChannel {
   const { clock, random } = options
   const userAgent = options.userAgent ?? defaultUserAgent
   const keepalive = { keepaliveTimeMs, keepaliveTimeoutMs }
-  const tls = options.tls && newSecureDialer(options.tls, options)
+  const tls = options.tls && createSecureDialer(options.tls, options)
   const dialer = new Dialer({
     addresses,
     isSpread: options.isSpread === true,
@@ -103,7 +103,7 @@ export function openChannel(options: ChannelOptions): DialingChannel {
 }
 
 /** Returns a TLS dialer that is recreated whenever the TLS options change. */
-function newSecureDialer(
+function createSecureDialer(
   initialOptions: TlsOptions,
   { getCurrentTls, lookup }: ChannelOptions,
 ): Pick<SecureDialer, 'connect'> {

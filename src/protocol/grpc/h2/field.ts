@@ -25,7 +25,7 @@ export const pseudoBit = { method: 1, scheme: 2, path: 4, authority: 8, status: 
 export const fieldOverheadBytes = 32
 
 /** Creates a field and validates its name and value. */
-export function newField(name: string, value: string): Field {
+export function createField(name: string, value: string): Field {
   const pseudo = pseudoBitByName.get(name) ?? 0
   const nameViolation = pseudo === 0 ? validateRegularName(name) : undefined
   return withValue({ name, pseudo, nameViolation }, value)

@@ -12,7 +12,7 @@
 //
 // A client that repeatedly calls the same methods sends identical short blocks, so decoded blocks
 // are cached until the dynamic table changes.
-import { type Field, newField, withValue } from './field.js'
+import { createField, type Field, withValue } from './field.js'
 import { type FieldSection, FieldSectionBuilder } from './field-section.js'
 import { DynamicTable } from './hpack-tables.js'
 import { decodeHuffman, HpackError } from './huffman.js'
@@ -117,7 +117,9 @@ export class HpackDecoder {
     const nameOrField = index === 0 ? this.#readString(block, end) : this.#table.at(index)
     const value = this.#readString(block, end)
     const field =
-      typeof nameOrField === 'string' ? newField(nameOrField, value) : withValue(nameOrField, value)
+      typeof nameOrField === 'string'
+        ? createField(nameOrField, value)
+        : withValue(nameOrField, value)
     if (addsToTable) {
       this.#table.add(field)
       this.#cache = []

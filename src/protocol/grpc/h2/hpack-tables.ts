@@ -3,7 +3,7 @@
 //
 //     index   1 ... 61 | 62     ... 61 + number of dynamic entries
 //     entry   static   | newest ... oldest (evicted first)
-import { type Field, fieldOverheadBytes, newField } from './field.js'
+import { createField, type Field, fieldOverheadBytes } from './field.js'
 import { HpackError } from './huffman.js'
 
 type TableEntry = readonly [name: string, value: string]
@@ -65,7 +65,7 @@ function staticField(index: number): Field | undefined {
   if (cached !== undefined) return cached
   const entry = staticTable[index]
   if (entry === undefined) return undefined
-  const field = newField(...entry)
+  const field = createField(...entry)
   staticFields[index] = field
   return field
 }

@@ -381,7 +381,7 @@ export class CoalescingBuffer {
   push(chunk: Buffer): void {
     this.#sizeBytes += chunk.length
     for (let offset = 0; offset < chunk.length; ) {
-      const block = this.#currentBlock ?? this.#newBlock(chunk.length - offset)
+      const block = this.#currentBlock ?? this.#createBlock(chunk.length - offset)
       const copiedBytes = chunk.copy(block, this.#filledBytes, offset)
       this.#filledBytes += copiedBytes
       offset += copiedBytes
@@ -414,7 +414,7 @@ export class CoalescingBuffer {
     this.#filledBytes = 0
   }
 
-  #newBlock(minBytes: number): Buffer {
+  #createBlock(minBytes: number): Buffer {
     const block = Buffer.allocUnsafeSlow(Math.max(minBytes, this.#nextBlockBytes))
     this.#nextBlockBytes = Math.min(2 * block.length, maxBlockBytes)
     this.#currentBlock = block

@@ -56,7 +56,7 @@ export class Listener {
     options: ListenerOptions,
   ) {
     this.#options = options
-    this.#tlsAcceptor = tlsSettings && this.#newTlsAcceptor(tlsSettings)
+    this.#tlsAcceptor = tlsSettings && this.#createTlsAcceptor(tlsSettings)
     this.#allowsPlaintext = allowsPlaintext
     // Do not read from a socket while its certificate is being loaded, because reading an early EOF
     // would close the connection.
@@ -107,7 +107,7 @@ export class Listener {
     for (const socket of this.#sockets) socket.destroy()
   }
 
-  #newTlsAcceptor(tlsSettings: ServerTls): TlsAcceptor {
+  #createTlsAcceptor(tlsSettings: ServerTls): TlsAcceptor {
     return new TlsAcceptor(tlsSettings, {
       protocols: this.#options.onHttp2 === undefined ? ['http/1.1'] : ['h2', 'http/1.1'],
       onOpen: (socket) => {

@@ -41,7 +41,7 @@ class UnaryRequestReader implements StreamReader {
       this.onRequest(message, false)
       return
     }
-    this.messageReader ??= this.newMessageReader()
+    this.messageReader ??= this.createMessageReader()
     const error = this.messageReader.push(chunk)
     if (error !== undefined) call.end(error)
   }
@@ -55,7 +55,7 @@ class UnaryRequestReader implements StreamReader {
 
   onDrain(): void {}
 
-  private newMessageReader(): MessageReader {
+  private createMessageReader(): MessageReader {
     const { encoding, gzip } = this.call
     const acceptsCompressed = gzip !== undefined
     const readerOptions = {

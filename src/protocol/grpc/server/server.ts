@@ -69,7 +69,7 @@ export interface GrpcServer {
   close(graceMs: number): Promise<void>
 }
 
-export function newGrpcServer(options: GrpcServerOptions): GrpcServer {
+export function createGrpcServer(options: GrpcServerOptions): GrpcServer {
   return new Server(options)
 }
 

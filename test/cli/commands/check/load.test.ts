@@ -3,13 +3,13 @@
 import { setImmediate } from 'node:timers/promises'
 import { expect, test } from 'vitest'
 import { type LoadOptions, runLoad } from '../../../../src/cli/commands/check/load.js'
-import { newManualClock } from '../../../support/manual-clock.js'
+import { createManualClock } from '../../../support/manual-clock.js'
 
 const neverAborted = new AbortController().signal
 
 /** Starts a load on a manual clock. The test completes or fails each request itself. */
 function startLoad(load: Omit<LoadOptions, 'send' | 'signal'>, signal: AbortSignal = neverAborted) {
-  const clock = newManualClock()
+  const clock = createManualClock()
   const inFlight: { client: number; respond: () => void; fail: (error: Error) => void }[] = []
   let sent = 0
   const send = (client: number): Promise<void> => {

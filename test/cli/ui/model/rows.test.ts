@@ -5,11 +5,11 @@ import { streamChangedRows } from '../../../../src/cli/ui/model/rows.js'
 import { createKeyValue } from '../../../../src/data/keyspace/key-values.js'
 import type { Source } from '../../../../src/data/keyspace/source.js'
 import type { KeyValueView } from '../../../../src/protocol/etcd/key-value-view.js'
-import { newManualClock } from '../../../support/manual-clock.js'
+import { createManualClock } from '../../../support/manual-clock.js'
 
 /** Creates a source with ten batches of 100 keys. Each batch takes one second on a manual clock. */
 function slowSource(valueAt: (index: number) => string) {
-  const clock = newManualClock()
+  const clock = createManualClock()
   const seen = { batches: 0 }
   const source: Pick<Source, 'timeline' | 'keyValues' | 'get' | 'revision'> = {
     timeline: {},

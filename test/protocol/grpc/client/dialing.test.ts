@@ -7,7 +7,7 @@ import path from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { systemClock } from '../../../../src/platform/clock.js'
 import { silentLog } from '../../../../src/platform/log.js'
-import { newGrpcServer } from '../../../../src/protocol/grpc/server/server.js'
+import { createGrpcServer } from '../../../../src/protocol/grpc/server/server.js'
 import { settingsBytes } from '../h2/raw-peer.js'
 import {
   clientTls,
@@ -487,7 +487,7 @@ test('close() does not wait for a handshake that never ends', async () => {
 
 test('listening on a port in use fails with EADDRINUSE', async () => {
   const { port } = await serve({ '/t.S/Echo': echo })
-  const second = newGrpcServer({
+  const second = createGrpcServer({
     handlers: new Map(),
     receiveMaxBytes: 1,
     keepalive,

@@ -7,7 +7,7 @@ import { HpackError } from '../../../../src/protocol/grpc/h2/huffman.js'
 
 const listBytesMax = 16 * 1024
 const hex = (text: string): Buffer => Buffer.from(text.replaceAll(' ', ''), 'hex')
-const newDecoder = (tableBytesMax = 4096) =>
+const createDecoder = (tableBytesMax = 4096) =>
   new HpackDecoder({ maxTableBytes: tableBytesMax, maxHeaderListBytes: listBytesMax })
 const decodeAll = (decoder: HpackDecoder, block: Buffer) => decoder.decode(block, 0, block.length)
 const headersOf = (decoder: HpackDecoder, block: string) => ({
@@ -134,7 +134,7 @@ const examples: readonly Example[] = [
 
 describe('HpackDecoder reads the examples of RFC 7541,', () => {
   test.each(examples)('$name', ({ tableBytesMax, steps }) => {
-    const decoder = newDecoder(tableBytesMax)
+    const decoder = createDecoder(tableBytesMax)
     for (const [block, headers, bytes] of steps) {
       expect(headersOf(decoder, block)).toEqual(headers)
       expect(decoder.tableBytes).toBe(bytes)
@@ -147,8 +147,8 @@ describe('HpackDecoder reads the examples of RFC 7541,', () => {
       ['3f9a0a', 1337],
     ]
     for (const [block, size] of sizes) {
-      expect(headersOf(newDecoder(size), block)).toEqual({})
-      expect(() => headersOf(newDecoder(size - 1), block)).toThrow(HpackError)
+      expect(headersOf(createDecoder(size), block)).toEqual({})
+      expect(() => headersOf(createDecoder(size - 1), block)).toThrow(HpackError)
     }
   })
 })
@@ -173,18 +173,18 @@ describe('HpackDecoder', () => {
     ['a string longer than the block', '40 01 61 05 61'],
     ['a Huffman string that contains only EOS', '40 01 61 84 ff ff ff ff'],
   ])('rejects %s', (_name, block) => {
-    expect(() => decodeAll(newDecoder(), hex(block))).toThrow(HpackError)
+    expect(() => decodeAll(createDecoder(), hex(block))).toThrow(HpackError)
   })
 
   test('rejects an index past the last table entry', () => {
-    const decoder = newDecoder()
+    const decoder = createDecoder()
     headersOf(decoder, custom)
     expect(headersOf(decoder, 'be')).toEqual({ 'custom-key': 'custom-header' })
     expect(() => headersOf(decoder, 'bf')).toThrow(HpackError)
   })
 
   test('evicts only the entries that no longer fit when the table shrinks', () => {
-    const decoder = newDecoder()
+    const decoder = createDecoder()
     headersOf(decoder, custom)
     headersOf(decoder, '3f18') // Set the table size to 55.
     expect(headersOf(decoder, 'be')).toEqual({ 'custom-key': 'custom-header' })
@@ -194,7 +194,7 @@ describe('HpackDecoder', () => {
   })
 
   test('applies several size updates before the first field, including the smallest', () => {
-    const decoder = newDecoder()
+    const decoder = createDecoder()
     headersOf(decoder, custom)
     // Set the table size to 0, then to 4096.
     expect(headersOf(decoder, '20 3fe11f 82')).toEqual({ ':method': 'GET' })
@@ -204,7 +204,7 @@ describe('HpackDecoder', () => {
   })
 
   test('empties the table for a field that is larger than the table, and still decodes the field', () => {
-    const decoder = newDecoder(100)
+    const decoder = createDecoder(100)
     headersOf(decoder, custom)
     const large = Buffer.concat([hex('4001 61 64'), Buffer.alloc(100, 'x')])
     expect(decodeAll(decoder, large).headers).toEqual({ a: 'x'.repeat(100) })
@@ -212,7 +212,7 @@ describe('HpackDecoder', () => {
   })
 
   test('lets a new entry use the name of the entry that it evicts', () => {
-    const decoder = newDecoder(55)
+    const decoder = createDecoder(55)
     headersOf(decoder, custom)
     expect(headersOf(decoder, '7e 01 61')).toEqual({ 'custom-key': 'a' })
     expect(headersOf(decoder, 'be')).toEqual({ 'custom-key': 'a' })
@@ -220,7 +220,7 @@ describe('HpackDecoder', () => {
   })
 
   test('renumbers the entries of a full table on each insertion', () => {
-    const decoder = newDecoder(3 * 34)
+    const decoder = createDecoder(3 * 34)
     for (let n = 0; n < 1000; n++) {
       const value = String.fromCharCode(0x61 + (n % 26))
       const block = Buffer.concat([hex('4001 61 01'), Buffer.from(value)])
@@ -239,7 +239,7 @@ describe('HpackDecoder', () => {
   })
 
   test('does not reuse a cached block after the table has changed', () => {
-    const decoder = newDecoder()
+    const decoder = createDecoder()
     headersOf(decoder, '4001 61 01 31')
     expect(headersOf(decoder, 'be')).toEqual({ a: '1' })
     expect(headersOf(decoder, 'be')).toEqual({ a: '1' })
@@ -250,7 +250,7 @@ describe('HpackDecoder', () => {
   })
 
   test('caches a decoded block unless its result is larger than the table contents', () => {
-    const decoder = newDecoder()
+    const decoder = createDecoder()
     headersOf(decoder, custom)
     expect(decodeAll(decoder, hex('82be'))).toBe(decodeAll(decoder, hex('82be')))
     const twice = decodeAll(decoder, hex('bebe'))
@@ -259,7 +259,7 @@ describe('HpackDecoder', () => {
   })
 
   test('decodes only the given range and keeps no reference to the buffer', () => {
-    const decoder = newDecoder()
+    const decoder = createDecoder()
     const bytes = hex(`ffff ${custom} be ffff`)
     decoder.decode(bytes, 2, bytes.length - 3)
     const { headers } = decoder.decode(bytes, bytes.length - 3, bytes.length - 2)
@@ -270,7 +270,7 @@ describe('HpackDecoder', () => {
 
   test('returns headers without inherited Object properties', () => {
     const { headers } = decodeAll(
-      newDecoder(),
+      createDecoder(),
       Buffer.from('\0\x09__proto__\x011\0\x08toString\x012'),
     )
     expect('constructor' in headers).toBe(false)
@@ -286,7 +286,7 @@ describe('HpackDecoder, given hostile blocks,', () => {
   const long = Buffer.concat([hex('4001 61 7f 811e'), Buffer.alloc(127 + 1 + 30 * 128, 'x')])
 
   test('limits the size of the header list and keeps the table in sync', () => {
-    const decoder = newDecoder()
+    const decoder = createDecoder()
     expect(decodeAll(decoder, long).isTooLarge).toBe(false)
     const many = Buffer.concat([Buffer.alloc(60_000, 0xbe), hex('4001 62 01 32')])
     const section = decodeAll(decoder, many)
@@ -307,7 +307,7 @@ describe('HpackDecoder, given hostile blocks,', () => {
     const field = fc.tuple(fc.constantFrom('a', 'bcd', 'e'.repeat(90)), fc.nat(126))
     fc.assert(
       fc.property(fc.array(field, { maxLength: 300 }), fc.nat(1000), (fields, tableBytesMax) => {
-        const decoder = newDecoder(tableBytesMax)
+        const decoder = createDecoder(tableBytesMax)
         for (const [name, size] of fields) {
           const head = Buffer.from([0x40, name.length])
           const value = Buffer.concat([Buffer.from([size]), Buffer.alloc(size, 'v')])
@@ -336,7 +336,7 @@ describe('HpackDecoder, given hostile blocks,', () => {
     for (const { tableBytesMax, steps } of examples) {
       steps.forEach(([block], at) => {
         for (let end = 0; end <= hex(block).length; end++) {
-          const decoder = newDecoder(tableBytesMax)
+          const decoder = createDecoder(tableBytesMax)
           for (const [earlier] of steps.slice(0, at)) headersOf(decoder, earlier)
           const isWhole = end === hex(block).length
           const result = outcome(decoder, hex(block).subarray(0, end))
@@ -357,7 +357,7 @@ describe('HpackDecoder, given hostile blocks,', () => {
     })
     fc.assert(
       fc.property(fc.array(fc.oneof(bytes, changed), { maxLength: 8 }), (blocks) => {
-        const decoder = newDecoder()
+        const decoder = createDecoder()
         for (const block of blocks) if (outcome(decoder, block) === 'error') return
         expect(decoder.tableBytes).toBeLessThanOrEqual(4096)
       }),
