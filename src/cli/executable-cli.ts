@@ -24,8 +24,9 @@ const jitDelayMs = 100
 
 /** Runs the command line of this process with the full CLI, and exits. */
 export async function start(fastPathResult?: Io['fastPathResult']): Promise<void> {
-  // The build disables further JIT compilation, which short commands do not benefit from. Enable it
-  // once the command has run for `jitDelayMs`.
+  // The executable is built with a policy that holds back JIT compilation, because short commands
+  // do not benefit from it. Restore normal JIT compilation once the command has run for
+  // `jitDelayMs`.
   setTimeout(() => Bun.unsafe.setJITPolicy(1), jitDelayMs).unref()
   // When invoked through a link named etcd, run the server.
   const command = isEtcd(process.argv0) ? ['server'] : []
@@ -53,9 +54,10 @@ const spawningArgs: ReadonlySet<string> = new Set([
 const maySpawnChild = (arg: string): boolean => spawningArgs.has(arg.split('=', 1)[0] ?? '')
 
 /**
- * Occupies the free descriptors up to 9 by opening a directory. A child process inherits the
- * descriptors 3 to 9, which are assumed to come from the shell, so our own files and sockets must
- * not get those numbers. Directories are never passed to a child.
+ * Occupies every free file descriptor up to 9 by opening the root directory repeatedly. tsctl
+ * passes descriptors 3 to 9 on to a child process, assuming that they come from the shell, so its
+ * own files and sockets must not get those numbers. The placeholders do not reach the child,
+ * because descriptors of directories are never passed on.
  */
 function reserveShellDescriptors(): void {
   if (process.platform === 'win32') return

@@ -52,8 +52,8 @@ import {
 export type { Io } from './framework/command-run.js'
 
 /**
- * The most that is buffered for standard error if its reader stalls. Further messages are dropped,
- * so that a server keeps running.
+ * The maximum number of bytes that are buffered for standard error if its reader stalls. Further
+ * messages are dropped, so that a server keeps running.
  */
 const stderrBufferBytesMax = 1024 * 1024
 
@@ -77,7 +77,7 @@ export async function main(argv: readonly string[], io: Io): Promise<number> {
   const output: OutputState = { writer: createOutputWriter(io.stdout), warn, isDebug: false }
   const flush = async (): Promise<void> => {
     const { writer } = output
-    // Always wait for a pager, which the user closes.
+    // The timeout never applies to a pager, which runs until the user closes it.
     const hasFlushTimeout = isInterrupted && output.isPaged !== true
     await (hasFlushTimeout ? Promise.race([writer.flush(), flushTimeout(io)]) : writer.flush())
   }
@@ -209,8 +209,8 @@ async function formatError(
   }
   const message = formatFileError(error) ?? (error instanceof Error ? error.message : String(error))
   const line = message === '' ? '' : `Error: ${message}\n`
-  // Scripts expect etcdctl's message on the last line. On a terminal, it would only distract from
-  // the explanation, so it is omitted.
+  // Scripts expect etcdctl's error message on the last line. On a terminal, that message would only
+  // distract from the explanation, so only the explanation is printed.
   if (isInteractive && explanation !== '' && !isDebug && etcdctlErrorPattern.test(message)) {
     return `Error: ${explanation}`
   }
@@ -306,9 +306,9 @@ function openStderr(): NodeJS.WriteStream {
 }
 
 /**
- * Makes writes to a terminal non-blocking. Node blocks the whole process on them, so Ctrl-S would
- * let leases expire and delay signals. `_handle` is private to Node; if it is missing, the stream
- * is left unchanged.
+ * Makes writes to a terminal non-blocking. By default, Node blocks the whole process during such a
+ * write, so pausing the terminal with Ctrl-S would let leases expire and delay signals. `_handle`
+ * is private to Node; if it is missing, the stream is left unchanged.
  */
 function setNonBlocking<T extends NodeJS.WriteStream>(stream: T): T {
   const { _handle: handle } = stream as { _handle?: { setBlocking?(isBlocking: boolean): void } }

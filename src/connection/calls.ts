@@ -118,9 +118,9 @@ export function createCalls(deps: CallDeps): Calls {
 }
 
 /**
- * The timeout of the first attempt of an idempotent write; it doubles with each retry. Attempts
- * have their own timeout because a request that a member forwards to a dead or hung leader is lost,
- * and etcd takes seven seconds to report that.
+ * The timeout of the first attempt of an idempotent write; it doubles with each retry. Each attempt
+ * has its own timeout because a member may forward the request to a dead or hung leader. The
+ * request is then lost, and etcd takes seven seconds to report that.
  */
 const firstAttemptTimeoutMs = 2000
 
@@ -138,9 +138,9 @@ export interface SharedLogin {
 }
 
 /**
- * The age up to which another connection's login is reused. Older tokens are not shared because the
- * cluster may have been restored since: it may then wait forever to reach the revision of the token
- * instead of rejecting it.
+ * The age up to which another connection's login is reused. Older tokens are not shared, because
+ * the cluster may have been restored from a backup in the meantime. A restored cluster does not
+ * reject such a token, but may wait forever to reach the revision that the token contains.
  */
 const maxSharedLoginAgeMs = 10_000
 
@@ -187,9 +187,10 @@ class Caller implements Calls {
 
   /**
    * Returns the signal option for the channel: the caller's signal combined with `CallDeps.signal`.
-   * It omits the signal of `#closeController`, since closing the channel cancels its calls anyway.
-   * Sharing that signal among thousands of calls would be slow, because adding a listener scans all
-   * other listeners, and a signal retains every signal that is derived from it.
+   *
+   * The signal of `#closeController` is left out, since closing the channel cancels its calls
+   * anyway. Sharing that signal among thousands of calls would also be costly: adding a listener
+   * scans all other listeners, and a signal retains every signal that is derived from it.
    */
   #transportSignal(callerSignal: AbortSignal | undefined): { signal?: AbortSignal } {
     const { signal } = this.#deps
@@ -316,10 +317,10 @@ class Caller implements Calls {
 
   readonly renewToken = async (error: unknown): Promise<boolean> => {
     if (!isTokenRejected(error)) return false
-    // Without a user there is no login to repeat, but a client that authenticates by certificate
-    // may still retry one error: users or roles changed between the check of the certificate and
-    // the Raft log. The call then had no effect, and the retry is checked against the new users and
-    // roles.
+    // Without a user there is no login to repeat. A client that authenticates by certificate can
+    // still retry `authOldRevision`, which means that users or roles changed after the server
+    // checked the certificate and before it applied the request. The call had no effect, and the
+    // retry is checked against the new users and roles.
     if (this.#deps.user === undefined) return this.#token === undefined && isAuthOldRevision(error)
     // Calls that fail at the same time share one login.
     this.#pendingLogin ??= this.login().finally(() => {

@@ -1,6 +1,6 @@
 // This module lists, for each unary RPC of etcd, its message codecs and whether it may be retried.
-// It is loaded on the first call. Each entry is built lazily, because building the messages of all
-// RPCs takes longer than a call.
+// The module is loaded on the first call. Each entry is built lazily, because initializing the
+// codecs of all RPCs takes longer than a call.
 import { Permission_Type } from '../protocol/etcd/gen/auth.js'
 import * as rpc from '../protocol/etcd/gen/rpc.js'
 import { MemberUrlError, parseMemberUrl } from '../protocol/etcd/member-url.js'
@@ -75,9 +75,9 @@ const services = {
     memberPromote: () => write(rpc.MemberPromoteRequest, rpc.MemberPromoteResponse),
   },
   Lease: {
-    // Both calls are treated as idempotent. A repeated grant at worst leaves an unused lease that
-    // expires, and a repeated revoke reports that the lease does not exist. etcdctl accepts both
-    // outcomes too.
+    // leaseGrant and leaseRevoke are treated as idempotent. A repeated grant at worst leaves an
+    // unused lease that expires, and a repeated revoke reports that the lease does not exist.
+    // etcdctl accepts both outcomes too.
     leaseGrant: () => repeatable(rpc.LeaseGrantRequest, rpc.LeaseGrantResponse),
     leaseRevoke: () => repeatable(rpc.LeaseRevokeRequest, rpc.LeaseRevokeResponse),
     leaseTimeToLive: () => read(rpc.LeaseTimeToLiveRequest, rpc.LeaseTimeToLiveResponse),

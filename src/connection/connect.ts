@@ -1,6 +1,6 @@
-// This module creates a `Connection`. It dials only if there is a user to authenticate; otherwise
-// the first call dials and waits, up to its deadline, for an endpoint to respond. Code that only
-// some commands need (TLS files, tokens, streams, message codecs) is loaded lazily.
+// This module creates a `Connection`. `connect` waits for the network only if there is a user to
+// authenticate. Otherwise the first call waits, up to its deadline, for an endpoint to respond.
+// Code that only some commands need (TLS files, tokens, streams, message codecs) is loaded lazily.
 import {
   AuthClient,
   ClusterClient,
@@ -145,10 +145,10 @@ function createLazyWatch(load: () => Promise<Watch>): Watch {
 }
 
 /**
- * Returns the transport for the RPC clients of the npm package etcd3. A client passes a service, a
- * method and a message in etcd3's shape (64-bit numbers as decimal strings, bytes as Buffers); the
- * transport encodes and sends the message and decodes the response. etcd3's own transport is never
- * loaded.
+ * Returns the transport for the RPC clients of the npm package etcd3, which `Connection` uses as
+ * its service clients. A client passes a service, a method and a message in etcd3's shape (64-bit
+ * numbers as decimal strings, bytes as Buffers). The transport encodes and sends the message and
+ * decodes the response. etcd3's own transport is never loaded.
  */
 function createCallable(calls: Calls): ICallable<never> {
   let codecs: typeof Codecs | undefined

@@ -130,9 +130,9 @@ const codesUnknownToGo: ReadonlySet<string> = new Set([
 ])
 
 /**
- * Returns whether the channel failed the call early because no endpoint can ever work. A server can
- * send the same status code, but its errors are not marked `unprocessed`. Such a failure is
- * reported as a timeout, because scripts expect that text.
+ * Returns whether the channel failed the call early because no endpoint can ever work.
+ * `convertCallError` reports such a failure as a timeout, because scripts expect that text. A
+ * server can send the same status code, but its errors are not marked `unprocessed`.
  */
 const isPermanentDialFailure = ({ code, unprocessed }: RpcError): boolean =>
   code === Status.failedPrecondition && unprocessed

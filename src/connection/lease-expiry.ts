@@ -1,6 +1,6 @@
 // `LeaseExpiry` tracks how long a lease is guaranteed to be alive. The server starts the TTL at
-// some point between the request and the response, so only a TTL counted from the request is safe.
-// Counted from a delayed response, it would let this client rely on a lock that another client
+// some point between the request and the response, so the client must count the TTL from the
+// request. If it counted from a delayed response, it could rely on a lock that another client
 // already holds.
 //
 //     request sent   server grants 10 s    response arrives

@@ -53,9 +53,9 @@ export interface PastSpan {
    */
   isLastKnown?: boolean
   /**
-   * Throws a `permissionDenied` error if the end cannot be confirmed because the user may not
-   * create probe watches. Otherwise an idle stream then counts as the end, and events might be
-   * missing.
+   * Applies when the end of the span cannot be confirmed, because the user may not create probe
+   * watches. If true, a `permissionDenied` error is then thrown. If false, an idle stream counts as
+   * the end, and events might be missing.
    */
   needsEnd?: boolean
 }
@@ -79,8 +79,8 @@ const retryDelayMs = 100
 const maxResponseBytes = 64 * 1024 * 1024
 
 /**
- * This many probe events, with no event of the main watch between them, prove that it has no events
- * left.
+ * This many probe events, with no event of the main watch between them, prove that the main watch
+ * has no events left.
  */
 const requiredProbeEvents = 3
 
@@ -136,8 +136,8 @@ export async function* pastEvents(
         if (changes.length > 0) yield changes
         // The time spent in the consumer does not count against the server.
         lastResponseAt = clock.now()
-        // Request the next response only after the consumer has finished with this one, because it
-        // may be just as large and is already on its way.
+        // Request the next response only after the consumer has finished with the current one,
+        // because the next may be just as large.
         pending = next()
       }
     } catch (error) {
@@ -169,11 +169,9 @@ const resumableCodes: ReadonlySet<number> = new Set([
 class SpanTracker {
   #isDone = false
   readonly #span: PastSpan
-  /**
-   * `#nextRevision` is the revision from which a new stream must start, and `#deliveredCount` the
-   * number of events of that revision that have already been delivered.
-   */
+  /** The revision from which a new stream must start. */
   #nextRevision: number
+  /** The number of events of `#nextRevision` that have already been delivered. */
   #deliveredCount = 0
   /** The number of already delivered events that a new stream will send again. */
   #duplicateCount = 0
@@ -188,11 +186,9 @@ class SpanTracker {
   #isProbePending = false
   /** The last probe that received its event. It may receive more until it is canceled. */
   #lastProbeId: string | undefined
-  /**
-   * These count the probes that received an event, and the probes that were rejected, since the
-   * main watch's last event.
-   */
+  /** The number of probes that received an event since the main watch's last event. */
   #probeEventCount = 0
+  /** The number of probes that were rejected since the main watch's last event. */
   #rejectedProbeCount = 0
 
   constructor(span: PastSpan) {

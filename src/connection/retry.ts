@@ -49,8 +49,9 @@ interface RetryOptions {
   needsLeader?: boolean
   deadline?: number | undefined
   /**
-   * Returns the signal that cancels the retries. It is called only after a failure, because it may
-   * create a combined signal, which its long-lived sources retain.
+   * Returns the signal that cancels the retries. This function is called only after a failure,
+   * because it may create a combined signal, which stays in memory for as long as the signals that
+   * it combines.
    */
   signal?(): AbortSignal
   /**
@@ -119,9 +120,11 @@ function deadlineError(error: unknown, previousError: unknown): unknown {
 
 function isRetryable(error: unknown, isRepeatable: boolean, endpointCount: number): boolean {
   if (!(error instanceof RpcError)) return false
-  // Not every unprocessed call is worth retrying: a request over the size limit would fail again.
+  // Retry an unprocessed call only if the server was unavailable. Others, such as a request over
+  // the size limit, would fail again.
   if (error.unprocessed && error.code === Status.unavailable) return true
-  // These members reject the call before doing anything, and another endpoint may serve it.
+  // A learner, or a member with a full disk, rejects the call before doing anything, so another
+  // endpoint may serve it.
   const reason = etcdErrorCode(error.details)
   if (reason === 'notSupportedForLearner' || reason === 'diskFull') return endpointCount > 1
   // A timeout is retried too, because it may be the server's own timeout or that of one attempt,

@@ -138,8 +138,8 @@ const tlsError = (message: string, cause?: unknown): ConnectionError =>
 
 /**
  * Returns a function that rereads the TLS files before each dial, since certificates are renewed
- * while programs run. If the files are unchanged or unusable, such as a new key whose certificate
- * has not been written yet, it returns the same object as before.
+ * while programs run. That function returns the same object as before if the files are unchanged or
+ * unusable (for example, a new key whose certificate has not been written yet).
  */
 export function createTlsReloader(
   { cert, key, cacert: ca }: TlsSettings,

@@ -39,7 +39,8 @@ const maxBackoffMs = 1000
 const minBackoffMs = 10
 
 /**
- * The interval between progress requests is a thirtieth of the watch's age, within these limits.
+ * The interval between progress requests is a thirtieth of the time since the watch started, but at
+ * least `minProgressIntervalMs` and at most `maxProgressIntervalMs`.
  */
 const minProgressIntervalMs = 1000
 const maxProgressIntervalMs = 60_000
@@ -209,7 +210,8 @@ class WatchSession {
 
   /**
    * Returns whether the consumer requested this progress notification, with `progress_notify` or
-   * `requestProgress()`. In the latter case, it counts that request as answered.
+   * `requestProgress()`. For a response to `requestProgress()`, it also decrements
+   * `#pendingProgressCount`.
    */
   #isRequestedProgress({ watch_id }: WatchResponse): boolean {
     if (watch_id !== noWatchId) return this.#createRequest.progress_notify === true

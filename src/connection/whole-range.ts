@@ -96,11 +96,13 @@ interface RangePage extends RangeSummary {
   message: Buffer
 }
 
-// The target size of a page. Servers before etcd 3.7 count every key of the range for each
-// response, so a million keys must be read in few pages; yet output should start immediately, and
-// pages of large values must fit into memory. The first page is therefore small, and the key limit
-// of each further page is derived from the size and duration of the previous one. A page that turns
-// out too large is rejected at its first bytes and requested again with fewer keys.
+// The target size of a page. Large pages are needed because servers before etcd 3.7 count every key
+// of the range for each response, so a million keys must be read in few pages. However, output
+// should start immediately, and pages of large values must fit into memory.
+//
+// The first page is therefore small, and the key limit of each further page is derived from the
+// size and duration of the previous one. A page that turns out too large is rejected at its first
+// bytes and requested again with fewer keys.
 
 const targetPageBytes = 16 * 1024 * 1024
 /**
@@ -111,8 +113,8 @@ const receiveMaxBytes = 2 * targetPageBytes + 2 * 1024 * 1024
 /** The largest factor by which the key limit grows from one page to the next. */
 const maxGrowthFactor = 16
 /**
- * The target duration of a page, not counting the fixed cost of a request, for which the duration
- * of the first page is the estimate.
+ * The target duration of a page, not counting the fixed cost of a request. That cost is estimated
+ * as the duration of the first page.
  */
 const targetPageMs = 500
 

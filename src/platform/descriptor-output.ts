@@ -78,7 +78,8 @@ export class DescriptorOutput implements OutputStream {
     this.#descriptor = descriptor
     this.isTTY = isTTY
     this.#writeSmall = writeSmall
-    // Never write synchronously to a terminal, because Ctrl-S can block any write to it.
+    // Never write synchronously to a terminal, because a user who presses Ctrl-S (XOFF) can block
+    // any write to it.
     this.#immediateBytesMax = isTTY ? 0 : immediateBytesMax
   }
 

@@ -1,6 +1,6 @@
-// This module provides standard output in the single executable, which runs on Bun. It avoids Bun's
-// `process.stdout`, which is slow to load and leaves pipes in non-blocking mode. Where possible it
-// also avoids node:fs and node:tty, which are slow to load too.
+// This module provides standard output in tsctl's standalone executable, which runs on Bun. It
+// avoids Bun's `process.stdout`, which is slow to load and leaves pipes in non-blocking mode. Where
+// possible it also avoids node:fs and node:tty, which are slow to load too.
 import fs from 'node:fs'
 import { DescriptorOutput, type OutputStream } from './descriptor-output.js'
 
@@ -29,10 +29,10 @@ declare const Bun: {
 const isStdoutFile = (): boolean => Bun.stdout.size !== Number.POSITIVE_INFINITY
 
 /**
- * Writes with Bun.write where that is safe, and otherwise with node:fs. It is safe for a pipe,
- * which accepts all or none of a small write, and for a file, which never returns EAGAIN. It is
- * unsafe for a socket, which might accept a part that Bun's retry would then duplicate, and for
- * empty data, which would truncate a file.
+ * Writes with Bun.write where that is safe, and otherwise with node:fs. Bun.write is safe for a
+ * pipe, which accepts all or none of a small write, and for a file, which never returns EAGAIN. It
+ * is unsafe for a socket, which might accept only a part that Bun's retry would then duplicate. It
+ * is also unsafe for empty data, which would truncate a file.
  */
 async function writeToStdout(data: Uint8Array): Promise<number> {
   const { stdout, write } = Bun

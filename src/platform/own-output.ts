@@ -1,6 +1,6 @@
 // This module provides standard output without `process.stdout`, which takes longer to load than a
-// short command takes to write its output. The build of the single executable replaces this module
-// with a version for Bun.
+// short command takes to write its output. tsctl's standalone executable runs on Bun and is built
+// with a replacement for this module.
 import { isatty } from 'node:tty'
 import { DescriptorOutput, type OutputStream } from './descriptor-output.js'
 

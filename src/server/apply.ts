@@ -31,6 +31,7 @@ export type Outcome =
   | { kind: 'compaction'; revision: number; removed: Promise<void> }
   | { kind: 'members'; members: MemberRecord[] }
 
+/** The state that entries are applied to, and the callbacks that report their effects. */
 export interface ApplierDeps extends AppliedState {
   membership: Membership
   /** The requests that were proposed on this member and wait for their outcome. */
@@ -183,13 +184,16 @@ export class Applier {
   }
 }
 
-/** The two tag bytes of the header (field 100), and the tag of the ID field inside the header. */
+/**
+ * The tag bytes in the header of an encoded request: two for the header itself (protobuf field
+ * 100), and one for the ID field inside it.
+ */
 const idHeaderTags = [0xa2, 0x06, 0x08] as const
 
 /**
  * Returns the request ID of an entry, and the offset at which the request ends and the header
- * begins. This fast path handles a request whose field tag takes one byte, followed by a header
- * that contains only the ID, as in nearly all entries. It returns undefined for any other entry,
+ * begins. This fast path handles the layout of nearly all entries: a request whose field tag takes
+ * one byte, followed by a header that contains only the ID. Returns undefined for any other entry,
  * which must be decoded in full.
  */
 export function parseIdHeader(data: Buffer): { id: bigint; requestEnd: number } | undefined {

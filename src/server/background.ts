@@ -165,8 +165,8 @@ function startLeaseExpiry(deps: ServiceDeps): Timer {
     pending.add(id)
     try {
       const revocation = rpc.LeaseRevokeRequest.encode({ ID: id.toString() })
-      // `asLeader` keeps a former leader from forwarding this proposal, because the new leader has
-      // extended the lease.
+      // `asLeader` keeps a former leader from forwarding this proposal. A new leader extends all
+      // leases when it is elected, so the lease no longer counts as expired.
       await proposer.propose(requestField.leaseRevoke, revocation.finish(), {
         identity: auth.rootIdentity,
         asLeader: true,

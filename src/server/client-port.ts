@@ -218,7 +218,8 @@ export class ClientPort {
 }
 
 /**
- * Reports a failure to listen, such as a port in use, as an error in `flag`.
+ * Awaits `listening`, and rethrows a failure, such as a port in use, with the name of the flag that
+ * configured the address.
  * @throws ConfigError
  */
 async function withFlagError<T>(flag: string, listening: Promise<T>): Promise<T> {

@@ -24,7 +24,7 @@ export async function effectiveConfigLogFields(
     'member-dir': memberDir,
     ...Object.fromEntries(Object.entries(settings).flatMap(toLogEntries(config))),
     'quota-backend-bytes': config.quotaBackendBytes || defaultQuotaBytes,
-    // etcd's value for a server whose v2 API cannot be read, as is always the case here.
+    // etcd logs this value if its v2 API cannot be read. tsctl's server never serves v2 reads.
     'v2-deprecation': 'write-only',
   }
 }
@@ -46,7 +46,8 @@ const toLogEntries =
   (config: ServerConfig) =>
   ([name, { flag, kind, log }]: [string, Setting]): [string, LogValue][] => {
     if (log === undefined) return []
-    // The cast is safe, because the table marks no setting of another type for logging.
+    // The cast is safe, because every setting that has `log` set in the `settings` table holds a
+    // `LogValue`.
     const value = config[name as keyof ServerConfig] as LogValue
     return [[log === true ? flag : log, formatSettingValue(kind, value, config) ?? '']]
   }

@@ -127,10 +127,10 @@ export class Leadership {
 }
 
 /**
- * Chooses the next leader: the voter that has been connected longest. Shortly after startup, peers
- * may respond although no stream to them is established yet. If no voter is connected, it therefore
- * chooses the one with the most log entries among those that Raft is replicating to. Returns
- * undefined if there is no candidate.
+ * Chooses the next leader: the voter that has been connected longest. If no voter is connected,
+ * chooses the voter with the most log entries among those that Raft is replicating to. This
+ * fallback is needed shortly after startup, when peers may already respond although no stream to
+ * them is established. Returns undefined if there is no candidate.
  */
 export function chooseSuccessor(
   { memberId, membership, transport }: ClusterView,

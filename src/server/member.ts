@@ -1,7 +1,8 @@
-// `Member` composes a running member without its listeners: the state, the Raft log, the Raft node
-// and the background tasks. It starts from the result of recovery. It becomes ready once it knows
-// the leader (which may be itself), has applied an entry of that leader's term, and has published
-// its name and client URLs.
+// `Member` assembles the parts of a running member, other than its listeners: the state, the Raft
+// log, the Raft node and the background tasks. It is built from the state and the log that were
+// recovered at startup (`RecoveredMember`). A member becomes ready once it knows the leader (which
+// may be itself), has applied an entry of that leader's term, and has published its name and client
+// URLs.
 import { type ConfChange, ConfChangeType } from '../protocol/etcd/gen/raft.js'
 import { EtcdError } from '../protocol/etcd/rpc-errors.js'
 import type { LeaseCheckpoint } from '../storage/lease/lessor.js'
@@ -71,8 +72,9 @@ export class Member {
   readonly #versionMonitor: VersionMonitor
   readonly #publication: Publication
   /**
-   * The check that a member without any history is really new and has not lost its data. Undefined
-   * if this member has taken part in a cluster before, or has no peer network.
+   * Verifies that a member with an empty log is really new, rather than an existing member that has
+   * lost its data. Undefined if this member has taken part in a cluster before, or has no peer
+   * network.
    */
   readonly #firstStartCheck: FirstStartCheck | undefined
   /**
@@ -137,8 +139,8 @@ export class Member {
   }
 
   /**
-   * Returns the dependencies that most components share. `transport` is undefined for components
-   * that are created before it.
+   * Returns the dependencies that most components share. `transport` is still undefined for
+   * components that the constructor creates before the transport.
    */
   #sharedDeps() {
     const { memberId, state } = this.#recovered

@@ -4,17 +4,18 @@
 //
 // Safety depends on the order of the steps for a `Ready`. A message may acknowledge only what is
 // already on disk, so saving comes before sending. Only a leader sends first, because its own
-// entries count toward the quorum only in `advance`, after the save. Committed entries were saved
-// with an earlier `Ready`, so they are applied while the current one is being written, as are
-// entries that a quorum acknowledges in the meantime. A response therefore does not have to wait
-// for the sync of a later batch. Everything that is proposed in the meantime is written with the
-// next sync.
+// entries count toward the quorum only in `advance`, after the save.
+//
+// Committed entries were saved with an earlier `Ready`, so they are applied while the current one
+// is being written. So are entries that a quorum acknowledges during that write. A response
+// therefore does not have to wait for the sync of a later batch. Everything that is proposed during
+// a write is written with the next sync.
 //
 // A membership change takes effect only after its commit index is on disk, which costs an extra
-// sync. Other entries do not need this, because the same members commit them again after a crash. A
-// membership change may make that impossible: if the leader of four members was removed and has
-// stopped, two members that forgot the removal in a crash would wait for a third vote, although
-// they are a quorum of the remaining three.
+// sync. Other entries do not need this, because the same members commit them again after a crash.
+// After a membership change, those members may be gone. Suppose that the leader of four members was
+// removed and has stopped. Two members that forgot the removal in a crash would wait for a third
+// vote, although they are a quorum of the remaining three.
 
 import type { Clock, Timer } from '../platform/clock.js'
 import type { Log } from '../platform/log.js'
@@ -152,7 +153,7 @@ export class Node {
   }
 
   /**
-   * True while the current save waits for disk space. Until there is some, this member is
+   * True while the current save waits for disk space. Until space is freed, this member is
    * effectively partitioned from its peers.
    */
   get isDiskFull(): boolean {
@@ -326,8 +327,9 @@ export class Node {
     const isLeader = this.#deps.raft.role === 'leader'
     if (conditions.asLeader === true && !isLeader) throw new EtcdError('notLeader')
     // A follower queues the proposal, and forwards it in the next iteration of its loop only if the
-    // caller is still waiting then. The caller may be gone by that time: after a stall, requests
-    // arrive together with their cancellations, and the current save may be waiting for disk space.
+    // caller is still waiting then. There are two ways in which the caller may be gone by that
+    // time. After this process has stalled, requests arrive together with their cancellations. The
+    // loop may also be held up by a save that waits for disk space.
     const isAccepted = isLeader && tryPropose()
     if (!isAccepted && conditions.asLeader === true) throw new EtcdError('notLeader')
     if (!isAccepted) this.#queuedProposals.push({ ...conditions, tryPropose })

@@ -31,7 +31,8 @@ interface PeerLinkDeps {
   state: MemberState
   transport: PeerTransport
   /**
-   * The members that a joining member learned of from its peers, which `state` may not contain yet.
+   * The members that this member learned of from its peers when it joined the cluster. `state` may
+   * not contain them yet.
    */
   remotes: readonly Pick<MemberRecord, 'id' | 'peerUrls'>[]
   /** Returns the log position of the currently applied state. */

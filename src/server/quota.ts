@@ -1,6 +1,6 @@
 // This module checks whether a request still fits within the backend quota and in memory. The size
-// of the database is an estimate, calculated from the in-memory state, of the size of its file.
-// Like a real bbolt file, it only grows until a defragmentation releases the freed pages.
+// of the database file is not measured, but estimated from the in-memory state. Like the size of a
+// real bbolt file, the estimate only grows until a defragmentation releases the freed pages.
 
 import { totalmem } from 'node:os'
 import { getHeapStatistics } from 'node:v8'

@@ -10,8 +10,8 @@ import type { MemoryStorage } from './raft/storage.js'
 import type { RecoveredMember } from './recovery/recover.js'
 
 /**
- * The maximum number of in-flight appends per follower, and the maximum size of one append. Both
- * are etcd's values.
+ * The maximum number of in-flight append messages per follower. This limit and the message size
+ * limit below are etcd's values.
  */
 const inflightMax = 512
 const messageBytesMax = 1024 * 1024
@@ -42,8 +42,8 @@ export function createRaft(
 }
 
 /**
- * How much of the log a single-member cluster retains. It needs little, because a member that joins
- * later receives a snapshot anyway.
+ * How much of the log a single-member cluster retains. Few entries are needed, because a member
+ * that joins later receives a snapshot anyway.
  */
 const singleMemberRetention = { entries: 100, bytes: 1024 * 1024 }
 

@@ -1,5 +1,5 @@
-// `startServer` composes one member. It creates every component and passes it its dependencies.
-// Components are opened from the disk up to the network and closed in reverse order. If a step
+// `startServer` assembles one member: it creates every component and supplies its dependencies. It
+// opens the storage first and the listeners last, and they are closed in reverse order. If a step
 // fails, everything that is already open is closed.
 import { clusterVersion, etcdVersion } from '../protocol/etcd/version.js'
 import type { Handler, OpenCounts } from '../protocol/grpc/server/server.js'
@@ -168,7 +168,7 @@ async function recoverOrBootstrap(
   if (config.dataDir === undefined) return bootstrapInMemory(config, newState)
   const { walDir = `${config.dataDir}/member/wal` } = config
   // Validate the initial cluster of a new member before anything is written. Once a WAL exists, the
-  // membership comes from there.
+  // membership is recovered from disk instead.
   if (!(await files.exists(walDir))) initialClusterMembers(config)
   const dataDir = track(await openDataDir(config.dataDir, { files, log, walDir }))
   const join = (joinConfig: ServerConfig) => joinCluster(joinConfig, peerPortTls?.dial)

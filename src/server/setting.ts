@@ -21,11 +21,9 @@ export interface SettingValues {
   int: number
   /** An integer that may be negative. */
   signed: number
-  /**
-   * Milliseconds. An `ms` setting is written as a plain number, and a `duration` setting as a Go
-   * duration such as `5s`.
-   */
+  /** Milliseconds, written as a plain number. */
   ms: number
+  /** Milliseconds, written as a Go duration such as `5s`. */
   duration: number
   toggle: boolean
   version: string
@@ -49,8 +47,8 @@ export type TokenConfig =
     }
 
 /**
- * The names and the help text of a setting. Settings of etcd that have no effect on this server
- * have a description too.
+ * The names and the help text of a setting. This type also describes those settings of etcd that
+ * have no effect on this server.
  */
 export interface SettingDescription {
   readonly flag: string

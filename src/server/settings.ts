@@ -177,7 +177,8 @@ const compaction = withFlags({
 
 /**
  * Gives each row a key within `section` of a configuration file. The key is the flag name without
- * the prefix that names the port: `--peer-cert-file` is `peer-transport-security.cert-file`.
+ * its port prefix (`peer-`, or the `client-cert-` or `peer-cert-` before `allowed`). For example,
+ * `--peer-cert-file` is `peer-transport-security.cert-file`.
  */
 function inSection<T extends SettingRows>(section: string, rows: T): WithFlags<T> {
   const entries = Object.entries(withFlags(rows)).map(([name, setting]) => {
@@ -223,7 +224,7 @@ const peerPort = inSection('peer-transport-security', {
     'accept peers from addresses that their certificates do not list',
     experimental,
   ),
-  /** Peers do not verify the identity in such a certificate. */
+  /** Peers do not verify the identity in a self-signed certificate. */
   peerAutoTls: toggle(false, 'generate a self-signed certificate for peer connections'),
 })
 

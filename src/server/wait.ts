@@ -30,7 +30,7 @@ interface Waiter<T> {
 export class RequestWait<T> {
   /**
    * The waiters, keyed by the low 48 bits of their request ID, which increase with each request.
-   * That is also the order of their deadlines, because all have the same timeout.
+   * The waiters are therefore also ordered by deadline, because all requests have the same timeout.
    */
   readonly #waiters = new SortedIdMap<Waiter<T>>()
   #timedOutCount = 0

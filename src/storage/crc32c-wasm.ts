@@ -36,11 +36,12 @@ const loadAt = (offset: number): Code => [i32.load, 2, ...unsignedLeb128(offset)
 
 /**
  * Emits the table lookup for one byte: the byte that starts at bit `fromBit` of the local variable
- * with the index `word`. `bytesAfter` is the number of bytes that follow it in the 16-byte step,
- * which selects the table (1024 bytes each).
+ * with the index `wordLocal`. `bytesAfter` is the number of bytes that follow that byte in the
+ * 16-byte step, which selects the table (1024 bytes each).
  */
 function byteLookup(bytesAfter: number, wordLocal: number, fromBit: number): Code {
-  // Shifting by two bits less multiplies the byte by 4, the size of a table entry.
+  // Shifting right by two bits fewer than `fromBit` leaves the byte multiplied by 4, the size of a
+  // table entry.
   const shift = fromBit - 2
   const [count, direction] =
     shift < 0 ? [-shift, i32.shiftLeft] : ([shift, i32.shiftRight] as const)
@@ -152,9 +153,10 @@ function signedLeb128(value: number): Code {
 export interface WasmCrc {
   readonly memory: Uint8Array
   /**
-   * Continues `crc` over `memory` from `at` to `end`. The length must be a positive multiple of 16.
+   * Continues the checksum `crc` over the bytes of `memory` from offset `start` to offset
+   * `end`. The length must be a positive multiple of 16.
    */
-  sum(crcLocal: number, atLocal: number, endLocal: number): number
+  sum(crc: number, start: number, end: number): number
 }
 
 const wasmPageBytes = 65536

@@ -39,10 +39,13 @@ export interface DataDir {
   readonly isFresh: boolean
   readonly hasWal: boolean
   /**
-   * Whether the database file exists. If there is a WAL but no database, either the WAL is complete
-   * from its first entry and can rebuild the database, or a database received from the leader
-   * (*.snap.db) exists. If there is a database but no WAL, either the first start was interrupted
-   * or the WAL was lost; the database's consistent index shows which.
+   * Whether the database file exists.
+   *
+   * If there is a WAL but no database, either the WAL is complete from its first entry and can
+   * rebuild the database, or a database received from the leader (*.snap.db) exists.
+   *
+   * If there is a database but no WAL, either the first start was interrupted or the WAL was lost.
+   * The database's consistent index shows which of the two happened.
    */
   readonly hasDb: boolean
   /** True if there is no WAL, but one was being created when the previous start was interrupted. */

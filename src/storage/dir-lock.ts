@@ -182,8 +182,8 @@ async function waitForExit(pid: number, files: Files): Promise<boolean> {
 
 async function readProcessState(pid: number, files: Files): Promise<'runs' | 'dying' | 'ended'> {
   const procDir = `/proc/${pid}`
-  // Check for a pending SIGKILL first: if the process handles the signal in the meantime, its flags
-  // show that it is exiting.
+  // Check for a pending SIGKILL before reading the flags. If the signal is delivered between the
+  // two reads, the flags then show that the process is exiting.
   const isKillPending = await hasPendingKill(procDir, files)
   const mainThread = await readProcessStat(procDir, files)
   if (mainThread === undefined) return 'ended'

@@ -100,10 +100,12 @@ export async function writeRaftSnapshot(
 }
 
 /**
- * Returns the newest snapshot that has a record in the WAL; `walRecords` are the WAL's snapshot
- * records, oldest first. The membership normally comes from the snapshot's .snap file. etcd 3.8 and
- * later write no such file, so the result is then built from the WAL record, with an empty `tree`.
- * Its `confState` has the IDs of the current members. The IDs of removed members are missing, which
+ * Returns the newest snapshot that has a record in the WAL. `walRecords` are the WAL's snapshot
+ * records, oldest first.
+ *
+ * The membership normally comes from the snapshot's .snap file. etcd 3.8 and later write no such
+ * file, so the result is then built from the WAL record, with an empty `tree`. In that case
+ * `confState` has the IDs of the current members, but the IDs of removed members are missing, which
  * would matter only if an ID were reused.
  */
 export async function findNewestSnapshot(

@@ -56,8 +56,8 @@ export const authCommand = defineGroup({
   enable: subcommand('Enables authentication', {
     options: createNoArgsParser('enable'),
     /**
-     * Enables authentication. If the root user lacks the root role, this grants it first: etcd
-     * requires the role, because authentication could not be disabled again without it.
+     * Enables authentication, after granting the root role to the root user if the user lacks it.
+     * etcd requires that role, because authentication could not be disabled again without it.
      */
     async run(ctx) {
       await requireSingleCluster(ctx)

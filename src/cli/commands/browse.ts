@@ -76,8 +76,8 @@ export const browseCommand = defineCommand({
 const suspendDelayMs = 100
 
 /**
- * Suspends the foreground process group, as Ctrl-Z does outside raw mode. If no shell could resume
- * it, as in `ssh -t HOST tsctl browse`, the system ignores the signal.
+ * Suspends the foreground process group with SIGTSTP, as Ctrl-Z does outside raw mode. If no shell
+ * could resume the group, as in `ssh -t HOST tsctl browse`, the system ignores the signal.
  */
 async function suspendProcess(clock: CommandContext['clock']): Promise<void> {
   process.kill(0, 'SIGTSTP')

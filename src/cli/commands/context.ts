@@ -42,8 +42,8 @@ type StoredContextFields = {
 }
 
 /**
- * Converts the flags that were given to stored fields. A field that is present but undefined is
- * removed from the context.
+ * Converts the flags that were given to stored fields. A field that the result sets to undefined is
+ * removed from the saved context, whereas an omitted field keeps its saved value.
  */
 function toStoredFields({
   readOnly,
@@ -211,7 +211,7 @@ function buildContextOnlyRows({
 }: ReturnType<Contexts['getContext']>) {
   const protectedPrefixes = (guard?.protected ?? []).map(({ prefix }) => prefix)
   return [
-    // Mask the command, because it may be `echo secret`.
+    // Mask the password command, because it may contain the password itself, as in `echo secret`.
     ...(passwordCommand === undefined ? [] : [{ setting: 'password-command', value: '***' }]),
     ...(backupLocation === undefined
       ? []

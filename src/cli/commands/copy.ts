@@ -37,6 +37,10 @@ export interface CopyOptions extends PlanFlags {
   to: SourceSpec | undefined
   /** Whether to skip keys that already exist (--if-absent). */
   onlyNew: boolean
+  /**
+   * Whether to delete the keys under `destination` that have no counterpart under `source`
+   * (--prune).
+   */
   prune: boolean
 }
 

@@ -48,8 +48,9 @@ export const delCommand = defineCommand({
     const { kv } = await ctx.connect()
     const response = await kv.deleteRange({ ...range, prev_kv: prevKv }, budget())
     await ctx.print({ kind: 'del', response })
-    // After deleting several keys, save their old values and print the command that restores them.
-    // This must happen now, before a compaction discards those values.
+    // After deleting several keys for an interactive user, save their old values and print the
+    // command that restores them. The values are saved at once, because a later compaction would
+    // discard them.
     if (ctx.isInteractive && ctx.program === 'tsctl' && Number(response.deleted) > 1) {
       await (await import('./del/many-keys.js')).printUndoCommand(ctx, range, response)
     }

@@ -112,8 +112,9 @@ export const diffCommand = defineCommand({
 })
 
 /**
- * Returns the two prefixes to compare. `/app` includes the key `/app` itself and `/app/` does not;
- * if either prefix excludes that key, both do.
+ * Returns the two prefixes to compare. The prefix `/app` includes the key `/app` itself, whereas
+ * `/app/` includes only the keys below it. If either prefix ends with the separator, the other one
+ * is made to end with it too, so that both sides are treated alike.
  */
 function pairPrefixes(
   before: KeyDirectory,

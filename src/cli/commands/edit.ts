@@ -98,7 +98,10 @@ export async function editValue<T>(
   return result
 }
 
-/** An editor that exits faster than this has probably detached into its own window. */
+/**
+ * The shortest plausible duration of an edit. An editor command that exits sooner has probably
+ * opened its own window and returned without waiting for the user.
+ */
 const editDurationMsMin = 1000
 
 const waitHint =

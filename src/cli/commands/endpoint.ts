@@ -32,8 +32,9 @@ export interface EndpointOptions {
 }
 
 /**
- * Reads --cluster or, if that flag is absent, ETCDCTL_CLUSTER. The variable is read here because
- * the framework reads such variables only for global flags.
+ * Reads --cluster or, if that flag is absent, the environment variable ETCDCTL_CLUSTER. The command
+ * must read the variable itself, because the argument parser applies ETCDCTL_ variables only to
+ * global flags.
  */
 function parseEndpointOptions({ explicitFlags, values, env }: CommandLine): EndpointOptions {
   const flagValue = explicitFlags.has('cluster') ? values.cluster : undefined
@@ -110,7 +111,7 @@ interface EndpointQuery<T> {
 
 /**
  * Sends a request to each endpoint in turn. A failure is reported immediately and does not stop the
- * loop, unless `isFatal` classifies it as fatal.
+ * loop, unless `isFatalError` classifies it as fatal.
  */
 async function queryEachEndpoint<T>(
   ctx: CommandContext,

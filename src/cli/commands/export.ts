@@ -77,8 +77,9 @@ export const exportCommand = defineCommand({
         )
       }
       const ranges = directoryRanges(directory)
-      // Count the keys before reading the revision. The first request pins the source's revision,
-      // and it must be for these keys, because the user may have no permission to read any others.
+      // Count the keys before reading the revision. The first request to the source fixes the
+      // revision that all later reads use. That request must be for the exported keys, because the
+      // user may have no permission to read any others.
       const count = (await source.countKeys(ranges)).reduce(
         (sum, rangeCount) => sum + rangeCount,
         0,

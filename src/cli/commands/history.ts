@@ -130,7 +130,7 @@ export const historyCommand = defineCommand({
 /** The number of spaces between the columns of a line. */
 const columnGap = 2
 
-/** How much of a value is shown if the terminal width is unknown. */
+/** The maximum number of bytes of a value that are shown if the terminal width is unknown. */
 const previewBytesMax = 60
 
 /** The minimum number of columns for a value, however long the key is. */
@@ -147,8 +147,8 @@ function previewValue(
 }
 
 /**
- * Formats the time of a change, which a backup records as an interval. If the interval is long, as
- * when the backup agent was offline, its end is shown as "by TIME".
+ * Formats the time of a change, which a backup records as an interval. The end of the interval is
+ * shown. If the interval is long, as when `backup follow` was not running, the text is "by TIME".
  */
 function formatChangeTime(time: Change['time']): string {
   if (time === undefined) return ' '.repeat(timeWidth)
@@ -192,7 +192,7 @@ const tombstoneFields = { value: Buffer.alloc(0), createRevision: 0, version: 0,
 
 /**
  * The memory limit for the previous values that --diff keeps. Only a prefix that covers much of a
- * database reaches it, and the command then fails with a request for a narrower one.
+ * database reaches this limit. The command then fails and asks for a longer prefix.
  */
 const previousValuesBytesMax = 256 * 1024 * 1024
 
@@ -206,7 +206,8 @@ class PreviousValues {
   #sizeBytes = 0
 
   /**
-   * Stores `kv`, or forgets the key if it is undefined, and returns the key's previous KeyValue.
+   * Stores `kv` as the latest state of `key`, or forgets the key if `kv` is undefined. Returns the
+   * key's previous KeyValue.
    */
   exchange(key: Buffer, kv: KeyValueView | undefined): KeyValue | undefined {
     const name = key.toString('latin1')

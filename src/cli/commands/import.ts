@@ -143,7 +143,8 @@ async function openInput(ctx: CommandContext, options: ImportOptions): Promise<E
     throw new UsageError(`${name}: the input is empty; did the previous command fail?`, 1)
   }
   if (prune) {
-    // Any other file might be truncated, or might be the error output of a failed command.
+    // A file that is not an export might be truncated, or might be the error output of a failed
+    // command. --prune would then delete keys that should stay.
     const problem = '--prune needs a file from `tsctl export`; other files may be incomplete'
     throw new UsageError(`${name}: ${problem}`, 1)
   }

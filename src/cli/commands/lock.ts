@@ -95,8 +95,8 @@ interface LockState {
 }
 
 /**
- * Runs `work` and releases the lock if it fails. If the release fails too, the lock key is deleted
- * when its lease ends.
+ * Runs `work` and releases the lock if `work` fails. If the release fails too, the lock key is
+ * deleted when its lease ends.
  */
 async function unlockOnFailure<T>(
   ctx: CommandContext,

@@ -19,7 +19,10 @@ interface MirrorOptions {
   prefix: Buffer
   /** The prefix that replaces `prefix` in the destination. */
   destinationPrefix: Buffer
-  /** Only changes from this revision on are copied. With 0n, all existing keys are copied first. */
+  /**
+   * The first revision whose changes are copied. With 0n, all existing keys are copied first, and
+   * then all later changes.
+   */
   fromRevision: bigint
   /** The maximum number of operations per transaction on the destination, or 0 for no limit. */
   opsMax: number

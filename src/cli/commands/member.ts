@@ -26,9 +26,9 @@ function parsePeerUrls(peerUrls: string): readonly string[] {
 }
 
 /**
- * Shows an interactive user the impact on the quorum. If the quorum would be lost, it prompts for
- * confirmation and throws if the user declines. Does nothing in a script, with --yes, or when
- * invoked as `etcdctl`.
+ * Shows an interactive user how `change` affects the quorum. If the quorum would be lost, this
+ * function prompts for confirmation and throws if the user declines. It does nothing in a script,
+ * with --yes, or when the CLI is invoked as `etcdctl`.
  */
 async function confirmIfInteractive(
   ctx: CommandContext,

@@ -1,5 +1,5 @@
 // `tsctl move-leader <member>` transfers leadership to another member. Only the leader accepts this
-// request, so the command first searches the endpoints for it.
+// request, so the command first finds the leader among the endpoints.
 import type { StatusResponse } from '../../protocol/etcd/gen/rpc.js'
 import { defineCommand, UsageError } from '../framework/command.js'
 import { withEndpoint } from '../framework/endpoints.js'
@@ -30,7 +30,7 @@ export const moveLeaderCommand = defineCommand({
       })
       if (isDone) return
     }
-    if (endpoints.length === 0) await ctx.connect() // throws the error for missing endpoints
+    if (endpoints.length === 0) await ctx.connect() // This throws the "no endpoints" error.
     throw new UsageError(`no leader endpoint given at [${endpoints.join(' ')}]`)
   },
 })

@@ -134,8 +134,8 @@ async function openStatesAroundRevisions(
   const outerStates = await openStatePair(outerSpan(revisions))
   const keys = ranges.slice(0, 1).map(({ key }) => key)
   // The changed keys are found by watching past events, which is impossible if the oldest or newest
-  // revision is unreadable. Test both with a small read, and ignore its error, which the later
-  // comparison of the states reports.
+  // revision is unreadable. Test both revisions with a small read. An error can be ignored at this
+  // point, because comparing the states later fails with the same error.
   const probe = Promise.all([outerStates.newer.get(keys), outerStates.older.get(keys)])
   const probeResult = await probe.catch(() => undefined)
   const options = { deadlineMs: ctx.globals.commandTimeoutMs }
@@ -159,8 +159,9 @@ async function* planAllReverts(
 }
 
 /**
- * Loads the changes of compacted revisions from the old values that tsctl saved on this machine.
- * Returns undefined if the cluster still has the revisions, or if they were not saved here.
+ * Loads the changes of compacted revisions from the undo log, in which tsctl saves old values on
+ * this machine. Returns undefined if the cluster still has the revisions, or if the undo log does
+ * not contain them.
  */
 async function loadCompactedChanges(
   ctx: CommandContext,

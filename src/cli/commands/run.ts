@@ -59,8 +59,9 @@ const excludedFlags = [
   'log-format',
   'enable-log-rotation',
   'log-rotation-config-json',
-  // Exclude the unsupported settings too, so that their ETCD_* variables are ignored. Such a
-  // variable is meant for another server, and this server might reject it.
+  // Also exclude the etcd settings that tsctl's server does not support, so that their ETCD_*
+  // variables are ignored. Such a variable was set for some other server, and the temporary server
+  // might reject it.
   ...unsupportedSettings.map(flagName),
 ]
 

@@ -29,8 +29,8 @@ import { type LogConfig, resolveLogConfig } from './server/log-settings.js'
 import { createFlagLookup, type FlagLookup, unsupportedSettings } from './server/setting.js'
 
 /**
- * The `run` command is exported from here so that it shares a bundle with `server`. Otherwise the
- * build would contain the server's code twice.
+ * The `run` command is re-exported from this module so that it shares a bundle with `server`.
+ * Otherwise the build would contain the server's code twice.
  */
 export { runCommand }
 
@@ -60,8 +60,9 @@ export const serverCommand = defineCommand({
   options: (flags: Readonly<Record<string, unknown>>, args, line) => () =>
     resolveServerAction(flags, args, line),
   /**
-   * The settings are parsed here instead of in `options`, which only returns `resolveAction`. An
-   * invalid setting can then be reported as a JSON log line, like any other reason for exiting.
+   * Parses the settings by calling `resolveAction`, and then starts the server. Other commands
+   * parse in `options`, but parsing in `run` allows an invalid setting to be reported as a JSON log
+   * line, like any other reason for exiting.
    */
   async run(ctx, resolveAction) {
     let options: ServerOptions
@@ -79,7 +80,10 @@ export const serverCommand = defineCommand({
   },
 })
 
-/** Returns the warning that etcd logs for a setting that has no effect, if it has one. */
+/**
+ * Returns the warning that etcd logs for the named setting, which has no effect, or undefined if
+ * etcd logs none.
+ */
 const etcdWarningFor = (name: string): string | undefined =>
   unsupportedSettings.find(({ flag }) => flag === name)?.warning
 
@@ -260,8 +264,8 @@ async function runServer(ctx: CommandContext, options: ServerOptions, platform: 
 
 /**
  * Makes V8 collect the young generation on the main thread only, which takes about a millisecond.
- * By default, Node spreads that work over threads and waits for all of them. On a busy machine that
- * takes many times longer and delays every request.
+ * By default, Node spreads that work over threads and waits for all of them. On a busy machine,
+ * waiting for those threads takes many times longer and delays every request.
  */
 function disableParallelScavenge(): void {
   setFlagsFromString('--no-parallel-scavenge')
@@ -294,7 +298,7 @@ function waitForAbort(signal: AbortSignal): Promise<undefined> {
  * otherwise the unit needs NotifyAccess=all.
  */
 async function notifySystemd(env: Environment, log: Log): Promise<void> {
-  if (!env.NOTIFY_SOCKET) return // Go's library also treats an empty value as unset.
+  if (!env.NOTIFY_SOCKET) return // etcd's systemd library also treats an empty value as unset.
   log.info('notifying init daemon')
   const failure = describeChildFailure(await startChild(['systemd-notify', '--ready'], env).exited)
   if (failure === undefined) log.info('successfully notified init daemon')

@@ -53,8 +53,8 @@ const passwordSourceOf = ({ interactive }: InteractiveFlags): PasswordSource =>
   interactive ? 'prompt' : 'input'
 
 /**
- * Obtains the password. It is called before connecting, because the user may take longer to type
- * than a connection stays open.
+ * Obtains the password. Commands call this function before they connect, because the user may take
+ * longer to type than a connection stays open.
  */
 async function readPassword(
   ctx: CommandContext,

@@ -16,8 +16,8 @@ export const versionCommand = defineCommand({
 })
 
 /**
- * Returns the output of --version. The lines of `version` come first, because scripts read the
- * number from there.
+ * Returns the output of --version. It begins with the lines that the `version` command prints,
+ * because scripts read the version number from the first line.
  */
 export const formatFullVersion = (program: ProgramName): string =>
   `${formatEtcdVersion(program)}${tsctlVersionLine}`

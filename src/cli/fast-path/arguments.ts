@@ -26,8 +26,8 @@ export interface SimpleArguments {
 }
 
 /**
- * The maximum length of an argument. A key and a value of this many characters each fit into one
- * HTTP/2 frame together.
+ * The maximum length of an argument, in characters. A key and a value that both have this length
+ * still fit into one HTTP/2 frame.
  */
 const argumentLengthMax = 2048
 
@@ -48,8 +48,9 @@ export function splitArguments(args: readonly string[]): SimpleArguments | undef
     }
     const booleanFlag = booleanFlags.find((name) => arg === `--${name}`)
     if (booleanFlag !== undefined) {
-      // Before the command name, the full parser (like etcdctl) does not know this flag yet and
-      // treats the next argument as its value. Leave that case to it.
+      // If this flag precedes the command name, the full parser (like etcdctl) does not recognize
+      // it as boolean and treats the next argument as its value. Leave such a command line to the
+      // full parser.
       if (positionals.length === 0) return undefined
       flags.set(booleanFlag, 'true')
       continue

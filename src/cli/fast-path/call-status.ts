@@ -1,6 +1,7 @@
-// This module converts the end of a call on the fast path (which runs the simplest commands without
-// loading the full CLI) to the gRPC status that the full CLI's transport would report. It is loaded
-// lazily, because a call that succeeds in the usual way does not need it.
+// This module derives the gRPC status of a call from the way in which the call ended. It serves the
+// fast path, which runs the simplest commands without loading the full CLI, and reports the same
+// status as the full CLI's transport would. The module is loaded lazily, because a call that
+// succeeds in the usual way does not need it.
 
 import {
   errorFromReset,

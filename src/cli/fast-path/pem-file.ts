@@ -1,5 +1,6 @@
-// This module reads a TLS certificate or key file for the fast path. The single executable replaces
-// it with a Bun-specific version at build time.
+// This module reads a TLS certificate or key file for the fast path, which runs the simplest
+// commands without loading the full CLI. The single-executable build replaces this module with a
+// Bun-specific version.
 import { readFileSync, statSync } from 'node:fs'
 
 /**

@@ -240,7 +240,8 @@ class SingleCall {
       this.#end({ kind: 'complete', headerBlocks: this.#headerBlocks, body })
     } else if (this.#bodyBytes >= defaultWindowBytes) {
       // The server has used up its flow control window, and this class sends no WINDOW_UPDATE, so
-      // give up. Only the response to a read can be so large, and the full CLI repeats the read.
+      // give up. Only the response to a read can be this large. A read is safe to abandon, because
+      // the full CLI repeats it.
       this.#onLost('the response is too large')
     }
   }

@@ -53,8 +53,9 @@ export function findTarget(
   const { scheme, address } = endpoint
   const hasFiles = cacert !== undefined || cert !== undefined || key !== undefined
   if (!hasFiles && scheme !== 'https') return { address }
-  // Leave two cases to the full CLI: TLS without --cacert, and certificate files with an http://
-  // endpoint, because it validates them even then.
+  // Leave two cases to the full CLI. One is TLS without --cacert. The other is an http:// endpoint
+  // with certificate files, because the full CLI validates those files even though it does not use
+  // them.
   if (cacert === undefined || scheme === 'http') return undefined
   if ((cert === undefined) !== (key === undefined)) return undefined
   const hasInlinePem = `${cacert}${cert}${key}`.includes('-----')

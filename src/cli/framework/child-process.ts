@@ -56,8 +56,8 @@ export function startChild(
 }
 
 /**
- * The number of file descriptors to inspect. Those that are open at startup, including Node's own,
- * are all below it.
+ * The number of file descriptors to inspect. All descriptors that are open at startup, including
+ * Node's own, have lower numbers than this.
  */
 const startupDescriptorsMax = 32
 
@@ -66,9 +66,9 @@ const startupDescriptorsMax = 32
  * shell opened for us (`3>&1`, `9<file`). Node does not pass them on by default.
  *
  * Node's own descriptors must not be inherited. They are recognized by having no file type, or by
- * being pipes with both ends in this process. Files that tsctl opens never get one of these
- * numbers, because Node's own descriptors occupy the free ones at startup. The single executable
- * reserves them too.
+ * being pipes with both ends in this process. Files that tsctl opens never get a number from 3 to
+ * 9, because Node's own descriptors take the unused ones at startup. The single-executable build of
+ * tsctl reserves those numbers too.
  */
 function inheritedDescriptors(): (number | 'ignore')[] {
   const descriptorStats = Array.from({ length: startupDescriptorsMax }, (_, descriptor) => {

@@ -34,7 +34,8 @@ import { formatDebugSettings, resolveSettings } from './settings.js'
 export interface Io extends HostDeps {
   readonly stdin: Readable & { readonly isTTY?: boolean; setRawMode?(isRaw: boolean): unknown }
   /**
-   * Returns standard input as plain chunks, on platforms where that is faster than opening `stdin`.
+   * Returns standard input as plain chunks on platforms where that is faster than opening `stdin`,
+   * and undefined elsewhere.
    */
   input?(): AsyncIterable<Uint8Array> | undefined
   readonly stdout: OutputStream
@@ -104,7 +105,8 @@ export function createCommandRun(
   const { env, clock, random, lookup, onInterrupt } = io
   const { writer, warn } = output
   const abortController = new AbortController()
-  // Every in-flight RPC adds a listener, and their number is unbounded.
+  // Every in-flight RPC adds a listener to this signal, and there is no limit on the number of such
+  // RPCs.
   allowManyListeners(abortController.signal)
   writer.closedSignal.addEventListener('abort', () => abortController.abort())
   const openConnections = new Set<Promise<Connection>>()
@@ -140,14 +142,15 @@ export function createCommandRun(
     isStdinUsed = true
     return io.stdin
   }
-  // Once `stdin` has been used, for example by a prompt, it may have buffered further input. Keep
-  // reading from it then, instead of from the faster `io.input()`.
+  // Once `stdin` has been used, for example by a prompt, it may have buffered further input. In
+  // that case keep reading from `stdin`, because the faster `io.input()` would miss the buffered
+  // input.
   const input = () => (isStdinUsed ? undefined : io.input?.()) ?? stdin()
   const writeToStderr = async (text: string): Promise<void> => warn(text)
   const promptPassword = async (prompt?: string): Promise<string> => {
     const { promptPassword: readPassword } = await import('./prompt.js')
-    // With a pager, prompt on standard error. A prompt on standard output would reach the pager,
-    // which would show it too late and consume the reply.
+    // With a pager, prompt on standard error. A prompt on standard output would go through the
+    // pager, which would show the prompt too late and consume the password that the user types.
     const write = output.isPaged ? writeToStderr : writer.write
     const runPrompt = (): Promise<string> =>
       readPassword(prompt, { stdin: stdin(), write, onInterrupt })
@@ -238,8 +241,9 @@ export function createCommandRun(
     return connection
   }
   async function resolveOtherOptions(cluster: OtherCluster): Promise<ConnectOptions> {
-    // Without a context, the flags apply to the other cluster too, so the password is prompted for
-    // only once.
+    // If no context (a saved cluster configuration) is in use, the global flags apply to the other
+    // cluster too. Reuse the options that were resolved from them, so that the user is prompted for
+    // the password only once.
     const usesGlobalFlags = 'endpoints' in cluster && resolvedSettings().context === undefined
     if (usesGlobalFlags) return { ...(await defaultConnectOptions()), ...cluster }
     const { otherClusterConnectOptions } = await import('./other-cluster.js')

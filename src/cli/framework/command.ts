@@ -31,8 +31,8 @@ export interface HostDeps {
   readonly lookup?: LookupFunction | undefined
   /**
    * Calls `callback` on each SIGINT and SIGTERM instead of exiting, until the returned function is
-   * called. It is for commands that must release something before they exit:
-   * `CommandContext.signal` is not aborted, so the connection stays usable.
+   * called. This method is for commands that must release something before they exit. It does not
+   * abort `CommandContext.signal`, so the connection stays usable.
    */
   onInterrupt(callback: (signal: Interrupt) => void): () => void
 }
@@ -53,8 +53,8 @@ export interface CommandContext extends HostDeps {
   endpoints(): Promise<readonly string[]>
   /**
    * Opens an S3 bucket without sending a request. The server's URL is the first of these that is
-   * set: the --s3-endpoint flag, `endpoint`, ETCDCTL_S3_ENDPOINT or the context, and the AWS
-   * environment variables.
+   * set: (1) the --s3-endpoint flag, (2) the `endpoint` argument, (3) ETCDCTL_S3_ENDPOINT or the
+   * user's context (a saved cluster configuration), (4) the AWS environment variables.
    */
   openBucket(name: string, endpoint?: string): Promise<Bucket>
   /** Returns whether the user has a context (a saved cluster configuration) with this name. */
@@ -137,9 +137,9 @@ export interface CommandContext extends HostDeps {
     readonly rows?: number
   }
   /**
-   * Aborted when the reader of standard output goes away and, after `catchInterrupts()`, on the
-   * first SIGINT or SIGTERM. Without `catchInterrupts()`, those signals terminate the process
-   * immediately.
+   * A signal that is aborted when the reader of standard output closes the pipe. After a call to
+   * `catchInterrupts()`, the first SIGINT or SIGTERM aborts it too. Without that call, SIGINT and
+   * SIGTERM terminate the process immediately.
    */
   readonly signal: AbortSignal
   /** Makes the first SIGINT or SIGTERM abort `signal` instead of terminating the process. */
@@ -185,9 +185,9 @@ export interface CommandLine {
 }
 
 /**
- * An error for invalid arguments or flags. It is thrown before the command does anything, unless
- * etcdctl also detects that error only later. The default exit code, 128, is etcdctl's code for
- * invalid arguments.
+ * An error for invalid arguments or flags. It is normally thrown before the command does anything;
+ * the exceptions are mistakes that etcdctl also detects only later. The default exit code, 128, is
+ * etcdctl's code for invalid arguments.
  */
 export class UsageError extends Error {
   override readonly name = 'UsageError'

@@ -1,8 +1,9 @@
 // This module holds the completion script for each shell. A script passes the arguments typed so
-// far to the internal command `tsctl completion offers`, which prints one candidate per line,
-// optionally followed by a tab and a description. A line with only `*` makes the script complete
-// file names as well. Separately, the script appends `*` to the argument being typed, because some
-// shells would drop that argument if it were empty.
+// far to the internal command `tsctl completion offers`. It appends `*` to the last argument, the
+// one being typed, because some shells would drop that argument if it were empty.
+//
+// The command prints one candidate per line, optionally followed by a tab and a description. An
+// output line that contains only `*` makes the script complete file names as well.
 import type { ProgramName } from './program.js'
 
 /**

@@ -1,6 +1,6 @@
-// This module reads the keys that Kubernetes encrypts values with from the API server's
-// configuration file. It is separate from `loadValueDecoder` so that it is loaded only with
-// --encryption-provider-config.
+// This module reads the Kubernetes API server's configuration file to obtain the keys with which
+// values are encrypted. The module is separate from its caller, `loadValueDecoder`, so that it is
+// loaded only when --encryption-provider-config is given.
 
 import type { Files } from '../../platform/files.js'
 import { type EncryptionKeys, parseEncryptionKeys } from '../output/manifest.js'

@@ -62,8 +62,8 @@ export interface Plan {
   otherCluster?: OtherCluster | undefined
   connection: Connection
   /**
-   * Whether the command exists to replace values, as `edit` does. It suppresses the notice of how
-   * many values change.
+   * Whether replacing values is the purpose of the command, as it is for `edit`. If so, the notice
+   * of how many existing values change is not printed.
    */
   expectsOverwrites?: boolean
   /**
@@ -72,9 +72,12 @@ export interface Plan {
    */
   changes(): AsyncIterable<readonly PlanItem[]>
   /**
-   * Returns the TTL in seconds of a lease in the source, so that an equivalent lease can be granted
-   * in the target. It resolves to undefined if the TTL is unknown. This field is undefined if the
-   * leases already belong to the target, in which case the keys keep them.
+   * Returns the TTL in seconds of a lease in the source (the cluster or file that the keys come
+   * from), or undefined if the TTL is unknown. The TTL is used to grant an equivalent lease in the
+   * target.
+   *
+   * The field itself is undefined if the leases already belong to the target. The keys then keep
+   * their leases.
    */
   fetchLeaseTtl: ((lease: bigint) => Promise<number | undefined>) | undefined
 }
@@ -203,8 +206,9 @@ async function summarizePlan(ctx: CommandContext, plan: Plan): Promise<PlanSumma
  */
 async function requireWritePermission(ctx: CommandContext, plan: Plan): Promise<void> {
   const callOptions = { deadlineMs: ctx.globals.commandTimeoutMs }
-  // The check is unnecessary if authentication is disabled. With authentication enabled, only
-  // administrators may call AuthStatus, so a failure of this call just means that the check runs.
+  // The permission check below is unnecessary if authentication is disabled. With authentication
+  // enabled, only administrators may call AuthStatus, so a failure of that call is ignored and the
+  // check runs.
   const authStatus = await plan.connection.auth.authStatus(callOptions).catch(() => undefined)
   if (authStatus?.enabled === false) return
   const deniedKey = await findDeniedKey(plan.connection, effectiveChanges(plan), callOptions)
@@ -215,8 +219,9 @@ async function requireWritePermission(ctx: CommandContext, plan: Plan): Promise<
 
 /**
  * Pins the revision of a source (a cluster or file to read keys from), so that every pass over a
- * plan sees the same state. A source keeps the revision of its first read, so any query pins it.
- * This one covers only `ranges`, because the user may not be allowed to read other keys.
+ * plan sees the same state. A source keeps the revision of its first read, so any query pins that
+ * revision. The query used here covers only `ranges`, because the user may not be allowed to read
+ * other keys.
  */
 export async function pinRevision(
   source: Pick<Source, 'countKeys'>,

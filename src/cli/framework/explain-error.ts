@@ -144,7 +144,8 @@ async function diagnoseMembers(
   }
   const [reason] = assessQuorum(members).observations.filter(({ isTolerated }) => !isTolerated)
   if (reason !== undefined) return [{ ...reason, facts: { ...facts, ...reason.facts } }]
-  // The cluster may have elected a leader since; the "no leader" error then needs no explanation.
+  // If the error was "no leader", the cluster has elected one since, because it now has a quorum.
+  // That error then needs no explanation.
   return hasCode(error, noLeaderCodes) ? [] : [{ symptom: 'tooSlow', facts }]
 }
 
@@ -204,8 +205,8 @@ async function withGrantCommand(symptom: Observation, ctx: CommandContext): Prom
 const roleTimeoutMs = 1000
 
 /**
- * Returns the user's first role, or undefined if it has none. etcd lets every user read their own
- * roles.
+ * Returns the user's first role, or undefined if the user has no roles. etcd lets every user read
+ * their own roles.
  */
 async function fetchFirstRole(name: string, ctx: CommandContext): Promise<string | undefined> {
   const { auth } = await ctx.connect()

@@ -1,8 +1,8 @@
-// This module hands the result of the fast path to the full CLI. The fast path sends the request of
-// a simple command before the full CLI is loaded. If it cannot finish the command, usually because
-// the server returned an error, the full CLI runs the command and receives that result instead of
-// sending the request again. Retries, error messages and exit codes therefore have one
-// implementation, and no write is sent twice.
+// This module hands the result of the fast path to the full CLI. The fast path is a startup
+// shortcut that sends the request of a simple command before the full CLI is loaded. Sometimes it
+// cannot finish the command, usually because the server returned an error. The full CLI then runs
+// the command, but receives the fast path's result instead of sending the request again. Retries,
+// error messages and exit codes therefore have one implementation, and no write is sent twice.
 import type { Channel } from '../../protocol/grpc/client/channel.js'
 import { RpcError, type StatusCode } from '../../protocol/grpc/status.js'
 

@@ -10,7 +10,9 @@ import {
 } from '../../protocol/etcd/duration.js'
 import { goQuote } from './argument.js'
 
-/** An invalid flag value. The parser prefixes the message with the flag and the value. */
+/**
+ * An invalid flag value. The command-line parser prefixes the message with the flag and the value.
+ */
 export class ValueError extends Error {
   override readonly name = 'ValueError'
 }

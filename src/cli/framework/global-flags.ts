@@ -42,11 +42,19 @@ export interface GlobalOptions {
   readonly insecureDiscovery: boolean
   readonly insecureSkipTlsVerify: boolean
   /**
-   * The path of the client certificate, or undefined if the flag was not set. An explicitly empty
-   * path is rejected when connecting. The same applies to `key` and `cacert`.
+   * The path of the client certificate, or undefined if --cert was not set. An explicitly empty
+   * path is rejected when connecting.
    */
   readonly cert: string | undefined
+  /**
+   * The path of the client's private key, or undefined if --key was not set. An explicitly empty
+   * path is rejected when connecting.
+   */
   readonly key: string | undefined
+  /**
+   * The path of the CA bundle, or undefined if --cacert was not set. An explicitly empty path is
+   * rejected when connecting.
+   */
   readonly cacert: string | undefined
   readonly user: string
   readonly password: string

@@ -78,8 +78,9 @@ export async function hasContext(name: string, env: Environment): Promise<boolea
 }
 
 /**
- * The environment variable that is set while a password command runs. The command may itself run
- * tsctl, which then fails instead of running the password command again without end.
+ * The environment variable that is set while a password command runs. A password command may itself
+ * run tsctl. If that nested tsctl needs a password command too, it detects this variable and fails,
+ * which prevents endless recursion.
  */
 const passwordCommandVariable = 'TSCTL_ASKS_PASSWORD'
 

@@ -16,10 +16,13 @@ export interface OutputWriter {
    */
   write(data: string | Uint8Array): Promise<void>
   /**
-   * Writes `data` in up to three writes: the first line, the middle lines and the last line. `|
-   * head -1` closes the pipe after the first line, and only a further write detects that, as
-   * happens in etcdctl, which writes an event line by line. Use it for results that arrive far
-   * apart, where the next write may be a long time away.
+   * Writes `data` in up to three writes: the first line, the middle lines and the last line. A
+   * reader such as `head -1` closes the pipe after the first line, and only a further write detects
+   * that the pipe is closed. etcdctl detects it in the same way, because it writes an event line by
+   * line.
+   *
+   * Use this method for results that arrive far apart in time, where waiting for the next result
+   * would delay the detection.
    */
   writeLines(data: string | Uint8Array): Promise<void>
   /** Writes data and resolves once it has been written, so that the caller can reuse the buffer. */

@@ -38,8 +38,9 @@ function redirectToPager(command: string, io: Io, output: OutputState): void {
     })
     if (!hasSpawned) return io.stdout
     child = pager
-    // Ctrl-C reaches both the pager and this process. Here it only closes the pipe, which stops the
-    // command, and the process stays alive until the user closes the pager.
+    // Ctrl-C reaches both the pager and this process. This process responds only by closing the
+    // pipe to the pager, which stops the command. The process stays alive until the user closes the
+    // pager.
     const stopCatching = io.onInterrupt(closePipe)
     closed = new Promise((resolve) => pager.on('close', () => resolve()))
     closed.then(stopCatching)

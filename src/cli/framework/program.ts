@@ -1,6 +1,6 @@
-// This module determines the name under which the CLI was invoked. Through a link named etcdctl or
-// etcdutl, it acts as that program: help, errors, version and completion use the name, and etcdutl
-// has its own commands and an extra flag.
+// This module determines the name under which the CLI was invoked. When the CLI is run through a
+// link named etcdctl or etcdutl, it acts as that program: help, errors, version and completion use
+// that name. As etcdutl, it also has different commands and an extra flag.
 
 import { parseGoDurationMs } from './flag-values.js'
 import type { ArgsDeclarer } from './parse.js'

@@ -1,9 +1,11 @@
 // This module shows progress as a single line on standard error that is redrawn periodically.
 //
-// Drawing never blocks the work. Frames are skipped until the terminal has accepted the previous
-// one (Ctrl-S, a stalled ssh), and none are drawn on a terminal that reports no width, as with `ssh
-// -tt` under cron. The spinner library ora draws and erases the line. Its start() is not used,
-// because it replaces process.stdout.write and runs a timer that ignores the injected clock.
+// Drawing never blocks the command. A frame is skipped if the terminal has not yet accepted the
+// previous one, as after Ctrl-S or on a stalled ssh connection. Nothing is drawn on a terminal that
+// reports no width, as with `ssh -tt` under cron.
+//
+// The spinner library ora draws and erases the line. ora's `start()` is not used, because it
+// replaces `process.stdout.write` and runs a timer that ignores the injected clock.
 import { humanSize } from '../output/numbers.js'
 import type { CommandContext } from './command.js'
 
@@ -11,7 +13,10 @@ export type ProgressDeps = Pick<CommandContext, 'stderr' | 'clock'>
 
 const frameMs = 80
 
-/** On a narrower terminal, the line would be unreadable and is not drawn. */
+/**
+ * The minimum terminal width for drawing the line. On a narrower terminal, the line would be
+ * unreadable.
+ */
 const columnsMin = 20
 
 /**

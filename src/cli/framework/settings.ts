@@ -7,11 +7,12 @@
 //   4. the context that `context use` selected
 //   5. the default
 //
-// Credentials must stay with the cluster and user that they were given for, so with a context, some
-// values are ignored even if no other layer has one. If a context is named while ETCDCTL_ENDPOINTS
-// or ETCDCTL_DISCOVERY_SRV is set, the variables describe another cluster, and those for
-// `clusterKeys` are ignored. A user's password is ignored if a higher layer names a user too.
-// Without a context, each value is resolved independently, as in etcdctl.
+// Credentials must stay with the cluster and user that they were given for. When a context is in
+// use, some values are therefore ignored even if no other layer sets the flag. First, if a context
+// is named while ETCDCTL_ENDPOINTS or ETCDCTL_DISCOVERY_SRV is set, the environment describes
+// another cluster, so the variables of the flags in `clusterKeys` are ignored. Second, a layer's
+// user and password are ignored if an earlier layer also names a user. Without a context, each
+// value is resolved independently, as in etcdctl.
 //
 // Unlike in etcdctl, a variable that cannot be parsed is an error, so that a timeout set by a
 // script is never silently dropped. Unknown ETCDCTL_ variables are common (ETCDCTL_API is in every

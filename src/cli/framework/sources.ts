@@ -42,9 +42,9 @@ export function parseSeparator(text: string): Buffer {
 }
 
 /**
- * Returns `spec` as a reference to a context (a saved cluster configuration) if its path is the
- * name of one, and unchanged otherwise. `staging` may be a context, but `./staging` is always a
- * file.
+ * If `spec.path` is the name of a context (a saved cluster configuration), returns a spec for the
+ * cluster of that context. Otherwise returns `spec` unchanged. `staging` may be a context, but
+ * `./staging` is always a file.
  */
 export async function resolveContextName(
   ctx: Pick<CommandContext, 'hasContext'>,

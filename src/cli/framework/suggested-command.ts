@@ -44,7 +44,8 @@ function clusterArgs(
   { settings, env }: Pick<CommandContext, 'settings' | 'env'>,
   otherCluster: OtherCluster | undefined,
 ): readonly string[] {
-  // Another cluster's context does not inherit any flags from this command.
+  // If the other cluster is named by a context, that context supplies all connection settings, so
+  // none of the running command's flags are repeated.
   if (otherCluster !== undefined && 'context' in otherCluster)
     return ['--context', otherCluster.context]
   const { all, options, context } = settings

@@ -1,5 +1,5 @@
-// This module prints what a command is waiting for after a short delay, because a silent command
-// looks hung.
+// This module prints a notice that names what a command is waiting for, because a silent command
+// looks hung. The notice appears only after a short delay.
 import type { CommandContext } from './command.js'
 
 const noticeDelayMs = 400

@@ -42,8 +42,9 @@ const cellPadding = 2
 const outerBordersWidth = 2
 
 /**
- * The border characters of each style. `top`, `middle` and `bottom` each list the left end, the
- * column junction and the right end.
+ * The border characters of each style. `top`, `middle` and `bottom` are the three horizontal
+ * borders, each given as three characters: the left end, the junction between columns and the right
+ * end.
  */
 const borderChars = {
   ascii: { line: '-', bar: '|', top: '+++', middle: '+++', bottom: '+++' },
@@ -129,8 +130,8 @@ export function* drawStreaming(
 /** Returns the width of the cell's longest line, in terminal columns. */
 function cellWidth(cell: string): number {
   if (/^[\x20-\x7e]*$/.test(cell)) return cell.length
-  // Measure with cli-table3, because it has its own version of string-width and both drawers must
-  // agree.
+  // Measure the cell with cli-table3, which has its own version of the string-width library.
+  // `drawStreaming` must compute the same widths as `drawWithLibrary`.
   const table = new CliTable3({ style: { head: [], border: [] } })
   table.push([cell])
   return table.width - outerBordersWidth - cellPadding

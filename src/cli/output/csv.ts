@@ -45,8 +45,8 @@ export const createCsvFormat = ({ hex }: FormatSettings): RowFormat => {
 }
 
 /**
- * Returns the exact value of a column. CSV cannot represent an object, so the column's cell is used
- * for it instead.
+ * Returns the exact value of a column. If that value is an object, which CSV cannot represent,
+ * returns the column's human-readable form (`Column.cell`) instead.
  */
 function csvValue<Row>(column: Column<Row>, row: Row): Value {
   const value = column.value(row)
@@ -79,8 +79,9 @@ const renderBytes = (bytes: Uint8Array): string =>
   isUtf8(bytes) ? renderText(bufferView(bytes).toString()) : quoteGoString(bytes)
 
 /**
- * Matches the start of a spreadsheet formula, including the full-width and small forms of its
- * signs, and also after whitespace, quotes and invisible characters.
+ * Matches the start of a spreadsheet formula: `=`, `+`, `-` or `@`, or a Unicode variant of one of
+ * them. The sign may follow white space, quotes and invisible characters. A leading tab or carriage
+ * return matches too.
  */
 const formulaPattern = /^(?:[\t\r]|[\s\p{Cf}"'`“”‘’]*[=+\-@＝＋－＠﹦﹢﹣﹫−])/u
 

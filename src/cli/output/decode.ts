@@ -1,6 +1,6 @@
 // This module implements --decode, which interprets a stored value as a Kubernetes object, JSON,
-// text or binary data. The row formats get a structured value, and the simple format gets
-// human-readable text. The module is loaded lazily.
+// text or binary data. The formats that print rows, such as jsonl and yaml, get a structured value,
+// and the simple format gets human-readable text. The module is loaded lazily.
 
 import { decryptValue, type EncryptionKeys, isEncrypted } from '../../data/kubernetes/encryption.js'
 import { type Json, parseExactJson } from '../../data/kubernetes/json.js'

@@ -45,8 +45,8 @@ export function createFieldsFormat({ hex }: { hex: boolean }): Format {
     : { member: (id) => id, lease: (id) => id }
   const print: Format['print'] = (result) => {
     if (result.kind === 'userDetail') return formatUserDetail(result, print)
-    // The entry was selected by `result.kind`, so it accepts this result, but the compiler cannot
-    // infer that.
+    // The cast is safe because the formatter was selected by `result.kind` and therefore accepts
+    // this result. The compiler cannot infer that.
     const formatResult = formatters[result.kind] as
       | ((result: Result, ids: IdFormatters) => string)
       | undefined

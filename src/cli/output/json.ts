@@ -32,8 +32,8 @@ export function createJsonFormat({ hex }: { hex: boolean }): Format {
 function formatResult(
   result: Exclude<Result, ResultOf<'userDetail' | 'leaseKeepAliveEnd'>>,
 ): string {
-  // The entry was selected by `result.kind`, so it accepts this result, but the compiler cannot
-  // infer that.
+  // The cast is safe because the formatter was selected by `result.kind` and therefore accepts this
+  // result. The compiler cannot infer that.
   const formatStruct = structFormatters[result.kind as StructKind] as
     | ((result: Result) => string)
     | undefined
@@ -65,9 +65,11 @@ interface SnapshotHashKvJson {
 }
 
 /**
- * Public format: the keys of the object literals in this table are the printed field names. The
- * table has a formatter for each kind of result for which etcdctl prints a Go struct other than the
+ * The formatters for the kinds of result for which etcdctl prints a Go struct other than the
  * protobuf response.
+ *
+ * Public format: the property names in the object literals below are printed as the JSON field
+ * names.
  */
 const structFormatters: { [K in StructKind]: (result: ResultOf<K>) => string } = {
   watch: ({ response: { header, events, ...rest } }) =>
@@ -158,8 +160,8 @@ const arrayOrNull = (items: readonly string[]): string =>
 const jsonBytes = (bytes: Buffer): string => `"${bytes.toString('base64')}"`
 
 /**
- * Formats a message with its fields in declaration order, which is the order in which the codecs
- * create them.
+ * Formats a message with its fields in declaration order. No sorting is needed, because the
+ * protobuf codecs create the properties in that order.
  */
 const formatMessage = (message: object = {}): string => jsonObject(...formatNonZeroFields(message))
 

@@ -104,7 +104,10 @@ export class OutputBuffer {
     return this
   }
 
-  /** Returns the contents. The view stays valid, but nothing may be appended afterward. */
+  /**
+   * Returns the contents as a view of the buffer's memory. The caller must append nothing
+   * afterward, and the view then stays valid.
+   */
   finish(): Buffer {
     return this.#buffer.subarray(0, this.#sizeBytes)
   }

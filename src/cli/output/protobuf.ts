@@ -17,8 +17,8 @@ import {
 export function createProtobufFormat(): Format {
   const print: Format['print'] = (result) => {
     if (result.kind === 'userDetail') return formatUserDetail(result, print)
-    // The entry was selected by `result.kind`, so it accepts this result, but the compiler cannot
-    // infer that.
+    // The cast is safe because the encoder was selected by `result.kind` and therefore accepts this
+    // result. The compiler cannot infer that.
     const encodeResult = encoders[result.kind] as ((result: Result) => Buffer) | undefined
     if (encodeResult === undefined) throw UnsupportedFormatError.unsupportedResult('protobuf')
     return { stdout: encodeResult(result) }

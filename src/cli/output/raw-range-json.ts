@@ -1,9 +1,10 @@
 // This module writes the JSON for a RangeResponse directly from its encoded bytes, because decoding
 // many key-values into objects would dominate the time and memory of `get`.
 //
-// The few fields other than `kvs` form the envelope. They are decoded and formatted by the ordinary
-// JSON printer, with a placeholder for the key-values. The key-values are written in its place,
-// byte by byte into a reusable chunk, which creates no garbage.
+// The few fields other than `kvs` are called the envelope. They are decoded and formatted by the
+// ordinary JSON printer, with a placeholder for the key-values. The key-values are then written
+// where the placeholder was. They are written byte by byte into a reusable chunk, which creates no
+// garbage.
 
 import type { RangeResponse } from '../../protocol/etcd/gen/rpc.js'
 import {
@@ -30,8 +31,8 @@ const maxKvOverheadBytes = 200
 const placeholder = '\0'
 
 /**
- * Formats the output line from the response without its key-values, and from the contents of the
- * `kvs` array, if any.
+ * Formats the output line. `rest` is the response without its key-values. `kvsJson` is the text
+ * between the brackets of the `kvs` array, or undefined if there are no key-values.
  */
 export type EnvelopeFormatter = (rest: RangeResponse, kvsJson: string | undefined) => string
 
@@ -103,7 +104,9 @@ const kvFields = [
   { tag: keyValueTag.lease, name: Buffer.from('"lease":'), isBytes: false },
 ] as const
 
-/** From this size on, native base64 encoding is faster than the loop. */
+/**
+ * The minimum input size at which native base64 encoding is faster than the loop in `#writeBase64`.
+ */
 const minNativeBase64Bytes = 128
 
 class KeyValueJsonWriter {

@@ -2,7 +2,10 @@
 import { paintCell, type TableAppearance, type TableText } from './box.js'
 import type { Terminal } from './terminal.js'
 
-/** The width of the padding and border of each cell, and of the border that ends the line. */
+/**
+ * `cellOverhead` is the width that padding and one border add to each cell. `endBorderWidth` is the
+ * width of the border that ends the line.
+ */
 const [cellOverhead, endBorderWidth] = [3, 1]
 
 /** Returns whether the table, drawn with borders, would be wider than the terminal. */

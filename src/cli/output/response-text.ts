@@ -57,8 +57,8 @@ export function isPrefixPermission({ key, range_end: rangeEnd }: Permission): bo
 }
 
 /**
- * Returns the permissions of a role. The root role has full access even if it has no stored
- * permission, so an equivalent permission is returned for it then.
+ * Returns the permissions of a role. The root role has full access even without a stored
+ * permission, so in that case the result is one read-write permission on all keys.
  */
 export function rolePermissions(
   role: string,

@@ -58,8 +58,8 @@ export function buildResultTable(
   result: Result,
   settings: KeyValueSettings & Pick<FormatSettings, 'columns'>,
 ): ResultTable | undefined {
-  // The entry was selected by `result.kind`, so it accepts this result, but the compiler cannot
-  // infer that.
+  // The cast is safe because the builder was selected by `result.kind` and therefore accepts this
+  // result. The compiler cannot infer that.
   const buildTable = tableBuilders[result.kind as TableKind] as TableBuilder<Result> | undefined
   const table = buildTable?.(result, settings)
   if (table === undefined || table.ignoresColumnsFlag === true) return table

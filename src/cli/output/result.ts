@@ -249,14 +249,17 @@ export interface RowWriter<Row> {
 export type RowFormat = <Row>(columns: readonly Column<Row>[]) => RowWriter<Row>
 
 /**
- * The error for an unknown format, or for a format that cannot print a result. etcdctl detects the
- * first case before it sends a request, but the second only when it prints. By then, `member add …
- * -w fields` has already added the member.
+ * The error for an unknown format, or for a format that cannot print a result. etcdctl detects an
+ * unknown format before it sends a request, but detects an unprintable result only when it prints.
+ * For example, `member add … -w fields` fails after it has added the member.
  */
 export class UnsupportedFormatError extends Error {
   override readonly name = 'UnsupportedFormatError'
   readonly exitCode = 4
-  /** An explanation to print above the error, whose own message must match etcdctl's. */
+  /**
+   * An explanation to print above the error. It is separate from the error's message, because that
+   * message must match etcdctl's.
+   */
   readonly hint: string | undefined
 
   constructor(message: string, hint?: string) {

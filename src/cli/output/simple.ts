@@ -56,8 +56,8 @@ export function createSimpleFormat({
     if (result.kind === 'endpointHealth') return formatHealth(result.rows, paint)
     if (result.kind === 'userDetail') return formatUserDetail(result, print)
     const out = new OutputBuffer(settings)
-    // The entry was selected by `result.kind`, so it accepts this result, but the compiler cannot
-    // infer that.
+    // The cast is safe because the writer was selected by `result.kind` and therefore accepts this
+    // result. The compiler cannot infer that.
     const writeResult = resultWriters[result.kind] as (out: OutputBuffer, result: Result) => unknown
     writeResult(out, result)
     return { stdout: out.finish() }

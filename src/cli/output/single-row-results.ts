@@ -19,8 +19,8 @@ type SingleRowKind = Exclude<ResultKind, TableKind | 'leaseKeepAliveEnd'>
 
 /** Returns a one-row table for a result for which `buildResultTable()` returns undefined. */
 export function buildSingleRowTable(result: Result, settings: KeyValueSettings): ResultTable {
-  // The entry was selected by `result.kind`, so it accepts this result, but the compiler cannot
-  // infer that.
+  // The cast is safe because the builder was selected by `result.kind` and therefore accepts this
+  // result. The compiler cannot infer that.
   const buildFields = fieldBuilders[result.kind as SingleRowKind] as (
     result: Result,
     settings: KeyValueSettings,
@@ -32,7 +32,11 @@ export function buildSingleRowTable(result: Result, settings: KeyValueSettings):
   }
 }
 
-/** Public format: the keys of the object literals in this table are the printed column names. */
+/**
+ * The function that builds the row for each kind of result.
+ *
+ * Public format: the property names in the object literals below are printed as the column names.
+ */
 const fieldBuilders: {
   [K in SingleRowKind]: (result: ResultOf<K>, settings: KeyValueSettings) => Fields
 } = {

@@ -23,7 +23,10 @@ const minNumberWidth = 8
 /** The widths of the columns whose cells have a known length. */
 const knownWidths: Readonly<Record<string, number>> = { event: 6, time: 8 }
 
-/** The width of the padding and border of each cell, and of the border that ends the line. */
+/**
+ * `cellOverhead` is the width that padding and one border add to each cell. `endBorderWidth` is the
+ * width of the border that ends the line.
+ */
 const [cellOverhead, endBorderWidth] = [3, 1]
 
 interface FittedColumn {

@@ -1,10 +1,13 @@
-// This module implements the table format. It is loaded lazily, and in turn loads chalk only for
-// color and string-width only for a terminal.
+// This module implements the table format. It is loaded lazily. It loads the chalk library only if
+// color is enabled, and the string-width library only if the output goes to a terminal.
 //
 // A table can be drawn only when its widest cells are known, so all rows are buffered until the
 // end. Cells are not wrapped. An extremely long cell is truncated, because it would make every row
-// equally wide. On a terminal there are two exceptions: `watch` appends rows to a table with fixed
-// widths, and a table that is too wide is printed as a list of records.
+// equally wide.
+//
+// Output to a terminal differs in two ways: `watch` appends rows to one table with fixed column
+// widths, and a table that is too wide is printed as a list of records, with one line for each
+// cell.
 import { getHeapStatistics } from 'node:v8'
 import { emptyRangeResponse } from '../../protocol/etcd/range-summary.js'
 import { drawTable } from './box.js'
@@ -94,8 +97,8 @@ const maxHeapFraction = 0.25
 const youngGenerationBytes = 48 * 1024 * 1024
 
 /**
- * A table of this size fits in any heap. The heap limit is queried only for larger tables, because
- * that takes time.
+ * A table of up to this size fits in any heap. The heap limit is queried only for larger tables,
+ * because the query takes time.
  */
 const smallTableBytes = 2 ** 20
 

@@ -27,8 +27,9 @@ export type ValueDiff = (versions: ValueChange) => readonly string[]
 const contextLines = 3
 
 /**
- * The limit on the edit distance, because finding the shortest diff takes time quadratic in it.
- * Beyond it, all old lines are shown as removed and all new lines as added.
+ * The limit on the edit distance (the number of added and removed lines), because finding the
+ * shortest diff takes time quadratic in that distance. Beyond the limit, all old lines are shown as
+ * removed and all new lines as added.
  */
 const maxEdits = 1000
 

@@ -6,8 +6,9 @@
 //         debug: true
 //       modRevision: 12
 //
-// It does not use the YAML library, which takes a hundred times as long per row and does not quote
-// strings such as `=` and `0o7`, which YAML 1.1 parsers do not read as strings.
+// The module does not use the YAML library, for two reasons. The library takes a hundred times as
+// long per row. It also leaves strings such as `=` and `0o7` unquoted, and YAML 1.1 parsers then do
+// not read them as strings.
 import type { RowFormat } from './result.js'
 import { encodeField, formatJson, isList, type Value } from './value.js'
 

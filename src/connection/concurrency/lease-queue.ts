@@ -48,8 +48,9 @@ export const oldestKeyRequest = (prefix: Buffer): Partial<RangeRequest> => ({
 })
 
 /**
- * Joins the queue. A session that is already in it keeps its position: the key is written only if
- * its creation revision (`target` 1) equals (`result` 0) zero.
+ * Joins the queue. A session that is already in the queue keeps its position, because the key is
+ * written only if it does not exist, that is, if its creation revision is 0. In the comparison,
+ * `target: 1` is CREATE and `result: 0` is EQUAL.
  */
 export async function joinQueue(
   { kv }: QueueConnection,

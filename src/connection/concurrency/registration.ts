@@ -1,7 +1,7 @@
 // This module keeps a key in etcd for as long as the program runs, for example so that others can
-// discover a worker. The key is attached to a lease. If an outage outlasts the lease or the key is
-// deleted, it is written again as soon as etcd responds. If another client overwrites the key, it
-// is left to that client, and is written again only after it has been deleted.
+// discover a worker. The key is attached to a lease. If the key is deleted, or an outage outlasts
+// its lease, the key is written again as soon as etcd responds. A key that another client has
+// overwritten is left to that client, and is written again only after it has been deleted.
 import { Event_EventType, type KeyValue } from '../../protocol/etcd/gen/kv.js'
 import { quoteGoString } from '../../protocol/etcd/quote.js'
 import { RpcError, Status } from '../../protocol/grpc/status.js'

@@ -33,7 +33,7 @@ export function reportedProblem({
 
 /**
  * Returns whether a member reports itself as the leader. A member without a leader reports the
- * leader ID 0, so it is excluded in case its own ID is listed as 0 too.
+ * leader ID 0, which must not count as a match if that member's own ID is also listed as 0.
  */
 export const isLeader = (view: MemberView): boolean =>
   view.result?.status.leader === view.member.ID && reportedProblem(view) !== 'noLeader'
@@ -87,8 +87,8 @@ const listsRealMembers = (views: readonly MemberView[]): boolean =>
 const unlistedMembersLabel = 'endpoints (which do not tell of members)'
 
 /**
- * Describes the fault tolerance of a cluster with `spareVoters` more healthy voters than a quorum
- * needs.
+ * Describes the fault tolerance of a cluster. `spareVoters` is the number of healthy voters minus
+ * the quorum size.
  */
 export function describeTolerance(spareVoters: number): string {
   if (spareVoters < 0) return 'no majority: the cluster takes no writes'
@@ -147,8 +147,9 @@ export function assessQuorum(views: readonly MemberView[]): QuorumState {
   const respondingCount = voters.length - unresponsive.length
   const spareVoters = respondingCount - quorumSize(voters.length)
   const leaderIds = new Set(views.map(({ result }) => result?.status.leader))
-  // Members still name a dead leader for a moment, so the leader counts only if it responds, or if
-  // `permanentProblem` shows that merely this client cannot connect to it.
+  // Members keep reporting a dead leader for a moment, so the leader counts only if it responds. It
+  // also counts if it has a `permanentProblem`, such as a rejected certificate, which means only
+  // that this client cannot connect to it.
   const leader = views.find(
     ({ isResponding, permanentProblem, member }) =>
       leaderIds.has(member.ID) && (isResponding || permanentProblem !== undefined),

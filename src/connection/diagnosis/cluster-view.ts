@@ -81,8 +81,8 @@ async function fetchEndpointStatus(
   const callOptions = { deadlineMs: timeoutMs, signal: abortController.signal }
   let connection: Connection | undefined
   let membersPromise: Promise<readonly Member[]> | undefined
-  // A call normally waits for a server to come up. Here a closed port is itself the result, so stop
-  // waiting.
+  // A call normally waits for a server to come up. For a status query, a closed port is already the
+  // result, so abort the calls as soon as one is detected.
   const portCheckTimer = clock.every(portCheckIntervalMs, () => {
     if (isPortClosed(connection?.lastConnectError)) abortController.abort()
   })

@@ -91,15 +91,15 @@ export async function diagnoseDialError(
   const isAmbiguous = fault === 'hungUp' || fault === 'noTls' || fault === 'tlsFailed'
   const greeting = isAmbiguous ? probeReply(address, http2Hello, deps) : undefined
   const tlsProbe = await handshakePromise
-  // The server uses TLS if the probe says so or if the original fault concerns a certificate. The
-  // probe alone is not enough, because its handshake may time out on a busy machine.
+  // The server uses TLS if the probe detected TLS or if the original fault concerns a certificate.
+  // The probe alone is not enough, because its handshake may time out on a busy machine.
   if (tlsProbe.isTls || certificateFaults.has(fault)) {
     if (!usesTls) return { symptom: 'speaksTls', facts }
     return diagnoseCertificate(failure, tlsProbe, { facts, deps })
   }
-  // Byte 3 of an HTTP/2 frame is its type. If the server speaks plaintext HTTP/2, a TLS client has
-  // the wrong scheme, whereas a plaintext client is configured correctly and merely had one
-  // connection closed.
+  // Byte 3 of an HTTP/2 frame is its type. If the server speaks plaintext HTTP/2 and the client
+  // used TLS, the client has the wrong scheme. If the client used plaintext too, it is configured
+  // correctly, and the server merely closed one connection.
   const isHttp2 = (await greeting)?.[3] === settingsFrameType
   if (isHttp2) return { symptom: usesTls ? 'speaksPlain' : 'hungUp', facts }
   const reply = await probeProtocol(address, deps)
@@ -160,8 +160,8 @@ const postgresHello = Buffer.from([0, 0, 0, 8, 4, 210, 22, 47])
 async function probeProtocol(address: Address, deps: ProbeDeps): Promise<string> {
   const reply = (await probeReply(address, versionRequest, deps)).toString('latin1')
   if (reply !== '') return reply
-  // Try PostgreSQL separately, because it takes the start of any other request for a message length
-  // and closes the connection without a reply.
+  // Try PostgreSQL's own greeting separately. PostgreSQL interprets the first bytes of an HTTP
+  // request as a message length, and closes the connection without a reply.
   const letter = (await probeReply(address, postgresHello, deps)).toString('latin1')
   return /^[NS]$/.test(letter) ? 'PostgreSQL' : ''
 }

@@ -34,8 +34,9 @@ export async function httpGet(
   const options = { ...target, path, timeout: idleTimeoutMs, agent: false }
   const tlsOptions = secure ? await withAuthorities(await readTlsOptions(tls), env) : undefined
   const explainFailure = async (error: NodeJS.ErrnoException): Promise<Error> => {
-    // The single-executable build reports this error code when the server closes the connection.
-    // Pass no error in that case, which is how `toDialError` recognizes a closed connection.
+    // In tsctl's standalone executable, which runs on Bun, this error code means that the server
+    // closed the connection. Pass no error in that case, which is how `toDialError` recognizes a
+    // closed connection.
     const fault = error.code === 'ERR_SOCKET_CLOSED' ? undefined : error
     const [{ diagnoseDialError }, { diagnose }] = await Promise.all([
       import('./diagnose-failure.js'),

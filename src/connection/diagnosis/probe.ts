@@ -6,7 +6,10 @@ import tls from 'node:tls'
 import type { Clock } from '../../platform/clock.js'
 import type { Address } from '../../protocol/grpc/client/channel.js'
 
-/** Servers that respond at all do so immediately, so this only has to cover the network latency. */
+/**
+ * The timeout of a probe. Servers that respond at all do so immediately, so it only has to cover
+ * the network latency.
+ */
 const probeTimeoutMs = 1000
 
 /**

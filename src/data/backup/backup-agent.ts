@@ -1,9 +1,11 @@
 // This module is the backup agent behind `backup follow`: it keeps a backup of a cluster up to date
-// until its signal is aborted. It works in sessions. Each session first checks that the cluster
-// still has the history recorded in the backup (a restored cluster does not: it reuses revision
-// numbers for other changes). It then watches all keys, appends the changes to the `Journal` and
-// takes snapshots when they are due. When a session fails with an error that is not fatal, the next
-// session resumes where the backup ends.
+// until its signal is aborted.
+//
+// The agent works in sessions. Each session first checks that the cluster still has the history
+// (the sequence of revisions) that the backup has recorded. A restored cluster does not, because it
+// reuses revision numbers for other changes. The session then watches all keys, appends the changes
+// to the `Journal` and takes snapshots when they are due. When a session fails with an error that
+// is not fatal, the next session resumes where the backup ends.
 
 import { LargeAnswerError } from '../../connection/change-stream.js'
 import { CompactedError } from '../../connection/errors.js'
@@ -46,7 +48,10 @@ export interface BackupAgentDeps extends JournalDeps {
 /** Ends a session so that a new one starts, without logging an error. */
 class RestartSession extends Error {}
 
-/** The backoff between sessions. It doubles for as long as sessions make no progress. */
+/**
+ * The initial delay between sessions. The delay doubles, up to `maxRetryMs`, for as long as
+ * sessions make no progress.
+ */
 const minRetryMs = 100
 const maxRetryMs = 5000
 
@@ -108,8 +113,8 @@ const pollIntervalMs = 1000
  */
 const flushIntervalMs = 50
 /**
- * The buffer is written early when it exceeds this size, which holds a few of the largest values
- * that etcd accepts by default.
+ * Buffered changes are written without waiting for `flushIntervalMs` once they exceed this size.
+ * The size allows for a few of the largest values that etcd accepts by default.
  */
 const maxBufferedBytes = 8 * 1024 * 1024
 const pollsPerCompactionCheck = 10
@@ -126,8 +131,8 @@ const maxKnownLeases = 100_000
 /** A snapshot or index that could not be written is retried after this time. */
 const backoffMs = 30_000
 /**
- * A new snapshot is taken once the changes since the last one are larger than both that snapshot
- * and this size. Below this size, replaying the changes is fast enough.
+ * A new snapshot is taken once the total size of the changes since the last snapshot exceeds both
+ * that snapshot's size and this minimum. Below the minimum, replaying the changes is fast enough.
  */
 const minChangedBytes = 256 * 1024 * 1024
 
@@ -142,9 +147,9 @@ class BackupSession {
   readonly #abortController = new AbortController()
   readonly #signal: AbortSignal
   /**
-   * The checksums of the backup's last revision. The watch starts at that revision, and different
-   * checksums show that the cluster was restored. Undefined once they have been compared, or if no
-   * comparison is possible.
+   * The checksums of the backup's last revision. The watch receives that revision again, and if its
+   * checksums differ, the cluster was restored. The field is undefined once the checksums have been
+   * compared, or if no comparison is possible.
    */
   #pendingChecksums: LastRevisionChecksums | undefined
   #compactRevision = -1

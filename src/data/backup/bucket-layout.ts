@@ -7,12 +7,13 @@
 //     …/00000013-20261223T140503Z.changes.000000004096    the part with bytes 4096 to 5000
 //     …/00000013-20261223T140503Z.changes.000000005000    the end marker: names the next segment
 //
-// Parts are merged into the first one, so a finished file is a single object, as in a directory.
-// Every byte is always in at least one object, and during a merge in two.
+// Later parts are merged into the first one, so a finished file is a single object, just as it is a
+// single file in a local backup. Every byte is always in at least one object, and during a merge it
+// is in two.
 //
-// The end marker takes the name that the next part would have. Both are written only if the object
-// does not exist, so nothing can be appended after the marker, neither by a backup agent that was
-// suspended nor by one that lost a race.
+// The end marker takes the name that the next part would have. Parts and end markers are written
+// only if no object of that name exists. Nothing can therefore be appended after the marker, not
+// even by a backup agent that was suspended or that lost a race with another agent.
 import type { StoredObject } from '../s3/bucket.js'
 import type { StoredFile } from './store.js'
 
@@ -38,8 +39,8 @@ export interface BucketFile extends StoredFile {
 }
 
 /**
- * An end marker is recognized by its size, the length of a segment name. No part with segment data
- * has this size, given the sizes of the frames that a segment consists of.
+ * The size of an end marker, whose content is the name of a segment. A marker is recognized by this
+ * size: segment data consists of frames (checksummed blocks), and their sizes never add up to it.
  */
 export const endMarkerSize = '00000000-00000000T000000Z.changes'.length
 

@@ -134,9 +134,9 @@ export class BucketStore implements Store {
   }
 
   /**
-   * Writes the end marker of the last segment and returns the name of the next segment. If a marker
-   * already exists, the name in that marker is returned instead; that segment belongs to the first
-   * writer that creates it.
+   * Writes `nextName` into the end marker of the last segment, and returns the name of the next
+   * segment. If another writer has already written the marker, the name in that marker is returned
+   * instead of `nextName`. The segment of that name belongs to whichever writer creates it first.
    */
   async #writeEndMarker(nextName: string): Promise<string> {
     const lastWritten = this.#writtenSegments.findLast(({ uploadedSize }) => uploadedSize > 0)
@@ -176,8 +176,8 @@ export class BucketStore implements Store {
 }
 
 /**
- * A file that is sent as one upload. It appears in the bucket when `sync` is called, which may
- * happen only once.
+ * A file that is sent as one upload. The file appears in the bucket when `sync` is called, and
+ * `sync` must not be called a second time.
  */
 class UploadedFile implements AppendOnlyFile {
   readonly name: string

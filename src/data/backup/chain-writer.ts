@@ -1,7 +1,7 @@
 // `ChainWriter` writes the files of a backup: it appends frames (checksummed blocks of data) to the
 // current segment (a file of changes), and creates new segments and snapshot files. Crash safety
-// depends on the order of operations: a segment is synced before the header of the next segment
-// records its valid size, and a snapshot is synced before a segment header names it.
+// depends on the order of operations. A segment is synced before its valid size is recorded in the
+// header of the next segment. Likewise, a snapshot is synced before a segment header refers to it.
 import type { Change } from '../../protocol/etcd/key-value-view.js'
 import { type Chain, encodeSample, lastSegment } from './chain.js'
 import { formatFileName, nextSequenceNumber, sequenceNumberOf } from './file-names.js'
@@ -16,7 +16,7 @@ import {
 } from './segment-header.js'
 import { type AppendOnlyFile, SecondWriterError, type Store } from './store.js'
 
-/** The size limit for the content of a frame, which the last record in it may exceed. */
+/** The size at which a frame is closed. The frame's last record may take it past this size. */
 const maxFrameBytes = 1024 * 1024
 
 /**
@@ -33,10 +33,11 @@ export class ChainWriter {
   #nextSequenceNumber: number
   #file: AppendOnlyFile | undefined
   /**
-   * The extent of the current segment up to its last complete revision. `#syncedExtent` is the part
-   * of it that has been synced.
+   * The extent (file name, valid size and last revision) of the current segment, up to its last
+   * complete revision.
    */
   #completeExtent: SegmentExtent | undefined
+  /** The value that `#completeExtent` had at the last successful sync. */
   #syncedExtent: SegmentExtent | undefined
   /** The last revision written, and the number of its records written so far. */
   #lastWritten = { revision: 0, count: 0 }
@@ -70,8 +71,8 @@ export class ChainWriter {
   }
 
   /**
-   * Starts a new segment and returns the extent of the previous one, if there is any. If it fails,
-   * the new file is removed again.
+   * Starts a new segment and returns the extent of the previous one, if there is any. If writing
+   * the header fails, the new file is removed again.
    */
   async startSegment(header: Omit<SegmentHeader, 'previous'>): Promise<SegmentExtent | undefined> {
     const previous = await this.#finishSegment()
@@ -103,9 +104,9 @@ export class ChainWriter {
     const isTaken = nextSequenceNumber(await this.#store.list()) > this.#nextSequenceNumber
     const file = isTaken ? undefined : await this.#store.create(name).catch(ignoreAlreadyExists)
     if (file === undefined) throw new SecondWriterError(this.#store.name)
-    // Continue from the number of the file that was actually created. In a bucket it can differ
-    // from the requested one, because an earlier backup agent may have fixed the name of the next
-    // segment.
+    // Continue from the number of the file that was actually created. In a bucket, that number can
+    // differ from the requested one, because an earlier backup agent may already have chosen the
+    // name of the next segment.
     this.#nextSequenceNumber = 1 + (sequenceNumberOf(file.name) ?? this.#nextSequenceNumber)
     return file
   }

@@ -28,13 +28,16 @@ export interface Segment {
   readonly header: SegmentHeader
   /** The time at which the segment was started, in milliseconds since the Unix epoch. */
   readonly time: number
-  /** The number of valid bytes. */
+  /**
+   * The number of bytes at the start of the file that are valid. Any later bytes are from an
+   * incomplete write and are ignored.
+   */
   readonly validSize: number
   /** The last complete revision, or `header.after` if the segment has none. */
   readonly lastRevision: number
   /**
    * The result of scanning the segment. It is present only if no later header records the segment's
-   * extent, as for the last segment.
+   * valid size and last revision, as for the last segment.
    */
   readonly scan?: SegmentScan
 }
@@ -153,7 +156,10 @@ async function readSegmentHeaders(
   return segments
 }
 
-/** Headers are read concurrently because an S3 round trip costs as much as reading 1 MB. */
+/**
+ * The number of segment headers that are read concurrently. Reading them one by one would be slow,
+ * because an S3 round trip takes as long as reading 1 MB.
+ */
 const headerReadConcurrency = 32
 
 /**
@@ -182,8 +188,8 @@ async function readSegmentHeader(
 }
 
 /**
- * Returns the extent of a segment from the header of the next one, or by scanning it if no header
- * records it.
+ * Returns the valid size and last revision of a segment. They come from the header of the next
+ * segment if it records them, and otherwise from a scan of the segment.
  */
 async function findExtent(
   store: Store,
@@ -245,7 +251,8 @@ async function scanSegment(
   let time = 0
   for await (const chunk of readFrameChunks(handle, { file: `${store.name}/${name}` })) {
     const { validSize: position } = scan
-    // Add a seek point only if no revision continues from the previous chunk.
+    // A seek point is a file offset at which a reader can start. Add one at the start of this chunk
+    // only if no revision continues from the previous chunk.
     if (position === chunk.position) {
       seekPoints.push({ position, time, lastRevision: scan.lastRevision, sample: scan.sample })
     }

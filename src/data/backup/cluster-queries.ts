@@ -31,7 +31,10 @@ export interface ClusterPosition {
 /** A working cluster responds within this time, even if it has to elect a leader first. */
 const requestTimeoutMs = 5000
 
-/** How far a backup has recorded a cluster. See `ClusterPosition` for the first two fields. */
+/**
+ * The position up to which a backup has recorded a cluster. `clusterId` and `appliedIndexOffset`
+ * have the same meaning as in `ClusterPosition`.
+ */
 export interface RecordedPosition {
   readonly clusterId: string
   readonly appliedIndexOffset: number
@@ -74,10 +77,10 @@ interface PositionQuery {
 }
 
 /**
- * Returns the cluster's position. A member can briefly report less than the backup has recorded: it
- * reads its applied index before its revision, it may lag, and it replays its log after a restart.
- * The request is therefore repeated while the position does not match `recorded`, unless the
- * cluster ID differs.
+ * Returns the cluster's position. A member's position can briefly appear to be behind `recorded`,
+ * for three reasons: the member reads its applied index before its revision, it may lag behind the
+ * leader, and it replays its log after a restart. The request is therefore repeated while the
+ * position does not match `recorded`, unless the cluster ID differs.
  */
 export async function fetchClusterPosition(
   { connection, clock }: { connection: Pick<BackupConnection, 'maintenance'>; clock: Clock },
@@ -117,9 +120,9 @@ export async function fetchRevision(
 }
 
 /**
- * Returns the revision of the last compaction, or -1 if there was none. `knownRevision` is the last
- * compaction that the caller knows of, or -1. If that revision is still readable, there has been no
- * later one.
+ * Returns the revision of the last compaction, or -1 if there was none. `knownRevision` is the
+ * revision of the last compaction that the caller knows of, or -1. If that revision is still
+ * readable, there has been no later compaction.
  */
 export async function fetchCompactRevision(
   connection: BackupConnection,
@@ -134,7 +137,8 @@ export async function fetchCompactRevision(
   } catch (error) {
     if (!(error instanceof EtcdError) || error.code !== 'compacted') throw error
   }
-  // Only a watch reports the compaction revision, and it does so immediately.
+  // The error of a read does not include the compaction revision. A watch from revision 1 is
+  // canceled immediately, and its response does include it.
   for await (const response of connection.watch(
     { key: openEnd, start_revision: '1' },
     { signal },

@@ -28,9 +28,10 @@ export const frameKind = {
   /** The granted TTLs of leases, in seconds. */
   leases: 0x4c,
   /**
-   * Sorted keys with the offsets of their records. This kind appears only in key indexes, as do
-   * `directory` (the offset and first key of each `keys` frame) and `end` (the offset of the
-   * directory).
+   * Sorted keys with the offsets of their records. This kind appears only in key indexes.
+   *
+   * Key indexes also use the next two kinds. A `directory` frame lists the offset and first key of
+   * each `keys` frame. An `end` frame holds the offset of the `directory` frame.
    */
   keys: 0x4b,
   directory: 0x44,
@@ -40,10 +41,9 @@ export const frameKind = {
 export interface Frame {
   readonly kind: number
   readonly time: number
-  /**
-   * The offset of the frame's content in the bytes of its chunk. `to` is the end of the content.
-   */
+  /** The offset at which the frame's content starts in `FrameChunk.bytes`. */
   readonly from: number
+  /** The offset at which the frame's content ends in `FrameChunk.bytes`. */
   readonly to: number
 }
 

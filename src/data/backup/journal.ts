@@ -46,8 +46,9 @@ export interface BackupPosition extends RecordedPosition {
 }
 
 /**
- * The position that is visible to readers. It includes the newest sample whose revision the stored
- * changes have reached.
+ * The part of the backup's position that readers of the store can already see. `reachedSample` is
+ * the newest sample whose revision is among the stored changes, so the backup is complete up to
+ * that sample's time.
  */
 export type BackupProgress = Pick<
   BackupPosition,
@@ -63,8 +64,8 @@ export type BackupProgress = Pick<
 const maxPendingProgress = 1000
 
 /**
- * A new segment is started above this size, which is large enough to be worth a file and small
- * enough to read quickly.
+ * The size above which a new segment is started. It is large enough to keep the number of files
+ * low, and small enough for one segment to be read quickly.
  */
 export const maxSegmentBytes = 64 * 1024 * 1024
 const diskFullRetryMs = 1000
@@ -161,8 +162,9 @@ export class Journal {
   write({ changes, isComplete }: ChangeBatch): Promise<void> {
     return this.#enqueue(async () => {
       const position = this.#requiredPosition
-      // After an incomplete batch, this batch may either continue that revision or start the next
-      // one, so compare with the revision of that batch.
+      // If the previous batch was incomplete, this batch may either continue its revision or start
+      // the next one. In that case, check against the incomplete revision instead of the last
+      // complete one.
       checkConsecutive(
         this.#isRevisionComplete
           ? position.lastRevision

@@ -1,8 +1,10 @@
 // This module reads everything that a backup has recorded about a range of keys: first the old
 // revisions that the oldest snapshot still contains, then every later change with the time at which
-// it happened. The later changes come from segments (files of changes), which are grouped into runs
-// without missing revisions; after a gap, reading continues with the first snapshot of the next
-// run. Times are estimated from samples, which record the cluster's revision at a point in time.
+// it happened.
+//
+// The later changes come from segments (files of changes). A run is a sequence of segments with no
+// revisions missing. After a gap, reading continues with the first snapshot of the next run. Times
+// are estimated from samples, which record the cluster's revision at a point in time.
 import { type Change, KeyValueView } from '../../protocol/etcd/key-value-view.js'
 import { decodeRevision, revisionKeySize, tombstoneKeySize } from '../../storage/schema.js'
 import { readRecordChanges } from '../snapshot/changes.js'
@@ -26,8 +28,8 @@ export interface KeyHistoryOptions {
 }
 
 /**
- * Yields the changes to the keys in revision order. `runs` must belong to one history and be sorted
- * oldest first.
+ * Yields the changes to the keys in revision order. `runs` must belong to one history (the cluster
+ * was not restored between them) and be sorted oldest first.
  */
 export async function* readKeyHistory(
   store: Store,
@@ -128,8 +130,9 @@ async function findIndexEntries(
 }
 
 /**
- * Returns whether the cluster already had some changes of the next segment before that segment was
- * started. The samples that date those changes are then in this segment.
+ * Returns whether the cluster had already made some of the changes in `next` before `next` was
+ * started. The samples that give the times of those changes are then in the segment before it,
+ * which is the first argument.
  */
 const hasSamplesForNext = ({ lastRevision }: Segment, next: Segment | undefined): boolean =>
   (next?.header.sample?.revision ?? 0) > lastRevision

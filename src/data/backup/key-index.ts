@@ -27,11 +27,14 @@ import { encodeFrame, frameHeaderSize, frameKind, readFrame } from './frames.js'
 import { readChangeBlocks } from './records.js'
 import type { AppendOnlyFile, Store } from './store.js'
 
-/** The number of records per table. Most segments fit into one table, which takes 20 MB to sort. */
+/**
+ * The number of records per table. Most segments fit into one table, and sorting a full table takes
+ * 20 MB of memory.
+ */
 const defaultTableRecords = 400_000
 /**
- * The most bytes of the indexed file that one table covers, because its keys must also fit into
- * memory.
+ * The maximum number of bytes of the indexed file that one table covers. Besides the record limit,
+ * this is needed so that a table with very long keys still fits into memory.
  */
 const maxTableBytes = 96 * 1024 * 1024
 const keysPerFrame = 1024
@@ -209,7 +212,8 @@ export async function writeIndex(
   const name = indexFileName(finished.name)
   const file = await store.create(name).catch(async (error) => {
     if (error.code !== 'EEXIST') throw error
-    // A backup agent was killed while it wrote this index.
+    // The existing file is not a valid index, as when a backup agent was killed while writing it,
+    // so replace it.
     await store.remove(name)
     return store.create(name)
   })

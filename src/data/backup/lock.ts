@@ -1,8 +1,11 @@
-// This module ensures that only one backup agent writes to a backup. In a directory, a lock file
-// names the owning process, so the lock of a killed process does not block others on the same
-// machine; an agent on another machine is detected when `ChainWriter` creates a file. A bucket has
-// no lock: a running agent is detected by its uploads, and an agent stops when a conditional write
-// shows that another one wrote first.
+// This module ensures that only one backup agent writes to a backup.
+//
+// In a directory, a lock file names the owning process, so the lock of a killed process does not
+// block other agents on the same machine. An agent on another machine is detected when
+// `ChainWriter` creates a file.
+//
+// An S3 bucket has no lock. A starting agent detects a running one by its uploads, and an agent
+// stops when a conditional write shows that another one wrote first.
 import path from 'node:path'
 import { pause } from '../../connection/retry.js'
 import type { Files } from '../../platform/files.js'

@@ -166,8 +166,9 @@ interface SegmentLocation {
 }
 
 /**
- * `Records.read` takes a single offset, so the snapshot and the segments are addressed as if they
- * were one large file. Returns the offset at which each segment starts in it.
+ * Returns each segment with its base offset. `Records.read` takes a single offset, so the snapshot
+ * and the segments are addressed as if they were one large file. A base offset is the position at
+ * which a segment starts in that combined file.
  */
 function assignBaseOffsets(start: number, segments: readonly Segment[]): SegmentLocation[] {
   let end = start

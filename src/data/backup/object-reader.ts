@@ -21,8 +21,8 @@ interface Chunk {
 }
 
 /**
- * The constructor's `reload` function lists the current parts of the file, which change when they
- * are merged.
+ * Reads one backup file from a bucket. The constructor takes a `reload` function that lists the
+ * file's objects again, because they change when the backup agent merges them.
  */
 export class ObjectReader implements FileHandle {
   readonly #bucket: Bucket

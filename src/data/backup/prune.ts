@@ -1,6 +1,6 @@
 // This module selects the files that a backup no longer needs for its retention period: the oldest
-// snapshots, each with the changes up to the next snapshot. The newest snapshot is always kept, and
-// so is everything from the snapshot that was last verified against the cluster.
+// snapshots, each with the changes up to the next snapshot. The newest snapshot is always kept. The
+// snapshot that was last verified against the cluster is kept too, along with everything after it.
 import type { Chain } from './chain.js'
 import { fileKindOf, indexedFileName } from './file-names.js'
 import type { StoredFile } from './store.js'

@@ -53,17 +53,16 @@ function keyFieldOf(bytes: Buffer, from: number, to: number): Buffer {
 export class ChangeBlock implements RecordBlock {
   readonly bytes: Buffer
   readonly #baseOffset: number
-  /**
-   * For each record, the offset at which its revision starts and the offset at which the record
-   * ends.
-   */
+  /** For each record, the offset in `bytes` at which its revision starts. */
   readonly #starts: number[] = []
+  /** For each record, the offset in `bytes` at which it ends. */
   readonly #ends: number[] = []
   readonly #deletions: boolean[] = []
 
   /**
    * Includes only records after revision `after`. `Records.read` addresses several files as if they
-   * were one large file, and `baseOffset` is the offset at which this file starts in it.
+   * were one large file, and `baseOffset` is the position at which `file` starts in that combined
+   * file.
    */
   constructor(
     chunk: FrameChunk,

@@ -2,9 +2,9 @@
 // of etcd's `key` bucket and the settings of a matching database (users, roles and the cluster
 // version).
 //
-// The result is compacted at the same revision as the original cluster. With all the history of a
-// backup, it could exceed the quota of the cluster that is restored from it. Alarms are omitted,
-// since the new cluster has free space.
+// The snapshot is compacted at the same revision as the original cluster. If it kept all the
+// history of a backup, it could exceed the quota of the cluster that is restored from it. Alarms
+// are omitted, since the new cluster has free space.
 import path from 'node:path'
 import type { Files } from '../../platform/files.js'
 import { readVarint64 } from '../../protocol/etcd/varint.js'

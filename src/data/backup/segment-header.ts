@@ -1,8 +1,9 @@
 // This module encodes and decodes the header of a segment (a `.changes` file of a continuous
-// backup). The header records which history of which cluster the segment belongs to, the revision
-// after which it starts, how much of the previous segment is valid, and which snapshot has been
-// completed. A header describes only earlier files, never the contents of its own segment, so the
-// valid length of a segment whose writer was killed is recorded by the next one.
+// backup). The header records the cluster and the history (sequence of revisions) that the segment
+// belongs to, the revision after which it starts, how much of the previous segment is valid, and
+// which snapshot has been completed. A header is written first and never updated, so it cannot
+// describe the contents of its own segment. The valid size of a segment is therefore recorded in
+// the header of the next one.
 import { CorruptionError } from '../../storage/errors.js'
 
 /** The first frame of a segment, which links the segment to the earlier files of the backup. */

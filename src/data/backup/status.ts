@@ -20,13 +20,18 @@ export interface BackupStatus {
   readonly lagRevisions: number
   readonly snapshots: readonly SnapshotInfo[]
   /**
-   * The revision ranges that are lost. Only the newest history counts; a new history starts
-   * whenever the cluster is restored or replaced.
+   * The revision ranges that are lost. Only the newest history is considered. A history is one
+   * unbroken sequence of revisions, and a new one starts whenever the cluster is restored or
+   * replaced.
    */
   readonly gaps: readonly RevisionRange[]
   readonly historyCount: number
   readonly fileCount: number
   readonly sizeBytes: number
+  /**
+   * The last successful comparison of the backup with its cluster, or undefined if there has been
+   * none.
+   */
   readonly verification: Verification | undefined
   readonly problems: readonly string[]
 }

@@ -1,6 +1,6 @@
-// `Store` is the storage that holds a backup: a sorted list of named files. It requires only what
-// an S3 bucket can do too: files are never renamed, and a finished file never changes. A copy made
-// at any time is therefore a valid backup.
+// `Store` is the storage that holds a backup: a sorted list of named files. It requires only
+// operations that an S3 bucket also supports: files are never renamed, and a finished file never
+// changes. A copy of the store made at any time is therefore a valid backup.
 //
 // A file's name does not show whether it is finished. That is recorded in the header of a later
 // segment (a file of changes); see `readChain`.
@@ -11,8 +11,9 @@ export interface StoredFile {
   readonly name: string
   readonly size: number
   /**
-   * Set only in a bucket, where a file consists of several objects: the name of the object that
-   * should follow the first `size` bytes but is missing, although later ones exist.
+   * The name of a missing object in the middle of the file. In a bucket, a file consists of several
+   * objects. This field is set if the object that should follow the first `size` bytes is missing
+   * although later ones exist.
    */
   readonly missingPartName?: string
 }
@@ -24,7 +25,10 @@ export interface AppendOnlyFile {
   readonly size: number
   /** How many of those bytes are visible to readers. If it is absent, all of them are. */
   readonly uploadedSize?: number
-  /** If this fails, the next call overwrites any bytes that it wrote. */
+  /**
+   * Appends `chunks` to the file. If a call fails, the next call overwrites any bytes that the
+   * failed one wrote.
+   */
   append(chunks: readonly Uint8Array[]): Promise<void>
   /** Resolves when all appended bytes would survive a power failure. */
   sync(): Promise<void>

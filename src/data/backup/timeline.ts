@@ -16,8 +16,9 @@ import type { RevisionSample } from './segment-header.js'
 import type { Store } from './store.js'
 
 /**
- * A time between two samples with different revisions is resolved only if they are at most this far
- * apart. The same limit applies to a time after the last sample.
+ * The longest gap between samples that still allows a time to be mapped to a revision. It applies
+ * to a time between two samples with different revisions, and to the distance from the last sample
+ * to a later time.
  */
 const maxSampleGapMs = 10_000
 

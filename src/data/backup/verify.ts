@@ -1,8 +1,8 @@
 // This module verifies that a backup is readable and matches its cluster. `verifyBackup` first
 // checks each snapshot by itself. It then rebuilds each snapshot from the previous one and the
-// changes in between, where the backup has them all. Both must have the same hash, which shows that
-// every change is readable and none is missing. `compareWithCluster` compares the backup's hash
-// with that of the running cluster.
+// changes in between, where the backup has them all. The rebuilt and the stored snapshot must have
+// the same hash, which shows that every change is readable and none is missing.
+// `compareWithCluster` compares the backup's hash with that of the running cluster.
 import type { Connection } from '../../connection/connection.js'
 import type { Files } from '../../platform/files.js'
 import { hashRecords } from '../snapshot/hashkv.js'
@@ -53,8 +53,9 @@ export async function verifyBackup(deps: VerifyDeps): Promise<VerifyResult> {
         revision: lastRevisionOf(run),
         compactRevision: snapshot.compactRevision,
       }
-      // Skip a snapshot that the recorded changes do not lead to. The member that supplied it may
-      // have been ahead of them, or behind the previous snapshot.
+      // Skip a snapshot that cannot be rebuilt from the recorded changes. The member that supplied
+      // the snapshot may have been ahead of the last recorded change, or behind the previous
+      // snapshot.
       if (target.revision > lastRevisionOf(run) || target.revision < snapshot.revision) continue
       onStep(`changes since ${snapshot.file}`)
       const problem = await findReplayProblem(store, run, { snapshot, next }).catch(messageOf)

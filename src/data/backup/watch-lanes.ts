@@ -16,8 +16,8 @@ const revisionsPerLane = 1000
 const minLagRevisions = 3000
 const maxLanes = 33
 /**
- * No lanes are added while this much is buffered, because large values are better read
- * sequentially.
+ * No lanes are added while more than this many bytes are buffered, because large values are better
+ * read sequentially.
  */
 const maxBufferedBytes = 64 * 1024 * 1024
 

@@ -99,8 +99,8 @@ export async function applyChanges(
 
 /**
  * Returns the first key that this user may not write, or undefined if all are allowed. etcd checks
- * the permissions of a whole transaction before executing it, so a transaction whose comparison is
- * always false tests them without changing anything.
+ * the permissions of a whole transaction before executing it. A transaction whose comparison is
+ * always false therefore tests the permissions without changing anything.
  */
 export async function findDeniedKey(
   connection: Pick<Connection, 'kv'>,

@@ -17,7 +17,7 @@ export interface BackupTimes {
   readonly coveredRanges: readonly RevisionRange[]
   /** The revisions of the snapshots. */
   readonly snapshotRevisions: readonly number[]
-  /** The times at which the cluster was observed at each revision, oldest first. */
+  /** Pairs of a time and the revision that the cluster had at that time, oldest first. */
   readonly samples: readonly RevisionSample[]
 }
 

@@ -54,8 +54,8 @@ export async function* readClusterChanges(
 }
 
 /**
- * Returns the revision at which the watch can stop. For a single existing key this is its mod
- * revision; otherwise the last change is unknown and the source's revision is used.
+ * Returns the revision at which the watch can stop. For a single existing key, that is the key's
+ * mod revision. Otherwise the last change is unknown, and the source's revision is used.
  */
 async function findWatchEnd(
   source: RevisionReader,

@@ -60,8 +60,8 @@ const firstPageSizeDefault = 1000
 
 /**
  * With fewer keys than this in the range, comparing them all is faster than finding the changed
- * ones with a watch. Old etcd versions do not signal when a watch has caught up, so its end must be
- * waited for.
+ * ones with a watch. The watch has a fixed cost, because old etcd versions do not signal that it
+ * has caught up, and the client has to wait instead.
  */
 const watchKeysMin = 20_000
 
@@ -81,17 +81,21 @@ const watchBytesPerKey = 100
 const watchDeadlineMs = 2000
 
 /**
- * The errors after which ranges are read one by one instead of in a transaction, which always
- * works. A member may allow fewer operations per transaction than the default, and some etcd
+ * The error codes after which ranges are no longer read in a transaction, but one by one, which
+ * always works. A member may allow fewer operations per transaction than the default, and some etcd
  * versions reject all transactions when the database is full.
  */
 const txnRejectionCodes: ReadonlySet<string> = new Set(['tooManyOps', 'noSpace', 'requestTooLarge'])
 
 /**
- * Kine (the etcd substitute of k3s) stores keys as SQL text, so every key lies between these two
- * bounds.
+ * The smallest key that Kine (the etcd substitute of k3s) can hold. Kine stores keys as SQL text,
+ * so a key cannot start with a NUL byte.
  */
 const kineFirstKey = Buffer.of(1)
+/**
+ * A range end that is greater than every key that Kine can hold. It replaces an open range end,
+ * which Kine does not support.
+ */
 const kineRangeEnd = Buffer.of(0xff)
 
 const isOpenEnded = ({ range_end: end }: DeepPartial<RangeRequest>): boolean =>
@@ -148,9 +152,9 @@ class ClusterSource implements Source {
   }
 
   /**
-   * Returns the oldest readable revision. etcd reports it only to a watch that starts before it. A
-   * range read at revision 1 is tried first, because without a compaction that watch would make the
-   * server read its whole history.
+   * Returns the oldest readable revision. etcd reports that revision only in the error of a watch
+   * that starts at a compacted one. If nothing has been compacted, such a watch would make the
+   * server read its whole history, so a range read at revision 1 is tried first.
    */
   async oldestRevision(): Promise<number> {
     const { connection, call } = this.#deps
@@ -255,8 +259,9 @@ class ClusterSource implements Source {
 
   async countKeys(ranges: readonly KeyRange[]): Promise<number[]> {
     const requests = ranges.map((range) => ({ ...range, count_only: true }))
-    // Many ranges are counted in transactions, which fail as a whole if one range is denied. That
-    // is safe, because such a list comes from a directory that the user has just listed.
+    // A long list of ranges is counted in transactions. A transaction fails as a whole if the user
+    // may not read one of its ranges. That does not happen in practice, because a long list comes
+    // from a directory that the user has just listed.
     const isMany = ranges.length > inFlightMax
     const responses = isMany
       ? this.#rangeMany(requests)
@@ -379,10 +384,10 @@ class ClusterSource implements Source {
   }
 
   /**
-   * Like `#range`, but returns an empty response for a single key that the user may not read. A
-   * directory includes the key with its own name (`/app`), which a role for the keys below it
-   * (`/app/`) does not cover; to such a user that key does not exist. A denied range is still an
-   * error.
+   * Like `#range`, but returns an empty response for a single key that the user may not read.
+   * Reading the directory `/app` includes the key `/app` itself, which a permission for the prefix
+   * `/app/` does not cover. For a user with only that permission, the key is treated as missing. A
+   * denied range is still an error.
    */
   readonly #rangeIfPermitted = async (
     request: DeepPartial<RangeRequest>,

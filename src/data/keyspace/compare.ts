@@ -42,8 +42,9 @@ export async function* compareSources(
   range: KeyRange,
   options: CompareOptions = {},
 ): AsyncGenerator<readonly Difference[], void, undefined> {
-  // If only one side is a running cluster, get the changed keys from the other side: a backup can
-  // recognize its cluster, but a cluster cannot recognize its backup.
+  // If only one side is a running cluster, get the changed keys from the other side. A backup can
+  // check that it was taken from a given cluster, whereas a cluster has no information about its
+  // backups.
   const [one, other] = before.liveCluster === undefined ? [before, after] : [after, before]
   const changedKeys = await one.findChangedKeys?.(range, other)
   if (changedKeys !== undefined) {

@@ -125,7 +125,8 @@ export async function openExportFile(
         if (isPastRange) return
       }
       // The file no longer has its last line, so it was truncated after it was validated. Fail,
-      // because --prune would delete the keys that are now missing.
+      // because `import --prune` would otherwise delete the keys that are now missing from the
+      // file.
       throw new SourceError(`${name} was changed while it was read`)
     },
   })
@@ -245,8 +246,8 @@ export const lineError = (name: string, line: number, problem: string): SourceEr
 
 /**
  * Matches a line with only a key and a value, neither containing escapes. Most lines are like that
- * and can skip JSON.parse(), which takes twice as long and retains short strings until memory is
- * full.
+ * and can skip `JSON.parse()`. That function takes twice as long, and the short strings that it
+ * creates are not freed until memory is nearly full.
  */
 const simpleRowPattern = /^\{"key":"([^"\\\p{Cc}]*)","value":"([^"\\\p{Cc}]*)"\}\r?$/u
 
@@ -264,7 +265,7 @@ export function parseJsonLine(
     if (typeof value === 'object' && value !== null && !Array.isArray(value))
       return value as RowFields
   } catch {
-    // The error is thrown below.
+    // Invalid JSON is rejected by the `throw` below.
   }
   throw lineError(name, line, 'it is not a JSON object')
 }

@@ -30,8 +30,9 @@ export function createExportSource({ revision, ttls, ...contents }: ExportConten
   return {
     ...contents,
     keyValues: (range, options) => filterBatches(keyValues(range, options), options),
-    // Exported keys have no revisions. The new object `{}` differs from the timeline of every other
-    // source, so comparisons use values instead of revisions.
+    // Two sources with the same `timeline` are compared by mod revision, but exported keys have no
+    // revisions. A new object differs from the timeline of every other source, so an export is
+    // always compared by value.
     timeline: {},
     revision: async () => revision,
     changes() {

@@ -23,8 +23,8 @@ const [valueMarker, emptyMarker, continuationMarker] = ['%value', '%empty', '%mo
 const nameBytesMax = 140
 
 /**
- * Returns the file path, as a list of names, for a key relative to the exported directory. Pass
- * undefined for the key that has the directory's own name.
+ * Returns the file path, as a list of names, for a key relative to the exported prefix. Pass
+ * undefined for the key that equals the prefix itself.
  */
 export function keyToFileNames(key: Buffer | undefined, separator: Buffer): string[] {
   if (key === undefined) return [valueMarker]
@@ -32,8 +32,8 @@ export function keyToFileNames(key: Buffer | undefined, separator: Buffer): stri
 }
 
 /**
- * The name of the file that holds a key's value when other keys exist below it, so that its own
- * name is a directory.
+ * The name of the file that holds a key's value when other keys exist below that key. The key's own
+ * name is then taken by a directory, which contains this file.
  */
 export const valueFileName = valueMarker
 
@@ -167,7 +167,7 @@ function decodeName(name: string): Buffer | undefined {
  * keys, the final line ending that editors add to a file is removed on reading.
  */
 export const metadataFileName = '%export.jsonl'
-/** The name under which an export is written while it is in progress. */
+/** The name of the subdirectory in which an export is written until it is complete. */
 export const stagingName = '%new'
 
 /**

@@ -1,13 +1,14 @@
-// This module supports comparing a continuous backup with a running cluster. It verifies that the
-// cluster is still the one whose changes the backup holds, and finds the keys that changed after
-// the backup's last revision. Those are found with a watch:
+// This module supports comparing a revision of a continuous backup with a running cluster. It
+// verifies that the cluster is still the one whose changes the backup holds, and uses a watch to
+// find the keys that changed after the backup's last revision:
 //
-//     revisions        compared one ─────── last in backup ─────── cluster's
-//     changes from     ├──── the backup ──────────┤
-//                                                 ├──── the watch ─────┤
+//     revision           compared ──────── last in backup ──────── cluster's current
+//     changes read from  ├───── the backup ──────┤
+//                                                ├────── the watch ──────┤
 //
-// The watch starts at the backup's last revision, so both have that revision. If its changes
-// differ, the cluster has a different history and the result is discarded.
+// The watch starts at the backup's last revision, so the backup and the watch both supply the
+// changes of that revision. If they disagree, the cluster has a different history (for example, it
+// was restored), and the result is discarded.
 
 import { openEnd } from '../../connection/key-range.js'
 import type { PastSpan } from '../../connection/past-events.js'
@@ -32,8 +33,9 @@ import { findChangedKeysByWatch } from './touched-keys.js'
 const watchBytesMax = 16 * 1024 * 1024
 
 /**
- * The maximum number of status requests to check the cluster's position. For a restored cluster
- * they never match, and more of them would take longer than comparing all keys.
+ * The maximum number of status requests for checking that the cluster's position matches the
+ * backup. A restored cluster never matches, and more attempts would take longer than comparing all
+ * keys.
  */
 const statusAttemptsMax = 3
 
@@ -77,8 +79,9 @@ export async function findKeysChangedSinceBackup(
     return undefined
   const lastRevisionChanges: Change[] = []
   async function* readChanges(span: PastSpan) {
-    // This read fails if the revision before the span was compacted. The compaction may then have
-    // removed a deletion at the first revision, and the watch would wait for it in vain.
+    // This read fails if the revision before `span.from` was compacted. The compaction may then
+    // have removed a deletion at `span.from`, and the watch would wait for an event that never
+    // arrives.
     await connection.rangeRaw({ key: openEnd, revision: String(span.from - 1) }, callOptions)
     for await (const changes of connection.pastEvents(span, callOptions)) {
       lastRevisionChanges.push(...changes.filter((change) => change.revision === span.from))

@@ -3,8 +3,9 @@
 // never `/application`.
 //
 // Keys are split into path segments at a separator. A separator at the very start of a segment
-// belongs to that segment. Most keys start with one, so the root directory would otherwise list a
-// single entry with an empty name. For the key `/app/db/host`:
+// belongs to that segment. Without this rule, the root directory would list a single entry with an
+// empty name, because most keys start with a separator. The key `/app/db/host` appears as these
+// entries:
 //
 //     directory    entry
 //     (root)       /app/
@@ -57,8 +58,9 @@ const endsWith = (bytes: Buffer, end: Buffer): boolean =>
   bytes.length >= end.length && startsWith(bytes, end, bytes.length - end.length)
 
 /**
- * Returns the prefix that replaces `from` when keys are copied to `to`. Both `new` and `new/` name
- * the same destination, so that two path segments are never joined:
+ * Returns the prefix that replaces `from` when keys are copied to `to`. A trailing separator is
+ * added to or removed from `to` to match `from`, so `new` and `new/` name the same destination, and
+ * `app/a` never becomes `newa`:
  *
  *     from     to     effect
  *     app      new    app/a becomes new/a

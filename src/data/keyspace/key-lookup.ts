@@ -86,8 +86,8 @@ export interface RangeReader {
 export const operationsMax = 128
 
 /**
- * The number of keys in the first batch, when the value sizes are still unknown, and the maximum in
- * any batch.
+ * The number of keys in the first batch, when the value sizes are still unknown (`firstBatchKeys`),
+ * and the maximum number of keys in any batch (`batchKeysMax`).
  */
 const [firstBatchKeys, batchKeysMax] = [operationsMax, 4096]
 
@@ -97,7 +97,10 @@ const [firstBatchKeys, batchKeysMax] = [operationsMax, 4096]
  */
 const individualKeysMax = 8 * operationsMax
 
-/** For fewer keys, a range read is not worth the risk that other keys lie between them. */
+/**
+ * The minimum number of keys that are read as one range. For fewer keys, a range read is not worth
+ * the risk that other keys lie between them.
+ */
 const rangeKeysMin = 16
 
 /** After a range read has met too many other keys, this many batches are requested key by key. */

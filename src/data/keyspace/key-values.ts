@@ -1,6 +1,6 @@
 // This module reads key-values from encoded RangeResponse messages, and encodes key-values that do
-// not come from a store. There may be millions of either, so it works directly on the protobuf
-// bytes.
+// not come from an etcd store, such as those of an export. There may be millions of key-values, so
+// the module works directly on the protobuf bytes.
 
 import { bytesFieldSize, writeBytesField } from '../../protocol/etcd/field-writer.js'
 import { KeyValueView } from '../../protocol/etcd/key-value-view.js'

@@ -64,8 +64,8 @@ interface DfaState {
 const nfaNodesMax = 10_000
 
 /**
- * The maximum number of cached DFA states, and of entries in each cache of characters. A cache is
- * cleared when it is full.
+ * The maximum number of cached DFA states. The same limit applies to each cache that is indexed by
+ * character. A cache is cleared when it is full.
  */
 const statesMax = 2000
 

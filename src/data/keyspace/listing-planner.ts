@@ -1,17 +1,20 @@
 // `ListingPlanner` chooses the key ranges to query so that a directory whose subdirectories hold
 // many keys can be listed with few requests. It only plans; the caller sends the queries.
 //
-// A gap is a key range that has not been read yet. Once `name00/` is known, everything after it is
-// a gap, which is split into ranges where subdirectories are likely to end (`guessSplitKeys`). One
-// query fetches the first keys of every range:
+// A gap is a key range that has not been read yet. For example, once the subdirectory `name00/` has
+// been found, everything after it is a gap. The gap is split into ranges at the points where
+// subdirectories are likely to end (`guessSplitKeys`). One query fetches the first keys of every
+// range:
 //
 //     range ends after      name01/    name02/    …    name99/    (the rest)
 //     first key is in       name01/    name02/         (no key)   (no key)
 //
 // If the first key of a range belongs to the subdirectory at the end of that range, the range holds
-// no other entry; what remains of the other ranges is split again. The number of queried ranges is
-// therefore proportional to the number of entries. etcd counts all keys of a range for each
-// response, so with narrow ranges it counts each key a few times instead of once per entry.
+// no other entry. The unread parts of the other ranges are split again. The number of queried
+// ranges is therefore proportional to the number of entries.
+//
+// Narrow ranges also save work on the server. etcd counts all keys of a range for each response, so
+// with one wide range per entry it would count the same keys over and over.
 import { type KeyRange, openEnd, prefixEnd } from '../../connection/key-range.js'
 import { startsWith } from './key-directory.js'
 import type { FirstKeys } from './source.js'
@@ -20,8 +23,8 @@ import type { FirstKeys } from './source.js'
 interface Gap {
   readonly range: KeyRange
   /**
-   * Whether the subdirectories here have few keys each, so that reading all keys is faster than
-   * querying the first key of each.
+   * Whether the subdirectories in this gap have few keys each, so that reading all keys is faster
+   * than querying the first key of each.
    */
   readonly isDense: boolean
 }
@@ -47,21 +50,21 @@ export type FindSubdirectory = (key: Buffer) => Subdirectory | undefined
 const gapsMax = 128
 
 /**
- * A query takes no further ranges once their start keys, plus the keys found between them that are
- * not yet returned, exceed this size.
+ * The size limit of a query. It covers the start keys of the ranges, and the keys that were already
+ * found between those ranges but have not been returned to the caller yet.
  */
 const bytesMax = 1024 * 1024
 
 /**
- * The gap after a subdirectory with a longer path is not split, because the split keys would be up
- * to 127 copies of that path.
+ * The maximum length of a subdirectory's path for which the gap after the subdirectory is split.
+ * Splitting creates up to 127 keys that are as long as that path.
  */
 const splitPathBytesMax = 1024
 
 /**
- * The number of keys to fetch per range, which doubles with each query from the initial value to
- * the maximum. If the first queries do not find everything, there may be very many small
- * subdirectories, and it takes more keys to detect that.
+ * The initial and the maximum number of keys to fetch per range. The number doubles with each
+ * query. If the first queries do not find everything, there may be very many small subdirectories,
+ * and it takes more keys to detect that.
  */
 const [keysPerRangeInitial, keysPerRangeMax] = [4, 32]
 
@@ -218,9 +221,9 @@ const isDigit = (byte: number | undefined): boolean =>
   byte !== undefined && byte >= zero && byte <= nine
 
 /**
- * Returns split keys made by incrementing the number at the end of the name. Each sorts after all
- * keys of the subdirectory with that number. If at most `max` higher numbers of the same length
- * exist, all are used; otherwise a few of each magnitude:
+ * Returns split keys made by incrementing the number at the end of the name. Each split key sorts
+ * after all keys of the subdirectory with that number. If at most `max` higher numbers with as many
+ * digits exist, all of them are used. Otherwise, a few of each magnitude are used:
  *
  *     known       split after
  *     00017/      00018/ 00019/   00020/ 00030/ … 00090/   00100/ … 00900/   01000/ … 90000/

@@ -1,7 +1,7 @@
 // This module supplements the history of a running cluster from its continuous backup, which has
 // the changes that the cluster has compacted and the time of every change. Reading weeks of backup
-// would take minutes, so only the newest part is used. To read all of it, the user opens the backup
-// as a source of its own.
+// would take minutes, so only the newest part is used. To read the whole backup, the user names it
+// with --from.
 
 import type { Connection } from '../../connection/connection.js'
 import type { KeyRange } from '../../connection/key-range.js'
@@ -47,7 +47,7 @@ const readBytesMax = 512 * 1024 * 1024
 
 /**
  * Returns the backup's changes to `range` up to `revision`. Returns undefined if the backup is
- * unavailable, or does not match the cluster because that was restored or replaced.
+ * unavailable, or if it no longer matches the cluster because the cluster was restored or replaced.
  */
 export async function readOlderChanges(
   deps: OlderChangesDeps,
@@ -56,8 +56,8 @@ export async function readOlderChanges(
 ): Promise<OlderChanges | undefined> {
   const { path, connection, clock, warn } = deps
   const consequence = 'times and compacted changes are missing'
-  // Only warn if the backup is damaged, has a newer format or is unreachable, because the cluster's
-  // own history is still available.
+  // A backup that is damaged, has a newer format or is unreachable causes a warning instead of an
+  // error, because the cluster's own history is still available.
   const backup = await openBackup(path, deps).catch((error) => {
     warn(`${error.message}: ${consequence}`)
     return undefined

@@ -11,8 +11,8 @@ import { type TextInput, textFromBuffer } from './text-lines.js'
 interface OpenExportOptions {
   files: Files
   /**
-   * Whether an export directory may lack some of its files. Users remove files on purpose, but if
-   * keys that are not in the export will be deleted (--prune), it must have them all.
+   * Whether an export directory may lack some of its files, which users sometimes remove on
+   * purpose. It must be false if keys that are missing from the export will be deleted (--prune).
    */
   mayLackFiles: boolean
   /** Opens other text formats. It is tried if a regular file is not an export. */

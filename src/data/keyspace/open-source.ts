@@ -80,8 +80,9 @@ async function openPathSource(deps: StoreDeps & Pick<OpenSourceDeps, 'clock'>, s
 }
 
 /**
- * A file name may itself contain `@`, as in `backup.db@1800`. Returns a spec for the file with that
- * literal name if it exists, because it takes precedence.
+ * Returns a spec for the file whose name includes the `@` suffix of `spec`, or undefined if there
+ * is no such file. For example, if a file is named `backup.db@1800`, it takes precedence over
+ * revision 1800 of `backup.db`.
  */
 async function literalPathSpec(spec: PathSpec, files: Files): Promise<PathSpec | undefined> {
   const moment = spec.time ?? spec.revision

@@ -1,8 +1,8 @@
 // This module speeds up reading the history of a key or prefix that has very many changes. etcd
 // sends an unsynced watcher 1,000 revisions at a time, and scans its whole store again before each
 // further batch. One scan serves all unsynced watchers, however. So if a later batch is slow to
-// arrive, the rest is read by many watches at once, each starting at a different revision. Over
-// time, with ▒▒▒▒ for one batch:
+// arrive, the rest is read by many watches at once, each starting at a different revision. In this
+// diagram, time runs from left to right, and ▒▒▒▒ is one batch:
 //
 //     one watch        ▒▒▒▒ ─── scan ─── ▒▒▒▒ ─── scan ─── ▒▒▒▒ ─── …
 //     many watches     ▒▒▒▒ ─── scan ─── ▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒
@@ -24,7 +24,9 @@ const pauseMs = 40
 
 const watchesMax = 64
 
-/** Each additional watch adds this fraction to the server's time for a single watch. */
+/**
+ * The server's extra time for each additional watch, as a fraction of its time for a single watch.
+ */
 const watchCost = 0.07
 
 /**
@@ -34,8 +36,8 @@ const watchCost = 0.07
 const roundMsMax = 2000
 
 /**
- * The number of watches is also limited so that the values of one round, which are buffered here
- * and in the server, take at most about this size.
+ * The number of watches is also limited so that the values of one round, which are buffered both in
+ * this process and in the server, take at most about this many bytes.
  */
 const bufferedBytesMax = 32 * 1024 * 1024
 

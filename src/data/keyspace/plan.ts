@@ -127,8 +127,9 @@ export function withReplacedPrefix(source: DesiredSource, { from, to }: Relocati
   }
   return {
     name: source.name,
-    // The new object `{}` differs from the timeline of every other source, so comparisons use
-    // values. The revisions of the renamed keys are unrelated to those in the target.
+    // Two sources with the same `timeline` are compared by mod revision, but the revisions of the
+    // renamed keys are unrelated to those in the target. A new object differs from every other
+    // timeline, so this view is always compared by value.
     timeline: {},
     async *keyValues({ key, range_end: end }: KeyRange, options: ReadOptions = {}) {
       const { isWanted = () => true, ...rest } = options

@@ -7,8 +7,9 @@
 //     ExportSource      a file or directory written by `export`
 //
 // A source returns everything at one revision, so concurrent writes never appear halfway through a
-// listing. Memory use does not grow with the number of keys: key-values arrive in batches that
-// share a buffer, and a caller that keeps one for long must copy it.
+// listing. Memory use does not grow with the number of keys, because key-values arrive in batches.
+// The key-values of a batch share a buffer, so a caller that keeps a key-value for long must copy
+// it.
 
 import type { Connection } from '../../connection/connection.js'
 import type { KeyRange } from '../../connection/key-range.js'
@@ -28,8 +29,9 @@ export interface ReadOptions {
   /** The default is 'keys'. */
   detail?: ReadDetail
   /**
-   * Skips the key-values for which it returns false, which saves allocating an object for each. The
-   * object passed to it is reused afterwards, unless it returns true.
+   * A filter: key-values for which it returns false are skipped, which saves allocating an object
+   * for each. When the filter returns false, the `kv` object is reused for the next key-value, so
+   * the filter must not keep it.
    */
   isWanted?: (kv: KeyValueView) => boolean
   /**
@@ -128,8 +130,8 @@ export interface Source {
    */
   changesUntil?(range: KeyRange, to: number): AsyncIterable<readonly Change[]> | undefined
   /**
-   * Set only for a running cluster. A backup uses it to check whether this is the cluster that it
-   * was made from.
+   * Set only for a running cluster. When a backup is compared with this source, the backup uses
+   * `liveCluster` to check that it was made from the same cluster.
    */
   readonly liveCluster?: LiveCluster
   /**

@@ -30,8 +30,8 @@ export interface SpanKeys {
 }
 
 /**
- * The maximum number of changes per span. More would take more memory than comparing all keys at
- * the ends of the span.
+ * The maximum number of changes per span. Tracking more would take more memory than comparing all
+ * keys before and after the span.
  */
 const changesMax = 300_000
 

@@ -97,9 +97,9 @@ const lookupKeysMax = 4096
 /** Returns a view of `source` that contains only `keys`. */
 export function restrictToKeys(source: ComparableSource, keys: Latin1Keys): ComparableSource {
   return {
-    // The new object `{}` differs from the timeline of every other source, so the comparison reads
-    // the values immediately instead of comparing revisions first. Most of these keys have changed
-    // anyway.
+    // Two sources with the same `timeline` are compared by mod revision first. A new object differs
+    // from every other timeline, so the comparison reads the values immediately. That saves a step,
+    // because most of these keys have changed anyway.
     timeline: {},
     async *keyValues(range, { detail = 'keys', isWanted = () => true } = {}) {
       const inRange = keysInRange(keys, range)

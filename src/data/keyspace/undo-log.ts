@@ -154,9 +154,9 @@ export class UndoWriter {
 }
 
 /**
- * Persisted format: the line of one key in an undo file. It is built by concatenation, because
- * creating objects for JSON.stringify() would take a tenth of the time of a command that writes
- * many keys.
+ * Persisted format: the line of one key in an undo file. The line is built by concatenation,
+ * because creating objects for `JSON.stringify()` would account for about a tenth of the running
+ * time of a command that writes many keys.
  */
 function formatEntry({ key, before, isDeleted }: UndoEntry, revision: number): string {
   const { value, lease = 0n } = before ?? {}

@@ -38,11 +38,15 @@ class CborReader {
   }
 
   /**
-   * Reads one data item. The top three bits of its first byte are the major type: 0 unsigned
-   * integer, 1 negative integer, 2 byte string, 3 text string, 4 array, 5 map, 6 tag, 7 simple
-   * value or float. The low five bits (`additionalInfo`) hold a value or length below 24; 24 to 27
-   * mean that it follows in 1, 2, 4 or 8 bytes. For major type 7, they mean 20 false, 21 true, 22
-   * null, 23 undefined, and 25 to 27 a float of 2, 4 or 8 bytes.
+   * Reads one data item. The top three bits of its first byte are the major type, and the low five
+   * bits are `additionalInfo`.
+   *
+   * The major types are: 0 unsigned integer, 1 negative integer, 2 byte string, 3 text string, 4
+   * array, 5 map, 6 tag, 7 simple value or float.
+   *
+   * For major types 0 to 6, an `additionalInfo` below 24 is the item's value or length, and 24 to
+   * 27 mean that this number follows in 1, 2, 4 or 8 bytes. For major type 7, it means: 20 false,
+   * 21 true, 22 null, 23 undefined, and 25 to 27 a float of 2, 4 or 8 bytes.
    */
   readItem(depth: number): Json {
     if (depth > depthMax) throw new RangeError(`an object nested deeper than ${depthMax} levels`)

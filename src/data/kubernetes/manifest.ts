@@ -41,8 +41,8 @@ export function toManifest(object: JsonObject): JsonObject {
 }
 
 /**
- * Removes `unknownFields` recursively, because fields that are known only by number cannot be
- * applied.
+ * Removes every `unknownFields` property, at any depth. That property holds protobuf fields that
+ * are known only by number, and those cannot be applied.
  */
 function withoutUnknownFields(object: JsonObject): JsonObject {
   const clean = (value: Json): Json =>

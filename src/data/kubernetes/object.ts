@@ -84,7 +84,7 @@ interface DecodeState {
 
 /**
  * Decodes an object whose kind is not in the schema. All kinds have the same metadata type, so the
- * one of ConfigMap is used for it.
+ * metadata is decoded with the schema of a ConfigMap's metadata.
  */
 function decodeUnknownKind(raw: Uint8Array, state: DecodeState): JsonObject {
   const rawFields = new Map(splitFields(raw))
@@ -224,10 +224,14 @@ function decodeValue(type: string, bytes: Uint8Array, state: DecodeState): Json 
 }
 
 /**
- * The decoder for each type letter of the schema: s string, b boolean, i integer, d double, y
- * bytes, x a list of strings in a wrapper message, T time, M time with microseconds, D duration, Q
- * quantity, I integer or string, F managed fields, R any object as JSON. Any other type is the
- * number of a message.
+ * The decoder for each type letter of the schema. Any type that is not listed is the number of a
+ * message.
+ *
+ *     s  string     y  bytes                                    D  duration
+ *     b  boolean    x  a list of strings in a wrapper message   Q  quantity
+ *     i  integer    T  time                                     I  integer or string
+ *     d  double     M  time with microseconds                   F  managed fields
+ *                                                               R  any object, as JSON
  */
 const decodersByType: Readonly<Record<string, (bytes: Uint8Array) => Json>> = {
   s: (bytes) => decoder.decode(bytes),

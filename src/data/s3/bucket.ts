@@ -124,8 +124,8 @@ class S3Bucket implements Bucket {
   }
 
   /**
-   * Returns whether the object's metadata has the value `marker`, which this client attached to one
-   * of its own writes.
+   * Returns whether the object's `markerHeader` metadata equals `marker`. This client attaches a
+   * unique marker to a write, so a match shows that the object came from that write.
    */
   async hasMarker(name: string, marker: string): Promise<boolean> {
     return (await this.#head(name)).headers.get(markerHeader) === marker

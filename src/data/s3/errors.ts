@@ -34,11 +34,9 @@ export interface S3Failure {
   /** The S3 error code, or empty if the server sent none. */
   code?: string
   message?: string
-  /**
-   * The bucket's actual region, if the server reported it. `requestedRegion` is the region that the
-   * request was signed for.
-   */
+  /** The bucket's actual region, if the server reported it. */
   region?: string | undefined
+  /** The region that the request was signed for. */
   requestedRegion: string
   accessKeyId: string
   hasRenewableCredentials?: boolean | undefined

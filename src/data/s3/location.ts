@@ -28,7 +28,8 @@ export function parseS3Location(text: string): S3Location | undefined {
   // Accept a single slash too, because `path.join()` collapses the two.
   const [, bucket, rest = ''] = /^s3:\/\/?([^/?]*)(.*)$/is.exec(text) ?? []
   if (bucket === undefined) return undefined
-  // The endpoint ends at an `@`. What follows is part of the name, or a point in time of a backup.
+  // The endpoint ends at an `@`, because a suffix such as `@14:05`, which selects a point in time
+  // of a backup, may follow it. The suffix stays part of the object name.
   const [, endpoint] = /\?endpoint=(https?:\/\/[^@]+)/.exec(rest) ?? []
   const name = rest.replace(`?endpoint=${endpoint}`, '').replace(/^\/+|\/+$/g, '')
   // Reject `.` and `..` segments, because URL normalization would make them refer to a different

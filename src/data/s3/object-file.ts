@@ -12,7 +12,10 @@ interface ObjectFileDeps {
   readonly cache: FileHandle
 }
 
-/** The size of one download. The latency of a request costs as much as transferring about 1 MB. */
+/**
+ * The size of one download. It is this large because the latency of a request is about as long as
+ * transferring 1 MB.
+ */
 export const blockSizeBytes = 2 * 1024 * 1024
 const readAheadBlocks = 3
 /** The maximum number of concurrent downloads. More would only use memory. */
@@ -23,8 +26,8 @@ export class ObjectFile implements Omit<FileHandle, 'write' | 'truncate'> {
   /** The pending and completed downloads, by block index. */
   readonly #blocks = new Map<number, Promise<void>>()
   /**
-   * Downloads are spread over several queues, each of which runs one at a time. This holds the last
-   * download of each queue.
+   * The last download of each queue. Downloads are spread over several queues, and each queue runs
+   * one download at a time.
    */
   readonly #queues: Promise<void>[] = Array.from({ length: concurrentDownloadsMax }, () =>
     Promise.resolve(),

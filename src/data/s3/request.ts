@@ -51,10 +51,11 @@ const attemptsMax = 6
 const initialBackoffMs = 100
 const backoffFactor = 3
 /**
- * The timeout for a complete response. It is extended by the time that the request body takes at
- * `bytesPerMsMin`, the slowest usable link speed.
+ * The timeout for a complete response. The time needed to upload the request body at
+ * `bytesPerMsMin` is added to it.
  */
 const responseTimeoutMs = 20_000
+/** The slowest upload speed that the timeout allows for. */
 const bytesPerMsMin = 50
 
 /**

@@ -38,7 +38,7 @@ export async function loadBucketSettings(deps: SettingsDeps): Promise<BucketSett
     region: env.AWS_REGION || env.AWS_DEFAULT_REGION || fields.get('region') || 'us-east-1',
     hasRenewableCredentials: credentialsFromEnv(env) === undefined,
     // Reread the files every time, because another tool may refresh short-lived credentials. Fall
-    // back to the last ones while a file is only partly written.
+    // back to the last credentials that were read if a file is only partly written.
     credentials: async () => {
       lastCredentials =
         credentialsFromEnv(env) ??

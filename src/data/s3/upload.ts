@@ -40,8 +40,8 @@ export class Upload {
   #bufferedBytes = 0
 
   /**
-   * `marker` is stored in `markerHeader` and must be unique to this upload. If a response is lost,
-   * it shows whether the upload was completed.
+   * `marker` is stored in the object's `markerHeader` and must be unique to this upload. If the
+   * final response is lost, finding the marker on the object shows that the upload was completed.
    */
   constructor(
     bucket: UploadBucket,

@@ -7,8 +7,9 @@
 //     WAL          put a 1 (ann)   put a 2 (bob)   put a 2 (eve)   del b (ann)
 //     revisions    5: a = 1                        6: a = 2        7: b deleted
 //
-// The two sequences are matched twice, from the end and from the start. Here the first match
-// attributes revision 6 to eve and the second to bob, so both are reported as possible authors.
+// The two sequences are matched twice. In this example, matching from the end attributes revision 6
+// to eve, and matching from the start attributes it to bob, so both are reported as possible
+// authors.
 
 import type { Files } from '../../platform/files.js'
 import { silentLog } from '../../platform/log.js'

@@ -1,7 +1,8 @@
 // This module finds the requests in a stopped member's WAL that had no effect because permission
-// was denied. The WAL contains them, but does not record their outcome. Only the final permissions
-// are known. A user who may not write a key at the end could not write it earlier either, unless a
-// permission was revoked in between, so requests before the last revocation are left undecided.
+// was denied. The WAL contains such requests, but does not record their outcome, and only the
+// permissions at the end of the WAL are known. A user who may not write a key at the end could not
+// write it earlier either, unless a permission was revoked in between. Only the requests after the
+// last revocation can therefore be identified as denied.
 
 import type { Files } from '../../platform/files.js'
 import { Permission_Type } from '../../protocol/etcd/gen/auth.js'
@@ -37,8 +38,8 @@ async function readFinalAuthState(dataDir: string, files: Files): Promise<Applie
     files,
   ))
     if (isAuthRequest(request)) succeeds(() => applyRequest(state, request, index))
-  // Enable authentication in this copy of the state. It may have been disabled since the requests
-  // were made, and no permissions would be checked then.
+  // Enable authentication in this copy of the state. Authentication may have been disabled after
+  // the requests were made, in which case no permissions would be checked.
   state.auth.restore({ ...state.auth.records(), enabled: true })
   return state
 }

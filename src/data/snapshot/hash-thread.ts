@@ -1,6 +1,6 @@
 // This module computes the SHA-256 of a large file on a worker thread, while the main thread
-// processes the same file. The worker does its own reading, because passing it the data would cost
-// the busier main thread a tenth of its time.
+// processes the same file. The worker reads the file itself, because passing it the data would cost
+// the main thread, which has more to do, a tenth of its time.
 import { Worker } from 'node:worker_threads'
 
 /** A chunk of this size stays in the CPU cache between reading and hashing. */

@@ -97,7 +97,8 @@ export class KeyBlock {
   }
 
   /**
-   * Copies the current entry to the offset `to` in another block, and returns the offset after it.
+   * Copies the current entry into `target`, the buffer of another block, at the offset `to`.
+   * Returns the offset just past the copy.
    */
   copyTo(target: Buffer, to: number): number {
     const { bytes, entrySize } = this

@@ -1,10 +1,11 @@
 // `KeyReader` reads the keys of a snapshot, data directory or backup in key order as of one
-// revision, with or without their values. The records are stored in revision order, so it sorts
-// their keys in a `KeyWindow`, a key range that fits in memory. A window serves all reads until a
-// key outside it is requested. Values are read from the file a few megabytes at a time.
+// revision, with or without their values. The MVCC records are stored in revision order, so the
+// reader sorts their keys in a `KeyWindow`, a key range that fits in memory. A window serves all
+// reads until a key outside it is requested. Values are read from the file a few megabytes at a
+// time.
 //
 // A backup also stores presorted key lists, which cover most keys. The window then holds only the
-// keys that are newer than those lists, and `mergeKeyLists` combines them.
+// keys that are newer than those lists, and `mergeKeyLists` merges the window with the lists.
 import { KeyValueView } from '../../protocol/etcd/key-value-view.js'
 import { crc32c } from '../../storage/crc32c.js'
 import { decodeRevision } from '../../storage/schema.js'
@@ -47,8 +48,8 @@ export interface KeyUsage {
 interface KeyReadOptions {
   withValues: boolean
   /**
-   * Skips the key-values for which it returns false. The object passed to it is reused afterward,
-   * unless it returns true.
+   * Selects the key-values to return. If this function returns false, the key-value is skipped and
+   * its object may be reused, so the function must not keep it.
    */
   isWanted?: ((kv: KeyValueView) => boolean) | undefined
 }
@@ -59,7 +60,10 @@ export class KeyReader {
   readonly #options: WindowOptions
   #window: KeyWindow | undefined
   #hasLookedUp = false
-  /** The presorted lists, loaded once. If it resolves to undefined, all keys are sorted here. */
+  /**
+   * The presorted lists, loaded once. If the promise resolves to undefined, there are no usable
+   * lists, and all keys are sorted in windows.
+   */
   #sorted: Promise<SortedRecords | undefined> | undefined
 
   constructor(records: Records, revision: number, options: WindowOptions = defaultWindowOptions) {
@@ -117,7 +121,7 @@ export class KeyReader {
     for await (const { window, first, last } of this.#windows(interval)) {
       for (let at = first; at < last; at += batchKeysMax) {
         const batch = window.slice(at, Math.min(at + batchKeysMax, last))
-        // A batch can be empty: a key that was often recreated may have more than `batchMax`
+        // A batch can be empty: a key that was often recreated may have more than `batchKeysMax`
         // superseded records.
         if (batch.length > 0) yield batch
       }
@@ -129,8 +133,9 @@ export class KeyReader {
   }
 
   /**
-   * Returns the presorted lists, or undefined if there are none or they cannot be used. They
-   * describe only the newest revision, and merging them omits deleted keys.
+   * Returns the presorted lists, or undefined if there are none or they cannot be used. They cannot
+   * serve a read of an older revision, because they describe only the newest one. They cannot serve
+   * a read with `keepsDeleted` either, because merging them omits deleted keys.
    */
   #sortedRecords(): Promise<SortedRecords | undefined> {
     const { sorted, lastRevision } = this.#records
@@ -195,8 +200,8 @@ export class KeyReader {
     // Release the old window before allocating the next one.
     this.#window = undefined
     const sorted = await this.#sortedRecords()
-    // With presorted lists few records remain, so try to load all their keys: the next request may
-    // be for another key.
+    // With presorted lists, only the few newer records need a window. Try to load all of them,
+    // because the next request may be for another key.
     let window = await this.#loadWindow(sorted === undefined ? { from, end } : allKeys, sorted)
     if (!window.contains(from)) window = await this.#loadWindow({ from, end }, sorted)
     this.#window = window

@@ -17,7 +17,7 @@ const smallGrowthFactor = 4
 export class KeyTable<T extends Uint8Array | Uint32Array> {
   readonly #allocate: (length: number) => T
   #values: T
-  /** The two halves of each slot's hash, side by side. A slot is empty if both are 0. */
+  /** The 64-bit hash in each slot, as two adjacent 32-bit halves. A slot is empty if both are 0. */
   #hashes = new Uint32Array(2 * slotsMin)
   #slotCount = slotsMin
   #count = 0

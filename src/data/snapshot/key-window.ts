@@ -1,10 +1,10 @@
 // `KeyWindow` sorts the keys of a snapshot or backup using a bounded amount of memory.
 //
-// The file stores its records in revision order. One pass over it collects an entry for the latest
-// record of each key in an interval, without its value, and the entries are then sorted. A put
-// replaces the previous put of its key, so memory depends on the number of keys, not of changes.
-// When the window is full, it drops the upper half of its keys and shortens its interval
-// accordingly. The rest needs another pass:
+// The file stores its MVCC records in revision order. One pass over the file collects an entry for
+// the latest record of each key in an interval, without its value, and the entries are then sorted.
+// A put replaces the previous put of its key, so memory depends on the number of keys, not on the
+// number of changes. When the window is full, it drops the upper half of its keys and shortens its
+// interval accordingly. The dropped keys need another pass:
 //
 //     requested      a ─────────────────────────── z
 //     first pass     a ────────── k                     was full twice: cut to t, then to k
@@ -14,8 +14,8 @@
 //
 // A hash table finds the previous put of a key. Its first probe uses the key's create revision, so
 // keys that were created consecutively have adjacent slots. A deletion has no create revision, so
-// it gets an entry of its own, as does the put that recreates the key. After sorting, these entries
-// are adjacent and the last one wins.
+// it gets an entry of its own, as does the put that recreates the key. After sorting, all entries
+// of one key are adjacent, and the last one supersedes the others.
 import { KeyValueView } from '../../protocol/etcd/key-value-view.js'
 import { readVarint, varintSize, writeVarint } from '../../protocol/etcd/varint.js'
 import { type FieldSpan, keyValueTag, locateField } from '../../protocol/etcd/wire.js'
@@ -105,10 +105,7 @@ export class KeyWindow implements Interval {
     return this.#end
   }
 
-  /**
-   * Returns whether `key` lies in the window, so that the filled window can list the keys from
-   * there on.
-   */
+  /** Returns whether `key` lies in the window's interval. */
   contains(key: Buffer): boolean {
     const isPastEnd = this.#end !== undefined && Buffer.compare(key, this.#end) >= 0
     return Buffer.compare(key, this.from) >= 0 && !isPastEnd
@@ -158,7 +155,10 @@ export class KeyWindow implements Interval {
     if (this.#keepsDeleted) this.#crcs[at] = crc
   }
 
-  /** Returns the slot of the key in `parsed`, or the empty slot where it belongs. */
+  /**
+   * Returns the hash table slot of the key in `parsedRecord`, or the empty slot where that key
+   * belongs.
+   */
   #findSlot(bytes: Buffer): number {
     const slots = this.#slots
     const mask = slots.length - 1
@@ -171,7 +171,10 @@ export class KeyWindow implements Interval {
     return slot
   }
 
-  /** Returns whether the slot is empty or holds the same key with the same create revision. */
+  /**
+   * Returns whether the slot is empty, or holds the key and create revision that are in
+   * `parsedRecord`.
+   */
   #isSlotUsable(slot: number, bytes: Buffer): boolean {
     const at = (this.#slots[slot] as number) - 1
     if (at < 0) return true
@@ -325,7 +328,7 @@ const parsedRecord = {
 const field: FieldSpan = { tag: 0, from: 0, to: 0 }
 
 /**
- * Parses the fields after the key into `parsed`. etcd writes them in this order: revisions,
+ * Parses the fields after the key into `parsedRecord`. etcd writes them in this order: revisions,
  * version, value, lease.
  */
 function parseRecord(bytes: Buffer, { start, end: keyEnd }: KeySpan, end: number): void {

@@ -36,8 +36,9 @@ interface Partition {
 const insertionSortMax = 16
 const stepBytes = 3
 /**
- * The exclusive upper limit for key IDs. A rank is a 53-bit sort key: three key bytes (24 bits),
- * how many of those bytes the key has (2 bits), and the key ID (27 bits).
+ * The exclusive upper limit for key IDs. Keys are sorted by a rank, a 53-bit number that leaves 27
+ * bits for the ID. It consists of three key bytes (24 bits), how many of those bytes the key has (2
+ * bits), and the key ID (27 bits).
  */
 const idLimit = 2 ** 27
 

@@ -23,8 +23,8 @@ import { openRecords, type Records } from './records.js'
 import { type LoggedRequest, replayRequests } from './replay.js'
 
 /**
- * Opens the records of a stopped member. Throws CorruptionError or SnapshotError, the latter also
- * if the member is running.
+ * Opens the records of a stopped member. Throws SnapshotError if the member is running, and
+ * CorruptionError or SnapshotError if its files cannot be read.
  */
 export async function openMemberRecords(
   dataDir: string,
@@ -58,7 +58,7 @@ export async function findStoppedDatabase(dataDir: string, files: Files): Promis
 
 /**
  * Returns the path of the newest database. A member that stopped while installing a snapshot from
- * its leader has that database next to its own.
+ * its leader has two: its own `db`, and the received `INDEX.snap.db`.
  */
 async function findNewestDatabase(snapDir: string, files: Files): Promise<string> {
   const names = await files.list(snapDir)

@@ -19,8 +19,9 @@ interface ListCursor {
 }
 
 /**
- * The sizes of the first and of later output blocks, unless a single entry is larger. The first is
- * small because often only one key is requested.
+ * `firstBlockBytes` is the size of the first output block, which is small because often only one
+ * key is requested. `blockBytes` is the size of later blocks. A block is made larger if a single
+ * entry does not fit.
  */
 const [firstBlockBytes, blockBytes] = [1024, 64 * 1024]
 

@@ -15,8 +15,8 @@ interface RebuildOptions {
   /** The amount to add to the last revision; 0 leaves the revisions unchanged. */
   bumpRevision: number
   /**
-   * Resolves when the source has been verified. The new file becomes a valid database only after
-   * that, and never if it rejects.
+   * Resolves when the source file has been verified. The new file becomes a valid database only
+   * after that, and never if this promise rejects.
    */
   verified: Promise<void>
   progress?: ((done: { readBytes: number; totalBytes: number }) => void) | undefined
@@ -115,8 +115,8 @@ class DatabaseCopier {
       { key: schema.metaKey.consistentIndex, value: schema.encodeUint64(raft.index) },
       { key: schema.metaKey.term, value: schema.encodeUint64(raft.term) },
     ]
-    // Schedule a compaction at the bumped revision. A server resumes it at startup, so all older
-    // revisions read as compacted.
+    // Schedule a compaction at the bumped revision. A server executes a scheduled compaction at
+    // startup, so reads of all older revisions then fail as compacted.
     if (bumpRevision > 0) {
       replacements.push({
         key: schema.metaKey.scheduledCompactRevision,

@@ -30,8 +30,8 @@ export interface Records extends AsyncDisposable {
   /** Returns the presorted key lists, which only a backup has, or undefined if there are none. */
   sorted?(): Promise<SortedRecords | undefined>
   /**
-   * Reads `size` bytes at an offset that is based on `RecordBlock.offset`. Such an offset is not
-   * necessarily a position in `file`.
+   * Reads `size` bytes of a record. `offset` must be derived from `RecordBlock.offset()`, and is
+   * not necessarily a position in `file`.
    */
   read(offset: number, size: number): Promise<Buffer>
   /** Returns the granted TTL in seconds of each lease that exists at the newest revision. */

@@ -1,8 +1,10 @@
 // This module replays the last requests in a stopped member's WAL, to find their effect on its
 // keys. A member that was killed has these requests in its WAL but not yet in its database, and
-// applies them when it restarts. The server's own apply code is used here, on only the part of the
-// store that the requests can affect: the keys and ranges that they name and, if a lease is
-// involved, every key that has a lease. The database may have millions of other keys.
+// applies them when it restarts.
+//
+// The replay uses the server's own apply code. Because the database may have millions of keys, only
+// those that the requests can affect are loaded: the keys and ranges that the requests name and, if
+// a lease is involved, every key that has a lease.
 import type { InternalRaftRequest } from '../../protocol/etcd/gen/raft_internal.js'
 import type { DeleteRangeRequest, PutRequest, TxnRequest } from '../../protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
@@ -105,8 +107,8 @@ interface AffectedKeys {
   readonly keys: Set<string>
   readonly intervals: Interval[]
   /**
-   * Whether a request uses a lease. Revoking a lease deletes its keys, and permission to use it
-   * depends on them.
+   * Whether a request uses a lease. All keys with a lease must then be loaded, because revoking a
+   * lease deletes its keys, and a user needs permission for those keys to use the lease.
    */
   usesLease: boolean
 }

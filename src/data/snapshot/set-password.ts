@@ -1,8 +1,10 @@
 // This module sets a user's password in the database of a stopped member, for when the root
 // password has been lost. Only the user's record changes: it gets the new hash and loses any
-// `no_password` option. The auth revision stays the same, because the other members track it too
-// and would otherwise reject requests that this member accepts. They keep the old password until it
-// is changed again through this member.
+// `no_password` option.
+//
+// The auth revision is not incremented. All members must have the same one, or the others would
+// reject requests that this member accepts. The other members keep the old password until a client
+// changes the password again through this member.
 
 import type { Files } from '../../platform/files.js'
 import { silentLog } from '../../platform/log.js'

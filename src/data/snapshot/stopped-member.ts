@@ -69,8 +69,8 @@ export async function withLockedDatabase<T>(
 }
 
 /**
- * Functions that replace the items of a bucket, by bucket name. The bucket must be small enough to
- * fit in memory.
+ * Functions that replace the items of a bucket, by bucket name. Each bucket that has such a
+ * function is loaded completely, so it must fit in memory.
  */
 export type BucketChanges = Readonly<Record<string, (items: readonly Item[]) => readonly Item[]>>
 

@@ -88,9 +88,11 @@ export class BinaryReader {
 
   /**
    * Skips a field that the message type does not define. The wire types are 0 (varint), 1 (64
-   * bits), 2 (length-delimited), 3 (group) and 5 (32 bits). Group nesting is not limited here,
-   * because entries that are already in the Raft log must stay readable; a limit belongs in the
-   * code that accepts new messages.
+   * bits), 2 (length-delimited), 3 (group) and 5 (32 bits).
+   *
+   * This method does not limit how deeply groups nest, because it also decodes entries that are
+   * already in the Raft log, which must stay readable. Such a limit belongs in the code that
+   * accepts new messages.
    */
   skip(wireType: number): void {
     if (wireType === 0) this.pos = this.findVarintEnd()

@@ -4,7 +4,10 @@
 
 export type Json = null | boolean | number | bigint | string | Json[] | Map<string, Json>
 
-/** Deeper nesting is rejected, so that a crafted file cannot overflow the stack. */
+/**
+ * The maximum nesting depth of objects and arrays. It keeps a crafted file from overflowing the
+ * stack.
+ */
 const depthMax = 100
 
 /** Parses `text`. Returns undefined unless it is exactly one JSON value. */
@@ -39,12 +42,16 @@ function escapeCharacter(character: string): string {
 }
 
 /**
- * The token patterns are sticky, so each one matches only at the cursor. The contents of a string
- * are validated by `JSON.parse`, which throws a SyntaxError just as `Parser` does.
+ * This and the next three patterns match JSON tokens. They are sticky, so each one matches only at
+ * the parser's current offset.
  */
 const whitespacePattern = /[ \t\n\r]*/y
 const literalPattern = /null|true|false/y
 const numberPattern = /-?(?:0|[1-9]\d*)(\.\d+)?([eE][+-]?\d+)?/y
+/**
+ * Only finds the end of a string. `JSON.parse` validates the contents, and throws a SyntaxError
+ * just as `Parser` does.
+ */
 const stringPattern = /"[^"\\]*(?:\\.[^"\\]*)*"/y
 
 class Parser {

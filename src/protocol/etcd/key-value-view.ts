@@ -12,8 +12,9 @@ const scratchField: FieldSpan = { tag: 0, from: 0, to: 0 }
  */
 export class KeyValueView {
   readonly bytes: Buffer
-  /** The start offset of the `KeyValue` in `bytes`; `to` is its end offset. */
+  /** The start offset of the `KeyValue` in `bytes`. */
   from: number
+  /** The offset just past the `KeyValue` in `bytes`. */
   to: number
   /**
    * The size of the value in bytes. It is the real size even if the value was left out of `bytes`
@@ -21,8 +22,8 @@ export class KeyValueView {
    */
   valueSize: number
   /**
-   * The start offset of the key in `bytes`. The next three fields are the other bounds of the key
-   * and the value.
+   * The start offset of the key in `bytes`. The key is at [keyFrom, keyTo), and the value is at
+   * [valueFrom, valueTo).
    */
   keyFrom = 0
   keyTo = 0
@@ -89,7 +90,10 @@ export class KeyValueView {
     return readVarint64(this.bytes, scratchField.from, scratchField.to)
   }
 
-  /** Returns all numeric fields in one pass over the bytes. Each getter makes a separate pass. */
+  /**
+   * Returns all numeric fields in one pass over the bytes, whereas the getters above make one pass
+   * per field.
+   */
   numbers(): { createRevision: number; modRevision: number; version: number; lease: bigint } {
     const numbers = { createRevision: 0, modRevision: 0, version: 0, lease: 0n }
     const { bytes } = this

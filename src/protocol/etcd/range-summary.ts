@@ -8,11 +8,9 @@ export interface RangeSummary {
   metadata: RangeResponse
   /** The number of key-values in the message. */
   kvCount: number
-  /**
-   * The start offset of the last key-value in the message; `lastKvTo` is its end offset. Both are 0
-   * if there are no key-values.
-   */
+  /** The start offset of the last key-value in the message, or 0 if there are no key-values. */
   lastKvFrom: number
+  /** The offset just past the last key-value in the message, or 0 if there are no key-values. */
   lastKvTo: number
 }
 

@@ -21,8 +21,8 @@ export interface TlsOptions {
   readonly insecureSkipVerify?: boolean
   /**
    * If true, a certificate chain may end only at a self-signed root, instead of at any certificate
-   * in `ca`. This saves a millisecond in the single executable, which runs on Bun, and has no
-   * effect on Node.
+   * in `ca`. The option saves a millisecond in tsctl's standalone executable, which runs on Bun. It
+   * has no effect on Node.
    */
   readonly trustsOnlyRoots?: boolean
 }

@@ -80,8 +80,8 @@ export class KeepAlive {
     const { clock, timeoutMs } = this.#options
     this.#lastPingAt = clock.now()
     this.#options.ping()
-    // After the event loop was blocked, timers run before pending input is read. Read that input
-    // before deciding.
+    // If the event loop was blocked, this timer fires before pending input is read. `setImmediate`
+    // lets the socket read that input before the peer is declared dead.
     this.#timer = clock.after(timeoutMs, () => setImmediate(() => this.#onPingTimeout()))
   }
 

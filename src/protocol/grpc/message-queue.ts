@@ -4,7 +4,10 @@
 import { Fifo } from './fifo.js'
 import type { RpcError } from './status.js'
 
-/** This is enough to keep a reader busy while the next WINDOW_UPDATE is in flight. */
+/**
+ * The number of queued bytes above which the stream is paused. It is enough to keep a reader busy
+ * while the next WINDOW_UPDATE is in flight.
+ */
 const highWaterMarkBytes = 256 * 1024
 
 /**

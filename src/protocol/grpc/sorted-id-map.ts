@@ -9,8 +9,8 @@
 //     ids  5 6 7 8        items  a . c d        6 was removed; the gap is compacted later
 
 /**
- * The arrays are compacted only when the gaps outnumber the items by this many, because compaction
- * moves every item after the first gap.
+ * The arrays are compacted only when the gaps (the slots of removed items) outnumber the items by
+ * this many, because compaction moves every item after the first gap.
  */
 const toleratedGaps = 16
 

@@ -31,7 +31,7 @@ export interface CacheUpdate<T> {
 
 /**
  * Stores a put in the contents. If the new value is invalid, the key keeps its value from
- * `previousEntries`, or is recorded in `invalidKeys` if it has none there.
+ * `previousEntries`. A key that has no such earlier value is recorded in `invalidKeys` instead.
  */
 export function applyPut<T>(
   { entries, invalidKeys }: Pick<CacheContents<T>, 'entries' | 'invalidKeys'>,

@@ -3,8 +3,8 @@
 // each key is kept.
 
 /**
- * A change to a cached key. `value` is undefined if the key was deleted, and `previous` if it was
- * created.
+ * A change to a cached key. `value` is undefined if the key was deleted, and `previous` is
+ * undefined if the key was created.
  */
 export interface CacheChange<T = string> {
   readonly key: string

@@ -3,9 +3,9 @@
 // needs have been compacted, or the cluster was restored from a backup, it loads all keys again and
 // serves the old copy meanwhile.
 //
-// The cache checks for a restore whenever the watch resumes on a new connection. It assumes one if
-// the cluster ID has changed, if the Raft term has decreased, or if the number of keys or the most
-// recently modified keys differ from its own.
+// The cache checks for a restore whenever the watch resumes on a new connection. It assumes a
+// restore if the cluster ID has changed, if the Raft term has decreased, or if the server's key
+// count or most recently modified keys differ from those in the cache.
 
 import type { Connection, Watch } from '../../connection/connection.js'
 import { cancelReason } from '../../connection/errors.js'
@@ -427,7 +427,7 @@ export class Cache<T = string> {
 
 /**
  * Returns whether two response headers can come from the same history. A cluster's Raft term never
- * decreases, but it starts again in a cluster that was restored from a backup.
+ * decreases, except that restoring the cluster from a backup resets it.
  */
 const isSameCluster = (header?: ResponseHeader, previous?: ResponseHeader): boolean =>
   header?.cluster_id === previous?.cluster_id &&

@@ -102,8 +102,9 @@ export function watchChanges(
   const nextChangeQueued = async (): Promise<IteratorResult<Change, void>> => {
     const predecessor = queueTail
     let finishTurn = (): void => {}
-    // Later calls wait on a separate promise instead of the one that this call returns, because an
-    // async stack trace leads to the caller's line only if the caller alone awaits that promise.
+    // Later calls wait on this separate promise, not on the one that `nextChangeQueued` returns. An
+    // async stack trace includes the caller's line only if the caller is the only code that awaits
+    // the returned promise.
     queueTail = new Promise((resolve) => {
       finishTurn = resolve
     })

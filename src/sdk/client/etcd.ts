@@ -85,8 +85,8 @@ export class Etcd {
   readonly #prefix: Buffer
 
   /**
-   * Creates a client from endpoints or options. Given another client, it shares that client's
-   * connection and appends `prefix` to its prefix.
+   * Creates a client from endpoints or options. If `target` is another client, the new client
+   * shares its connection, and uses `target`'s prefix followed by `prefix`.
    */
   constructor(target?: string | readonly string[] | EtcdOptions | Etcd, prefix: Data = '') {
     // Test for the private field instead of using `instanceof Etcd`, because the bundler renames a
@@ -270,9 +270,9 @@ export class Etcd {
   }
 
   /**
-   * Runs `work`, which reads and writes several keys, commits its writes atomically, and returns
-   * its result. If another client changes a key that it has read, `work` is called again, so it
-   * should have no other side effects.
+   * Runs `work`, which may read and write several keys, then commits the writes atomically and
+   * returns the result of `work`. If another client changes a key that `work` has read, `work` is
+   * called again, so it should have no other side effects.
    */
   async transact<T>(
     work: (t: Transacting) => Promise<T> | T,

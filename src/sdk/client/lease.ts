@@ -1,5 +1,6 @@
-// This module implements `Etcd.lease()`: a lease that is kept alive while the program runs. Its
-// keys are deleted when the program exits or cannot reach the cluster for longer than the TTL.
+// This module implements `Etcd.lease()`: a lease that is kept alive while the program runs. The
+// lease expires, which deletes its keys, once the program has exited or has been unable to reach
+// the cluster for longer than the TTL.
 import type { CallOptions } from '../../connection/calls.js'
 import { openSession, revokeLease, type Session } from '../../connection/concurrency/session.js'
 import type { Connection } from '../../connection/connection.js'

@@ -103,8 +103,8 @@ export class ClientLink {
   }
 
   /**
-   * Returns the connection, creating it if necessary. Until it exists, this waits for the login,
-   * but no longer than the timeout.
+   * Returns the connection, creating it if necessary. Creating it includes the login, for which
+   * this method waits no longer than the timeout.
    */
   async connection({ timeout, signal }: CallSettings = {}): Promise<Connection> {
     if (this.#connection !== undefined) return this.#connection
@@ -128,8 +128,8 @@ export class ClientLink {
 
   async #connect(): Promise<Connection> {
     this.checkOpen()
-    // No signal is passed, since every call would add a listener to it. `close()` cancels all calls
-    // by closing the connection.
+    // No signal is passed to `connect`, since every call would add a listener to that signal.
+    // `close()` cancels all calls by closing the connection instead.
     this.#connecting ??= connect(this.#options)
     const connecting = this.#connecting
     try {

@@ -5,15 +5,15 @@
 import { commonPrefix, type PackedValue, Page, type PageCursor, toByteKey } from './packed-page.js'
 
 /**
- * Pages are kept small because a lookup scans a page from its start, and a growing entry moves the
- * bytes after it.
+ * `maxPageEntries` and `maxPageBytes` keep pages small, because a lookup scans a page from its
+ * start, and enlarging an entry moves all bytes after it.
  */
 const maxPageEntries = 64
 const maxPageBytes = 32_768
 
 /**
- * The limits of `#recentValues`, which holds a second copy of recently read values. They keep it to
- * a megabyte or two.
+ * `maxRecentEntries` and `maxRecentValueLength` limit `#recentValues`, a second copy of recently
+ * read values, to a megabyte or two.
  */
 const maxRecentEntries = 1000
 const maxRecentValueLength = 1000

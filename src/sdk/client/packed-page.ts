@@ -198,7 +198,10 @@ export class PageCursor<T> {
     return false
   }
 
-  /** Overwrites the entry if it has this key; otherwise inserts a new entry before it. */
+  /**
+   * Overwrites the entry at the cursor if its key is `byteKey`. Otherwise inserts a new entry
+   * before the cursor.
+   */
   write(byteKey: string, revision: number, value: PackedValue<T>): void {
     const page = this.#page
     const text = 'text' in value ? value.text : noBytes
@@ -224,7 +227,7 @@ export class PageCursor<T> {
 
   #resize(headBytes: number, bodyBytes: number): void {
     const page = this.#page
-    // Resize the body first, because resizing the head moves it.
+    // Resize the body first, because resizing the head moves the body.
     page.resizeRange(this.bodyFrom, this.#bodyTo, bodyBytes)
     page.resizeRange(this.#headFrom, this.#headTo, headBytes)
     const growthBytes = headBytes - (this.#headTo - this.#headFrom)

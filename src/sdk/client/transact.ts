@@ -132,9 +132,12 @@ class TransactionAttempt implements Transacting {
   }
 
   /**
-   * Commits the writes, on condition that the modification revision (`target` 2) of each key that
-   * was read is unchanged. Returns undefined if an earlier attempt has already applied them, or if
-   * there is nothing to write; the reads then need no check, since they share one revision.
+   * Commits the writes, on condition that every key that was read still has the same modification
+   * revision (`target: 2` in a comparison).
+   *
+   * Returns undefined without sending anything if an earlier attempt has already applied the
+   * writes, or if there are no writes. Reads alone need no check, since they were all made at one
+   * revision.
    */
   async commit({
     retry,

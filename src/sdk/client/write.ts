@@ -128,8 +128,8 @@ export async function updateKey(
     result = next ?? text
     return next === undefined ? undefined : { value: toBuffer(next), lease: stored?.lease ?? '0' }
   }
-  // Label errors before the first read as reads, so that their message does not warn that a write
-  // may have been applied.
+  // Until the first read has succeeded, label the call as a read, so that an error message does not
+  // warn that a write may have been applied.
   const currentLabel = () => (hasRead ? label() : `read for ${label()}`)
   await link.call(currentLabel, settings, async (connection, options) => {
     const write = { key, computeValue, isRepeatable: retry }

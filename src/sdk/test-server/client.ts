@@ -54,8 +54,8 @@ export class ClientSet {
 }
 
 /**
- * Preloads tsctl's client before a test installs fake timers, which the client would otherwise
- * capture as the real ones.
+ * Loads tsctl's client module before a test installs fake timers. The module captures the timer
+ * functions when it is loaded, and would otherwise capture the fake ones.
  */
 export const preloadClient = (): Promise<unknown> => import('../client/client.js')
 

@@ -112,8 +112,8 @@ export const startCluster = (options: ClusterOptions = {}): Promise<RunningClust
   startClusterWithPorts(findFreePorts, options)
 
 /**
- * How often a start is attempted when a port turns out to be in use. Another process can take a
- * port by chance, but this many failures have a different cause.
+ * The maximum number of start attempts when a port turns out to be in use. Another process can take
+ * a port by chance, but this many failures must have a different cause.
  */
 const maxStartAttempts = 5
 

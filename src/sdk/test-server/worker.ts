@@ -17,7 +17,8 @@ const methods: Readonly<Record<string, (...args: readonly unknown[]) => unknown>
   stop: () => requireServer().stop(),
   now: () => requireServer().clock.now(),
   advance: (duration) => requireServer().clock.advance(duration as number | string),
-  // The arguments were type-checked in the calling thread.
+  // `args` needs no validation, because the typed `Faults` methods of the parent thread supplied
+  // it.
   fault(name, ...args) {
     const { faults } = requireServer()
     Reflect.apply(faults[name as keyof Faults], faults, args)

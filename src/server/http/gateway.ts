@@ -99,7 +99,10 @@ export async function runGatewayCall({
   await (isStreaming(method) ? runStream : runUnary)(context)
 }
 
-/** Rejects with the reason of `stopping` when that aborts, unless the call has ended first. */
+/**
+ * Rejects with the abort reason when the `stopping` signal aborts, unless `callEnded` has aborted
+ * first.
+ */
 export function rejectOnStop(stopping: AbortSignal, callEnded: AbortSignal): Promise<never> {
   return new Promise((_, reject) => {
     const stop = () => reject(stopping.reason)

@@ -104,7 +104,10 @@ export async function acceptHandshake(
 }
 
 export class WebSocketConnection {
-  /** The messages from the client, until it closes. Only one consumer may read them. */
+  /**
+   * The messages that the client sends until it closes the connection. Only one consumer may read
+   * them.
+   */
   readonly messages: MessageQueue
   readonly #webSocket: WebSocket
   readonly #clock: Clock

@@ -70,11 +70,11 @@ export class VersionMonitor {
   }
 
   /**
-   * Returns true for a single member whose cluster version needs no change. Its version must be
-   * raised in only two cases: a downgrade lowered it and was cancelled, or it is still
-   * `undecidedVersion` because another member left before it ever responded. Any other version was
-   * written by the etcd that created the data directory, and is kept so that this etcd can open the
-   * directory again.
+   * Returns true for a single member whose cluster version needs no change. The version must be
+   * raised in only two cases. Either a downgrade lowered it and was then cancelled, or it is still
+   * `undecidedVersion` because another member left without ever reporting its version. Any other
+   * version was written by the etcd release that created the data directory, and is kept so that
+   * this release can open the directory again.
    */
   #isStableSingleMember(): boolean {
     const { members, maxVersion, agreedVersion, downgrade } = this.#deps
@@ -119,8 +119,9 @@ export function nextClusterVersion({
   if (downgrade?.enabled !== true) {
     return compareVersions(agreedVersion, lowestMemberVersion) < 0 ? lowestMemberVersion : undefined
   }
-  // Lower the version to the target only if both the cluster and its oldest member are exactly one
-  // minor version above it. Once the target is agreed, it therefore stays.
+  // Lower the version to the target only if both the cluster version and the lowest member version
+  // are exactly one minor version above the target. Once the cluster version equals the target,
+  // this no longer holds, so the version does not change again.
   const { targetVersion: target } = downgrade
   return target === previousMinorVersion(agreedVersion) &&
     target === previousMinorVersion(lowestMemberVersion)

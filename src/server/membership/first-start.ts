@@ -1,13 +1,13 @@
 // This module determines whether a member with an empty data directory is new or has lost its data.
-// Both start with the same flags. A member that lost its data has already voted and acknowledged
-// entries, and must not do so again in the same cluster: it could elect a leader that lacks
-// acknowledged writes.
+// The flags are the same in both cases. A member that lost its data has already voted and
+// acknowledged entries, and must not do so again in the same cluster: it could elect a leader that
+// lacks acknowledged writes.
 //
 // The peers know which members have started before, because a member publishes its client URLs when
-// it starts. As in etcd, they are queried before anything is written. If no peer responds, as when
-// all members start together, etcd continues regardless. This server waits instead: until its peers
-// confirm that it is new, it takes no part in elections and writes. That costs little, because
-// neither could succeed without a running peer anyway.
+// it starts. As in etcd, the peers are queried before anything is written. If no peer responds, as
+// when all members start together, etcd continues regardless. This server waits instead: until its
+// peers confirm that it is new, it takes part in neither elections nor writes. That costs little,
+// because neither could succeed without a running peer anyway.
 
 import type { Clock, Timer } from '../../platform/clock.js'
 import type { Log } from '../../platform/log.js'
@@ -24,8 +24,8 @@ import type { Membership } from './membership.js'
 export type FetchMembers = (peer: MemberRecord) => Promise<readonly MemberRecord[]>
 
 /**
- * Whether a member has run before: `'none'` if it has not, the ID under which its peers know it if
- * it has, or undefined if the responses so far do not decide the question.
+ * Whether a member has run before. The value is `'none'` if it has not, and the ID under which its
+ * peers know it if it has. It is undefined if the responses so far are inconclusive.
  */
 export type PriorRun = 'none' | { id: bigint } | undefined
 

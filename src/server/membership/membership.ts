@@ -71,8 +71,8 @@ export class Membership {
   /**
    * The storage version that this member reports. Since 3.6, etcd migrates its files to the cluster
    * version, but not below 3.5, and reports that version. This server reports the same, although
-   * its files are identical for all versions. Without a cluster version of at least 3.5, it reports
-   * its own.
+   * its files are identical for all versions. If the cluster version is unset or below 3.5, this
+   * server reports its own version.
    */
   get storageVersion(): string {
     const agreed = this.agreedVersion

@@ -3,8 +3,8 @@
 // instead, and publishes them once another member joins. The proposal can be lost when a leader
 // dies or a connection breaks, so it is retried on a timer until it is applied.
 //
-// This module also publishes the cluster version for `VersionMonitor`, because the same choice of
-// log entry format applies to it.
+// This module also publishes the cluster version for `VersionMonitor`, because both kinds of entry
+// have a v2 and a v3 format, which is chosen by the same rule.
 
 import type { Clock } from '../../platform/clock.js'
 import type { Log } from '../../platform/log.js'

@@ -1,9 +1,11 @@
 // This module determines the membership when the database disagrees with the Raft log. A restore by
-// etcd 3.4 leaves the members of the old cluster in the database, because 3.4 never reads them from
-// there: it uses the newest .snap file and the log after it. Raft gets its configuration from those
-// two sources as well, in this server as in every etcd up to 3.6. They therefore decide who the
-// members are, and the database only adds details. The cluster version, which a 3.4 database lacks,
-// is also taken from them.
+// etcd 3.4 leaves the members of the old cluster in the database, because 3.4 never reads members
+// from the database. It reads them from the newest .snap file (a Raft snapshot) and the log after
+// it.
+//
+// Raft also gets its configuration from the .snap file and the log, in this server as in every etcd
+// up to 3.6. These two sources therefore decide who the members are, and the database only adds
+// details. They also supply the cluster version, which a 3.4 database lacks.
 import { ConfChange, type Entry, EntryType } from '../../protocol/etcd/gen/raft.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import type { MemberRecord } from '../../storage/schema.js'

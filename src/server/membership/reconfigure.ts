@@ -166,10 +166,10 @@ export class Reconfigurer {
   }
 
   /**
-   * Checks that a quorum remains after the voter `id` is removed. Enough of the remaining voters
-   * must have started. If the voter is connected, however briefly, enough voters must also have
-   * been connected for `healthIntervalMs`, so a running voter usually cannot be removed in the
-   * first seconds after a start. An unreachable voter is exempt from this second check.
+   * Checks that a quorum remains after the voter `id` is removed. First, enough of the remaining
+   * voters must have started. Second, enough voters must have been connected for
+   * `healthIntervalMs`, so a running voter usually cannot be removed in the first seconds after a
+   * start. The second check is skipped if the voter `id` is a peer that is not connected.
    */
   #checkQuorumForRemove(id: bigint): void {
     const { memberId, transport } = this.#deps

@@ -1,6 +1,6 @@
-// `MemberStats` holds the counters and histograms that a member updates as it works;
-// `registerMemberMetrics` exposes them to Prometheus. They never influence the replicated state,
-// which is why they may read the clock while entries are applied.
+// `MemberStats` holds the counters and histograms that a member updates as it works.
+// `registerMemberMetrics` exposes them to Prometheus. The statistics never influence the replicated
+// state, so it is safe for this class to read the clock while entries are applied.
 
 import type { Clock } from '../../platform/clock.js'
 import type { Log } from '../../platform/log.js'

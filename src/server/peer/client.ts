@@ -20,7 +20,8 @@ export interface PeerRequestOptions {
   tls?: PeerTlsSource
   clock?: Clock
   /**
-   * If set, responses from any other cluster are rejected. A stale or mistaken URL may lead to one.
+   * If set, responses from any other cluster are rejected. A stale or mistaken URL may point to a
+   * member of another cluster.
    */
   clusterId?: bigint
 }

@@ -21,8 +21,8 @@ import { type RaftRouteDeps, serveMessage, serveSnapshot, serveStream } from './
 import { PeerTraffic } from './traffic.js'
 import type { PeerHandlers, PeerTransport, SnapshotBody } from './transport.js'
 
-// Captured at load time, so that fake timers installed later by a test affect only the test's own
-// code.
+// `queueMicrotask` is captured at load time, so that fake timers that a test installs later do not
+// affect the transport.
 const { queueMicrotask } = globalThis
 
 /**
@@ -172,8 +172,8 @@ export class HttpTransport implements PeerTransport {
     const { clock, log, isBackground = false } = this.#deps
     const onRequest: RequestListener = (request, response) => {
       const serving = this.#serve(request, response)
-      // `close` waits only for snapshots. Other requests may be waiting on the member, which stops
-      // after the transport.
+      // `close` waits only for snapshot transfers. Other requests may be waiting for a result from
+      // the member, and the member stops only after the transport has closed.
       if (request.url === '/raft/snapshot') this.#trackTransfer(serving)
       else void serving
     }

@@ -4,10 +4,12 @@
 //
 //     u64 length, Message, u64 length, Message, ...
 //
-// Messages are encoded as etcd 3.4 and 3.5 encode them, which all versions can read: every scalar
-// is written even if it is zero, and an absent snapshot is written as an empty one. A link
-// heartbeat (a heartbeat from ID 0 to ID 0) only keeps the connection alive and is never passed to
-// Raft. The "msgappv2" stream is described further down.
+// Messages are encoded as etcd 3.4 and 3.5 encode them, because all versions can read that
+// encoding. Every scalar is written even if it is zero, and an absent snapshot is written as an
+// empty one.
+//
+// A link heartbeat (a heartbeat from ID 0 to ID 0) only keeps the connection alive and is never
+// passed to Raft. The other format, the "msgappv2" stream, is described further down.
 import { Entry, Message, MessageType, Snapshot } from '../../protocol/etcd/gen/raft.js'
 import { encodeUint64 } from '../../storage/schema.js'
 import { entryHeaderBytesMax, writeEntryHeader } from '../../storage/wal/record.js'
@@ -75,7 +77,7 @@ export const itemBytesMax = 512 * 1024 * 1024
 
 /**
  * A parser written as a generator. It yields the number of bytes that it needs next and is resumed
- * with exactly that many, so it reads like code that has the whole buffer.
+ * with exactly that many. It can therefore be written as if all the input were already available.
  */
 export type ByteParser = Generator<number, void, Buffer>
 
@@ -251,7 +253,7 @@ export function* parseAppends(ends: StreamEnds, onMessage: (message: Message) =>
       let remainingCount = readUint64(yield 8, 0, entriesMax)
       let remainingBytes = itemBytesMax
       // Each entry is followed by a u64: the size of the next entry or, after the last one, the
-      // commit index. Read it together with the entry, because a yield costs more than the
+      // commit index. Read this u64 together with the entry, because a yield costs more than the
       // decoding.
       let sizeOrCommit = readUint64(
         yield 8,

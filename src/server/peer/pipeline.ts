@@ -11,7 +11,10 @@ import type { PeerTlsSource, UrlPicker } from './peer-url.js'
 import { createAgents, destroyAgents, type PeerAgents, sendRequest } from './request.js'
 import type { PeerMetrics } from './traffic.js'
 
-/** The limits on concurrent requests and on queued messages, as in etcd. */
+/**
+ * The maximum number of concurrent requests. This limit and the queue limit below are the same as
+ * in etcd.
+ */
 const concurrentPostsMax = 4
 const queuedMessagesMax = 64
 /**

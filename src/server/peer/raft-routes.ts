@@ -1,6 +1,7 @@
 // This module serves the Raft endpoints of the peer port, where peers open streams and post
-// messages and snapshots. The order of the checks and the responses match etcd's, because the
-// sender uses them to decide whether to redial and to learn that it was removed.
+// messages and snapshots. The checks run in the same order as in etcd and produce the same
+// responses. This matters because the sender decides from the response whether to redial, and
+// learns from it that it was removed.
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Clock } from '../../platform/clock.js'
 import { type Message, MessageType } from '../../protocol/etcd/gen/raft.js'

@@ -1,12 +1,12 @@
 // `SnapshotSender` sends a snapshot to a peer with POST /raft/snapshot: the Raft message, then the
-// database, as fast as the peer reads it. It sends one snapshot at a time and fails any other,
-// because Raft retries if it still needs one.
+// database, as fast as the peer reads it. While one snapshot is being sent, any other is reported
+// as failed, and Raft retries if it still needs one.
 //
 // The idle timeout is long, because a peer that writes a large file to a slow disk may be
-// unresponsive for minutes. A partition looks the same, but the connection may stay stalled long
-// after the partition has ended. The peer's Raft streams show the difference: if they were lost and
-// have recovered while the transfer made no progress, the transfer is aborted, and Raft starts a
-// new one.
+// unresponsive for minutes. A network partition also stalls the transfer, but then the connection
+// may stay stalled long after the partition has ended. The peer's Raft streams distinguish the two
+// cases: if they were lost and have recovered while the transfer made no progress, the transfer is
+// aborted, and Raft starts a new one.
 import type { Message } from '../../protocol/etcd/gen/raft.js'
 import { formatMemberHex } from '../../storage/schema.js'
 import { buildIdentityHeaders } from './identity.js'

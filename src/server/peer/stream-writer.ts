@@ -8,8 +8,8 @@ import type { Message } from '../../protocol/etcd/gen/raft.js'
 import type { StreamEncoder } from './message-stream.js'
 import { operationTimeoutMs } from './request.js'
 
-// Captured at load time, so that fake timers installed later by a test affect only the test's own
-// code.
+// `queueMicrotask` is captured at load time, so that fake timers that a test installs later do not
+// affect the stream.
 const { queueMicrotask } = globalThis
 
 /**

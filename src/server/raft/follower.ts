@@ -1,8 +1,10 @@
 // This module implements the Raft follower role: it handles appends, heartbeats and snapshots from
-// the leader, and forwards requests to it.
+// the leader, and forwards requests to the leader.
 //
 // A candidate that receives a message from the leader of its own term steps down and then also uses
-// this code. Every response is sent with the `Ready` that persists the state it acknowledges.
+// this code. Responses are only queued here. Each is returned in the same `Ready` (a batch of state
+// to save and messages to send) as the state that it acknowledges, so it is sent after that state
+// is saved.
 import { strict as assert } from 'node:assert'
 import { type Message, MessageType } from '../../protocol/etcd/gen/raft.js'
 import { membershipFromConfState } from './conf-change.js'
@@ -71,8 +73,8 @@ function handleAppend(raft: Raft, message: Message): void {
 }
 
 function handleHeartbeat(raft: Raft, message: Message): void {
-  // This entry exists locally, because a heartbeat never carries a commit index beyond what this
-  // member has acknowledged.
+  // The entry at `message.commit` exists locally, because a heartbeat never carries a commit index
+  // beyond what this member has acknowledged.
   raft.log.commitTo(message.commit)
   // The context is opaque and its content depends on the leader's version, so it is echoed
   // unchanged.

@@ -2,8 +2,9 @@
 // commit index and serves read-index requests.
 //
 // New entries and commit index updates are not sent one by one. They set `isBroadcastDue`, and
-// `broadcastAppends` runs when the next `Ready` is built, so that a batch of proposals travels in
-// one append. A reply to a message from a single member is queued immediately.
+// `broadcastAppends` runs when the next `Ready` (the batch of work that Raft hands to the
+// application) is built. A batch of proposals is therefore sent in one append. A reply to a message
+// from a single member is queued immediately.
 import {
   type Entry,
   EntryType,
@@ -28,8 +29,8 @@ export function becomeLeader(raft: Raft): void {
   const selfProgress = raft.tracker.progress.get(raft.id)
   selfProgress?.becomeReplicate()
   if (selfProgress) selfProgress.recentActive = true
-  // The log may contain an unapplied membership change. Searching for it could mean reading the
-  // whole log, so conservatively assume that it is the last entry.
+  // The log may contain an unapplied membership change. Searching for one could mean reading the
+  // whole log, so conservatively assume that the last entry is such a change.
   raft.pendingConfIndex = raft.log.lastIndex()
   // Entries from older terms are committed only together with an entry from this term (Raft
   // §5.4.2), so append an empty one in case no proposal arrives.
@@ -223,7 +224,7 @@ function sendAppend(raft: Raft, to: bigint, progress: Progress, mode: AppendMode
   const index = progress.next - 1
   const logTerm = log.term(index)
   // When the in-flight window is full, only an empty append may be sent. If all in-flight appends
-  // were lost, its rejection restarts replication.
+  // were lost, the member rejects the empty append, which restarts replication.
   const isFull = progress.state === 'replicate' && progress.inflights.isFull
   const entries = isFull ? [] : log.entriesFrom(progress.next, config.messageBytesMax)
   if (logTerm === undefined || entries === undefined) return sendSnapshot(raft, to, progress)

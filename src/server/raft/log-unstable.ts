@@ -25,8 +25,9 @@ export class Unstable {
   }
 
   /**
-   * The index of `entries[0]`, or of the next entry if `entries` is empty. Lower indexes are
-   * persisted, unless `snapshot` is set, which covers them and is not persisted yet.
+   * The index of `entries[0]`, or of the next entry if `entries` is empty. All lower indexes are
+   * persisted, unless `snapshot` is set. In that case they are covered by the snapshot, which is
+   * not persisted yet.
    */
   get offset(): number {
     return this.#offset

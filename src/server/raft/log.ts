@@ -128,9 +128,10 @@ export class Log {
   }
 
   /**
-   * Returns the last entry at or before `index` whose term is at most `term`. Terms never decrease
-   * along a log, so this is the last position where a log that has `term` at `index` can match this
-   * one. A returned term of 0 means that the term is unknown.
+   * Returns the last entry at or before `index` whose term is at most `term`. Suppose that another
+   * member's log has `term` at `index`. Terms never decrease along a log, so the returned entry is
+   * the last one up to `index` at which the two logs can match. A returned term of 0 means that the
+   * term is unknown.
    */
   lastIndexWithTermAtMost(index: number, term: number): EntryId {
     for (let candidateIndex = index; candidateIndex > 0; candidateIndex--) {
@@ -217,8 +218,8 @@ export class Log {
     if (lo >= offset) return this.unstable.slice(lo, hi, bytesMax)
     const stable = this.#storage.entries(lo, Math.min(hi, offset), bytesMax)
     if (hi <= offset || lo + stable.length < offset) return stable
-    // Continue with unstable entries while they fit. The stable part already supplied the minimum
-    // of one entry.
+    // Continue with unstable entries while they fit. A result must contain at least one entry,
+    // whatever its size, but `stable` already does.
     let bytes = stable.reduce((sum, entry) => sum + entryBytes(entry), 0)
     for (const entry of entries) {
       bytes += entryBytes(entry)

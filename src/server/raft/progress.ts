@@ -9,8 +9,8 @@
 //
 // The state changes from probe to replicate when an append is accepted, and back when one is
 // rejected or the member is unreachable. Either state changes to snapshot when a snapshot is sent.
-// That state ends in probe when the transfer ends, or in replicate if the member acknowledges the
-// snapshot first.
+// From snapshot, the state changes to probe when the transfer ends, or to replicate if the member
+// acknowledges the snapshot first.
 import type { Entry } from '../../protocol/etcd/gen/raft.js'
 import { type InflightLimits, Inflights } from './inflights.js'
 import { entriesBytes } from './storage.js'

@@ -17,7 +17,8 @@ export function committedIndex(
   const [firstVoter] = voters
   if (firstVoter === undefined) return 0
   if (voters.length === 1) return ackedIndex(firstVoter)
-  // In ascending order, the element at n - majority has majority - 1 others at or above it.
+  // Counted from the highest index, the element at position `majority` is the highest index that a
+  // majority has reached.
   const sortedIndexes = voters.map(ackedIndex).sort((a, b) => a - b)
   return sortedIndexes[voters.length - majority(voters.length)] ?? 0
 }

@@ -59,8 +59,8 @@ export interface Ready {
   /** Present only if it changed. It must be persisted. */
   hardState?: HardState
   /**
-   * Whether the messages depend on this state being durable, so that it must be synced to disk
-   * before they are sent.
+   * Whether `snapshot`, `hardState` and `entries` must be synced to disk before the messages are
+   * sent, because the messages depend on their being durable.
    */
   mustSync: boolean
   /** The entries to persist. They replace any stored entries from the first index on. */

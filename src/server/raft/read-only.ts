@@ -58,7 +58,8 @@ export class ReadOnly {
 
   /**
    * Returns the context for a heartbeat, or undefined if no reads are waiting. Every heartbeat
-   * carries it, so the next one repeats a lost round.
+   * carries the number of the newest round, so if the heartbeats of a round are lost, the next ones
+   * can still confirm it.
    */
   context(): Buffer | undefined {
     if (this.#waiting.length === 0) return undefined

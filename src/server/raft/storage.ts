@@ -18,8 +18,8 @@ import {
 
 export interface Storage {
   /**
-   * Returns the state that the member had when it stopped; it is read at startup. `confState` is
-   * the configuration at the index passed as `RaftConfig.applied`.
+   * Returns the state that the member had when it stopped. Raft calls this at startup. `confState`
+   * is the configuration at the index passed as `RaftConfig.applied`.
    */
   initialState(): { hardState: HardState; confState: ConfState }
   /**

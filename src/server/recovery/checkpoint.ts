@@ -33,8 +33,9 @@ export interface SavedRevisions {
    */
   readonly revision: number
   /**
-   * The revision of the last compaction whose records were removed from the file. A later
-   * compaction is only recorded as scheduled, and whichever program opens the file executes it.
+   * The revision of the last compaction whose records were removed from the file. Appending cannot
+   * remove records, so a later compaction is only marked in the file as scheduled. The next server
+   * that opens the file executes that compaction.
    */
   readonly finishedCompactRevision: number
 }

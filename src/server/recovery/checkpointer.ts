@@ -1,15 +1,18 @@
 // `Checkpointer` decides when the state is written to the database file (a checkpoint). The WAL is
-// the durable source of truth, so the database may hold any older applied state. However, a start
-// must replay the entries that the database lacks, and users inspect the file. A checkpoint is
-// therefore due as soon as one of these conditions holds:
+// the durable source of truth, so the database may hold any older applied state. It should still be
+// recent, because a starting member must replay the entries that the database lacks, and because
+// users inspect the file. A checkpoint is therefore due as soon as one of these conditions holds:
 //
 //     - no entry has been applied for a second
 //     - the oldest unsaved entry was applied five seconds ago
 //     - the number or the size of the unsaved entries has reached its limit
 //
-// Unless the next checkpoint is both urgent and cheap, it also waits for a cooldown that is
-// proportional to the duration of the previous one. Rewriting a large database never delays a
-// shutdown: whatever cannot be written within half a second remains only in the WAL.
+// A checkpoint also waits for a cooldown that is proportional to the duration of the previous one.
+// The cooldown is skipped if the third condition holds, the previous checkpoint succeeded, and the
+// file does not have to be rewritten in full.
+//
+// Rewriting a large database never delays a shutdown: whatever cannot be written within half a
+// second remains only in the WAL.
 import { setImmediate } from 'node:timers/promises'
 import type { Timer } from '../../platform/clock.js'
 import { isDiskFullError, originalError } from '../../platform/system-error.js'
@@ -63,9 +66,9 @@ export class Checkpointer {
   #deadlineMs = Number.POSITIVE_INFINITY
 
   /**
-   * `entriesMax` is the number of applied entries that the database may lack, not counting those
-   * that are applied during a checkpoint. It is also the minimum number of entries between two
-   * .snap files, except at shutdown.
+   * `entriesMax` has two uses. A checkpoint is due when the database lacks this many applied
+   * entries, although more may be applied while it runs. It is also the minimum number of entries
+   * between two .snap files, except at shutdown.
    */
   constructor(deps: StateFilesDeps, entriesMax: number, index: SavedIndexes) {
     this.#deps = deps

@@ -92,8 +92,8 @@ export async function installSnapshot(
 ): Promise<LogPosition> {
   if (snapDir === undefined) throw new Error('a snapshot came to a member without a directory')
   const index = snapshotIndexOf(snapshot)
-  // Take the term from the snapshot rather than from the database, because etcd 3.4 stores none
-  // there.
+  // Take the term from the snapshot rather than from the database, because etcd 3.4 does not store
+  // the term in its database.
   const term = snapshot.metadata?.term ?? 0
   await restoreState(`${snapDir}/${receivedDbName(index)}`, state, files)
   reconcileMembers(state.membership, fromRaftSnapshot(snapshot), [])

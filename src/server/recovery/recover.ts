@@ -133,8 +133,8 @@ async function forceNewCluster(
     snapshotIndex,
   })
   if (forcedLog.appended.length === 0) return forcedLog
-  // Term 1 means that this member has seen no election. Unless it was restored, in which case it
-  // has a snapshot, it therefore has no data.
+  // Term 1 means that this member has seen no election, so it has no data. The exception is a
+  // member that was restored from a backup, which has a .snap file.
   if (hardState.term === 1 && snap === undefined) {
     throw new ConfigError(
       '--force-new-cluster: this member has no data yet and would start an empty cluster; ' +
@@ -186,9 +186,9 @@ async function bootstrapMember(
 
 /**
  * Creates the database and the WAL concurrently, which is faster because files that are synced
- * together share a commit of the file system's journal. They appear in an order that distinguishes
- * an interrupted first start from a lost WAL: first the WAL under a temporary name, then the
- * database, then the WAL under its final name.
+ * together share a commit of the file system's journal. The files appear on disk in this order: the
+ * WAL under a temporary name, then the database, then the WAL under its final name. From this
+ * order, `rejectLostWal` can distinguish an interrupted first start from a lost WAL.
  */
 async function createInitialFiles(
   { dbFile, walDir }: DataDir,
@@ -286,9 +286,10 @@ function createMemoryLog(
 }
 
 /**
- * Checks a database that has no WAL. It is accepted if an interrupted first start left it behind:
- * it then has no consistent index (etcd), or index 0 and an unfinished WAL next to it (this
- * server). Otherwise the WAL was lost, along with every write that the database lacks.
+ * Checks a database that has no WAL, and accepts it only if an interrupted first start left it
+ * behind. If etcd was interrupted, the database has no consistent index. If this server was
+ * interrupted, it has index 0 and there is an unfinished WAL. In any other case the WAL was lost,
+ * along with every write that the database lacks.
  * @throws DataDirError
  */
 async function rejectLostWal({ dir, dbFile, walDir, hasUnfinishedWal }: DataDir, files: Files) {

@@ -25,8 +25,8 @@ export async function restoreState(
   for await (const { key, value } of bucketItems(database, 'meta')) meta.set(key.toString(), value)
   await restoreNonKeyState(database, state)
   const index = decodeNumber(meta.get(schema.metaKey.consistentIndex.toString()))
-  // Skip the members of a database without an index. etcd 3.4 writes its initial members before it
-  // records one, and replaying the log adds them again.
+  // Skip the members of a database that has no consistent index. etcd 3.4 writes its initial
+  // members before it records a consistent index, and replaying the log adds these members again.
   if (index > 0) await restoreMembers(database, state)
   await restoreKeys(database, state, meta)
   return {

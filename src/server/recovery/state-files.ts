@@ -4,9 +4,12 @@
 //     db → .snap file → snapshot record in the WAL → old WAL segments are released
 //
 // `appendDatabase` adds new records to the end of db, which takes time in proportion to the new
-// data and not to the size of the file. The file is rewritten, next to the old one, when most of it
-// is obsolete or when it cannot be appended to. A compaction removes nothing from the file: it
-// stays scheduled there, and whichever program opens the file executes it.
+// data and not to the size of the file. When most of db is obsolete, or db cannot be appended to, a
+// complete new file is written and replaces it.
+//
+// Appending never removes compacted records from db. It only stores the compaction revision in db,
+// marked as scheduled. The next server that opens db, whether tsctl or etcd, then executes that
+// compaction.
 import assert from 'node:assert'
 import type { Clock } from '../../platform/clock.js'
 import type { Files } from '../../platform/files.js'
@@ -243,9 +246,9 @@ const bytesPerMegabyte = 1024 * 1024
 
 /**
  * Implements `--bootstrap-defrag-threshold-megabytes`: rewrites the database before the member
- * starts serving, if that frees at least the threshold. The Defragment call does not rewrite the
- * file, because that would compete with clients. The log lines match etcd's, for scripts that look
- * for them.
+ * starts serving, if that frees at least the threshold. The Defragment RPC, by contrast, does not
+ * rewrite the file, because that would slow down client requests. The log lines match etcd's, for
+ * scripts that look for them.
  */
 export async function defragmentAtStart(
   thresholdMegabytes: number,

@@ -49,8 +49,9 @@ export class Access {
   }
 
   /**
-   * Returns the identity of the caller, or undefined if the caller is anonymous, as all are while
-   * authentication is disabled. A token takes precedence over a certificate.
+   * Returns the identity of the caller, or undefined if the caller is anonymous. While
+   * authentication is disabled, every caller is anonymous. A token takes precedence over a
+   * certificate.
    * @throws EtcdError invalidAuthToken
    */
   identify(call: ServerCall): Identity | undefined | Promise<Identity> {
@@ -89,8 +90,8 @@ export class Access {
   }
 
   /**
-   * Resolves a token to its user. It first waits, because this member may not have applied the
-   * login that created the token yet.
+   * Resolves a token to its user. It first waits until this member has applied the log entry of the
+   * login that created the token.
    */
   async #identifyToken(token: string, call: ServerCall): Promise<Identity> {
     const { auth, applied } = this.#deps

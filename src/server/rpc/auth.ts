@@ -241,10 +241,10 @@ interface TextRequestCodec {
 }
 
 /**
- * Wraps a handler so that it rejects requests whose strings are not valid UTF-8. This server would
- * decode invalid bytes in a name or password to replacement characters, while an older member of
- * the same cluster would keep them unchanged. Such a request is therefore rejected before it
- * reaches the log, as newer etcd servers do.
+ * Wraps a handler so that it rejects requests whose strings are not valid UTF-8, as newer etcd
+ * servers do. Such a request must not reach the log: this server would decode invalid bytes in a
+ * name or password to replacement characters, while an older member of the same cluster would keep
+ * them unchanged.
  */
 export function withUtf8Check(request: TextRequestCodec, handler: Handler): Handler {
   if (handler.kind !== 'unary') return handler

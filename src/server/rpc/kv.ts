@@ -1,5 +1,5 @@
 // This module implements the KV service. Writes go through the Raft log. Reads are served from the
-// local store, and unless they are serializable, they first wait until it is known to be up to
+// local store. Unless a read is serializable, it first waits until the store is known to be up to
 // date.
 import { encodeBytesField } from '../../protocol/etcd/field-writer.js'
 import {
@@ -268,7 +268,8 @@ interface Interval {
 /**
  * Checks that one execution of a transaction does not put a key twice, or both put and delete it,
  * and returns the modified keys. The two branches of a nested transaction are mutually exclusive,
- * so they may modify the same keys. As in etcd, an open-ended delete (`\0`) covers no key here.
+ * so they may modify the same keys. As in etcd, this check treats an open-ended delete (`range_end`
+ * is `\0`) as covering no key.
  * @throws EtcdError duplicateKey
  */
 function checkDuplicateKeys(ops: readonly RequestOp[]): ModifiedKeys {

@@ -124,9 +124,9 @@ async function moveLeader({ transferLeadership }: ServiceDeps, data: Buffer): Pr
 
 /**
  * Validates, enables or cancels a downgrade of the cluster by one minor version. Enabling and
- * cancelling go through the log. Once it is enabled, `VersionMonitor` lowers the cluster version,
- * and etcd of that version can take over the data directories. The files need no migration, because
- * they are the same for all versions.
+ * cancelling go through the log. Once a downgrade is enabled, `VersionMonitor` lowers the cluster
+ * version, and etcd servers of that version can take over the data directories. The files need no
+ * migration, because they are the same for all versions.
  */
 async function downgrade(deps: ServiceDeps, data: Buffer, caller: ServerCall) {
   const { action, version } = rpc.DowngradeRequest.decode(data)

@@ -1,10 +1,10 @@
-// This module splits one range into chunks for RangeStream, so that neither side holds a large
-// response in memory at once. All chunks are read at the same revision. Merged field by field, they
-// equal the response of the unary Range call.
+// This module splits one range into chunks for RangeStream, so that neither server nor client holds
+// a large response in memory at once. All chunks are read at the same revision. Merged field by
+// field, they equal the response of the unary Range call.
 //
 // Writes continue while the chunks are being sent. The header is sent with the last chunk, but
-// contains the store's revision at the time of the first. Otherwise a client that lists and then
-// watches from the next revision would miss the changes in between.
+// contains the revision that the store had when the first chunk was read. Otherwise a client that
+// lists and then watches from the next revision would miss the changes in between.
 import {
   RangeRequest_SortOrder as Order,
   type RangeRequest,

@@ -58,8 +58,8 @@ const learnerMethods: ReadonlySet<string> = new Set([
 ])
 
 /**
- * The methods that a member serves before it is ready, because they help an operator to see why it
- * is not.
+ * The methods that a member serves before it is ready, because they help an operator to find out
+ * why the member is not ready.
  */
 const methodsBeforeReady: ReadonlySet<string> = new Set([
   '/etcdserverpb.Cluster/MemberList',

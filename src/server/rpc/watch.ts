@@ -1,7 +1,7 @@
 // This module implements the Watch service, which multiplexes many watchers on one stream. Requests
-// are passed to the `WatchHub` as they arrive, and responses are sent as fast as the client reads
-// them. The two directions are independent, so a client that has closed its sending side keeps
-// receiving events.
+// are passed to the `WatchHub` (the registry of all watchers) as they arrive, and responses are
+// sent as fast as the client reads them. The two directions are independent, so a client that has
+// closed its sending side keeps receiving events.
 import * as rpc from '../../protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import type { ServerStream } from '../../protocol/grpc/server/server.js'

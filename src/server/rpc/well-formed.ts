@@ -195,7 +195,8 @@ function messageSchema(type: string): MessageSchema {
   const cachedSchema = schemaCache.get(type)
   if (cachedSchema !== undefined) return cachedSchema
   const fields: (FieldSchema | undefined)[] = []
-  // Cache it before resolving its fields, because TxnRequest is recursive.
+  // Cache the schema before resolving its fields, because a TxnRequest can contain another
+  // TxnRequest.
   schemaCache.set(type, fields)
   const fieldNumbers = numbers[type] ?? []
   for (const [index, [name, declaredType]] of Object.entries(messages[type] ?? {}).entries()) {

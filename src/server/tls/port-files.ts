@@ -1,7 +1,7 @@
 // `PortFiles` holds the PEM files of one TLS port and rereads them before each handshake, because
-// short-lived certificates are replaced while the server runs. Reloaded files are validated as they
-// are at startup. If a file is missing, or the files do not match because only one has been
-// replaced so far, the previous contents stay in use.
+// short-lived certificates are replaced while the server runs. Reloaded files are validated in the
+// same way as at startup. The previous contents stay in use if a file is missing, or if the
+// certificate and the key do not match because only one of them has been replaced so far.
 import { createPrivateKey, type X509Certificate } from 'node:crypto'
 import type { Files } from '../../platform/files.js'
 import type { Log } from '../../platform/log.js'

@@ -41,8 +41,9 @@ export function createSelfSignedCertificate(
 
 /**
  * Builds the extensions: the extended key usage, and the subject alternative names (tag 0x87 for an
- * IP address, 0x82 for a DNS name). The basic key usage extension is omitted, because with it
- * OpenSSL trusts a self-signed certificate only if it is allowed to sign certificates.
+ * IP address, 0x82 for a DNS name). The basic key usage extension is omitted. If it were present,
+ * OpenSSL would trust the self-signed certificate only if the extension allowed signing other
+ * certificates.
  */
 function extensions(hosts: readonly string[]): Buffer[] {
   const names = hosts.map((host) => {

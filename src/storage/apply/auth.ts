@@ -1,6 +1,6 @@
 // This module applies committed auth requests to the `AuthStore`. Read-only requests also go
 // through the Raft log, so that their result reflects the same state on all members. Logins go
-// through it so that every member can validate the token.
+// through the log so that every member can validate the token.
 import type { Permission } from '../../protocol/etcd/gen/auth.js'
 import type { InternalRaftRequest } from '../../protocol/etcd/gen/raft_internal.js'
 import type { AuthStore } from '../auth/store.js'
@@ -51,8 +51,8 @@ export function applyAuth(
     const { name: user, simple_token: tokenPrefix } = request.authenticate
     return { kind: 'login', login: auth.logIn({ user, tokenPrefix, index }) }
   }
-  // tsctl never proposes this request, but etcd members do. There is nothing to apply, because the
-  // etcd member that received it sends the response.
+  // tsctl never proposes an AuthStatus request, but etcd members do. There is nothing to apply,
+  // because the etcd member that received the request sends the response.
   if (request.auth_status) return doneResult
   if (request.auth_user_get || request.auth_role_get) return getUserOrRole(auth, request, identity)
   if (request.auth_user_list) return { kind: 'names', names: auth.userNames() }

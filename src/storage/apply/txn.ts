@@ -136,8 +136,9 @@ export function executeReads(
 }
 
 /**
- * Checks a standalone put. The order of the checks determines the error: etcd checks the lease
- * before the `ignore_*` flags for such a put, but after them for a put within a transaction.
+ * Checks a standalone put. The order of the checks determines which error is reported. For a
+ * standalone put, etcd checks the lease first and the `ignore_*` flags second. For a put within a
+ * transaction, it checks them in the opposite order.
  * @throws EtcdError leaseNotFound, keyNotFound
  */
 export function checkPut(reader: RangeReader, request: rpc.PutRequest, leases: LeaseLookup): void {

@@ -18,12 +18,13 @@ export const passwordBytesMax = 72
 export const saltBytes = 16
 
 const digestBytes = 23
-/**
- * The work between two yields, about a millisecond: key schedule rounds here, and the series for pi
- * in `termsPerStep`.
- */
+/** The number of key schedule rounds between two yields, which take about a millisecond. */
 const roundsPerStep = 16
-const termsPerStep = 512n
+/**
+ * How far the denominator `n` of the series in `arctanOfInverse` advances between two yields. `n`
+ * grows by 2 per term, so the function yields every 256 terms, which take about a millisecond.
+ */
+const denominatorAdvancePerStep = 512n
 const pArrayWords = 18
 const sBoxWords = 4 * 256
 
@@ -201,7 +202,7 @@ function* arctanOfInverse(x: bigint, one: bigint): Generator<void, bigint, void>
   for (let n = 1n; power > 0n; n += 2n) {
     sum += n % 4n === 1n ? power / n : -power / n
     power /= x * x
-    if (n % termsPerStep === 1n) yield
+    if (n % denominatorAdvancePerStep === 1n) yield
   }
   return sum
 }

@@ -21,7 +21,7 @@ export interface JwtOptions {
 }
 
 interface Signer {
-  /** Signs data. It is undefined if the signer can only verify. */
+  /** Signs data. This field is undefined if the signer can only verify. */
   sign: ((data: Buffer) => Buffer) | undefined
   verify(data: Buffer, signature: Buffer): boolean
 }

@@ -132,8 +132,9 @@ export class AuthStore {
   }
 
   /**
-   * Marks the logins up to this log index as expired. They date from before the member restarted,
-   * which invalidated their tokens, so replaying them must not make the tokens valid again.
+   * Marks the logins up to this log index as expired. These logins date from before the member
+   * restarted, and the restart invalidated their tokens. Replaying their log entries must not make
+   * the tokens valid again.
    */
   expireLoginsUpTo(index: number): void {
     this.#expiredLoginsIndex = index

@@ -24,7 +24,10 @@ import {
 } from './page.js'
 import { compareKeySlices, type KeySlice, leafKeySlice } from './walk.js'
 
-/** A chunk is large enough to justify a write call and small enough to fill in well under 10 ms. */
+/**
+ * Pages are collected in buffers of this size, called chunks. A chunk is large enough to justify a
+ * write call and small enough to fill in well under 10 ms.
+ */
 const chunkSizeBytes = 256 * 1024
 
 export class PageBuilder {
@@ -71,8 +74,8 @@ export class PageBuilder {
   }
 
   /**
-   * Starts the next bucket. Names must be in ascending order. If `edge` is set, items are appended
-   * to the bucket's existing tree.
+   * Starts the next bucket. Names must be in ascending order. To append items to a bucket that
+   * already exists in the file, pass `edge`: the path from the root of its tree to its last leaf.
    */
   beginBucket(name: string, edge?: TreeEdge): void {
     assert(this.#bucket === undefined, 'endBucket() must be called first')
@@ -144,8 +147,8 @@ class TreeBuilder {
   readonly #unlinkedPages: ChildRef[][] = []
   #lastKey = toKeySlice(Buffer.alloc(0))
   /**
-   * The right edge of the tree that already exists in the file. It is cleared when the first item
-   * is added.
+   * The right edge (the path from the root to the last leaf) of the tree that already exists in the
+   * file. It is cleared when the first item is added.
    */
   #edge: TreeEdge | undefined
 

@@ -54,9 +54,9 @@ async function checkOpenFile(
   { onBucket, onLeaf }: CheckOptions,
 ): Promise<DatabaseCheckResult> {
   const meta = await readActiveMeta(file, handle)
-  // The bucket entries must stay valid while the buckets are scanned, so they are read through
-  // `pages`, which does not reuse memory. The buckets' contents are read through `scanPages`, which
-  // does.
+  // Two readers are needed. The bucket entries must stay valid while the buckets are scanned, so
+  // they are read through `pages`, which never reuses its buffers. The buckets' contents are read
+  // through `scanPages`, which reuses them.
   const pages = new PageFile(file, handle, meta, { reusesMemory: false })
   const scanPages = new PageFile(file, handle, meta, { reusesMemory: true })
   const findings: CorruptionError[] = []

@@ -63,8 +63,8 @@ function edgeFromLeaf(
   const items = [...new Leaf({ data, offset, count, holdsBuckets: false }, pages.corruptionError)]
   const [first] = items
   if (overflow === 0 || first === undefined) return createEdge(value, retainedChildren, items)
-  // Keep a leaf with overflow pages unchanged: no item fits after its large value, and every append
-  // would otherwise rewrite it.
+  // Keep a leaf with overflow pages unchanged. No item fits after its large value, and every append
+  // would otherwise rewrite the whole leaf.
   const [lowestLevel = [], ...higherLevels] = retainedChildren
   const childrenWithLeaf = [[...lowestLevel, { id, key: first.key }], ...higherLevels]
   return { ...createEdge(value, childrenWithLeaf, items), items: [] }

@@ -46,7 +46,7 @@ interface Extent {
 interface PageFileOptions {
   /**
    * If true, memory that is returned with `release()` is reused for other pages. This suits scans
-   * that keep no page data. Otherwise a scan makes the operating system allocate and zero memory
+   * that keep no page data. If false, a scan makes the operating system allocate and zero memory
    * for the whole file.
    */
   reusesMemory: boolean

@@ -55,7 +55,8 @@ export interface WriteOptions {
   pause?: () => Promise<void>
   /**
    * The number of bytes to write between two syncs. A concurrent sync of another file on the same
-   * disk may have to wait for this much data. The default of 16 MiB does not slow down the write.
+   * disk may have to wait for this much data. The default of 16 MiB is large enough that the syncs
+   * do not slow down the write.
    */
   syncBytes?: number
 }
@@ -111,8 +112,8 @@ export async function writeDatabase(
 
 /**
  * Builds the pages for `buckets`, writes them at their file offsets and returns the end offset. It
- * syncs periodically, so that the final sync is short and a concurrent sync of another file does
- * not wait for all of this one.
+ * syncs periodically, so that the final sync is short, and so that a concurrent sync of another
+ * file does not have to wait until this whole file is on disk.
  */
 export async function writePages(
   handle: FileHandle,

@@ -24,11 +24,14 @@ const ttlSecondsMax = 9_000_000_000
  * flood the Raft log.
  */
 const expiredPerCheckMax = 500
-/** With at least this many leases, a new primary spreads out those that would expire together. */
+/**
+ * With at least this many leases, a new primary staggers the expiry times of those that would
+ * otherwise expire together.
+ */
 const spreadThreshold = 1000
 /**
- * The maximum number of expiries per second after spreading. It is three quarters of etcd's limit
- * of 1000 revocations per second.
+ * The maximum number of expiries per second after they have been staggered. It is three quarters of
+ * etcd's limit of 1000 revocations per second.
  */
 const spreadPerSecond = 750
 /**

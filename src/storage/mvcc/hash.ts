@@ -3,12 +3,14 @@
 // order. These records are excluded:
 //
 //   - records that are newer than the requested revision;
-//   - records at or before the compact revision that a compaction at the requested revision
-//     would discard, because some members may not have removed them yet (if no key exists at the
-//     requested revision, those that the actual compaction discards are excluded instead);
+//   - obsolete records at or before the compact revision, because some members may not have
+//     removed them yet;
 //   - a tombstone exactly at the compact revision, which older etcd releases remove.
 //
-// The result does not depend on how many records the compaction has removed so far.
+// A record counts as obsolete if a compaction at the requested revision would discard it. If no key
+// exists at the requested revision, a compaction at the compact revision is the criterion instead.
+//
+// The result does not depend on how many records a running compaction has removed so far.
 import { crc32c } from '../crc32c.js'
 import { revisionKeySize, tombstoneKeySize } from '../schema.js'
 import type { StoredRecord } from './key-index.js'
@@ -81,8 +83,9 @@ export function* hashSteps(
   const hasher = new RevisionHasher(revisions)
   const { hashRevision, compactRevision } = revisions
   const { length } = records
-  // If no key exists at `hashRevision`, a compaction there would keep nothing, so the actual
-  // compaction determines which old records are hashed.
+  // Choose the revision at which a compacted record must still be current to be hashed. This is
+  // normally `hashRevision`. If no key exists at `hashRevision`, a compaction at that revision
+  // would keep nothing, and `compactRevision` is used instead.
   const retentionRevision = (yield* hasLiveKeyAt(records, hashRevision))
     ? hashRevision
     : compactRevision

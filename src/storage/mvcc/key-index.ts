@@ -34,7 +34,8 @@ interface RecordFields {
 
 /**
  * One change of one key. A store can have millions of records, so most properties are decoded from
- * the record's bytes on access. Storing them as fields increased a record's V8 heap usage by half.
+ * the record's bytes on access. Storing these properties as fields would increase a record's V8
+ * heap usage by half.
  */
 export class StoredRecord {
   /** The history of this record's key. It contains this record until a compaction removes it. */
@@ -124,8 +125,9 @@ export class StoredRecord {
   }
 
   /**
-   * Marks this record's bytes as unused. Once most of a block is unused, compaction moves its
-   * remaining records elsewhere.
+   * Marks this record's bytes as unused in their `SlabBlock`, the buffer that they share with other
+   * records. Once most of a block is unused, compaction moves the block's remaining records to
+   * another block.
    */
   release(): void {
     this.block.liveBytes -= this.size
@@ -229,9 +231,9 @@ export class KeyIndex {
 
   /**
    * Removes the records that no read at revision `main` or later needs. Of the records at or before
-   * `main`, only the newest is kept, unless it is a tombstone older than `main`. A tombstone
-   * exactly at `main` stays until the next compaction, so that a watcher that starts there sees the
-   * deletion.
+   * `main`, only the newest is kept, and even that one is removed if it is a tombstone older than
+   * `main`. A tombstone exactly at `main` stays until the next compaction, so that a watcher that
+   * starts at `main` sees the deletion.
    */
   compact(main: number): void {
     const isObsolete = (record: StoredRecord) => record.tombstone && record.main < main

@@ -100,8 +100,8 @@ function readAtRevision(
 
 /**
  * Counts the keys in the interval at a past revision, in the cheaper of two ways. It first scans
- * the interval's keys. Once it has visited more keys than there are changes since that revision, it
- * starts from the current count instead and undoes those changes.
+ * the interval's keys. If it visits more keys than there are changes since that revision, it
+ * abandons the scan. It then takes the current count and adjusts it for each of those changes.
  */
 function countAtRevision(
   { tree, records }: StoreState,

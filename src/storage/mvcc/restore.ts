@@ -45,8 +45,8 @@ export interface RestoreOptions {
 /** The minimum number of new records that justifies a compaction pass. */
 const compactionRecordsMin = 10_000
 /**
- * The next pass also waits until the records that survived the last one have grown by this
- * fraction.
+ * The next pass also waits until the number of records has grown by this fraction since the end of
+ * the last pass.
  */
 const compactionGrowthRatio = 0.25
 
@@ -98,8 +98,8 @@ export class Restorer {
   }
 
   /**
-   * Creates the error for an invalid record. Its `offset` is the record's index, because only the
-   * caller has the file offset.
+   * Creates the error for an invalid record. The error's `offset` is the index of the record in the
+   * bucket, because only the caller has the file offset.
    */
   #corruptionError(
     { bytes, keyStart, valueStart }: BucketRecord,

@@ -8,7 +8,9 @@
 // that are mostly unused, so the live records occupy at most about twice their size. Written bytes
 // never change, so a view stays valid even after its record has moved.
 
-/** A block is large enough to amortize its cost over hundreds of records. */
+/**
+ * The size of a shared block, which is large enough to amortize its cost over hundreds of records.
+ */
 const blockSizeBytes = 128 * 1024
 /**
  * A record of at least this size gets a dedicated block, so at most an eighth of a shared block is

@@ -60,11 +60,9 @@ export interface StoreMemory {
   readonly deletionBufferBytes: number
 }
 
-/**
- * The estimated V8 heap cost of a key (its B+tree entry, hash map entry and string header) and of a
- * record.
- */
+/** The estimated V8 heap cost of a key: its B+tree entry, hash map entry and string header. */
 const keyHeapBytes = 150
+/** The estimated V8 heap cost of a record. */
 const recordHeapBytes = 90
 /** The size of an encoded tombstone, excluding its key. */
 const tombstoneOverheadBytes = 4

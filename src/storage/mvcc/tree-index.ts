@@ -164,7 +164,10 @@ export class TreeIndex {
     if (start < end) walkNode(this.root, { start, end, visit })
   }
 
-  /** Selects a shard by the key's last two characters, which is where adjacent keys differ. */
+  /**
+   * Selects a shard by the key's last two characters, because keys that are adjacent in order
+   * usually differ at their end.
+   */
   private shardFor(key: string): Map<string, KeyIndex> {
     const { length } = key
     const hash = length < 2 ? length : key.charCodeAt(length - 1) + 31 * key.charCodeAt(length - 2)

@@ -113,7 +113,8 @@ export class WatchHub {
   /**
    * Called when a stream's queue is empty, to catch up its unsynced watchers. A long history is
    * deferred to `sync()` if a callback is registered with `onSyncNeeded`. A thousand clients that
-   * reconnect in one turn of the event loop then share one round, and other work can run before it.
+   * reconnect in one turn of the event loop then share one sync round, and other work can run
+   * before that round.
    */
   refillStream(stream: WatchStreamState): void {
     const [first] = stream.unsyncedWatchers
@@ -126,8 +127,8 @@ export class WatchHub {
 
   /**
    * Selects the watchers for the next round, stream by stream, as long as their queues have
-   * capacity for one batch each. The first watcher determines where the history scan starts, so
-   * watchers that are further behind than it are left for a later round.
+   * capacity for one batch each. The history scan starts at the revision of the first selected
+   * watcher, so watchers that need older revisions are left for a later round.
    */
   #selectForSync(streams: Iterable<WatchStreamState>): Watcher[] {
     const watchers: Watcher[] = []

@@ -84,7 +84,8 @@ export class WatchStream implements AsyncIterable<WatchBatch> {
 
   /**
    * Called at the end of each progress interval. Sends a progress notification to each watcher that
-   * requested them and had no events during the interval.
+   * has `progressNotify` set, is caught up, and had no events during the interval. Nothing is sent
+   * if the queue is full.
    */
   progressTick(): void {
     if (!this.#queue.canAcceptEvents) return

@@ -87,9 +87,9 @@ interface PendingSave {
 const batchBytesMax = 8 * 1024 * 1024
 
 /**
- * The number of zero bytes to write ahead of the records. A sync over allocated blocks takes less
- * than half as long as a sync into a hole, for which the file system must also durably record the
- * new blocks.
+ * The number of zero bytes to write ahead of the records. A segment is a sparse file, and writing
+ * zeros allocates its blocks in advance. A sync of records in allocated blocks takes less than half
+ * as long, because the file system does not also have to durably record new blocks.
  */
 const zeroFillBytes = 512 * 1024
 const zeros = Buffer.alloc(zeroFillBytes)
@@ -175,8 +175,8 @@ export class LogWriter implements Wal {
 
   async release(index: number): Promise<void> {
     this.#assertUsable()
-    // Keep the last segment that begins before `index`, because a reader of that snapshot starts
-    // there.
+    // Keep the last segment that begins before `index`, because replaying the log from the snapshot
+    // at `index` starts in that segment.
     const firstNeeded = this.#segments.findLastIndex((segment) => segment.firstIndex < index)
     const removableCount = Math.min(firstNeeded, this.#segments.length - segmentsKept)
     if (removableCount <= 0) return

@@ -50,10 +50,11 @@ export async function createWal(
 
 /**
  * Does the first half of `createWal`: it writes the WAL under a temporary name. `dir` may already
- * exist and contain other files, such as `lost+found` at the root of a disk. etcd builds a new WAL
- * in a sibling directory and renames that to `dir`, which fails if `dir` is a mount point or a
- * symbolic link. Here the first segment is therefore created inside `dir`, in the same way as later
- * segments.
+ * exist and contain other files, such as `lost+found` at the root of a disk.
+ *
+ * etcd builds a new WAL in a sibling directory and renames that directory to `dir`, which fails if
+ * `dir` is a mount point or a symbolic link. This function therefore creates the first segment
+ * inside `dir`, in the same way as later segments are created.
  */
 export async function prepareWal(
   dir: string,

@@ -48,7 +48,8 @@ const sectorBytes = 512
 
 /**
  * Passes each record of a segment to `onRecord` and returns how the segment ends. `initialCrc` is
- * the running checksum at the end of the previous segment, or 0 if reading starts here.
+ * the running checksum at the end of the previous segment, or 0 if this is the first segment that
+ * is read.
  */
 export async function scanSegment(
   target: ScanTarget,

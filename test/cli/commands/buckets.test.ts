@@ -118,7 +118,7 @@ describeWithS3('a bucket', () => {
   test('a failed snapshot save leaves the existing object unchanged', async () => {
     const location = 's3://backups/pre@fix'
     expect((await cli('snapshot', 'save', location)).last).toMatch(/pre@fix is a folder/)
-    expect((await cli('ls', '--from', 's3://backups/nightly')).last).toMatch(/without a backup/)
+    expect((await cli('ls', '--from', 's3://backups/nightly')).last).toMatch(/contains no backup/)
     const other = 's3://backups/nightly/a+b@20m.db'
     const before = await cli('snapshot', 'status', other)
     async function* snapshot() {

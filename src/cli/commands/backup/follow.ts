@@ -42,7 +42,8 @@ export const followCommand = defineCommand({
   options: parseFollowOptions,
   async run(ctx, options) {
     const { folder, snapshotEveryMs, uploadEveryMs } = options
-    // A signal is a normal way to stop, and the changes received so far are synced first.
+    // A signal is the normal way to stop the agent. Catch it, so that the changes received so far
+    // are synced before the process exits.
     ctx.catchInterrupts()
     const { clock, random, signal } = ctx
     const log = (text: string): void =>

@@ -1,6 +1,6 @@
 // This module serves the Prometheus metrics of `backup follow`. The backup's current position comes
 // from the running backup agent. The other values are read from the backup's files, as in `backup
-// status`, and refreshed every hour, because other processes verify and prune those files.
+// status`. They are read again every hour, because other processes verify and prune those files.
 import { createServer, type Server } from 'node:http'
 import type { BackupProgress } from '../../../data/backup/journal.js'
 import { type BackupStatus, readBackupStatus } from '../../../data/backup/status.js'
@@ -81,8 +81,9 @@ export function createStatusProvider(
   return async () => {
     const position = getPosition()
     const { runAfterRevision = -1 } = position ?? {}
-    // Reload also when the agent has started a new run of consecutive revisions (`runAfter` is the
-    // revision before that run), because there may be a gap before it.
+    // A run is a sequence of consecutive revisions in the backup, and `runAfterRevision` is the
+    // revision just before the current run. When the agent starts a new run, the backup may have
+    // gained a gap, so the status is reloaded then too.
     const isStale = clock.wall() - cachedAt.time >= hourMs || runAfterRevision !== cachedAt.runAfter
     if (cachedStatus === undefined || isStale) {
       cachedAt = { time: clock.wall(), runAfter: runAfterRevision }

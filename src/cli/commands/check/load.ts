@@ -31,8 +31,8 @@ export interface LoadReport {
 }
 
 /**
- * Requests become due in small batches at this interval, because timers lack microsecond
- * resolution.
+ * The interval at which requests become due, in small batches. Timers are too coarse to schedule
+ * each request individually.
  */
 const tickMs = 2
 

@@ -151,8 +151,8 @@ const separator = '/'.charCodeAt(0)
  *     /ap           /app/              (not the million keys under it)
  *     /app/m        /app/mode  /app/more/
  *
- * `ListingPlanner` skips over prefixes with many keys and probes several ranges at once, so this
- * takes only a few small requests to one member, however many keys there are.
+ * `ListingPlanner` skips over prefixes with many keys and probes several ranges at once, so a
+ * completion takes only a few small requests to one member, however many keys there are.
  */
 export async function completeKey(
   partial: Buffer,

@@ -133,8 +133,8 @@ async function readPod(manifest: string, files: Files): Promise<Pod> {
 }
 
 /**
- * Returns the member's client URLs. Loopback URLs are preferred, because the others lead to the
- * same member.
+ * Returns the member's client URLs. If some are loopback URLs, only those are returned, because the
+ * other URLs lead to the same member.
  */
 function memberClientUrls(flags: ReadonlyMap<string, string>): readonly string[] {
   const urls = flags.get('listen-client-urls') ?? flags.get('advertise-client-urls') ?? ''

@@ -47,8 +47,8 @@ export const parseOfflineOptions = ({
 })
 
 /**
- * Runs `action` on the data directory of a stopped member while showing its progress. A signal
- * aborts it and leaves the directory unchanged.
+ * Runs `action` on the data directory of a stopped member while showing progress. A signal aborts
+ * the action and leaves the directory unchanged.
  */
 export async function withStoppedMember<T>(
   ctx: CommandContext,

@@ -2,9 +2,10 @@
 // available. Each member must be healthy and caught up before the next one starts.
 //
 // The leader goes last. etcd applies nothing while it rewrites its database, so a leader in that
-// state blocks all writes. The leader therefore transfers leadership first. The transfer is skipped
-// if every other member took at most `leaderPauseMsMax`, because it has its own cost: writes that
-// arrive during a transfer are lost, and their clients wait seconds for the error.
+// state blocks all writes. The leader therefore transfers leadership first. A transfer has its own
+// cost: writes that arrive during it are lost, and their clients wait seconds for the error. The
+// transfer is therefore skipped if no other member took longer than `leaderPauseMsMax` to
+// defragment.
 
 import { isHealthy, isLeader, isVoter } from '../../../connection/diagnosis/cluster-health.js'
 import type { MemberView } from '../../../connection/diagnosis/cluster-view.js'

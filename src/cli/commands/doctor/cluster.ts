@@ -109,8 +109,8 @@ const withDefaultFacts = (symptom: Observation, facts: Observation['facts']): Ob
 
 /**
  * Checks the quorum again if a request timed out. Members keep reporting a leader for a while after
- * losing it, so the first check may have missed the real cause. If there is such a cause, it
- * replaces the findings about the timeout and the leader.
+ * losing it, so the first check may have missed the real cause of the timeout. If the second check
+ * finds a problem, its findings replace those about the timeout and the leader.
  */
 async function recheckAfterTimeout(
   findings: readonly Finding[],
@@ -151,8 +151,8 @@ function findingsForError(error: unknown, facts: Observation['facts']): Finding[
 }
 
 /**
- * Returns whether the server does not implement a request. Kine responds this way to requests that
- * Kubernetes does not use.
+ * Returns whether `error` means that the server does not implement the request. Kine, which
+ * emulates etcd for Kubernetes, returns such errors for requests that Kubernetes does not use.
  */
 const isUnsupported = (error: unknown): boolean =>
   /not supported|unsupported|not implemented/.test(serverMessageOf(error) ?? '')
@@ -184,7 +184,8 @@ async function checkLogin({ connection, facts }: ClusterCheckDeps): Promise<Find
 
 /**
  * Returns whether authentication is enabled, or undefined if that is unknown. etcd 3.4 has no
- * AuthStatus RPC, but its response to a login attempt reveals it.
+ * AuthStatus RPC, so the fallback is to attempt a login and check for the "authentication is not
+ * enabled" error.
  */
 async function isAuthEnabled(auth: Connection['auth'], callOptions: { deadlineMs: number }) {
   try {
@@ -223,8 +224,9 @@ const probeRequests = {
     ),
 }
 
-/** Values of the protobuf enums Compare.CompareTarget and Compare.CompareResult. */
+/** The value of Compare.CompareTarget.VERSION in etcd's protobuf API. */
 const compareVersion = 0
+/** The value of Compare.CompareResult.LESS in etcd's protobuf API. */
 const compareLess = 2
 
 /**
@@ -276,14 +278,14 @@ async function checkAlarms({ connection, facts, members }: ClusterCheckDeps): Pr
 }
 
 /**
- * The numbers of revisions before the current one at which `checkHistory` tries a read, to estimate
+ * The distances back from the current revision at which `checkHistory` tries a read, to estimate
  * how much history is retained.
  */
 const historyDepths = [10_000, 100_000, 1_000_000, 10_000_000]
 
 /**
- * This many retained revisions cause a warning. Kubernetes writes as many in a day or two, and
- * normally compacts every five minutes.
+ * The number of retained revisions that causes a warning. Kubernetes writes this many in a day or
+ * two, and normally compacts every five minutes.
  */
 const longHistoryRevisions = 1_000_000
 

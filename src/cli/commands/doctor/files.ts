@@ -1,8 +1,8 @@
 // This module implements `doctor --from` for files. It checks whether a data directory, snapshot or
 // backup is intact, which etcd versions can open it, and whether an upgrade would fail. The upgrade
-// checks look for data that bugs in etcd releases left in the files; the effect of each was
-// confirmed by starting later versions on such directories. "The log" is the member's write-ahead
-// log (WAL), which a snapshot does not have.
+// checks look for data that bugs in etcd releases left in the files. The effect of each bug was
+// confirmed by starting later versions of etcd on an affected directory. "The log" is the member's
+// write-ahead log (WAL), which a snapshot does not have.
 import { fileKindOf } from '../../../data/backup/file-names.js'
 import { verifyBackup } from '../../../data/backup/verify.js'
 import { isBackup } from '../../../data/keyspace/backup-source.js'
@@ -143,8 +143,9 @@ const membershipRemedy =
   'start etcd 3.5.26 or a later 3.5 on every member first, which corrects this; then upgrade'
 
 /**
- * Checks for known upgrade problems. It compares the members in the database, which etcd uses from
- * 3.6 on, with those in the log, and looks for v2 requests.
+ * Checks for known upgrade problems. It compares the member list in the database with the one in
+ * the log, because etcd relies on the database's list from 3.6 on. It also looks for requests of
+ * the v2 API in the log.
  */
 function* checkUpgradeProblems(database: DatabaseInfo, log: WalInfo): Iterable<FileFinding> {
   const { members } = database

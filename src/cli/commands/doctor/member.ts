@@ -79,15 +79,15 @@ function checkClock(
 }
 
 /**
- * From this patch release on, etcd 3.5 repairs the member list in its database, which 3.6 relies
- * on.
+ * The first patch release of etcd 3.5 that repairs the member list in its database. etcd 3.6 relies
+ * on that list.
  */
 const membershipFixPatch = 26
 
 /**
- * Returns upgrade advice if a running member's version lacks the repair of `membershipFixPatch`.
- * Only `doctor --from` can detect whether the member's files need that repair, because no RPC
- * returns the member list stored in the database.
+ * Returns upgrade advice if a running member is older than the etcd 3.5 release that repairs the
+ * member list (`membershipFixPatch`). Only `doctor --from` can detect whether the member's files
+ * need that repair, because no RPC returns the member list stored in the database.
  */
 export function getUpgradeAdvice(endpoint: string, version: string): readonly Finding[] {
   const [, minor, patch] = /^3\.(\d+)\.(\d+)/.exec(version) ?? []

@@ -1,9 +1,9 @@
 // This module implements `export --manifest`, which writes Kubernetes objects for `kubectl apply`:
 // a single object, all objects of a kind, or a namespace with its contents.
 //
-// A first pass omits objects that a controller in the export would recreate, and sorts the rest so
-// that dependencies come first. A second pass reads the values again in that order, so only keys
-// and metadata are held in memory.
+// A first pass omits the objects that Kubernetes would recreate, such as the Pods of an exported
+// ReplicaSet. It sorts the rest so that dependencies come first. A second pass reads the values
+// again in that order, so only keys and metadata are held in memory.
 import path from 'node:path'
 import { directoryRanges, type KeyDirectory } from '../../../data/keyspace/key-directory.js'
 import type { Source } from '../../../data/keyspace/source.js'

@@ -20,8 +20,8 @@ export const authorColumn = (authorOf: AuthorLookup): Column<EventRow> => ({
 })
 
 /**
- * Loads the authors of changes. It reports on standard error how far back the log goes, so that a
- * missing author is not mistaken for an anonymous change.
+ * Loads the authors of changes. It reports on standard error how far back the write-ahead log goes,
+ * so that a missing author is not mistaken for an anonymous change.
  */
 export async function loadAuthorLookup(
   ctx: CommandContext,

@@ -81,8 +81,9 @@ function tryParseJson(text: string): DocumentNode | SyntaxProblem {
 }
 
 /**
- * Returns whether `text` is the output of `get -w json`. A configuration file may also start with a
- * `header` field, but not with a `cluster_id` inside it.
+ * Returns whether `text` is the output of `get -w json`, which starts with a `header` object. A
+ * configuration file may also start with a `header` field, so the object must also begin with
+ * `cluster_id` or be empty.
  */
 const isGetJsonOutput = (text: string): boolean =>
   /^\s*\{\s*"header"\s*:\s*\{\s*("cluster_id"|\})/.test(text)

@@ -45,8 +45,9 @@ export function looksLikeJson(text: string): boolean {
 class JsonParser {
   readonly #text: string
   #offset = 0
-  /** The current line number. `#lineEndOffset` is the offset at which that line ends. */
+  /** The 1-based number of the current line. */
   #lineNumber = 1
+  /** The offset at which the current line ends. */
   #lineEndOffset: number
 
   constructor(text: string) {

@@ -1,10 +1,11 @@
 // `KeyBloomFilter` detects possible duplicate keys with about three bytes of memory per key. Each
 // key sets a few bits in a table. If all of those bits were already set, the key is either a
 // duplicate or a false positive (about 10,000 in 40 million keys). The false positive rate rises
-// quickly as a table fills, so another table is added at a fixed number of keys.
+// quickly as a table fills, so a new table is started whenever the current one holds `keysMax`
+// keys.
 import { KeyHash } from '../../../data/snapshot/key-table.js'
 
-/** Each table has 2^27 bits, which is 16 MB. */
+/** The width of an index into a table. Each table thus has 2^27 bits, which is 16 MB. */
 const indexBits = 27
 const bitsPerKey = 6
 const keysMaxDefault = 5_000_000

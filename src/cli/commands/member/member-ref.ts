@@ -42,8 +42,8 @@ export async function resolveMemberId(
   if (name === undefined) return memberId
   const { cluster } = await ctx.connect()
   const listPromise = cluster.memberList({ linearizable: false }, ctx.startCommandTimeout()())
-  // A valid ID works without the member list, so ignore a failure here. The request that follows
-  // will report it.
+  // A valid ID works without the member list, so in that case a failure to list the members is
+  // ignored. If the cluster is unreachable, the command's own request will report that.
   const { members } =
     memberId === '' ? await listPromise : await listPromise.catch(() => ({ members: [] }))
   if (members.some(({ ID }) => ID === memberId)) return memberId

@@ -11,8 +11,9 @@
 // keeps the default. As in etcd, the file is the only source of settings: flags and environment
 // variables are ignored.
 //
-// etcd ignores unknown keys. This server logs a warning for them, and refuses to start if one is in
-// a TLS section, where it was probably meant to restrict access.
+// etcd ignores unknown keys, whereas this server logs a warning for each. An unknown key in a TLS
+// section prevents the server from starting, because such a key was probably meant to restrict
+// access.
 import { parse } from 'yaml'
 import { UsageError } from '../../framework/command.js'
 import { allSettings, type FlagLookup, type SettingDescription } from './setting.js'

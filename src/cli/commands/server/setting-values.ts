@@ -1,7 +1,7 @@
 // This module parses the text of a server setting according to the setting's kind, such as a
 // duration or a list of URLs. Choices and log levels are matched case-insensitively, because
-// environment variables often have uppercase values. This also accepts some values that etcd would
-// reject.
+// environment variables often have uppercase values. As a result, some values are accepted that
+// etcd would reject.
 
 import type { LogLevel } from '../../../platform/log.js'
 import { formatMilliseconds } from '../../../protocol/etcd/duration.js'

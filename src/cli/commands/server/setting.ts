@@ -43,8 +43,9 @@ export type FlagLookup = (name: string) => string | undefined
 /**
  * Combines the command-line flags (keyed by camelCase name) with the ETCD_* variables. A flag takes
  * precedence over its variable. As in etcd, an empty variable counts as unset, so `ETCD_NAME=` in
- * an environment file keeps the default. The name is also tried with a leading byte-order mark,
- * which container engines leave in front of the first variable of a Windows file.
+ * an environment file keeps the default. Each variable is also looked up with a byte-order mark in
+ * front of its name. An environment file written on Windows may start with that mark, and container
+ * engines treat it as part of the first variable's name.
  */
 export function createFlagLookup(
   flags: Readonly<Record<string, unknown>>,

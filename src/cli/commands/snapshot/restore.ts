@@ -83,10 +83,10 @@ export const restoreCommand = defineCommand({
       initialCluster,
       initialClusterToken,
       initialAdvertisePeerUrls,
-      // A `bumpRevision` that would overflow the revision is rejected later, once the snapshot's
-      // last revision is known.
       skipHashCheck,
       markCompacted,
+      // A `bumpRevision` that would overflow the revision is rejected later, once the snapshot's
+      // last revision is known.
       bumpRevision: Number(flags.bumpRevision),
     }
     const problem = findBumpProblem(restore)
@@ -129,8 +129,8 @@ export const restoreCommand = defineCommand({
 const memoryMapBytes = 10n * 1024n ** 3n
 
 /**
- * Calls `work` with a snapshot file. If `file` names a point in time of a backup, that is first
- * saved as a temporary file next to the data directory.
+ * Calls `work` with the path of a snapshot file. If `file` names a point in time of a backup, the
+ * state at that time is first saved as a temporary snapshot next to the data directory.
  */
 async function withSnapshotFile<T>(
   ctx: CommandContext,

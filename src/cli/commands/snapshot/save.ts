@@ -126,8 +126,9 @@ async function saveFromServer(ctx: CommandContext, file: string) {
   const connection = await ctx.connect()
   const s3Location = parseObjectLocation(file)
   const isFile = s3Location === undefined && file !== standardOutput
-  // A file write copies each chunk, so the chunk's buffer can be reused. The other targets hold on
-  // to chunks for a while.
+  // `isLent` lets the stream reuse a chunk's buffer for the next chunk. That is safe for a file,
+  // because writing copies the data. Standard output and an S3 upload keep a reference to each
+  // chunk for a while.
   const chunks = connection.snapshot({ signal: ctx.signal, ...timeout, isLent: isFile })
   return withSpinner(ctx, 'Saving a snapshot', (showProgress) => {
     const progress = ({ receivedBytes, remainingBytes }: SaveProgress): void =>

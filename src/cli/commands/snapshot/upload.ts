@@ -28,9 +28,9 @@ export async function withUpload<T>(
 ): Promise<T> {
   const bucket = await ctx.openBucket(location.bucket, location.endpoint)
   const { objectName } = location
-  // An object named like an existing folder (a prefix that contains objects) would hide a backup in
-  // that folder, so reject the name. Write-only credentials cannot list objects, so this check is
-  // skipped for them.
+  // Reject a name that is already a folder in the bucket (a prefix that contains objects), because
+  // the new object would hide a backup in that folder. Write-only credentials cannot list objects,
+  // so this check is skipped for them.
   const children = await bucket.list(`${objectName}/`).catch(ignoreAccessDenied)
   if (children.length > 0) {
     const problem = `${bucket.name}/${objectName} is a folder that contains ${children[0]?.name}`

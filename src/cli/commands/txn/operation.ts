@@ -114,7 +114,8 @@ const operationKinds: Readonly<Record<string, OperationKind>> = {
   }),
   put: defineOperationKind(putCommand, (flags: PutFlags, args) => {
     const options = parsePutOptions(flags, args)
-    // The value cannot come from standard input, because the transaction itself is read from there.
+    // The value cannot come from standard input, because standard input may contain the transaction
+    // itself.
     if (options.value === undefined && !options.ignoreValue)
       throw new UsageError(missingValueMessage)
     return { request_put: buildPutRequest(options, argToBytes(options.value ?? '')) }

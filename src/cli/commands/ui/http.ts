@@ -261,7 +261,7 @@ async function readJsonBody(request: IncomingMessage): Promise<unknown> {
     const params: unknown = JSON.parse(Buffer.concat(chunks).toString() || '{}')
     if (typeof params === 'object' && params !== null) return params
   } catch {
-    // The error is thrown below.
+    // Invalid JSON is rejected by the `throw` below.
   }
   throw new Refusal(400, 'the request body is not a JSON object')
 }

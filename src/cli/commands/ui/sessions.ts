@@ -94,8 +94,8 @@ function createHealthPoller(ctx: CommandContext): () => Promise<HealthPoll> {
 
 /**
  * Summarizes the cluster's health for the UI. A busy member occasionally times out, so after one
- * timeout its previous status is kept and the summary reports that it has not responded yet. After
- * a second timeout in a row, it has been silent for seconds and is shown as failed.
+ * timeout its previous status is kept and the summary reports that the member has not responded
+ * yet. After a second timeout in a row, the member is shown as failed.
  */
 export function summarizeHealth(
   currentReports: readonly MemberView[],

@@ -1,7 +1,8 @@
 // `tsctl user passwd NAME --data-dir DIR` resets a password in the data directory of a stopped
 // member, for example when the root password is lost. The change is not replicated, but all members
-// must have the same users. The last step is therefore to change the password again through this
-// member in the normal way, which updates all members.
+// must have the same users. In a cluster of several members, the command therefore asks the
+// operator to start the member and run a normal `user passwd` against it, which updates all
+// members.
 
 import { setPassword } from '../../../data/snapshot/set-password.js'
 import type { CommandContext } from '../../framework/command.js'

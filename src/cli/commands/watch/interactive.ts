@@ -38,8 +38,9 @@ export async function runInteractiveWatch(ctx: CommandContext, environment: Watc
   failed.catch(() => {})
 
   /**
-   * Starts a watch and resolves on its first response. A `progress` line would have no effect
-   * before that.
+   * Starts a watch and resolves on its first response. The caller waits for that response before it
+   * reads the next line, because a `progress` request has no effect on a watch that is not
+   * established yet.
    */
   const startWatch = ({ createRequest, command }: WatchOptions): Promise<void> => {
     const watch = connection.watch(createRequest, { signal })

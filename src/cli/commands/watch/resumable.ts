@@ -1,6 +1,7 @@
 // This module implements the watch options that track progress: starting with the existing keys
 // (--initial), resuming from a checkpoint saved by an earlier run (--state), and stopping
-// automatically (--count, --timeout).
+// automatically (--count, --timeout). A checkpoint is the position up to which events have been
+// handled. The "listing" is the read of the existing keys for --initial.
 //
 // The consumer requests the next response only after it has handled the previous one, that is,
 // printed it and run its command. The checkpoint is saved only then, so delivery is at least once:
@@ -200,8 +201,8 @@ async function* resumeWatch(
 }
 
 /**
- * Detects a restore. Every revision uses a Raft log entry, so a revision above the Raft index must
- * come from a backup, as after a restore with --bump-revision.
+ * Returns whether the cluster was restored from a backup. Every revision uses a Raft log entry, so
+ * a revision above the Raft index must come from a backup, as after a restore with --bump-revision.
  */
 async function wasRestored(
   ctx: CommandContext,
@@ -340,9 +341,9 @@ function checkpointAfterEvents(
   if (canceled) return undefined
   const last = events[count - 1]
   if (last === undefined) {
-    // A progress notification advances the checkpoint to its header revision. The response to an
-    // explicit progress request (watch ID -1) does not, because on old servers it can overtake
-    // events.
+    // A periodic progress notification advances the checkpoint to its header revision. The response
+    // to an explicit progress request (watch ID -1) does not, because old servers can send it
+    // before the events that it covers.
     const isUpToDate = !created && id !== '-1' && events.length === 0
     return isUpToDate && header !== undefined
       ? { revision: BigInt(header.revision), extraEvents: 0 }
@@ -367,8 +368,8 @@ interface Checkpoint {
    */
   revision: bigint
   /**
-   * The number of events of the next revision that were also handled. --count can stop a run in the
-   * middle of a transaction.
+   * The number of events of the next revision that were also handled. It is nonzero if --count
+   * stopped the command partway through the events of one transaction.
    */
   extraEvents: number
   /** The progress of an unfinished listing of the keys that existed at `revision`. */

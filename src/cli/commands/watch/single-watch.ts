@@ -189,7 +189,8 @@ async function formatReceiveTime(at: number): Promise<{ at: number; text: string
 
 /**
  * Returns the response as it is printed. If the server rejected the watch, the response has both
- * `created` and `canceled` set, and its header, `created` and cancel reason are cleared.
+ * `created` and `canceled` set. The printed copy then has no header, no `created` flag and no
+ * cancel reason.
  */
 function toPrintableResponse(watchResponse: WatchResponse): WatchResponse {
   if (!watchResponse.created) return watchResponse

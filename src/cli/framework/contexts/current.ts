@@ -1,10 +1,10 @@
 // This module decides which context (saved cluster configuration) applies to a command. It avoids
-// opening the contexts file where it can, so a user without contexts pays for only one existence
-// check. The first matching row applies:
+// opening the contexts file where it can, so for a user without contexts it only checks once
+// whether the file exists. The first matching row applies:
 //
 //     condition                                      context
 //     invoked as etcdutl                             none
-//     --endpoints or --discovery-srv                 none, because it may be for another cluster
+//     --endpoints or --discovery-srv                 none (the flag may name another cluster)
 //     --context prod or TSCTL_CONTEXT=prod           prod
 //     ETCDCTL_ENDPOINTS or ETCDCTL_DISCOVERY_SRV     none
 //     invoked as etcdctl                             none

@@ -25,8 +25,8 @@ export function locateContextsFile(env: Environment): ContextsLocation {
 }
 
 /**
- * Joins paths, avoiding node:path in the common case because a short command would load it only for
- * this.
+ * Joins path segments. The common case avoids node:path, because a simple command would otherwise
+ * load that module just for this call.
  */
 const joinPath = (folder: string, ...names: readonly string[]): string =>
   folder.startsWith('/') && !folder.endsWith('/')

@@ -26,6 +26,10 @@ const maxSummaryLength = 300
  */
 const maxComparedBytes = 256 * 1024
 
+/**
+ * Loads the modules that decode and compare values, and returns a `ChangeSummarizer` that uses
+ * them.
+ */
 export async function createChangeSummarizer(): Promise<ChangeSummarizer> {
   const [{ createValueDiff }, { decodeValue }] = await Promise.all([
     import('../../output/value-diff.js'),

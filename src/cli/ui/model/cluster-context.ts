@@ -22,8 +22,9 @@ export async function contextForCluster(
     endpoints: async () => endpoints,
     settings: {
       ...ctx.settings,
-      // `all` lists the global flags as they were resolved for the original cluster. They do not
-      // apply to a cluster that is selected by its name in the contexts file.
+      // `all` lists the global flags as they were resolved for the original cluster. Those flags do
+      // not apply if `target` names a context (an entry of the contexts file), so the list is then
+      // empty.
       all: 'context' in target ? [] : ctx.settings.all,
       options: { ...ctx.settings.options, endpoints, discoverySrv: '' },
       context: await readNamedContext(ctx, target),

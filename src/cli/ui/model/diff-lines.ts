@@ -17,11 +17,9 @@ export interface DiffLine {
    * with its paired line.
    */
   readonly changedRange: CharRange | undefined
-  /**
-   * The line number in the old text (`before`) and in the new text (`after`), or undefined on a
-   * side that lacks the line.
-   */
+  /** The line number in the old text, or undefined for an added line. */
   readonly before: number | undefined
+  /** The line number in the new text, or undefined for a deleted line. */
   readonly after: number | undefined
   /** The line that this one replaced or was replaced by. */
   pairedLine: DiffLine | undefined

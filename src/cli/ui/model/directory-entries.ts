@@ -85,9 +85,9 @@ export async function listEntries(
 
 /**
  * Returns the page of entries that ends before the path `before`, or the last page if `before` is
- * ''. Keys cannot be read backward, so this seeks to `maxPageEntries` keys before the end and lists
- * from there. If those keys form too few entries to fill a terminal, as when all are in one
- * subdirectory, it repeats with the keys before them.
+ * ''. Keys cannot be read backward, so the function seeks to `maxPageEntries` keys before the end
+ * of the page and lists forward. Those keys may form too few entries to fill a terminal, as when
+ * all are in one subdirectory. In that case it tries again with the keys that precede them.
  */
 async function listEntriesBefore(
   source: Source,

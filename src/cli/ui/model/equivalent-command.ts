@@ -18,10 +18,11 @@ export interface ViewLocation {
    */
   readonly isPointInTime?: boolean | undefined
   /**
-   * `from` and `to` are the two moments of a comparison. Without `to`, the second one is the latest
-   * state.
+   * The first of the two moments that are compared for `key`, or undefined if there is no such
+   * comparison.
    */
   readonly from?: string | undefined
+  /** The second moment of that comparison, or undefined for the latest state. */
   readonly to?: string | undefined
   /** The text that is being searched for, if any. */
   readonly find?: string | undefined
@@ -29,6 +30,7 @@ export interface ViewLocation {
   readonly isOnlyChanged?: boolean | undefined
   /** The key for which the access view shows who has the permission `may`. */
   readonly who?: string | undefined
+  /** The permission that the access view checks for the key `who`. The default is `read`. */
   readonly may?: 'read' | 'write' | undefined
 }
 

@@ -54,8 +54,8 @@ export class HealthMonitor {
     const time = this.#clock.wall()
     this.#polledAtMs = this.#clock.now()
     const pendingPoll = this.#poll()
-    // Callers of `cluster()` receive the error. Without a caller it must not become an unhandled
-    // rejection.
+    // Callers of `getHealth()` receive the error of a failed poll. This handler prevents an
+    // unhandled rejection when there is no such caller.
     pendingPoll.catch(() => undefined)
     pendingPoll.then(
       ({ revision, members, state }) => {

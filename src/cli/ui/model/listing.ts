@@ -17,7 +17,10 @@ interface Page {
   readonly count: number
   /** The rows, or undefined if the page was evicted or never loaded. */
   readonly rows: readonly Row[] | undefined
-  /** Whether keys have changed in an unknown way, so that the page must be reloaded. */
+  /**
+   * Whether the page must be reloaded, because keys have changed and the individual changes are not
+   * known.
+   */
   readonly isStale?: boolean
 }
 

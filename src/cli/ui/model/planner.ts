@@ -43,11 +43,15 @@ interface PreparedPlan {
   readonly command: string
 }
 
-/** The number of plans kept for `write`, and of executed plans kept for undo. */
+/**
+ * The maximum number of previewed plans that are kept for `write`. The same limit applies to the
+ * executed plans that are kept for undo.
+ */
 const maxRetained = 20
 
-/** The size limits of a plan. Larger changes must be made on the command line. */
+/** The maximum number of steps in a plan. Larger changes must be made on the command line. */
 const maxSteps = 20_000
+/** The maximum total size of the keys, old values and new values in a plan. */
 const maxPlanBytes = 64 * 1024 * 1024
 
 const maxPreviewItems = 500

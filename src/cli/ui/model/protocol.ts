@@ -86,7 +86,8 @@ export interface StreamMethods {
 /** The clusters and backups that the user's contexts refer to. */
 export interface SourceList {
   /**
-   * The name of the source that the UI was started with, or undefined if that source is a context.
+   * The name of the source that the UI was started with. It is undefined if that source is a
+   * context, because `clusters` then lists it.
    */
   initialSource: string | undefined
   clusters: { name: string; endpoints: string[]; isReadOnly: boolean; protected: string[] }[]
@@ -102,17 +103,20 @@ export interface SourceList {
 }
 
 export interface Timeline {
-  /** The first (`oldest`) and last (`newest`) revisions that can be viewed. */
+  /** The first revision that can be viewed. */
   oldest: number
+  /** The last revision that can be viewed. */
   newest: number
   /**
-   * The inclusive ranges of revisions between those two that neither the cluster nor the backup
-   * has.
+   * The inclusive ranges of revisions between `oldest` and `newest` that neither the cluster nor
+   * the backup has.
    */
   gaps: Interval[]
   /** The revisions of the backup's snapshots. */
   snapshots: number[]
-  /** The known times of revisions, as observed by the backup agent or by this session's watch. */
+  /**
+   * The known times of revisions, as observed by `tsctl backup follow` or by this session's watch.
+   */
   observations: RevisionObservation[]
   /** The error message if the cluster's backup cannot be read. */
   problem: string | undefined
@@ -131,10 +135,14 @@ export interface SessionInfo {
    * --context prod`.
    */
   command: string
-  /** The value of `--from` in such commands, or undefined if the source is a cluster. */
+  /**
+   * The value of `--from` in the commands that start with `command`, or undefined if the source is
+   * a cluster.
+   */
   from: string | undefined
-  /** The directory to show first. `key` is the key to select in it, if any. */
+  /** The directory to show first. */
   prefix: string
+  /** The key to select first in the directory `prefix`, if any. */
   key: string | undefined
   at: Moment
   canWrite: boolean
@@ -182,11 +190,9 @@ export interface RowPage {
   rows: Row[]
   hasMore: boolean
   revision: number
-  /**
-   * The number of skipped rows. `after` is the last skipped key, or the `after` of the request if
-   * none was skipped.
-   */
+  /** The number of keys that were skipped before the first row. */
   skipped: number
+  /** The last skipped key, or the `after` of the request if none was skipped. */
   after: string | undefined
 }
 
@@ -277,9 +283,10 @@ export interface KeyHistory {
 
 export interface KeyChange {
   revision: number
-  // `from` and `to` are revisions at which the key can be read as it was before and after the
-  // change. They are equal if the earlier state is unknown.
+  // A revision at which the key can be read as it was before the change. It equals `to` if the
+  // earlier state is unknown.
   from: number
+  /** A revision at which the key can be read as it was after the change. */
   to: number
   /** The time of the change in milliseconds since the Unix epoch, if it is known. */
   time: number | undefined
@@ -295,11 +302,9 @@ export interface KeyChange {
 
 export interface ValueComparison {
   lines: { mark: ' ' | '+' | '-'; text: string }[]
-  /**
-   * The mod revisions of the key on the old (`from`) and new (`to`) side, or 0 where it does not
-   * exist.
-   */
+  /** The mod revision of the key on the old side, or 0 if the key does not exist on that side. */
   from: number
+  /** The mod revision of the key on the new side, or 0 if the key does not exist on that side. */
   to: number
 }
 
@@ -367,8 +372,8 @@ export interface MemberHealth {
   inUse: number | undefined
   quota: number | undefined
   raftLag: number | undefined
-  // If this is undefined but the other metrics are set, the member is responding slowly and those
-  // metrics are from an earlier poll.
+  // The member's response time. If it is undefined but the other metrics are set, the member is
+  // responding slowly and those metrics are from an earlier poll.
   roundTripMs: number | undefined
   // Problems of a member that does respond, such as no leader, a full disk or alarms.
   warnings: string[]

@@ -21,9 +21,9 @@ export interface RangePosition {
 const maxKeysToSkip = 500
 
 /**
- * Each round of `seekToOffset` splits the range at the ends of prefixes of its first key. This is
- * the maximum number of prefix lengths that one round tries; longer prefixes are left to the next
- * round.
+ * The maximum number of prefix lengths that one round of `seekToOffset` tries. A round takes the
+ * prefixes of the first key in the range, and splits the range where the keys with each prefix end.
+ * Longer prefixes are left to the next round.
  */
 const maxBytesPerRound = 64
 

@@ -38,8 +38,8 @@ export class SourceCache {
   readonly #sources = new Map<Moment, Promise<Source>>()
   #usesSerializableReads = false
   /**
-   * The names of a backup's first and last files and the size of the last one. It changes whenever
-   * the backup grows or is pruned.
+   * The names of a backup's first and last files and the size of the last one. This string changes
+   * whenever the backup grows or is pruned.
    */
   #backupFingerprint: string | undefined
 
@@ -104,7 +104,8 @@ export class SourceCache {
     source.catch(() => this.#sources.delete(moment))
     for (const oldest of this.#sources.keys()) {
       if (this.#sources.size <= maxOpenSources) break
-      // A request may still be reading this source. It then fails, and the UI retries it.
+      // A request may still be reading the evicted source. That request then fails, and the UI
+      // retries it.
       this.#evict([oldest]).catch(() => undefined)
     }
     return source
@@ -113,9 +114,9 @@ export class SourceCache {
   async #open(ctx: CommandContext, moment: Moment): Promise<Source> {
     const { spec, path: readablePath } = this.#deps
     const source = await openCommandSource(ctx, specAtMoment(spec, moment))
-    // A cluster source takes its revision from its first response. Read a permitted key first,
-    // because the source would otherwise learn its revision by requesting a key that the user may
-    // not be allowed to read.
+    // A cluster source takes its revision from the first response that it receives. Left to itself,
+    // it would request a key that the user may not be allowed to read, so a permitted key is read
+    // first.
     if (spec === undefined && readablePath !== '') await source.get([argToBytes(readablePath)])
     return source
   }

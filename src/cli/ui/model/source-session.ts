@@ -113,8 +113,8 @@ export function createSourceSession(deps: SessionDeps): SourceSession {
       initialInfo = undefined
       throw error
     })
-    // The UI shows nothing until the first call returns. That call has only just read the revision,
-    // so it does not read it again.
+    // The first call to `start` reuses the revision that `loadInitialInfo` has just read, because
+    // the UI shows nothing until that call returns.
     const revision = isFirst ? info.revision : await (await cache.at(undefined)).revision()
     return { ...info, revision, writes: (await planner)?.undoableWrites() ?? [] }
   }
@@ -125,8 +125,8 @@ export function createSourceSession(deps: SessionDeps): SourceSession {
         const info = await start()
         const { prefix, key: near, at } = info
         const params = { prefix, near, after: undefined, at, max: initialRowCount }
-        // An error is ignored here. The UI then requests the rows itself and receives the error
-        // there.
+        // A failure to read the rows is ignored. The UI then requests the rows separately, and that
+        // request reports the error.
         const rows = includeRows && keyMethods.rows(params).catch(() => undefined)
         return { ...info, rows: (await rows) || undefined }
       },

@@ -29,7 +29,7 @@ const backupCacheMs = 10_000
 
 interface TimelineDeps {
   readonly isCluster: boolean
-  /** The path that may hold a backup, or undefined if there is none. */
+  /** The path that may hold a backup, or undefined if there is no such path. */
   readonly folder: string | undefined
   readonly live: Pick<LiveFeed, 'observations'>
   /** A key or prefix that the user may read. */

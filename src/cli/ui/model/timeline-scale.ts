@@ -15,8 +15,9 @@ import {
 export interface TimelineScale {
   readonly oldest: number
   readonly newest: number
-  /** The position of the oldest revision. `length` is the distance from there to the newest one. */
+  /** The position of the oldest revision. */
   readonly offset: number
+  /** The distance from the position of the oldest revision to that of the newest. */
   readonly length: number
 }
 
@@ -26,8 +27,8 @@ export const positionOfRevision = (
 ): number => offset + ((revision - oldest) / Math.max(1, newest - oldest)) * length
 
 /**
- * Returns the revision at `position`. If one of the revisions in `changes` is drawn within
- * `snapDistance` of that position, it is returned instead.
+ * Returns the revision at `position`. If a revision in `changes` is drawn within `snapDistance` of
+ * that position, the result snaps to that revision.
  */
 export function revisionAt(
   scale: TimelineScale,

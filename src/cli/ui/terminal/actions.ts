@@ -151,7 +151,8 @@ function handleMovementKey(state: State, keyName: string): State | undefined {
   if (state.view === 'keys' && state.focus === 'history') {
     return moveChangeSelection(state, step)
   }
-  // The renderer clamps the offset, because only it knows the number of lines.
+  // The renderer limits the offset to the length of the content, because only the renderer has the
+  // number of lines.
   const scroll = Math.max(0, Math.min(1e6, state.scrollOffset + step))
   return { ...state, scrollOffset: scroll }
 }
@@ -307,7 +308,8 @@ const withMoment = (state: State, moment: Moment): State => {
 }
 
 /**
- * Moves the focus to the history or, if it is already there, moves the selection by `step` changes.
+ * Moves the focus to the history. If the history already has the focus, moves its selection by
+ * `step` changes instead.
  */
 function stepThroughHistory(state: State, step: number): State {
   if (selectedKey(state) === undefined) return state
@@ -395,7 +397,8 @@ function submitPrompt(state: State, { what, text, key }: Prompt): Transition {
 
 function submitSearch(state: State, text: string): State {
   if (text === '') return { ...state, search: undefined }
-  // Keys usually start with a slash and search terms do not, so such text is treated as a path.
+  // Text that starts with a slash is treated as a path to go to, because keys usually start with
+  // one and search terms do not.
   if (text.startsWith('/'))
     return text.endsWith('/') ? openDirectory(state, text) : goToPath(state, text)
   const search = { text, rows: [], scannedCount: 0, isDone: false }

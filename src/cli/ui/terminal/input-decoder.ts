@@ -62,8 +62,8 @@ export function createInputDecoder(emit: (event: Event) => void): (chunk: Uint8A
 function keyName(text: string | undefined, { name, ctrl, sequence = '' }: Key): string {
   if (ctrl === true) return `ctrl-${name}`
   if (name === 'return' || name === 'enter') return 'enter'
-  // Prefer the text to readline's name, which is `space` for a space and the same for upper- and
-  // lowercase letters.
+  // For a printable character, use the typed text. readline's `name` would be `space` for a space,
+  // and would not distinguish uppercase from lowercase letters.
   const isPrintable = text !== undefined && [...text].length === 1 && text >= ' ' && text !== '\x7f'
   return isPrintable ? text : (name ?? sequence)
 }

@@ -47,8 +47,8 @@ export function computeLayout({ columns, rows }: TerminalSize): Layout {
 }
 
 /**
- * Returns how many lines of the value pane the key's history takes: up to a third of `height`, or
- * half if the history has the focus. Even a very small pane allows it two lines.
+ * Returns how many lines of the value pane the key's history takes. The limit is a third of
+ * `height`, or half if the history has the focus, but never less than two lines.
  */
 export function historyHeight(height: number, changeCount: number, isFocused: boolean): number {
   const maxLines = Math.max(2, Math.floor(isFocused ? height / 2 : height / 3))

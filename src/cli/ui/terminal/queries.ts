@@ -1,6 +1,6 @@
-// This module derives the queries that the terminal UI needs for rendering. They follow from the
-// state alone, so the state does not track requests in flight, and a result that arrives too late
-// is simply not used.
+// This module derives the queries that the terminal UI needs for rendering. The queries follow from
+// the UI state alone, so that state does not track requests in flight. A result that arrives when
+// it is no longer needed is simply not used.
 import type { DirectoryEntry, KeyChange } from '../model/protocol.js'
 import { computeLayout } from './layout.js'
 import {
@@ -100,8 +100,8 @@ function selectionQueries(state: State): Query[] {
 }
 
 /**
- * Returns the revisions before and after the selected change, or undefined unless the history has
- * the focus.
+ * Returns the revisions before and after the selected change. Returns undefined if no change is
+ * selected or the history does not have the focus.
  */
 export function selectedChangeBounds(state: State): { from: string; to: string } | undefined {
   const change = selectedChange(state)

@@ -229,8 +229,8 @@ function insertionIndex(entries: readonly DirectoryEntry[], path: string): numbe
 }
 
 /**
- * Updates the time, and marks as stale what no live update covers: transient failures and the
- * health of the members.
+ * Updates the current time. It also marks transient failures and the health of the members as
+ * stale, because no live update causes those to be reloaded.
  */
 export const withTick = (state: State, now: number): State => ({
   ...markStaleWhere(

@@ -1,6 +1,6 @@
 // This module declares the state of the terminal UI: the user's location, the current input, and
-// the cached query results. `update()` computes the next state, `pendingQueries()` derives what
-// must be loaded, and `renderFrame()` draws it. All three are pure.
+// the cached query results. Three pure functions use this state: `update()` computes the next
+// state, `pendingQueries()` derives what must be loaded, and `renderFrame()` draws the screen.
 
 import type { ViewLocation } from '../model/equivalent-command.js'
 import type {
@@ -62,8 +62,8 @@ export interface State {
 export interface EntryList {
   readonly names: readonly DirectoryEntry[]
   /**
-   * The path after which the first loaded page starts, or undefined if it starts at the beginning
-   * of the directory.
+   * The path after which the first loaded page starts, or undefined if that page starts at the
+   * beginning of the directory.
    */
   readonly after: string | undefined
   readonly hasMore: boolean
@@ -105,8 +105,8 @@ export interface Prompt {
 }
 
 /**
- * The methods whose results are cached and rendered. The other methods are called once, by an
- * effect.
+ * The UI protocol methods whose results are cached and rendered. Methods such as `plan` and `write`
+ * are not cached, and are called once for each user action.
  */
 export type QueryMethod =
   | ('names' | 'counts' | 'previews' | 'value' | 'history' | 'difference')

@@ -1,7 +1,7 @@
 // This module runs the event loop of the terminal UI (`tsctl browse`) and performs its side
 // effects. It passes events to `update()`, sends the queries from `pendingQueries()` to the
-// session, runs effects, and draws. Keys are handled immediately, even while requests are in
-// flight.
+// `SourceSession` that reads the cluster or file, runs effects, and draws. Key presses are handled
+// immediately, even while requests are in flight.
 
 import type { Clock } from '../../../platform/clock.js'
 import type { Paint } from '../../output/colors.js'
@@ -29,8 +29,8 @@ export interface TerminalUiDeps {
   /** Suspends the process, as Ctrl-Z does, and resolves when it resumes. */
   suspend(): Promise<void>
   /**
-   * Registers `lend`, which suspends the UI while `prompt` runs. Other code calls it when it needs
-   * the terminal for a prompt of its own.
+   * Registers the function `lend`. Code outside the UI calls `lend` when it needs the terminal for
+   * a prompt of its own, and `lend` suspends the UI while that `prompt` runs.
    */
   registerLender(lend: <T>(prompt: () => Promise<T>) => Promise<T>): void
   /** Opens a value in the user's editor and passes the edited text to `use`. */

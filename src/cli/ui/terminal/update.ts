@@ -10,10 +10,17 @@ import { withCursor, withFailure, withLiveUpdate, withResult, withTick } from '.
 import { initialState, type Query, type State, type TerminalSize } from './state.js'
 
 /**
- * An input to `update()`. Besides user input and the timer, `answered` and `failed` report the
- * outcome of a query, `news` a live update from the watch, `found` a batch of search results,
- * `planned` the preview of a change, `written` its execution, `opened` a switch to another cluster
- * or backup, and `said` a status message.
+ * An input to `update()`. Besides user input and the timer, there are these events:
+ *
+ *     what       meaning
+ *     answered   a query returned its result
+ *     failed     a query failed
+ *     news       the watch delivered a live update
+ *     found      a search returned a batch of results
+ *     planned    the preview of a change (a plan) is ready
+ *     written    a plan was executed
+ *     opened     the UI switched to another cluster or backup
+ *     said       a status message should be shown
  */
 export type Event =
   /** `key` is a character such as `j`, or a key name such as `down` or `ctrl-c`. */
@@ -65,8 +72,8 @@ export function update(state: State, event: Event): Transition {
     case 'found':
       return withSearchBatch(state, event.text, event.found)
     case 'planned':
-      // Drop the plan if the user is now in a prompt or the help, where a keystroke could confirm
-      // it unseen.
+      // Discard the preview of the change if the user has since opened a prompt or the help.
+      // Otherwise the next keystroke could confirm a change that the user has not seen.
       if (state.input !== undefined || state.isHelpOpen) return state
       return { ...state, plan: event.plan, scrollOffset: 0, message: undefined }
     case 'written':

@@ -1,5 +1,6 @@
-// This module sends the web UI's first request. It runs before all other modules, so that the
-// server handles the request while the browser is still evaluating the rest of the script.
+// This module sends the web UI's first request. The module is evaluated before the rendering code,
+// so that the server handles the request while the browser is still evaluating the rest of the
+// script.
 
 import { prefetchStart, setRequestSource, storeToken } from './api-client.js'
 import { parseRoute } from './route.js'

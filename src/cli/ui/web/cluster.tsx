@@ -38,8 +38,8 @@ export function ClusterView(): JSX.Element {
 }
 
 /**
- * Returns a string that changes when a member fails or recovers. It is the `key` prop of
- * `Findings`, so that component then remounts and reruns its checks.
+ * Returns a string that changes when a member fails or recovers. The string is used as the `key`
+ * prop of `Findings`, so a change remounts that component and reruns its checks.
  */
 const healthFingerprint = ({ state, members }: ClusterResult): string =>
   JSON.stringify([state === 'bad', members.map(({ problem, warnings }) => [!problem, warnings])])

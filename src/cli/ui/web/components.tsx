@@ -109,8 +109,8 @@ export function Popover({
   const container = useRef<HTMLSpanElement>(null)
   const button = useRef<HTMLButtonElement>(null)
   /**
-   * The element that had the focus before the popover opened, such as the list if a shortcut opened
-   * it.
+   * The element that had the focus before the popover opened. For example, it is the key list if
+   * the user opened the popover with a keyboard shortcut.
    */
   const previousFocus = useRef<Element | null>(null)
   const close = (): void => {

@@ -281,8 +281,8 @@ function ValueText({
 }
 
 /**
- * The limits of the text that is shown initially. Rendering more takes a browser seconds and is
- * rarely needed.
+ * The maximum number of characters and of lines that are shown until the user clicks "Show all".
+ * Rendering more takes a browser seconds and is rarely needed.
  */
 const [maxInitialLength, maxInitialLines] = [100_000, 2000]
 

@@ -65,8 +65,9 @@ interface BranchProps {
 function Branch({ prefix, depth, expanded, onSelect, onToggle }: BranchProps): JSX.Element | null {
   const { route, liveUpdate, isReady } = useApp()
   const params = isReady ? { prefix, at: route.at } : undefined
-  // New directories are rare, so the subdirectories are reloaded only after a live update without
-  // `rows`, which means that the changes were too many to list or were missed.
+  // The subdirectories are not reloaded on every live update, because new directories are rare.
+  // They are reloaded after an update without `rows`, which means that the changes were too many to
+  // list or were missed.
   const { result } = useQuery(
     'levels',
     params,

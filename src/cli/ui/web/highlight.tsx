@@ -4,10 +4,11 @@ import type { JSX } from 'preact'
 import type { DiffLine } from '../model/diff-lines.js'
 
 /**
- * `fieldPattern` matches a field name before a colon. `literalPattern` matches a number, `true`,
- * `false` or `null` at the end of a line. Everything else is plain text.
+ * Matches a field name before a colon, together with the indentation and YAML list dashes that
+ * precede it.
  */
 const fieldPattern = /^(\s*(?:- )*)("(?:[^"\\]|\\.)*"|[\w./-]+)(?=:(?:\s|$))/
+/** Matches a number, `true`, `false` or `null` at the end of a line. */
 const literalPattern = /(?<=[:[,]\s*)(-?\d[\d.eE+-]*|true|false|null)(?=,?$)/
 const tokenPattern = new RegExp(`${fieldPattern.source}|${literalPattern.source}`, 'g')
 

@@ -20,8 +20,8 @@ export interface AppState {
   readonly sessionInfo: SessionInfo
   readonly route: Route
   /**
-   * Changes part of the route. With `addsHistoryEntry`, the browser's back button returns to the
-   * current route.
+   * Changes part of the route. If `addsHistoryEntry` is set, the browser's back button returns to
+   * the route as it was before the call.
    */
   navigate(changes: Partial<Route>, addsHistoryEntry?: boolean): void
   /** Switches to another cluster or backup, or to the initial source if `source` is undefined. */

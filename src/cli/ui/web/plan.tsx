@@ -1,7 +1,7 @@
-// This module renders the web UI's value editor and its plans. A plan is the preview of a change,
-// with a button that executes it. Edits, deletions, restores and undos all work the same way: they
-// are checked against the context's write restrictions, previewed and then written, and they can be
-// undone.
+// This module renders the web UI's value editor and the previews of changes. Such a preview is
+// called a plan, and is shown with a button that executes it. Edits, deletions, restores and undos
+// all work the same way: they are checked against the context's write restrictions, previewed and
+// then written, and they can be undone.
 import type { JSX } from 'preact'
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { toDiffLines } from '../model/diff-lines.js'

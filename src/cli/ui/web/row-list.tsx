@@ -226,8 +226,9 @@ function handleListKey(
 
 interface KeyRowProps {
   row: Row
-  /** The 1-based position among `count` rows. `count` is -1 if the total is unknown. */
+  /** The 1-based position of the row in the list. */
   position: number
+  /** The total number of rows in the list, or -1 if it is unknown. */
   count: number
   top: number
   isSelected: boolean

@@ -18,8 +18,8 @@ export function SourcePicker({ current, onSelect }: SourcePickerProps): JSX.Elem
   const { result } = useQuery('sources', {})
   const list = useRef<HTMLDivElement>(null)
   useEffect(() => {
-    // Inside a popover, focus the first choice here. The popover could not do that when it opened,
-    // because the list had not loaded yet.
+    // If the list is inside a popover, focus its first choice once the list has loaded. The popover
+    // could not do that when it opened, because there were no choices yet.
     if (list.current?.closest('.box')) list.current.querySelector('button')?.focus()
   }, [result])
   if (result === undefined) return null

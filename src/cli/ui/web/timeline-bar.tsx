@@ -1,7 +1,7 @@
-// This module renders the web UI's timeline, a slider over all revisions that can be viewed. Its
-// marks and labels need no extra requests, because they come from data that the UI has already
-// loaded: the last changes of the listed keys, the history of the selected key, the backup's
-// snapshots, and the known times of revisions.
+// This module renders the web UI's timeline, a slider over all revisions that can be viewed. The
+// slider's marks and labels need no extra requests, because they come from data that the UI has
+// already loaded: the last changes of the listed keys, the history of the selected key, the
+// backup's snapshots, and the known times of revisions.
 import type { JSX } from 'preact'
 import { useMemo, useRef, useState } from 'preact/hooks'
 import { formatTime } from '../model/format.js'

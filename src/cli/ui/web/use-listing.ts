@@ -123,8 +123,8 @@ class ListingLoader {
   #nextReloadAtMs = 0
   #retryTimer: ReturnType<typeof setTimeout> | undefined
   /**
-   * The live updates that arrived during a request. They are applied again, because the response
-   * may be older than they are.
+   * The live updates that arrived during a request. They are applied again after the response has
+   * arrived, because the response may predate them.
    */
   #updatesDuringLoad: LiveUpdate[] = []
 

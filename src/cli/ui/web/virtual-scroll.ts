@@ -12,14 +12,15 @@ const edgeHeight = maxHeight / 4
 
 /**
  * A scroll step larger than this is treated as a jump made with the scroll bar. In a compressed
- * list, dragging the bar by half a pixel already exceeds it, whereas a wheel stays below it even in
- * a slow frame.
+ * list, dragging the bar by half a pixel already exceeds this limit, whereas a mouse wheel stays
+ * below the limit even in a slow frame.
  */
 const minJumpPixels = 2000
 
 /**
- * Maps an offset from the list to the element, or the other way around. `from` is the height of the
- * one that `offset` refers to, and `to` is the height of the other.
+ * Maps an offset from the list to the element, or the other way around. `from` is the total height
+ * of the one in which `offset` is measured, and `to` is the total height of the one that it is
+ * mapped to.
  */
 function mapOffset(offset: number, { from, to }: { from: number; to: number }): number {
   if (offset <= edgeHeight || from === to) return offset
@@ -73,8 +74,9 @@ export function useVirtualScroll(
       scrollHeight - clientHeight - expectedScrollTop,
     )
     // After a jump, the list's position is derived from the scroll bar. Wheel and touch scrolling
-    // instead move the list pixel for pixel, so the bar drifts from its mapped position. It is
-    // moved back before it would reach an end earlier than the list does.
+    // instead move the list pixel for pixel, so the bar drifts away from the position that
+    // `mapOffset` gives it. When the drift grows large, the bar is moved back, so that it does not
+    // reach an end before the list does.
     if (Math.abs(nextTop - top) > minJumpPixels)
       updatePosition(mapOffset(scrollTop, { from: elementHeight, to: height }), element)
     else if (Math.abs(expectedScrollTop - scrollTop) > Math.max(0, distanceToEnd / 2))

@@ -26,8 +26,8 @@ const maxTimerMs = 2 ** 31 - 1
 /**
  * The server also cancels a call at its deadline, and the caller should get DeadlineExceeded
  * whichever side is first. A cancellation by the server therefore counts as an expired deadline if
- * it comes at most this long before the deadline, and after at least half of the call's time has
- * passed.
+ * it comes at most this long before the deadline. For a short call, the tolerance is at most half
+ * of `deadlineMs`.
  */
 const deadlineToleranceMs = 1000
 
@@ -49,9 +49,9 @@ export interface CallOptions {
    */
   readonly signal?: AbortSignal
   /**
-   * Whether the call can safely be executed twice. If so, it is sent before the peer has confirmed
-   * HTTP/2 with its SETTINGS, which saves a round trip on a new connection. It is sent again if
-   * that connection fails to become ready.
+   * Whether the call can safely be executed twice. If so, the call is sent before the peer has
+   * confirmed HTTP/2 with its SETTINGS, which saves a round trip on a new connection. If that
+   * connection then fails to become ready, the call is sent again.
    */
   readonly idempotent?: boolean
   /**
@@ -70,8 +70,8 @@ export interface CallOptions {
    */
   readonly onPeer?: (name: string) => void
   /**
-   * A limit on the size of a response message that is lower than the channel's. A larger message is
-   * rejected before any of it is buffered.
+   * A limit on the size of a response message that replaces the channel's limit for this call. A
+   * larger message is rejected before any of it is buffered.
    */
   readonly receiveMaxBytes?: number
   /**

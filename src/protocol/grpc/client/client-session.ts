@@ -20,9 +20,9 @@ import { type ClientSocket, dial } from './dial.js'
 import { type PendingCall, StallDetector } from './stall-detector.js'
 
 /**
- * The receive window of each call. It bounds both the memory that a slow reader ties up and the
- * data in flight for a large response: it allows 4 GB/s at a round-trip time of 1 ms, and 100 MB/s
- * at 40 ms.
+ * The receive window of each call. It bounds the memory that a slow reader ties up. It also bounds
+ * the data in flight, which limits a large response to 4 GB/s at a round-trip time of 1 ms, and to
+ * 100 MB/s at 40 ms.
  */
 const streamWindowBytes = 4 * 1024 * 1024
 
@@ -100,9 +100,9 @@ export class ClientSession {
       timeoutMs: options.keepaliveTimeoutMs,
       bytesRead: () => socket.bytesRead,
       ping: () => this.#http2?.ping(),
-      // A full send buffer also counts as in use. If the server stops reading, the streams end at
-      // their deadlines, but the full buffer blocks new ones, so only a ping can reveal that the
-      // connection is dead.
+      // A full send buffer also counts as in use. If the server stops reading, the open streams end
+      // at their deadlines and the full buffer prevents new streams. With no streams left, only a
+      // ping can reveal that the connection is dead.
       isInUse: () =>
         this.#http2 !== undefined && (this.#http2.streamCount > 0 || this.#http2.isSendBufferFull),
       onDead: () => this.close(new Error('keepalive ping failed to receive ACK within timeout')),

@@ -1,6 +1,7 @@
-// This module provides `dial()`, which opens a client socket, in the single executable, where it
-// uses Bun's native sockets. Loading and using `node:net` in Bun takes half as long as a whole
-// short command such as `get`, whereas native sockets need no loading.
+// This module provides `dial()`, which opens a client socket, for tsctl's standalone executable.
+// That executable runs on Bun, so this version uses Bun's native sockets. Loading and using
+// `node:net` in Bun takes half as long as a whole short command such as `get`, whereas native
+// sockets need no loading.
 import type { Address } from '../address.js'
 import type { ClientSocket } from './dial.js'
 

@@ -28,8 +28,8 @@ export type DialFault =
   | 'notYetValid'
   | 'wrongPurpose'
   | 'wrongName'
-  // Problems with the client's certificate, followed by the fallbacks for any other TLS error and
-  // any other error.
+  // The next two are problems with the client's certificate. The last two are fallbacks:
+  // `tlsFailed` for any other TLS error, and `other` for everything else.
   | 'certificateMissing'
   | 'certificateRefused'
   | 'tlsFailed'

@@ -1,5 +1,5 @@
-// This module opens the socket of a plaintext client connection. The build of the single executable
-// replaces it with a version that uses Bun's native sockets.
+// This module opens the socket of a plaintext client connection. tsctl's standalone executable,
+// which runs on Bun, is built with a replacement for this module that uses Bun's native sockets.
 import net, { type LookupFunction } from 'node:net'
 import type { Address } from '../address.js'
 import { openWithReadBuffer, type ZeroCopyReads } from './read-buffer.js'

@@ -59,8 +59,8 @@ export interface DialerOptions extends Omit<ClientSessionOptions, 'address' | 'h
   readonly random: Random
   /**
    * Called after each round in which all addresses failed, until the first successful connection.
-   * Waiting calls fail if it reports every failure as permanent. Without it, they wait until their
-   * deadline.
+   * Waiting calls fail if this function reports every failure as permanent. If it is not set, they
+   * wait until their deadline.
    */
   readonly diagnose?: DialDiagnoser | undefined
 }
@@ -249,8 +249,8 @@ export class Dialer {
   }
 
   /**
-   * Opens a connection for the `Pool`. Its events are ignored, because the pool checks its state
-   * for each call.
+   * Opens a connection for the `Pool`. Only the connection's close event is handled, because the
+   * pool checks the connection's state for each call.
    */
   #openPooled(address: Address): ClientSession {
     const ignore = (): void => {}

@@ -70,8 +70,8 @@ export class StallDetector {
     this.#waitingCalls.clear()
   }
 
-  // After the event loop was blocked, timers run before pending input is read. Read that input
-  // before checking.
+  // If the event loop was blocked, the timer fires before pending input is read. `setImmediate`
+  // lets the socket read that input before the check runs.
   readonly #onTimer = (): void => void setImmediate(this.#check)
 
   readonly #check = (): void => {

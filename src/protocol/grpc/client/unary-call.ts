@@ -36,7 +36,9 @@ interface UnaryCallState {
   readonly request: Buffer
   resolve(response: Buffer): void
   reject(error: RpcError): void
-  /** All attempts of a hedged call, or undefined while there is only one. */
+  /**
+   * All concurrent attempts of the call (see `UnaryAttempt`), or undefined while there is only one.
+   */
   attempts: UnaryAttempt[] | undefined
 }
 

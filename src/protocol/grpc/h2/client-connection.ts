@@ -29,9 +29,9 @@ import { type StreamPolicy, StreamTable } from './stream-table.js'
 const maxHeaderListBytes = 64 * 1024
 
 /**
- * The limit on unsent output, above which the connection fails. Only a server that keeps sending
- * PING or SETTINGS frames without reading the acknowledgments can reach it, because no more request
- * data is written once 256 KiB is unsent.
+ * The limit on unsent output, above which the connection fails. Request data cannot reach this
+ * limit, because none is written once 256 KiB is unsent. Only acknowledgments can, if a server
+ * keeps sending PING or SETTINGS frames and does not read.
  */
 const maxPendingBytes = 4 * 1024 * 1024
 

@@ -16,7 +16,10 @@ export interface FieldSection {
   readonly headers: Headers
   /** The bitwise OR of the `pseudoBit` values of the pseudo-header fields that are present. */
   readonly pseudoMask: number
-  /** The first violation found of the rules that apply to headers and trailers alike, if any. */
+  /**
+   * The first rule violation that was found, if any. It covers only the rules that apply to both
+   * headers and trailers.
+   */
   readonly violation: string | undefined
   /**
    * Whether the section exceeds the size limit. If so, `headers` has only the fields before the

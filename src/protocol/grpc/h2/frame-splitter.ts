@@ -138,7 +138,7 @@ const readFrameHeader = (bytes: Buffer, offset: number): FrameHeader => ({
 
 /**
  * Reads a big-endian 32-bit integer. It replaces `Buffer.readUInt32BE()`, whose first call takes
- * longer than all the parsing that a short command such as `get` does.
+ * longer than all the parsing that a short CLI command such as `tsctl get` does.
  */
 export const readUint32 = (bytes: Buffer, offset: number): number =>
   (((bytes[offset] as number) << 24) |

@@ -53,8 +53,10 @@ export class HpackEncoder {
   /**
    * Encodes a header block. Blocks must be sent in the order in which they were encoded, because
    * they update the peer's table. Passing the same, unmodified array again may return a cached
-   * buffer, which must not be modified. Names and values must be valid in HTTP, with one byte per
-   * character. Otherwise this throws a TypeError, and nothing must be sent.
+   * buffer, which must not be modified.
+   *
+   * Throws a TypeError if a name or value is not valid in HTTP or has a character that does not fit
+   * in one byte. The caller must then send nothing for this block.
    */
   encode(fields: readonly HeaderField[]): Buffer {
     for (const cached of this.#cache) if (cached.fields === fields) return cached.block

@@ -107,8 +107,8 @@ const stateCount = codeLengths.length
 function buildStateMachine(): StateMachine {
   const tree = buildCodeTree()
   const mayEnd = new Uint8Array(stateCount)
-  // Padding consists of zero to seven 1 bits. At each of those levels, it leads to the last
-  // internal node, whose state number is one less than the first state of the next level.
+  // Padding consists of zero to seven 1 bits. A run of n such bits leads to the last internal node
+  // of level n, whose state number is one less than the first state of level n + 1.
   for (const { firstState } of tree.levels.slice(1, 9)) mayEnd[firstState - 1] = 1
   return { ...tree, transitions: new Uint32Array(stateCount * 16), mayEnd }
 }
@@ -144,8 +144,8 @@ const codeOffset = ({ firstInner, firstState }: TreeLevel): number => firstInner
 let machine: StateMachine | undefined
 
 /**
- * The coded strings that every gRPC server sends. Looking them up saves a short command from
- * building the state machine.
+ * The Huffman-coded strings that every gRPC server sends, with their decoded text. Because they are
+ * looked up here, a short CLI command such as `tsctl get` does not have to build the state machine.
  */
 const commonStrings: ReadonlyMap<string, string> = new Map([
   ['\x1d\x75\xd0\x62\x0d\x26\x3d\x4c\x4d\x65\x64', 'application/grpc'],

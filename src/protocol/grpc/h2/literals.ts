@@ -30,8 +30,8 @@ export function shouldIndex(name: string, value: string): boolean {
 
 /**
  * Encodes the headers of a connection's first call without `HpackEncoder`, whose setup would take a
- * tenth of the time of a short command such as `get`. The peer's dynamic table ends up the same as
- * with the encoder.
+ * tenth of the run time of a short CLI command such as `tsctl get`. The peer's dynamic table ends
+ * up the same as with the encoder.
  */
 export function encodeFirstHeaders(fields: readonly HeaderField[]): Buffer {
   let maxSize = 0
@@ -41,9 +41,9 @@ export function encodeFirstHeaders(fields: readonly HeaderField[]): Buffer {
   for (const [name, value] of fields) {
     if (!isValidFieldValue(value))
       throw new TypeError(`invalid header field: ${JSON.stringify([name, value])}`)
-    // :method and :scheme are in the static table, so `HpackEncoder` would not add them to the
-    // dynamic table either. The first byte is 0x40 for a literal that is added to it, and 0 for one
-    // that is not.
+    // :method and :scheme are in the static table, so they are kept out of the dynamic table, as
+    // `HpackEncoder` would do. The first byte of a literal field is 0x40 if the field is added to
+    // the dynamic table, and 0 otherwise.
     const isStatic = name === ':method' || name === ':scheme'
     block[offset++] = isStatic || !shouldIndex(name, value) ? 0 : 0x40
     offset = writeString(block, writeString(block, offset, name), value)

@@ -135,10 +135,10 @@ export class ServerConnection implements Http2Endpoint, StreamPolicy {
   }
 
   /**
-   * Starts a graceful shutdown: the connection closes when the calls in progress have finished. It
-   * takes two steps, so that calls in flight are still served. The first GOAWAY has the maximum
-   * stream ID and is followed by a ping. Its acknowledgment shows that the client has read the
-   * GOAWAY, and triggers the final one.
+   * Starts a graceful shutdown: the connection closes when the calls in progress have finished. The
+   * shutdown takes two steps, so that requests that are already on their way are still served. The
+   * first GOAWAY has the maximum stream ID and is followed by a ping. The ping's acknowledgment
+   * shows that the client has read that GOAWAY, and triggers the final GOAWAY.
    */
   drain(): void {
     if (this.#phase !== 'open') return
@@ -345,9 +345,10 @@ export class ServerConnection implements Http2Endpoint, StreamPolicy {
 const goawayPingPayload = Buffer.from('goodbye!', 'latin1')
 
 /**
- * The token bucket limits for actions that are cheap for the client but costly for the server:
- * stream resets, empty DATA frames and SETTINGS frames. The burst size and the rate are nghttp2's
- * limits for resets, introduced after the Rapid Reset attacks of 2023.
+ * `burstTokens` is the capacity of a `TokenBucket`, and `tokensPerSecond` is its refill rate. The
+ * buckets limit actions that are cheap for the client but costly for the server: stream resets,
+ * empty DATA frames and SETTINGS frames. Both numbers are nghttp2's limits for resets, introduced
+ * after the Rapid Reset attacks of 2023.
  */
 const burstTokens = 1000
 const tokensPerSecond = 33

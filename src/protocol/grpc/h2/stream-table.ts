@@ -97,7 +97,7 @@ export class StreamTable implements StreamHost {
 
   /** Applies the peer's SETTINGS_INITIAL_WINDOW_SIZE, which also affects open streams. */
   resizeSendWindows(bytes: number): void {
-    // This may make their windows negative (RFC 9113 §6.9.2).
+    // A negative delta may make the send windows of open streams negative (RFC 9113 §6.9.2).
     const delta = bytes - this.#initialSendWindowBytes
     this.#initialSendWindowBytes = bytes
     if (delta === 0) return

@@ -194,8 +194,8 @@ export class Stream {
   }
 
   /**
-   * Queues data, which must not be modified afterward. Returns false if some of it could not be
-   * sent yet, in which case the reader's `onDrain()` is called when it has been.
+   * Queues data, which must not be modified afterward. Returns false if some of the data could not
+   * be sent yet. In that case, the reader's `onDrain()` is called once the queue is empty.
    */
   write(...chunks: Buffer[]): boolean {
     if (!this.#isWritable) return true

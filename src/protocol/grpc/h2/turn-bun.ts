@@ -1,8 +1,10 @@
-// This module provides `afterTurn()` in the single executable, which runs on Bun. HTTP/2
-// connections use it to send all frames from one turn of the event loop in one write. In Bun, the
-// first `nextTick()` loads code, which takes longer than a short command such as `get` needs to
-// print its result. The first writes of a process therefore use a microtask, which is late enough
-// because their frames are produced synchronously.
+// This module provides `afterTurn()` in tsctl's standalone executable, which runs on Bun. HTTP/2
+// connections use the function to send all frames from one turn of the event loop in one write.
+//
+// In Bun, the first `nextTick()` loads code, which takes longer than a short command such as `tsctl
+// get` needs to print its result. The first writes of a process therefore use a microtask. A
+// microtask runs earlier, but it still batches those frames, because they are produced
+// synchronously.
 
 /**
  * The number of `afterTurn()` calls that use a microtask before `nextTick()` takes over. It is more

@@ -6,14 +6,15 @@ import { readFileSync } from 'node:fs'
 import type { Socket } from 'node:net'
 
 /**
- * The number of descriptors that clients cannot use. etcd reserves the same number, and does not
- * start if the open file limit is lower. This server does start, because `maxReservedFraction`
- * always leaves some descriptors for clients.
+ * The number of descriptors that clients cannot use. etcd reserves the same number, and refuses to
+ * start if the open file limit is lower. This server starts even then, because
+ * `maxReservedFraction` always leaves some descriptors for clients.
  */
 const reservedFromClients = 150
 /**
- * The number of descriptors that connections from other cluster members cannot use. It is lower, so
- * that members can still connect when clients cannot, which keeps the cluster running.
+ * The number of descriptors that connections from other cluster members cannot use. It is lower
+ * than `reservedFromClients`, so that members can still connect when clients cannot, which keeps
+ * the cluster running.
  */
 const reservedFromMembers = 75
 /** The largest fraction of the open file limit that is reserved. */

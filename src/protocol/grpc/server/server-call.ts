@@ -21,9 +21,10 @@ export interface ServerCall {
   readonly peer: Peer
   /**
    * Reserves `bytes` for a response before the handler builds it. Each connection has a memory
-   * budget for responses that its client has not read yet. The promise resolves when enough of it
-   * is free, and the handler must then send the response. It rejects if too many calls are waiting
-   * or the call is canceled. Returns undefined if the response is too small to need a reservation.
+   * budget for responses that its client has not read yet. The promise resolves when enough of the
+   * budget is free, and the handler must then send the response. The promise rejects if too many
+   * calls are waiting or the call is canceled. Returns undefined if the response is too small to
+   * need a reservation.
    */
   reserveResponse?(bytes: number): Promise<void> | undefined
 }

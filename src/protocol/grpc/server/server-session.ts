@@ -1,7 +1,8 @@
 // `ServerSession` is the server's side of one client connection. It identifies the client, detects
-// a dead connection, limits the memory held by unread responses, and enforces the ping policy of
-// grpc-go: a ping that comes too soon is a strike, more than two strikes close the connection, and
-// any headers or data that the server sends reset the count.
+// a dead connection, and limits the memory held by unread responses.
+//
+// It also enforces the ping policy of grpc-go. A ping that comes too soon is a strike, and more
+// than two strikes close the connection. Any headers or data that the server sends reset the count.
 import type net from 'node:net'
 import tls from 'node:tls'
 import type { Clock, Timer } from '../../../platform/clock.js'
@@ -20,10 +21,10 @@ const maxPingStrikes = 2
 const { setImmediate } = globalThis
 
 /**
- * The budget for responses that a client has requested but not yet read. Above it, further large
- * responses are not built until the client catches up, because each could hold the entire data set
- * in memory. Several of the largest responses fit, so only a client that does not read reaches the
- * limit.
+ * The budget for responses that a client has requested but not yet read. While the budget is
+ * exceeded, further large responses are not built, because each could hold the entire data set in
+ * memory. Several of the largest responses fit in the budget, so only a client that does not read
+ * exceeds it.
  */
 const defaultMaxUnreadBytes = 256 * 1024 * 1024
 

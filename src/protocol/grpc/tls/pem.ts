@@ -1,6 +1,6 @@
-// This module parses PEM files leniently, for both clients and servers. OpenSSL does not find a
-// block after a byte-order mark, in UTF-16 (which `>` writes in PowerShell), with indented or
-// overlong lines, or where `cat` has joined two files without a newline:
+// This module parses PEM files leniently, for both clients and servers. OpenSSL does not find a PEM
+// block that follows a byte-order mark, is encoded in UTF-16 (as PowerShell's `>` writes it), or
+// has indented or overlong lines. It also fails where `cat` has joined two files without a newline:
 //
 //     -----END CERTIFICATE----------BEGIN CERTIFICATE-----
 //

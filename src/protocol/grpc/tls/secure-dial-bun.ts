@@ -1,6 +1,7 @@
-// This module provides `SecureDialer` in the single executable, using Bun's native sockets, because
-// loading `node:tls` in Bun takes as long as a whole call. Like Go, Bun can end a certificate chain
-// at any trusted certificate, so this version needs fewer workarounds than the one for Node.
+// This module provides `SecureDialer` for tsctl's standalone executable, which runs on Bun. It uses
+// Bun's native sockets, because loading `node:tls` in Bun takes as long as a whole gRPC call. Like
+// Go, Bun can end a certificate chain at any trusted certificate, so this version needs fewer
+// workarounds than the one for Node.
 import type { Address, TlsOptions } from '../address.js'
 import { BunSocket } from '../client/dial-bun.js'
 import type { SecureSocket } from './secure-dial.js'

@@ -1,14 +1,14 @@
-// `SecureDialer` opens TLS client sockets. The build of the single executable replaces this module
-// with a version that uses Bun's native sockets.
+// `SecureDialer` opens TLS client sockets. tsctl's standalone executable, which runs on Bun, is
+// built with a replacement for this module that uses Bun's native sockets.
 //
 // OpenSSL verifies the signatures, dates and purposes of a certificate chain up to a trusted
 // certificate. Go lets a chain end at any trusted certificate, but OpenSSL only at a self-signed
-// one. Two workarounds make the CA files that work with etcdctl work here too, on every version of
-// Node.
+// one. Two workarounds make the CA files that work with etcdctl work with tsctl too, on every
+// version of Node.
 //
 // First, a trusted intermediate CA is passed to OpenSSL with a trust attribute for TLS, as `openssl
-// x509 -addtrust` writes it. OpenSSL then ends the chain there, but does not check the dates of
-// that certificate, so it is passed only while it is valid.
+// x509 -addtrust` writes it. OpenSSL then ends the chain at that certificate, but does not check
+// its dates, so the certificate is passed only while it is valid.
 //
 // Second, a leaf certificate in the CA file is compared with the one that the server presents.
 // OpenSSL does not accept such a chain, so this module checks the dates, the purpose and the host
