@@ -129,18 +129,21 @@ function formatMessage(type: string, message: unknown): string {
 }
 
 /**
- * Formats a field's value as JSON, or returns undefined if the field is empty and must be omitted.
+ * Formats a field's value as JSON, or returns undefined if the field has the default value of its
+ * type and must be omitted.
  */
 function formatField(type: string, value: unknown): string | undefined {
   const [, elementType] = /^repeated (.*)$/.exec(type) ?? []
-  if (elementType === undefined) return isZero(value) ? undefined : formatValue(type, value)
+  if (elementType === undefined) return isZero(type, value) ? undefined : formatValue(type, value)
   if (!Array.isArray(value) || value.length === 0) return undefined
   return `[${value.map((item) => formatValue(elementType, item)).join(',')}]`
 }
 
-function isZero(value: unknown): boolean {
+function isZero(type: string, value: unknown): boolean {
+  // A 64-bit integer is a decimal string, but "0" is not the default of a string field.
+  if (value === '0') return type !== 'string'
   if (value === undefined || value === false || value === 0) return true
-  return value === '' || value === '0' || (Buffer.isBuffer(value) && value.length === 0)
+  return value === '' || (Buffer.isBuffer(value) && value.length === 0)
 }
 
 function formatValue(type: string, value: unknown): string {
