@@ -20,7 +20,7 @@ export interface OutputStream {
   off(event: 'drain', listener: () => void): unknown
 }
 
-/** The number of bytes that POSIX lets an empty pipe accept in one write. */
+/** PIPE_BUF on Linux: a write of this size to an empty pipe does not block. */
 const pipeBufferBytes = 4096
 
 /**
@@ -42,7 +42,11 @@ interface DescriptorOutputOptions {
    * default is `pipeBufferBytes`.
    */
   immediateBytesMax?: number
-  /** Replaces fs.writeSync() for those immediate writes, because node:fs is slow to load. */
+  /**
+   * Writes the first `immediateBytesMax` bytes instead of fs.writeSync(), and resolves to the
+   * number of bytes written. The single executable loads node:fs only at its first use, and
+   * supplies this function to avoid that cost.
+   */
   writeSmall?: (data: Uint8Array) => Promise<number>
 }
 

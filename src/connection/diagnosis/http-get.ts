@@ -1,5 +1,5 @@
-// This module fetches a member's plain HTTP resources, such as /metrics and /health, which need no
-// login.
+// This module fetches a member's non-gRPC HTTP resources, such as /metrics and /health, which need
+// no login.
 import http from 'node:http'
 import https from 'node:https'
 import type { Clock } from '../../platform/clock.js'

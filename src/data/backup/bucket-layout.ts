@@ -4,7 +4,7 @@
 //
 //     …/00000012-20261223T140501Z.db                      a snapshot
 //     …/00000013-20261223T140503Z.changes                 the first part of a segment
-//     …/00000013-20261223T140503Z.changes.000000004096    the part with bytes 4096 to 5000
+//     …/00000013-20261223T140503Z.changes.000000004096    the part with bytes 4096 to 4999
 //     …/00000013-20261223T140503Z.changes.000000005000    the end marker: names the next segment
 //
 // Later parts are merged into the first one, so a finished file is a single object, just as it is a

@@ -7,8 +7,9 @@
 //     segment 1 ──► segment 3 ──► segment 4       segment 5 ──► segment 7
 //                   snapshot 2                                  snapshot 6
 //
-// A history is one unbroken sequence of a cluster's revisions; restoring the cluster starts a new
-// one. A sample records the cluster's revision at a point in time.
+// A history is a period in which each revision number identifies one state of the cluster;
+// restoring the cluster starts a new one. A sample records the cluster's revision at a point in
+// time.
 
 import { missingFileText } from './bucket-layout.js'
 import { fileKindOf } from './file-names.js'

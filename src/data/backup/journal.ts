@@ -1,9 +1,9 @@
 // `Journal` tracks what the backup agent has written to a backup and where it has to resume. Writes
 // run one at a time, in order. If the disk is full they wait for free space, so nothing is dropped.
 //
-// A history is one unbroken sequence of a cluster's revisions, a segment is a file of changes, and
-// a run is a sequence of segments with no revisions missing. A sample records the cluster's
-// revision at a point in time.
+// A history is the life of a cluster between two restores. A segment is a file of changes, and a
+// run is a sequence of segments with no revisions missing. If the agent misses revisions, it starts
+// a new run in the same history. A sample records the cluster's revision at a point in time.
 
 import { pause } from '../../connection/retry.js'
 import type { Clock } from '../../platform/clock.js'
@@ -58,8 +58,8 @@ export type BackupProgress = Pick<
 }
 
 /**
- * The maximum length of `#pendingProgress`, which grows during a bucket outage. At the limit, each
- * new entry replaces the newest one.
+ * The maximum length of `#pendingProgress`, which grows during an outage of the object storage. At
+ * the limit, each new entry replaces the newest one.
  */
 const maxPendingProgress = 1000
 

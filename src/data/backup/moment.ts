@@ -2,7 +2,7 @@
 // the newest snapshot before the revision and the segments (files of changes) since then. A
 // snapshot at or after the revision also works, unless it has been compacted past the revision.
 //
-// A history is one unbroken sequence of a cluster's revisions, and a run is a sequence of its
+// A history is the life of a cluster between two restores, and a run is a sequence of its
 // segments with no revisions missing.
 import type { FileHandle, Files } from '../../platform/files.js'
 import type { RecordBlock } from '../snapshot/key-bucket.js'

@@ -1,6 +1,6 @@
 // This module maps keys to file paths and back, for `export --to-dir`. Each path segment of a key
-// becomes a directory or file name, escaped so that it is valid on every file system and decodes to
-// the same bytes:
+// becomes a directory or file name, escaped so that it is valid on the common file systems and
+// decodes to the same bytes:
 //
 //     key            file path          rule
 //     db/host        db/host
@@ -17,8 +17,8 @@ import { isUtf8 } from 'node:buffer'
 const [valueMarker, emptyMarker, continuationMarker] = ['%value', '%empty', '%more'] as const
 
 /**
- * The length at which a name is split. Most file systems allow names of 255 bytes, but encrypted
- * directories allow only 143.
+ * The length at which a name is split; `%more` adds 5 bytes to it. Most file systems allow names of
+ * 255 bytes. Encrypted directories allow only 143, which a split name exceeds.
  */
 const nameBytesMax = 140
 

@@ -40,8 +40,9 @@ export interface Records extends AsyncDisposable {
 }
 
 /**
- * Lists of the latest record of each key. Each list is sorted by key, and later lists cover newer
- * records.
+ * An index of the records by key. Each list covers a range of revisions, and holds the latest
+ * record of each key that changed in that range, in key order. The lists run from oldest to newest,
+ * so a later list overrides an earlier one.
  */
 export interface SortedRecords {
   readonly lists: readonly KeyList[]

@@ -50,8 +50,8 @@ export function isReadOnly(request: rpc.TxnRequest): boolean {
 }
 
 /**
- * Returns whether every range operation is serializable and can therefore be served locally. This
- * is true for a transaction without operations.
+ * Returns whether every top-level range operation is serializable. Other operations, including
+ * nested transactions, are ignored. This is true for a transaction without operations.
  */
 export function isSerializable(request: rpc.TxnRequest): boolean {
   const areAllSerializable = (ops: readonly rpc.RequestOp[]) =>

@@ -1,6 +1,6 @@
 // This module defines `WatchEvent`, which is one change as it is delivered to watchers, and
-// `WatchBatch`, which is one response to one watcher. An event has no bytes of its own; responses
-// copy them directly from the store.
+// `WatchBatch`, which is one response to one watcher. An event refers to records in the store;
+// responses copy their bytes directly.
 //
 // One write can match a thousand watchers and so create a thousand batches. To keep that cheap, all
 // batches have the same object shape, and the data that every response to a watcher repeats is

@@ -11,8 +11,8 @@ import { highlightChange } from './highlight.js'
 import { useApp, useWidth } from './hooks.js'
 
 /**
- * The maximum number of lines to render, because more take a browser seconds. `tsctl diff` prints
- * all of them.
+ * The maximum number of lines to render, because rendering more takes several seconds. `tsctl diff`
+ * prints all of them.
  */
 const maxLines = 2000
 
