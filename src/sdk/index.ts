@@ -1,6 +1,7 @@
 // This module is the package's main entry point. It exports the client library, the embedded test
 // server, and functions that save, read, verify and restore snapshot files.
 
+// The test server. `Faults` injects faults into it, and a `Failure` describes one injected error.
 export {
   CorruptionError,
   type RestoredMember,

@@ -1,7 +1,7 @@
 // This module builds connection options for contexts (saved cluster configurations) and for a
 // second cluster, as in `--from staging` or `copy --to https://10.0.0.7:2379`. A second cluster
 // that is given as a context uses the credentials of that context. One that is given as a URL uses
-// the command's connection flags and variables, and nothing from the current context.
+// the command's connection flags and environment variables, and nothing from the current context.
 import { spawn } from 'node:child_process'
 import type { ConnectOptions } from '../../connection/connect.js'
 import type { OtherCluster } from '../../data/keyspace/source-spec.js'

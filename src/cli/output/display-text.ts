@@ -25,8 +25,8 @@ export const createTableCellRenderer = ({ hex }: { hex: boolean }): CellRenderer
 export const hexText = (bytes: Uint8Array): string =>
   bufferView(bytes).toString('hex').replace(/../g, '\\x$&')
 
-// Matches control characters other than line feed, bidirectional formatting characters, and line
-// and paragraph separators.
+// Matches bidirectional formatting characters, line and paragraph separators, and all control
+// characters except line feed.
 const controlPattern =
   // biome-ignore lint/suspicious/noControlCharactersInRegex: this must match control characters.
   /[\0-\x09\x0b-\x1f\x7f-\x9f\u061c\u200e\u200f\u2028-\u202e\u2066-\u2069]/

@@ -30,7 +30,7 @@ export function writeBytesField(
 }
 
 /**
- * An encoded message, such as a stored key-value or the first part of one, that can copy itself
+ * An encoded message, such as a stored `KeyValue` or its leading fields, that can copy itself
  * into an enclosing message.
  */
 export interface EncodedMessage {

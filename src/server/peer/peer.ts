@@ -77,7 +77,7 @@ export class Peer {
   }
 
   /**
-   * The clock time since which messages have flowed in both directions, or undefined while they do
+   * The time at which messages began to flow in both directions, or undefined while they do
    * not.
    */
   get activeSinceMs(): number | undefined {
