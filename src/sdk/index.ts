@@ -1,7 +1,6 @@
 // This module is the package's main entry point. It exports the client library, the embedded test
 // server, and functions that save, read, verify and restore snapshot files.
 
-// The test server. `Faults` injects faults into it, and a `Failure` describes one injected error.
 export {
   CorruptionError,
   type RestoredMember,
@@ -19,6 +18,7 @@ export {
   verifySnapshot,
 } from '../data/snapshot/public-api.js'
 export * from './client/client.js'
+// The test server. `Faults` injects faults into it, and a `Failure` describes one injected error.
 export {
   type ClusterMember,
   type ClusterOptions,
