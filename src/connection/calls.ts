@@ -250,7 +250,7 @@ class Caller implements Calls {
     return this.#channel().stream(path, {
       ...rest,
       metadata: this.#metadata(needsLeader ? requireLeaderMetadata : undefined),
-      // All of etcd's streams either read or renew a lease, so they are safe to repeat.
+      // All of etcd's streams are read-only or renew a lease, so they are safe to repeat.
       isRepeatable: true,
       ...this.#transportSignal(signal),
       ...this.#timeLeft(this.#deadline(deadlineMs)),

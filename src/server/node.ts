@@ -84,8 +84,8 @@ const fullDiskRetryMs = 500
 export interface ProposalConditions {
   deadlineMs: number
   /**
-   * The caller that waits for the outcome. Its `signal` is read only when needed, because creating
-   * one is expensive.
+   * The caller that waits for the outcome. Its `signal` is accessed only when needed, because
+   * creating one is expensive.
    */
   caller?: { readonly signal: AbortSignal } | undefined
   /**

@@ -32,7 +32,7 @@ type Header = ResponseHeader | undefined
 
 export const queuePrefix = (name: Buffer): Buffer => Buffer.concat([name, Buffer.from('/')])
 
-/** Returns a session's key in the queue: the name followed by the lease ID in hexadecimal. */
+/** Returns a session's key in the queue: the name, a slash and the lease ID in hexadecimal. */
 export const queueKey = (name: Buffer, { leaseId }: Session): Buffer =>
   Buffer.concat([queuePrefix(name), Buffer.from(BigInt(leaseId).toString(16))])
 

@@ -17,7 +17,7 @@ export type { KeyDirectory }
 
 /**
  * Returns the prefix that all keys below the directory share: its own prefix with a trailing
- * separator, or nothing for the root.
+ * separator, or an empty buffer for the root.
  */
 export function childPrefix({ prefix, separator }: KeyDirectory): Buffer {
   const needsNoSeparator = prefix.length === 0 || endsWith(prefix, separator)

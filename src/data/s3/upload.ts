@@ -40,8 +40,9 @@ export class Upload {
   #bufferedBytes = 0
 
   /**
-   * `marker` is stored in the object's `markerHeader` and must be unique to this upload. If the
-   * final response is lost, finding the marker on the object shows that the upload was completed.
+   * `marker` must be unique to this upload. A multipart upload stores it in the object's
+   * `markerHeader`, so that completion can be confirmed if the final response is lost. If the final
+   * response is lost, finding the marker on the object shows that the upload was completed.
    */
   constructor(
     bucket: UploadBucket,

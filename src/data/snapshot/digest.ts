@@ -1,6 +1,6 @@
 // This module handles the SHA-256 digest at the end of a snapshot file, which covers all bytes
-// before it. A file has a digest exactly if its size modulo 512 is 32; a plain copy of a database
-// has none.
+// before it. A file has a digest if and only if its size modulo 512 is 32; a plain copy of a
+// database has none.
 import { createHash } from 'node:crypto'
 import type { FileHandle, Files } from '../../platform/files.js'
 import { formatSystemError } from '../../platform/system-error.js'

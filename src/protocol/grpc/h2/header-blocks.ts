@@ -20,7 +20,7 @@ import { HpackError } from './huffman.js'
 
 /**
  * The limit on an encoded block. It equals the limit on the decoded header list, because encoding
- * does not make fields longer.
+ * normally makes fields shorter.
  */
 const maxBlockBytes = 64 * 1024
 
