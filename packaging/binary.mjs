@@ -14,6 +14,7 @@ import { parseArgs } from 'node:util'
 import { build } from 'esbuild'
 import { commonChunk } from './common-chunk.mjs'
 import { peerDependenciesExternal } from './entry-points.mjs'
+import { lazyImportCheck } from './lazy-import-check.mjs'
 import { licenses } from './licenses.mjs'
 import { common, lazyBuiltins, root, withoutUnusedModules } from './options.mjs'
 import { codeOrders } from './order.mjs'
@@ -109,6 +110,7 @@ function bundle(outdir) {
     define: { 'import.meta.url': '"file:///tsctl"' },
     plugins: [
       commonChunk,
+      lazyImportCheck,
       bunVariants,
       lazyModules,
       withoutUnusedModules,

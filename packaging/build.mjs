@@ -16,6 +16,7 @@ import { build, transform } from 'esbuild'
 import { writeCodeCaches } from './code-cache.mjs'
 import { commonChunk } from './common-chunk.mjs'
 import { buildEntryPoints, peerDependenciesExternal } from './entry-points.mjs'
+import { lazyImportCheck } from './lazy-import-check.mjs'
 import { common, commonJs, lazyBuiltins, root, withoutUnusedModules } from './options.mjs'
 import { embeddedPage } from './page.mjs'
 
@@ -58,7 +59,7 @@ async function bundleCli() {
     ...cliOptions,
     format: 'esm',
     splitting: true,
-    plugins: [commonChunk, ...cliOptions.plugins],
+    plugins: [commonChunk, lazyImportCheck, ...cliOptions.plugins],
     entryPoints: { main: './src/cli/main.ts' },
     write: false,
   })

@@ -70,11 +70,12 @@ export function checkBinary() {
     'server/recovery/crash',
     'server/full-memory',
     'cli/fast-path/trust',
+    'cli/lazy-modules',
   ]
   const files = tests.map((name) => `test/${name}.test.ts`)
   const titlePrefixes = [
     ...['the tutorial: tsctl with', 'tsctl with bundled', 'a cluster of etcd and tsctl'],
-    ...['kill -9', 'a machine with', 'a server that shows'],
+    ...['kill -9', 'a machine with', 'a server that shows', 'the built program'],
   ]
   const titles = ['--testNamePattern', `^(${titlePrefixes.join('|')})`]
   const env = { ...process.env, TSCTL_BINARY: path.join(root, 'dist/bin/tsctl') }

@@ -12,7 +12,7 @@ import { decodeTextFile } from './file-text.js'
  * @throws UsageError if the file is invalid
  */
 export async function readEncryptionKeys(files: Files, file: string): Promise<EncryptionKeys> {
-  const { parse } = await import('yaml')
+  const { parse } = await import('./yaml-library.js')
   try {
     return parseEncryptionKeys(parse(decodeTextFile(await files.readFile(file), file)))
   } catch (error) {

@@ -22,7 +22,7 @@ export async function detectSyntax(value: Buffer): Promise<ValueSyntax | undefin
       findError: (edited) => findJsonError(String(edited)),
     }
   }
-  const { isCollection, parseAllDocuments } = await import('yaml')
+  const { isCollection, parseAllDocuments } = await import('../../framework/yaml-library.js')
   const parseDocuments = (source: string) => {
     const parsed = parseAllDocuments(source)
     // The library declares a separate return type for empty input, so normalize the result to an
