@@ -15,8 +15,8 @@ const commonModules = [
   'src/cli/output/simple.ts',
 ]
 
-/** The fast path must not load the common chunk. */
-const fastPath = /[\\/]fast-path[\\/]/
+/** The fast path, and the executable's entry point that runs it, must not load the common chunk. */
+const fastPath = /[\\/]fast-path[\\/]|[\\/]executable\.ts$/
 
 export const commonChunk = {
   name: 'common-chunk',
@@ -24,7 +24,7 @@ export const commonChunk = {
     const root = context.initialOptions.absWorkingDir
     context.onResolve({ filter: /^\./ }, ({ path: id, kind, importer, resolveDir }) => {
       const isTarget = kind === 'dynamic-import' || kind === 'entry-point'
-      if (!isTarget || importer.includes('node_modules') || fastPath.test(importer))
+      if (!isTarget || importer.includes('node_modules') || fastPath.test(importer + id))
         return undefined
       const source = path.relative(root, path.join(resolveDir, id)).replaceAll(path.sep, '/')
       return { path: source, namespace: 'with-common' }
