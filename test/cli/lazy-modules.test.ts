@@ -11,7 +11,7 @@ import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { Etcd } from '../../src/sdk/client/client.js'
 import { encryptValue } from '../data/kubernetes/encrypted.js'
-import { type Embedded, startEmbedded } from '../support/embedded.js'
+import { type EmbeddedServer, startEmbedded } from '../support/embedded.js'
 import { programArgv } from '../support/program.js'
 
 /** Returns standard output followed by standard error. */
@@ -26,7 +26,7 @@ function runBuilt(endpoint: string, args: string[], env: Record<string, string> 
 
 describe('the built program', () => {
   const folder = mkdtempSync(path.join(tmpdir(), 'tsctl-lazy-'))
-  let server: Embedded
+  let server: EmbeddedServer
   let etcd: Etcd
   beforeAll(async () => {
     server = await startEmbedded({ storage: 'memory' })
