@@ -9,9 +9,6 @@
 //                    |<------- 10 s that the server counts ------>|
 import type { Clock, Timer } from '../platform/clock.js'
 
-/** A timer delay must fit into 31 bits of milliseconds. */
-const maxTimerMs = 2 ** 31 - 1
-
 /**
  * A reading of both the monotonic and the wall clock. Both are needed because the monotonic clock
  * stops while the machine sleeps.
@@ -78,7 +75,7 @@ export class LeaseExpiry {
 
   #scheduleTimer(): void {
     this.#timer?.cancel()
-    this.#timer = this.#clock.after(Math.min(Math.max(0, this.#remainingMs()), maxTimerMs), () => {
+    this.#timer = this.#clock.after(Math.max(0, this.#remainingMs()), () => {
       if (!this.isOver) this.#scheduleTimer()
     })
   }

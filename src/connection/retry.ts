@@ -142,12 +142,6 @@ export function withJitter(ms: number, random: Random): number {
   return ms * (0.9 + (0.2 * random.below(steps + 1)) / steps)
 }
 
-/**
- * The longest delay that `pause` supports, because a timer delay must fit into 31 bits. A longer
- * wait ends early.
- */
-const maxWaitMs = 2 ** 30
-
 /** Waits for `ms`, but not past the deadline. Throws a ContextError if the signal is aborted. */
 export function pause(
   { clock }: { clock: Clock },
@@ -160,7 +154,7 @@ export function pause(
       timer.cancel()
       reject(new ContextError('canceled'))
     }
-    const timer = clock.after(Math.min(Math.max(delayMs, 0), maxWaitMs), () => {
+    const timer = clock.after(Math.max(delayMs, 0), () => {
       signal?.removeEventListener('abort', abort)
       resolve()
     })

@@ -42,18 +42,56 @@ function now(): number {
   return seconds * 1000 + nanoseconds / 1e6
 }
 
-/** The system clock. Its timers do not keep the process alive unless `hold` is called. */
-export const systemClock: Clock = {
-  now,
-  wall,
-  after(delayMs, callback) {
-    const timer = setTimeout(callback, delayMs)
-    timer.unref()
-    return { cancel: () => clearTimeout(timer), hold: () => timer.ref() }
-  },
-  every(intervalMs, callback) {
-    const timer = setInterval(callback, intervalMs)
-    timer.unref()
-    return { cancel: () => clearInterval(timer) }
-  },
+/**
+ * The longest delay of a native timer: 31 bits of milliseconds, or 24.8 days. A native timer with a
+ * longer delay fires immediately.
+ */
+const nativeDelayMsMax = 2 ** 31 - 1
+
+/** Splits a long delay into consecutive native timers. */
+function after(delayMs: number, callback: () => void): Timer {
+  let isHeld = false
+  let timer: NodeJS.Timeout
+  const start = (remainingMs: number): void => {
+    timer =
+      remainingMs > nativeDelayMsMax
+        ? setTimeout(start, nativeDelayMsMax, remainingMs - nativeDelayMsMax)
+        : setTimeout(callback, remainingMs)
+    if (!isHeld) timer.unref()
+  }
+  start(delayMs)
+  return {
+    cancel: () => clearTimeout(timer),
+    hold() {
+      isHeld = true
+      timer.ref()
+    },
+  }
 }
+
+function every(intervalMs: number, callback: () => void): Timer {
+  if (intervalMs > nativeDelayMsMax) return repeatAfter({ after }, intervalMs, callback)
+  const timer = setInterval(callback, intervalMs)
+  timer.unref()
+  return { cancel: () => clearInterval(timer) }
+}
+
+/** Implements `Clock.every` with `clock.after`. */
+export function repeatAfter(
+  clock: Pick<Clock, 'after'>,
+  intervalMs: number,
+  callback: () => void,
+): Timer {
+  const tick = (): void => {
+    timer = clock.after(intervalMs, tick)
+    callback()
+  }
+  let timer = clock.after(intervalMs, tick)
+  return { cancel: () => timer.cancel() }
+}
+
+/**
+ * The system clock. Its timers accept any delay, including `Infinity`, and do not keep the process
+ * alive unless `hold` is called.
+ */
+export const systemClock: Clock = { now, wall, after, every }

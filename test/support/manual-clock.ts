@@ -1,6 +1,6 @@
 // `ManualClock` is a clock that moves only when a test calls `advance()`, which runs the due
 // callbacks in time order.
-import type { Clock, Timer } from '../../src/platform/clock.js'
+import { type Clock, repeatAfter, type Timer } from '../../src/platform/clock.js'
 
 export interface ManualClock extends Clock {
   advance(ms: number): void
@@ -25,25 +25,15 @@ export function createManualClock(): ManualClock {
     for (const wake of waiters.splice(0)) wake()
     return { cancel: () => calls.delete(due) }
   }
+  const after: Clock['after'] = (delayMs, callback) => add({ at: now + delayMs, callback })
   const next = (until: number): PendingTimer | undefined =>
     [...calls].filter(({ at }) => at <= until).sort((a, b) => a.at - b.at)[0]
 
   return {
     now: () => now,
     wall: () => now,
-    after: (delayMs, callback) => add({ at: now + delayMs, callback }),
-    every(intervalMs, callback) {
-      let timer: Timer
-      const schedule = (): void => {
-        timer = add({ at: now + intervalMs, callback: tick })
-      }
-      const tick = (): void => {
-        schedule()
-        callback()
-      }
-      schedule()
-      return { cancel: () => timer.cancel() }
-    },
+    after,
+    every: (intervalMs, callback) => repeatAfter({ after }, intervalMs, callback),
     advance(ms) {
       const until = now + ms
       for (let due = next(until); due !== undefined; due = next(until)) {

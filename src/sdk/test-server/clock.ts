@@ -1,11 +1,13 @@
 // `AdvancingClock` follows a base clock but can be moved forward, so that a test does not have to
 // wait for a lease to expire.
-import type { Clock, Timer } from '../../platform/clock.js'
+import { type Clock, repeatAfter, type Timer } from '../../platform/clock.js'
 
 interface PendingTimer {
   dueAtMs: number
   callback: () => void
+  /** The timer on the base clock. */
   timer: Timer
+  isHeld: boolean
 }
 
 export class AdvancingClock implements Clock {
@@ -30,30 +32,42 @@ export class AdvancingClock implements Clock {
       this.#pending.delete(pending)
       callback()
     }
-    const timer = this.#base.after(delayMs, fire)
-    const pending: PendingTimer = { dueAtMs: this.now() + delayMs, callback: fire, timer }
-    this.#pending.add(pending)
-    const cancel = () => {
-      timer.cancel()
-      this.#pending.delete(pending)
+    const pending: PendingTimer = {
+      dueAtMs: this.now() + delayMs,
+      callback: fire,
+      timer: this.#base.after(delayMs, fire),
+      isHeld: false,
     }
-    return { cancel, ...(timer.hold && { hold: () => timer.hold?.() }) }
+    this.#pending.add(pending)
+    return {
+      cancel: () => {
+        pending.timer.cancel()
+        this.#pending.delete(pending)
+      },
+      hold() {
+        pending.isHeld = true
+        pending.timer.hold?.()
+      },
+    }
   }
 
   every(intervalMs: number, callback: () => void): Timer {
-    let timer: Timer
-    const scheduleNext = (): Timer =>
-      this.after(intervalMs, () => {
-        timer = scheduleNext()
-        callback()
-      })
-    timer = scheduleNext()
-    return { cancel: () => timer.cancel() }
+    return repeatAfter(this, intervalMs, callback)
   }
 
-  /** Moves the clock forward without firing any timers. Call `runDueTimers` to fire them. */
+  /**
+   * Moves the clock forward. Timers that become due wait for `runDueTimers`, and the others fire
+   * `ms` earlier on the base clock.
+   */
   shift(ms: number): void {
     this.#offsetMs += ms
+    const now = this.now()
+    for (const pending of this.#pending) {
+      if (pending.dueAtMs <= now) continue
+      pending.timer.cancel()
+      pending.timer = this.#base.after(pending.dueAtMs - now, pending.callback)
+      if (pending.isHeld) pending.timer.hold?.()
+    }
   }
 
   /**

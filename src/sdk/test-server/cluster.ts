@@ -401,12 +401,9 @@ function createPlatform({ log }: ClusterOptions): Platform {
   return { files: systemFiles, random: systemRandom, clock: systemClock, log: logger }
 }
 
-/** The longest delay that a system timer supports, about 24 days. */
-const longestDelayMs = 2 ** 31 - 1
-
 /** Keeps the process alive until `work` settles. The cluster's own sockets and timers do not. */
 async function keepProcessAlive<T>(work: Promise<T>): Promise<T> {
-  const timer = systemClock.after(longestDelayMs, () => {})
+  const timer = systemClock.after(Number.POSITIVE_INFINITY, () => {})
   timer.hold?.()
   try {
     return await work

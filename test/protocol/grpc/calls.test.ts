@@ -1,11 +1,10 @@
 // Tests tsctl's gRPC client against its gRPC server: unary and streaming calls, size limits,
 // back-pressure, deadlines and cancellation.
 import { describe, expect, test } from 'vitest'
-import { systemClock } from '../../../src/platform/clock.js'
 import { frameMessages } from '../../../src/protocol/grpc/message-framing.js'
 import type { ServerCall, ServerStream } from '../../../src/protocol/grpc/server/server.js'
 import { RpcError, Status } from '../../../src/protocol/grpc/status.js'
-import { collect, deadPort, echo, echoStream, failure, gate, open, serve } from './harness.js'
+import { collect, echo, echoStream, failure, gate, open, serve } from './harness.js'
 import { ManualClock } from './manual-clock.js'
 
 const hello = Buffer.from('hello')
@@ -401,47 +400,10 @@ describe('deadlines and cancellation', () => {
     expect(await reason.opened).toMatchObject({ code: 4 })
   })
 
-  test('the server sets no timer for a deadline beyond the maximum timer delay', async () => {
-    const delays: number[] = []
-    const after = (delayMs: number, callback: () => void) => {
-      delays.push(delayMs)
-      return systemClock.after(delayMs, callback)
-    }
-    const { address } = await serve({ '/t.S/Echo': echo }, { clock: { ...systemClock, after } })
-    const channel = open(address, { clock: new ManualClock() })
-    for (const deadlineMs of [2 ** 31 - 1000, 2 ** 31 + 1000]) {
-      expect(await channel.unary('/t.S/Echo', hello, { deadlineMs })).toEqual(hello)
-    }
-    expect(Math.max(...delays)).toBe(2_147_483_000) // The timeout is sent in whole seconds.
-  })
-
-  test('the client splits a deadline beyond the maximum timer delay into several timers', async () => {
-    const delays: number[] = []
-    class RecordingClock extends ManualClock {
-      override after(delayMs: number, callback: () => void) {
-        delays.push(delayMs)
-        return super.after(delayMs, callback)
-      }
-    }
-    const clock = new RecordingClock()
-    const call = failure(
-      open([{ host: '127.0.0.1', port: await deadPort() }], { clock }).unary('/t.S/Echo', hello, {
-        deadlineMs: 2 ** 32,
-      }),
-    )
-    const timerMax = 2 ** 31 - 1
-    expect(Math.max(...delays)).toBe(timerMax)
-    let isSettled = false
-    void call.then(() => {
-      isSettled = true
-    })
-    clock.advance(timerMax)
-    clock.advance(timerMax)
-    await new Promise((resolve) => setImmediate(resolve))
-    expect(isSettled).toBe(false)
-    clock.advance(2)
-    expect(await call).toMatchObject({ code: 4 })
-    expect(Math.max(...delays)).toBe(timerMax)
+  test('a call with a deadline of a month succeeds', async () => {
+    const { address } = await serve({ '/t.S/Echo': echo })
+    const deadlineMs = 30 * 86_400_000
+    expect(await open(address).unary('/t.S/Echo', hello, { deadlineMs })).toEqual(hello)
   })
 
   test('a call whose deadline has already passed fails without being sent', async () => {

@@ -18,12 +18,6 @@ import type { PendingCall } from './stall-detector.js'
 const { setImmediate } = globalThis
 
 /**
- * The longest delay that a timer supports: 31 bits of milliseconds, or 24 days. A timer with a
- * longer delay fires immediately.
- */
-const maxTimerMs = 2 ** 31 - 1
-
-/**
  * The server also cancels a call at its deadline, and the caller should get DeadlineExceeded
  * whichever side is first. A cancellation by the server therefore counts as an expired deadline if
  * it comes at most this long before the deadline. For a short call, the tolerance is at most half
@@ -232,11 +226,10 @@ export class Call implements WaitingCall, PendingCall, StreamReader, StreamOwner
     if (this.#deadline === undefined) return
     const { clock } = this.#deps
     const remainingMs = this.#deadline - clock.now()
-    this.#timer = clock.after(Math.max(0, Math.min(remainingMs, maxTimerMs)), () => {
-      if (remainingMs > maxTimerMs) this.#startDeadlineTimer()
+    this.#timer = clock.after(Math.max(0, remainingMs), () => {
       // After the event loop was blocked, timers run before pending input is read. Read that input
       // first, because it may hold the response.
-      else setImmediate(() => this.#expire())
+      setImmediate(() => this.#expire())
     })
   }
 

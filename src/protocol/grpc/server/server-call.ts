@@ -38,12 +38,6 @@ interface ServerCallDeps {
   readonly receiveMaxBytes: number
 }
 
-/**
- * The longest delay that a timer supports, 24 days. A longer deadline is left to the client to
- * enforce.
- */
-const maxTimerMs = 2 ** 31 - 1
-
 export class IncomingCall implements ServerCall {
   readonly path: string
   readonly metadata: Metadata
@@ -221,7 +215,6 @@ export class IncomingCall implements ServerCall {
       this.end(new RpcError(Status.internal, `malformed grpc-timeout: ${text}`))
       return
     }
-    if (timeoutMs > maxTimerMs) return
     this.#timer = this.#deps.clock.after(timeoutMs, () => {
       const error = new RpcError(Status.deadlineExceeded, 'context deadline exceeded')
       this.end(error)
