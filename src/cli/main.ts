@@ -29,7 +29,6 @@ import {
   argToBytes,
   type CommandContext,
   type CommandLine,
-  type Interrupt,
   UsageError,
 } from './framework/command.js'
 import {
@@ -286,14 +285,38 @@ const ignore = (): void => undefined
  */
 const duplicateSignalMs = 200
 
-function listenForInterrupts(listener: (signal: Interrupt) => void): () => void {
-  for (const signal of interruptSignals) process.on(signal, listener)
+function listenForSignals(
+  signals: readonly NodeJS.Signals[],
+  listener: (signal: NodeJS.Signals) => void,
+): () => void {
+  for (const signal of signals) process.on(signal, listener)
   return () => {
-    for (const signal of interruptSignals) process.off(signal, listener)
+    for (const signal of signals) process.off(signal, listener)
   }
 }
 
-const interruptSignals = ['SIGINT', 'SIGTERM'] as const
+const interruptSignals: readonly NodeJS.Signals[] = ['SIGINT', 'SIGTERM']
+
+function onInterrupt(
+  callback: (signal: NodeJS.Signals) => void,
+  signals = interruptSignals,
+): () => void {
+  let last = { signal: '', atMs: Number.NEGATIVE_INFINITY }
+  const isRecent = (): boolean => performance.now() - last.atMs < duplicateSignalMs
+  const stop = listenForSignals(signals, (signal) => {
+    if (interruptSignals.includes(signal)) {
+      if (signal === last.signal && isRecent()) return
+      last = { signal, atMs: performance.now() }
+      isInterrupted = true
+    }
+    callback(signal)
+  })
+  return () => {
+    if (isRecent())
+      setTimeout(listenForSignals(interruptSignals, ignore), duplicateSignalMs).unref()
+    stop()
+  }
+}
 
 let isStderrOpen = false
 
@@ -398,30 +421,18 @@ export function processIo(fastPathResult?: Io['fastPathResult']): Io {
     clock: systemClock,
     random: systemRandom,
     files: blockingFiles,
-    onInterrupt(callback) {
-      let lastSignalMs = Number.NEGATIVE_INFINITY
-      const onSignal = (signal: Interrupt): void => {
-        if (performance.now() - lastSignalMs < duplicateSignalMs) return
-        lastSignalMs = performance.now()
-        isInterrupted = true
-        callback(signal)
-      }
-      const stop = listenForInterrupts(onSignal)
-      return () => {
-        const isRecent = performance.now() - lastSignalMs < duplicateSignalMs
-        if (isRecent) setTimeout(listenForInterrupts(ignore), duplicateSignalMs).unref()
-        stop()
-      }
-    },
+    onInterrupt,
     stayAwake() {
       const timer = setInterval(() => undefined, 2 ** 30)
       // nohup starts a process with SIGHUP ignored, but Node restores the default action. Ignore it
       // again if no stream is a terminal, as is the case under nohup.
       const hasTerminal = [0, 1, 2].some((stream) => isatty(stream))
-      if (!hasTerminal) process.on('SIGHUP', ignore)
+      const hangup = hasTerminal ? [] : (['SIGHUP'] as const)
+      // Go programs ignore SIGUSR1 and SIGUSR2. Node would open its debugger, or exit.
+      const stopIgnoring = listenForSignals(['SIGUSR1', 'SIGUSR2', ...hangup], ignore)
       return () => {
         clearInterval(timer)
-        process.off('SIGHUP', ignore)
+        stopIgnoring()
       }
     },
   }

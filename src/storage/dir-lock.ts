@@ -6,8 +6,13 @@
 // WAL and database with system calls that Node does not expose. /proc/locks lists those locks by
 // inode, which reveals an etcd that is running now but cannot prevent one from starting later.
 import path from 'node:path'
-import { systemClock } from '../platform/clock.js'
 import type { Files } from '../platform/files.js'
+import {
+  processExists,
+  readProcessIdentity,
+  readTrimmedFile,
+  waitForExit,
+} from '../platform/process-state.js'
 import { DataDirError, toDataDirError } from './errors.js'
 
 /** Acquires the lock and returns a function that releases it. */
@@ -116,16 +121,6 @@ function parseLocks(text: string): Map<bigint, string> {
   return pidsByInode
 }
 
-// The lock of a killed process is stale only once that process has exited. A killed process stays
-// visible in /proc for a while, in one of two states:
-//
-//     dying    It has received the signal, but a thread is still in a write or its memory is being
-//              released. Its files and ports are still open, so a new server has to wait.
-//     zombie   It has exited, but its parent has not reaped it. Some parents never do (such as
-//              PID 1 in many containers), so a zombie counts as exited.
-//
-// On systems without /proc, only the process ID is checked.
-
 export interface LockOwner {
   /**
    * Persisted format: the lock file's only line, `PID START_TIME BOOT_ID`, or just `PID` without
@@ -138,10 +133,6 @@ export interface LockOwner {
    */
   isAlive(identity: string): Promise<boolean>
 }
-
-/** How long to wait for a killed process to exit. It takes longer only if its disk hangs. */
-const exitTimeoutMs = 10_000
-const pollIntervalMs = 20
 
 /**
  * Returns the `LockOwner` for the current process. Its identity includes the start time and the
@@ -168,94 +159,3 @@ export async function currentProcessOwner(files: Files): Promise<LockOwner> {
 }
 
 export const pidFromIdentity = (identity: string): number => Number(identity.split(' ')[0])
-
-/** Returns whether the process has exited. If it is dying, waits up to `exitTimeoutMs`. */
-async function waitForExit(pid: number, files: Files): Promise<boolean> {
-  const startedMs = systemClock.now()
-  for (;;) {
-    const state = await readProcessState(pid, files)
-    if (state !== 'dying') return state === 'ended'
-    if (systemClock.now() - startedMs > exitTimeoutMs) return false
-    await new Promise<void>((resolve) => systemClock.after(pollIntervalMs, resolve).hold?.())
-  }
-}
-
-async function readProcessState(pid: number, files: Files): Promise<'runs' | 'dying' | 'ended'> {
-  const procDir = `/proc/${pid}`
-  // Check for a pending SIGKILL before reading the flags. If the signal is delivered between the
-  // two reads, the flags then show that the process is exiting.
-  const isKillPending = await hasPendingKill(procDir, files)
-  const mainThread = await readProcessStat(procDir, files)
-  if (mainThread === undefined) return 'ended'
-  const hasExited = ({ state }: ProcessStat) => /[ZX]/.test(state)
-  if (hasExited(mainThread)) {
-    // The main thread of a killed process may have exited while another thread is still in a write.
-    const tasks = await files.list(`${procDir}/task`).catch(() => [])
-    const threads = await Promise.all(
-      tasks.map((id) => readProcessStat(`${procDir}/task/${id}`, files)),
-    )
-    return threads.every((thread) => thread === undefined || hasExited(thread)) ? 'ended' : 'dying'
-  }
-  return mainThread.isExiting || isKillPending ? 'dying' : 'runs'
-}
-
-interface ProcessStat {
-  /** The one-letter process state, such as R, S, D or Z. */
-  state: string
-  /** The start time of the process, in clock ticks since boot. */
-  startTime: string
-  isExiting: boolean
-}
-
-/** The PF_EXITING flag from linux/sched.h. */
-const exitingFlag = 0x4
-
-async function readProcessStat(procDir: string, files: Files): Promise<ProcessStat | undefined> {
-  const text = await readTrimmedFile(`${procDir}/stat`, files)
-  if (text === undefined) return undefined
-  // The command name in parentheses can contain any character. After it come the state (1st field),
-  // the flags (7th) and the start time (20th).
-  const fields = text.slice(text.lastIndexOf(')') + 2).split(' ')
-  const [state = '', flags = '0', startTime = ''] = [fields[0], fields[6], fields[19]]
-  return { state, startTime, isExiting: (Number(flags) & exitingFlag) !== 0 }
-}
-
-/**
- * Returns whether the process has a pending SIGKILL, which is signal 9 and therefore bit 8 of the
- * signal masks.
- */
-async function hasPendingKill(procDir: string, files: Files): Promise<boolean> {
-  const status = (await readTrimmedFile(`${procDir}/status`, files)) ?? ''
-  const pending = [...status.matchAll(/^(?:SigPnd|ShdPnd):\s*([0-9a-f]+)/gm)]
-  return pending.some(([, mask]) => (BigInt(`0x${mask}`) & (1n << 8n)) !== 0n)
-}
-
-async function readProcessIdentity(pid: number, files: Files): Promise<string | undefined> {
-  const stat = await readProcessStat(`/proc/${pid}`, files)
-  if (stat === undefined) return undefined
-  const bootId = await readTrimmedFile('/proc/sys/kernel/random/boot_id', files)
-  return `${pid} ${stat.startTime} ${bootId}`
-}
-
-function processExists(pid: number): boolean {
-  try {
-    process.kill(pid, 0)
-    return true
-  } catch (error) {
-    return (error as NodeJS.ErrnoException).code === 'EPERM'
-  }
-}
-
-/**
- * Returns the trimmed contents of a file, or undefined if the file does not exist or, in /proc, its
- * process has exited.
- */
-export async function readTrimmedFile(file: string, files: Files): Promise<string | undefined> {
-  try {
-    return (await files.readFile(file)).toString().trim()
-  } catch (error) {
-    const { code } = error as NodeJS.ErrnoException
-    if (code === 'ENOENT' || code === 'ESRCH') return undefined
-    throw error
-  }
-}

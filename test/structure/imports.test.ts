@@ -119,6 +119,7 @@ const packages: Readonly<Record<string, readonly string[]>> = {
   'cli-table3': ['cli/output'],
   commander: ['cli/framework', 'cli/commands'],
   diff: ['cli/output'],
+  'cross-spawn': ['platform'],
   etcd3: ['connection', 'sdk/test-server'],
   ora: ['cli/framework'],
   preact: ['cli/ui/web'],

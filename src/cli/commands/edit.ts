@@ -1,7 +1,8 @@
 // `edit <key>` opens a value in the user's editor and stores the result, unless the key was
 // modified concurrently. An edit that cannot be stored is kept in its temporary file.
 import { isUtf8 } from 'node:buffer'
-import { describeChildFailure, startChild } from '../framework/child-process.js'
+import { startChild } from '../../platform/child-process.js'
+import { describeChildFailure } from '../framework/child-process.js'
 import {
   argToBytes,
   type CommandContext,

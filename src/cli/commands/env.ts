@@ -1,17 +1,20 @@
 // `env <prefix> -- command args...` runs a command with the keys under a prefix as environment
 // variables, and exits with the command's exit code.
 
-import { readEnvVariables } from '../../data/keyspace/env-variables.js'
+import { type EnvVariable, readEnvVariables } from '../../data/keyspace/env-variables.js'
 import { coveredDirectory } from '../../data/keyspace/key-directory.js'
-import { runInForeground } from '../framework/child-process.js'
+import { quoteGoString } from '../../protocol/etcd/quote.js'
+import { runInForeground, throwIfFailed } from '../framework/child-process.js'
 import { argToBytes, CommandError, defineCommand, UsageError } from '../framework/command.js'
 import { fromFlagHelp, parseSeparator, parseSourceFlag, withSource } from '../framework/sources.js'
+
 export const envCommand = defineCommand({
   declareArgs: (command) =>
     command
       .argument('<prefix>')
       .argument('[-- command…]')
       .option('--from <source>', fromFlagHelp, parseSourceFlag)
+      .option('--only <names>', 'set only these variables, separated by commas')
       .option('--separator <string>', 'separator between key path segments', '/'),
   options(flags, args) {
     const [prefix, ...command] = args
@@ -22,19 +25,46 @@ export const envCommand = defineCommand({
       )
     }
     const directory = { prefix: argToBytes(prefix), separator: parseSeparator(flags.separator) }
-    return { directory, from: flags.from, command }
+    const only = flags.only === undefined ? undefined : parseNames(flags.only)
+    return { directory, from: flags.from, only, command }
   },
   async run(ctx, options) {
-    const { directory, from, command } = options
+    const { directory, from, only, command } = options
     const variables = await withSource(ctx, from, async (source) => {
-      const keyVariables = await readEnvVariables(source, coveredDirectory(source, directory))
-      if (keyVariables.size > 0) return keyVariables
+      const covered = coveredDirectory(source, directory)
+      const found = await readEnvVariables(source, covered, { only, warn: ctx.warn })
+      const location = `at or below ${JSON.stringify(`${directory.prefix}`)} in ${source.name}`
       // Fail rather than start the program without its configuration.
-      const quotedPrefix = JSON.stringify(`${directory.prefix}`)
-      throw new CommandError(`no keys at or below ${quotedPrefix} in ${source.name}`, {
-        exitCode: 1,
-      })
+      if (found.length === 0) {
+        const subject = only === undefined ? 'keys' : `keys for ${only.join(', ')}`
+        throw new CommandError(`no ${subject} ${location}`, { exitCode: 1 })
+      }
+      const missing = only?.filter((name) => !found.some((each) => each.name === name)) ?? []
+      if (missing.length > 0) ctx.warn(`Warning: no keys for ${missing.join(', ')} ${location}\n`)
+      return found
     })
-    await runInForeground(ctx, command, { ...ctx.env, ...Object.fromEntries(variables) })
+    const env = Object.fromEntries(variables.map(({ name, value }) => [name, value]))
+    const exit = await runInForeground(ctx, command, { ...ctx.env, ...env })
+    if (exit.kind === 'unstarted' && exit.error.code === 'E2BIG') throw tooLargeError(variables)
+    throwIfFailed(exit)
   },
 })
+
+/** Parses the value of --only. Keys map to uppercase names, so the case does not matter. */
+function parseNames(text: string): string[] {
+  const names = text.split(',').map((name) => name.trim())
+  if (!names.every((name) => /^\w+$/.test(name))) {
+    throw new UsageError('--only takes names of variables, not keys: --only DB_HOST,DB_PORT')
+  }
+  return names.map((name) => name.toUpperCase())
+}
+
+/** Systems limit each variable or their sum, so the error names the largest. */
+function tooLargeError(variables: readonly EnvVariable[]): CommandError {
+  const sizeOf = ({ value }: EnvVariable): number => Buffer.byteLength(value)
+  const largest = variables.reduce((one, other) => (sizeOf(other) > sizeOf(one) ? other : one))
+  const message =
+    `the variables are too large for this system; the largest is ${largest.name}, with ` +
+    `${sizeOf(largest)} bytes from ${quoteGoString(largest.key)}: use --only to leave it out`
+  return new CommandError(message, { exitCode: 1 })
+}

@@ -72,9 +72,8 @@ export const exportCommand = defineCommand({
         const { formatAssignment, readEnvVariables } = await import(
           '../../data/keyspace/env-variables.js'
         )
-        return ctx.write(
-          [...(await readEnvVariables(source, directory))].map(formatAssignment).join(''),
-        )
+        const variables = await readEnvVariables(source, directory, { warn: ctx.warn })
+        return ctx.write(variables.map(formatAssignment).join(''))
       }
       const ranges = directoryRanges(directory)
       // Count the keys before reading the revision. The first request to the source fixes the

@@ -9,13 +9,8 @@ import {
   type Session,
 } from '../../connection/concurrency/session.js'
 import type { Connection } from '../../connection/connect.js'
-import {
-  type Child,
-  type ChildExit,
-  describeChildFailure,
-  forwardSignal,
-  startChild,
-} from '../framework/child-process.js'
+import type { Child, ChildExit } from '../../platform/child-process.js'
+import { describeChildFailure, startWithSignals } from '../framework/child-process.js'
 import {
   argToBytes,
   bytesToArg,
@@ -126,14 +121,12 @@ async function holdLock(ctx: CommandContext, lockState: LockState): Promise<void
 
 async function runLocked(
   ctx: CommandContext,
-  { session, mutex, interrupts }: LockState,
+  { session, mutex }: LockState,
   { command, revision }: { command: readonly string[]; revision: string },
 ): Promise<void> {
   // As in etcdctl, an existing environment variable takes precedence.
   const env = { ETCD_LOCK_KEY: bytesToArg(mutex.key), ETCD_LOCK_REV: revision, ...ctx.env }
-  const child = startChild(command, env)
-  interrupts.redirectTo((signal) => forwardSignal(signal, child, ctx))
-  const exitStatus = await waitForChild(ctx, child, session)
+  const exitStatus = await waitForChild(ctx, startWithSignals(ctx, command, env), session)
   if (session.lost.aborted) throw sessionExpiredError()
   const unlockPromise = mutex.unlock(ctx.startCommandTimeout()())
   const failure = describeChildFailure(exitStatus)
@@ -146,8 +139,8 @@ async function runLocked(
 const graceMs = 2000
 
 /**
- * Waits for the child to exit. If the session is lost first, the child is terminated, because
- * another client may now hold the lock.
+ * Waits for the child to exit. If the session is lost first, the child and its descendants are
+ * terminated, because another client may now hold the lock.
  */
 async function waitForChild(
   ctx: CommandContext,
@@ -157,10 +150,8 @@ async function waitForChild(
   const childExited = new AbortController()
   const exitStatus = child.exited.finally(() => childExited.abort())
   await waitForAbort(childExited.signal, lost)
-  if (!lost.aborted || childExited.signal.aborted) return exitStatus
-  child.kill('SIGTERM')
-  const timer = ctx.clock.after(graceMs, () => child.kill('SIGKILL'))
-  return exitStatus.finally(() => timer.cancel())
+  if (lost.aborted) await child.endTree({ clock: ctx.clock, graceMs })
+  return exitStatus
 }
 
 /**

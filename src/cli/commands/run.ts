@@ -6,7 +6,7 @@ import type { LogLevel } from '../../platform/log.js'
 import { startCluster, startServer } from '../../sdk/test-server/library.js'
 import type { ServerConfig } from '../../server/config.js'
 import { portTlsSettings } from '../../server/settings.js'
-import { runInForeground } from '../framework/child-process.js'
+import { runInForeground, throwIfFailed } from '../framework/child-process.js'
 import {
   type CommandContext,
   type CommandLine,
@@ -143,9 +143,7 @@ export const runCommand = defineCommand({
   options: parseRunOptions,
   async run(ctx, options) {
     await using server = await startTemporaryServer(ctx, options)
-    await runInForeground(ctx, options.command, {
-      ...withoutConflictingVariables(ctx.env),
-      ...server.env(),
-    })
+    const env = { ...withoutConflictingVariables(ctx.env), ...server.env() }
+    throwIfFailed(await runInForeground(ctx, options.command, env))
   },
 })

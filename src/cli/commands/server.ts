@@ -5,6 +5,7 @@
 // in a short form on a terminal. The client endpoints are printed to standard output once the
 // server is ready, unless that would mix with the log.
 import { setFlagsFromString } from 'node:v8'
+import { startChild } from '../../platform/child-process.js'
 import { systemClock } from '../../platform/clock.js'
 import type { Log } from '../../platform/log.js'
 import { formatSystemError } from '../../platform/system-error.js'
@@ -14,7 +15,7 @@ import { effectiveConfigLogFields } from '../../server/effective-config.js'
 import { openLogOutputs } from '../../server/log-outputs.js'
 import { createSystemPlatform, type Platform } from '../../server/platform.js'
 import { startServer } from '../../server/server.js'
-import { describeChildFailure, startChild } from '../framework/child-process.js'
+import { describeChildFailure } from '../framework/child-process.js'
 import {
   type CommandContext,
   CommandError,

@@ -30,11 +30,14 @@ export interface HostDeps {
   /** A replacement for the system's host name lookup. Only tests set it. */
   readonly lookup?: LookupFunction | undefined
   /**
-   * Calls `callback` on each SIGINT and SIGTERM instead of exiting, until the returned function is
-   * called. This method is for commands that must release something before they exit. It does not
-   * abort `CommandContext.signal`, so the connection stays usable.
+   * Calls `callback` on each of `signals` (by default SIGINT and SIGTERM) instead of exiting, until
+   * the returned function is called. This method is for commands that must release something before
+   * they exit. It does not abort `CommandContext.signal`, so the connection stays usable.
    */
-  onInterrupt(callback: (signal: Interrupt) => void): () => void
+  onInterrupt(
+    callback: (signal: NodeJS.Signals) => void,
+    signals?: readonly NodeJS.Signals[],
+  ): () => void
 }
 
 /** Everything that a running command may use: connections, output, input, signals and settings. */
@@ -157,9 +160,6 @@ export const decodeFlagHelp =
   'print Kubernetes objects as YAML, JSON indented, binary as a hex dump'
 
 export type Stdin = Readable & { readonly isTTY?: boolean; setRawMode?(isRaw: boolean): unknown }
-
-/** A signal that a user or a supervisor sends to stop the process. */
-export type Interrupt = 'SIGINT' | 'SIGTERM'
 
 export type Environment = Readonly<Record<string, string | undefined>>
 

@@ -1,13 +1,11 @@
 // This module handles SIGINT and SIGTERM for commands that must clean up before they exit, such as
 // `lock` and `elect`. The first signal requests a graceful shutdown; a second one terminates the
 // process immediately.
-import type { CommandContext, Interrupt } from './command.js'
+import type { CommandContext } from './command.js'
 
 export interface InterruptHandler {
-  /** Aborted on the first signal, unless signals were redirected with `redirectTo`. */
+  /** Aborted on the first signal. */
   readonly signal: AbortSignal
-  /** Sends all further signals to `callback` instead of aborting `signal`. */
-  redirectTo(callback: (signal: Interrupt) => void): void
   /** Stops catching signals, so that the next one terminates the process. */
   stop(): void
 }
@@ -18,19 +16,11 @@ export interface InterruptHandler {
  */
 export function catchInterrupts(ctx: CommandContext): InterruptHandler {
   const controller = new AbortController()
-  let receiver: ((signal: Interrupt) => void) | undefined
-  const stop = ctx.onInterrupt((signal) => {
-    if (receiver !== undefined) return receiver(signal)
+  const stop = ctx.onInterrupt(() => {
     stop()
     controller.abort()
   })
-  return {
-    signal: controller.signal,
-    redirectTo(callback) {
-      receiver = callback
-    },
-    stop,
-  }
+  return { signal: controller.signal, stop }
 }
 
 /** Resolves when any of the signals is aborted. */

@@ -24,47 +24,95 @@ const variablesMax = 10_000
 const reservedNames = /^(PATH|NODE_OPTIONS|BASH_ENV|LD_.*|DYLD_.*)$/
 
 /**
+ * These variables also control which code runs, but only in some programs, and existing scripts may
+ * set them on purpose. They get a warning. No such list is complete; `EnvOptions.only` is.
+ */
+const riskyNames = new RegExp(
+  `^(${[
+    'NPM_CONFIG_.*|NODE_PATH|NODE_REPL_EXTERNAL_MODULE|BUN_OPTIONS|YARN_(RC_FILENAME|YARN_PATH)',
+    'PYTHON(PATH|HOME|STARTUP|USERBASE|WARNINGS|BREAKPOINT|INSPECT)',
+    'PERL5(OPT|LIB|DB)|PERLLIB|RUBY(OPT|LIB)|GEM_(HOME|PATH)|BUNDLE_GEMFILE',
+    'JAVA_(TOOL_OPTIONS|OPTIONS|OPTS|HOME)|JDK_JAVA_OPTIONS|CLASSPATH',
+    'PHPRC|PHP_INI_SCAN_DIR|LUA_(INIT|PATH|CPATH).*|DOTNET_STARTUP_HOOKS|GOFLAGS',
+    'SHELL|SHELLOPTS|BASHOPTS|PROMPT_COMMAND|PS4|ZDOTDIR|HOME|EDITOR|VISUAL|PAGER',
+    'GIT_(SSH|SSH_COMMAND|ASKPASS|EXEC_PATH|CONFIG.*)|GCONV_PATH|OPENSSL_(CONF|ENGINES|MODULES)',
+    'COMSPEC|PATHEXT|PSMODULEPATH',
+  ].join('|')})$`,
+)
+
+export interface EnvVariable {
+  readonly name: string
+  readonly key: Buffer
+  readonly value: string
+}
+
+export interface EnvOptions {
+  /** The names to set. Keys that map to other names are ignored. By default, all are set. */
+  readonly only?: readonly string[] | undefined
+  /** Receives each warning as a line. */
+  warn(line: string): void
+}
+
+/**
  * Returns the variables for the keys of `directory`. Throws SourceError if a key cannot be a
  * variable, or if two keys map to the same name.
  */
 export async function readEnvVariables(
   source: Source,
   directory: KeyDirectory,
-): Promise<Map<string, string>> {
-  const variables = new Map<string, string>()
-  const keyByName = new Map<string, string>()
+  { only, warn }: EnvOptions,
+): Promise<EnvVariable[]> {
+  const variables = new Map<string, EnvVariable>()
   for (const range of directoryRanges(directory)) {
     for await (const kvs of source.keyValues(range, { detail: 'values' })) {
       for (const { key, value } of kvs) {
-        const name = variableName(key, directory)
-        const keyError = (reason: string) => new SourceError(`${quoteGoString(key)} ${reason}`)
-        const otherKey = keyByName.get(name)
-        if (otherKey !== undefined)
-          throw keyError(`and ${quoteGoString(otherKey)} would both be ${name}`)
-        if (name === '') throw keyError('has no letter or digit to name a variable by')
-        if (reservedNames.test(name))
-          throw keyError(`would be ${name}, which controls what code runs`)
-        if (!isUtf8(value) || value.includes(0))
-          throw keyError('is not text, as a variable must be')
-        if (keyByName.size === variablesMax) {
+        const segments = relativeSegments(key, directory)
+        const name = variableName(segments.join(`${directory.separator}`))
+        if (only !== undefined && !only.includes(name)) continue
+        const problem = findProblem(name, value, variables.get(name))
+        if (problem !== undefined) throw new SourceError(`${quoteGoString(key)} ${problem}`)
+        if (variables.size === variablesMax) {
           throw new SourceError(`more than ${variablesMax} keys: name a longer prefix`)
         }
-        keyByName.set(name, `${key}`)
-        variables.set(name, `${value}`)
+        const warning = only === undefined ? findWarning(name, segments) : undefined
+        if (warning !== undefined) warn(`Warning: ${quoteGoString(key)} ${warning}\n`)
+        variables.set(name, { name, key: Buffer.from(key), value: `${value}` })
       }
     }
   }
-  return variables
+  return [...variables.values()]
 }
 
-function variableName(key: Buffer, directory: KeyDirectory): string {
+/** Returns why a key cannot be the variable `name`. `other` already has that name. */
+function findProblem(name: string, value: Buffer, other?: EnvVariable): string | undefined {
+  if (other !== undefined) return `and ${quoteGoString(other.key)} would both be ${name}`
+  if (name === '') return 'has no letter or digit to name a variable by'
+  if (reservedNames.test(name)) return `would be ${name}, which controls what code runs`
+  if (!isUtf8(value) || value.includes(0)) return 'is not text, as a variable must be'
+  return undefined
+}
+
+function findWarning(name: string, segments: readonly string[]): string | undefined {
+  if (riskyNames.test(name)) return `sets ${name}, which can control what code runs`
+  const lost = segments.find((segment) => /\p{L}/u.test(segment) && variableName(segment) === '')
+  if (lost === undefined) return undefined
+  return `sets ${name}: ${quoteGoString(Buffer.from(lost))} has no ASCII letter or digit`
+}
+
+/**
+ * Returns the path segments of `key` below the prefix. For the key that equals the prefix itself,
+ * it returns the last segment.
+ */
+function relativeSegments(key: Buffer, directory: KeyDirectory): string[] {
   const prefix = childPrefix(directory)
-  // For the key that equals the prefix itself, the variable is named after the key's last path
-  // segment.
-  const isBelow = key.length >= prefix.length
   const separator = `${directory.separator}`
-  const path = isBelow ? `${key.subarray(prefix.length)}` : `${key}`.split(separator).at(-1)
-  const name = (path ?? '')
+  return key.length >= prefix.length
+    ? `${key.subarray(prefix.length)}`.split(separator)
+    : `${key}`.split(separator).slice(-1)
+}
+
+function variableName(path: string): string {
+  const name = path
     .toUpperCase()
     .replace(/^[^A-Z0-9]+/, '')
     .replace(/[^A-Z0-9]/g, '_')
@@ -72,8 +120,9 @@ function variableName(key: Buffer, directory: KeyDirectory): string {
 }
 
 /** Formats a variable as a `NAME=value` line for a shell, a .env file or `import`. */
-export function formatAssignment([name, value]: readonly [string, string]): string {
-  if (/^[\w%+,./:=@-]*$/.test(value)) return `${name}=${value}\n`
+export function formatAssignment({ name, value }: Omit<EnvVariable, 'key'>): string {
+  // In an assignment, zsh expands `=command` at the start and after a colon.
+  if (/^[\w%+,./:=@-]*$/.test(value) && !/(^|:)=/.test(value)) return `${name}=${value}\n`
   if (!value.includes("'")) return `${name}='${value}'\n`
   return `${name}="${value.replace(/["$\\`]/g, '\\$&')}"\n`
 }

@@ -4,6 +4,7 @@
 
 import type { Files } from '../../platform/files.js'
 import type { Log } from '../../platform/log.js'
+import { readTrimmedFile } from '../../platform/process-state.js'
 import { ConfChange, ConfChangeType, type Entry, EntryType } from '../../protocol/etcd/gen/raft.js'
 import { InternalRaftRequest } from '../../protocol/etcd/gen/raft_internal.js'
 import { decodeBucket } from '../../storage/apply/restore.js'
@@ -12,7 +13,6 @@ import {
   currentProcessOwner,
   findFileLockedByEtcd,
   pidFromIdentity,
-  readTrimmedFile,
 } from '../../storage/dir-lock.js'
 import { decodeMember, decodeUint64, metaKey } from '../../storage/schema.js'
 import { decodeV2Request } from '../../storage/v2-request.js'

@@ -67,6 +67,61 @@ test.each([
   await tsctl('del', 'x/', '--prefix')
 })
 
+/** Runs `env PREFIX` with a command that succeeds if the shell condition holds. */
+async function runEnv(args: readonly string[], condition: string) {
+  const env = { ETCDCTL_ENDPOINTS: server.endpoint, PATH: process.env.PATH ?? '' }
+  const argv = ['env', ...args, '--', 'sh', '-c', condition]
+  const { code, stderr } = await run(argv, { env, connection: 'real' })
+  return { code, stderr }
+}
+
+test.each([
+  'NPM_CONFIG_NODE_OPTIONS',
+  'NODE_PATH',
+  'PYTHONPATH',
+  'PERL5OPT',
+  'RUBYOPT',
+  'JAVA_TOOL_OPTIONS',
+  'PROMPT_COMMAND',
+])('env sets %s with a warning, unless --only names it', async (name) => {
+  const key = `${name}/${name.toLowerCase()}`
+  await tsctl('put', key, 'x')
+  expect(await runEnv([name], `test "$${name}" = x`)).toEqual({
+    code: 0,
+    stderr: `Warning: "${key}" sets ${name}, which can control what code runs\n`,
+  })
+  expect(await runEnv([name, '--only', name], `test "$${name}" = x`)).toEqual({
+    code: 0,
+    stderr: '',
+  })
+})
+
+test('--only ignores all other keys, even those that cannot be variables', async () => {
+  for (const name of ['a', 'b', 'path', '-']) await tsctl('put', `only/${name}`, '1')
+  expect(await runEnv(['only', '--only', 'a, TYPO'], 'test "$A,$B" = 1,')).toEqual({
+    code: 0,
+    stderr: `Warning: no keys for TYPO at or below "only" in ${server.endpoint}\n`,
+  })
+  expect(await tsctl('env', 'only', '--only=TYPO', 'true')).toMatch(/^1 .*no keys for TYPO/)
+  expect(await tsctl('env', 'only', '--only=PATH', 'true')).toMatch(/^1 .*controls what code/)
+  expect(await tsctl('env', 'only', '--only=', 'true')).toMatch(/^128 .*names of variables/)
+})
+
+test('env warns if a name loses a whole path segment', async () => {
+  await tsctl('put', 'lost/数据/host', 'x')
+  const { code, stderr } = await runEnv(['lost'], 'test "$HOST" = x')
+  expect(code).toBe(0)
+  expect(stderr).toMatch(/^Warning: ".*" sets HOST: ".*" has no ASCII letter or digit\n$/)
+})
+
+test('env names the key whose value is too large for the system', async () => {
+  for (const name of ['a', 'b', 'c']) await tsctl('put', `large/${name}`, 'x'.repeat(900_000))
+  await tsctl('put', 'large/bundle', 'x'.repeat(900_001))
+  const { code, stderr } = await runEnv(['large'], 'true')
+  expect(code).toBe(1)
+  expect(stderr).toContain('the largest is BUNDLE, with 900001 bytes from "large/bundle"')
+})
+
 test('env without a command prints its usage', async () => {
   expect(await tsctl('env', 'app')).toMatch(/^128 .*tsctl env <prefix> -- command/)
 })

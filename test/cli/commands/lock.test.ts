@@ -6,6 +6,7 @@ import path from 'node:path'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { parseLockOptions } from '../../../src/cli/commands/lock.js'
 import { systemClock } from '../../../src/platform/clock.js'
+import { systemProcesses } from '../../../src/platform/process-tree.js'
 import { etcdctl } from '../../conformance/tools.js'
 import { eventually } from '../../support/cluster.js'
 import { startCuttingProxy } from '../../support/cutting-proxy.js'
@@ -268,6 +269,20 @@ function lockTests(startServer: () => Promise<RunningServer>): void {
     expect(await keys()).toHaveLength(1)
     await writeFile(readyFile, 'go')
     expect(await lock.code).toBe(0)
+  })
+
+  test('a lost lease also ends the processes that the command started', async () => {
+    const file = path.join(dir, `${name}.pid`)
+    const lock = liveRun(
+      ['lock', name, '--ttl=2', ...sh(`sleep 600 & echo $! >${file}; wait`)],
+      env,
+    )
+    const pid = await eventually('the command runs', async () => {
+      return Number(await readFile(file, 'utf8')) || undefined
+    })
+    await tsctl('lease', 'revoke', leaseIdOf(await keys()))
+    expect(await lock.code).toBe(1)
+    expect((await systemProcesses.listParents())?.has(pid)).toBe(false)
   })
 
   test('without a command, exits when the lease is lost', async () => {

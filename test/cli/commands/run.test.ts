@@ -147,21 +147,6 @@ describe('the child command', () => {
     live.interrupt('SIGTERM')
     expect(await live.code).toBe(9)
   })
-
-  test('is not forwarded Ctrl-C on a terminal, which delivers the signal itself', async () => {
-    const program = `
-      let count = 0
-      process.on('SIGINT', () => count++)
-      process.on('SIGTERM', () => process.exit(count))
-      require('fs').writeFileSync(${quotedPath('listening')}, '')
-      setInterval(() => {}, 1000)`
-    const ready = waitForFile('listening')
-    const live = liveRun(nodeArgs(program), env, { isTerminal: true })
-    await ready
-    live.interrupt('SIGINT')
-    live.interrupt('SIGTERM')
-    expect(await live.code).toBe(0)
-  })
 })
 
 test('a port in use is reported before the command runs', async () => {

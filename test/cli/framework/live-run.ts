@@ -1,7 +1,6 @@
 // This helper runs a long-lived command in this process on a real connection. While the command
 // runs, a test can send it input, wait for its output and interrupt it.
 import { PassThrough, Writable } from 'node:stream'
-import type { Interrupt } from '../../../src/cli/framework/command.js'
 import { main } from '../../../src/cli/main.js'
 import { systemClock } from '../../../src/platform/clock.js'
 import { systemFiles } from '../../../src/platform/files.js'
@@ -18,7 +17,7 @@ export interface LiveRun {
    */
   waitForOutput(pattern: RegExp): Promise<void>
   /** Delivers SIGINT (Ctrl-C) or the given signal. */
-  interrupt(signal?: Interrupt): void
+  interrupt(signal?: NodeJS.Signals): void
   /** Resolves to the exit code when the command has finished. */
   readonly code: Promise<number>
   stdout(): string
@@ -34,7 +33,7 @@ export function liveRun(
   const output = { stdout: '', stderr: '' }
   const waiters = new Set<() => void>()
   const stdin = new PassThrough()
-  let onInterrupt = (_signal: Interrupt): void => {}
+  const signalListeners = new Set<(signal: NodeJS.Signals) => void>()
   const sink = (name: 'stdout' | 'stderr'): Writable =>
     new Writable({
       write(chunk: Buffer, _encoding, done) {
@@ -52,10 +51,8 @@ export function liveRun(
     random: systemRandom,
     files: systemFiles,
     onInterrupt(callback) {
-      onInterrupt = callback
-      return () => {
-        onInterrupt = () => {}
-      }
+      signalListeners.add(callback)
+      return () => signalListeners.delete(callback)
     },
     stayAwake: () => () => {},
   })
@@ -78,7 +75,9 @@ export function liveRun(
       })
       await Promise.race([matched, ended])
     },
-    interrupt: (signal = 'SIGINT') => onInterrupt(signal),
+    interrupt(signal = 'SIGINT') {
+      for (const listener of [...signalListeners]) listener(signal)
+    },
     code,
     stdout: () => output.stdout,
     stderr: () => output.stderr,

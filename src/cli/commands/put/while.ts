@@ -2,7 +2,7 @@
 // runs. This lets a service register itself without any code changes.
 
 import { register } from '../../../connection/concurrency/registration.js'
-import { runInForeground } from '../../framework/child-process.js'
+import { runInForeground, throwIfFailed } from '../../framework/child-process.js'
 import { argToBytes, type CommandContext } from '../../framework/command.js'
 import { displayText } from '../../output/display-text.js'
 
@@ -31,7 +31,7 @@ export async function putWhile(ctx: CommandContext, options: PutWhileOptions): P
       ctx.warn(exists ? `${name} was restored\n` : `${name} was deleted; writing it again\n`),
   })
   try {
-    await runInForeground(ctx, command, ctx.env)
+    throwIfFailed(await runInForeground(ctx, command, ctx.env))
   } finally {
     // Ignore a cleanup failure so that the command's exit status is reported. The key is deleted
     // anyway when its lease expires.

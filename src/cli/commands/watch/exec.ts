@@ -5,8 +5,15 @@
 import { type Event, Event_EventType } from '../../../protocol/etcd/gen/kv.js'
 import { WatchResponse } from '../../../protocol/etcd/gen/rpc.js'
 import { quoteGoString, quoteGoStringList } from '../../../protocol/etcd/quote.js'
-import { describeChildFailure, startChild } from '../../framework/child-process.js'
+import {
+  describeChildFailure,
+  signalExitError,
+  startWithSignals,
+} from '../../framework/child-process.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
+
+/** These signals also end the watch, once the running command has exited. */
+const stopSignals: readonly NodeJS.Signals[] = ['SIGINT', 'SIGTERM', 'SIGQUIT', 'SIGBREAK']
 
 /**
  * Runs `command` for each event. If it fails, prints the reason and throws a `CommandError` without
@@ -21,7 +28,13 @@ export async function runForEvents(
   for (const event of events) {
     const env = { ...ctx.env, ...eventVariables(header?.revision ?? '0', event) }
     const stdin = formatEvent === undefined ? 'ignore' : { text: formatEvent(event) }
-    const failure = describeChildFailure(await startChild(command, env, { stdin }).exited)
+    let stopSignal: NodeJS.Signals | undefined
+    const onSignal = (signal: NodeJS.Signals): void => {
+      if (stopSignals.includes(signal)) stopSignal = signal
+    }
+    const exit = await startWithSignals(ctx, command, env, { stdin, onSignal }).exited
+    if (stopSignal !== undefined) throw signalExitError(stopSignal)
+    const failure = describeChildFailure(exit)
     if (failure === undefined) continue
     ctx.warn(`command ${quoteGoStringList(command)} error (${failure})\n`)
     throw new CommandError('', { exitCode: 1 })

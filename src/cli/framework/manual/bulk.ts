@@ -37,10 +37,17 @@ the key \`app/db/host\` becomes DB_HOST. The keys are read once, before the comm
 override existing variables of the same name.
 
 The command is not started if two keys map to the same variable, if a value is not text, or if a key
-maps to PATH, NODE_OPTIONS, BASH_ENV, LD_… or DYLD_…, because these control which code runs.
+maps to PATH, NODE_OPTIONS, BASH_ENV, LD_… or DYLD_…, because these control which code runs. Other
+variables do that in some programs, such as NODE_PATH, PYTHONPATH, NPM_CONFIG_… and
+JAVA_TOOL_OPTIONS. The known ones get a warning.
+
+No such list is complete. If others may write under PREFIX, name the variables that the command
+needs with --only: that is the only complete guard. All other keys are then ignored.
 - run a program that is configured through its environment
 < tsctl put app/db/host db1
 $ tsctl env app -- sh -c 'echo $DB_HOST'
+- set only the variables that the program needs
+$ tsctl env app --only DB_HOST -- sh -c 'echo $DB_HOST'
 - use the settings from a snapshot
 $ tsctl env app --from backup.db -- sh -c 'echo $DB_HOST'
 ! needs a snapshot file

@@ -1,0 +1,102 @@
+// This module starts a child process that shares our standard output and error. cross-spawn starts
+// it, because on Windows Node cannot run a batch file such as npm.cmd.
+import type { ChildProcess, StdioOptions } from 'node:child_process'
+import { fstatSync, type Stats } from 'node:fs'
+import spawn from 'cross-spawn'
+import type { EndOptions } from './process-tree.js'
+
+/** How a child process ended, or why it could not be started. */
+export type ChildExit =
+  | { kind: 'exit'; code: number }
+  | { kind: 'signal'; signal: NodeJS.Signals }
+  | { kind: 'unstarted'; file: string; error: NodeJS.ErrnoException }
+
+export interface Child {
+  readonly exited: Promise<ChildExit>
+  /** Sends a signal to the child. Does nothing if the child has already exited. */
+  kill(signal: NodeJS.Signals): void
+  /** Ends the child and its descendants. Does nothing if the child has already exited. */
+  endTree(options: EndOptions): Promise<void>
+}
+
+export interface ChildOptions {
+  /** The child's standard input: none (the default), our own, or the given bytes. */
+  stdin?: 'ignore' | 'inherit' | { text: Uint8Array }
+  /** Whether the first argument is a command line for the system shell. */
+  shell?: boolean
+}
+
+/** Starts a command. A failure to start is reported through `Child.exited`, not thrown. */
+export function startChild(
+  [file = '', ...args]: readonly string[],
+  env: Readonly<Record<string, string | undefined>>,
+  { stdin = 'ignore', shell = false }: ChildOptions = {},
+): Child {
+  const input = typeof stdin === 'string' ? stdin : 'pipe'
+  const stdio: StdioOptions = [input, 'inherit', 'inherit', ...inheritedDescriptors()]
+  let child: ChildProcess | undefined
+  const exited = new Promise<ChildExit>((resolve) => {
+    const fail = (error: Error): void => resolve({ kind: 'unstarted', file, error })
+    try {
+      child = spawn(file, args, { env, shell, stdio })
+    } catch (error) {
+      return fail(error as Error) // Node throws some errors, such as E2BIG, and emits the others.
+    }
+    // Ignore EPIPE: the command does not have to read its input.
+    child.stdin?.on('error', () => undefined)
+    if (typeof stdin !== 'string') child.stdin?.end(stdin.text)
+    child.on('error', (error: NodeJS.ErrnoException) => {
+      // Node also emits 'error' when a signal cannot be sent, although the child is still running.
+      if (error.syscall !== 'kill') fail(error)
+    })
+    child.on('close', (code, signal) => {
+      resolve(signal === null ? { kind: 'exit', code: code ?? 0 } : { kind: 'signal', signal })
+    })
+  })
+  return {
+    exited,
+    kill: (signal) => void child?.kill(signal),
+    async endTree(options) {
+      const { endProcessTree } = await import('./process-tree.js')
+      const isRunning = child?.exitCode === null && child.signalCode === null
+      if (isRunning && child?.pid !== undefined) await endProcessTree(child.pid, options)
+    },
+  }
+}
+
+/**
+ * The number of file descriptors to inspect. All descriptors that are open at startup, including
+ * Node's own, have lower numbers than this.
+ */
+const startupDescriptorsMax = 32
+
+/**
+ * Returns the `stdio` entries for descriptors 3 to 9, so that the child inherits those that the
+ * shell opened for us (`3>&1`, `9<file`). Node does not pass them on by default.
+ *
+ * Node's own descriptors must not be inherited. They are recognized by having no file type, or by
+ * being pipes with both ends in this process. Files that tsctl opens never get a number from 3 to
+ * 9, because Node's own descriptors take the unused ones at startup. The single-executable build of
+ * tsctl reserves those numbers too.
+ */
+function inheritedDescriptors(): (number | 'ignore')[] {
+  if (process.platform === 'win32') return []
+  const descriptorStats = Array.from({ length: startupDescriptorsMax }, (_, descriptor) => {
+    try {
+      return fstatSync(descriptor)
+    } catch {
+      return undefined
+    }
+  })
+  return descriptorStats.slice(3, 10).map((stats, index) => {
+    if (stats === undefined) return 'ignore'
+    const isSameFile = (other: Stats | undefined) =>
+      other?.ino === stats.ino && other.dev === stats.dev
+    const isInheritedPipe =
+      stats.isFIFO() &&
+      (descriptorStats.findIndex(isSameFile) < 3 || descriptorStats.filter(isSameFile).length === 1)
+    const isInherited =
+      isInheritedPipe || stats.isFile() || stats.isCharacterDevice() || stats.isSocket()
+    return isInherited ? index + 3 : 'ignore'
+  })
+}

@@ -1,0 +1,50 @@
+// This module distinguishes a signal that was sent to our whole process group, as a terminal sends
+// Ctrl-C, from one that `kill` sent to this process alone. Node does not report the sender of a
+// signal, so an idle shell waits in our process group. Its exit status shows whether it received
+// the signal too.
+import { spawn } from 'node:child_process'
+
+/** The signals that a terminal sends to its foreground process group. */
+export const terminalSignals: readonly NodeJS.Signals[] = ['SIGHUP', 'SIGINT', 'SIGQUIT']
+
+export interface GroupSignalDetector {
+  /**
+   * Returns whether the process group has received one of `terminalSignals` since the previous
+   * call. It also returns true if that is unknown, because the system has no shell.
+   */
+  wasSignaled(): Promise<boolean>
+  stop(): void
+}
+
+export function startGroupSignalDetector(): GroupSignalDetector {
+  let finish: (() => Promise<boolean>) | undefined = startShell()
+  return {
+    async wasSignaled() {
+      if (finish === undefined) return false
+      const result = finish()
+      finish = startShell()
+      return result
+    },
+    stop() {
+      void finish?.()
+      finish = undefined
+    },
+  }
+}
+
+/**
+ * Starts a shell that exits with 0 at the end of its input, unless a signal arrives first. Returns
+ * a function that ends the input and reports whether one did. The trap prevents a core dump.
+ */
+function startShell(): () => Promise<boolean> {
+  const script = 'trap "exit 1" HUP INT QUIT; read line; exit 0'
+  const shell = spawn('/bin/sh', ['-c', script], { env: {}, stdio: ['pipe', 'ignore', 'ignore'] })
+  const wasSignaled = new Promise<boolean>((resolve) => {
+    shell.on('error', () => resolve(true))
+    shell.on('exit', (code) => resolve(code !== 0))
+  })
+  return () => {
+    shell.stdin?.destroy()
+    return wasSignaled
+  }
+}
