@@ -311,8 +311,20 @@ async function applyPlan(ctx: CommandContext, plan: Plan, total: number): Promis
   let doneCount = 0
   const undo = ctx.isInteractive ? (await import('./undo.js')).createUndoRecorder(ctx) : undefined
   const progress = await startProgressLine(ctx, () => `${doneCount} of ${total} keys`)
+  // Ctrl-C lets the transactions in flight end, so that the undo covers them. A second Ctrl-C ends
+  // the process at once.
+  const interruption = new AbortController()
+  const stopCatching =
+    undo &&
+    ctx.onInterrupt(() => {
+      stopCatching?.()
+      interruption.abort(
+        new CommandError('interrupted: some keys were not written', { exitCode: 5 }),
+      )
+    })
   const pendingResult = applyChanges(connection, effectiveChanges(plan), {
     call: callOptions,
+    signal: interruption.signal,
     leaseFor(lease) {
       const leaseId = leases.get(lease) ?? grant(lease)
       leases.set(lease, leaseId)
@@ -325,7 +337,11 @@ async function applyPlan(ctx: CommandContext, plan: Plan, total: number): Promis
       const keys = changes.map((change) => ({ ...change, isDeleted: change.value === undefined }))
       await undo?.add(keys, commit)
     },
-  }).finally(() => progress.stop())
+    onUnconfirmed: (changes) => undo?.addUnconfirmed(changes),
+  }).finally(() => {
+    stopCatching?.()
+    progress.stop()
+  })
   const result = await pendingResult.catch(async (error) => {
     await undo?.finish(plan.otherCluster)
     throw error

@@ -2,9 +2,10 @@
 // it. The old values are saved on this machine, because the cluster discards them at its next
 // compaction.
 import path from 'node:path'
-import type { CommitInfo } from '../../data/keyspace/apply.js'
+import type { CommitInfo } from '../../data/keyspace/lost-commit.js'
 import type { OtherCluster } from '../../data/keyspace/source-spec.js'
 import { type UndoEntry, type UndoFolder, UndoWriter } from '../../data/keyspace/undo-log.js'
+import { displayText } from '../output/display-text.js'
 import { hexId } from '../output/numbers.js'
 import type { CommandContext, Environment } from './command.js'
 import { errorMessage } from './endpoints.js'
@@ -21,6 +22,8 @@ export interface UndoRecorder {
   add(keys: readonly UndoEntry[], commit: CommitInfo): Promise<boolean>
   /** Records that the old values of a revision could not be read or saved. */
   recordFailure(commit: CommitInfo, error: unknown): void
+  /** Records keys that may have been changed at an unknown revision, which no undo can name. */
+  addUnconfirmed(keys: readonly { key: Buffer }[]): void
   /** Saves the record and prints the undo command, if anything was changed. */
   finish(otherCluster?: OtherCluster): Promise<void>
 }
@@ -51,6 +54,7 @@ export function createUndoRecorder(ctx: CommandContext): UndoRecorder {
   const location = undoLocation(ctx)
   const writer = location && new UndoWriter(location, ctx.random.below(2 ** 32))
   const revisions = new Set<number>()
+  const unconfirmedKeys: Buffer[] = []
   let commonPrefix: CommonPrefix | undefined
   let clusterId = '0'
   let failureReason = writer === undefined ? 'there is no home directory' : undefined
@@ -84,7 +88,11 @@ export function createUndoRecorder(ctx: CommandContext): UndoRecorder {
       return failureReason === undefined
     },
     recordFailure: fail,
+    addUnconfirmed(keys) {
+      for (const { key } of keys) unconfirmedKeys.push(key)
+    },
     async finish(otherCluster) {
+      if (unconfirmedKeys.length > 0) ctx.warn(formatUnconfirmedWarning(unconfirmedKeys))
       if (revisions.size === 0) return writer?.abandon()
       await save(otherCluster)
       if (failureReason !== undefined) {
@@ -101,6 +109,16 @@ export function createUndoRecorder(ctx: CommandContext): UndoRecorder {
       ctx.warn(`undo: ${formatSuggestedCommand(undoArgs, ctx, otherCluster)}\n`)
     },
   }
+}
+
+/** The maximum number of keys that a warning lists. */
+const listedKeysMax = 10
+
+function formatUnconfirmedWarning(keys: readonly Buffer[]): string {
+  const count = keys.length === 1 ? '1 key' : `${keys.length} keys`
+  const names = keys.slice(0, listedKeysMax).map(displayText).join(', ')
+  const more = keys.length > listedKeysMax ? ', …' : ''
+  return `a response was lost, so ${count} may have been changed without an undo: ${names}${more}\n`
 }
 
 /** The common prefix of all changed keys, which limits the keys that the rollback has to read. */

@@ -5,16 +5,26 @@
 // A transaction whose comparisons fail has written nothing. It is bisected until the conflicting
 // keys are isolated; those are left unchanged and reported. A transaction that got no response may
 // or may not have been executed, so it is sent again. Its own comparisons keep it from taking
-// effect twice, and a key that already has the planned value counts as written.
+// effect twice. If they then fail, `findLostCommit` determines whether and at which revision an
+// earlier attempt was committed. A key that another client gave the planned value counts as written.
 
 import type { CallOptions } from '../../connection/calls.js'
 import type { Connection } from '../../connection/connection.js'
-import type { Compare, DeepPartial, RequestOp } from '../../protocol/etcd/gen/rpc.js'
+import type {
+  Compare,
+  DeepPartial,
+  RequestOp,
+  TxnRequest,
+  TxnResponse,
+} from '../../protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
+import { type CommitInfo, findLostCommit, toCommitInfo } from './lost-commit.js'
 import type { PlannedChange } from './plan.js'
 
 interface ApplyOptions {
   call: CallOptions
+  /** Stops the plan with the signal's reason, once the transactions in flight have ended. */
+  signal?: AbortSignal
   /**
    * Maps the ID of a lease in the source that is being copied to the ID (in decimal) of the lease
    * to use in the target cluster.
@@ -26,14 +36,9 @@ interface ApplyOptions {
    * Called with the changes of each committed transaction. The transaction counts toward
    * `inFlightMax` until the returned promise resolves.
    */
-  onWritten?(changes: readonly PlannedChange[], commit: CommitInfo): Promise<void>
-}
-
-/** The cluster and the revision at which a transaction was committed. */
-export interface CommitInfo {
-  /** The cluster ID in decimal, as the API returns it. */
-  readonly clusterId: string
-  readonly revision: number
+  onWritten(changes: readonly PlannedChange[], commit: CommitInfo): Promise<void>
+  /** Called with the changes of a transaction that may have been committed at an unknown revision. */
+  onUnconfirmed(changes: readonly PlannedChange[]): void
 }
 
 export interface ApplyResult {
@@ -65,6 +70,7 @@ const attemptsMax = 5
 
 /**
  * Writes `changes` to the cluster, and returns how many were applied and which keys were skipped.
+ * Even if it fails, every transaction has ended and been reported to `options` by then.
  */
 export async function applyChanges(
   connection: Pick<Connection, 'kv'>,
@@ -80,19 +86,23 @@ export async function applyChanges(
   const writer = new ChangeWriter(connection, options, result)
   const inFlight = new Set<Promise<void>>()
   let failure: { error: unknown } | undefined
-  for await (const txnBatch of splitIntoTransactions(changes)) {
-    const writing = writer.write(txnBatch).then(
-      () => void inFlight.delete(writing),
-      (error: unknown) => {
-        failure ??= { error }
-        inFlight.delete(writing)
-      },
-    )
-    inFlight.add(writing)
-    if (inFlight.size >= inFlightMax) await Promise.race(inFlight)
-    if (failure !== undefined) break
+  try {
+    for await (const txnBatch of splitIntoTransactions(changes)) {
+      options.signal?.throwIfAborted()
+      const writing = writer.write(txnBatch).then(
+        () => void inFlight.delete(writing),
+        (error: unknown) => {
+          failure ??= { error }
+          inFlight.delete(writing)
+        },
+      )
+      inFlight.add(writing)
+      if (inFlight.size >= inFlightMax) await Promise.race(inFlight)
+      if (failure !== undefined) break
+    }
+  } finally {
+    await Promise.all(inFlight)
   }
-  await Promise.all(inFlight)
   if (failure !== undefined) throw failure.error
   return result
 }
@@ -114,7 +124,7 @@ export async function findDeniedKey(
       const success = batch.map(({ key, value }) =>
         value === undefined ? { request_delete_range: { key } } : { request_put: { key } },
       )
-      await connection.kv.txn({ compare: [alwaysFalse(first.key)], success }, call)
+      await sendWithRetry(connection.kv, { compare: [alwaysFalse(first.key)], success }, { call })
       return undefined
     } catch (error) {
       const code = error instanceof EtcdError ? error.code : undefined
@@ -218,21 +228,39 @@ class ChangeWriter {
       compare: changes.map(compareModRevision),
       success: await Promise.all(changes.map((change) => this.#toRequestOp(change))),
     }
-    for (let attempt = 1; ; attempt++) {
-      try {
-        const { succeeded, header } = await this.#kv.txn(request, this.#options.call)
-        if (!succeeded) return 'changed'
-        this.#countApplied(changes)
-        this.#options.onProgress(changes.length)
-        const { cluster_id: clusterId = '0', revision = '0' } = header ?? {}
-        await this.#options.onWritten?.(changes, { clusterId, revision: Number(revision) })
-        return 'done'
-      } catch (error) {
-        const code = error instanceof EtcdError ? error.code : undefined
-        if (code === 'permissionDenied') return 'denied'
-        if (code === 'tooManyOps' || code === 'requestTooLarge') return 'tooLarge'
-        if (attempt === attemptsMax || !isRetryable(error)) throw error
-      }
+    const { call, onProgress, onWritten, onUnconfirmed } = this.#options
+    let isResponseLost = false
+    const onRetry = (): void => {
+      isResponseLost = true
+    }
+    let commit: CommitInfo | undefined
+    try {
+      const response = await sendWithRetry(this.#kv, request, { call, onRetry })
+      if (response.succeeded) commit = toCommitInfo(response)
+      else if (isResponseLost) commit = await this.#findLostCommit(changes)
+    } catch (error) {
+      const code = error instanceof EtcdError ? error.code : undefined
+      if (code === 'tooManyOps' || code === 'requestTooLarge') return 'tooLarge'
+      // Only a rejection of the first attempt shows that nothing was written.
+      if (isResponseLost || code === undefined) onUnconfirmed(changes)
+      if (code === 'permissionDenied') return 'denied'
+      throw error
+    }
+    if (commit === undefined) return 'changed'
+    this.#countApplied(changes)
+    onProgress(changes.length)
+    await onWritten(changes, commit)
+    return 'done'
+  }
+
+  async #findLostCommit(changes: readonly PlannedChange[]): Promise<CommitInfo | undefined> {
+    const { call, onUnconfirmed } = this.#options
+    try {
+      return await findLostCommit((request) => sendWithRetry(this.#kv, request, { call }), changes)
+    } catch (error) {
+      if (!(error instanceof EtcdError) || error.code !== 'compacted') throw error
+      onUnconfirmed(changes)
+      return undefined
     }
   }
 
@@ -258,6 +286,22 @@ const compareModRevision = ({ key, expectedModRevision }: PlannedChange): DeepPa
   result: 0,
   mod_revision: String(expectedModRevision),
 })
+
+/** Sends a transaction that is safe to repeat, until it gets a response or `attemptsMax` fail. */
+async function sendWithRetry(
+  kv: Connection['kv'],
+  request: DeepPartial<TxnRequest>,
+  { call, onRetry }: { call: CallOptions; onRetry?: () => void },
+): Promise<TxnResponse> {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await kv.txn(request, call)
+    } catch (error) {
+      if (attempt === attemptsMax || !isRetryable(error)) throw error
+      onRetry?.()
+    }
+  }
+}
 
 /**
  * Returns whether the request may have been executed despite the error, or failed only because the

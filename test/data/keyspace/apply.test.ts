@@ -1,8 +1,8 @@
-// Tests the permission check for a plan of writes. It runs many transactions concurrently, but must
-// still report the first denied key in plan order.
+// Tests how the concurrent transactions of a plan end: the permission check reports the first denied
+// key in plan order, and a plan that stops early still reports every commit.
 import { expect, test } from 'vitest'
 import type { Connection } from '../../../src/connection/connect.js'
-import { findDeniedKey } from '../../../src/data/keyspace/apply.js'
+import { applyChanges, findDeniedKey } from '../../../src/data/keyspace/apply.js'
 import { EtcdError } from '../../../src/protocol/etcd/rpc-errors.js'
 
 const keys = Array.from({ length: 3000 }, (_, at) => Buffer.from(`${at}`))
@@ -27,5 +27,36 @@ test.each([[[]], [['0']], [['300', '700']], [['1100', '2999']], [['2999']]])(
     }
     const connection = { kv: { txn } } as Pick<Connection, 'kv'>
     expect((await findDeniedKey(connection, plan(), {}))?.toString()).toBe(denied[0])
+  },
+)
+
+test.each(['source fails', 'signal aborts'])(
+  'reports the transactions in flight when the %s',
+  async (cause) => {
+    const error = new Error(cause)
+    const interruption = new AbortController()
+    async function* stoppingPlan() {
+      for await (const changes of plan()) {
+        yield changes.slice(0, 300)
+        if (cause === 'source fails') throw error
+        interruption.abort(error)
+        yield changes.slice(300)
+      }
+    }
+    const txn: Connection['kv']['txn'] = async () => {
+      await new Promise(setImmediate)
+      return { header: undefined, succeeded: true, responses: [] }
+    }
+    const written: number[] = []
+    const applying = applyChanges({ kv: { txn } } as Pick<Connection, 'kv'>, stoppingPlan(), {
+      call: {},
+      signal: interruption.signal,
+      leaseFor: async () => '0',
+      onProgress: () => undefined,
+      onWritten: async (changes) => void written.push(changes.length),
+      onUnconfirmed: () => expect.unreachable(),
+    })
+    await expect(applying).rejects.toBe(error)
+    expect(written).toEqual([128, 128])
   },
 )

@@ -116,6 +116,7 @@ export class Planner {
         call: callOptions,
         leaseFor: async (lease) => String(lease),
         onProgress: () => undefined,
+        onUnconfirmed: (batch) => undo.addUnconfirmed(batch),
         async onWritten(batch, writeInfo) {
           revisions.add(writeInfo.revision)
           await undo.add(

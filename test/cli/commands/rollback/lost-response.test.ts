@@ -1,0 +1,123 @@
+// Tests plans behind a proxy that loses a request or a response. The printed undo must restore
+// every key that the plan changed, and nothing that another client wrote.
+import { mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
+import {
+  type Drop,
+  type DroppingProxy,
+  startDroppingProxy,
+} from '../../../support/dropping-proxy.js'
+import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
+import { type Run, run } from '../../framework/run.js'
+
+let server: EmbeddedServer
+let proxy: DroppingProxy
+let folder: string
+
+beforeAll(async () => {
+  server = await startEmbedded({ storage: 'memory' })
+  proxy = await startDroppingProxy(server.endpoint)
+  folder = await mkdtemp(path.join(tmpdir(), 'lost-response-'))
+})
+afterAll(async () => {
+  await proxy[Symbol.asyncDispose]()
+  await server[Symbol.asyncDispose]()
+  await rm(folder, { recursive: true })
+})
+
+async function direct(args: readonly string[], stdin = ''): Promise<string> {
+  const result = await run(['--endpoints', server.endpoint, ...args], { connection: 'real', stdin })
+  expect(result.code, result.stderr).toBe(0)
+  return result.stdout.toString()
+}
+
+const throughProxy = (args: readonly string[]): Promise<Run> =>
+  run(['--endpoints', proxy.endpoint, ...args, '--yes'], {
+    connection: 'real',
+    env: { XDG_STATE_HOME: folder },
+    terminal: { columns: 80 },
+  })
+
+async function undo({ stderr }: Run): Promise<void> {
+  const [, args] = /undo: tsctl --endpoints \S+ (.*)$/m.exec(stderr) ?? []
+  if (args !== undefined) await direct([...args.split(' '), '--yes'])
+}
+
+const dump = (): Promise<string> => direct(['get', '', '--prefix'])
+
+const rows = (prefix: string, count: number): string =>
+  Array.from({ length: count }, (_, index) =>
+    JSON.stringify({ key: `${prefix}/${100 + index}`, value: `value of ${prefix}` }),
+  ).join('\n')
+
+beforeEach(async () => {
+  await direct(['del', '', '--prefix'])
+  await direct(['import', '-'], [rows('one', 1), rows('many', 130), rows('old', 130)].join('\n'))
+})
+
+test.each(['request', 'response'] as const)(
+  'a plan is undone completely, whichever %s is lost',
+  async (what) => {
+    await direct(['put', 'one/000', 'new'])
+    const before = await dump()
+    for (let lostCall = 1, calls = 1; lostCall <= calls; lostCall++) {
+      calls = 0
+      proxy.choose = () => (++calls === lostCall ? { what } : undefined)
+      // The first transaction creates, replaces and deletes keys. The second only deletes.
+      const result = await throughProxy(['copy', 'one', 'old', '--prune'])
+      expect(result.shown, `call ${lostCall}`).toContain('2 written, 129 deleted')
+      await undo(result)
+      expect(await dump(), `call ${lostCall}`).toBe(before)
+    }
+  },
+)
+
+/** Applies `drop` to the first `times` transactions that name `key`, except for reads of it. */
+function dropWritesOf(key: string, drop: Drop, times = 1): void {
+  let remaining = times
+  // A write names its key twice: in the comparison and in the operation.
+  proxy.choose = (method, request) =>
+    method === 'Txn' && request.indexOf(key) < request.lastIndexOf(key) && remaining-- > 0
+      ? drop
+      : undefined
+}
+
+test.each([
+  ['new', 'response', 0],
+  ['old', 'response', 0],
+  ['new', 'request', 7],
+  ['old', 'request', 7],
+] as const)(
+  'the undo of a copy to %s keeps what another client wrote after a lost %s',
+  async (prefix, what, code) => {
+    const before = await dump()
+    const key = `${prefix}/228`
+    dropWritesOf(key, { what, meanwhile: () => direct(['put', key, 'theirs']) })
+    const result = await throughProxy(['copy', 'many', prefix])
+    expect(result.code, result.stderr).toBe(code)
+    await undo(result)
+    expect(await direct(['get', key])).toBe(`${key}\ntheirs\n`)
+    await direct(prefix === 'old' ? ['put', key, 'value of old'] : ['del', key])
+    expect(await dump()).toBe(before)
+  },
+)
+
+test('the undo is called incomplete if the revision of a lost deletion is compacted', async () => {
+  const compact = async () => {
+    const { header } = JSON.parse(await direct(['put', 'other', '1', '-w', 'json']))
+    await direct(['compaction', String(header.revision)])
+  }
+  dropWritesOf('old/229', { what: 'response', meanwhile: compact })
+  const { shown } = await throughProxy(['copy', 'one', 'old', '--prune'])
+  expect(shown).toContain('1 written, 129 deleted')
+  expect(shown).toContain('2 keys may have been changed without an undo: old/228, old/229')
+})
+
+test('the undo is called incomplete if no attempt gets a response', async () => {
+  dropWritesOf('new/100', { what: 'response' }, Number.POSITIVE_INFINITY)
+  const { code, stderr } = await throughProxy(['copy', 'one', 'new'])
+  expect(code).toBe(1)
+  expect(stderr).toContain('1 key may have been changed without an undo: new/100')
+})
