@@ -283,7 +283,13 @@ export class Member {
       files: this.#platform.files,
       clock: this.#platform.clock,
       stats: this.#stats,
-      promote: (id) => this.service.reconfigurer.promote(id),
+      promote: async (id, { token, signal }) => {
+        const { access, reconfigurer } = this.service
+        // Only the token counts, because a certificate on this port identifies a member.
+        const metadata = token === undefined ? {} : { token }
+        await access.require('root', { metadata, peer: { address: '' }, signal })
+        return reconfigurer.promote(id, { token })
+      },
       onRemoved: () => this.#onRemoved(),
     })
   }

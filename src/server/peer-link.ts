@@ -126,7 +126,7 @@ interface PeerHandlerDeps {
   snapDir: string | undefined
   files: Files
   clock: Pick<Clock, 'after'>
-  promote(id: bigint): Promise<MemberRecord[]>
+  promote: PeerHandlers['promote']
   leases: Pick<LeaderLeases, 'renewAsLeader' | 'timeToLiveAsLeader'>
   onRemoved(): void
   stats: Pick<MemberStats, 'timed' | 'databasesReceived'>
@@ -155,7 +155,7 @@ export function createPeerHandlers(deps: PeerHandlerDeps): PeerHandlers {
       storage: membership.storageVersion,
     }),
     isDowngradeEnabled: () => membership.downgrade?.enabled ?? false,
-    promote: (id) => deps.promote(id),
+    promote: deps.promote,
     renewLease: (id) => leases.renewAsLeader(id),
     async leaseTimeToLive(id, includeKeys) {
       const lease = await leases.timeToLiveAsLeader(id)

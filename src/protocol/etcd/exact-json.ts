@@ -10,6 +10,12 @@ export type Json = null | boolean | number | bigint | string | Json[] | Map<stri
  */
 const depthMax = 100
 
+/**
+ * The maximum length of an integer. `BigInt()` needs more than linear time, so millions of digits
+ * would block the process for seconds.
+ */
+export const integerLengthMax = 400
+
 /** Parses `text`. Returns undefined unless it is exactly one JSON value. */
 export function parseJson(text: string): Json | undefined {
   const parser = new Parser(text)
@@ -86,6 +92,7 @@ class Parser {
     const digits = this.#match(numberPattern)
     if (digits === undefined) throw new SyntaxError()
     const isInteger = digits[1] === undefined && digits[2] === undefined
+    if (isInteger && digits[0].length > integerLengthMax) throw new SyntaxError()
     return isInteger ? BigInt(digits[0]) : Number(digits[0])
   }
 

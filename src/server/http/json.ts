@@ -4,7 +4,7 @@
 // strings or numbers, and enums as names or numbers. Unknown fields are ignored. Responses use the
 // .proto field names, strings for 64-bit integers, base64 for bytes and names for enums, and omit
 // zero values.
-import { encodeJsonString, type Json } from '../../protocol/etcd/exact-json.js'
+import { encodeJsonString, integerLengthMax, type Json } from '../../protocol/etcd/exact-json.js'
 import * as auth from '../../protocol/etcd/gen/auth.js'
 import * as election from '../../protocol/etcd/gen/election.js'
 import * as kv from '../../protocol/etcd/gen/kv.js'
@@ -95,7 +95,8 @@ function parseInteger(
   value: Json,
   { bits, signed }: { bits: number; signed: boolean },
 ): bigint {
-  const isIntegerString = typeof value === 'string' && /^-?\d+$/.test(value)
+  const isIntegerString =
+    typeof value === 'string' && value.length <= integerLengthMax && /^-?\d+$/.test(value)
   const isSafeInteger = typeof value === 'number' && Number.isSafeInteger(value)
   if (!isIntegerString && !isSafeInteger && typeof value !== 'bigint')
     throw invalidValueError(name, value)
@@ -105,10 +106,14 @@ function parseInteger(
   return number
 }
 
+/** The maximum number of characters of an invalid value that an error repeats. */
+const quotedLengthMax = 200
+
 function invalidValueError(name: string, value: Json): RpcError {
   const description =
     value instanceof Map ? 'an object' : Array.isArray(value) ? 'a list' : String(value)
-  const valueText = typeof value === 'string' ? encodeJsonString(value) : description
+  const valueText =
+    typeof value === 'string' ? encodeJsonString(value.slice(0, quotedLengthMax)) : description
   const message = `invalid value for field ${name}: ${valueText}`
   return new RpcError(Status.invalidArgument, message)
 }

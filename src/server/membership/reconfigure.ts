@@ -101,12 +101,15 @@ export class Reconfigurer {
 
   /**
    * Promotes a learner. Only the leader knows the learner's progress, so other members forward the
-   * request to it.
+   * request to it, with the `token` by which the leader checks that the caller is root.
    * @throws EtcdError
    */
-  async promote(id: bigint, caller?: Caller): Promise<MemberRecord[]> {
+  async promote(
+    id: bigint,
+    { caller, token }: { caller?: Caller; token?: string | undefined } = {},
+  ): Promise<MemberRecord[]> {
     const { membership, node, memberId, isStrict } = this.#deps
-    if (node.leader !== memberId) return this.#forwardPromotion(id)
+    if (node.leader !== memberId) return this.#forwardPromotion(id, token)
     const partialMember: MemberRecord = {
       id,
       peerUrls: [],
@@ -124,12 +127,19 @@ export class Reconfigurer {
     return this.#propose(change, caller)
   }
 
-  async #forwardPromotion(id: bigint): Promise<MemberRecord[]> {
-    const { membership, node } = this.#deps
-    const urls = membership.member(node.leader)?.peerUrls ?? []
-    for (const url of urls)
-      return [...(await promoteMember(url, id, this.#deps.peerRequestOptions))]
-    throw new EtcdError('noLeader')
+  /** Tries the leader's URLs in order, until one of them gives the leader's decision. */
+  async #forwardPromotion(id: bigint, token: string | undefined): Promise<MemberRecord[]> {
+    const { membership, node, peerRequestOptions } = this.#deps
+    let failure: unknown = new EtcdError('noLeader')
+    for (const url of membership.member(node.leader)?.peerUrls ?? []) {
+      try {
+        return await promoteMember(url, id, { ...peerRequestOptions, token })
+      } catch (error) {
+        if (error instanceof EtcdError) throw error
+        failure = error
+      }
+    }
+    throw failure
   }
 
   async #propose(

@@ -34,6 +34,8 @@ interface PeerRequest {
   path: string
   type?: string
   body?: Uint8Array
+  /** The auth token of the client on whose behalf the request is sent. */
+  token?: string | undefined
 }
 
 /** Tries the URLs in order and returns the first member list received. */
@@ -80,9 +82,13 @@ export async function getVersion(url: string, options: PeerRequestOptions): Prom
 export async function promoteMember(
   url: string,
   id: bigint,
-  options: Partial<PeerRequestOptions> = {},
+  { token, ...options }: Partial<PeerRequestOptions> & Pick<PeerRequest, 'token'> = {},
 ): Promise<MemberRecord[]> {
-  const response = await requestPeer(url, { method: 'POST', path: `${promotePath}${id}` }, options)
+  const response = await requestPeer(
+    url,
+    { method: 'POST', path: `${promotePath}${id}`, token },
+    options,
+  )
   const errorText = bodyText(response)
   const knownError = promotionErrors.find(({ status, text }) => {
     return response.status === status && errorText === text
@@ -212,7 +218,7 @@ async function postLeaseRequest(
 
 async function requestPeer(
   url: string,
-  { method, path, type, body = Buffer.alloc(0) }: PeerRequest,
+  { method, path, type, token, body = Buffer.alloc(0) }: PeerRequest,
   {
     timeoutMs = defaultTimeoutMs,
     tls,
@@ -222,6 +228,7 @@ async function requestPeer(
 ): Promise<PeerResponse> {
   const headers = {
     ...(type !== undefined && { 'Content-Type': type }),
+    ...(token !== undefined && { Authorization: token }),
     ...(clusterId !== undefined && { [headerName.clusterId]: formatMemberHex(clusterId) }),
   }
   const limits = { clock, idleMs: timeoutMs, signal: AbortSignal.timeout(timeoutMs) }

@@ -215,6 +215,8 @@ export class HttpTransport implements PeerTransport {
   #receive(from: bigint, message: Message): void {
     const { localId, handlers } = this.#deps
     if (this.#paused.has(from) || message.to !== localId) return
+    // The stream of a removed member may still be open, for example while a snapshot is installed.
+    if (handlers.isRemoved(message.from)) return
     handlers.step(message)
   }
 

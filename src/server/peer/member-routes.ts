@@ -105,8 +105,11 @@ const servePromotion: RouteHandler = async ({ handlers }, request, response) => 
   if (id === undefined || id >= 2n ** 64n) {
     return sendError(response, 404, `member ${idText} not found in cluster`)
   }
+  const closed = new AbortController()
+  response.once('close', () => closed.abort())
+  const token = request.headers.authorization || undefined
   try {
-    const members = await handlers.promote(id)
+    const members = await handlers.promote(id, { token, signal: closed.signal })
     sendJson(response, 200, `${memberListJson(members)}\n`)
   } catch (error) {
     const knownError = promotionErrors.find(({ code }) => hasErrorCode(error, code))
@@ -128,6 +131,10 @@ export const promotionErrors = [
     status: 412,
     text: 'etcdserver: can only promote a learner member which is in sync with leader',
   },
+  // etcd sends status 500 for these, which would hide the cause from the client.
+  { code: 'userEmpty', status: 401, text: 'auth: user name is empty' },
+  { code: 'invalidAuthToken', status: 401, text: 'auth: invalid auth token' },
+  { code: 'permissionDenied', status: 403, text: 'auth: permission denied' },
 ] as const
 
 const serveHashKv: RouteHandler = async ({ handlers, clock, clusterId }, request, response) => {

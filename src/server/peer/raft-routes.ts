@@ -104,7 +104,7 @@ function parseStreamRequest(
 /** Serves POST /raft, which carries one Raft message. */
 export const serveMessage: RouteHandler = async (deps, request, response) => {
   if (!acceptPost(deps, request, response)) return
-  const { handlers, clock, identity } = deps
+  const { handlers, clock } = deps
   const body = await readWholeBody(request, clock, itemBytesMax)
   if (body === undefined) {
     closeAfterResponse(response)
@@ -116,15 +116,7 @@ export const serveMessage: RouteHandler = async (deps, request, response) => {
   } catch {
     return sendError(response, 400, 'error unmarshalling raft message')
   }
-  if (handlers.isRemoved(message.from)) {
-    return sendJsonError(response, 403, 'cannot process message from removed member')
-  }
-  if (message.to !== identity().localId) {
-    // Do not use 403, which the sender would take to mean that it was removed.
-    closeAfterResponse(response)
-    return sendError(response, 500, 'error processing raft message')
-  }
-  if (deps.isPaused(message.from)) return void request.socket.destroy()
+  if (!acceptMessage(deps, message, response)) return
   deps.traffic.forPeer(message.from).receivedBytes += body.length
   handlers.step(message)
   sendResponse(response, 204, { body: '' })
@@ -146,10 +138,7 @@ export const serveSnapshot: RouteHandler = async (deps, request, response) => {
   }
   if (message.type !== MessageType.MsgSnap)
     return sendError(response, 400, 'wrong raft message type')
-  if (handlers.isRemoved(message.from)) {
-    return sendJsonError(response, 403, 'cannot process message from removed member')
-  }
-  if (deps.isPaused(message.from)) return void request.socket.destroy()
+  if (!acceptMessage(deps, message, response)) return
   const metrics = deps.traffic.forPeer(message.from)
   const recordEnd = metrics.snapshotsReceived.start(clock.now())
   try {
@@ -182,6 +171,22 @@ function acceptPost(deps: RaftRouteDeps, request: IncomingMessage, response: Ser
   }
   registerSender(deps, request)
   return true
+}
+
+/**
+ * Checks the sender and the recipient of a posted message. If a check fails, ends the response and
+ * returns false.
+ */
+function acceptMessage(deps: RaftRouteDeps, message: Message, response: ServerResponse): boolean {
+  if (deps.handlers.isRemoved(message.from)) {
+    sendJsonError(response, 403, 'cannot process message from removed member')
+  } else if (message.to !== deps.identity().localId) {
+    // Do not use 403, which the sender would take to mean that it was removed.
+    closeAfterResponse(response)
+    sendError(response, 500, 'error processing raft message')
+  } else if (deps.isPaused(message.from)) response.req.socket.destroy()
+  else return true
+  return false
 }
 
 /**

@@ -104,10 +104,11 @@ export interface PeerHandlers {
    */
   isDowngradeEnabled(): boolean
   /**
-   * Promotes a learner and returns the new member list.
+   * Promotes a learner and returns the new member list. While authentication is enabled, the
+   * request must have root's token.
    * @throws EtcdError with the same codes as MemberPromote
    */
-  promote(id: bigint): Promise<readonly MemberRecord[]>
+  promote(id: bigint, request: PromotionRequest): Promise<readonly MemberRecord[]>
   /**
    * Renews a lease and returns its TTL in seconds, or undefined if it does not exist.
    * @throws EtcdError if this member is not the leader
@@ -119,4 +120,11 @@ export interface PeerHandlers {
    * @throws EtcdError compacted, futureRevision
    */
   hashKv(revision: number): Promise<PeerHashKv>
+}
+
+/** A client's request for a promotion, as another member forwards it. */
+export interface PromotionRequest {
+  readonly token: string | undefined
+  /** Aborts when the forwarding member disconnects. */
+  readonly signal: AbortSignal
 }

@@ -31,6 +31,13 @@ const requirements: Readonly<Record<string, Requirement>> = {
   '/etcdserverpb.Maintenance/Downgrade': 'root',
 }
 
+/** The parts of a call that identify its caller. */
+export type Credentials = Pick<ServerCall, 'metadata' | 'peer' | 'signal'>
+
+/** Returns the token that a caller has sent, in the metadata of either gRPC or the gateway. */
+export const tokenOf = ({ metadata }: Pick<ServerCall, 'metadata'>): string | undefined =>
+  metadata.token ?? metadata.authorization
+
 interface AccessDeps {
   auth: AuthStore
   applied: IndexWait
@@ -54,10 +61,10 @@ export class Access {
    * certificate.
    * @throws EtcdError invalidAuthToken
    */
-  identify(call: ServerCall): Identity | undefined | Promise<Identity> {
+  identify(call: Credentials): Identity | undefined | Promise<Identity> {
     const { auth, isCertificateChecked } = this.#deps
     if (!auth.isEnabled) return undefined
-    const { token = call.metadata.authorization } = call.metadata
+    const token = tokenOf(call)
     if (token !== undefined) return this.#identifyToken(token.replace(/^Bearer /, ''), call)
     const { commonName } = call.peer
     // Ignore the certificate of a call with this header. Such a call comes from a gateway, and the
@@ -81,7 +88,7 @@ export class Access {
    * Checks that the caller meets `requirement`.
    * @throws EtcdError userEmpty, invalidAuthToken; for root also userNotFound, permissionDenied
    */
-  async require(requirement: Requirement, call: ServerCall): Promise<void> {
+  async require(requirement: Requirement, call: Credentials): Promise<void> {
     const identity = await this.identify(call)
     const { auth } = this.#deps
     if (!auth.isEnabled) return
@@ -93,7 +100,7 @@ export class Access {
    * Resolves a token to its user. It first waits until this member has applied the log entry of the
    * login that created the token.
    */
-  async #identifyToken(token: string, call: ServerCall): Promise<Identity> {
+  async #identifyToken(token: string, call: Credentials): Promise<Identity> {
     const { auth, applied } = this.#deps
     await applied.wait(auth.tokens.requiredIndex(token), call.signal)
     const identity = auth.tokens.identify(token, auth.revision)

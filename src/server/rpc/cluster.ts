@@ -1,6 +1,7 @@
 // This module implements the Cluster service. Its response headers contain no revision.
 import * as rpc from '../../protocol/etcd/gen/rpc.js'
 import type { MemberRecord } from '../../storage/schema.js'
+import { tokenOf } from './access.js'
 import { type MethodTable, service, unary } from './handlers.js'
 import type { ServiceDeps } from './service-deps.js'
 
@@ -38,7 +39,7 @@ export function clusterService(deps: ServiceDeps): MethodTable {
     }),
     MemberPromote: unary(async (data, call) => {
       const { ID } = rpc.MemberPromoteRequest.decode(data)
-      const members = await reconfigurer.promote(BigInt(ID), call)
+      const members = await reconfigurer.promote(BigInt(ID), { caller: call, token: tokenOf(call) })
       return rpc.MemberPromoteResponse.encode(membersResponse(members)).finish()
     }),
   })

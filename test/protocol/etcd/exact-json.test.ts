@@ -1,7 +1,8 @@
 // Tests that `jsonString` encodes strings exactly as Go's JSON encoder does.
+
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { encodeJsonString } from '../../../src/protocol/etcd/exact-json.js'
+import { encodeJsonString, parseJson } from '../../../src/protocol/etcd/exact-json.js'
 
 test.each([
   ['', '""'],
@@ -27,4 +28,9 @@ test('an encoded string parses back to the original text', () => {
       expect(JSON.parse(encodeJsonString(two))).toBe(two)
     }),
   )
+})
+
+test('rejects an integer that is too long to convert in linear time', () => {
+  expect(parseJson('9'.repeat(400))).toBe(10n ** 400n - 1n)
+  expect(parseJson('9'.repeat(401))).toBeUndefined()
 })

@@ -334,6 +334,18 @@ describe('our peer port', () => {
     },
   )
 
+  test('rejects a snapshot for another member without storing it', async () => {
+    const receiveSnapshot = () => Promise.reject(new Error('it was stored'))
+    await using member = await startTestMember({ id: 1n, handlers: { receiveSnapshot } })
+    const message = encodeMessage(raftMessage({ type: MessageType.MsgSnap, from: 2n, to: 9n }))
+    const length = Buffer.alloc(8)
+    length.writeBigUInt64BE(BigInt(message.length))
+    const body = Buffer.concat([length, message])
+    expect(
+      await send(member.port, { method: 'POST', path: '/raft/snapshot', headers, body }),
+    ).toMatchObject({ status: 500, body: 'error processing raft message\n' })
+  })
+
   test('returns 403 only to a removed member', async () => {
     await using member = await startTestMember({
       id: 1n,

@@ -339,3 +339,15 @@ describe('a snapshot', () => {
     expect(left.snapshots).toEqual([{ id: b, ok: false }])
   })
 })
+
+test('a stream delivers no message of a removed member', async () => {
+  await using sender = await startTestMember({ id: 1n })
+  await using receiver = await startTestMember({
+    id: 2n,
+    handlers: { isRemoved: (id) => id === 3n },
+  })
+  await connect(sender, receiver, { a: 1n, b: 2n })
+  sender.transport.send([raftMessage({ from: 3n, to: 2n }), raftMessage({ from: 1n, to: 2n })])
+  await receiver.message(({ from }) => from === 1n)
+  expect(receiver.received.map(({ from }) => from)).toEqual([1n])
+})

@@ -55,6 +55,8 @@ export interface ServerConnectionOptions extends LocalSettings {
   readonly connectionWindowBytes: number
   readonly clock: Pick<Clock, 'now' | 'after'>
   onStream(stream: Stream): void
+  /** Called when the client sends SETTINGS. The first such frame completes its preface. */
+  onSettings?(): void
   /** Called when the client sends a PING. */
   onPing(): void
   onConnectionError(error: Http2ConnectionError): void
@@ -220,6 +222,7 @@ export class ServerConnection implements Http2Endpoint, StreamPolicy {
 
   onSettings(): void {
     if (!this.#settingsLimiter.tryConsume()) throw floodError('SETTINGS')
+    this.#options.onSettings?.()
   }
 
   onPing(): void {

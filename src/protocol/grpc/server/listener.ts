@@ -16,6 +16,9 @@ import { type ConnectionLimiter, connectionLimiter } from './connection-limiter.
 /** How long a client may take to send enough bytes to identify its protocol. */
 const detectionTimeoutMs = 120_000
 
+/** How long a TLS handshake may take, as in etcd. */
+const handshakeTimeoutMs = 10_000
+
 /** An address to listen on, with its TLS settings. */
 export type ListenTarget = Address & {
   readonly tls?: ServerTls
@@ -110,6 +113,7 @@ export class Listener {
   #createTlsAcceptor(tlsSettings: ServerTls): TlsAcceptor {
     return new TlsAcceptor(tlsSettings, {
       protocols: this.#options.onHttp2 === undefined ? ['http/1.1'] : ['h2', 'http/1.1'],
+      handshakeTimeoutMs,
       onOpen: (socket) => {
         if (socket.alpnProtocol === 'h2') this.#dispatch(socket, 'http2')
         else if (socket.alpnProtocol === 'http/1.1') this.#dispatch(socket, 'http1')

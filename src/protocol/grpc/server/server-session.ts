@@ -16,6 +16,9 @@ import { KeepAlive } from '../keepalive.js'
 
 const maxPingStrikes = 2
 
+/** How long a client may take to send its first SETTINGS frame, as in grpc-go. */
+const prefaceTimeoutMs = 120_000
+
 // Captured at load time, so that fake timers installed later by a test affect only the test's own
 // code.
 const { setImmediate } = globalThis
@@ -115,6 +118,7 @@ export class ServerSession {
   readonly #connection: ServerConnection
   readonly #options: ServerSessionOptions
   readonly #keepAlive: KeepAlive
+  readonly #prefaceTimer: Timer
   #callCount = 0
   #pingStrikes = 0
   #unreadBytes = 0
@@ -134,6 +138,7 @@ export class ServerSession {
     // Bytes that are still buffered in this process do not count as written.
     this.#bytesWritten = () => socket.bytesWritten - socket.writableLength
     this.peer = identifyPeer(socket)
+    this.#prefaceTimer = options.clock.after(prefaceTimeoutMs, () => this.destroy())
     const connectionOptions = {
       maxConcurrentStreams: options.maxConcurrentStreams ?? unlimited,
       streamWindowBytes,
@@ -141,6 +146,7 @@ export class ServerSession {
       maxHeaderListBytes,
       clock: options.clock,
       onStream: (stream: Stream) => listener.onStream(stream, this),
+      onSettings: () => this.#prefaceTimer.cancel(),
       onPing: () => this.#onPing(),
       onConnectionError: (error: Http2ConnectionError) => this.#onConnectionError(error),
     }
@@ -269,6 +275,7 @@ export class ServerSession {
   }
 
   #stopTimers(): void {
+    this.#prefaceTimer.cancel()
     this.#keepAlive.stop()
     this.#writeWatchdog.stop()
   }

@@ -13,6 +13,8 @@ import { alertText, parseTlsAlert } from './tls-alert.js'
 interface TlsAcceptorDeps {
   /** The ALPN protocols to offer. */
   readonly protocols: readonly string[]
+  /** How long a client may take to complete the handshake. */
+  readonly handshakeTimeoutMs: number
   onOpen(socket: tls.TLSSocket): void
   /** Reports that a connection was rejected and is being closed. */
   onRejected(socket: net.Socket, reason: string): void
@@ -33,6 +35,7 @@ export class TlsAcceptor {
     this.#server = tls.createServer({
       ...this.#serverOptions(settings),
       ALPNProtocols: [...deps.protocols],
+      handshakeTimeout: deps.handshakeTimeoutMs,
     })
     this.#server.on('secureConnection', (socket) => this.#onHandshake(socket))
     this.#server.on('tlsClientError', (error, socket) => {
@@ -156,6 +159,7 @@ const reasonsByErrorCode: Readonly<Record<string, string>> = {
   ERR_SSL_PACKET_LENGTH_TOO_LONG: notTlsText,
   ERR_SSL_PEER_DID_NOT_RETURN_A_CERTIFICATE: "tls: client didn't provide a certificate",
   ERR_SSL_UNSUPPORTED_PROTOCOL: 'tls: client offered only unsupported versions',
+  ERR_TLS_HANDSHAKE_TIMEOUT: 'i/o timeout',
   ECONNRESET: 'EOF',
   DEPTH_ZERO_SELF_SIGNED_CERT: unknownAuthorityText,
   SELF_SIGNED_CERT_IN_CHAIN: unknownAuthorityText,

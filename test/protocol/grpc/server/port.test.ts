@@ -258,6 +258,16 @@ describe('invalid input is rejected without affecting other clients', () => {
     await once(socket.resume(), 'close')
   })
 
+  test('a client that sends only the HTTP/2 preface is closed after a timeout', async () => {
+    const clock = new ManualClock()
+    const { port } = await serve({ '/t.S/Echo': echo }, { clock })
+    const socket = await dial(port)
+    socket.write('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n')
+    await once(socket, 'data')
+    clock.advance(120_000)
+    await once(socket.resume(), 'close')
+  })
+
   test('an HTTP/2 request that is not gRPC gets status 415', async () => {
     const { port } = await serve({ '/t.S/Echo': echo })
     const session = http2.connect(`http://${host}:${port}`)
