@@ -58,7 +58,7 @@ async function applyGuard(
   if (rules === undefined) return { calls }
   const { withGuard, createGuard } = await import('./guard.js')
   const guard = createGuard(rules)
-  return { calls: withGuard(calls, guard), guard }
+  return { calls: withGuard(calls, guard, rules.onWrite), guard }
 }
 
 function createConnection(

@@ -16,6 +16,8 @@ export interface GuardRules {
   readonly change: string
   readonly isReadOnly: boolean
   readonly protected: readonly ProtectedKeys[]
+  /** Called before each request that would change the cluster. */
+  onWrite?(): void
 }
 
 interface ProtectedKeys {
@@ -88,7 +90,13 @@ const readOnlyStreams: ReadonlySet<string> = new Set([
 ])
 
 /** Wraps `calls` so that requests that the guard forbids fail before they are sent. */
-export function withGuard(calls: Calls, guard: Guard): Calls {
+export function withGuard(calls: Calls, { refusal }: Guard, onWrite?: () => void): Calls {
+  const guard: Guard = {
+    refusal(deleted) {
+      onWrite?.()
+      return refusal(deleted)
+    },
+  }
   return {
     async unary(path, request, effect, options) {
       const rejection = await checkRequest({ path, request, effect }, guard, (id) =>

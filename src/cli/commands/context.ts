@@ -198,7 +198,7 @@ async function runShow(ctx: CommandContext, { name, isEffective }: ShowOptions):
   await ctx.printRows(showColumns, [rows], (out, { setting, value }) =>
     out.text(`${setting}: ${value}\n`),
   )
-  const unknownFields = contexts.unknownFields(contextName)
+  const { unknownFields } = context
   if (unknownFields.length > 0)
     ctx.warn(`fields unknown to this version: ${unknownFields.join(', ')}\n`)
 }

@@ -153,9 +153,11 @@ export const memberCommand = defineGroup({
         return { ...parseMemberRemoveOptions(flags, args, line), peerUrlList }
       },
       async run(ctx, options) {
+        const { repeatNextSteps, replaceMember } = await import('./member/replace.js')
+        const { name } = options
+        if (name !== undefined && (await repeatNextSteps(ctx, { ...options, name }))) return
         const memberId = await resolveTargetMember(ctx, options)
         await confirmIfInteractive(ctx, { removeId: memberId }, options)
-        const { replaceMember } = await import('./member/replace.js')
         await replaceMember(ctx, { ...options, memberId })
       },
     }),

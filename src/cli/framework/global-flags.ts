@@ -301,6 +301,8 @@ export interface ClusterContext {
   readonly backupLocation: string | undefined
   /** The restrictions on writes and deletions, or undefined if there are none. */
   readonly guard: GuardRules | undefined
+  /** The fields that this version does not recognize, with their line numbers. */
+  readonly unknownFields: readonly string[]
 }
 
 /** Where the value of a global flag came from. */

@@ -4,11 +4,12 @@
 // the command's connection flags and environment variables, and nothing from the current context.
 import { spawn } from 'node:child_process'
 import type { ConnectOptions } from '../../connection/connect.js'
+import type { GuardRules } from '../../connection/guard.js'
 import type { OtherCluster } from '../../data/keyspace/source-spec.js'
 import { type CommandContext, CommandError, type Environment } from './command.js'
 import { type ConnectOptionsDeps, resolveConnectOptions } from './connect-options.js'
 import { hasContextsFile, locateContextsFile } from './contexts/location.js'
-import type { Settings } from './global-flags.js'
+import type { ClusterContext, Settings } from './global-flags.js'
 import { resolveOtherClusterSettings, resolveSettings, type SettingsInput } from './settings.js'
 
 /**
@@ -24,7 +25,27 @@ export async function contextConnectOptions(
     return runPasswordCommand(passwordCommand, { context: context?.name ?? '', env })
   }
   const baseOptions = await resolveConnectOptions(options, { ...deps, password })
-  return context?.guard === undefined ? baseOptions : { ...baseOptions, guard: context.guard }
+  const guard = context && guardWithWarning(context, deps.warn)
+  return guard === undefined ? baseOptions : { ...baseOptions, guard }
+}
+
+/**
+ * Returns the context's guard. If the context has unknown fields, the guard also warns before the
+ * first write, because such a field may be a misspelt restriction.
+ */
+function guardWithWarning(
+  { name, guard, unknownFields }: ClusterContext,
+  warn: (text: string) => void,
+): GuardRules | undefined {
+  if (unknownFields.length === 0) return guard
+  let hasWarned = false
+  const onWrite = (): void => {
+    if (hasWarned) return
+    hasWarned = true
+    const problem = `the context ${name} has unknown fields, which have no effect`
+    warn(`${problem}: ${unknownFields.join(', ')}; the guards are readOnly and protect\n`)
+  }
+  return { context: name, change: '', isReadOnly: false, protected: [], ...guard, onWrite }
 }
 
 /** Returns the connection options for a second cluster, given as URLs or as a context name. */

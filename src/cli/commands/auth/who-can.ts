@@ -12,6 +12,7 @@ import {
   declarePermissionArgs,
   type PermissionQuery,
 } from './can-i.js'
+import { isAuthEnabled } from './is-enabled.js'
 
 interface AccessRow {
   /** The user name, which is absent for a role that no user has. */
@@ -36,8 +37,7 @@ async function findAccessRows(ctx: CommandContext, { operation, range }: Permiss
   const { auth } = await ctx.connect()
   const budget = ctx.startCommandTimeout()
   const requiredType = Permission_Type[operation === 'read' ? 'READ' : 'WRITE']
-  const { enabled } = await auth.authStatus(budget())
-  if (!enabled)
+  if ((await isAuthEnabled(auth, budget())) === false)
     ctx.warn(
       'authentication is disabled, so every client has access; if enabled, it would allow:\n',
     )

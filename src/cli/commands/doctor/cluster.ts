@@ -22,6 +22,7 @@ import { GuardError } from '../../../connection/guard.js'
 import type { StatusResponse } from '../../../protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import type { CommandContext } from '../../framework/command.js'
+import { isAuthEnabled } from '../auth/is-enabled.js'
 import type { EndpointReport } from './endpoint.js'
 import { type Finding, okFinding, problemFinding } from './finding.js'
 
@@ -179,23 +180,6 @@ async function checkLogin({ connection, facts }: ClusterCheckDeps): Promise<Find
     return [login, okFinding('permissions', `${count}, by the roles ${roles.join(', ')}`)]
   } catch (error) {
     return [login, ...findingsForError(error, facts)]
-  }
-}
-
-/**
- * Returns whether authentication is enabled, or undefined if that is unknown. etcd 3.4 has no
- * AuthStatus RPC, so the fallback is to attempt a login and check for the "authentication is not
- * enabled" error.
- */
-async function isAuthEnabled(auth: Connection['auth'], callOptions: { deadlineMs: number }) {
-  try {
-    return (await auth.authStatus(callOptions)).enabled
-  } catch {
-    const rejection = await auth
-      .authenticate({ name: '', password: '' }, callOptions)
-      .catch((error) => error)
-    if (!(rejection instanceof EtcdError)) return undefined
-    return rejection.code !== 'authNotEnabled'
   }
 }
 

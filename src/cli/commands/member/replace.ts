@@ -5,12 +5,13 @@
 
 import type { Connection } from '../../../connection/connect.js'
 import { pause } from '../../../connection/retry.js'
+import type { OtherCluster } from '../../../data/keyspace/source-spec.js'
 import type { Member } from '../../../protocol/etcd/gen/rpc.js'
-import { parseMemberUrl } from '../../../protocol/etcd/member-url.js'
 import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 import { surveyMembers } from '../../framework/endpoints.js'
 import { formatSuggestedCommand } from '../../framework/suggested-command.js'
+import { type NewMember, replacementClientUrls, serverStartArgs } from './start-command.js'
 
 export interface ReplaceOptions {
   /** The decimal ID of the member to replace. */
@@ -55,15 +56,49 @@ export async function replaceMember(ctx: CommandContext, options: ReplaceOptions
     await ctx.print({ kind: 'memberRemove', response: removeResponse, memberId })
     await ctx.print({ kind: 'memberAdd', response: addResponse, name, peerUrls })
   } finally {
-    const id = BigInt(addResponse.member?.ID ?? 0).toString(16)
-    const cluster = formatInitialCluster(addResponse.members, { name, id: addResponse.member?.ID })
-    const startCommand = formatSuggestedCommand(
-      serverStartArgs(oldMember, { name, peerUrlList, cluster }),
-    )
-    const promoteCommand = formatSuggestedCommand(['member', 'promote', id], ctx, { endpoints })
-    ctx.warn(`Start the new member with an empty data directory (add TLS flags if needed):\n`)
-    ctx.warn(`  ${startCommand}\nPromote it once it has caught up:\n  ${promoteCommand}\n`)
+    const clientUrls = replacementClientUrls(oldMember, peerUrlList)
+    const newMember = { id: addResponse.member?.ID ?? '0', name, peerUrls: peerUrlList, clientUrls }
+    printNextSteps(ctx, newMember, { members: addResponse.members, cluster: { endpoints } })
   }
+}
+
+/**
+ * Handles a second run, and returns whether this is one. The new member has no name until it
+ * starts, so after the first run `name` matches no member. The remaining steps are printed again.
+ */
+export async function repeatNextSteps(
+  ctx: CommandContext,
+  { name, memberId, peerUrlList }: ReplaceOptions & { name: string },
+): Promise<boolean> {
+  const { cluster } = await ctx.connect()
+  const { members } = await cluster.memberList({ linearizable: false }, ctx.startCommandTimeout()())
+  const learner = members.find((member) => member.isLearner && member.name === '')
+  const isMember = members.some((member) => member.name === name || member.ID === memberId)
+  if (learner === undefined || isMember) return false
+  const { ID: id, peerURLs: peerUrls } = learner
+  const hexId = BigInt(id).toString(16)
+  if (peerUrlList.some((url) => !peerUrls.includes(url))) {
+    const args = ['member', 'update', hexId, '--peer-urls', peerUrlList.join(',')]
+    const problem = `the learner ${hexId} was already added at ${peerUrls.join(',')}`
+    throw nothingChangedError(`${problem}; to move it, run ${formatSuggestedCommand(args, ctx)}`)
+  }
+  ctx.warn(`Nothing was changed: no member is named ${name}, and the learner ${hexId} `)
+  ctx.warn('has not started.\nThe cluster does not know its client URLs, so check those below.\n')
+  const clientUrls = replacementClientUrls(learner, peerUrls)
+  printNextSteps(ctx, { id, name, peerUrls, clientUrls }, { members })
+  return true
+}
+
+function printNextSteps(
+  ctx: CommandContext,
+  newMember: NewMember,
+  { members, cluster }: { members: readonly Member[]; cluster?: OtherCluster },
+): void {
+  const startCommand = formatSuggestedCommand(serverStartArgs(newMember, members))
+  const promoteArgs = ['member', 'promote', BigInt(newMember.id).toString(16)]
+  const promoteCommand = formatSuggestedCommand(promoteArgs, ctx, cluster)
+  ctx.warn(`Start the new member with an empty data directory (add TLS flags if needed):\n`)
+  ctx.warn(`  ${startCommand}\nPromote it once it has caught up:\n  ${promoteCommand}\n`)
 }
 
 const nothingChangedError = (reason: string): CommandError =>
@@ -110,64 +145,4 @@ async function addLearnerWithRetry(
       await pause(ctx, retryDelayMs, { signal: ctx.signal })
     }
   }
-}
-
-const formatInitialCluster = (
-  members: readonly Member[],
-  newMember: { name: string; id: string | undefined },
-) =>
-  members
-    .flatMap(({ ID, name, peerURLs }) =>
-      peerURLs.map((url) => `${ID === newMember.id ? newMember.name : name}=${url}`),
-    )
-    .join(',')
-
-/**
- * Returns the arguments that start the new member. The flags are the same for `tsctl server` and
- * etcd.
- */
-function serverStartArgs(
-  oldMember: Member,
-  { name, peerUrlList, cluster }: { name: string; peerUrlList: readonly string[]; cluster: string },
-): readonly string[] {
-  const host = urlHost(peerUrlList[0] ?? '')
-  // Clients reach the new member on its new host, at the old member's ports.
-  const clientUrls = oldMember.clientURLs.map((url) => {
-    const { scheme, port } = parseMemberUrl(url)
-    return `${scheme}://${host}${port === '' ? '' : `:${port}`}`
-  })
-  const clients = clientUrls.length > 0 ? clientUrls : [`http://${host}:2379`]
-  return [
-    'server',
-    '--name',
-    name,
-    '--initial-cluster-state',
-    'existing',
-    '--initial-cluster',
-    cluster,
-    '--initial-advertise-peer-urls',
-    peerUrlList.join(','),
-    '--listen-peer-urls',
-    peerUrlList.map(toListenUrl).join(','),
-    '--advertise-client-urls',
-    clients.join(','),
-    '--listen-client-urls',
-    clients.map(toListenUrl).join(','),
-  ]
-}
-
-/** Returns the host of `url`, in brackets if it is an IPv6 address. */
-const urlHost = (url: string): string => {
-  const { host } = parseMemberUrl(url)
-  return host.includes(':') ? `[${host}]` : host
-}
-
-/**
- * Returns the URL to listen on. A server must bind to an IP address, so a host name is replaced
- * with 0.0.0.0.
- */
-const toListenUrl = (url: string): string => {
-  const { scheme, host, port } = parseMemberUrl(url)
-  const isHostName = !/^[\d.]+$/.test(host) && !host.includes(':') && host !== 'localhost'
-  return isHostName ? `${scheme}://0.0.0.0:${port}` : url
 }

@@ -3,6 +3,7 @@
 // such as a point in time of a backup. This module validates the arguments and shows progress;
 // `saveSnapshot` receives the stream, verifies its digest and writes the file.
 import path from 'node:path'
+import type { Connection } from '../../../connection/connect.js'
 import { ConnectionError } from '../../../connection/errors.js'
 import type { SourceSpec } from '../../../data/keyspace/source-spec.js'
 import {
@@ -51,7 +52,10 @@ export const saveCommand = defineCommand({
       return ctx.write(`Snapshot saved at ${file}\nRevision ${revision}\n`)
     }
     const { endpoints } = ctx.globals
-    if (endpoints.length !== 1) {
+    const isFromContext = ctx.settings.all.some(
+      ({ flag, origin }) => flag.key === 'endpoints' && origin === 'context',
+    )
+    if (endpoints.length !== 1 && !isFromContext) {
       const detail = `not multiple [${endpoints.join(' ')}]`
       throw saveError(`snapshot must be requested to one selected node, ${detail}`)
     }
@@ -120,10 +124,16 @@ function streamErrorMessage(error: Error): string {
 const saveError = (message: string, cause?: unknown): CommandError =>
   new CommandError(message, { exitCode: 5, cause })
 
+async function connectToOneMember(ctx: CommandContext): Promise<Connection> {
+  if (ctx.globals.endpoints.length === 1) return ctx.connect()
+  const { chooseHealthyEndpoint } = await import('./choose-endpoint.js')
+  return ctx.connect({ endpoints: [await chooseHealthyEndpoint(ctx)] })
+}
+
 async function saveFromServer(ctx: CommandContext, file: string) {
   const { commandTimeoutMs, isCommandTimeoutSet } = ctx.globals
   const timeout = isCommandTimeoutSet ? { deadlineMs: commandTimeoutMs } : {}
-  const connection = await ctx.connect()
+  const connection = await connectToOneMember(ctx)
   const s3Location = parseObjectLocation(file)
   const isFile = s3Location === undefined && file !== standardOutput
   // `isLent` lets the stream reuse a chunk's buffer for the next chunk. That is safe for a file,

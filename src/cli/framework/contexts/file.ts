@@ -13,7 +13,7 @@
 //
 // The other fields are named after the global flags. Case, `-` and `_` are ignored in field names,
 // so that writing `read-only` for `readOnly` does not silently allow writes. Unknown fields are not
-// an error, because they may come from a newer version.
+// an error, because they may come from a newer version, but a command that writes warns about them.
 import { readFile } from 'node:fs/promises'
 import path from 'node:path'
 import { directoryRanges } from '../../../data/keyspace/key-directory.js'
@@ -39,10 +39,6 @@ export interface Contexts {
    * @throws UsageError if the context does not exist or is invalid
    */
   getContext(name: string, isExplicit: boolean): ClusterContext
-  /**
-   * Returns the fields of a context that this version does not recognize, with their line numbers.
-   */
-  unknownFields(name: string): readonly string[]
 }
 
 /** Normalizes a field name by removing `-` and `_` and converting it to lower case. */
@@ -140,10 +136,6 @@ async function parseContexts(
       const fields = mappingAt(contextsByName[name], ['contexts', name])
       return { name, isExplicit, ...new ContextParser({ document, name, home }).parse(fields) }
     },
-    unknownFields: (name) =>
-      Object.keys(mappingAt(contextsByName[name], ['contexts', name]))
-        .filter((field) => !knownFields.has(normalizeFieldName(field)))
-        .map((field) => `${field} (line ${document.lineOf(['contexts', name, field])})`),
   }
 }
 
@@ -159,7 +151,6 @@ const emptyContexts = (missing: string): Contexts => ({
   getContext(name) {
     throw new UsageError(`no context ${name}: there is no ${missing}`, 1)
   },
-  unknownFields: () => [],
 })
 
 /** Validates the fields of one context and converts them to a `ClusterContext`. */
@@ -201,6 +192,11 @@ class ContextParser {
     const prefixes = read('protect', parseStringList) ?? []
     return {
       values: withSplitUser(values),
+      unknownFields: Object.keys(fields)
+        .filter((field) => !knownFields.has(normalizeFieldName(field)))
+        .map(
+          (field) => `${field} (line ${this.#document.lineOf(['contexts', this.#name, field])})`,
+        ),
       passwordCommand: read('passwordCommand', parseString),
       backupLocation: read('backup', (value) => {
         const location = this.#resolvePath(parseString(value))

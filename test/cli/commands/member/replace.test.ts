@@ -77,6 +77,10 @@ test.for(programs)('replaces a dead member of a %s cluster', async (program, { s
       return `${stdout}`.includes(`:${port},`) || undefined
     })
   }
+  const repeated = await tsctl('member', 'replace', 'm3')
+  expect([repeated.code, repeated.stdout.toString()]).toEqual([0, ''])
+  expect(repeated.stderr).toContain(`--name m3 --initial-cluster-state existing`)
+  expect(lastLine(repeated)).toContain(promote.slice(promote.indexOf('member promote')))
   dir = await mkdtemp(path.join(tmpdir(), 'replaced-'))
   const server = program === 'etcd' ? 'etcd' : `${programArgv().join(' ')} server`
   const env = { PATH: process.env.PATH }

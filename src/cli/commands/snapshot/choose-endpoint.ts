@@ -1,0 +1,49 @@
+// This module chooses the member whose database `snapshot save` stores. As in etcdctl, a user who
+// lists endpoints must list exactly one. A context, however, names all members of its cluster.
+import {
+  detectMixedClusters,
+  type EndpointView,
+  queryEndpoint,
+} from '../../../connection/diagnosis/cluster-view.js'
+import { diagnose } from '../../../connection/diagnosis/diagnosis.js'
+import type { CommandContext } from '../../framework/command.js'
+import { errorMessage } from '../../framework/endpoints.js'
+
+/**
+ * Returns the endpoint of the healthy member that has applied the most, and reports the choice.
+ * @throws Error if there is none, or if the endpoints belong to different clusters
+ */
+export async function chooseHealthyEndpoint(ctx: CommandContext): Promise<string> {
+  const { endpoints, commandTimeoutMs } = ctx.globals
+  // A long --command-timeout is meant for the download, not for a member that hangs.
+  const timeoutMs = Math.min(commandTimeoutMs, statusTimeoutMs)
+  const deps = { open: ctx.connect, clock: ctx.clock, timeoutMs }
+  const views = await Promise.all(endpoints.map((endpoint) => queryEndpoint(endpoint, deps)))
+  const mismatch = detectMixedClusters(views)
+  if (mismatch !== undefined) throw new Error(diagnose(mismatch).cause)
+  const [chosen] = views
+    .filter((view) => findProblem(view) === undefined)
+    .sort((one, other) => appliedIndex(other) - appliedIndex(one))
+  if (chosen === undefined) {
+    const problems = views.map((view) => `${view.endpoint}: ${findProblem(view)}`).join('; ')
+    throw new Error(`no member is healthy (${problems}); name one with --endpoints`)
+  }
+  const memberId = chosen.result?.status.header?.member_id
+  const name = chosen.members.find(({ ID }) => ID === memberId)?.name || 'the member'
+  ctx.warn(`Saving the snapshot of ${name} at ${chosen.endpoint}\n`)
+  return chosen.endpoint
+}
+
+const statusTimeoutMs = 5000
+
+const appliedIndex = ({ result }: EndpointView): number => Number(result?.status.raftAppliedIndex)
+
+/** Returns why a member's data may be unavailable, stale or wrong. A full database is no reason. */
+function findProblem({ result, error }: EndpointView): string | undefined {
+  if (result === undefined) return errorMessage(error)
+  const { leader, isLearner, errors, header } = result.status
+  if (isLearner) return 'it is a learner'
+  if (leader === '0') return 'it has no leader'
+  const ownAlarm = new RegExp(`memberID:\\s*${header?.member_id}\\s+alarm:\\s*CORRUPT`)
+  return errors.some((text) => ownAlarm.test(text)) ? 'it has a CORRUPT alarm' : undefined
+}

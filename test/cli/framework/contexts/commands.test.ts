@@ -1,0 +1,59 @@
+// Tests commands with a context that names several endpoints or has a misspelt field.
+import { mkdir, mkdtemp, rm, stat, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
+import { freePorts } from '../../../support/free-ports.js'
+import { lastLine, run } from '../run.js'
+
+let server: EmbeddedServer
+let folder: string
+
+beforeAll(async () => {
+  server = await startEmbedded({ storage: 'memory' })
+  folder = await mkdtemp(path.join(tmpdir(), 'context-commands-'))
+  const [dead, alsoDead] = (await freePorts(2)).map((port) => `127.0.0.1:${port}`)
+  const contexts = [
+    `  degraded: { endpoints: ['${dead}', '${server.endpoint}'] }`,
+    `  down: { endpoints: ['${dead}', '${alsoDead}'] }`,
+    `  typo: { endpoints: ['${server.endpoint}'], protected: [/orders/] }`,
+  ]
+  await mkdir(path.join(folder, 'tsctl'))
+  await writeFile(path.join(folder, 'tsctl/config.yaml'), `contexts:\n${contexts.join('\n')}\n`)
+})
+afterAll(async () => {
+  await server[Symbol.asyncDispose]()
+  await rm(folder, { recursive: true })
+})
+
+const tsctl = (...args: string[]) =>
+  run(args, { connection: 'real', env: { XDG_CONFIG_HOME: folder } })
+
+test('snapshot save chooses a healthy member of the context and names it', async () => {
+  const file = path.join(folder, 'night.db')
+  const { code, stderr } = await tsctl('--context', 'degraded', 'snapshot', 'save', file)
+  expect([code, stderr]).toEqual([0, `Saving the snapshot of default at ${server.endpoint}\n`])
+  expect((await stat(file)).size).toBeGreaterThan(0)
+})
+
+test('snapshot save fails if no member of the context is healthy', async () => {
+  const result = await tsctl('--context', 'down', 'snapshot', 'save', path.join(folder, 'none.db'))
+  expect([result.code, lastLine(result)]).toEqual([
+    5,
+    expect.stringMatching(/no member is healthy/),
+  ])
+})
+
+test.each([
+  ['--context typo put /orders/1 x', 1],
+  ['--context typo copy /orders /copy', 1],
+  ['--context degraded copy /orders /other --to typo', 1],
+  ['--context typo get /orders/1', 0],
+  ['--context typo ls /orders', 0],
+  ['--context typo del /orders/1', 1],
+])('%s warns %i times about an unknown field', async (line, count) => {
+  const { code, stderr } = await tsctl(...line.split(' '))
+  expect(code, stderr).toBe(0)
+  expect(stderr.split('protected (line 4)').length - 1).toBe(count)
+})

@@ -1,0 +1,100 @@
+// Runs every command that etcdctl lacks once against the installed etcd 3.4, which has fewer RPCs
+// than the bundled server.
+import { mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { table } from '../../src/cli/commands/table.js'
+import { liveRun } from '../cli/framework/live-run.js'
+import { run } from '../cli/framework/run.js'
+import { describeWithEtcd, type RealEtcd, startRealEtcd } from '../support/real-etcd.js'
+import { startWebUiServer } from '../support/web-ui-server.js'
+
+/** The command lines in the order in which they run, with a part of their output. */
+const commands: readonly [line: string, output: string][] = [
+  ['wait app/a', ''],
+  ['ls app', 'a'],
+  ['find app', 'app/a'],
+  ['du', 'app/'],
+  ['history app/a', 'one'],
+  ['export app', '"key":"app/a"'],
+  ['import - --to-prefix imported', '1 written'],
+  ['copy app copied', '1 written'],
+  ['edit app/a', '1 written'],
+  ['diff app --from @2 --exit-code=false', 'app/a'],
+  ['rollback app --from @2', '1 written'],
+  ['env app -- true', ''],
+  ['status', 'healthy'],
+  ['doctor', 'ok'],
+  ['auth can-i read app/a', 'yes'],
+  ['auth who-can read app/a', 'role reader'],
+  ['backup status FOLDER', ''],
+  ['backup verify FOLDER', '0 problems'],
+  ['backup prune FOLDER --keep-for 1d', '0 files'],
+]
+
+/** The commands that the table above omits, with the reason. */
+const omitted: Readonly<Record<string, string>> = {
+  'backup follow': 'it runs before the table',
+  ui: 'it has its own test below',
+  browse: 'it needs a terminal, and makes the same calls as ui',
+  'member replace': 'test/cli/commands/member/replace.test.ts runs it on an etcd cluster',
+  context: 'it contacts no server',
+  server: 'it is a server',
+  run: 'it starts its own server',
+}
+
+test('every command of our own is listed', async () => {
+  const names: string[] = []
+  for (const { name, isTsctlOnly, load } of table) {
+    const node = await load()
+    if (name in omitted) continue
+    if (node.kind !== 'group') names.push(...(isTsctlOnly ? [name] : []))
+    else
+      for (const [child, entry] of Object.entries(node.commands))
+        if (isTsctlOnly || entry.isTsctlOnly) names.push(`${name} ${child}`)
+  }
+  const isRun = (name: string) => commands.some(([line]) => `${line} `.startsWith(`${name} `))
+  expect(names.filter((name) => !(name in omitted) && !isRun(name))).toEqual([])
+})
+
+describeWithEtcd('on etcd', () => {
+  let etcd: RealEtcd
+  let folder: string
+  const env = () => ({
+    ETCDCTL_ENDPOINTS: etcd.endpoint,
+    EDITOR: 'echo two >',
+    PATH: process.env.PATH ?? '',
+  })
+  const tsctl = (line: string) =>
+    run(
+      line.split(' ').map((arg) => arg.replace('FOLDER', folder)),
+      { connection: 'real', env: env(), stdin: '{"a":"1"}' },
+    )
+
+  beforeAll(async () => {
+    etcd = await startRealEtcd()
+    folder = await mkdtemp(path.join(tmpdir(), 'own-commands-'))
+    await tsctl('put app/a one')
+    await tsctl('role add reader')
+    await tsctl('role grant-permission reader read app/ --prefix')
+    const agent = liveRun(['backup', 'follow', folder], env())
+    await agent.waitForOutput(/snapshot/)
+    agent.interrupt()
+    expect(await agent.code, agent.stderr()).toBe(0)
+  })
+  afterAll(async () => {
+    await etcd[Symbol.asyncDispose]()
+    await rm(folder, { recursive: true })
+  })
+
+  test('ui', async () => {
+    await using ui = await startWebUiServer(['ui', '--endpoints', etcd.endpoint])
+    expect(JSON.stringify(await ui.call('access', {}))).toContain('reader')
+  })
+
+  test.each(commands)('%s', async (line, output) => {
+    const { code, stdout, stderr } = await tsctl(line)
+    expect([code, stdout.toString()], stderr).toEqual([0, expect.stringContaining(output)])
+  })
+})
