@@ -47,6 +47,7 @@ import {
   resolveCommand,
   UnknownCommandError,
 } from './framework/resolve-command.js'
+import { escapeForTerminal } from './output/display-text.js'
 
 export type { Io } from './framework/command-run.js'
 
@@ -69,10 +70,13 @@ const flushTimeout = ({ clock }: Io): Promise<void> =>
 
 /** Runs one command line and returns the exit code, after flushing standard output. */
 export async function main(argv: readonly string[], io: Io): Promise<number> {
-  const warn = (text: string): void => {
+  const writeToStderr = (text: string): void => {
     const { stderr } = io
     if ((stderr.writableLength ?? 0) < stderrBufferBytesMax) stderr.write(argToBytes(text))
   }
+  // Messages repeat keys, names and servers' errors, which must not control the terminal.
+  const warn = (text: string): void =>
+    writeToStderr(io.stderr.isTTY ? escapeForTerminal(text) : text)
   const output: OutputState = { writer: createOutputWriter(io.stdout), warn, isDebug: false }
   const flush = async (): Promise<void> => {
     const { writer } = output
@@ -96,7 +100,8 @@ export async function main(argv: readonly string[], io: Io): Promise<number> {
     await flush().catch(() => undefined)
     const isInteractive = io.stderr.isTTY === true && program.name === 'tsctl'
     const text = await formatError(error, argv, program, { ...output, isInteractive })
-    warn(isInteractive ? await colorizeError(text, io, output) : text)
+    if (isInteractive) writeToStderr(await colorizeError(escapeForTerminal(text), io, output))
+    else warn(text)
     return exitCode(error)
   }
 }

@@ -11,14 +11,13 @@ import {
   defineCommand,
   UsageError,
 } from '../framework/command.js'
-import { expandCommandPlaceholders } from '../framework/explain-error.js'
 import { parseShortDurationMs } from '../framework/flag-values.js'
 import { parseSourceFlag, resolveContextName, withSource } from '../framework/sources.js'
 import type { Column } from '../output/column.js'
 import { checkCluster } from './doctor/cluster.js'
 import { checkEndpoint } from './doctor/endpoint.js'
 import { checkFiles } from './doctor/files.js'
-import { type Finding, okFileFinding, problemFinding } from './doctor/finding.js'
+import { type Finding, okFileFinding, problemFinding, withRemedy } from './doctor/finding.js'
 import { checkMember, getUpgradeAdvice } from './doctor/member.js'
 import { checkStoredTypes } from './doctor/stored-types.js'
 
@@ -52,21 +51,16 @@ export const doctorCommand = defineCommand({
   },
   async run(ctx, options) {
     const { strict, from, timeoutMs } = options
-    const pendingFindings =
-      from === undefined ? runAllChecks(ctx, timeoutMs) : checkSource(ctx, from)
-    const findings = (await pendingFindings).map((finding: FindingRow): FindingRow => {
-      const { remedy } = finding
-      return remedy === undefined
-        ? finding
-        : { ...finding, remedy: expandCommandPlaceholders(remedy, ctx) }
-    })
+    const findings: readonly FindingRow[] = await (from === undefined
+      ? runAllChecks(ctx, timeoutMs)
+      : checkSource(ctx, from))
     const paint = await ctx.loadPaint()
     await ctx.printRows(columns, [findings], (out, row) => {
       const { step, endpoint = '', result, seen, remedy } = row
       const mentionsEndpoint = seen.includes(endpoint.replace(/^https?:\/\//, ''))
       const endpointPrefix = mentionsEndpoint ? '' : `${endpoint}: `
       const label = paint(resultStyles[result], resultLabels[result].padEnd(8))
-      out.text(`${label} ${step.padEnd(14)} ${endpointPrefix}${seen}\n`)
+      out.styled(label).text(` ${step.padEnd(14)} ${endpointPrefix}${seen}\n`)
       if (remedy !== undefined) out.text(`${' '.repeat(24)}${remedy}\n`)
     })
     const count = (result: Finding['result']): number =>
@@ -105,6 +99,13 @@ const formatCount = (count: number, noun: string): string =>
 export async function runAllChecks(
   ctx: CommandContext,
   timeoutMs = defaultTimeoutMs,
+): Promise<readonly Finding[]> {
+  return (await collectFindings(ctx, timeoutMs)).map((finding) => withRemedy(finding, ctx))
+}
+
+async function collectFindings(
+  ctx: CommandContext,
+  timeoutMs: number,
 ): Promise<readonly Finding[]> {
   const probeDeps = { open: ctx.connect, clock: ctx.clock, timeoutMs }
   const endpoints = await ctx.endpoints()

@@ -1,8 +1,9 @@
 // This module lists the commands that are available when the CLI is invoked as etcdutl. None of
 // them needs a server.
-import { type CommandEntry, helpSections } from '../framework/resolve-command.js'
+import type { CommandEntry } from '../framework/resolve-command.js'
 
-const [, , maintenance, , , utility] = helpSections
+const maintenance = 'Cluster maintenance commands'
+const utility = 'Utility commands'
 
 export const etcdutlTable: readonly CommandEntry[] = [
   {

@@ -15,6 +15,7 @@ import type { Source } from '../../data/keyspace/source.js'
 import { argToBytes, defineCommand, UsageError } from '../framework/command.js'
 import { parseLocalPath, ValueError } from '../framework/flag-values.js'
 import { fromFlagHelp, parseSeparator, parseSourceFlag, withSource } from '../framework/sources.js'
+import { escapeForTerminal } from '../output/display-text.js'
 import { formatJson, type Value } from '../output/value.js'
 
 export const exportCommand = defineCommand({
@@ -101,7 +102,9 @@ export const exportCommand = defineCommand({
       await ctx.write(encoder.header(header))
       let writtenCount = 0
       for await (const batch of rows) {
-        await ctx.write(batch.map((row) => encoder.row(row)).join(''))
+        const text = batch.map((row) => encoder.row(row)).join('')
+        // The env format has no escapes of its own for control characters.
+        await ctx.write(ctx.terminalWidth === undefined ? text : escapeForTerminal(text))
         writtenCount += batch.length
       }
       await ctx.write(encoder.end(writtenCount))

@@ -112,7 +112,7 @@ export const historyCommand = defineCommand({
             out.text(indent(decoding.renderText(value, key)))
           const versions = { key, before: previousKv?.value, after: isPut ? value : undefined }
           for (const line of diff?.(versions) ?? []) {
-            out.text(`    ${paintDiffLine(paint, line)}\n`)
+            out.styled(`    ${paintDiffLine(paint, line)}\n`)
           }
         },
       )

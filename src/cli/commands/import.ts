@@ -8,9 +8,17 @@ import {
   createExportSource,
   type ExportSource,
 } from '../../data/keyspace/export-source.js'
-import { destinationPrefix, directoryRanges } from '../../data/keyspace/key-directory.js'
+import {
+  destinationPrefix,
+  directoryRanges,
+  type KeyDirectory,
+} from '../../data/keyspace/key-directory.js'
 import { batchKeysMax, createKeyValue, decodeKeyValues } from '../../data/keyspace/key-values.js'
-import { openExport, openExportFromBuffer } from '../../data/keyspace/open-export.js'
+import {
+  type ClosableText,
+  openExport,
+  openExportFromBuffer,
+} from '../../data/keyspace/open-export.js'
 import {
   type DesiredSource,
   type PlanItem,
@@ -31,6 +39,7 @@ import {
 } from '../framework/execute-plan.js'
 import { decodeTextFile } from '../framework/file-text.js'
 import { parseSeparator, withSource } from '../framework/sources.js'
+import { destinationDirectory, keyBelow } from './import/destination.js'
 import type { ImportEntry } from './import/document.js'
 
 export interface ImportOptions extends PlanFlags {
@@ -128,10 +137,14 @@ async function findFirstKeyRange(
 async function openInput(ctx: CommandContext, options: ImportOptions): Promise<ExportSource> {
   const { file, prune } = options
   const separator = parseSeparator(options.separator)
+  const toPrefix = argToBytes(options.toPrefix ?? '')
   const name = file === '-' ? 'standard input' : file
   const pipedBytes = await readIfPipe(ctx, file)
   // --prune requires an export, because only an export records that it is complete.
-  const openOtherFormat = prune ? undefined : (await import('./import/json-lines.js')).openJsonLines
+  const openOtherFormat = prune
+    ? undefined
+    : async (text: ClosableText) =>
+        (await import('./import/json-lines.js')).openJsonLines(text, toPrefix)
   const exportFile =
     pipedBytes === undefined
       ? await openExport(file, { files: ctx.files, mayLackFiles: !prune, openOtherFormat })
@@ -150,7 +163,9 @@ async function openInput(ctx: CommandContext, options: ImportOptions): Promise<E
   }
   const { parseEntries } = await import('./import/entries.js')
   const entries = await parseEntries(text, { file: name, separator: options.separator })
-  return createInMemoryExport(name, entries, separator)
+  const directory = destinationDirectory(toPrefix, separator)
+  const relocated = entries.map((entry) => ({ ...entry, key: keyBelow(directory, entry.key) }))
+  return createInMemoryExport(name, relocated, directory)
 }
 
 /**
@@ -171,12 +186,12 @@ async function readIfPipe(ctx: CommandContext, file: string): Promise<Buffer | u
 function createInMemoryExport(
   name: string,
   entries: ImportEntry[],
-  separator: Buffer,
+  directory: KeyDirectory,
 ): ExportSource {
   const messages = encodeSortedBatches(entries, name)
   return createExportSource({
     name,
-    directory: { prefix: Buffer.alloc(0), separator },
+    directory,
     revision: 0,
     keyCount: entries.length,
     ttls: new Map(),

@@ -53,7 +53,7 @@ export const lsCommand = defineCommand({
           if (keyCount !== undefined) out.text(`${String(keyCount).padStart(8)} `)
           out.text('  '.repeat(depth - 1))
           if (isDirectory)
-            out.text(styleStart).keyOrValue(path.subarray(nameOffset)).text(`${styleEnd}\n`)
+            out.styled(styleStart).keyOrValue(path.subarray(nameOffset)).styled(`${styleEnd}\n`)
           else out.line(path.subarray(nameOffset))
         },
       )

@@ -1,7 +1,9 @@
 // This module computes the shell completion candidates for the last argument of a command line.
 // Commands and flags come from the same declarations that the parser and help use, so completion
 // never suggests one that does not exist.
+
 import { Command } from 'commander'
+import { ownValue } from '../../platform/own-value.js'
 import { globalFlags } from './global-flags.js'
 import type { Flag } from './parse.js'
 import { declareProgramFlags, type ProgramName } from './program.js'
@@ -128,7 +130,9 @@ function flagValueCandidates(
 ): Completions['candidates'] {
   if (flag === 'context') return 'contexts'
   if (flag === 'from' || flag === 'to') return 'sources'
-  return toCandidates(flagChoicesByCommand[command]?.[flag] ?? flagChoices[flag])
+  return toCandidates(
+    ownValue(flagChoicesByCommand[command] ?? {}, flag) ?? ownValue(flagChoices, flag),
+  )
 }
 
 function flagCandidates({ program, group, node, flags }: ResolvedCommand): readonly Candidate[] {

@@ -65,7 +65,7 @@ export async function explainError(error: unknown, ctx: CommandContext): Promise
   const lines = [
     ...new Set(
       detailedSymptoms.map((symptom) =>
-        expandCommandPlaceholders(formatExplanation(symptom, quoteForLocalShell), ctx),
+        formatExplanation(withCommandFacts(symptom, ctx), quoteForLocalShell),
       ),
     ),
   ]
@@ -156,15 +156,24 @@ const endpointSymptoms = (
   views.flatMap(({ endpoint: where, error }) => diagnoseError(error, { ...facts, where }))
 
 /**
- * Replaces the placeholders in a suggested remedy with the start of a tsctl command line for this
- * cluster. {tsctl} runs as the current user, {root} as root, and {anyone} without a user.
+ * Adds the facts that stand for the start of a tsctl command line for this cluster: {tsctl} runs as
+ * the current user, {root} as root, and {anyone} without a user. All placeholders are then replaced
+ * in one pass, so a key or name that contains `{root}` stays as it is.
  */
-export function expandCommandPlaceholders(text: string, ctx: CommandContext): string {
-  return text
-    .replaceAll('{tsctl}', () => formatSuggestedCommand([], ctx))
-    .replaceAll('{root}', () => formatSuggestedCommand([], settingsAsUser('root', ctx)))
-    .replaceAll('{anyone}', () => formatSuggestedCommand([], settingsAsUser('', ctx)))
+export function withCommandFacts(observation: Observation, ctx: CommandContext): Observation {
+  const root = rootCommand(ctx)
+  const facts = {
+    tsctl: formatSuggestedCommand([], ctx),
+    root,
+    anyone: formatSuggestedCommand([], settingsAsUser('', ctx)),
+    grant: `${root} role grant-permission ROLE readwrite KEY`,
+    ...observation.facts,
+  }
+  return { ...observation, facts }
 }
+
+const rootCommand = (ctx: CommandContext): string =>
+  formatSuggestedCommand([], settingsAsUser('root', ctx))
 
 /** Returns the settings of the same cluster with a different user. */
 function settingsAsUser(
@@ -185,8 +194,9 @@ async function withGrantCommand(symptom: Observation, ctx: CommandContext): Prom
   const keys = [key, ...(end === undefined ? [] : [end])].map(quoteForLocalShell).join(' ')
   const facts = { ...symptom.facts, what: `${kind === 'read' ? kind : 'write'} ${keys}` }
   const role = await fetchFirstRole(user, ctx).catch(() => undefined)
+  const root = rootCommand(ctx)
   const grantCommand = (roleName: string): string =>
-    `{root} role grant-permission ${quoteForLocalShell(roleName)} ${kind} ${keys}`
+    `${root} role grant-permission ${quoteForLocalShell(roleName)} ${kind} ${keys}`
   if (role !== undefined) {
     return {
       ...symptom,
@@ -194,7 +204,7 @@ async function withGrantCommand(symptom: Observation, ctx: CommandContext): Prom
     }
   }
   const name = quoteForLocalShell(user)
-  const createRoleCommand = `{root} role add ${name} && {root} user grant-role ${name} ${name}`
+  const createRoleCommand = `${root} role add ${name} && ${root} user grant-role ${name} ${name}`
   const whom = `through a new role, ${user}`
   return {
     ...symptom,

@@ -25,6 +25,8 @@ export function decodeTextFile(content: Buffer, file: string): string {
     // TextDecoder strips a leading byte-order mark.
     return new TextDecoder(encoding?.encoding ?? 'utf-8', { fatal: true }).decode(content)
   } catch {
+    if (encoding !== undefined)
+      throw new UsageError(`${file} is not valid UTF-16: it is truncated or damaged`, 1)
     const line = firstInvalidLine(content)
     const reason = `it seems to use a legacy code page (see line ${line})`
     throw new UsageError(`${file} is not UTF-8 text: ${reason}; save it as UTF-8`, 1)

@@ -2,6 +2,7 @@
 // mean this?" suggestions, and a pointer to help. It is loaded only after such an error. When the
 // CLI is invoked as etcdctl or etcdutl, it prints what they print: the full usage, and no
 // suggestions based on other tools.
+import { ownValue } from '../../platform/own-value.js'
 import { goQuote } from './command.js'
 import { formatUsage } from './help.js'
 import type { ParseError } from './parse.js'
@@ -86,7 +87,7 @@ export async function formatCommandLineError(
     const { commandName: input, group } = error
     if (group !== undefined) return formatUnknownSubcommand(input, group, name)
     const suggestions =
-      (isTsctl && foreignCommands[input.toLowerCase()]) || similarCommands(input, table)
+      (isTsctl && ownValue(foreignCommands, input.toLowerCase())) || similarCommands(input, table)
     const errorLine = `Error: unknown command ${goQuote(input)} for "${name}"\n`
     return `${errorLine}${formatSuggestions(suggestions)}Run '${name} --help' for usage.\n`
   }
@@ -146,7 +147,7 @@ const isSimilar = (input: string, name: string): boolean =>
  */
 function similarFlags(input: string, { flags }: ResolvedCommand): string[] {
   const names = flags.map(({ name }) => name)
-  const equivalent = foreignFlags[input]
+  const equivalent = ownValue(foreignFlags, input)
   if (equivalent !== undefined && names.includes(equivalent)) return [`--${equivalent}`]
   const lowercase = input.toLowerCase()
   const distances = names.map((name) => editDistance(lowercase, name))

@@ -56,6 +56,6 @@ const valueColumn = (name: 'before' | 'after', decode?: Decode): Column<ValueCha
 export const createChangeWriter =
   (diff: ValueDiff | undefined, paint: Paint) =>
   (out: OutputBuffer, change: ValueChange): void => {
-    out.text(`${paintDiffLine(paint, changeMark(change))} `).line(change.key)
-    for (const line of diff?.(change) ?? []) out.text(`    ${paintDiffLine(paint, line)}\n`)
+    out.styled(`${paintDiffLine(paint, changeMark(change))} `).line(change.key)
+    for (const line of diff?.(change) ?? []) out.styled(`    ${paintDiffLine(paint, line)}\n`)
   }

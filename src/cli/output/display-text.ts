@@ -39,6 +39,12 @@ export const escapeControlCharacters = (text: string): string =>
     quoteGoString(character).slice(1, -1),
   )
 
+const terminalControlPattern = new RegExp(`(?!\\t|\\r\\n)${controlPattern.source}`, 'g')
+
+/** Like `escapeControlCharacters`, but keeps tabs and Windows line ends, which are only layout. */
+export const escapeForTerminal = (text: string): string =>
+  text.replace(terminalControlPattern, escapeControlCharacters)
+
 /** Returns the start of a value on one line. Only the first `maxBytes` bytes are examined. */
 export function previewText(value: Uint8Array, maxBytes: number): string {
   let end = maxBytes

@@ -2,7 +2,7 @@
 //
 // It holds bytes rather than a string, because keys and values need not be valid UTF-8. The buffer
 // doubles when it is full, so n bytes of output cost at most 2n bytes of copying.
-import { displayText } from './display-text.js'
+import { displayText, escapeForTerminal } from './display-text.js'
 
 const initialBytes = 512
 const lineFeed = 0x0a
@@ -11,7 +11,10 @@ const maxLoopCopyBytes = 128
 
 export interface OutputBufferOptions {
   hex: boolean
-  /** Whether a key or value that is not printable is quoted, for display to an interactive user. */
+  /**
+   * Whether the output is for a terminal: a key or value that is not printable is quoted, and
+   * control characters in other text are escaped.
+   */
   quotesUnprintable?: boolean | undefined
   /** For --decode: renders a stored value as one or more lines, each ending with a newline. */
   decodedText?: ValueRenderer | undefined
@@ -37,7 +40,13 @@ export class OutputBuffer {
     return this.#sizeBytes
   }
 
+  /** Appends text, which may contain names and values from the cluster. */
   text(text: string): this {
+    return this.styled(this.#quotesUnprintable ? escapeForTerminal(text) : text)
+  }
+
+  /** Appends text with color sequences. The caller must have escaped what came from elsewhere. */
+  styled(text: string): this {
     // A UTF-16 code unit never takes more than three bytes in UTF-8.
     this.#reserve(text.length * 3)
     this.#sizeBytes += this.#buffer.write(text, this.#sizeBytes)

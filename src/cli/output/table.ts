@@ -151,7 +151,7 @@ export async function createTableRowFormat(settings: FormatSettings): Promise<Ro
         const chunks = isTooWide
           ? formatRecords(tableText, appearance, terminal)
           : drawTable(tableText, appearance)
-        for (const chunk of chunks) out.text(chunk)
+        for (const chunk of chunks) out.styled(chunk)
       },
     }
   }

@@ -267,8 +267,12 @@ export function parseJsonLine(
   } catch {
     // Invalid JSON is rejected by the `throw` below.
   }
+  if (/^\s*(#|\/\/)/.test(text)) throw lineError(name, line, 'JSON Lines cannot have comments')
+  if (/\}\r\{/.test(text)) throw lineError(name, line, carriageReturnMessage)
   throw lineError(name, line, 'it is not a JSON object')
 }
+
+export const carriageReturnMessage = 'the lines end with CR alone; convert them to LF or CRLF'
 
 /**
  * Returns `row` if it is an export header of a supported version, and throws SourceError otherwise.

@@ -86,7 +86,7 @@ async function detectAndOpen(
     return detectAndOpen(await convertToUtf8(text, encoding), openOtherFormat)
   const startText = start.toString('utf8', 0, size)
   if (/^\ufeff?\s*\{\s*"tsctlExport"/.test(startText)) return openExportFile(text, readJsonRows)
-  if (!/^\ufeff?(---\s+|#.*\n)*tsctlExport:/.test(startText)) return openOtherFormat?.(text)
+  if (!/^\ufeff?(\s|---\s|#.*[\r\n])*tsctlExport:/.test(startText)) return openOtherFormat?.(text)
   const { readYamlRows } = await import('./yaml-rows.js')
   return openExportFile(text, readYamlRows)
 }
@@ -100,12 +100,16 @@ const gzipMagic = Buffer.of(0x1f, 0x8b)
 const utf16Encodings: Readonly<Record<string, string>> = { fffe: 'utf-16le', feff: 'utf-16be' }
 
 async function convertToUtf8(text: ClosableText, encoding: string): Promise<ClosableText> {
-  const decoder = new TextDecoder(encoding)
+  const decoder = new TextDecoder(encoding, { fatal: true })
   const parts: Buffer[] = []
   const chunk = Buffer.alloc(chunkBytes)
   for (let offset = 0; ; ) {
     const size = await text.read(chunk, offset)
-    parts.push(Buffer.from(decoder.decode(chunk.subarray(0, size), { stream: size > 0 })))
+    try {
+      parts.push(Buffer.from(decoder.decode(chunk.subarray(0, size), { stream: size > 0 })))
+    } catch {
+      throw new SourceError(`${text.name} is not valid UTF-16: it is truncated or damaged`)
+    }
     if (size === 0) return { ...text, ...textFromBuffer(text.name, Buffer.concat(parts)) }
     offset += size
   }

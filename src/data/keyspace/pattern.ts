@@ -57,12 +57,27 @@ export function compileRegex(text: string): Pattern {
 }
 
 /**
- * Returns a matcher whose running time is bounded. An expression without `*`, `+` or `{` is left to
- * the JavaScript engine, which is the fastest.
+ * Returns a matcher whose running time is bounded. An expression without repetitions and with few
+ * choices is left to the JavaScript engine, which is the fastest.
  */
 function withBoundedTime(expression: RegExp): Pattern {
-  if (!/[*+{]/.test(expression.source)) return expression
+  const { source } = expression
+  if (!/[*+{]/.test(source) && countPaths(source) <= simplePathsMax) return expression
   return compileLinearPattern(expression) ?? withLengthLimit(expression)
+}
+
+const simplePathsMax = 256
+
+/**
+ * Estimates the number of paths through an expression without its repetitions. Each `?` doubles
+ * them, and each run of alternatives multiplies them by its length.
+ */
+function countPaths(source: string): number {
+  const syntax = source.replace(/\\./gs, '').replaceAll('(?', '(')
+  const optionalCount = syntax.split('?').length - 1
+  return syntax
+    .split(/[()]/)
+    .reduce((paths, run) => paths * run.split('|').length, 2 ** optionalCount)
 }
 
 /**
@@ -76,15 +91,16 @@ function withLengthLimit(expression: RegExp): Pattern {
   const { source } = expression
   const repetitions = source.match(/[*+]|,\}/g)?.length ?? 0
   const isNested = /[*+}].*\)[*+{]/s.test(source)
+  const paths = countPaths(source)
   return {
     test(text) {
       const { length } = text
       // Each repetition may end at any position, and nested repetitions double the number of paths
       // with each character.
-      const steps = isNested ? 2 ** length : length ** (repetitions + 1)
+      const steps = isNested ? 2 ** length : paths * length ** (repetitions + 1)
       if (steps <= stepsMax) return expression.test(text)
       const problem = `a search with (?…) or \\1 takes too long on a text of ${length} characters`
-      throw new SourceError(`${problem}: remove these, or use fewer * and +`)
+      throw new SourceError(`${problem}: remove these, or use fewer *, + and ?`)
     },
   }
 }

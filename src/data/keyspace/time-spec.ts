@@ -29,10 +29,17 @@ export function parseTime(text: string, now: number): number {
   if (hour !== undefined) {
     const today = new Date(now)
     const timeOfDay = [Number(hour), Number(minute), Number(second)]
-    const onDay = (day: number): number =>
-      localTimestamp(text, [today.getFullYear(), today.getMonth() + 1, day, ...timeOfDay])
-    const time = onDay(today.getDate())
-    return time <= now ? time : onDay(today.getDate() - 1)
+    const daysAgo = (days: number): number => {
+      const date = new Date(today.getFullYear(), today.getMonth(), today.getDate() - days, 12)
+      return localTimestamp(text, [
+        date.getFullYear(),
+        date.getMonth() + 1,
+        date.getDate(),
+        ...timeOfDay,
+      ])
+    }
+    const time = daysAgo(0)
+    return time <= now ? time : daysAgo(1)
   }
   const [, ...fields] = datePattern.exec(text) ?? []
   const zone = fields[6]
@@ -54,9 +61,8 @@ function parseZoneOffsetMs(zone: string): number {
 function utcTimestamp(text: string, numbers: readonly number[]): number {
   const [year = 0, month = 1, day = 1, hour = 0, minute = 0, second = 0] = numbers
   const time = Date.UTC(year, month - 1, day, hour, minute) + Math.round(second * 1000)
-  // Day 0 is allowed: on the first of a month, `parseTime` passes it to mean yesterday.
   const isValidTime = hour < 24 && minute < 60 && second < 60
-  const isValidDay = day === 0 || new Date(time).getUTCDate() === day
+  const isValidDay = new Date(time).getUTCDate() === day
   if (isValidTime && isValidDay && month >= 1 && month <= 12) return time
   throw new SourceError(`there is no time ${text}`)
 }

@@ -9,7 +9,13 @@
 //         - 1                 part of the value, not an item
 //     end: 1                  the trailer
 import { parse, YAMLParseError } from 'yaml'
-import { lineError, type ReadRows, type RowBatch, type RowFields } from './export-file.js'
+import {
+  carriageReturnMessage,
+  lineError,
+  type ReadRows,
+  type RowBatch,
+  type RowFields,
+} from './export-file.js'
 import { type LinePosition, readLines } from './text-lines.js'
 
 /**
@@ -37,7 +43,9 @@ export const readYamlRows: ReadRows = async function* (text, from) {
   let itemPattern = /^( *)- /
   for await (const { lines, ...position } of readLines(text, from)) {
     let { offset, line } = position
-    for (const lineText of lines) {
+    for (const rawLine of lines) {
+      const lineText = rawLine.endsWith('\r') ? rawLine.slice(0, -1) : rawLine
+      if (line === 1 && lineText.includes('\r')) throw lineError(name, line, carriageReturnMessage)
       const isTopLevelField = /^[^\s#-]/.test(lineText)
       const isItem = isInList && !isTopLevelField && itemPattern.test(lineText)
       const isListStart = isTopLevelField && /^keys:\s*(\[\]\s*)?(#.*)?$/.test(lineText)
@@ -51,7 +59,7 @@ export const readYamlRows: ReadRows = async function* (text, from) {
         chunk.itemLines.push(line)
       }
       chunk.lines.push(isListStart ? '' : lineText)
-      offset += Buffer.byteLength(lineText) + 1
+      offset += Buffer.byteLength(rawLine) + 1
       line++
     }
   }
@@ -61,7 +69,7 @@ export const readYamlRows: ReadRows = async function* (text, from) {
 function parseChunk({ position, lines, itemLines }: YamlChunk, name: string): RowBatch {
   let value: unknown
   try {
-    value = parse(lines.join('\n'))
+    value = parse(`${lines.join('\n')}\n`)
   } catch (error) {
     if (!(error instanceof YAMLParseError)) throw error
     const line = position.line - 1 + (error.linePos?.[0].line ?? 1)

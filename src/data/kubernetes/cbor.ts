@@ -82,9 +82,9 @@ class CborReader {
     if (additionalInfo === 22 || additionalInfo === 23) return null
     const offset = this.#offset
     this.#offset += additionalInfo === 25 ? 2 : additionalInfo === 26 ? 4 : 8
-    if (additionalInfo === 25) return decodeFloat16(this.#view.getUint16(offset))
-    if (additionalInfo === 26) return this.#view.getFloat32(offset)
-    if (additionalInfo === 27) return this.#view.getFloat64(offset)
+    if (additionalInfo === 25) return requireFinite(decodeFloat16(this.#view.getUint16(offset)))
+    if (additionalInfo === 26) return requireFinite(this.#view.getFloat32(offset))
+    if (additionalInfo === 27) return requireFinite(this.#view.getFloat64(offset))
     throw new RangeError(`CBOR has no simple value ${additionalInfo}`)
   }
 
@@ -112,9 +112,16 @@ function toNumberIfSafe(value: bigint): Json {
   return Number.isSafeInteger(number) ? number : value
 }
 
+/** Kubernetes rejects infinities and NaN, because JSON cannot represent them. */
+function requireFinite(number: number): number {
+  if (Number.isFinite(number)) return number
+  throw new RangeError(`${number} is not a JSON number`)
+}
+
 /** Decodes a half-precision float: a sign bit, five exponent bits and ten fraction bits. */
 function decodeFloat16(bits: number): number {
   const [sign, exponent, fraction] = [bits >> 15 ? -1 : 1, (bits >> 10) & 0x1f, bits & 0x3ff]
   if (exponent === 0) return sign * fraction * 2 ** -24
+  if (exponent === 0x1f) return fraction === 0 ? sign * Number.POSITIVE_INFINITY : Number.NaN
   return sign * (1 + fraction / 1024) * 2 ** (exponent - 15)
 }

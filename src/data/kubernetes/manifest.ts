@@ -1,6 +1,7 @@
 // This module turns a stored Kubernetes object into a manifest for `kubectl apply`. It removes the
 // fields that the API server and the controllers write, which would be rejected or would tie the
 // new object to objects that no longer exist.
+import { ownValue } from '../../platform/own-value.js'
 import type { Json } from './json.js'
 
 type JsonObject = { readonly [name: string]: Json }
@@ -37,7 +38,7 @@ export function toManifest(object: JsonObject): JsonObject {
     ['metadata'],
     (metadata) => omit(metadata, serverFields),
   )
-  return (cleanersByKind[String(object.kind)] ?? ((unchanged) => unchanged))(manifest)
+  return (ownValue(cleanersByKind, String(object.kind)) ?? ((unchanged) => unchanged))(manifest)
 }
 
 /**

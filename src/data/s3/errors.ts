@@ -1,5 +1,6 @@
 // This module converts failed S3 responses into errors that explain to the operator what is wrong
 // and how to fix it.
+import { ownValue } from '../../platform/own-value.js'
 
 /**
  * An S3 failure. `code` is a file system code such as ENOENT, EEXIST or ENOSPC where one applies,
@@ -64,7 +65,7 @@ export function toBucketError(failure: S3Failure): BucketError {
     return new BucketError(text, { code: 'EAGAIN', isTransient: true })
   }
   const cause = new Error(`${host} answers ${details}`)
-  const formatMessage = messagesByCode[code] ?? messagesByCode[status]
+  const formatMessage = ownValue(messagesByCode, code) ?? messagesByCode[status]
   const text = formatMessage === undefined ? `${bucket}: ${cause.message}` : formatMessage(failure)
   const isTransient = code === 'ExpiredToken' && failure.hasRenewableCredentials === true
   return new BucketError(text, { code: code || String(status), cause, isTransient })

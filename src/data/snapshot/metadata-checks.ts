@@ -1,5 +1,6 @@
 // This module validates the items in the metadata buckets of an etcd database, which are all
 // buckets other than `key`.
+import { ownValue } from '../../platform/own-value.js'
 import * as schema from '../../storage/schema.js'
 
 const metaChecks: [Buffer, (value: Buffer) => boolean][] = [
@@ -44,7 +45,7 @@ export function findMetadataProblem(
   key: Buffer,
   value: Buffer,
 ): string | undefined {
-  const isValid = checksByBucket[bucket]
+  const isValid = ownValue(checksByBucket, bucket)
   if (isValid === undefined || isValid(key, value)) return undefined
   const keyText = /^[ -~]+$/.test(key.toString('latin1')) ? key.toString() : key.toString('hex')
   return `${bucket} has an item that does not decode: ${keyText}`

@@ -1,8 +1,10 @@
 // This module routes the non-gRPC HTTP requests on the client port: health checks, Prometheus
 // metrics, /version, /debug/vars and the JSON gateway.
+
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Duplex } from 'node:stream'
 import type { Clock } from '../../platform/clock.js'
+import { ownValue } from '../../platform/own-value.js'
 import { clusterVersion, etcdVersion } from '../../protocol/etcd/version.js'
 import { readOpenFileLimit } from '../../protocol/grpc/server/connection-limiter.js'
 import { type Handler, identifyPeer } from '../../protocol/grpc/server/server.js'
@@ -165,7 +167,7 @@ function findRoute(pathname: string): RouteHandler | undefined {
   if (isProbePath(pathname)) {
     return ({ service, noteCheck }, url) => buildProbeReply(service, url, noteCheck)
   }
-  return Object.hasOwn(routes, pathname) ? routes[pathname] : undefined
+  return ownValue(routes, pathname)
 }
 
 const routes: Readonly<Record<string, RouteHandler>> = {

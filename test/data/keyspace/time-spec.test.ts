@@ -65,3 +65,7 @@ test.each(['1800', 'home.db', '10.0.0.7:2379', '20', 'm', '5x'])(
     expect(isTimeSpec(text)).toBe(false)
   },
 )
+
+test.each(['2026-12-00', '2026-12-00T10:00Z'])('rejects day zero in %s', (text) => {
+  expect(() => parseTime(text, 0)).toThrow(`there is no time ${text}`)
+})

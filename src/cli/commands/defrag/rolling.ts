@@ -12,6 +12,7 @@ import type { MemberView } from '../../../connection/diagnosis/cluster-view.js'
 import { formatGoDuration } from '../../../protocol/etcd/duration.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 import { errorMessage, surveyMembers, withEndpoint } from '../../framework/endpoints.js'
+import { escapeControlCharacters } from '../../output/display-text.js'
 import { humanSize } from '../../output/numbers.js'
 
 /** How long to wait for a member to catch up, or for all members to recognize a new leader. */
@@ -51,7 +52,8 @@ export async function runRollingDefrag(ctx: CommandContext): Promise<void> {
 const pollMembers = (ctx: CommandContext): Promise<readonly MemberView[]> =>
   surveyMembers(ctx, { timeoutMs: ctx.globals.commandTimeoutMs })
 
-const memberName = ({ member: { name, ID } }: MemberView): string => name || BigInt(ID).toString(16)
+const memberName = ({ member: { name, ID } }: MemberView): string =>
+  escapeControlCharacters(name) || BigInt(ID).toString(16)
 
 function checkHealthy(views: readonly MemberView[]): void {
   const unhealthy = views.find((view) => !isHealthy(view))

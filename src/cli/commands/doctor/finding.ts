@@ -7,6 +7,8 @@ import {
   type Observation,
   type Symptom,
 } from '../../../connection/diagnosis/diagnosis.js'
+import type { CommandContext } from '../../framework/command.js'
+import { withCommandFacts } from '../../framework/explain-error.js'
 import { quoteForLocalShell } from '../../framework/suggested-command.js'
 
 export interface Finding {
@@ -19,6 +21,8 @@ export interface Finding {
   /** A description of what the check observed. */
   readonly seen: string
   readonly remedy?: string
+  /** The problem, from which `withRemedy` derives the remedy. */
+  readonly observation?: Observation
 }
 
 export const okFinding = (step: DiagnosisStep, description: string, endpoint = ''): Finding => ({
@@ -28,17 +32,18 @@ export const okFinding = (step: DiagnosisStep, description: string, endpoint = '
   seen: description,
 })
 
-/** Converts an observed problem to a warning or a failure, with its cause and remedy. */
+/** Converts an observed problem to a warning or a failure, with its cause. */
 export function problemFinding(observation: Observation, endpoint = ''): Finding {
-  const {
-    step,
-    symptom: problem,
-    cause: description,
-    remedy,
-    isWarning,
-  } = diagnose(observation, quoteForLocalShell)
+  const { step, symptom: problem, cause: description, isWarning } = diagnose(observation)
   const result = isWarning || observation.isTolerated ? 'warning' : 'failure'
-  return { step, endpoint, result, problem, seen: description, remedy }
+  return { step, endpoint, result, problem, seen: description, observation }
+}
+
+/** Adds the remedy for a finding's problem, with commands that name the cluster of `ctx`. */
+export function withRemedy({ observation, ...finding }: Finding, ctx: CommandContext): Finding {
+  if (observation === undefined) return finding
+  const { remedy } = diagnose(withCommandFacts(observation, ctx), quoteForLocalShell)
+  return { ...finding, remedy }
 }
 
 /** The result of one `doctor --from` check on a data directory, snapshot or backup. */

@@ -56,6 +56,13 @@ export function checkWellFormed(text: string, line: number): void {
   throw new WrittenProblem(line, `${JSON.stringify(text)} is not valid Unicode: unpaired surrogate`)
 }
 
+/**
+ * The nesting limit. No hand-written document is deeper, and unlimited recursion would overflow the
+ * stack.
+ */
+export const depthMax = 500
+
+export const tooDeepMessage = `nesting exceeds ${depthMax} levels`
 export const notAMappingMessage = 'expected an object with names and values'
 export const duplicateNameMessage = (name: string): string =>
   `the name ${JSON.stringify(name)} appears twice, but must be unique`

@@ -46,9 +46,16 @@ export async function parseEntries(
     return [...flattenMapping(root, separator)]
   } catch (error) {
     if (!(error instanceof WrittenProblem)) throw error
+    if (!hasEnvFileName(file) && looksLikeToml(normalizedText, file))
+      throw new UsageError(`${file}: TOML and INI are not supported; use JSON, YAML or .env`, 1)
     throw new UsageError(`${file}, line ${error.line}: ${error.message}`, 1)
   }
 }
+
+/** Detects TOML or INI by the file name, or by a `[section]` line and a `name = value` line. */
+const looksLikeToml = (text: string, file: string): boolean =>
+  /\.(toml|ini)$/i.test(file) ||
+  (/^\[\[?[A-Za-z_][\w."' -]*\]\]?[ \t]*(#.*)?$/m.test(text) && /^[\w.-]+[ \t]*=/m.test(text))
 
 const tooLargeMessage =
   'a nested document cannot exceed 4 MB; write one {"key":…,"value":…} line per key'
@@ -144,13 +151,15 @@ function consulField(item: DocumentNode, name: string) {
   return field?.kind === 'text' ? field : undefined
 }
 
+const hasEnvFileName = (file: string): boolean => /(^|[/\\])\.env[^/\\]*$|\.env$/.test(file)
+
 const assignmentPattern = /^\s*(?:export\s+)?([A-Za-z_][\w.-]*)\s*=(.*)$/
 
 /**
  * Detects a `.env` file, either by its name or because its first non-comment line is NAME=VALUE.
  */
 function isEnvFile(text: string, file: string): boolean {
-  if (/(^|[/\\])\.env[^/\\]*$|\.env$/.test(file)) return true
+  if (hasEnvFileName(file)) return true
   const [first = ''] = /^(?!\s*(#|$)).*/m.exec(text) ?? []
   return assignmentPattern.test(first)
 }

@@ -14,26 +14,36 @@ import {
   createExportSource,
   type ExportSource,
 } from '../../../data/keyspace/export-source.js'
+import type { KeyDirectory } from '../../../data/keyspace/key-directory.js'
 import { batchKeysMax, createKeyValue } from '../../../data/keyspace/key-values.js'
 import type { ClosableText } from '../../../data/keyspace/open-export.js'
 import { readLines, type TextInput } from '../../../data/keyspace/text-lines.js'
 import { UsageError } from '../../framework/command.js'
+import { destinationDirectory, keyBelow } from './destination.js'
 import type { ImportEntry } from './document.js'
 import { parseJson } from './json.js'
 import { KeyBloomFilter } from './key-bloom-filter.js'
+
+/** A JSON Lines file, with the directory that its keys are imported into. */
+type JsonLinesInput = TextInput & { readonly directory: KeyDirectory }
 
 /**
  * Validates a JSON Lines file and opens it for import. Returns undefined if the file has another
  * format.
  * @throws SourceError, or a UsageError naming the line
  */
-export async function openJsonLines(text: ClosableText): Promise<ExportSource | undefined> {
-  if (!(await isJsonLines(text))) return undefined
+export async function openJsonLines(
+  file: ClosableText,
+  toPrefix: Buffer,
+): Promise<ExportSource | undefined> {
+  if (!(await isJsonLines(file))) return undefined
+  const directory = destinationDirectory(toPrefix, Buffer.from('/'))
+  const text = { ...file, directory }
   const { name } = text
   const count = await validateAndCount(text)
   return createExportSource({
     name,
-    directory: { prefix: Buffer.alloc(0), separator: Buffer.from('/') },
+    directory,
     revision: 0,
     keyCount: count,
     ttls: new Map(),
@@ -51,22 +61,29 @@ export async function openJsonLines(text: ClosableText): Promise<ExportSource | 
  * output of `get -w json`. The latter must be ruled out before reading a line, because it is a
  * single line of any length.
  */
-const otherFormatPattern = /^\ufeff?\s*([^\s{]|\{\s*"header")/
+const otherFormatPattern = /^\s*([^\s{]|\{\s*"header")/
+
+const commentPattern = /^[\ufeff \t]*(#|\/\/).*/gm
 
 /**
- * Detects the format from the first non-empty line, which must be a complete object with a key and
- * a value.
+ * Detects the format from the first lines. The first must be a complete object with a key. It may
+ * lack a value if it is the output of `get --keys-only`, or if another line follows. Files with
+ * comments or with CR as line end are detected too, so that their error names the cause.
  */
 async function isJsonLines(text: TextInput): Promise<boolean> {
-  const start = Buffer.alloc(64)
+  const start = Buffer.alloc(4096)
   await text.read(start, 0)
-  if (otherFormatPattern.test(start.toString())) return false
+  if (otherFormatPattern.test(start.toString().replace(commentPattern, ''))) return false
   for await (const { lines } of readLines(text)) {
-    const firstLine = lines.find((line) => line.trim() !== '')
+    const [firstLine, secondLine] = lines
+      .flatMap((line) => line.split('\r', 2))
+      .filter((line) => line.replace(commentPattern, '').trim() !== '')
     if (firstLine === undefined) continue
     try {
       const row = parseJsonLine(firstLine, { name: text.name, line: 1 })
-      return 'key' in row && ('value' in row || 'valueBase64' in row)
+      const has = (...fields: string[]): boolean => fields.some((field) => field in row)
+      const isRow = has('value', 'valueBase64', 'modRevision') || secondLine !== undefined
+      return has('key', 'keyBase64') && isRow
     } catch {
       return false
     }
@@ -74,7 +91,9 @@ async function isJsonLines(text: TextInput): Promise<boolean> {
   return false
 }
 
-async function* readEntryBatches(text: TextInput): AsyncGenerator<ImportEntry[], void, undefined> {
+async function* readEntryBatches(
+  text: JsonLinesInput,
+): AsyncGenerator<ImportEntry[], void, undefined> {
   const { name } = text
   for await (const { lines, line: firstLine } of readLines(text)) {
     let entries: ImportEntry[] = []
@@ -86,9 +105,11 @@ async function* readEntryBatches(text: TextInput): AsyncGenerator<ImportEntry[],
       const key = rowBytes(row, 'key') ?? unquotedField(lineText, 'key')
       const value = rowBytes(row, 'value') ?? unquotedField(lineText, 'value')
       if (key === undefined || key.length === 0) throw lineError('the key is missing or empty')
+      if (value === undefined && !('value' in row))
+        throw lineError('the value is missing; was it written with --keys-only?')
       if (value === undefined)
         throw lineError('the value is not text; was it written with --decode?')
-      entries.push({ key, value, line })
+      entries.push({ key: keyBelow(text.directory, key), value, line })
       if (entries.length < batchKeysMax) continue
       yield entries
       entries = []
@@ -110,7 +131,7 @@ function unquotedField(line: string, field: string): Buffer | undefined {
  * before anything is written. A Bloom filter finds suspected duplicates, which `rejectDuplicates`
  * then checks exactly in another pass.
  */
-async function validateAndCount(text: TextInput): Promise<number> {
+async function validateAndCount(text: JsonLinesInput): Promise<number> {
   const seenKeys = new KeyBloomFilter()
   const suspects = new Set<string>()
   let count = 0
@@ -128,7 +149,10 @@ async function validateAndCount(text: TextInput): Promise<number> {
 /** The maximum number of suspected duplicates that are held in memory at a time. */
 const suspectsMax = 50_000
 
-async function rejectDuplicates(text: TextInput, suspects: ReadonlySet<string>): Promise<void> {
+async function rejectDuplicates(
+  text: JsonLinesInput,
+  suspects: ReadonlySet<string>,
+): Promise<void> {
   const firstLineByKey = new Map<string, number>()
   for await (const entries of readEntryBatches(text)) {
     for (const { key, line } of entries) {

@@ -5,16 +5,12 @@
 import {
   checkWellFormed,
   type DocumentNode,
+  depthMax,
   duplicateNameMessage,
   SyntaxProblem,
+  tooDeepMessage,
   WrittenProblem,
 } from './document.js'
-
-/**
- * The nesting limit. No hand-written document is deeper, and unlimited recursion would overflow the
- * stack.
- */
-const depthMax = 500
 
 /**
  * Parses `text` into a document tree.
@@ -58,7 +54,7 @@ class JsonParser {
   parseValue(depth: number): DocumentNode {
     this.#consume(whitespacePattern)
     const line = this.#currentLine()
-    if (depth > depthMax) throw new WrittenProblem(line, `nesting exceeds ${depthMax} levels`)
+    if (depth > depthMax) throw new WrittenProblem(line, tooDeepMessage)
     const nextChar = this.#text[this.#offset]
     if (nextChar === '{') return { kind: 'names', line, values: this.#parseObject(depth) }
     if (nextChar === '[') return { kind: 'list', line, items: this.#parseArray(depth) }

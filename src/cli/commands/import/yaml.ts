@@ -7,10 +7,12 @@ import {
   checkWellFormed,
   type DocumentNode,
   decodeBase64,
+  depthMax,
   duplicateNameMessage,
   type MappingNode,
   notAMappingMessage,
   type ScalarNode,
+  tooDeepMessage,
   WrittenProblem,
 } from './document.js'
 
@@ -34,12 +36,21 @@ export function parseYaml(text: string): DocumentNode {
   // The failsafe schema keeps all scalars as text. `YamlConverter` detects duplicate keys itself,
   // faster than the library does.
   const options = { schema: 'failsafe', resolveKnownTags: false, uniqueKeys: false } as const
-  const documents = [yaml.parseAllDocuments(text, { ...options, lineCounter })].flat()
+  let documents: yaml.Document.Parsed[]
+  try {
+    documents = [yaml.parseAllDocuments(text, { ...options, lineCounter })].flat()
+  } catch (error) {
+    // The library is recursive, and catches a stack overflow in only some of its stages.
+    throw error instanceof RangeError ? new WrittenProblem(1, tooDeepMessage) : error
+  }
   for (const { errors } of documents) {
     const [problem] = errors
     if (problem === undefined) continue
     const [message = ''] = problem.message.split(/ at line |\n/)
-    throw new WrittenProblem(problem.linePos?.[0].line ?? 1, message)
+    throw new WrittenProblem(
+      problem.linePos?.[0].line ?? 1,
+      problem.code === 'RESOURCE_EXHAUSTION' ? tooDeepMessage : message,
+    )
   }
   const converter = new YamlConverter(text, lineCounter)
   const [first, second] = documents.flatMap(({ contents }) => {
@@ -86,6 +97,7 @@ class YamlConverter {
     const { anchor } = node as { anchor?: string }
     if (anchor !== undefined && this.#aliasDepth === 0) this.#anchors.set(anchor, node)
     if (this.#ancestors.has(node)) throw new WrittenProblem(line, 'the node contains itself')
+    if (this.#ancestors.size > depthMax) throw new WrittenProblem(line, tooDeepMessage)
     if (yaml.isScalar(node)) return this.#convertScalar(node, { line, isFlow })
     this.#ancestors.add(node)
     const value = yaml.isMap(node)

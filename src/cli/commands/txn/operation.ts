@@ -70,6 +70,7 @@ const standaloneOnlyFlags: ReadonlySet<string> = new Set([
   'if-rev',
   'if-value',
   'ttl',
+  'while',
   'dry-run',
   'yes',
 ])

@@ -11,10 +11,12 @@
 // need a token that appears only in the printed URL and is sent in a header that other sites cannot
 // set. The Host header is checked to reject an external name that resolves to this machine (DNS
 // rebinding).
+
 import { timingSafeEqual } from 'node:crypto'
 import { setMaxListeners } from 'node:events'
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
+import { ownValue } from '../../../platform/own-value.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 import { ScreenError } from '../../ui/model/screen-error.js'
 import type { SessionPool } from '../../ui/model/session-pool.js'
@@ -243,7 +245,7 @@ function sendPage(response: ServerResponse, page: WebAssets, pathname: string): 
     '/': ['text/html', page.html],
     '/page.js': ['text/javascript', page.script],
   }
-  const file = Object.hasOwn(files, pathname) ? files[pathname] : undefined
+  const file = ownValue(files, pathname)
   if (file === undefined) throw new Refusal(404, 'page not found')
   const type = { 'content-type': `${file[0]}; charset=utf-8` }
   response.writeHead(200, { ...headers, ...type }).end(file[1])

@@ -1,0 +1,65 @@
+// Tests `import` on files as people have them: each gives the right keys, or an error that names
+// the cause.
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
+import { lastLine, run } from '../../framework/run.js'
+
+let server: EmbeddedServer
+beforeAll(async () => {
+  server = await startEmbedded({ storage: 'memory' })
+})
+afterAll(() => server[Symbol.asyncDispose]())
+
+const tsctl = (args: readonly string[], stdin: string | Buffer = '') =>
+  run(['--endpoints', server.endpoint, ...args], { connection: 'real', stdin })
+
+const row = (key: string): string => JSON.stringify({ key, value: '1' })
+const utf16 = (text: string): Buffer => Buffer.from(`\ufeff${text}`, 'utf16le')
+const deepBlocks = Array.from({ length: 2000 }, (_, depth) => `${' '.repeat(depth)}a:\n`).join('')
+
+test.each<[string, string | Buffer, string]>([
+  ['TOML', '[db]\nhost = "a"\n', 'TOML and INI are not supported'],
+  ['TOML with a title', 'title = "x"\n\n[db]\nhost = "a"\n', 'TOML and INI are not supported'],
+  ['deep YAML lists', `a: ${'['.repeat(5000)}${']'.repeat(5000)}`, 'nesting exceeds 500 levels'],
+  ['deep YAML blocks', deepBlocks, 'nesting exceeds 500 levels'],
+  ['JSON Lines with CR', `${row('a')}\r${row('b')}\r`, 'end with CR alone'],
+  ['a YAML export with CR', 'tsctlExport: 1\rkeys: []\rend: 0\r', 'end with CR alone'],
+  [
+    'a comment first',
+    `# keys\n${row('a')}\n${row('b')}\n`,
+    'line 1: JSON Lines cannot have comments',
+  ],
+  [
+    'a comment later',
+    `${row('a')}\n// b\n${row('b')}\n`,
+    'line 2: JSON Lines cannot have comments',
+  ],
+  ['no value first', `{"key":"a"}\n${row('b')}\n`, 'line 1: the value is missing'],
+  ['no value later', `${row('a')}\n{"key":"b"}\n`, 'line 2: the value is missing'],
+  ['--keys-only', '{"key":"a","modRevision":2,"version":1}\n', 'written with --keys-only'],
+  ['damaged UTF-16', utf16('{"key":"a","value":"\ud800"}'), 'is not valid UTF-16'],
+  ['a duplicate below the prefix', `${row('a')}\n${row('/a')}\n`, '/copy/a appears twice'],
+])('names the cause for %s', async (_name, input, cause) => {
+  const result = await tsctl(['import', '-', '--to-prefix', '/copy'], input)
+  expect([result.code, lastLine(result)]).toEqual([1, expect.stringContaining(cause)])
+})
+
+test.each([
+  [row('/app/a'), '+ /copy/app/a\n'],
+  [row('app/a'), '+ /copy/app/a\n'],
+  ['{"keyBase64":"L2E=","value":"1"}', '+ /copy/a\n'],
+  ['{"/app":{"a":1}}', '+ /copy/app/a\n'],
+  ['// settings\n{"key":"a"}', '+ /copy/key\n'],
+])('imports %s below a prefix', async (input, plan) => {
+  const { shown } = await tsctl(['import', '-', '--to-prefix', '/copy', '--dry-run'], input)
+  expect(shown).toBe(plan)
+})
+
+test.each(['\n', '\r\n'])('reads a YAML export with the line end %j', async (lineEnd) => {
+  for (const value of ['80', 'two\nlines', 'blank lines\n\n\n']) {
+    await tsctl(['put', 'app/a', value])
+    const yaml = `# saved\n${(await tsctl(['export', 'app', '--format', 'yaml'])).stdout}`
+    await tsctl(['import', '-', '--to-prefix', 'copy'], yaml.replaceAll('\n', lineEnd))
+    expect((await tsctl(['get', 'copy/a', '--print-value-only'])).shown).toBe(`${value}\n`)
+  }
+})

@@ -1,0 +1,75 @@
+// Tests that keys, values and names stay text: they send no control sequence to a terminal, fill no
+// placeholder of a remedy, and find no inherited property in a table.
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { type EmbeddedServer, startEmbedded } from '../../support/embedded.js'
+import { lastLine, run } from '../framework/run.js'
+
+const name = 'x\x1b]0;title\x07\x9b2J\x1b[31m'
+let server: EmbeddedServer
+
+const tsctl = (...args: string[]) =>
+  run(['--endpoints', server.endpoint, '--no-pager', ...args], {
+    connection: 'real',
+    terminal: { columns: 200 },
+    env: { NO_COLOR: '1' },
+  })
+
+beforeAll(async () => {
+  server = await startEmbedded({ storage: 'memory', config: { name, bcryptCost: 4 } })
+  const metadata = { name, namespace: 'n', ownerReferences: [{ controller: true, uid: '1' }] }
+  const object = JSON.stringify({ apiVersion: 'v1', kind: 'ConfigMap', metadata })
+  await tsctl('role', 'add', name)
+  await tsctl('role', 'grant-permission', name, 'read', '/a')
+  await tsctl('put', '/registry/configmaps/n/x', object)
+  await tsctl('put', `/app/${name}`, name)
+  await tsctl('put', '/env/a', name)
+  await tsctl('put', '/secret', `k8s:enc:aescbc:v1:${name}:data`)
+})
+afterAll(() => server[Symbol.asyncDispose]())
+
+const lines = [
+  'auth who-can read /a',
+  'export /registry --manifest',
+  'export /app',
+  'export /app --format yaml',
+  'export /env --format env',
+  'get /registry --prefix --decode',
+  'get /secret --decode',
+  'history /registry/configmaps/n/x --decode',
+  'history /app/',
+  'diff / --from @1',
+  'ls /app',
+  'find /app',
+  'du /app',
+  'copy /app /other --dry-run --diff',
+  'status',
+  'defrag --rolling --cluster',
+  `import ${name}`,
+  ...['table', 'csv', 'yaml', 'jsonl', 'markdown'].flatMap((format) => [
+    `get /app --prefix -w ${format}`,
+    `member list -w ${format}`,
+  ]),
+]
+
+test.each(lines)('%j shows control characters as text', async (line) => {
+  const { shown } = await tsctl(...line.split(' '))
+  expect(shown).toMatch(/title|Base64/)
+  for (const sequence of ['\x1b]', '\x07', '\x9b', '\x1b[31m'])
+    expect(shown).not.toContain(sequence)
+})
+
+test.each([['constructor'], ['__proto__'], ['get', '--constructor'], ['member', 'constructor']])(
+  '%s %s is reported as unknown',
+  async (...args) => {
+    expect((await run(args)).stderr).toMatch(/^Error: unknown (command|flag)/)
+  },
+)
+
+test('a key that looks like a placeholder stays as it is in a remedy', async () => {
+  await tsctl('user', 'add', 'root:r')
+  await tsctl('user', 'add', 'guest:g')
+  await tsctl('user', 'grant-role', 'root', 'root')
+  await tsctl('auth', 'enable')
+  const result = await tsctl('--user', 'guest:g', 'get', '/{root}')
+  expect(lastLine(result)).toMatch(/--user root role grant-permission guest read '\/\{root\}'/)
+})
