@@ -403,6 +403,7 @@ export class Member {
       }),
       proposer,
       reconfigurer: new Reconfigurer({
+        tokens: state.auth.tokens,
         ...sharedDeps,
         proposer,
         isStrict: config.strictReconfigCheck,

@@ -187,9 +187,16 @@ const httpStatuses: Partial<Record<StatusCode, number>> = {
 
 const quote = 0x22
 const backslash = 0x5c
+const comma = 0x2c
 const openingBrackets: ReadonlySet<number> = new Set([0x7b, 0x5b])
 const whitespace: ReadonlySet<number> = new Set([0x20, 0x09, 0x0a, 0x0d])
 const closingBrackets: ReadonlySet<number> = new Set([0x7d, 0x5d])
+
+/**
+ * A request may have one field or list item for this many bytes of the size limit. A million empty
+ * objects fit within that limit, but converting them would stop the member for seconds.
+ */
+const limitBytesPerItem = 32
 
 /**
  * Parses a sequence of JSON values such as `{"ID":"1"}{"ID":"2"}`, with or without whitespace
@@ -204,6 +211,8 @@ async function* parseJsonValues(
   let buffer: Buffer = Buffer.alloc(0)
   let offset = 0
   let depth = 0
+  let itemCount = 0
+  const itemsMax = Math.floor(bytesMax / limitBytesPerItem)
   let isInString = false
   for await (const chunk of body) {
     buffer = Buffer.concat([buffer, chunk])
@@ -221,12 +230,14 @@ async function* parseJsonValues(
         buffer = buffer.subarray(offset + 1)
         offset = -1
       } else if (byte === quote) isInString = true
+      else if (byte === comma && ++itemCount > itemsMax) throw tooManyItemsError(itemsMax)
       else if (openingBrackets.has(byte)) depth++
       else if (closingBrackets.has(byte) && --depth <= 0) {
         yield parseValue(buffer.subarray(0, offset + 1))
         buffer = buffer.subarray(offset + 1)
         offset = -1
         depth = 0
+        itemCount = 0
       }
     }
   }
@@ -243,3 +254,6 @@ function tooLargeError(bytes: number, bytesMax: number): RpcError {
   const message = `grpc: received message larger than max (${bytes} vs. ${bytesMax})`
   return new RpcError(Status.resourceExhausted, message)
 }
+
+const tooManyItemsError = (itemsMax: number): RpcError =>
+  new RpcError(Status.resourceExhausted, `the request has more than ${itemsMax} fields and items`)

@@ -8,6 +8,7 @@ import type { Clock } from '../../platform/clock.js'
 import { ConfChangeType } from '../../protocol/etcd/gen/raft.js'
 import { MemberUrlError, parseMemberUrl } from '../../protocol/etcd/member-url.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
+import type { TokenProvider } from '../../storage/auth/token.js'
 import { memberId as newMemberId, parsePeerUrls } from '../../storage/initial-cluster.js'
 import { encodeMember, type MemberRecord } from '../../storage/schema.js'
 import type { Node, ProposalConditions } from '../node.js'
@@ -29,6 +30,7 @@ interface ReconfigurerDeps {
   /** Undefined for a member without a peer network. */
   transport: PeerTransport | undefined
   clock: Clock
+  tokens: Pick<TokenProvider, 'equivalents'>
   peerRequestOptions: Partial<PeerRequestOptions>
   /**
    * If false, changes are proposed even if they may cause a loss of quorum. This is meant for
@@ -127,16 +129,22 @@ export class Reconfigurer {
     return this.#propose(change, caller)
   }
 
-  /** Tries the leader's URLs in order, until one of them gives the leader's decision. */
+  /**
+   * Tries the leader's URLs and the forms of the token in order, until the leader makes a decision.
+   * etcd responds to a token that it does not know with an unspecific error.
+   */
   async #forwardPromotion(id: bigint, token: string | undefined): Promise<MemberRecord[]> {
-    const { membership, node, peerRequestOptions } = this.#deps
+    const { membership, node, tokens, peerRequestOptions } = this.#deps
+    const tokenForms = token === undefined ? [undefined] : tokens.equivalents(token)
     let failure: unknown = new EtcdError('noLeader')
     for (const url of membership.member(node.leader)?.peerUrls ?? []) {
-      try {
-        return await promoteMember(url, id, { ...peerRequestOptions, token })
-      } catch (error) {
-        if (error instanceof EtcdError) throw error
-        failure = error
+      for (const tokenForm of tokenForms) {
+        try {
+          return await promoteMember(url, id, { ...peerRequestOptions, token: tokenForm })
+        } catch (error) {
+          if (error instanceof EtcdError) throw error
+          failure = error
+        }
       }
     }
     throw failure

@@ -36,7 +36,7 @@ export type Credentials = Pick<ServerCall, 'metadata' | 'peer' | 'signal'>
 
 /** Returns the token that a caller has sent, in the metadata of either gRPC or the gateway. */
 export const tokenOf = ({ metadata }: Pick<ServerCall, 'metadata'>): string | undefined =>
-  metadata.token ?? metadata.authorization
+  (metadata.token ?? metadata.authorization)?.replace(/^Bearer /, '')
 
 interface AccessDeps {
   auth: AuthStore
@@ -65,7 +65,7 @@ export class Access {
     const { auth, isCertificateChecked } = this.#deps
     if (!auth.isEnabled) return undefined
     const token = tokenOf(call)
-    if (token !== undefined) return this.#identifyToken(token.replace(/^Bearer /, ''), call)
+    if (token !== undefined) return this.#identifyToken(token, call)
     const { commonName } = call.peer
     // Ignore the certificate of a call with this header. Such a call comes from a gateway, and the
     // certificate belongs to the gateway rather than to the user.

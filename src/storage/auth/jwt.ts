@@ -84,6 +84,10 @@ export class JwtTokens implements TokenProvider {
     return this.#identityFromClaims(decodeJsonSegment(claims) ?? {})
   }
 
+  equivalents(token: string): readonly string[] {
+    return [token]
+  }
+
   invalidateUser(): void {}
 
   invalidateAll(): void {}

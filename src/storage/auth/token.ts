@@ -51,6 +51,8 @@ export interface TokenProvider {
    * is the current auth revision.
    */
   identify(token: string, revision: number): Identity | undefined
+  /** Returns the forms in which other members may know a valid token. */
+  equivalents(token: string): readonly string[]
   /**
    * Invalidates a user's stored tokens, because the user was deleted or the password was changed.
    */
@@ -101,10 +103,16 @@ export class SimpleTokens implements TokenProvider {
   }
 
   identify(token: string, revision: number): Identity | undefined {
-    const entry = this.#entriesByToken.get(token)
+    const storedToken = this.#storedForm(token)
+    const entry = this.#entriesByToken.get(storedToken)
     if (entry === undefined || entry.expiresMs <= this.#clock.now()) return undefined
-    this.#touch(token, entry.user)
+    this.#touch(storedToken, entry.user)
     return { user: entry.user, revision }
+  }
+
+  equivalents(token: string): readonly string[] {
+    const storedToken = this.#storedForm(token)
+    return [storedToken, shiftTokenIndex(storedToken, -1)]
   }
 
   invalidateUser(user: string): void {
@@ -114,6 +122,14 @@ export class SimpleTokens implements TokenProvider {
 
   invalidateAll(): void {
     this.#entriesByToken.clear()
+  }
+
+  /**
+   * A token ends with the index of its login, here and in etcd 3.4. etcd 3.7 uses the index before
+   * that, so a mixed cluster has two forms of each token.
+   */
+  #storedForm(token: string): string {
+    return this.#entriesByToken.has(token) ? token : shiftTokenIndex(token, 1)
   }
 
   #touch(text: string, user: string): void {
@@ -136,3 +152,6 @@ export class SimpleTokens implements TokenProvider {
  */
 const parseTokenIndex = (token: string): string | undefined =>
   /^[^.]*\.(\d{1,16})$/.exec(token)?.[1]
+
+const shiftTokenIndex = (token: string, delta: number): string =>
+  token.replace(/(?<=\.)(0|[1-9]\d{0,15})$/, (index) => String(Number(index) + delta))

@@ -59,6 +59,10 @@ test('etcdutl offers exactly the commands of the real etcdutl', async () => {
   expect(commands.sort()).toEqual(
     ['completion', 'defrag', 'hashkv', 'help', 'migrate', 'snapshot', 'version'].sort(),
   )
+  expect(String(stdout).match(/^\w.* commands\b/gm)).toEqual([
+    'Cluster maintenance commands',
+    'Utility commands',
+  ])
   expect(lastLine(await etcdutl('get', 'a'))).toBe("Run 'etcdutl --help' for usage.")
   const status = await etcdutl('--timeout', '5s', 'snapshot', 'status', recordedFile)
   expect(status).toEqual(await run(['snapshot', 'status', recordedFile]))

@@ -177,6 +177,12 @@ describe('the operation parser', () => {
     expect(warnings).toEqual(['unknown flag: --bad\n'])
   })
 
+  test('rejects --while, which only a standalone put has', async () => {
+    const { reading: parsed, said: warnings } = await startParsing('put k v --while -- true')
+    await expect(parsed).rejects.toThrow('invalid txn request')
+    expect(warnings).toEqual(['unknown flag: --while\n'])
+  })
+
   test('warns and waits two seconds for a range deletion without --range', async () => {
     const { reading: parsed, said: warnings, clock } = await startParsing('del a c')
     await clock.waitForTimer()

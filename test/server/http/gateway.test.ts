@@ -228,6 +228,11 @@ describe('requests', () => {
     expect(JSON.parse(body).message).toMatch(/^grpc: received message larger than max/)
   })
 
+  test('with a huge number of items are rejected before they are converted', async () => {
+    const { status, body } = await send('/v3/kv/txn', `{"success":[${'{},'.repeat(140_000)}{}]}`)
+    expect([status, body]).toEqual([429, expect.stringContaining('fields and items')])
+  })
+
   test('keep all 64 bits of a number', async () => {
     const grant = await send('/v3/lease/grant', '{"TTL":60,"ID":9007199254740993}')
     expect(JSON.parse(grant.body)).toMatchObject({ ID: '9007199254740993', TTL: '60' })
