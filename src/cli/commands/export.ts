@@ -74,7 +74,9 @@ export const exportCommand = defineCommand({
           '../../data/keyspace/env-variables.js'
         )
         const variables = await readEnvVariables(source, directory, { warn: ctx.warn })
-        return ctx.write(variables.map(formatAssignment).join(''))
+        const text = variables.map(formatAssignment).join('')
+        // Unlike the other formats, this one has no escapes for control characters.
+        return ctx.write(ctx.terminalWidth === undefined ? text : escapeForTerminal(text))
       }
       const ranges = directoryRanges(directory)
       // Count the keys before reading the revision. The first request to the source fixes the
@@ -102,9 +104,7 @@ export const exportCommand = defineCommand({
       await ctx.write(encoder.header(header))
       let writtenCount = 0
       for await (const batch of rows) {
-        const text = batch.map((row) => encoder.row(row)).join('')
-        // The env format has no escapes of its own for control characters.
-        await ctx.write(ctx.terminalWidth === undefined ? text : escapeForTerminal(text))
+        await ctx.write(batch.map((row) => encoder.row(row)).join(''))
         writtenCount += batch.length
       }
       await ctx.write(encoder.end(writtenCount))

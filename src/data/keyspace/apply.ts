@@ -6,7 +6,8 @@
 // keys are isolated; those are left unchanged and reported. A transaction that got no response may
 // or may not have been executed, so it is sent again. Its own comparisons keep it from taking
 // effect twice. If they then fail, `findLostCommit` determines whether and at which revision an
-// earlier attempt was committed. A key that another client gave the planned value counts as written.
+// earlier attempt was committed. A key that another client gave the planned value counts as
+// written.
 
 import type { CallOptions } from '../../connection/calls.js'
 import type { Connection } from '../../connection/connection.js'
@@ -37,7 +38,7 @@ interface ApplyOptions {
    * `inFlightMax` until the returned promise resolves.
    */
   onWritten(changes: readonly PlannedChange[], commit: CommitInfo): Promise<void>
-  /** Called with the changes of a transaction that may have been committed at an unknown revision. */
+  /** Called for a transaction that may have been committed at an unknown revision. */
   onUnconfirmed(changes: readonly PlannedChange[]): void
 }
 

@@ -1,5 +1,5 @@
-// Tests how the concurrent transactions of a plan end: the permission check reports the first denied
-// key in plan order, and a plan that stops early still reports every commit.
+// Tests how the concurrent transactions of a plan end: the permission check reports the first
+// denied key in plan order, and a plan that stops early still reports every commit.
 import { expect, test } from 'vitest'
 import type { Connection } from '../../../src/connection/connect.js'
 import { applyChanges, findDeniedKey } from '../../../src/data/keyspace/apply.js'
