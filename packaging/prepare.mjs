@@ -1,7 +1,7 @@
 // This module prepares a checkout. It installs dependencies and builds, so that `npm start` and
 // `npm test` work in a fresh clone, and it generates the package's files when npm installs or packs
 // this folder. It is plain JavaScript and imports no packages, because none may be installed yet.
-import { execFileSync } from 'node:child_process'
+import { execFileSync, execSync } from 'node:child_process'
 import * as fs from 'node:fs'
 import path from 'node:path'
 import { root } from './options.mjs'
@@ -25,15 +25,14 @@ export function ensureInstalled() {
   console.error('installing packages (once) ...')
   // --ignore-scripts keeps this package's own scripts from building what the caller is about to
   // build. --no-global overrides the setting inherited from `npm install --global` with a git URL.
-  const options = ['--ignore-scripts', '--no-global', '--no-audit', '--no-fund']
-  run('npm', ['ci', ...options, '--loglevel=error'], outputToStderr)
+  runNpm('ci --ignore-scripts --no-global --no-audit --no-fund --loglevel=error', outputToStderr)
 }
 
 /** Builds dist/ unless it is newer than all of its sources. */
 export function ensureBuilt() {
   if (newestMtimeMs(path.join(root, 'dist')) > newestSourceMtimeMs()) return
   console.error('building ...')
-  run(process.execPath, [path.join(root, 'packaging/build.mjs')], outputToStderr)
+  runNode('packaging/build.mjs', [], outputToStderr)
 }
 
 /**
@@ -102,8 +101,14 @@ function newestSourceMtimeMs() {
   return Math.max(...sources.map((source) => newestMtimeMs(path.join(root, source))))
 }
 
-export function run(command, args, options = {}) {
-  execFileSync(command, args, { cwd: root, stdio: 'inherit', ...options })
+/** Runs a script of the checkout on this Node. */
+export function runNode(script, args, options = {}) {
+  execFileSync(process.execPath, [script, ...args], { cwd: root, stdio: 'inherit', ...options })
+}
+
+/** Runs npm through the shell, because on Windows it is a batch file. */
+export function runNpm(commandLine, options = {}) {
+  execSync(`npm ${commandLine}`, { cwd: root, stdio: 'inherit', ...options })
 }
 
 /** Returns the newest modification time of any file at or under a path, or 0 if there is none. */

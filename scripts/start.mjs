@@ -209,7 +209,12 @@ function printNextSteps() {
 
 function keepServing({ child }) {
   print(`\n${bold('The server is still running.')} To use it:`)
-  print(`  export ETCDCTL_ENDPOINTS=${endpoint}`)
+  const isWindows = process.platform === 'win32'
+  print(
+    isWindows
+      ? `  $env:ETCDCTL_ENDPOINTS = "${endpoint}"`
+      : `  export ETCDCTL_ENDPOINTS=${endpoint}`,
+  )
   print(`  ${command} ls            list the keys, one level at a time`)
   print(`  ${command} ui            browse the keys and their history in the web UI`)
   print(`Stop it with: kill ${child.pid}   (its data is in ${directory})`)
@@ -226,6 +231,7 @@ async function finish(code) {
 
 function stop(code) {
   for (const child of children) child.kill('SIGKILL')
-  rmSync(directory, { recursive: true, force: true })
+  // Windows cannot remove the directory until the killed processes have closed their files.
+  rmSync(directory, { recursive: true, force: true, maxRetries: 5 })
   process.exit(code)
 }

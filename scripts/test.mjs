@@ -1,15 +1,15 @@
 // `npm test` runs the type check, the linter and all tests, and also works in a fresh clone. Given
 // arguments, as in `npm test -- test/raft`, it passes them to vitest and skips the type check and
 // the linter.
-import { ensureBuilt, ensureInstalled, run } from '../packaging/prepare.mjs'
+import { ensureBuilt, ensureInstalled, runNode, runNpm } from '../packaging/prepare.mjs'
 
 const vitestArgs = process.argv.slice(2)
 
 ensureInstalled()
 ensureBuilt()
 try {
-  if (vitestArgs.length === 0) run('npm', ['run', '--silent', 'check'])
-  run('npx', ['--no-install', 'vitest', 'run', ...vitestArgs])
+  if (vitestArgs.length === 0) runNpm('run --silent check')
+  runNode('node_modules/vitest/vitest.mjs', ['run', ...vitestArgs])
 } catch {
   // The failed command has already printed its error.
   process.exitCode = 1

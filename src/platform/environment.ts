@@ -8,3 +8,7 @@ export const systemEnvironment: Readonly<Record<string, string | undefined>> = p
  */
 export const setEnvironmentVariables = (variables: Readonly<Record<string, string>>): void =>
   void Object.assign(process.env, variables)
+
+/** Returns whether the terminal lacks colors and cursor movement. Windows does not set TERM. */
+export const isDumbTerminal = ({ TERM }: typeof systemEnvironment): boolean =>
+  TERM === undefined ? process.platform !== 'win32' : TERM === 'dumb'

@@ -18,6 +18,7 @@ export interface FileHandle extends AsyncDisposable {
   sync(): Promise<void>
   truncate(length: number): Promise<void>
   size(): Promise<number>
+  /** Closes the file. Further calls do nothing. */
   close(): Promise<void>
   /**
    * The file descriptor, with which another thread can read the same file. It is absent if the
@@ -148,6 +149,8 @@ async function writeAll(
 }
 
 function createHandle(fd: number, file: string, read: ReadFunction): FileHandle {
+  // A second close(2) could close another file that has received the same descriptor.
+  let closed: Promise<void> | undefined
   return {
     descriptor: fd,
     read: (buffer, position) => read(buffer, position).catch(rethrowWithPath(file)),
@@ -157,7 +160,10 @@ function createHandle(fd: number, file: string, read: ReadFunction): FileHandle 
     async size() {
       return (await fstat(fd)).size
     },
-    close: () => close(fd),
+    close() {
+      closed ??= close(fd)
+      return closed
+    },
     [Symbol.asyncDispose]() {
       return this.close()
     },

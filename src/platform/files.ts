@@ -4,7 +4,9 @@
 import { constants } from 'node:fs'
 import fs from 'node:fs/promises'
 import path from 'node:path'
+import { systemClock } from './clock.js'
 import type { FileHandle, OpenMode } from './file-handle.js'
+import type { FileLocks } from './file-locks.js'
 import { rethrowWithPath } from './system-error.js'
 
 export type { FileHandle, OpenMode } from './file-handle.js'
@@ -14,8 +16,8 @@ export interface FileStat {
   /** Whether this is a regular file, as opposed to a directory, pipe, socket or device. */
   isFile: boolean
   size: number
-  /** The permission bits, such as 0o700. */
-  mode: number
+  /** The permission bits, such as 0o700. Windows has none. */
+  mode: number | undefined
   inode: bigint
 }
 
@@ -31,16 +33,22 @@ export interface Files {
   realPath(file: string): Promise<string>
   /** Creates a directory and its missing parents with mode 0700. */
   makeDir(dir: string): Promise<void>
+  /** Renames a file or directory. On Windows, this fails if `to` is open. */
   rename(from: string, to: string): Promise<void>
   /** Removes a file or a directory tree. A missing path is not an error. */
   remove(file: string): Promise<void>
-  /** Makes the renames and removals inside `dir` durable. */
+  /**
+   * Makes the renames and removals inside `dir` durable. It does nothing on Windows and on file
+   * systems that cannot sync a directory, such as some SMB mounts.
+   */
   syncDir(dir: string): Promise<void>
   /**
    * Gives `to` the owner and group of `from`. It is absent if the implementation has no file
    * owners.
    */
   copyOwner?(from: string, to: string): Promise<void>
+  /** The system's file locks. They are absent if no other process can use these files. */
+  readonly locks?: FileLocks
 }
 
 /** The real file system. */
@@ -63,7 +71,7 @@ export const systemFiles: Files = {
         isDirectory: stats.isDirectory(),
         isFile: stats.isFile(),
         size: Number(stats.size),
-        mode: Number(stats.mode) & 0o7777,
+        mode: process.platform === 'win32' ? undefined : Number(stats.mode) & 0o7777,
         inode: stats.ino,
       }
     } catch (error) {
@@ -80,17 +88,42 @@ export const systemFiles: Files = {
     const targetStats = await fs.lstat(to).catch(() => undefined)
     if (targetStats?.isCharacterDevice() || targetStats?.isBlockDevice())
       throw new Error(`${to} is a device`)
-    await fs.rename(from, to)
+    await renameWithRetry(from, to)
   },
   remove: (file) => fs.rm(file, { recursive: true, force: true }),
   async syncDir(dir) {
+    if (process.platform === 'win32') return
     await using dirHandle = await fs.open(dir, constants.O_RDONLY)
-    await dirHandle.sync()
+    await dirHandle.sync().catch((error: NodeJS.ErrnoException) => {
+      if (!['EINVAL', 'ENOTSUP', 'ENOSYS'].includes(error.code ?? '')) rethrowWithPath(dir)(error)
+    })
   },
   async copyOwner(from, to) {
     const { uid, gid } = await fs.stat(from)
     await fs.chown(to, uid, gid)
   },
+  locks: {
+    hold: async (file) => (await loadLocks()).hold(file),
+    isHeld: async (file) => (await loadLocks()).isHeld(file),
+  },
+}
+
+const loadLocks = async (): Promise<FileLocks> =>
+  (await import('./file-locks.js')).createFileLocks(process.platform, fs.open)
+
+/** On Windows, a virus scanner or an indexer briefly opens a new file, which blocks its rename. */
+const renameRetryDelaysMs = [10, 50, 200, 500, 1000]
+
+async function renameWithRetry(from: string, to: string): Promise<void> {
+  for (const delayMs of process.platform === 'win32' ? renameRetryDelaysMs : []) {
+    try {
+      return await fs.rename(from, to)
+    } catch (error) {
+      if (!['EPERM', 'EBUSY'].includes((error as NodeJS.ErrnoException).code ?? '')) throw error
+    }
+    await new Promise<void>((resolve) => systemClock.after(delayMs, resolve).hold?.())
+  }
+  await fs.rename(from, to)
 }
 
 /**

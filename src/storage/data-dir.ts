@@ -14,13 +14,9 @@
 import path from 'node:path'
 import type { Files } from '../platform/files.js'
 import type { Log } from '../platform/log.js'
-import {
-  acquireLock,
-  currentProcessOwner,
-  findFileLockedByEtcd,
-  type LockOwner,
-} from './dir-lock.js'
+import { acquireLock, currentProcessOwner, type LockOwner } from './dir-lock.js'
 import { DataDirError, toDataDirError } from './errors.js'
+import { describeHolder, findFileLockedByEtcd } from './etcd-lock.js'
 import { parseSegmentName, tempSegmentName } from './wal/segment.js'
 
 export { DataDirError } from './errors.js'
@@ -75,7 +71,7 @@ export async function openDataDir(dir: string, options: DataDirOptions): Promise
   const owner = options.owner ?? (await currentProcessOwner(files))
   const unlock = await acquireLock(`${memberDir}/tsctl.lock`, owner, files)
   try {
-    await checkNotUsedByEtcd(paths, files)
+    await checkNotUsedByEtcd(paths, options)
     await removeLeftovers(paths, files)
     const contents = await checkComplete(paths, options)
     return { dir, snapDir, walDir, dbFile: paths.dbFile, ...contents, close: unlock }
@@ -140,7 +136,7 @@ async function ensureWritableDirs(paths: Paths, { files, log }: DataDirOptions):
         continue
       }
       existingDirs.push(directory)
-      if ((stat.mode & 0o077) !== 0) {
+      if (stat.mode !== undefined && (stat.mode & 0o077) !== 0) {
         const mode = stat.mode.toString(8)
         log.warn('directory is open to others, 0700 is wanted', { dir: directory, mode })
       }
@@ -174,11 +170,18 @@ async function checkWritable(dir: string, files: Files): Promise<void> {
   }
 }
 
-async function checkNotUsedByEtcd({ dir, dbFile, walDir }: Paths, files: Files): Promise<void> {
-  const segments = (await segmentNames(walDir, files)).map((name) => `${walDir}/${name}`)
-  const lockedFile = await findFileLockedByEtcd([dbFile, ...segments], files)
+async function checkNotUsedByEtcd(
+  { dir, dbFile, walDir }: Paths,
+  { files, log }: DataDirOptions,
+): Promise<void> {
+  const lockedFile = await findFileLockedByEtcd(
+    [dbFile, ...(await segmentPaths(walDir, files))],
+    files,
+  )
   if (lockedFile === undefined) return
-  const holder = lockedFile.pid === undefined ? 'another process' : `process ${lockedFile.pid}`
+  // A supervisor restarts the server with no user to ask, so refusing would keep it down for good.
+  if (lockedFile === 'unknown') return log.warn('cannot tell whether etcd uses data-dir', { dir })
+  const holder = describeHolder(lockedFile)
   throw new DataDirError(`data-dir "${dir}" is in use by ${holder}, which locks ${lockedFile.file}`)
 }
 
@@ -230,6 +233,10 @@ async function checkComplete(
 async function hasPartialWal(walDir: string, files: Files): Promise<boolean> {
   return (await files.exists(`${walDir}/${tempSegmentName}`)) || files.exists(`${walDir}.tmp`)
 }
+
+/** Returns the paths of the WAL's segments. A running member locks at least the newest. */
+export const segmentPaths = async (walDir: string, files: Files): Promise<string[]> =>
+  (await segmentNames(walDir, files)).map((name) => `${walDir}/${name}`)
 
 async function segmentNames(walDir: string, files: Files): Promise<string[]> {
   if (!(await files.exists(walDir))) return []

@@ -1,10 +1,11 @@
 // Tests that blocking file reads behave like thread pool reads and still yield to the event loop,
 // and that file errors have readable messages.
 import { execFileSync } from 'node:child_process'
-import { lstat, writeFile } from 'node:fs/promises'
-import { expect, test } from 'vitest'
+import fs, { lstat, writeFile } from 'node:fs/promises'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { blockingFiles, systemFiles } from '../../src/platform/files.js'
 import { temporaryDir } from '../storage/bbolt/databases.js'
+import { usePlatform } from '../support/other-systems.js'
 
 const mebibyte = 1024 * 1024
 
@@ -62,4 +63,45 @@ test.runIf(process.getuid?.() === 0)('rename does not replace a device with a fi
   await writeFile(dir.file('f'), '')
   await expect(systemFiles.rename(dir.file('f'), device)).rejects.toThrow('null is a device')
   expect((await lstat(device)).isCharacterDevice()).toBe(true)
+})
+
+const systemError = (code: string): Error => Object.assign(new Error(code), { code })
+
+test.each([
+  ['win32', 'EPERM', undefined],
+  ['linux', 'EINVAL', undefined],
+  ['linux', 'ENOTSUP', undefined],
+  ['linux', 'EIO', 'EIO'],
+] as const)(
+  'on %s, a directory sync that gets %s fails with %s',
+  async (platform, code, failure) => {
+    usePlatform(platform)
+    await using dir = await temporaryDir()
+    const handle = await fs.open(dir.file(''))
+    handle.sync = () => Promise.reject(systemError(code))
+    const open = vi.spyOn(fs, 'open').mockResolvedValueOnce(handle)
+    const result = await systemFiles.syncDir(dir.file('')).catch((error) => error.code)
+    open.mockRestore()
+    await handle.close()
+    expect(result).toBe(failure)
+  },
+)
+
+test('on Windows, a rename is retried while a scanner has the file open', async () => {
+  usePlatform('win32')
+  await using dir = await temporaryDir()
+  await writeFile(dir.file('a'), '')
+  const rename = vi.spyOn(fs, 'rename').mockRejectedValueOnce(systemError('EPERM'))
+  onTestFinished(() => rename.mockRestore())
+  await systemFiles.rename(dir.file('a'), dir.file('b'))
+  expect(await systemFiles.list(dir.file(''))).toEqual(['b'])
+})
+
+test('closing a file twice leaves alone the next file with its descriptor', async () => {
+  await using dir = await temporaryDir()
+  const first = await systemFiles.open(dir.file('a'), 'create')
+  await first.close()
+  await using second = await systemFiles.open(dir.file('b'), 'create')
+  await first.close()
+  expect(await second.size()).toBe(0)
 })

@@ -7,7 +7,7 @@ import {
   systemProcesses,
 } from '../../src/platform/process-tree.js'
 import { createManualClock } from '../support/manual-clock.js'
-import { usePlatform } from '../support/platform.js'
+import { usePlatform } from '../support/other-systems.js'
 
 /** Process 10 has the child 11 and the grandchild 12. Process 20 is unrelated. */
 function fakeProcesses(platform: NodeJS.Platform, { ignoresTerm = 0, hasTools = true } = {}) {

@@ -10,12 +10,9 @@ import { expect, onTestFinished, test } from 'vitest'
 import { type Files, systemFiles } from '../../src/platform/files.js'
 import { type LogFields, silentLog } from '../../src/platform/log.js'
 import { type DataDir, openDataDir } from '../../src/storage/data-dir.js'
-import {
-  currentProcessOwner,
-  findFileLockedByEtcd,
-  type LockOwner,
-} from '../../src/storage/dir-lock.js'
+import { currentProcessOwner, type LockOwner } from '../../src/storage/dir-lock.js'
 import { DataDirError } from '../../src/storage/errors.js'
+import { findFileLockedByEtcd } from '../../src/storage/etcd-lock.js'
 import { FakeFiles, seededRandom } from '../support/fake-files.js'
 import { describeWithEtcd, startRealEtcd } from '../support/real-etcd.js'
 
@@ -237,14 +234,14 @@ test('reports a process as alive until it is killed', async () => {
   const child = spawn(process.execPath, ['-e', 'setInterval(() => {}, 1000)'])
   const currentProcess = await currentProcessOwner(systemFiles)
   const identity = await identityOf(child.pid)
-  expect(await currentProcess.isAlive(identity)).toBe(true)
-  expect(await currentProcess.isAlive(identity.replace(/^(\d+) \d+/, '$1 1'))).toBe(false)
+  expect(await currentProcess.isAlive(identity, 'lock')).toBe(true)
+  expect(await currentProcess.isAlive(identity.replace(/^(\d+) \d+/, '$1 1'), 'lock')).toBe(false)
   const ended = once(child, 'exit')
   child.kill('SIGKILL')
   // Check immediately, while the process may still be releasing its memory.
-  expect(await currentProcess.isAlive(identity)).toBe(false)
+  expect(await currentProcess.isAlive(identity, 'lock')).toBe(false)
   await ended
-  expect(await currentProcess.isAlive(identity)).toBe(false)
+  expect(await currentProcess.isAlive(identity, 'lock')).toBe(false)
 })
 
 test('reports a zombie process as not alive', async () => {
@@ -259,7 +256,7 @@ test('reports a zombie process as not alive', async () => {
   const identity = await identityOf(pid)
   process.kill(pid, 'SIGKILL')
   const currentProcess = await currentProcessOwner(systemFiles)
-  expect(await currentProcess.isAlive(identity)).toBe(false)
+  expect(await currentProcess.isAlive(identity, 'lock')).toBe(false)
   expect(await identityOf(pid)).toBe(identity) // The zombie is still in the process table.
 })
 

@@ -78,8 +78,10 @@ const suspendDelayMs = 100
 /**
  * Suspends the foreground process group with SIGTSTP, as Ctrl-Z does outside raw mode. If no shell
  * could resume the group, as in `ssh -t HOST tsctl browse`, the system ignores the signal.
+ * Windows cannot suspend a process.
  */
 async function suspendProcess(clock: CommandContext['clock']): Promise<void> {
+  if (process.platform === 'win32') return
   process.kill(0, 'SIGTSTP')
   await pause({ clock }, suspendDelayMs)
 }

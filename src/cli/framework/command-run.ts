@@ -8,6 +8,7 @@ import type { OtherCluster } from '../../data/keyspace/source-spec.js'
 import type { Bucket } from '../../data/s3/bucket.js'
 import { withBuckets } from '../../data/s3/location.js'
 import type { OutputStream } from '../../platform/descriptor-output.js'
+import { isDumbTerminal } from '../../platform/environment.js'
 import type { Files } from '../../platform/files.js'
 import { allowManyListeners } from '../../platform/listener-limit.js'
 import { loadPaint } from '../output/colors.js'
@@ -414,7 +415,7 @@ export async function colorizeError(
   { env }: Io,
   { color }: OutputState,
 ): Promise<string> {
-  const hasColors = color !== 'never' && !env.NO_COLOR && (env.TERM ?? 'dumb') !== 'dumb'
+  const hasColors = color !== 'never' && !env.NO_COLOR && !isDumbTerminal(env)
   const paint = await loadPaint(hasColors)
   return text.replace(/^Error:/gm, (prefix) => paint('bad', prefix))
 }

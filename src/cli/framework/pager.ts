@@ -5,13 +5,15 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { Writable } from 'node:stream'
 import type { OutputStream } from '../../platform/descriptor-output.js'
+import { isDumbTerminal } from '../../platform/environment.js'
 import type { Environment } from './command.js'
 import type { Io, OutputState } from './command-run.js'
 import { createOutputWriter, type OutputWriter } from './output-writer.js'
 
 /** Returns the pager command, or undefined if output should go directly to the terminal. */
-export function pagerCommand({ PAGER, TERM = 'dumb' }: Environment): string | undefined {
-  if (TERM === 'dumb' || PAGER === '' || PAGER === 'cat') return undefined
+export function pagerCommand(env: Environment): string | undefined {
+  const { PAGER } = env
+  if (isDumbTerminal(env) || PAGER === '' || PAGER === 'cat') return undefined
   return PAGER ?? (process.platform === 'win32' ? undefined : 'less')
 }
 
@@ -30,7 +32,8 @@ function redirectToPager(command: string, io: Io, output: OutputState): void {
   /** Starts the pager and returns its input, or standard output if it cannot be started. */
   async function open(): Promise<OutputStream> {
     const env = { LESS: 'FRX', LV: '-c', ...io.env }
-    const needsShell = /[^\w./+-]/.test(command)
+    // On Windows, only the shell finds `more`, which is more.com, or a batch file.
+    const needsShell = process.platform === 'win32' || /[^\w./+-]/.test(command)
     const pager = spawn(command, { env, shell: needsShell, stdio: ['pipe', 'inherit', 'inherit'] })
     const hasSpawned = await new Promise<boolean>((resolve) => {
       pager.on('spawn', () => resolve(true))

@@ -9,11 +9,9 @@ import { ConfChange, ConfChangeType, type Entry, EntryType } from '../../protoco
 import { InternalRaftRequest } from '../../protocol/etcd/gen/raft_internal.js'
 import { decodeBucket } from '../../storage/apply/restore.js'
 import type { Database } from '../../storage/bbolt/reader.js'
-import {
-  currentProcessOwner,
-  findFileLockedByEtcd,
-  pidFromIdentity,
-} from '../../storage/dir-lock.js'
+import { segmentPaths } from '../../storage/data-dir.js'
+import { currentProcessOwner, pidFromIdentity } from '../../storage/dir-lock.js'
+import { describeHolder, findFileLockedByEtcd } from '../../storage/etcd-lock.js'
 import { decodeMember, decodeUint64, metaKey } from '../../storage/schema.js'
 import { decodeV2Request } from '../../storage/v2-request.js'
 import { readWal, readWalSnapshots } from '../../storage/wal/reader.js'
@@ -83,12 +81,19 @@ async function readConsistentIndex(database: Database): Promise<number> {
 
 /** Throws if the member is running, because its database would change while it is read. */
 async function checkStopped(dataDir: string, file: string, files: Files): Promise<void> {
-  const owner = (await readTrimmedFile(`${dataDir}/member/tsctl.lock`, files)) ?? ''
-  const isRunning = owner !== '' && (await (await currentProcessOwner(files)).isAlive(owner))
-  const pid = isRunning ? pidFromIdentity(owner) : (await findFileLockedByEtcd([file], files))?.pid
-  if (pid === undefined) return
-  const advice = 'stop it, or read from its endpoint'
-  throw new SnapshotError(`${dataDir} is in use by process ${pid}: ${advice}`)
+  const inUseError = (holder: string): SnapshotError =>
+    new SnapshotError(`${dataDir} is in use by ${holder}: stop it, or read from its endpoint`)
+  const lockFile = `${dataDir}/member/tsctl.lock`
+  const owner = (await readTrimmedFile(lockFile, files)) ?? ''
+  if (owner !== '' && (await (await currentProcessOwner(files)).isAlive(owner, lockFile))) {
+    throw inUseError(`process ${pidFromIdentity(owner)}`)
+  }
+  const segments = await segmentPaths(`${dataDir}/member/wal`, files)
+  // On Windows an open file counts as locked, and other readers keep the database open.
+  const skipsDatabase = process.platform === 'win32' && segments.length > 0
+  const locked = await findFileLockedByEtcd(skipsDatabase ? segments : [file, ...segments], files)
+  // Reading changes nothing, so it is allowed if the system cannot tell.
+  if (typeof locked === 'object') throw inUseError(describeHolder(locked))
 }
 
 const noopLog: Log = { debug() {}, info() {}, warn() {}, error() {} }

@@ -68,13 +68,16 @@ export async function saveSnapshot(
   }
 }
 
-/** Creates the partial file, or truncates one that a failed attempt left behind. */
+/**
+ * Creates the partial file. One that already exists is replaced instead of truncated, because it
+ * may be a link to another file, or be readable by others.
+ */
 async function openPartFile(files: Files, partFile: string): Promise<FileHandle> {
   const opened = files.open(partFile, 'create').catch(async (error: NodeJS.ErrnoException) => {
     if (error.code !== 'EEXIST') throw error
-    const handle = await files.open(partFile, 'write')
-    await handle.truncate(0)
-    return handle
+    if ((await files.stat(partFile))?.isDirectory) throw Object.assign(error, { code: 'EISDIR' })
+    await files.remove(partFile)
+    return files.open(partFile, 'create')
   })
   return wrapErrors(
     opened,

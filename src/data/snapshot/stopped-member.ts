@@ -9,8 +9,10 @@ import type { Files } from '../../platform/files.js'
 import { formatSystemError } from '../../platform/system-error.js'
 import { type Database, openDatabase } from '../../storage/bbolt/reader.js'
 import { type BucketStream, createDatabase, type Item } from '../../storage/bbolt/writer.js'
-import { acquireLock, currentProcessOwner, findFileLockedByEtcd } from '../../storage/dir-lock.js'
+import { segmentPaths } from '../../storage/data-dir.js'
+import { acquireLock, currentProcessOwner } from '../../storage/dir-lock.js'
 import { DataDirError } from '../../storage/errors.js'
+import { describeHolder, findFileLockedByEtcd } from '../../storage/etcd-lock.js'
 import { SnapshotError } from './errors.js'
 
 export interface StoppedMemberDeps {
@@ -18,9 +20,16 @@ export interface StoppedMemberDeps {
   clock: Clock
   /** How long to wait for another process to release the directory. The default is not to wait. */
   timeoutMs?: number
+  /** Whether to continue if the system cannot tell whether etcd is using the directory. */
+  assumesStopped?: boolean
   progress?: (amount: { doneBytes: number; totalBytes: number }) => void
   /** Aborts the operation and leaves everything unchanged. */
   signal?: AbortSignal
+}
+
+/** Thrown before anything is changed if the system cannot tell whether the member is running. */
+export class UnknownUseError extends Error {
+  override readonly name = 'UnknownUseError'
 }
 
 /** The interval between attempts to lock a directory that is in use. */
@@ -74,7 +83,7 @@ export async function withLockedDatabase<T>(
  */
 export type BucketChanges = Readonly<Record<string, (items: readonly Item[]) => readonly Item[]>>
 
-/** Rewrites the database, applying `changes`. */
+/** Rewrites the database, applying `changes`, and closes `database`. */
 export async function rewriteDatabase(
   database: Database,
   { files, progress, signal }: StoppedMemberDeps,
@@ -102,10 +111,11 @@ export async function rewriteDatabase(
     const change = changes[name]
     return { name, batches: change === undefined ? copyBucket(name) : changeBucket(name, change) }
   })
-  await replaceDatabase(database.file, buckets, files)
+  await replaceDatabase(database, buckets, files)
 }
 
-async function replaceDatabase(file: string, buckets: readonly BucketStream[], files: Files) {
+async function replaceDatabase(database: Database, buckets: readonly BucketStream[], files: Files) {
+  const { file } = database
   // etcd removes files with this name at startup, so a crash leaves nothing behind permanently.
   const tempFile = `${file}.tmp.1`
   await files.remove(tempFile)
@@ -113,6 +123,7 @@ async function replaceDatabase(file: string, buckets: readonly BucketStream[], f
     await createDatabase(tempFile, buckets, { files })
     // Keep the file's owner, because the member usually runs as a different user than this command.
     await files.copyOwner?.(file, tempFile)
+    await database.close() // Windows cannot replace an open file.
     await files.rename(tempFile, file)
     await files.syncDir(path.dirname(file))
   } catch (error) {
@@ -125,24 +136,38 @@ async function replaceDatabase(file: string, buckets: readonly BucketStream[], f
 /** Locks the data directory, and returns a function that unlocks it. */
 async function lockDataDir(
   dataDir: string,
-  { files, clock, timeoutMs = 0, signal }: StoppedMemberDeps,
+  { files, clock, timeoutMs = 0, signal, assumesStopped = false }: StoppedMemberDeps,
 ): Promise<() => Promise<void>> {
   const owner = await currentProcessOwner(files)
   const startedMs = clock.now()
   for (;;) {
     try {
       const unlock = await acquireLock(`${dataDir}/member/tsctl.lock`, owner, files)
-      const holder = await findFileLockedByEtcd([databasePath(dataDir)], files)
-      if (holder === undefined) return unlock
-      await unlock()
-      throw new DataDirError(
-        `data-dir "${dataDir}" is in use by process ${holder.pid ?? 'unknown'}`,
-      )
+      await checkNotUsedByEtcd(dataDir, { files, assumesStopped }).catch(async (error) => {
+        await unlock()
+        throw error
+      })
+      return unlock
     } catch (error) {
       const hasTimedOut = clock.now() - startedMs >= timeoutMs
       if (!(error instanceof DataDirError) || hasTimedOut) throw error
     }
     signal?.throwIfAborted()
     await new Promise<void>((resolve) => clock.after(lockRetryMs, resolve).hold?.())
+  }
+}
+
+async function checkNotUsedByEtcd(
+  dataDir: string,
+  { files, assumesStopped }: { files: Files; assumesStopped: boolean },
+): Promise<void> {
+  // Check the WAL too, because Linux hides the database lock of an etcd in another container.
+  const segments = await segmentPaths(`${dataDir}/member/wal`, files)
+  const locked = await findFileLockedByEtcd([databasePath(dataDir), ...segments], files)
+  if (typeof locked === 'object') {
+    throw new DataDirError(`data-dir "${dataDir}" is in use by ${describeHolder(locked)}`)
+  }
+  if (locked === 'unknown' && !assumesStopped) {
+    throw new UnknownUseError(`this system cannot tell whether etcd is using data-dir "${dataDir}"`)
   }
 }

@@ -6,6 +6,7 @@ import path from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { pagerCommand } from '../../../src/cli/framework/pager.js'
 import { type EmbeddedServer, startEmbedded } from '../../support/embedded.js'
+import { usePlatform } from '../../support/other-systems.js'
 import { run } from './run.js'
 
 let server: EmbeddedServer
@@ -80,6 +81,12 @@ test('uses no pager for etcdctl, etcdctl commands, pipes, or a disabled or missi
   }
   expect(pagerCommand({ TERM: 'dumb', PAGER: 'less' })).toBe(undefined)
   expect(pagerCommand({ TERM: 'xterm' })).toBe(process.platform === 'win32' ? undefined : 'less')
+})
+
+test('a missing TERM means a dumb terminal, except on Windows', () => {
+  expect(pagerCommand({ PAGER: 'more' })).toBe(undefined)
+  usePlatform('win32')
+  expect(pagerCommand({ PAGER: 'more' })).toBe('more')
 })
 
 test('ends the command when the pager quits, and preserves the exit code', async () => {

@@ -1,5 +1,5 @@
 // Tests saving a snapshot stream: the result is either a complete snapshot file or no file at all.
-import { mkdir, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises'
+import { mkdir, readdir, readFile, rm, stat, symlink, writeFile } from 'node:fs/promises'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { StreamingDigest } from '../../../src/data/snapshot/digest.js'
@@ -47,6 +47,15 @@ test('overwrites a .part file left by an interrupted run', async () => {
   await saveSnapshot(blobsOf(snapshot), tempDir.file('s.db'), { files })
   expect((await readFile(tempDir.file('s.db'))).equals(snapshot)).toBe(true)
   expect(await readdir(tempDir.dir)).toEqual(['s.db'])
+})
+
+test('does not write through a .part file that is a link', async () => {
+  await using tempDir = await temporaryDir()
+  await writeFile(tempDir.file('precious'), 'kept')
+  await symlink(tempDir.file('precious'), tempDir.file('s.db.part'))
+  await saveSnapshot(blobsOf(snapshot), tempDir.file('s.db'), { files })
+  expect((await readFile(tempDir.file('precious'))).length).toBe('kept'.length)
+  expect((await readFile(tempDir.file('s.db'))).equals(snapshot)).toBe(true)
 })
 
 test('reports the received and remaining bytes as progress', async () => {

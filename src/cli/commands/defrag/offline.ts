@@ -2,7 +2,11 @@
 // quota is full. etcdctl had this flag up to 3.5; since then it belongs to etcdutl.
 
 import { createEtcdutlLog } from '../../../data/snapshot/etcdutl-log.js'
-import { defragmentMember, type StoppedMemberDeps } from '../../../data/snapshot/stopped-member.js'
+import {
+  defragmentMember,
+  type StoppedMemberDeps,
+  UnknownUseError,
+} from '../../../data/snapshot/stopped-member.js'
 import { type CommandContext, CommandError, defineCommand } from '../../framework/command.js'
 import { parseLocalPath } from '../../framework/flag-values.js'
 import { type ArgsDeclaration, ParseError } from '../../framework/parse.js'
@@ -57,13 +61,31 @@ export async function withStoppedMember<T>(
 ): Promise<T> {
   ctx.catchInterrupts()
   const { files, clock, signal } = ctx
-  try {
-    return await withSpinner(ctx, `Rewriting the database in ${dataDir}`, (progress) =>
-      action({ files, clock, signal, timeoutMs, progress }),
+  const run = (assumesStopped: boolean): Promise<T> =>
+    withSpinner(ctx, `Rewriting the database in ${dataDir}`, (progress) =>
+      action({ files, clock, signal, timeoutMs, progress, assumesStopped }),
     )
+  try {
+    return await run(ctx.env.TSCTL_ASSUME_STOPPED === '1').catch(async (error) => {
+      if (!(error instanceof UnknownUseError)) throw error
+      await confirmStopped(ctx, error)
+      return run(true)
+    })
   } catch (error) {
     if (!signal.aborted) throw error
     throw new CommandError('interrupted, nothing was changed', { exitCode: 5, cause: error })
+  }
+}
+
+/** Throws unless an interactive user confirms that the member is stopped. */
+async function confirmStopped(ctx: CommandContext, { message }: UnknownUseError): Promise<void> {
+  if (!ctx.isInteractive) {
+    const advice = 'stop etcd, then repeat the command with TSCTL_ASSUME_STOPPED=1'
+    throw new CommandError(`${message}: ${advice}`, { exitCode: 1 })
+  }
+  ctx.warn(`Warning: ${message}. A running etcd would lose all later writes.\n`)
+  if (!(await ctx.confirm('Is etcd stopped?'))) {
+    throw new CommandError('nothing was changed', { exitCode: 7 })
   }
 }
 
