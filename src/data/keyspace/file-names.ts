@@ -16,11 +16,8 @@ import { isUtf8 } from 'node:buffer'
 
 const [valueMarker, emptyMarker, continuationMarker] = ['%value', '%empty', '%more'] as const
 
-/**
- * The length at which a name is split; `%more` adds 5 bytes to it. Most file systems allow names of
- * 255 bytes. Encrypted directories allow only 143, which a split name exceeds.
- */
-const nameBytesMax = 140
+/** Most file systems allow names of 255 bytes, but encrypted directories allow only 143. */
+const nameBytesMax = 143
 
 /**
  * Returns the file path, as a list of names, for a key relative to the exported prefix. Pass
@@ -83,31 +80,43 @@ const percentEncode = (text: string | Buffer): string =>
   Buffer.from(text).toString('hex').toUpperCase().replace(/../g, '%$&')
 
 /** Windows reserves these names for devices, in every directory and with every extension. */
-const windowsDevicePattern = /^(con|prn|aux|nul|com\d|lpt\d)(?=\.|$)/i
+const windowsDevicePattern = /^(con|prn|aux|nul|con(in|out)\$|(com|lpt)[\d¹²³])(?= *(\.|$))/i
+
+/**
+ * Matches what systems drop or ignore at the ends of a name, and the `~1` of the short names that
+ * Windows gives to other files, such as `LONGNA~1`.
+ */
+const ambiguousPattern = /^[. ]|[. ~]$|~(?=\d)/g
+
+const escapeReserved = (name: string): string =>
+  name
+    .replace(ambiguousPattern, percentEncode)
+    .replace(windowsDevicePattern, (match) => percentEncode(match.slice(0, 1)) + match.slice(1))
 
 function encodeSegment(segment: Buffer): string[] {
   if (segment.length === 0) return [emptyMarker]
   const characters = isUtf8(segment)
     ? escapeCharacters(segment.toString())
     : [...segment].map(escapeByte)
-  if (characters.join('').length <= nameBytesMax) {
-    const name = characters
-      .join('')
-      .replace(/^[. ]|[. ~]$/g, percentEncode)
-      .replace(windowsDevicePattern, (match) => percentEncode(match.slice(0, 1)) + match.slice(1))
-    if (Buffer.byteLength(name) <= nameBytesMax) return [name]
-  }
+  return splitLongName(escapeReserved(characters.join('')))
+}
+
+/** Splits an escaped name into names that are short enough. All but the last end with `%more`. */
+function splitLongName(longName: string): string[] {
+  if (Buffer.byteLength(longName) <= nameBytesMax) return [longName]
   const names: string[] = []
   let name = ''
-  for (const character of characters) {
-    const next = /^[. ~]$/.test(character) ? percentEncode(character) : character
-    if (Buffer.byteLength(name + next) > nameBytesMax) {
+  for (const [unit] of longName.matchAll(/%more$|%..|./gu)) {
+    // Any character may end up at the start or the end of a name.
+    const next = /^[. ~]$/.test(unit) ? percentEncode(unit) : unit
+    const isFull = Buffer.byteLength(name + next + continuationMarker) > nameBytesMax
+    if (isFull && next !== continuationMarker) {
       names.push(name + continuationMarker)
       name = ''
     }
     name += next
   }
-  return [...names, name]
+  return [...names, escapeReserved(name)]
 }
 
 const escapeByte = (byte: number): string =>
@@ -135,12 +144,13 @@ function escapeCharacters(text: string): string[] {
 
 /**
  * Makes `name` distinct from `other`, which differs only in case, by escaping the first letter that
- * differs.
+ * differs. If that makes it too long, the result has several names.
  */
-export function disambiguateName(name: string, other: string): string {
+export function disambiguateName(name: string, other: string): string[] {
   const at = Array.from(name).findIndex((letter, index) => letter !== Array.from(other)[index])
   const letters = Array.from(name)
-  return letters.map((letter, index) => (index === at ? percentEncode(letter) : letter)).join('')
+  const escaped = letters.map((letter, index) => (index === at ? percentEncode(letter) : letter))
+  return splitLongName(escaped.join(''))
 }
 
 function decodeName(name: string): Buffer | undefined {

@@ -22,6 +22,10 @@ test.each([
   ['a:b*c', 'a%3Ab%2Ac'],
   ['100%', '100%25'],
   ['nul.txt', '%6Eul.txt'],
+  ['CONIN$', '%43ONIN$'],
+  ['com¹ .x', '%63om¹ .x'],
+  ['longna~1', 'longna%7E1'],
+  [`${'a'.repeat(276)}con`, `${'a'.repeat(138)}%more/${'a'.repeat(138)}%more/%63on`],
   ['grün', 'grün'],
   ['Größe/Ä', 'Grö%C3%9Fe/%C3%84'],
   ['a\u0308', 'a%CC%88'],
@@ -61,7 +65,7 @@ test('every key round-trips, even on a file system that decomposes Unicode (NFD)
       for (const name of names) {
         expect(name).toMatch(/^[^/<>:"\\|?*\p{Cc}]*[^/<>:"\\|?*\p{Cc}. ~]$/u)
         expect(isIgnoredName(name)).toBe(false)
-        expect(Buffer.byteLength(name)).toBeLessThanOrEqual(150)
+        expect(Buffer.byteLength(name)).toBeLessThanOrEqual(143)
       }
     }),
     { seed: 14, numRuns: 500 },
@@ -74,7 +78,16 @@ describe('a name that differs from another only in case', () => {
     ['aPP', 'aPp', 'aP%50'],
     ['%2Ea', '%2EA', '%2E%61'],
   ])('%s next to %s is escaped as %s', (name, other, expected) => {
-    expect(disambiguateName(name, other)).toBe(expected)
+    expect(disambiguateName(name, other)).toEqual([expected])
     expect(fileNamesToKey([expected], level)).toEqual(fileNamesToKey([name], level))
   })
+
+  test.each(['a'.repeat(143), `${'a'.repeat(138)}%more`])(
+    'is split if it gets too long',
+    (name) => {
+      const names = disambiguateName(name, `A${name.slice(1)}`)
+      expect(Math.max(...names.map(({ length }) => length))).toBe(143)
+      expect(fileNamesToKey([...names, 'x'], level)).toEqual(fileNamesToKey([name, 'x'], level))
+    },
+  )
 })

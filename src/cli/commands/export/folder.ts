@@ -149,18 +149,25 @@ class FileTreeWriter {
 
   async add(names: readonly string[], value: Uint8Array): Promise<void> {
     let folder = this.#root
-    for (const name of names.slice(0, -1)) folder = await this.#ensureFolder(folder, name)
-    const name = this.#availableName(folder, names.at(-1) ?? '')
-    this.#entries.set(caseFoldedPath(folder, name), { name, isFolder: false })
-    await writeFile(this.#files, path.join(folder, name), value)
+    const remaining = [...names]
+    for (let name = remaining.shift(); name !== undefined; name = remaining.shift()) {
+      const existing = this.#entries.get(caseFoldedPath(folder, name))
+      if (existing !== undefined && existing.name !== name) {
+        remaining.unshift(...disambiguateName(name, existing.name))
+      } else if (remaining.length > 0) {
+        folder = await this.#ensureFolder(folder, name)
+      } else {
+        this.#entries.set(caseFoldedPath(folder, name), { name, isFolder: false })
+        await writeFile(this.#files, path.join(folder, name), value)
+      }
+    }
   }
 
   /**
    * Creates a directory if necessary and returns its path. A key can also be the prefix of other
    * keys, so an existing file of that name is moved into the directory as `valueFileName`.
    */
-  async #ensureFolder(parent: string, preferredName: string): Promise<string> {
-    const name = this.#availableName(parent, preferredName)
+  async #ensureFolder(parent: string, name: string): Promise<string> {
     const folder = path.join(parent, name)
     const existing = this.#entries.get(caseFoldedPath(parent, name))
     if (existing?.isFolder) return folder
@@ -172,18 +179,6 @@ class FileTreeWriter {
       await this.#files.rename(`${tempPath}.moved`, path.join(folder, valueFileName))
     }
     return folder
-  }
-
-  /**
-   * Returns `preferredName`, or a variant of it if an existing entry differs from it only in case.
-   */
-  #availableName(folder: string, preferredName: string): string {
-    let name = preferredName
-    for (;;) {
-      const existing = this.#entries.get(caseFoldedPath(folder, name))
-      if (existing === undefined || existing.name === name) return name
-      name = disambiguateName(name, existing.name)
-    }
   }
 }
 
