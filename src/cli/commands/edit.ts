@@ -11,7 +11,7 @@ import {
   UsageError,
 } from '../framework/command.js'
 import { executePlan } from '../framework/execute-plan.js'
-import { quoteForLocalShell } from '../framework/suggested-command.js'
+import { shellQuote } from '../framework/shell-quote.js'
 import { kubectlEditHint } from '../output/decode.js'
 import { displayText } from '../output/display-text.js'
 import { createDraft, type Draft } from './edit/draft.js'
@@ -176,7 +176,9 @@ async function runEditor(
   editor: string,
   file: string,
 ): Promise<void> {
-  const child = startChild([`${editor} ${quoteForLocalShell(file)}`], env, {
+  // On Windows the editor is started by cmd.exe, not by PowerShell, and a path contains no quote.
+  const quotedFile = process.platform === 'win32' ? `"${file}"` : shellQuote(file)
+  const child = startChild([`${editor} ${quotedFile}`], env, {
     stdin: 'inherit',
     shell: true,
   })

@@ -12,7 +12,7 @@ import type { OtherCluster } from '../../data/keyspace/source-spec.js'
 import type { CommandContext } from './command.js'
 import type { GlobalFlag, GlobalFlagKey } from './global-flags.js'
 import { parseEnvVariable } from './settings.js'
-import { shellQuote } from './shell-quote.js'
+import { type Shell, shellQuote } from './shell-quote.js'
 
 /**
  * Formats a tsctl command line for the cluster of `ctx`, or for `otherCluster` if it is given. Omit
@@ -84,6 +84,8 @@ function flagArgs({ name, key, isBoolean }: GlobalFlag, value: unknown): readonl
   return [`--${name}`, fileKeys.includes(key) && text !== '' ? path.resolve(text) : text]
 }
 
+/** Returns the kind of shell that this machine has. */
+export const localShell = (): Shell => (process.platform === 'win32' ? 'windows' : 'posix')
+
 /** Quotes an argument for the shell of this machine. */
-export const quoteForLocalShell = (text: string): string =>
-  shellQuote(text, process.platform === 'win32' ? 'windows' : 'posix')
+export const quoteForLocalShell = (text: string): string => shellQuote(text, localShell())

@@ -1,7 +1,7 @@
 // This module builds the tsctl command that prints what a UI currently shows. Users can copy it
 // into a terminal, a script or a message, and learn the CLI that way. The module is pure and uses
 // no Node APIs, because the web UI also runs it in the browser.
-import { shellQuote } from '../../framework/shell-quote.js'
+import { type Shell, shellQuote } from '../../framework/shell-quote.js'
 
 /** A description of what a UI currently shows. */
 export interface ViewLocation {
@@ -38,18 +38,23 @@ export interface ViewLocation {
 export interface CommandBase {
   /** The start of the command, such as `tsctl --context prod`. */
   readonly command: string
+  /** The shell to quote for. The default is `posix`. */
+  readonly shell?: Shell
   /** The file that is being viewed, or undefined for a cluster. */
   readonly from: string | undefined
 }
 
-export function equivalentCommand(location: ViewLocation, { command, from }: CommandBase): string {
+export function equivalentCommand(
+  location: ViewLocation,
+  { command, shell, from }: CommandBase,
+): string {
   const { at, key, find, isPointInTime = false } = location
   const sourceFor = (moment: string | undefined): string | undefined =>
     moment === undefined ? from : formatSourceAt(moment, from)
   const flag = (name: string, value: string | undefined): readonly string[] =>
     value === undefined ? [] : [name, value]
   const formatCommand = (...argGroups: readonly (readonly string[])[]): string =>
-    [command, ...argGroups.flat().map((arg) => shellQuote(arg))].join(' ')
+    [command, ...argGroups.flat().map((arg) => shellQuote(arg, shell))].join(' ')
   const directoryArgs = location.in === '' ? [] : [location.in.replace(/(.)\/$/, '$1')]
   const fromFlag = flag('--from', sourceFor(at))
   const isComparison = from === undefined && at !== undefined && !isPointInTime

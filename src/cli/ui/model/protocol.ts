@@ -6,6 +6,7 @@
 //
 // Keys are sent as strings. A byte that is not part of valid UTF-8 is encoded as the lone surrogate
 // U+DC00 + byte, as in command-line arguments, so every key survives a round trip.
+import type { Shell } from '../../framework/shell-quote.js'
 import type { Interval, RevisionObservation } from './revision-times.js'
 
 /**
@@ -135,6 +136,8 @@ export interface SessionInfo {
    * --context prod`.
    */
   command: string
+  /** The shell for which the UI quotes its commands. The default is `posix`. */
+  shell?: Shell
   /**
    * The value of `--from` in the commands that start with `command`, or undefined if the source is
    * a cluster.

@@ -10,7 +10,7 @@ import type { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
 import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { argToBytes } from '../../framework/argument.js'
 import type { CommandContext } from '../../framework/command.js'
-import { formatSuggestedCommand } from '../../framework/suggested-command.js'
+import { formatSuggestedCommand, localShell } from '../../framework/suggested-command.js'
 import { loadAccessOverview } from './access.js'
 import { countChangesBelow } from './change-counts.js'
 import { listEntries, listSubdirectories } from './directory-entries.js'
@@ -411,6 +411,7 @@ async function loadInitialInfo(
     name: source.name.replace(/https?:\/\//g, ''),
     kind: isCluster ? 'cluster' : 'file',
     command: isCluster ? formatSuggestedCommand([], ctx) : 'tsctl',
+    shell: localShell(),
     from: file?.path,
     prefix,
     key: isDirectory ? undefined : path,

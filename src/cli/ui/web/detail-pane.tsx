@@ -86,7 +86,7 @@ function KeyHeader({
         </h1>
         <CopyButton text={name} subject="the key" />
         <CopyButton
-          text={`${sessionInfo.command} ui ${shellQuote(name)}`}
+          text={`${sessionInfo.command} ui ${shellQuote(name, sessionInfo.shell)}`}
           subject="a command that shows this to others"
           icon="link"
         />
