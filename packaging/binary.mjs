@@ -11,6 +11,7 @@ import { execFileSync } from 'node:child_process'
 import fs from 'node:fs'
 import path from 'node:path'
 import { parseArgs } from 'node:util'
+import spawn from 'cross-spawn'
 import { build } from 'esbuild'
 import { commonChunk } from './common-chunk.mjs'
 import { peerDependenciesExternal } from './entry-points.mjs'
@@ -131,9 +132,9 @@ function ensurePackage(name, packageVersion) {
     fs.mkdirSync(cache, { recursive: true })
     // Without --force, npm would reject a package that is built for another platform.
     const options = ['--force', '--no-audit', '--no-fund', '--loglevel=error', `--prefix=${cache}`]
-    execFileSync('npm', ['install', ...options, `${name}@${packageVersion}`], {
-      stdio: ['ignore', 2, 2],
-    })
+    const args = ['install', ...options, `${name}@${packageVersion}`]
+    const { error, status } = spawn.sync('npm', args, { stdio: ['ignore', 2, 2] })
+    if (status !== 0) throw new Error(`npm could not install ${name}`, { cause: error })
   }
   return folder
 }

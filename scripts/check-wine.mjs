@@ -52,7 +52,7 @@ function copyCheckout() {
   }
 }
 
-/** Downloads the packages with this machine's npm, so that Wine needs no network or certificates. */
+/** Downloads the packages with this machine's npm, so that Wine needs no network. */
 function fillNpmCache() {
   const cache = `--cache=${path.join(prefix, 'drive_c', 'npm-cache')}`
   const args = ['ci', '--os=win32', '--cpu=x64', '--ignore-scripts', '--loglevel=error', cache]

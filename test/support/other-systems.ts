@@ -48,7 +48,7 @@ export const createMacOsFiles = () =>
     locks: createFileLocks('darwin', fakeLockingOpen('darwin')),
   }) satisfies Files
 
-/** Returns the real files with the rules of Windows: an open file is held and cannot be replaced. */
+/** Returns the real files as on Windows, where an open file is held and cannot be replaced. */
 export function createWindowsFiles() {
   const locks = createFileLocks('win32', fakeLockingOpen('win32'))
   return {
