@@ -57,7 +57,7 @@ const timeoutMs = process.env.CI ? 300_000 : 30_000
 export default defineConfig({
   test: {
     include: ['test/**/*.test.ts'],
-    setupFiles: ['test/support/seed.ts'],
+    setupFiles: ['test/support/aws-isolation.mjs', 'test/support/seed.ts'],
     pool: 'forks',
     // Without isolation, a worker reuses the modules that it has loaded. Each test must close what
     // it opens.

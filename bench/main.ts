@@ -1,6 +1,7 @@
 // This script runs the benchmarks that compare tsctl with etcd and etcdctl (`npm run bench`).
 // Arguments select benchmarks: `npm run bench -- get server`. The results never fail a test. If
 // etcd is not installed, the benchmarks that need it are reported as skipped.
+import '../test/support/aws-isolation.mjs'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { cpus, tmpdir } from 'node:os'
 import path from 'node:path'

@@ -2,6 +2,7 @@
 // objects stored. It uses an in-memory bucket and a simulated clock.
 //
 //     npx tsx scripts/bucket-day.ts --changes 2 --value-bytes 1000 --upload-every 5
+import '../test/support/aws-isolation.mjs'
 import { parseArgs } from 'node:util'
 import { BucketStore } from '../src/data/backup/bucket-store.js'
 import { readChain } from '../src/data/backup/chain.js'

@@ -3,6 +3,7 @@
 // Then it checks the responses that the clients received.
 //
 //     npx tsx scripts/chaos.ts --rounds 200 --seed 1
+import '../test/support/aws-isolation.mjs'
 import { parseArgs } from 'node:util'
 import { runChaos } from '../test/support/chaos.js'
 import { startProcessCluster } from '../test/support/cluster.js'

@@ -6,6 +6,7 @@
 //
 // With `-- --runtimes`, it also runs a client program on newer Node versions, bun and deno, which
 // downloads about 400 MB.
+import '../test/support/aws-isolation.mjs'
 import { execFileSync } from 'node:child_process'
 import fs from 'node:fs'
 import { createRequire } from 'node:module'

@@ -1,6 +1,7 @@
 // `npm run check:wine -- NODE_FOLDER` runs `npm start` and smoke-test.mjs with Windows' Node under
 // Wine, in a fresh copy of this checkout. NODE_FOLDER contains node.exe and npm.cmd. It needs a
 // registry, for the packages that are built for Windows.
+import '../test/support/aws-isolation.mjs'
 import { execFileSync, spawnSync } from 'node:child_process'
 import fs from 'node:fs'
 import os from 'node:os'

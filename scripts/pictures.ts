@@ -1,6 +1,7 @@
 // This script regenerates the manual's screenshots of `tsctl ui` in headless Chromium (`npx tsx
 // scripts/pictures.ts`, after a build). The screenshots show deterministic sample data that is
 // defined here.
+import '../test/support/aws-isolation.mjs'
 import { mkdir, mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'

@@ -3,6 +3,7 @@
 // etcd on the PATH.
 //
 //     npx tsx scripts/prove-backup.ts --program etcd --writes 10000 --seed 1 --bucket
+import '../test/support/aws-isolation.mjs'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'

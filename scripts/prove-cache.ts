@@ -2,6 +2,7 @@
 // and a restore. With `--program etcd`, it uses the etcd on the PATH.
 //
 //     npx tsx scripts/prove-cache.ts --program etcd --changes 100000 --seed 1
+import '../test/support/aws-isolation.mjs'
 import { parseArgs } from 'node:util'
 import { startBundled, startReal } from '../test/sdk/client/on-both-servers.js'
 import { verifyCache } from '../test/sdk/client/verify-cache.js'

@@ -2,6 +2,7 @@
 // record-release`). Two `backup follow` processes, one writing to a folder and one to a bucket,
 // follow a cluster through a gap and a restore, and are then killed. It needs `weed` and `script`
 // on the PATH.
+import '../test/support/aws-isolation.mjs'
 import { execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdir, readdir, writeFile } from 'node:fs/promises'

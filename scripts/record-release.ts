@@ -6,6 +6,7 @@
 // It writes fixtures/released/NAME/ by running the CLI as a user would. The fixtures include the
 // data of a stopped and of a killed server, a snapshot, exports, contexts, watch state files, a
 // continuous backup and undo data.
+import '../test/support/aws-isolation.mjs'
 import { execFile } from 'node:child_process'
 import { copyFile, mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'

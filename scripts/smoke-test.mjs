@@ -1,6 +1,7 @@
 // `node scripts/smoke-test.mjs` runs the built command through what differs between operating
 // systems: files, locks and child processes. It needs only Node and npm, so it also runs where the
 // test suite does not. check-wine.mjs runs it on Windows' Node.
+import '../test/support/aws-isolation.mjs'
 import assert from 'node:assert/strict'
 import { spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'

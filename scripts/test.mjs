@@ -1,6 +1,7 @@
 // `npm test` runs the type check, the linter and all tests, and also works in a fresh clone. Given
 // arguments, as in `npm test -- test/raft`, it passes them to vitest and skips the type check and
 // the linter.
+import '../test/support/aws-isolation.mjs'
 import { ensureBuilt, ensureInstalled, runNode, runNpm } from '../packaging/prepare.mjs'
 
 const vitestArgs = process.argv.slice(2)
