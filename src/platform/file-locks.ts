@@ -21,7 +21,7 @@ const bsdFlags = { shared: 0x10 | constants.O_NONBLOCK, exclusive: 0x20 | consta
 /** libuv's UV_FS_O_EXLOCK opens a file without sharing, which fails if it is open elsewhere. */
 const windowsFlags = { shared: 0, exclusive: 0x1000_0000 }
 
-const flagsByPlatform: Partial<Record<NodeJS.Platform, typeof bsdFlags>> = {
+const flagsByPlatform: Readonly<Record<string, typeof bsdFlags>> = {
   darwin: bsdFlags,
   freebsd: bsdFlags,
   netbsd: bsdFlags,
@@ -31,7 +31,7 @@ const flagsByPlatform: Partial<Record<NodeJS.Platform, typeof bsdFlags>> = {
 
 const macOsEopnotsupp = 102
 
-export function createFileLocks(platform: NodeJS.Platform, open: OpenWithFlags): FileLocks {
+export function createFileLocks(platform: string, open: OpenWithFlags): FileLocks {
   const flags = flagsByPlatform[platform]
 
   async function tryLock(file: string, kind: 'shared' | 'exclusive') {
