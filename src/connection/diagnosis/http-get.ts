@@ -1,7 +1,10 @@
 // This module fetches a member's non-gRPC HTTP resources, such as /metrics and /health, which need
 // no login.
+
 import http from 'node:http'
 import https from 'node:https'
+import { isIP } from 'node:net'
+import { checkServerIdentity } from 'node:tls'
 import type { Clock } from '../../platform/clock.js'
 import type { TlsOptions } from '../../protocol/grpc/client/channel.js'
 import { DialError, toDialError } from '../../protocol/grpc/client/dial-error.js'
@@ -66,8 +69,16 @@ export async function httpGet(
 
 function tlsRequestOptions(tls: TlsOptions | undefined): https.RequestOptions {
   if (tls === undefined) return {}
-  const { cert, key, ca, insecureSkipVerify } = tls
+  const { cert, key, ca, insecureSkipVerify, serverName } = tls
   const files = { ...(cert && { cert }), ...(key && { key }), ...(ca && { ca }) }
   const rejectUnauthorized = insecureSkipVerify !== true
-  return { ...files, allowPartialTrustChain: true, rejectUnauthorized }
+  const identity: https.RequestOptions =
+    serverName === undefined
+      ? {}
+      : {
+          checkServerIdentity: (_host, certificate) => checkServerIdentity(serverName, certificate),
+          // SNI does not allow IP addresses.
+          ...(isIP(serverName) === 0 && { servername: serverName }),
+        }
+  return { ...files, ...identity, allowPartialTrustChain: true, rejectUnauthorized }
 }
