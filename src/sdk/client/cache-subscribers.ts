@@ -61,15 +61,22 @@ export class CacheSubscribers<T> {
 
 class Subscriber<T> {
   readonly #changes = new Map<string, CacheChange<T>>()
+  /**
+   * The position of the oldest unread change. A new iterator for each read would have to skip the
+   * slots of all changes that were deleted before it, which takes quadratic time.
+   */
+  #cursor: Iterator<CacheChange<T>, undefined> | undefined
   readonly #pendingReads: ((result: NextResult<T>) => void)[] = []
   #isClosed = false
 
   next(): Promise<NextResult<T>> {
-    const [first] = this.#changes.values()
+    this.#cursor ??= this.#changes.values()
+    const first = this.#cursor.next().value
     if (first !== undefined) {
       this.#changes.delete(first.key)
       return Promise.resolve({ done: false, value: first })
     }
+    this.#cursor = undefined
     if (this.#isClosed) return Promise.resolve({ done: true, value: undefined })
     return new Promise((resolve) => {
       this.#pendingReads.push(resolve)
