@@ -3,7 +3,6 @@
 // messages.
 
 import type { Clock } from '../platform/clock.js'
-import { allowManyListeners } from '../platform/listener-limit.js'
 import type { Random } from '../platform/random.js'
 import { apiVersion } from '../protocol/etcd/version.js'
 import type { Channel, ClientStream } from '../protocol/grpc/client/channel.js'
@@ -13,11 +12,13 @@ import {
   convertCallError,
   isAuthOldRevision,
   isTokenRejected,
+  isUnavailable,
   NoAddressError,
   withFailedCall,
 } from './errors.js'
-import { pause, withRetry } from './retry.js'
-import type { User } from './token.js'
+import { LinkedAbortController } from './linked-abort.js'
+import type { AttemptOptions, Login, LoginDeps, Token } from './login.js'
+import { attemptTimeoutMs, waitAtMost, withRetry } from './retry.js'
 
 /** Options for one RPC on a `Connection`. */
 export interface CallOptions {
@@ -43,12 +44,10 @@ export interface CallDeps {
   clock: Clock
   random: Random
   signal: AbortSignal | undefined
-  /** An existing auth token, which is used instead of `user`. */
+  /** An existing auth token, for a connection without a user. */
   token: string | undefined
-  user: User | undefined
-  sharedLogin: SharedLogin | undefined
-  /** The timeout of one authentication, or 0 for none. */
-  dialTimeoutMs: number
+  /** Creates the login of the user. Undefined if there is no user. */
+  createLogin: ((transport: Pick<LoginDeps, 'send' | 'getDisconnectCount'>) => Login) | undefined
 }
 
 /**
@@ -60,19 +59,26 @@ export interface CallDeps {
  *   write        any other write                      no                  yes
  *   local        changes one member (Defragment)      no                  no
  *
- * "Requires a leader" means that the call carries `requireLeaderMetadata`.
+ * "Requires a leader" means that the call carries the metadata `hasleader`.
  */
 export type CallEffect = 'read' | 'repeatable' | 'write' | 'local'
 
 interface StreamOptions {
   deadlineMs?: number | undefined
-  signal?: AbortSignal | undefined
+  /** The signal of a controller from `Calls.createController`. */
+  signal: AbortSignal
   /** Makes the server end the stream when the cluster has no leader. */
   needsLeader?: boolean
   /** Fails the stream if a message is larger than this. */
   receiveMaxBytes?: number
   /** Buffers that the transport may reuse for incoming messages. */
   spare?: Buffer[]
+}
+
+export interface CallStream extends ClientStream {
+  readonly hasToken: boolean
+  /** Reports a failure of the stream to the login, and returns `Calls.isTokenRenewable(error)`. */
+  reportFailure(error: unknown): boolean
 }
 
 /** Sends encoded RPCs over a connection, handling authentication, deadlines and retries. */
@@ -84,17 +90,14 @@ export interface Calls {
     options?: CallOptions,
   ): Promise<Buffer>
   /**
-   * Opens a stream. Its errors are not converted, because callers that resume streams need to
-   * distinguish them.
+   * Opens a stream, after one attempt to log in if that is necessary. Errors of both steps are
+   * neither retried nor converted, because each kind of stream resumes in its own way.
    */
-  stream(path: string, options?: StreamOptions): ClientStream
-  /** Obtains a token for the user. Does nothing if there is no user. */
-  login(): Promise<void>
-  /**
-   * Handles a rejected token by logging in again. Returns true if the failed call can now be
-   * retried, and false if the error is of another kind or cannot be remedied.
-   */
-  renewToken(error: unknown): Promise<boolean>
+  stream(path: string, options: StreamOptions): Promise<CallStream>
+  /** Logs in before any call needs it. Does nothing if there is no user, or already a token. */
+  login(options: Pick<CallOptions, 'deadlineMs'>): Promise<void>
+  /** Returns true if a call failed because of its token, and a retry will have a new one. */
+  isTokenRenewable(error: unknown): boolean
   /**
    * Sends later calls to another endpoint, if there is one, because the current server cannot serve
    * them.
@@ -103,10 +106,10 @@ export interface Calls {
   /** Converts a transport error into the error to report. */
   convertError(error: unknown, options?: CallOptions): unknown
   /**
-   * Returns a signal, for loops and delays, that is aborted when `callerSignal` is aborted or the
-   * connection closes.
+   * Returns a controller, for streams and delays, that is aborted when one of the signals is
+   * aborted or the connection closes. The caller aborts it when its work has ended.
    */
-  signal(callerSignal?: AbortSignal): AbortSignal
+  createController(...signals: readonly (AbortSignal | undefined)[]): AbortController
   /** Cancels all calls and any delays between them. */
   close(): void
   readonly clock: Clock
@@ -118,86 +121,51 @@ export function createCalls(deps: CallDeps): Calls {
 }
 
 /**
- * The timeout of the first attempt of an idempotent write; it doubles with each retry. Each attempt
- * has its own timeout because a member may forward the request to a dead or hung leader. The
- * request is then lost, and etcd takes seven seconds to report that.
+ * How many times longer than `attemptTimeoutMs` a read with a token and without a deadline waits
+ * for its response. A large read is slow, but only a timeout reveals a token from before a restore
+ * if a proxy has kept the connection open.
  */
-const firstAttemptTimeoutMs = 2000
+const unlimitedReadFactor = 5
 
-interface Login {
-  readonly token: Promise<string | undefined>
-  readonly startedAtMs: number
+/** With `needsLeader`, a member that has no leader rejects the call or ends the stream. */
+function createMetadata(
+  token: string | undefined,
+  { needsLeader }: { needsLeader: boolean },
+): Readonly<Record<string, string>> {
+  return {
+    'client-api-version': apiVersion,
+    ...(token !== undefined && { token }),
+    ...(needsLeader && { hasleader: 'true' }),
+  }
 }
-
-/**
- * Lets connections to one cluster as the same user share a login. Checking a password is slow, and
- * all members accept the same token.
- */
-export interface SharedLogin {
-  lastLogin?: Login
-}
-
-/**
- * The age up to which another connection's login is reused. Older tokens are not shared, because
- * the cluster may have been restored from a backup in the meantime. A restored cluster does not
- * reject such a token, but may wait forever to reach the revision that the token contains.
- */
-const maxSharedLoginAgeMs = 10_000
-
-/**
- * How long to wait for another connection's login before logging in separately. That login may be
- * stuck on an unresponsive member indefinitely.
- */
-const sharedLoginWaitMs = 500
-
-/** With this metadata, a member that has no leader rejects the call or ends the stream. */
-const requireLeaderMetadata = { hasleader: 'true' }
 
 class Caller implements Calls {
   readonly clock: Clock
   readonly random: Random
   readonly #deps: CallDeps
-  #token: string | undefined
-  /** The login that produced `#token`. */
-  #login: Login | undefined
-  #pendingLogin: Promise<void> | undefined
-  readonly #closeController = new AbortController()
+  readonly #login: Login | undefined
+  /** The token of a connection without a user. */
+  readonly #fixedToken: Token
+  readonly #closeController: AbortController
 
   constructor(deps: CallDeps) {
     this.clock = deps.clock
     this.random = deps.random
     this.#deps = deps
-    this.#token = deps.token
-    allowManyListeners(this.#closeController.signal) // Every watch and delay adds a listener.
-    deps.signal?.addEventListener('abort', this.#forwardAbort)
-    if (deps.signal?.aborted) this.#forwardAbort()
+    this.#fixedToken = { text: deps.token }
+    this.#closeController = new LinkedAbortController(deps.signal)
+    this.#login = deps.createLogin?.({
+      send: (path, request, options) => this.#sendLogin(path, request, options),
+      getDisconnectCount: () => deps.channel?.disconnectCount ?? 0,
+    })
   }
 
-  readonly #forwardAbort = (): void => this.#closeController.abort(this.#deps.signal?.reason)
-
   close(): void {
-    this.#deps.signal?.removeEventListener('abort', this.#forwardAbort)
     this.#closeController.abort(closingError({ unprocessed: false }))
   }
 
-  signal(callerSignal?: AbortSignal): AbortSignal {
-    const { signal } = this.#closeController
-    return callerSignal === undefined ? signal : AbortSignal.any([callerSignal, signal])
-  }
-
-  /**
-   * Returns the signal option for the channel: the caller's signal combined with `CallDeps.signal`.
-   *
-   * The signal of `#closeController` is left out, since closing the channel cancels its calls
-   * anyway. Sharing that signal among thousands of calls would also be costly: adding a listener
-   * scans all other listeners, and a signal retains every signal that is derived from it.
-   */
-  #transportSignal(callerSignal: AbortSignal | undefined): { signal?: AbortSignal } {
-    const { signal } = this.#deps
-    if (callerSignal !== undefined && signal !== undefined)
-      return { signal: AbortSignal.any([callerSignal, signal]) }
-    const onlySignal = callerSignal ?? signal
-    return onlySignal === undefined ? {} : { signal: onlySignal }
+  createController(...signals: readonly (AbortSignal | undefined)[]): AbortController {
+    return new LinkedAbortController(this.#closeController.signal, ...signals)
   }
 
   async unary(
@@ -206,128 +174,167 @@ class Caller implements Calls {
     effect: CallEffect,
     options: CallOptions = {},
   ): Promise<Buffer> {
-    const { endpointCount } = this.#deps
     const deadline = this.#deadline(options.deadlineMs)
-    const signalOption = this.#transportSignal(options.signal)
-    const signal = () => this.signal(options.signal)
     const isRepeatable = effect === 'read' || effect === 'repeatable'
     const needsLeader = effect === 'write' || effect === 'repeatable'
+    // The signal of `#closeController` is not needed, because closing the channel ends its calls.
+    const linked =
+      options.signal &&
+      this.#deps.signal &&
+      new LinkedAbortController(options.signal, this.#deps.signal)
+    const signal = linked?.signal ?? options.signal ?? this.#deps.signal
     let attempt = 0
-    const attemptDeadline = () => {
-      if (effect !== 'repeatable') return deadline
-      return Math.min(
-        this.clock.now() + firstAttemptTimeoutMs * 2 ** (attempt - 1),
-        deadline ?? Infinity,
-      )
+    const call = async (): Promise<Buffer> => {
+      const token =
+        this.#trustedToken() ??
+        (await this.#waitForToken({ deadline, signal, acceptsSuspect: effect === 'read' }))
+      attempt++
+      try {
+        return await this.#channel().unary(path, request, {
+          attempt,
+          metadata: { ...createMetadata(token.text, { needsLeader }), ...options.metadata },
+          idempotent: effect === 'read',
+          isRepeatable,
+          ...(options.receiveMaxBytes !== undefined && {
+            receiveMaxBytes: options.receiveMaxBytes,
+          }),
+          ...(signal && { signal }),
+          ...this.#timeLeft(this.#attemptDeadline({ effect, attempt, deadline })),
+        })
+      } catch (error) {
+        this.#login?.reportFailure(token, error)
+        throw error
+      }
     }
-    const call = () =>
-      this.#channel().unary(path, request, {
-        attempt: ++attempt,
-        metadata: this.#metadata({
-          ...(needsLeader && requireLeaderMetadata),
-          ...options.metadata,
-        }),
-        idempotent: effect === 'read',
-        isRepeatable,
-        ...(options.receiveMaxBytes !== undefined && { receiveMaxBytes: options.receiveMaxBytes }),
-        ...signalOption,
-        ...this.#timeLeft(attemptDeadline()),
-      })
-    const { clock, random, switchAddress, renewToken: recover } = this
     try {
-      return await withRetry(
-        call,
-        { clock, random, endpointCount, switchAddress },
-        { isRepeatable, needsLeader, deadline, signal, recover },
-      )
+      return await withRetry(call, this.#retryDeps(), {
+        isRepeatable,
+        needsLeader,
+        deadline,
+        signals: [options.signal, this.#closeController.signal],
+        isTokenRenewable: this.isTokenRenewable,
+      })
     } catch (error) {
       throw withFailedCall({ path, request }, this.convertError(error, options))
+    } finally {
+      linked?.abort()
     }
   }
 
-  stream(path: string, options: StreamOptions = {}): ClientStream {
-    const { signal, deadlineMs, needsLeader, ...rest } = options
-    return this.#channel().stream(path, {
+  /** Returns the deadline of one attempt, which is earlier if the request may get no response. */
+  #attemptDeadline({
+    effect,
+    attempt,
+    deadline,
+  }: {
+    effect: CallEffect
+    attempt: number
+    deadline: number | undefined
+  }): number | undefined {
+    const readState = effect === 'read' ? this.#login?.state : undefined
+    if (effect === 'repeatable' || readState?.name === 'suspect')
+      return Math.min(this.clock.now() + attemptTimeoutMs(attempt), deadline ?? Infinity)
+    if (readState?.token?.text === undefined) return deadline
+    return deadline ?? this.clock.now() + unlimitedReadFactor * attemptTimeoutMs(attempt)
+  }
+
+  async stream(path: string, options: StreamOptions): Promise<CallStream> {
+    const { deadlineMs, needsLeader = false, ...rest } = options
+    const deadline = this.#deadline(deadlineMs)
+    const token =
+      this.#trustedToken() ??
+      (await this.#waitForToken({ deadline, signal: options.signal, acceptsSuspect: false }))
+    const stream = this.#channel().stream(path, {
       ...rest,
-      metadata: this.#metadata(needsLeader ? requireLeaderMetadata : undefined),
+      metadata: createMetadata(token.text, { needsLeader }),
       // All of etcd's streams are read-only or renew a lease, so they are safe to repeat.
       isRepeatable: true,
-      ...this.#transportSignal(signal),
-      ...this.#timeLeft(this.#deadline(deadlineMs)),
+      ...this.#timeLeft(deadline),
+    })
+    return Object.assign(stream, {
+      hasToken: token.text !== undefined,
+      reportFailure: (error: unknown): boolean => {
+        this.#login?.reportFailure(token, error)
+        return this.isTokenRenewable(error)
+      },
     })
   }
 
-  async login(): Promise<void> {
-    const { user } = this.#deps
-    if (user === undefined) return
-    const { sharedLogin = {} } = this.#deps
-    const lastLogin = sharedLogin.lastLogin
-    const nowMs = this.clock.now()
-    // Reuse a recent login of another connection. If the last login is the one that we already use,
-    // its token has just been rejected, so a new login is needed.
-    if (
-      lastLogin !== undefined &&
-      lastLogin !== this.#login &&
-      nowMs - lastLogin.startedAtMs < maxSharedLoginAgeMs
-    ) {
-      this.#login = lastLogin
-      this.#token = await this.#waitForSharedToken(lastLogin)
-      if (this.#token !== undefined) return
-    }
-    this.#login = { token: this.#authenticate(user), startedAtMs: nowMs }
-    sharedLogin.lastLogin = this.#login
-    this.#token = await this.#login.token
-  }
-
-  /**
-   * Returns the token of another connection's login, or undefined if it fails or takes too long.
-   */
-  async #waitForSharedToken({ token }: Login): Promise<string | undefined> {
-    const timerController = new AbortController()
-    const timeout = pause(this, sharedLoginWaitMs, { signal: this.signal(timerController.signal) })
+  async login({ deadlineMs }: Pick<CallOptions, 'deadlineMs'>): Promise<void> {
+    const login = this.#login
+    if (login?.state.name !== 'loggedOut') return
+    const deadline = this.#deadline(deadlineMs)
+    // Each attempt has all of the remaining time and waits for a leader, as etcdctl's does.
+    const attempt = () =>
+      login.attempt({ timeoutMs: this.#timeLeft(deadline).deadlineMs, needsLeader: false })
     try {
-      return (await Promise.race([token, timeout])) ?? undefined
-    } catch {
-      return undefined
-    } finally {
-      timerController.abort()
-    }
-  }
-
-  async #authenticate(user: User): Promise<string | undefined> {
-    const { dialTimeoutMs } = this.#deps
-    const { authenticate } = await import('./token.js')
-    const deadline = dialTimeoutMs > 0 ? this.#deadline(dialTimeoutMs) : undefined
-    const call = {
-      metadata: { 'client-api-version': apiVersion },
-      ...this.#transportSignal(undefined),
-    }
-    try {
-      return await authenticate(user, (path, request) =>
-        this.#channel().unary(path, request, {
-          ...call,
-          isRepeatable: true,
-          ...this.#timeLeft(deadline),
-        }),
-      )
+      const signals = [this.#closeController.signal]
+      await withRetry(attempt, this.#retryDeps(), { isRepeatable: true, deadline, signals })
     } catch (error) {
       throw this.convertError(error)
     }
   }
 
-  readonly renewToken = async (error: unknown): Promise<boolean> => {
-    if (!isTokenRejected(error)) return false
-    // Without a user there is no login to repeat. A client that authenticates by certificate can
-    // still retry `authOldRevision`, which means that users or roles changed after the server
-    // checked the certificate and before it applied the request. The call had no effect, and the
-    // retry is checked against the new users and roles.
-    if (this.#deps.user === undefined) return this.#token === undefined && isAuthOldRevision(error)
-    // Calls that fail at the same time share one login.
-    this.#pendingLogin ??= this.login().finally(() => {
-      this.#pendingLogin = undefined
+  /** Returns the token to send, or undefined if a login is needed first. */
+  #trustedToken(): Token | undefined {
+    if (this.#login === undefined) return this.#fixedToken
+    const { name, token } = this.#login.state
+    return name === 'loggedIn' ? token : undefined
+  }
+
+  /**
+   * Waits for one attempt to log in. With `acceptsSuspect`, it returns the suspect token if the
+   * cluster is unavailable: a login needs a quorum, but a member can serve some reads without one.
+   */
+  async #waitForToken({
+    deadline,
+    signal,
+    acceptsSuspect,
+  }: {
+    deadline: number | undefined
+    signal: AbortSignal | undefined
+    acceptsSuspect: boolean
+  }): Promise<Token> {
+    const login = this.#login
+    if (login === undefined) return this.#fixedToken
+    try {
+      const ms = this.#timeLeft(deadline).deadlineMs
+      const token = await waitAtMost(login.attempt(), { clock: this.clock, ms, signal })
+      if (token === undefined) throw this.#deadlineError()
+      return token
+    } catch (error) {
+      const { token } = login.state
+      if (acceptsSuspect && token !== undefined && isUnavailable(error)) return token
+      throw error
+    }
+  }
+
+  #sendLogin(
+    path: string,
+    request: Uint8Array,
+    { timeoutMs, needsLeader }: AttemptOptions,
+  ): Promise<Buffer> {
+    const { signal } = this.#deps
+    return this.#channel().unary(path, request, {
+      metadata: createMetadata(undefined, { needsLeader }),
+      isRepeatable: true,
+      ...(signal && { signal }),
+      ...(timeoutMs !== undefined && { deadlineMs: timeoutMs }),
     })
-    await this.#pendingLogin
-    return true
+  }
+
+  readonly isTokenRenewable = (error: unknown): boolean => {
+    if (this.#login !== undefined) return isTokenRejected(error)
+    // A client that authenticates by certificate can still retry `authOldRevision`, which means
+    // that users or roles changed after the server checked the certificate and before it applied
+    // the request. The call had no effect, and the retry is checked against the new users and
+    // roles.
+    return this.#fixedToken.text === undefined && isAuthOldRevision(error)
+  }
+
+  #retryDeps() {
+    const { clock, random, switchAddress } = this
+    return { clock, random, switchAddress, endpointCount: this.#deps.endpointCount }
   }
 
   readonly switchAddress = (): void => {
@@ -347,11 +354,6 @@ class Caller implements Calls {
     throw new ContextError('deadlineExceeded', { cause: new NoAddressError(problems.join('; ')) })
   }
 
-  #metadata(extra?: Readonly<Record<string, string>>): Readonly<Record<string, string>> {
-    const token = this.#token === undefined ? {} : { token: this.#token }
-    return { 'client-api-version': apiVersion, ...token, ...extra }
-  }
-
   #deadline(ms: number | undefined): number | undefined {
     return ms === undefined ? undefined : this.clock.now() + ms
   }
@@ -360,6 +362,10 @@ class Caller implements Calls {
     if (deadline === undefined) return {}
     const deadlineMs = deadline - this.clock.now()
     if (deadlineMs > 0) return { deadlineMs }
-    throw new ContextError('deadlineExceeded', { cause: this.#deps.channel?.lastConnectError })
+    throw this.#deadlineError()
+  }
+
+  #deadlineError(): ContextError {
+    return new ContextError('deadlineExceeded', { cause: this.#deps.channel?.lastConnectError })
   }
 }

@@ -5,7 +5,7 @@ import { WatchRequest, type WatchResponse } from '../protocol/etcd/gen/rpc.js'
 import { type ParsedWatchResponse, parseWatchResponse } from '../protocol/etcd/watch-response.js'
 import { RpcError, Status } from '../protocol/grpc/status.js'
 import type { Calls } from './calls.js'
-import { CompactedError } from './errors.js'
+import { CompactedError, cancellationStatus } from './errors.js'
 import { openEnd } from './key-range.js'
 
 export interface ChangeStreamOptions {
@@ -37,12 +37,18 @@ export class LargeAnswerError extends Error {
   override readonly name = 'LargeAnswerError'
 }
 
-export function openChangeStream(
+/** Opens the stream. The caller must iterate `answers()`, whose end releases it. */
+export async function openChangeStream(
   calls: Calls,
   { signal, isFragmented, answerMaxBytes }: ChangeStreamOptions,
-): ChangeStream {
+): Promise<ChangeStream> {
   const limit = isFragmented ? {} : { receiveMaxBytes: answerMaxBytes }
-  const stream = calls.stream('/etcdserverpb.Watch/Watch', { signal, needsLeader: true, ...limit })
+  const controller = calls.createController(signal)
+  const options = { signal: controller.signal, needsLeader: true, ...limit }
+  const stream = await calls.stream('/etcdserverpb.Watch/Watch', options).catch((error) => {
+    controller.abort()
+    throw calls.convertError(error, { signal })
+  })
   const send = (request: Parameters<typeof WatchRequest.fromPartial>[0]): void => {
     // The write is not awaited: it only waits for buffer space, and a failure surfaces in the
     // responses.
@@ -70,10 +76,11 @@ export function openChangeStream(
         // Prepare for the caller's next stream, which may succeed with another member or a new
         // token.
         calls.switchAddress()
-        await calls.renewToken(error)
+        stream.reportFailure(error)
         throw calls.convertError(error, { signal })
       } finally {
         stream.cancel()
+        controller.abort()
       }
     },
   }
@@ -87,7 +94,5 @@ function throwIfCanceled(response: WatchResponse): void {
   const { canceled, compact_revision, cancel_reason } = response
   if (!canceled) return
   if (compact_revision !== '0') throw new CompactedError(Number(compact_revision))
-  const [, details = cancel_reason] =
-    /^rpc error: code = \w+ desc = (.*)$/s.exec(cancel_reason) ?? []
-  if (details !== '') throw new RpcError(Status.unauthenticated, details)
+  if (cancel_reason !== '') throw cancellationStatus(response)
 }

@@ -9,12 +9,14 @@ import {
   LeaseClient,
   MaintenanceClient,
 } from 'etcd3/lib/rpc.js'
-import { type CallOptions, type Calls, createCalls } from './calls.js'
+import type { ResponseHeader } from '../protocol/etcd/gen/rpc.js'
+import { type CallDeps, type CallOptions, type Calls, createCalls } from './calls.js'
 import { createChannel, type OpenedChannel } from './channel.js'
 import type * as Codecs from './codecs.js'
 import type { ConnectDeps, Connection, ConnectOptions, Watch } from './connection.js'
 import { ConnectionError } from './errors.js'
 import type { Guard } from './guard.js'
+import type { SeenRevision } from './seen-revision.js'
 
 export type * from './connection.js'
 
@@ -23,32 +25,38 @@ export type * from './connection.js'
  * first call.
  */
 export async function connect(options: ConnectOptions, deps: ConnectDeps): Promise<Connection> {
+  const createLogin = await loadLogin(options, deps)
   const channel = await createChannel(options, deps)
-  const { user } = options
-  const token = options.token || undefined
   const unguardedCalls = createCalls({
     ...channel,
     clock: deps.clock,
     random: deps.random,
     signal: deps.signal,
-    token,
-    // An empty password counts as none: etcdctl then continues unauthenticated.
-    user: token === undefined && user?.name && user.password ? user : undefined,
-    sharedLogin: deps.sharedLogin,
-    dialTimeoutMs: options.dialTimeoutMs,
+    token: options.token || undefined,
+    createLogin,
   })
   const { guard, calls } = await applyGuard(unguardedCalls, options)
-  const connection = createConnection(calls, channel, { ...options, guard })
+  const { dialTimeoutMs } = options
+  const { seenRevision } = deps
+  const connection = createConnection(calls, channel, { dialTimeoutMs, guard, seenRevision })
+  if (deps.logsInLazily) return connection
   try {
-    await calls.login()
+    await connection.login({ deadlineMs: dialTimeoutMs > 0 ? dialTimeoutMs : undefined })
   } catch (error) {
     await connection.close()
-    // A ConnectionError, such as one for an invalid TLS file that was not read until the dial,
-    // already has the right message and exit code.
-    if (error instanceof ConnectionError) throw error
-    throw new ConnectionError((error as Error).message, { cause: error })
+    throw error
   }
   return connection
+}
+
+async function loadLogin(
+  { user, token }: ConnectOptions,
+  { clock, sharedLogin: shared = {} }: ConnectDeps,
+): Promise<CallDeps['createLogin']> {
+  // An empty password counts as none: etcdctl then continues unauthenticated.
+  if (token || !user?.name || !user.password) return undefined
+  const { Login } = await import('./login.js')
+  return (transport) => new Login({ ...transport, user, clock, shared })
 }
 
 async function applyGuard(
@@ -61,12 +69,18 @@ async function applyGuard(
   return { calls: withGuard(calls, guard, rules.onWrite), guard }
 }
 
+interface ConnectionSettings {
+  dialTimeoutMs: number
+  guard: Guard | undefined
+  seenRevision: SeenRevision | undefined
+}
+
 function createConnection(
   calls: Calls,
   { channel, endpointCount }: OpenedChannel,
-  { dialTimeoutMs, guard }: Pick<ConnectOptions, 'dialTimeoutMs'> & { guard: Guard | undefined },
+  { dialTimeoutMs, guard, seenRevision }: ConnectionSettings,
 ): Connection {
-  const callable = createCallable(calls)
+  const callable = createCallable(calls, seenRevision)
   // Service clients are created on access, because a command uses few of them. The cast is needed
   // because `Connection` declares them with tsctl's message types instead of etcd3's.
   const client = (Client: new (on: ICallable<never>) => unknown) => new Client(callable) as never
@@ -87,6 +101,16 @@ function createConnection(
     get auth() {
       return client(AuthClient)
     },
+    async login(options = {}) {
+      try {
+        await calls.login(options)
+      } catch (error) {
+        // A ConnectionError, such as one for an invalid TLS file that was not read until the dial,
+        // already has the right message and exit code.
+        if (error instanceof ConnectionError) throw error
+        throw new ConnectionError((error as Error).message, { cause: error })
+      }
+    },
     async rangeRaw(request, options) {
       const bytes = (await import('./codecs.js')).encodeRangeRequest(request)
       return calls.unary(methodPath('KV', 'range'), bytes, 'read', options)
@@ -98,10 +122,14 @@ function createConnection(
       const { streamRange } = await import('./server-stream.js')
       yield* streamRange(calls, { range, endpointCount }, options)
     },
-    watch: (create, options) =>
-      createLazyWatch(async () =>
-        (await import('./watch-stream.js')).createWatch(calls, create, options),
-      ),
+    watch(create, options) {
+      const disconnectCount = channel?.disconnectCount
+      const hasDisconnected = () => channel?.disconnectCount !== disconnectCount
+      return createLazyWatch(async () => {
+        const { createWatch } = await import('./watch-stream.js')
+        return createWatch({ calls, kv: client(KVClient), hasDisconnected }, create, options)
+      })
+    },
     async *pastEvents(span, options) {
       const { pastEvents } = await import('./past-events.js')
       yield* pastEvents(calls, span, options)
@@ -150,7 +178,7 @@ function createLazyWatch(load: () => Promise<Watch>): Watch {
  * numbers as decimal strings, bytes as Buffers). The transport encodes and sends the message and
  * decodes the response. etcd3's own transport is never loaded.
  */
-function createCallable(calls: Calls): ICallable<never> {
+function createCallable(calls: Calls, seenRevision: SeenRevision | undefined): ICallable<never> {
   let codecs: typeof Codecs | undefined
   return {
     async exec<T>(service: string, method: string, message: unknown, options?: object): Promise<T> {
@@ -161,6 +189,7 @@ function createCallable(calls: Calls): ICallable<never> {
       // Callers pass our CallOptions, although etcd3's declarations name those of another library.
       const callOptions = options as CallOptions | undefined
       const actualEffect = effect === 'write' && callOptions?.isRepeatable ? 'repeatable' : effect
+      const revisionAtRequest = isLinearizable(service, message) ? seenRevision?.value : 0
       const responseBytes = await calls.unary(
         methodPath(service, method),
         bytes,
@@ -168,7 +197,9 @@ function createCallable(calls: Calls): ICallable<never> {
         callOptions,
       )
       // The codec was selected by the method, whose declared response type is T.
-      return response.decode(responseBytes) as T
+      const decoded = response.decode(responseBytes) as T & { header?: ResponseHeader }
+      if (decoded.header) seenRevision?.record(Number(decoded.header.revision), revisionAtRequest)
+      return decoded
     },
     withConnection() {
       throw new Error('streams are opened by watch(), keepAlive() and snapshot() of the connection')
@@ -177,6 +208,10 @@ function createCallable(calls: Calls): ICallable<never> {
     callOptionsFactory: undefined,
   }
 }
+
+/** Returns whether the response to a request reflects every write that was completed before it. */
+const isLinearizable = (service: string, message: unknown): boolean =>
+  service === 'KV' && (message as { serializable?: boolean } | undefined)?.serializable !== true
 
 /**
  * Returns the gRPC path of a method. For example, ('KV', 'deleteRange') becomes

@@ -14,7 +14,7 @@ import type {
 } from '../protocol/etcd/gen/rpc.js'
 import type { Change } from '../protocol/etcd/key-value-view.js'
 import type { Channel, TlsOptions } from '../protocol/grpc/client/channel.js'
-import type { CallOptions, SharedLogin } from './calls.js'
+import type { CallOptions } from './calls.js'
 import type { ChangeStream, ChangeStreamOptions } from './change-stream.js'
 import type {
   AuthClient,
@@ -25,9 +25,12 @@ import type {
 } from './codecs.js'
 import type { Guard, GuardRules } from './guard.js'
 import type { LeaseExpiry } from './lease-expiry.js'
+import type { SharedLogin } from './login.js'
 import type { PastOptions, PastSpan } from './past-events.js'
+import type { SeenRevision } from './seen-revision.js'
 import type { StreamedOptions } from './server-stream.js'
 import type { Environment } from './system-authorities.js'
+import type { Baseline } from './watch-history.js'
 
 /** The endpoints, credentials and limits of a connection. */
 export interface ConnectOptions {
@@ -45,8 +48,8 @@ export interface ConnectOptions {
    */
   givesUp?: boolean
   /**
-   * The timeout of the login, or 0 for none. Despite its name, it does not limit dialing, for which
-   * each call waits until its own deadline.
+   * The timeout of the first login, or 0 for none. Despite its name, it does not limit dialing.
+   * Each call waits for that, and for any later login, until its own deadline.
    */
   dialTimeoutMs: number
   /**
@@ -98,6 +101,10 @@ export interface ConnectDeps {
   lookup?: LookupFunction | undefined
   /** Shared by all connections to one cluster as the same user, so that they log in only once. */
   sharedLogin?: SharedLogin | undefined
+  /** Leaves the first login to the first call, instead of logging in while connecting. */
+  logsInLazily?: boolean
+  /** Receives the revision of each response of the service clients. */
+  seenRevision?: SeenRevision
   /**
    * Creates a function that rereads the TLS files before each dial, for programs that run for
    * longer than a certificate is valid.
@@ -115,8 +122,8 @@ export type WatchCreate = Partial<Omit<WatchCreateRequest, 'watch_id'>> & { key:
 /**
  * The responses of one watch, delivered in order and exactly once, even across reconnects. The
  * first response has `created` set; later ones carry events, or none if they are progress
- * notifications. If the server cancels the watch, the last response has `canceled` set and the
- * iteration ends.
+ * notifications. If the server cancels the watch, or the cluster was restored from a backup, the
+ * last response has `canceled` set and the iteration ends.
  */
 export interface Watch extends AsyncIterable<WatchResponse> {
   /**
@@ -133,12 +140,19 @@ export interface WatchOptions {
    * `canceled` response after some time without a leader, as etcdctl's does.
    */
   waitsForLeader?: boolean
+  /** What the consumer has read before the watch, which helps to detect a restore. */
+  baseline?: Baseline | undefined
   /**
-   * Called when the watch resumes on a new stream, with the revision up to which it has delivered
-   * all events. If the cluster was restored from a backup in the meantime, its history up to that
-   * revision may differ from what was delivered.
+   * Called when the watch resumes on a new stream and has found no sign of a restore, with the
+   * revision up to which it has delivered all events.
    */
   onResume?: ((revision: bigint) => void) | undefined
+  /** Called when a stream has ended and the watch is about to open another one. */
+  onInterrupt?: (() => void) | undefined
+  /** Called for each response of the running watch, including those that are not delivered. */
+  onResponse?: (() => void) | undefined
+  /** The longest interval between the watch's own progress requests. Default: one minute. */
+  maxProgressIntervalMs?: number
   /**
    * Decodes events lazily, as `LazyEvent` objects, which is faster for consumers that process
    * thousands of them.
@@ -156,6 +170,11 @@ export interface Connection {
   readonly cluster: ClusterClient
   readonly maintenance: MaintenanceClient
   readonly auth: AuthClient
+  /**
+   * Logs in now, unless there is no user or already a token. Calls do this by themselves. Throws a
+   * ConnectionError if it fails.
+   */
+  login(options?: Pick<CallOptions, 'deadlineMs'>): Promise<void>
   /** Returns the encoded RangeResponse, for responses that are too large to decode at once. */
   rangeRaw(request: DeepPartial<RangeRequest>, options?: CallOptions): Promise<Buffer>
   /**

@@ -144,11 +144,36 @@ const isPermanentDialFailure = ({ code, unprocessed }: RpcError): boolean =>
 export const isDeadlineExceeded = ({ code, details }: RpcError): boolean =>
   code === Status.deadlineExceeded || details === 'context deadline exceeded'
 
+/** Returns whether an attempt timed out or found no server that could serve it. */
+export const isUnavailable = (error: unknown): error is RpcError =>
+  error instanceof RpcError && (error.code === Status.unavailable || isDeadlineExceeded(error))
+
+/** Returns whether a stream ended because its connection or its server was lost. */
+export const isStreamBroken = (error: unknown): error is RpcError =>
+  error instanceof RpcError && brokenStreamCodes.has(error.code)
+
+const brokenStreamCodes: ReadonlySet<number> = new Set([
+  Status.unavailable,
+  Status.internal,
+  Status.canceled,
+  Status.aborted,
+])
+
+/**
+ * Returns whether a call that failed with this converted error may succeed later without any change
+ * to the call, the user or the permissions.
+ */
+export function isTransientFailure(error: unknown): boolean {
+  if (error instanceof ContextError)
+    return error.code === 'deadlineExceeded' && !(error.cause instanceof NoAddressError)
+  return isStreamBroken(error instanceof EtcdError ? error.cause : error)
+}
+
 /** Returns whether the server rejected the call's token, so that a new login may help. */
 export function isTokenRejected(error: unknown): boolean {
   if (!(error instanceof RpcError)) return false
   const { details } = error
-  return details === legacyInvalidTokenText || tokenErrorCodes.has(etcdErrorCode(details) ?? '')
+  return legacyTokenErrorTexts.has(details) || tokenErrorCodes.has(etcdErrorCode(details) ?? '')
 }
 
 /** Returns whether users or roles changed while the call was in flight. */
@@ -161,8 +186,12 @@ const tokenErrorCodes: ReadonlySet<string> = new Set([
   'userEmpty',
 ])
 
-/** etcd 3.4 rejects snapshot and hash requests with this internal error text. */
-const legacyInvalidTokenText = 'auth: invalid auth token'
+/** etcd 3.4 rejects snapshot and hash requests with these internal error texts. */
+const legacyTokenErrorTexts: ReadonlySet<string> = new Set([
+  'auth: invalid auth token',
+  'auth: revision in header is old',
+  'auth: user name is empty',
+])
 
 /** Returns the error message for a watch response that has `canceled` set. */
 export function cancelReason({ created, compact_revision, cancel_reason }: WatchResponse): string {
@@ -171,3 +200,29 @@ export function cancelReason({ created, compact_revision, cancel_reason }: Watch
   if (cancel_reason === '') return 'etcdserver: mvcc: required revision is a future revision'
   return `rpc error: code = FailedPrecondition desc = ${cancel_reason}`
 }
+
+/** Returns the server's own text in a cancel reason, which may be a formatted gRPC status. */
+const detailsOf = (reason: string): string => reason.replace(/^rpc error: code = \w+ desc = /, '')
+
+/** Returns the error for a watch response that has `canceled` set. */
+export function cancellationError(response: WatchResponse): EtcdError {
+  const { compact_revision: compactRevision } = response
+  if (compactRevision !== '0') return new CompactedError(Number(compactRevision))
+  const message = cancelReason(response)
+  return new EtcdError(etcdErrorCode(detailsOf(message)) ?? 'unknown', { message })
+}
+
+/** Converts the reason of a canceled watch into the status that a unary call would have had. */
+export const cancellationStatus = ({ cancel_reason }: WatchResponse): RpcError =>
+  new RpcError(Status.unauthenticated, detailsOf(cancel_reason))
+
+/** Returns whether a watch was canceled because the cluster was restored or replaced. */
+export const isHistoryChanged = ({ canceled, cancel_reason }: WatchResponse): boolean =>
+  canceled && etcdErrorCode(cancel_reason) === 'historyChanged'
+
+/**
+ * Returns whether a watch was canceled because it cannot deliver all changes, after a compaction or
+ * a restore. The consumer can continue by reading the keys again.
+ */
+export const needsReread = (response: WatchResponse): boolean =>
+  response.compact_revision !== '0' || isHistoryChanged(response)

@@ -105,16 +105,16 @@ export function withGuard(calls: Calls, { refusal }: Guard, onWrite?: () => void
       if (rejection !== undefined) throw rejection
       return calls.unary(path, request, effect, options)
     },
-    stream(path, options) {
+    async stream(path, options) {
       const rejection = readOnlyStreams.has(path) ? undefined : guard.refusal()
       if (rejection !== undefined) throw rejection
       return calls.stream(path, options)
     },
-    login: () => calls.login(),
-    renewToken: (error) => calls.renewToken(error),
+    login: (options) => calls.login(options),
+    isTokenRenewable: (error) => calls.isTokenRenewable(error),
     switchAddress: () => calls.switchAddress(),
     convertError: (error, options) => calls.convertError(error, options),
-    signal: (callerSignal) => calls.signal(callerSignal),
+    createController: (...signals) => calls.createController(...signals),
     close: () => calls.close(),
     clock: calls.clock,
     random: calls.random,

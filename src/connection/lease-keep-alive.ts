@@ -45,7 +45,8 @@ export async function* keepLeaseAlive(
   const firstResponseMs = dialTimeoutMs > 0 ? dialTimeoutMs + 1000 : defaultFirstResponseMs
   let ttlMs = ttlSeconds === undefined ? firstResponseMs : ttlSeconds * 1000
   const expiry = callerExpiry ?? new LeaseExpiry(clock, ttlMs)
-  const stopSignal = AbortSignal.any([expiry.signal, calls.signal(signal)])
+  const controller = calls.createController(expiry.signal, signal)
+  const stopSignal = controller.signal
   try {
     while (!expiry.isOver && !stopSignal.aborted) {
       const startedAt = clock.now()
@@ -64,13 +65,13 @@ export async function* keepLeaseAlive(
         // before the lease expires.
         if (!(error instanceof RpcError)) throw error
         if (etcdErrorCode(error.details) !== undefined) calls.switchAddress()
-        await calls.renewToken(error).catch(() => false)
       }
       const delayMs = startedAt + retryDelayMs - clock.now()
       if (delayMs > 0) await pause({ clock }, delayMs, { signal: stopSignal }).catch(() => {})
     }
   } finally {
     expiry.end()
+    controller.abort()
   }
 }
 
@@ -82,6 +83,21 @@ export async function renewLeaseOnce(
   leaseId: string,
   { signal, deadlineMs }: Pick<CallOptions, 'signal' | 'deadlineMs'>,
 ): Promise<LeaseKeepAliveResponse> {
+  const controller = calls.createController(signal)
+  try {
+    return await retryRenewal(calls, leaseId, { signal: controller.signal, deadlineMs })
+  } catch (error) {
+    throw calls.convertError(error, { signal })
+  } finally {
+    controller.abort()
+  }
+}
+
+async function retryRenewal(
+  calls: Calls,
+  leaseId: string,
+  { signal, deadlineMs }: Omit<RenewalOptions, 'timeoutMs'>,
+): Promise<LeaseKeepAliveResponse> {
   const { clock } = calls
   const deadline = deadlineMs === undefined ? undefined : clock.now() + deadlineMs
   const timeoutMs = renewalTimeoutMs(deadlineMs ?? Number.POSITIVE_INFINITY)
@@ -90,7 +106,7 @@ export async function renewLeaseOnce(
   for (;;) {
     const remainingMs = deadline === undefined ? undefined : deadline - clock.now()
     if (lastServerError !== undefined && remainingMs !== undefined && remainingMs <= 0)
-      throw calls.convertError(lastServerError, { signal })
+      throw lastServerError
     try {
       const options = { signal, deadlineMs: remainingMs, timeoutMs }
       for await (const { response } of sendRenewals(calls, leaseId, options)) {
@@ -101,16 +117,16 @@ export async function renewLeaseOnce(
       if (!(error instanceof RpcError)) throw error
       const isTransient = error.code === Status.unavailable || error.code === Status.internal
       const isTimedOut = error.code === Status.deadlineExceeded && lastServerError !== undefined
-      if (isTimedOut) throw calls.convertError(lastServerError, { signal })
-      if (!isTransient && !(await calls.renewToken(error)))
-        throw calls.convertError(error, { signal })
+      if (isTimedOut) throw lastServerError
+      if (!isTransient && !calls.isTokenRenewable(error)) throw error
       if (etcdErrorCode(error.details) !== undefined) lastServerError = error
     }
-    await pause(calls, retryDelayMs, { deadline, signal: calls.signal(signal) })
+    await pause(calls, retryDelayMs, { deadline, signal })
   }
 }
 
-interface RenewalOptions extends Pick<CallOptions, 'signal' | 'deadlineMs'> {
+interface RenewalOptions extends Pick<CallOptions, 'deadlineMs'> {
+  signal: AbortSignal
   /** The timeout of each response. */
   timeoutMs: number
 }
@@ -127,11 +143,8 @@ async function* sendRenewals(
   { timeoutMs, ...options }: RenewalOptions,
 ): AsyncGenerator<Renewal, void, undefined> {
   const { clock } = calls
-  const stream = calls.stream(keepAlivePath, { ...options, needsLeader: true })
+  const stream = await calls.stream(keepAlivePath, { ...options, needsLeader: true })
   const responses = stream[Symbol.asyncIterator]()
-  // Create one signal for all delays instead of one for each, because a combined signal stays in
-  // memory for as long as the signals that it combines.
-  const stopSignal = calls.signal(options.signal)
   const request = LeaseKeepAliveRequest.encode({ ID: leaseId }).finish()
   try {
     for (;;) {
@@ -147,8 +160,11 @@ async function* sendRenewals(
       // Schedule from the time of the request, so that a slow consumer does not delay the next
       // renewal.
       const nextAt = sentAt.now + (Number(response.TTL) * 1000) / 3
-      await pause(calls, nextAt - clock.now(), { signal: stopSignal })
+      await pause(calls, nextAt - clock.now(), { signal: options.signal })
     }
+  } catch (error) {
+    stream.reportFailure(error)
+    throw error
   } finally {
     stream.cancel()
   }

@@ -52,6 +52,9 @@ export function createObservedChannel(
     get lastConnectError() {
       return channel.lastConnectError
     },
+    get disconnectCount() {
+      return channel.disconnectCount
+    },
     async unary(path, request, options = {}) {
       const { onPeer, end: finish } = startAttempt(path, options.attempt ?? 1)
       const sent = { request, sentBytes: request.length }
@@ -66,7 +69,10 @@ export function createObservedChannel(
     },
     stream(path, options = {}) {
       const { onPeer, end: finish } = startAttempt(path, 1)
-      return new ObservedStream(channel.stream(path, { ...options, onPeer }), finish)
+      // A stream that the client has ended, for example by closing the connection, has not failed.
+      return new ObservedStream(channel.stream(path, { ...options, onPeer }), (traffic, error) =>
+        finish(traffic, options.signal?.aborted ? undefined : error),
+      )
     },
   }
 }

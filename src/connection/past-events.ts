@@ -22,7 +22,6 @@
 // etcd can fragment it, but that takes quadratic time: 15 s for one deletion of 100,000 keys.
 // Fragments are therefore requested only after a response has exceeded the size limit.
 
-import type { Clock, Timer } from '../platform/clock.js'
 import {
   type DeepPartial,
   StatusResponse,
@@ -31,14 +30,14 @@ import {
   type WatchResponse,
 } from '../protocol/etcd/gen/rpc.js'
 import type { Change } from '../protocol/etcd/key-value-view.js'
-import { EtcdError, etcdErrorCode } from '../protocol/etcd/rpc-errors.js'
+import { EtcdError } from '../protocol/etcd/rpc-errors.js'
 import { type ParsedWatchResponse, parseWatchResponse } from '../protocol/etcd/watch-response.js'
 import type { ClientStream } from '../protocol/grpc/client/channel.js'
 import { RpcError, Status } from '../protocol/grpc/status.js'
-import type { Calls } from './calls.js'
-import { CompactedError, ContextError, cancelReason } from './errors.js'
+import type { CallStream, Calls } from './calls.js'
+import { ContextError, cancellationError, cancellationStatus, isStreamBroken } from './errors.js'
 import { type KeyRange, openEnd } from './key-range.js'
-import { pause } from './retry.js'
+import { pause, waitAtMost } from './retry.js'
 
 export interface PastSpan {
   range: KeyRange
@@ -97,10 +96,22 @@ const maxRejectedProbes = 10
 export async function* pastEvents(
   calls: Calls,
   span: PastSpan,
-  { deadlineMs = Number.POSITIVE_INFINITY, signal: callerSignal }: PastOptions = {},
+  { deadlineMs = Number.POSITIVE_INFINITY, signal }: PastOptions = {},
+): AsyncGenerator<readonly Change[], void, undefined> {
+  const controller = calls.createController(signal)
+  try {
+    yield* readSpan(calls, span, { deadlineMs, signal: controller.signal })
+  } finally {
+    controller.abort()
+  }
+}
+
+async function* readSpan(
+  calls: Calls,
+  span: PastSpan,
+  { deadlineMs, signal }: { deadlineMs: number; signal: AbortSignal },
 ): AsyncGenerator<readonly Change[], void, undefined> {
   const { clock } = calls
-  const signal = calls.signal(callerSignal)
   const tracker = new SpanTracker(span)
   let lastResponseAt = clock.now()
   const throwIfEnded = (cause?: unknown): void => {
@@ -112,17 +123,18 @@ export async function* pastEvents(
   while (!tracker.isDone) {
     const limit = fragment ? {} : { receiveMaxBytes: maxResponseBytes }
     const streamOptions = { signal, needsLeader: true, ...limit }
-    const stream = calls.stream('/etcdserverpb.Watch/Watch', streamOptions)
-    const messages = stream[Symbol.asyncIterator]()
-    const next = (): Promise<IteratorResult<Buffer>> => {
-      const message = messages.next()
-      message.catch(() => {}) // The rejection is handled below, unless the span ends first.
-      return message
-    }
+    let stream: CallStream | undefined
     try {
+      stream = await calls.stream('/etcdserverpb.Watch/Watch', streamOptions)
+      const messages = stream[Symbol.asyncIterator]()
+      const next = (): Promise<IteratorResult<Buffer>> => {
+        const message = messages.next()
+        message.catch(() => {}) // The rejection is handled below, unless the span ends first.
+        return message
+      }
       tracker.start(stream, { fragment })
       for (let pending = next(); !tracker.isDone; ) {
-        const received = await withTimeout(clock, pending, idleMs)
+        const received = await waitAtMost(pending, { clock, ms: idleMs })
         if (received?.done) break
         if (received === undefined) {
           throwIfEnded()
@@ -132,7 +144,12 @@ export async function* pastEvents(
           })
           continue
         }
-        const changes = tracker.handleResponse(parseWatchResponse(received.value), stream)
+        const response = parseWatchResponse(received.value)
+        if (response.rest.canceled && stream.reportFailure(cancellationStatus(response.rest))) {
+          throwIfEnded()
+          break
+        }
+        const changes = tracker.handleResponse(response, stream)
         if (changes.length > 0) yield changes
         // The time spent in the consumer does not count against the server.
         lastResponseAt = clock.now()
@@ -146,24 +163,15 @@ export async function* pastEvents(
         fragment = true
         continue
       }
-      if (!(error instanceof RpcError) || !resumableCodes.has(error.code))
-        throw calls.convertError(error)
+      if (!stream?.reportFailure(error) && !isStreamBroken(error)) throw calls.convertError(error)
       throwIfEnded(error)
       calls.switchAddress()
     } finally {
-      stream.cancel()
+      stream?.cancel()
     }
     if (!tracker.isDone) await pause({ clock }, retryDelayMs, { signal })
   }
 }
-
-/** The status codes with which a stream ends when its connection or server is lost. */
-const resumableCodes: ReadonlySet<number> = new Set([
-  Status.unavailable,
-  Status.internal,
-  Status.canceled,
-  Status.aborted,
-])
 
 /** Tracks which events have been delivered and detects when the span is complete. */
 class SpanTracker {
@@ -285,14 +293,6 @@ function send(stream: ClientStream, request: DeepPartial<WatchRequest>): void {
   stream.write(WatchRequest.encode(WatchRequest.fromPartial(request)).finish()).catch(() => {})
 }
 
-function cancellationError(response: WatchResponse): Error {
-  if (response.compact_revision !== '0')
-    return new CompactedError(Number(response.compact_revision))
-  const reason = cancelReason(response)
-  const code = etcdErrorCode(reason)
-  return code === undefined ? new Error(reason) : new EtcdError(code)
-}
-
 /**
  * Returns whether the server's progress notifications never overtake events, judging by its
  * version. A server that does not report its version is treated as an old one.
@@ -314,21 +314,4 @@ export function hasOrderedProgress(version: string): boolean {
     .map((part) => Number.parseInt(part, 10))
   if (major !== 3 || minor > 5) return major >= 3
   return minor === 5 ? patch >= 8 : minor === 4 && patch >= 25
-}
-
-/** Returns the result of `pending`, or undefined if it does not settle within `ms`. */
-async function withTimeout<T>(
-  clock: Clock,
-  pending: Promise<T>,
-  ms: number,
-): Promise<T | undefined> {
-  let timer: Timer | undefined
-  const timeout = new Promise<undefined>((resolve) => {
-    timer = clock.after(ms, () => resolve(undefined))
-  })
-  try {
-    return await Promise.race([pending, timeout])
-  } finally {
-    timer?.cancel()
-  }
 }

@@ -6,15 +6,16 @@
 // - The member had no leader. Writes send the `hasleader` header, so that such a member rejects
 //   them before appending anything to its log. They wait for a leader until their deadline.
 // - A learner, or a member with a full disk, rejected it, and there is another endpoint.
-// - Its auth token was rejected and has been renewed.
+// - Its auth token was rejected, or the login that it needed has failed for a transient reason.
 //
 // The number of attempts and the delay between them are those of etcd's Go client.
 
-import type { Clock } from '../platform/clock.js'
+import type { Clock, Timer } from '../platform/clock.js'
 import type { Random } from '../platform/random.js'
 import { EtcdError, etcdErrorCode } from '../protocol/etcd/rpc-errors.js'
 import { RpcError, Status } from '../protocol/grpc/status.js'
-import { ContextError, isDeadlineExceeded } from './errors.js'
+import { ContextError, isDeadlineExceeded, isUnavailable } from './errors.js'
+import { LinkedAbortController } from './linked-abort.js'
 
 /**
  * The maximum number of attempts, including the first but not those that were rejected for lack of
@@ -30,6 +31,13 @@ const retryDelayMs = 25
  * usually takes only seconds.
  */
 const maxLeaderBackoffMs = 400
+
+/**
+ * Returns the timeout of an attempt, counted from 1, of a request that may never get a response.
+ * For example, a member may forward it to a dead leader, which etcd reports only after seven
+ * seconds. The timeout doubles from 2 s to 64 s, so that a slow server succeeds eventually.
+ */
+export const attemptTimeoutMs = (attempt: number): number => 1000 * 2 ** Math.min(attempt, 6)
 
 interface RetryDeps {
   clock: Clock
@@ -48,17 +56,10 @@ interface RetryOptions {
   /** Whether the call instructs members without a leader to reject it. */
   needsLeader?: boolean
   deadline?: number | undefined
-  /**
-   * Returns the signal that cancels the retries. This function is called only after a failure,
-   * because it may create a combined signal, which stays in memory for as long as the signals that
-   * it combines.
-   */
-  signal?(): AbortSignal
-  /**
-   * Called after a failure. Returns true if it has removed the cause, for example by renewing the
-   * token, so that the call can be retried.
-   */
-  recover?(error: unknown): Promise<boolean>
+  /** Any of these signals cancels the retries. */
+  signals?: readonly (AbortSignal | undefined)[]
+  /** Returns true if an attempt failed because of its token, and the next will have a new one. */
+  isTokenRenewable?(error: unknown): boolean
 }
 
 export async function withRetry<T>(
@@ -67,7 +68,7 @@ export async function withRetry<T>(
   options: RetryOptions,
 ): Promise<T> {
   const { clock, random, endpointCount } = deps
-  const { deadline, isRepeatable, needsLeader } = options
+  const { deadline, isRepeatable, needsLeader, signals = [] } = options
   const isPastDeadline = () => deadline !== undefined && clock.now() >= deadline
   // With several endpoints, try a majority of them without a delay, because another one may respond
   // immediately.
@@ -78,15 +79,14 @@ export async function withRetry<T>(
     try {
       return await call()
     } catch (error) {
-      const signal = options.signal?.()
-      if (signal?.aborted) throw error
+      if (signals.some((signal) => signal?.aborted)) throw error
       let waitMs = 0
-      if (needsLeader && isLeaderless(error)) {
+      if (isLeaderless(error) && (needsLeader || error.unprocessed)) {
         deps.switchAddress()
         waitMs = leaderBackoffMs
         leaderBackoffMs = Math.min(leaderBackoffMs * 2, maxLeaderBackoffMs)
       } else {
-        if (!(await options.recover?.(error))) {
+        if (!options.isTokenRenewable?.(error)) {
           if (!isRetryable(error, isRepeatable, endpointCount)) throw error
           if (isEtcdServerError(error)) deps.switchAddress()
         }
@@ -94,7 +94,9 @@ export async function withRetry<T>(
         if (attempt++ % attemptsPerDelay === 0) waitMs = retryDelayMs
       }
       if (waitMs > 0 && !isPastDeadline()) {
-        await pause(deps, withJitter(waitMs, random), { deadline, signal })
+        const stop = new LinkedAbortController(...signals)
+        await pause(deps, withJitter(waitMs, random), { deadline, signal: stop.signal })
+        stop.abort()
       }
       if (isPastDeadline()) throw deadlineError(error, previousError)
       previousError = error
@@ -102,7 +104,7 @@ export async function withRetry<T>(
   }
 }
 
-const isLeaderless = (error: unknown): boolean =>
+const isLeaderless = (error: unknown): error is RpcError =>
   error instanceof RpcError && etcdErrorCode(error.details) === 'noLeader'
 
 /**
@@ -120,16 +122,16 @@ function deadlineError(error: unknown, previousError: unknown): unknown {
 
 function isRetryable(error: unknown, isRepeatable: boolean, endpointCount: number): boolean {
   if (!(error instanceof RpcError)) return false
-  // Retry an unprocessed call only if the server was unavailable. Others, such as a request over
-  // the size limit, would fail again.
-  if (error.unprocessed && error.code === Status.unavailable) return true
   // A learner, or a member with a full disk, rejects the call before doing anything, so another
   // endpoint may serve it.
   const reason = etcdErrorCode(error.details)
   if (reason === 'notSupportedForLearner' || reason === 'diskFull') return endpointCount > 1
+  // Retry an unprocessed call only if the server was unavailable. Others, such as a request over
+  // the size limit, would fail again.
+  if (error.unprocessed && error.code === Status.unavailable) return true
   // A timeout is retried too, because it may be the server's own timeout or that of one attempt,
   // which leaves the caller time for another.
-  return isRepeatable && (error.code === Status.unavailable || isDeadlineExceeded(error))
+  return isRepeatable && isUnavailable(error)
 }
 
 /** Returns whether the error came from an etcd server rather than from the transport. */
@@ -163,4 +165,28 @@ export function pause(
     if (signal?.aborted) abort()
     else signal?.addEventListener('abort', abort, { once: true })
   })
+}
+
+/**
+ * Returns the result of `pending`, or undefined if it does not settle within `ms`. Throws a
+ * ContextError if the signal is aborted first.
+ */
+export async function waitAtMost<T>(
+  pending: Promise<T>,
+  { clock, ms, signal }: { clock: Clock; ms: number | undefined; signal?: AbortSignal | undefined },
+): Promise<T | undefined> {
+  let timer: Timer | undefined
+  let abort = (): void => {}
+  const limit = new Promise<undefined>((resolve, reject) => {
+    if (ms !== undefined) timer = clock.after(Math.max(ms, 0), () => resolve(undefined))
+    abort = () => reject(new ContextError('canceled'))
+  })
+  if (signal?.aborted) abort()
+  signal?.addEventListener('abort', abort)
+  try {
+    return await Promise.race([pending, limit])
+  } finally {
+    timer?.cancel()
+    signal?.removeEventListener('abort', abort)
+  }
 }

@@ -3,8 +3,7 @@
 import * as rpc from '../protocol/etcd/gen/rpc.js'
 import { readVarint, varintEnd } from '../protocol/etcd/varint.js'
 import { type FieldSpan, locateField } from '../protocol/etcd/wire.js'
-import type { ClientStream } from '../protocol/grpc/client/channel.js'
-import type { CallOptions, Calls } from './calls.js'
+import type { CallOptions, CallStream, Calls } from './calls.js'
 import { withFailedCall } from './errors.js'
 import { withRetry } from './retry.js'
 
@@ -26,14 +25,17 @@ async function* readServerStream(
   options: StreamedOptions = {},
 ): AsyncGenerator<Buffer, void, undefined> {
   const { clock, random, switchAddress } = calls
-  const { deadlineMs, signal, isLent } = options
+  const { deadlineMs, isLent } = options
+  const controller = calls.createController(options.signal)
+  const { signal } = controller
   const spareBuffers: Buffer[] = []
   const deadline = deadlineMs === undefined ? undefined : clock.now() + deadlineMs
-  let stream: ClientStream | undefined
+  let stream: CallStream | undefined
   const open = async () => {
     stream?.cancel()
+    stream = undefined
     const deadlineOption = deadline === undefined ? {} : { deadlineMs: deadline - clock.now() }
-    const opened = calls.stream(path, { signal, spare: spareBuffers, ...deadlineOption })
+    const opened = await calls.stream(path, { signal, spare: spareBuffers, ...deadlineOption })
     stream = opened
     opened.write(request).catch(() => {})
     opened.end()
@@ -47,8 +49,8 @@ async function* readServerStream(
       {
         isRepeatable: true,
         deadline,
-        signal: () => calls.signal(signal),
-        recover: calls.renewToken,
+        signals: [signal],
+        isTokenRenewable: (error) => stream?.reportFailure(error) === true,
       },
     )
     for (let next = first; !next.done; next = await messages.next()) {
@@ -59,6 +61,7 @@ async function* readServerStream(
     throw withFailedCall({ path, request }, calls.convertError(error, options))
   } finally {
     stream?.cancel()
+    controller.abort()
   }
 }
 

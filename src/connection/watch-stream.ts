@@ -18,16 +18,21 @@
 // and servers before 3.4.25 send it while events are still pending. Its revision is therefore
 // trusted only when another reply arrives at least a second later, by which time those events have
 // arrived too.
+//
+// A new stream delivers nothing until `WatchHistory` has checked that the cluster was not restored
+// in the meantime. If it was, the watch ends with a `canceled` response.
 
 import type { Timer } from '../platform/clock.js'
 import { WatchRequest, WatchResponse } from '../protocol/etcd/gen/rpc.js'
 import { EtcdError, etcdErrorCode } from '../protocol/etcd/rpc-errors.js'
 import { decodeLazyWatchResponse } from '../protocol/etcd/watch-response.js'
-import type { ClientStream } from '../protocol/grpc/client/channel.js'
-import { RpcError, Status } from '../protocol/grpc/status.js'
-import type { Calls } from './calls.js'
+import { RpcError } from '../protocol/grpc/status.js'
+import type { CallStream, Calls } from './calls.js'
+import type { KvClient } from './codecs.js'
 import type { Watch, WatchCreate, WatchOptions } from './connection.js'
-import { pause, withJitter } from './retry.js'
+import { cancellationStatus, isStreamBroken, isTransientFailure } from './errors.js'
+import { attemptTimeoutMs, pause, withJitter } from './retry.js'
+import { WatchHistory } from './watch-history.js'
 
 const watchPath = '/etcdserverpb.Watch/Watch'
 
@@ -40,10 +45,10 @@ const minBackoffMs = 10
 
 /**
  * The interval between progress requests is a thirtieth of the time since the watch started, but at
- * least `minProgressIntervalMs` and at most `maxProgressIntervalMs`.
+ * least `minProgressIntervalMs` and at most `WatchOptions.maxProgressIntervalMs`.
  */
 const minProgressIntervalMs = 1000
-const maxProgressIntervalMs = 60_000
+const defaultMaxProgressIntervalMs = 60_000
 
 /**
  * The `watch_id` of responses that belong to no single watch: a rejected create, or requested
@@ -51,8 +56,19 @@ const maxProgressIntervalMs = 60_000
  */
 const noWatchId = '-1'
 
-export function createWatch(calls: Calls, create: WatchCreate, options: WatchOptions = {}): Watch {
-  const session = new WatchSession(calls, create, options)
+interface WatchDeps {
+  calls: Calls
+  kv: KvClient
+  /** Returns whether a network connection was lost since the consumer requested the watch. */
+  hasDisconnected(): boolean
+}
+
+export function createWatch(
+  deps: WatchDeps,
+  create: WatchCreate,
+  options: WatchOptions = {},
+): Watch {
+  const session = new WatchSession(deps, create, options)
   return {
     [Symbol.asyncIterator]: () => session.responses(),
     requestProgress: () => session.requestProgress(),
@@ -62,14 +78,12 @@ export function createWatch(calls: Calls, create: WatchCreate, options: WatchOpt
 class WatchSession {
   readonly #calls: Calls
   readonly #createRequest: WatchCreate
-  /**
-   * Aborted when the caller cancels or the connection closes. The watch is not resumed after that.
-   */
-  readonly #signal: AbortSignal
-  readonly #waitsForLeader: boolean
-  readonly #onResume: ((revision: bigint) => void) | undefined
+  readonly #kv: KvClient
+  readonly #hasDisconnected: () => boolean
+  readonly #options: WatchOptions
+  readonly #history: WatchHistory
   readonly #decode: (message: Buffer) => WatchResponse
-  #stream: ClientStream | undefined
+  #stream: CallStream | undefined
   /** The watch ID on the current stream, or undefined until the server has created the watch. */
   #watchId: string | undefined
   /**
@@ -85,21 +99,23 @@ class WatchSession {
   #pendingProgressCount = 0
   /** The revision and arrival time of the last requested progress notification. */
   #lastProgress: { revision: bigint; receivedAt: number } | undefined
-  #backoffMs = minBackoffMs
+  /** The number of streams that have ended since the server last responded to this watch. */
+  #failureCount = 0
   readonly #startedAtMs: number
 
   constructor(
-    calls: Calls,
+    { calls, kv, hasDisconnected }: WatchDeps,
     create: WatchCreate,
-    { signal, waitsForLeader, decodesLate, onResume }: WatchOptions,
+    options: WatchOptions,
   ) {
     this.#calls = calls
+    this.#kv = kv
+    this.#hasDisconnected = hasDisconnected
     this.#startedAtMs = calls.clock.now()
     this.#createRequest = create
-    this.#signal = calls.signal(signal)
-    this.#waitsForLeader = waitsForLeader === true
-    this.#onResume = onResume
-    this.#decode = decodesLate
+    this.#options = options
+    this.#history = new WatchHistory(create, options.baseline)
+    this.#decode = options.decodesLate
       ? decodeLazyWatchResponse
       : (message) => WatchResponse.decode(message)
     this.#nextRevision = BigInt(create.start_revision ?? '0')
@@ -120,31 +136,47 @@ class WatchSession {
   }
 
   async *responses(): AsyncGenerator<WatchResponse, void, undefined> {
-    while (!this.#signal.aborted) {
-      try {
-        // A watch ends properly only with a `canceled` response. A stream that just ends is treated
-        // as broken.
-        if (yield* this.#readStream()) return
-      } catch (error) {
-        if (this.#signal.aborted) return
-        if (!(await this.#mayResume(error))) {
-          yield canceledResponse(this.#calls.convertError(error, { signal: this.#signal }))
-          return
+    const controller = this.#calls.createController(this.#options.signal)
+    const { signal } = controller
+    try {
+      while (!signal.aborted) {
+        let stream: CallStream | undefined
+        try {
+          stream = await this.#calls.stream(watchPath, { signal, needsLeader: true })
+          // A watch ends properly only with a `canceled` response. A stream that just ends is
+          // treated as broken.
+          if (yield* this.#readStream(stream, signal)) return
+        } catch (error) {
+          if (signal.aborted) return
+          if (!stream?.reportFailure(error) && !this.#mayResume(error)) {
+            yield canceledResponse(this.#calls.convertError(error))
+            return
+          }
         }
+        this.#options.onInterrupt?.()
+        await this.#backOff(signal)
       }
-      await this.#backOff()
+    } finally {
+      controller.abort()
     }
   }
 
   /** Yields the responses of one stream. Returns true after the watch's final response. */
-  async *#readStream(): AsyncGenerator<WatchResponse, boolean, undefined> {
-    const stream = this.#calls.stream(watchPath, { signal: this.#signal, needsLeader: true })
+  async *#readStream(
+    stream: CallStream,
+    signal: AbortSignal,
+  ): AsyncGenerator<WatchResponse, boolean, undefined> {
     this.#stream = stream
     this.#watchId = undefined
     this.#pendingProgressCount = 0
     this.#lastProgress = undefined
     const fragments: WatchResponse[] = []
     const progressTimer = this.#scheduleProgressRequests(stream)
+    const timeoutMs = attemptTimeoutMs(this.#failureCount + 1)
+    // A restored cluster may never respond to a token from before the restore.
+    const createTimer = stream.hasToken
+      ? this.#calls.clock.after(timeoutMs, () => stream.abandon())
+      : undefined
     try {
       const create = { ...this.#createRequest, start_revision: this.#nextRevision.toString() }
       // The write is not awaited: it only waits for buffer space, and a failure surfaces in the
@@ -155,10 +187,13 @@ class WatchSession {
         fragments.push(fragment)
         if (fragment.fragment) continue
         const response = joinFragments(fragments.splice(0))
-        if (response.created && response.canceled && (await this.#renewTokenIfRejected(response)))
-          return false
+        if (response.created) {
+          createTimer?.cancel()
+          if (!response.canceled) await this.#checkHistory(response, { signal, timeoutMs })
+          else if (stream.reportFailure(cancellationStatus(response))) return false
+        }
         if (!this.#isForThisWatch(response)) continue
-        this.#updateNextRevision(response)
+        if (!response.canceled) this.#recordResponse(response)
         if (isProgress(response) && !this.#isRequestedProgress(response)) continue
         if (!response.created || response.canceled) yield response
         else if (this.#handleCreated(response)) yield response
@@ -166,10 +201,34 @@ class WatchSession {
       }
       return false
     } finally {
+      createTimer?.cancel()
       progressTimer.cancel()
       this.#stream = undefined
       stream.cancel()
     }
+  }
+
+  /**
+   * Throws an EtcdError if the cluster was restored. The check follows the creation of the watch,
+   * so that no restore can happen between the two without breaking the stream.
+   */
+  async #checkHistory(
+    { header }: WatchResponse,
+    { signal, timeoutMs }: { signal: AbortSignal; timeoutMs: number },
+  ): Promise<void> {
+    const isUninterrupted = this.#failureCount === 0 && !this.#hasDisconnected()
+    if (isUninterrupted && !this.#history.contradicts(header)) return
+    const hasChanged = await this.#history.hasChanged(this.#nextRevision - 1n, (request) =>
+      this.#kv.range(request, { signal, deadlineMs: timeoutMs }),
+    )
+    if (hasChanged) throw new EtcdError('historyChanged')
+  }
+
+  #recordResponse(response: WatchResponse): void {
+    this.#failureCount = 0
+    this.#history.record(response)
+    this.#updateNextRevision(response)
+    this.#options.onResponse?.()
   }
 
   /** Records the watch ID, and returns whether the response should be delivered to the consumer. */
@@ -180,7 +239,7 @@ class WatchSession {
       void this.requestProgress()
     }
     const isFirst = !this.#isCreatedDelivered
-    if (!isFirst) this.#onResume?.(this.#nextRevision - 1n)
+    if (!isFirst) this.#options.onResume?.(this.#nextRevision - 1n)
     this.#isCreatedDelivered = true
     return isFirst
   }
@@ -191,7 +250,8 @@ class WatchSession {
     )
   }
 
-  #scheduleProgressRequests(stream: ClientStream): Pick<Timer, 'cancel'> {
+  #scheduleProgressRequests(stream: CallStream): Pick<Timer, 'cancel'> {
+    const { maxProgressIntervalMs = defaultMaxProgressIntervalMs } = this.#options
     const { clock } = this.#calls
     let timer: Timer | undefined
     const schedule = (): void => {
@@ -222,9 +282,6 @@ class WatchSession {
 
   /** Moves `#nextRevision` forward as far as the response proves to be safe. */
   #updateNextRevision(response: WatchResponse): void {
-    if (response.canceled) return
-    // The server is responding, so reset the backoff.
-    this.#backoffMs = minBackoffMs
     const last = response.events.at(-1)?.kv
     const revision = BigInt(response.header?.revision ?? '0')
     if (last !== undefined) this.#nextRevision = BigInt(last.mod_revision) + 1n
@@ -245,41 +302,22 @@ class WatchSession {
     if (revision >= this.#nextRevision) this.#nextRevision = revision + 1n
   }
 
-  /**
-   * Returns true if the create was rejected because of the token and the token has now been
-   * renewed.
-   */
-  async #renewTokenIfRejected(response: WatchResponse): Promise<boolean> {
-    const [, details] = /^rpc error: code = \w+ desc = (.*)$/s.exec(response.cancel_reason) ?? []
-    if (details === undefined) return false
-    return this.#calls.renewToken(new RpcError(Status.unauthenticated, details))
-  }
-
-  async #mayResume(error: unknown): Promise<boolean> {
-    if (!(error instanceof RpcError)) return false
+  #mayResume(error: unknown): boolean {
+    // A read of the history check fails with a converted error.
+    if (!isStreamBroken(error)) return isTransientFailure(error)
     const code = etcdErrorCode(error.details)
-    if (code === 'noLeader' && !this.#waitsForLeader) return false
+    if (code === 'noLeader' && !this.#options.waitsForLeader) return false
     if (code !== undefined) this.#calls.switchAddress()
-    if (resumableCodes.has(error.code)) return true
-    return this.#calls.renewToken(error)
+    return true
   }
 
-  async #backOff(): Promise<void> {
+  async #backOff(signal: AbortSignal): Promise<void> {
     const { clock, random } = this.#calls
-    const ms = withJitter(this.#backoffMs, random)
-    this.#backoffMs = Math.min(this.#backoffMs * 2, maxBackoffMs)
+    const ms = Math.min(minBackoffMs * 2 ** this.#failureCount++, maxBackoffMs)
     // Ignore an abort here, because the loop in `responses` checks the signal.
-    await pause({ clock }, ms, { signal: this.#signal }).catch(() => {})
+    await pause({ clock }, withJitter(ms, random), { signal }).catch(() => {})
   }
 }
-
-/** The status codes with which a stream ends when its connection or server is lost. */
-const resumableCodes: ReadonlySet<number> = new Set([
-  Status.unavailable,
-  Status.internal,
-  Status.canceled,
-  Status.aborted,
-])
 
 const progressRequest = WatchRequest.encode({ progress_request: {} }).finish()
 

@@ -11,6 +11,7 @@ import { RpcError, Status } from '../protocol/grpc/status.js'
 import type { CallOptions } from './calls.js'
 import type { Connection } from './connection.js'
 import type { KeyRange } from './key-range.js'
+import { LinkedAbortController } from './linked-abort.js'
 
 type RangeConnection = Pick<Connection, 'rangeRaw' | 'rangeStream'>
 
@@ -127,11 +128,8 @@ export async function* readRangePages(
   range: KeyRange,
   options: PagesOptions,
 ): AsyncGenerator<RangePage, void, undefined> {
-  const abortController = new AbortController()
-  const signals = [abortController.signal, options.callOptions.signal].filter(
-    (candidate) => candidate !== undefined,
-  )
-  const signal = AbortSignal.any(signals)
+  const abortController = new LinkedAbortController(options.callOptions.signal)
+  const { signal } = abortController
   const reader = new PageReader(connection, range, { ...options, signal })
   let next: Promise<RangePage> | undefined = reader.nextPage()
   try {

@@ -1,6 +1,7 @@
 // Tests that closing a connection ends all of its pending operations, whether they wait for a
 // response, for a server to come back, or for their next retry.
-import { expect, test, vi } from 'vitest'
+import { getEventListeners } from 'node:events'
+import { expect, test } from 'vitest'
 import { type Connection, connect } from '../../src/connection/connect.js'
 import { systemRandom } from '../../src/platform/random.js'
 import {
@@ -71,18 +72,16 @@ test('closing ends operations that wait for a response', async () => {
   for (const error of await Promise.all(callErrors)) expect(error.message).toEqual(closing)
 })
 
-test('calls with their own signals leave no state attached to the connection', async () => {
-  const response = RangeResponse.encode(RangeResponse.fromPartial({})).finish()
-  await using server = await startFakeServer({ unary: { 'KV/Range': respondInOrder(response) } })
-  await using connection = await connected(server.endpoint)
-  const { signal } = new AbortController()
-  await connection.kv.range({ key }, { signal })
-  // A signal from `AbortSignal.any` would be retained for as long as the signal of the connection
-  // lives.
-  const any = vi.spyOn(AbortSignal, 'any')
-  await connection.kv.range({ key }, { signal })
-  expect(any).not.toHaveBeenCalled()
-  any.mockRestore()
+test('finished calls and streams leave no listener on any signal', async () => {
+  await using server = await startQuietServer()
+  const [own, shared] = [new AbortController().signal, new AbortController().signal]
+  await using connection = await connected(server.endpoint, {}, { signal: shared })
+  await failure(connection.kv.range({ key }, { signal: own, deadlineMs: 1 }))
+  for await (const _ of connection.watch({ key }, { signal: own })) break
+  for await (const _ of connection.keepAlive('5', { signal: own })) break
+  expect(getEventListeners(own, 'abort')).toEqual([])
+  await connection.close()
+  expect(getEventListeners(shared, 'abort')).toEqual([])
 })
 
 test('closing ends operations that wait for a server to come back', async () => {

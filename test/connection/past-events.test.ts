@@ -1,7 +1,7 @@
 // Tests that `pastEvents` returns every event between two revisions exactly once, even if the
 // server does not signal the end or the connection breaks in the middle of a revision.
 import { expect, test } from 'vitest'
-import type { Calls } from '../../src/connection/calls.js'
+import type { CallStream, Calls } from '../../src/connection/calls.js'
 import type { Connection } from '../../src/connection/connect.js'
 import { CompactedError } from '../../src/connection/errors.js'
 import { type KeyRange, openEnd } from '../../src/connection/key-range.js'
@@ -101,6 +101,10 @@ test('reads a long history completely from the bundled server', async () => {
   await connection.close()
 })
 
+/** Returns a `Calls.stream` that opens the given stream, without a token. */
+const opening = (stream: Partial<ClientStream>) => async () =>
+  ({ ...stream, reportFailure: (_error) => false }) as CallStream
+
 /**
  * Simulates an etcd 3.4 with a long history, which sends each watcher a thousand revisions per
  * round. Every lagging watcher is served in each round, in no fixed order.
@@ -135,8 +139,8 @@ function fakeOldEtcd(batches: readonly (readonly number[])[], clock = systemCloc
   )
   const calls: Partial<Calls> = {
     clock,
-    signal: () => new AbortController().signal,
-    stream: () => stream as ClientStream,
+    createController: () => new AbortController(),
+    stream: opening(stream),
     unary: async () => version,
     convertError: (error) => error,
   }
@@ -173,7 +177,7 @@ function fakeRestrictedEtcd({ hasEvent }: { hasEvent: boolean }): Calls {
     cancel() {},
     [Symbol.asyncIterator]: () => responses,
   }
-  return { ...fakeOldEtcd([]), stream: () => stream as ClientStream }
+  return { ...fakeOldEtcd([]), stream: opening(stream) }
 }
 
 test('fails instead of assuming the end when an old etcd denies the probe to a restricted user', async () => {
@@ -212,7 +216,7 @@ test('sends no extra requests to a slow server if the last event is known', asyn
       return systemClock.after(0, callback)
     },
   } as Clock
-  const slow: Calls = { ...fakeOldEtcd([]), clock, stream: () => stream as ClientStream }
+  const slow: Calls = { ...fakeOldEtcd([]), clock, stream: opening(stream) }
   const span = { range: singleKey, from: 1, to: 50, isLastKnown: true }
   const received: number[] = []
   for await (const changes of pastEvents(slow, span)) {

@@ -21,11 +21,11 @@ interface Script {
   errors: readonly unknown[]
   endpointCount?: number
   isRepeatable?: boolean
-  repair?: (error: unknown) => Promise<boolean>
+  isTokenRenewable?: (error: unknown) => boolean
 }
 
 /** Runs a call that fails with each of the errors in turn and then succeeds. */
-async function run({ errors, endpointCount = 1, isRepeatable = true, repair }: Script) {
+async function run({ errors, endpointCount = 1, isRepeatable = true, isTokenRenewable }: Script) {
   const remainingErrors = [...errors]
   const clock = createManualClock()
   const waits: number[] = []
@@ -54,7 +54,7 @@ async function run({ errors, endpointCount = 1, isRepeatable = true, repair }: S
   }
   const result = await withRetry(call, deps, {
     isRepeatable,
-    ...(repair && { recover: repair }),
+    ...(isTokenRenewable && { isTokenRenewable }),
   }).catch((error: unknown) => error)
   return { result, attempts, waits, switches }
 }
@@ -123,9 +123,9 @@ test('with three endpoints, every second retry has no delay', async () => {
   expect(waits).toEqual([25, 25])
 })
 
-test('a call is retried after a successful repair, even a write', async () => {
-  const repair = async (error: unknown) => error === denied
-  const script = { errors: [denied], isRepeatable: false, repair }
+test('a call is retried if its token can be renewed, even a write', async () => {
+  const isTokenRenewable = (error: unknown) => error === denied
+  const script = { errors: [denied], isRepeatable: false, isTokenRenewable }
   expect(await run(script)).toMatchObject({ result: 'answer', attempts: 2 })
 })
 

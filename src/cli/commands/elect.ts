@@ -13,6 +13,7 @@ import {
   type Session,
 } from '../../connection/concurrency/session.js'
 import type { Connection } from '../../connection/connect.js'
+import { LinkedAbortController } from '../../connection/linked-abort.js'
 import {
   argToBytes,
   type CommandContext,
@@ -75,7 +76,7 @@ async function runCampaign(
   proposal: Buffer,
 ): Promise<void> {
   const interrupts = catchInterrupts(ctx)
-  const stopSignal = AbortSignal.any([interrupts.signal, session.lost])
+  const stopSignal = new LinkedAbortController(interrupts.signal, session.lost).signal
   const cancelNotice = scheduleWaitingNotice(ctx, 'waiting for the current leader to resign')
   try {
     await candidacy.campaign(proposal, stopSignal).finally(cancelNotice)

@@ -2,7 +2,8 @@
 // scripts that start services in order.
 
 import type { Connection } from '../../connection/connection.js'
-import { ContextError } from '../../connection/errors.js'
+import { ContextError, needsReread } from '../../connection/errors.js'
+import { LinkedAbortController } from '../../connection/linked-abort.js'
 import type { Timer } from '../../platform/clock.js'
 import { Event_EventType } from '../../protocol/etcd/gen/kv.js'
 import {
@@ -60,7 +61,7 @@ export const waitCommand = defineCommand({
         timer = ctx.clock.after(extraMs, () => timeoutController.abort())
       })
     }
-    const signal = AbortSignal.any([ctx.signal, timeoutController.signal])
+    const signal = new LinkedAbortController(ctx.signal, timeoutController.signal).signal
     const connection = await ctx.connect()
     try {
       if (await waitForCondition(connection, options, { signal, progress })) return
@@ -108,7 +109,7 @@ async function waitForCondition(
     if (isMet(kvs[0]?.value)) return true
     if (progress.isTimedOut) return false
     const nextRevision = String(BigInt(header?.revision ?? '0') + 1n)
-    let isCompacted = false
+    let isIncomplete = false
     for await (const response of connection.watch(
       { key, start_revision: nextRevision },
       { signal },
@@ -116,10 +117,10 @@ async function waitForCondition(
       for (const { type, kv } of response.events) {
         if (isMet(type === Event_EventType.DELETE ? undefined : kv?.value)) return true
       }
-      isCompacted = response.compact_revision !== '0'
-      if (response.canceled && !isCompacted) throw new Error(response.cancel_reason)
+      isIncomplete = needsReread(response)
+      if (response.canceled && !isIncomplete) throw new Error(response.cancel_reason)
     }
-    // After a compaction the missed events are unavailable, so the loop reads the key again.
-    if (!isCompacted) return false
+    // After a compaction or a restore, events may have been missed, so the key is read again.
+    if (!isIncomplete) return false
   }
 }

@@ -35,6 +35,9 @@ export function withFastPathResult(channel: Channel, result: FastPathResult): Ch
     get lastConnectError() {
       return channel.lastConnectError
     },
+    get disconnectCount() {
+      return channel.disconnectCount
+    },
     switchAddress: () => channel.switchAddress(),
     close: () => channel.close(),
   }

@@ -1,6 +1,7 @@
 // This module handles SIGINT and SIGTERM for commands that must clean up before they exit, such as
 // `lock` and `elect`. The first signal requests a graceful shutdown; a second one terminates the
 // process immediately.
+import { LinkedAbortController } from '../../connection/linked-abort.js'
 import type { CommandContext } from './command.js'
 
 export interface InterruptHandler {
@@ -25,7 +26,7 @@ export function catchInterrupts(ctx: CommandContext): InterruptHandler {
 
 /** Resolves when any of the signals is aborted. */
 export function waitForAbort(...signals: readonly AbortSignal[]): Promise<void> {
-  const combinedSignal = AbortSignal.any([...signals])
+  const combinedSignal = new LinkedAbortController(...signals).signal
   return new Promise((resolve) => {
     if (combinedSignal.aborted) resolve()
     else combinedSignal.addEventListener('abort', () => resolve(), { once: true })

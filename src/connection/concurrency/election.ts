@@ -2,24 +2,13 @@
 // (a client with a lease) that campaigns for a name writes a key under that name, and the one with
 // the oldest key is the leader. The value of that key is the leader's proposal.
 import { Event_EventType, type KeyValue } from '../../protocol/etcd/gen/kv.js'
-import {
-  RangeResponse,
-  type ResponseHeader,
-  type WatchResponse,
-} from '../../protocol/etcd/gen/rpc.js'
+import { RangeResponse, type ResponseHeader } from '../../protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import type { CallOptions } from '../calls.js'
 import type { Connection } from '../connection.js'
-import { cancelReason } from '../errors.js'
 import { prefixRange } from '../key-range.js'
-import {
-  joinAndWait,
-  leaveQueue,
-  nextRevision,
-  oldestKeyRequest,
-  queueKey,
-  queuePrefix,
-} from './lease-queue.js'
+import { eventsAfter } from './key-events.js'
+import { joinAndWait, leaveQueue, oldestKeyRequest, queueKey, queuePrefix } from './lease-queue.js'
 import type { Session } from './session.js'
 
 type ElectionConnection = Pick<Connection, 'kv' | 'watch'>
@@ -64,6 +53,7 @@ export async function* observeLeaders(
   signal: AbortSignal,
 ): AsyncGenerator<RangeResponse, void, undefined> {
   const prefix = queuePrefix(name)
+  let last: KeyValue | undefined
   while (!signal.aborted) {
     const response = await connection.kv.range(oldestKeyRequest(prefix), { signal })
     const [leader] = response.kvs
@@ -72,10 +62,20 @@ export async function* observeLeaders(
         ? await waitForFirstKey(connection, { prefix, header: response.header }, signal)
         : { header: response.header, kv: leader }
     if (current === undefined) continue
-    yield toRangeResponse(current)
-    yield* watchProposals(connection, current, signal)
+    // After a compaction or a restore, the read may find the proposal that was yielded last.
+    if (!isSameProposal(current.kv, last)) yield toRangeResponse(current)
+    last = current.kv
+    for await (const proposal of watchProposals(connection, current, signal)) {
+      yield toRangeResponse(proposal)
+      last = proposal.kv
+    }
   }
 }
+
+const isSameProposal = (kv: KeyValue, other: KeyValue | undefined): boolean =>
+  kv.mod_revision === other?.mod_revision &&
+  kv.key.equals(other.key) &&
+  kv.value.equals(other.value)
 
 interface LeaderState {
   header: ResponseHeader | undefined
@@ -96,40 +96,29 @@ const stateFromEvent = (header: ResponseHeader | undefined, kv: KeyValue): Leade
  * first.
  */
 async function waitForFirstKey(
-  { watch }: ElectionConnection,
+  connection: ElectionConnection,
   { prefix, header }: { prefix: Buffer; header: ResponseHeader | undefined },
   signal: AbortSignal,
 ): Promise<LeaderState | undefined> {
-  const create = { ...prefixRange(prefix), start_revision: nextRevision(header) }
-  for await (const response of watch(create, { signal, waitsForLeader: true })) {
+  const read = { range: prefixRange(prefix), header, kv: undefined }
+  for await (const response of eventsAfter(connection, read, signal)) {
     const put = response.events.find(({ type }) => type === Event_EventType.PUT)?.kv
     if (put !== undefined) return stateFromEvent(response.header, put)
-    throwIfCanceled(response)
   }
   return undefined
 }
 
-/** Yields the leader's further proposals until its key is deleted. */
+/** Yields the leader's further proposals until its key is deleted or has to be read again. */
 async function* watchProposals(
-  { watch }: ElectionConnection,
-  { header, kv: { key } }: LeaderState,
+  connection: ElectionConnection,
+  leader: LeaderState,
   signal: AbortSignal,
-) {
-  const create = { key, start_revision: nextRevision(header) }
-  for await (const response of watch(create, { signal, waitsForLeader: true })) {
+): AsyncGenerator<LeaderState, void, undefined> {
+  const read = { ...leader, range: { key: leader.kv.key } }
+  for await (const response of eventsAfter(connection, read, signal)) {
     for (const { type, kv } of response.events) {
       if (type === Event_EventType.DELETE) return
-      if (kv !== undefined) yield toRangeResponse(stateFromEvent(response.header, kv))
+      if (kv !== undefined) yield stateFromEvent(response.header, kv)
     }
-    throwIfCanceled(response)
   }
-}
-
-/**
- * Throws if the watch was canceled, except by a compaction, after which the caller reads the state
- * again.
- */
-function throwIfCanceled(response: WatchResponse): void {
-  if (response.canceled && response.compact_revision === '0')
-    throw new Error(cancelReason(response))
 }

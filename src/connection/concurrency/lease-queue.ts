@@ -9,12 +9,13 @@
 // The layout is exactly that of etcd's Go client, so its locks and elections interoperate with
 // these. Each client watches only the key directly before its own, so that a release wakes one
 // client instead of all.
-import { Event_EventType } from '../../protocol/etcd/gen/kv.js'
-import type { RangeRequest, RangeResponse, ResponseHeader } from '../../protocol/etcd/gen/rpc.js'
+import { Event_EventType, type KeyValue } from '../../protocol/etcd/gen/kv.js'
+import type { RangeRequest, ResponseHeader } from '../../protocol/etcd/gen/rpc.js'
 import type { CallOptions } from '../calls.js'
 import type { Connection } from '../connection.js'
-import { ContextError, cancelReason } from '../errors.js'
 import { prefixRange } from '../key-range.js'
+import { LinkedAbortController } from '../linked-abort.js'
+import { eventsAfter } from './key-events.js'
 import type { Session } from './session.js'
 
 export interface QueueEntry {
@@ -25,10 +26,11 @@ export interface QueueEntry {
   readonly header: ResponseHeader | undefined
   /** Whether no older key is in the queue. */
   readonly isFirst: boolean
+  /** If the entry is first, its key as it was at the revision of `header`. */
+  readonly kv: KeyValue | undefined
 }
 
 type QueueConnection = Pick<Connection, 'kv' | 'watch'>
-type Header = ResponseHeader | undefined
 
 export const queuePrefix = (name: Buffer): Buffer => Buffer.concat([name, Buffer.from('/')])
 
@@ -72,7 +74,7 @@ export async function joinQueue(
   const created = succeeded ? header?.revision : existing?.create_revision
   const revision = BigInt(created ?? '0')
   const isFirst = oldest === undefined || BigInt(oldest.create_revision) === revision
-  return { key, createRevision: revision, header, isFirst }
+  return { key, createRevision: revision, header, isFirst, kv: isFirst ? oldest : undefined }
 }
 
 /**
@@ -87,13 +89,8 @@ export async function joinAndWait(
 ): Promise<QueueEntry | undefined> {
   const { name, session } = candidate
   const entry = await joinQueue(connection, candidate, { signal })
-  if (entry.isFirst) return session.lost.aborted ? undefined : entry
-  const { key, createRevision } = entry
-  await waitUntilFirst(connection, { name, revision: createRevision }, signal)
-  // Check our key again, because the lease may have expired during the wait.
-  const { kvs, header } = await connection.kv.range({ key }, { signal })
-  const isStillQueued = kvs[0]?.create_revision === String(createRevision) && !session.lost.aborted
-  return isStillQueued ? { ...entry, header, isFirst: true } : undefined
+  const first = entry.isFirst ? entry : await waitUntilFirst(connection, { name, entry }, signal)
+  return session.lost.aborted ? undefined : first
 }
 
 /** Leaves the queue. Does nothing if the key does not exist. */
@@ -107,61 +104,69 @@ export async function leaveQueue(
 }
 
 /**
- * Resolves when all keys created before `revision` have been deleted. Throws a ContextError if the
- * signal is aborted.
+ * Resolves with the updated entry when all older keys have been deleted, or with undefined if the
+ * entry's own key is gone. Throws a ContextError if the signal is aborted.
  */
 export async function waitUntilFirst(
   connection: QueueConnection,
-  { name, revision }: { name: Buffer; revision: bigint },
+  { name, entry }: { name: Buffer; entry: QueueEntry },
   signal: AbortSignal,
-): Promise<void> {
-  for (;;) {
-    const { kvs, header } = await fetchPredecessor(connection, { name, revision }, signal)
-    const [predecessor] = kvs
-    if (predecessor === undefined) return
-    await waitForDeletion(connection, predecessor.key, header, signal)
-  }
-}
-
-/**
- * Reads the newest key that was created before `revision`, by sorting by creation revision
- * (`sort_target` 2) in descending order (`sort_order` 2).
- */
-function fetchPredecessor(
-  { kv }: QueueConnection,
-  { name, revision }: { name: Buffer; revision: bigint },
-  signal: AbortSignal,
-): Promise<RangeResponse> {
+): Promise<QueueEntry | undefined> {
+  // One read returns our key and the one before it, so that both are of the same history. It sorts
+  // by creation revision (`sort_target` 2) in descending order (`sort_order` 2).
   const request = {
     ...prefixRange(queuePrefix(name)),
     sort_target: 2,
     sort_order: 2,
-    limit: '1',
-    max_create_revision: String(revision - 1n),
+    limit: '2',
+    max_create_revision: String(entry.createRevision),
   } as const
-  return kv.range(request, { signal })
-}
-
-/** Resolves when the key, which existed at the header's revision, may have been deleted. */
-async function waitForDeletion(
-  { watch }: QueueConnection,
-  key: Buffer,
-  header: Header,
-  signal: AbortSignal,
-) {
-  const create = { key, start_revision: nextRevision(header) }
-  for await (const response of watch(create, { signal, waitsForLeader: true })) {
-    if (response.events.some(({ type }) => type === Event_EventType.DELETE)) return
-    if (!response.canceled) continue
-    // The events have been compacted, so the caller must read the queue again.
-    if (response.compact_revision !== '0') return
-    throw new Error(cancelReason(response))
+  for (;;) {
+    const { kvs, header } = await connection.kv.range(request, { signal })
+    const [own, predecessor] = kvs
+    if (!isKeyOf(entry, own)) return undefined
+    if (predecessor === undefined) return { ...entry, header, isFirst: true, kv: own }
+    await waitForDeletion(connection, { kv: predecessor, header }, signal)
   }
-  throw new ContextError('canceled')
 }
 
-/** Returns the revision that follows the one in a response header. */
-export const nextRevision = (header: Header): string => String(BigInt(header?.revision ?? '0') + 1n)
+/**
+ * Resolves when the key of an entry that is first no longer exists, because it was deleted or the
+ * cluster was restored to a state without it. Throws if the user may no longer read the key, and a
+ * ContextError if the signal is aborted.
+ */
+export async function waitUntilRemoved(
+  connection: QueueConnection,
+  entry: QueueEntry,
+  signal: AbortSignal,
+): Promise<void> {
+  let { kv, header } = entry
+  while (kv !== undefined && isKeyOf(entry, kv)) {
+    if (await waitForDeletion(connection, { kv, header }, signal)) return
+    const response = await connection.kv.range({ key: entry.key }, { signal })
+    kv = response.kvs[0]
+    header = response.header
+  }
+}
+
+const isKeyOf = ({ key, createRevision }: QueueEntry, kv: KeyValue | undefined): boolean =>
+  kv?.key.equals(key) === true && kv.create_revision === String(createRevision)
+
+/**
+ * Resolves with true when a key that existed at the header's revision is deleted, or with false if
+ * it has to be read again.
+ */
+async function waitForDeletion(
+  connection: QueueConnection,
+  { kv, header }: { kv: KeyValue; header: ResponseHeader | undefined },
+  signal: AbortSignal,
+): Promise<boolean> {
+  const read = { range: { key: kv.key }, kv, header }
+  for await (const { events } of eventsAfter(connection, read, signal)) {
+    if (events.some(({ type }) => type === Event_EventType.DELETE)) return true
+  }
+  return false
+}
 
 /**
  * Thrown when the lease, and with it the lock, has been lost. The message is that of the Go client.
@@ -191,11 +196,13 @@ export function createMutex(
   return {
     key,
     async lock(signal) {
-      const combinedSignal = AbortSignal.any([signal, session.lost])
+      const stop = new LinkedAbortController(signal, session.lost)
       const candidate = { name, session, value: Buffer.alloc(0) }
-      const entry = await joinAndWait(connection, candidate, combinedSignal).catch((error) => {
-        throw session.lost.aborted ? sessionLostError(error) : error
-      })
+      const entry = await joinAndWait(connection, candidate, stop.signal)
+        .catch((error) => {
+          throw session.lost.aborted ? sessionLostError(error) : error
+        })
+        .finally(() => stop.abort())
       if (entry === undefined) throw sessionLostError()
       return entry.header
     },

@@ -2,15 +2,18 @@
 // discover a worker. The key is attached to a lease. If the key is deleted, or an outage outlasts
 // its lease, the key is written again as soon as etcd responds. A key that another client has
 // overwritten is left to that client, and is written again only after it has been deleted.
+
 import { Event_EventType, type KeyValue } from '../../protocol/etcd/gen/kv.js'
+import type { ResponseHeader } from '../../protocol/etcd/gen/rpc.js'
 import { quoteGoString } from '../../protocol/etcd/quote.js'
 import { RpcError, Status } from '../../protocol/grpc/status.js'
 import type { CallOptions } from '../calls.js'
 import { compareAndSwap } from '../compare-and-swap.js'
 import type { Connection } from '../connection.js'
 import { ContextError } from '../errors.js'
+import { LinkedAbortController } from '../linked-abort.js'
 import { pause } from '../retry.js'
-import { nextRevision } from './lease-queue.js'
+import { eventsAfter, type KeyRead } from './key-events.js'
 import { openSession, revokeLease, type Session } from './session.js'
 
 /** The delay between attempts to write the key again. */
@@ -27,7 +30,7 @@ interface RegistrationOptions {
   failsIfExists?: boolean
   /** The call options for the initial write. */
   call?: CallOptions
-  /** Called whenever the key is lost or restored. */
+  /** Called whenever the key is lost or restored. It must not throw. */
   onChange?(isThere: boolean): void
 }
 
@@ -94,7 +97,7 @@ class KeyRegistration implements Registration {
         throw new KeyExistsError(`nothing written: ${quoteGoString(key)} ${revision}`)
       }
       this.#isRegistered = true
-      this.#maintainLoop = this.#maintain(session, nextRevision(header))
+      this.#maintainLoop = this.#maintain(session, this.#afterWrite(newValue.value, header))
     } catch (error) {
       await this.#endSession(session, call).catch(() => {})
       throw error
@@ -135,12 +138,12 @@ class KeyRegistration implements Registration {
 
   /**
    * Writes the key unless another client owns it, that is, unless it is attached to neither our
-   * current nor our previous lease. Returns the revision to watch from.
+   * current nor our previous lease. Returns the state of the key.
    */
   async #restoreKey(
     session: Session,
     { previousLeaseId, call }: { previousLeaseId: string; call: CallOptions },
-  ) {
+  ): Promise<KeyRead> {
     const { leaseId: lease } = session
     let isOwnedByOther = false
     let value = this.#value
@@ -151,11 +154,17 @@ class KeyRegistration implements Registration {
       return isOwnedByOther || (isOurs && stored.value.equals(value)) ? undefined : { value, lease }
     }
     const write = { key: this.#options.key, computeValue, isRepeatable: true }
-    const { header } = await compareAndSwap(this.#connection, write, call)
-    if (!isOwnedByOther) this.#setRegistered(true)
+    const { header, isWritten, previous } = await compareAndSwap(this.#connection, write, call)
+    this.#setRegistered(!isOwnedByOther)
     // `set` may have been called during the write.
     if (value !== this.#value) await this.set(this.#value, call)
-    return nextRevision(header)
+    if (isWritten) return this.#afterWrite(value, header)
+    return { range: { key: this.#options.key }, header, kv: previous }
+  }
+
+  #afterWrite(value: Buffer, header: ResponseHeader | undefined): KeyRead {
+    const { key } = this.#options
+    return { range: { key }, header, kv: { key, value, mod_revision: header?.revision ?? '0' } }
   }
 
   #setRegistered(isThere: boolean): void {
@@ -165,43 +174,42 @@ class KeyRegistration implements Registration {
   }
 
   /** Restores the key whenever it is lost, until `end()` is called or the connection is closed. */
-  async #maintain(session: Session, fromRevision: string): Promise<void> {
+  async #maintain(session: Session, firstState: KeyRead): Promise<void> {
     const { signal } = this.#abortController
+    const call = { signal, deadlineMs: attemptTimeoutMs }
+    let state: KeyRead | undefined = firstState
     for (let previousLeaseId = session.leaseId; !signal.aborted; ) {
-      await this.#waitUntilLost(session, fromRevision)
-      const call = { signal, deadlineMs: attemptTimeoutMs }
       try {
-        if (session.lost.aborted) session = await this.#openSession(call)
-        fromRevision = await this.#restoreKey(session, { previousLeaseId, call })
+        if (state !== undefined) await this.#waitUntilLost(session, state)
+        if (session.lost.aborted) {
+          this.#setRegistered(false)
+          session = await this.#openSession(call)
+        }
+        state = await this.#restoreKey(session, { previousLeaseId, call })
         previousLeaseId = session.leaseId
       } catch (error) {
+        // etcd is unreachable or rejects the user, so the key is not known to exist.
+        this.#setRegistered(false)
         if (isCanceled(error)) return
-        // etcd is unreachable, so wait and retry. The revision '0' makes `#waitUntilLost` return
-        // immediately.
+        state = undefined
         await pause(this.#connection, retryDelayMs, { signal }).catch(() => {})
-        fromRevision = '0'
       }
     }
   }
 
-  /**
-   * Resolves when the key may have been deleted, directly or with its lease. Resolves immediately
-   * if `fromRevision` is '0', which means that the last write failed.
-   */
-  async #waitUntilLost({ lost, leaseId }: Session, fromRevision: string): Promise<void> {
-    if (fromRevision === '0') return
-    const signal = AbortSignal.any([this.#abortController.signal, lost])
-    if (signal.aborted) this.#setRegistered(false)
-    const create = { key: this.#options.key, start_revision: fromRevision }
-    for await (const response of this.#connection.watch(create, { signal, waitsForLeader: true })) {
-      const last = response.events.at(-1)
-      if (last?.type === Event_EventType.DELETE) break
-      // The watch was rejected or compacted, so check the key again after a delay.
-      if (response.canceled)
-        return pause(this.#connection, retryDelayMs, { signal }).catch(() => {})
-      if (last !== undefined) this.#setRegistered(last.kv?.lease === leaseId)
+  /** Resolves when the key may have been deleted: directly, with its lease, or by a restore. */
+  async #waitUntilLost({ lost, leaseId }: Session, state: KeyRead): Promise<void> {
+    const stop = new LinkedAbortController(this.#abortController.signal, lost)
+    try {
+      for await (const { events } of eventsAfter(this.#connection, state, stop.signal)) {
+        const last = events.at(-1)
+        const isDeleted = last?.type === Event_EventType.DELETE
+        this.#setRegistered(!isDeleted && last?.kv?.lease === leaseId)
+        if (isDeleted) return
+      }
+    } finally {
+      stop.abort()
     }
-    this.#setRegistered(false)
   }
 }
 

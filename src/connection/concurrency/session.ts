@@ -19,8 +19,8 @@ export interface Session {
    * TTL expires.
    */
   close(): Promise<void>
-  /** Stops renewing immediately and marks the session as lost. */
-  abandon(): void
+  /** Stops renewing immediately and aborts `lost`, with `reason` if one is given. */
+  abandon(reason?: unknown): void
 }
 
 /** The default session TTL of etcd's Go client. */
@@ -62,7 +62,10 @@ export async function openSession(
       closeController.abort()
       await keepAliveLoop
     },
-    abandon: () => expiry.end(),
+    abandon(reason) {
+      if (reason !== undefined) lostController.abort(reason)
+      expiry.end()
+    },
   }
 }
 

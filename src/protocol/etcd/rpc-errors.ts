@@ -3,9 +3,9 @@
 // looks up the name by the message. Other code can therefore test `EtcdError.code` instead of
 // matching error text.
 //
-// The table has the errors that etcd's own clients recognize, and two that only tsctl sends. Each
-// status code is the one that etcd sends on the wire. For three errors, that differs from the code
-// in etcd's own list of errors.
+// The table has the errors that etcd's own clients recognize, and three of tsctl's own. Each status
+// code is the one that etcd sends on the wire. For three errors, that differs from the code in
+// etcd's own list of errors.
 
 const messagePrefix = 'etcdserver: '
 
@@ -83,6 +83,8 @@ const errorTable = {
   noInflightDowngrade: [9, 'no inflight downgrade job'],
   canceled: [1, 'request canceled'],
   deadlineExceeded: [4, 'context deadline exceeded'],
+  /** No server sends this: the client ends a watch with it when it detects a restore. */
+  historyChanged: [9, 'history has changed: the cluster was restored or replaced'],
   /** The fallback for messages that are not in this table. */
   unknown: [2, 'unknown error'],
 } as const satisfies Record<string, readonly [code: number, text: string]>

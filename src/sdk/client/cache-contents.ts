@@ -15,7 +15,7 @@ export interface CacheContents<T> {
 }
 
 /** The server's summary of the cached key range, against which the cache is checked. */
-export interface RangeSummary {
+interface RangeSummary {
   readonly keyCount: number
   /** The most recently modified keys, newest first. */
   readonly newestKeys: readonly { readonly key: string; readonly modRevision: number }[]

@@ -1,30 +1,24 @@
 // `Cache` is a live in-memory copy of all keys with a prefix, which is read without any RPC. It
 // loads all keys at one revision and then watches from the next. If the revisions that the watch
-// needs have been compacted, or the cluster was restored from a backup, it loads all keys again and
-// serves the old copy meanwhile.
-//
-// The cache checks for a restore whenever the watch resumes on a new connection. It assumes a
-// restore if the cluster ID has changed, if the Raft term has decreased, or if the server's key
-// count or most recently modified keys differ from those in the cache.
+// needs have been compacted, the cluster was restored from a backup, or the watch was rejected, it
+// loads all keys again and serves the old copy meanwhile.
 
-import type { Connection, Watch } from '../../connection/connection.js'
-import { cancelReason } from '../../connection/errors.js'
+import { isDeepStrictEqual } from 'node:util'
+import type { CallOptions } from '../../connection/calls.js'
+import type { Connection } from '../../connection/connection.js'
+import { ConnectionError, cancellationError, needsReread } from '../../connection/errors.js'
 import type { KeyRange } from '../../connection/key-range.js'
-import { hasOrderedProgress } from '../../connection/past-events.js'
 import { pause } from '../../connection/retry.js'
+import { type Baseline, BaselineBuilder } from '../../connection/watch-history.js'
 import { createClusterSource } from '../../data/keyspace/cluster-source.js'
 import { systemClock } from '../../platform/clock.js'
-import type { ResponseHeader, WatchResponse } from '../../protocol/etcd/gen/rpc.js'
+import type { WatchResponse } from '../../protocol/etcd/gen/rpc.js'
 import type { KeyValueView } from '../../protocol/etcd/key-value-view.js'
 import { LazyEvent } from '../../protocol/etcd/watch-response.js'
-import {
-  applyPut,
-  type CacheContents,
-  type CacheUpdate,
-  matchesSummary,
-  type RangeSummary,
-} from './cache-contents.js'
+import { applyPut, type CacheContents, type CacheUpdate, matchesSummary } from './cache-contents.js'
+import { CacheProgress, heartbeatIntervalMs } from './cache-progress.js'
 import { type CacheChange, CacheSubscribers } from './cache-subscribers.js'
+import { emitWarning, warnOnError } from './callbacks.js'
 import { parseAndValidateJson, type StandardSchema } from './json-values.js'
 import type { CallSettings, ClientLink } from './link.js'
 import { PackedMap } from './packed-map.js'
@@ -46,13 +40,17 @@ export interface CacheSettings<T = string> extends CallSettings {
   onError?: (error: unknown) => void
 }
 
-/** The delay between attempts while etcd is unreachable or rejects the watch. */
-const retryDelayMs = 500
+/**
+ * The delay after a failure doubles up to the limit, because each attempt loads all keys and may
+ * cost the server a password check.
+ */
+const minRetryDelayMs = 250
+const maxRetryDelayMs = 4000
 
 /** The interval between progress requests while a caller waits in `reaches()`. */
 const progressIntervalMs = 50
 
-/** The number of most recently modified keys that are compared to detect a restore. */
+/** The number of most recently modified keys that are compared with the server's. */
 const comparedKeyCount = 100
 
 interface CacheDeps<T> {
@@ -75,21 +73,17 @@ export type CacheTarget = Pick<CacheDeps<unknown>, 'label' | 'range' | 'prefixLe
 export async function openCache<T>(
   link: ClientLink,
   target: CacheTarget,
-  { schema, parse, onError = warn, timeout, signal }: CacheSettings<T>,
+  { schema, parse, onError = emitWarning, timeout, signal }: CacheSettings<T>,
 ): Promise<Cache<T>> {
   const parseWithSchema =
     schema && ((value: string, key: string) => parseAndValidateJson(key, value, schema))
   const timeoutMs = link.resolveTimeoutMs(timeout)
   return link.call(target.label, { timeout, signal }, async (connection) => {
-    const deps = { link, connection, ...target, timeoutMs, onError }
+    const deps = { link, connection, ...target, timeoutMs, onError: warnOnError(onError) }
     const cache = new Cache<T>({ ...deps, parse: parseWithSchema ?? parse })
     await cache.begin({ signal })
     return cache
   })
-}
-
-const warn = (error: unknown): void => {
-  process.emitWarning(error instanceof Error ? error : String(error))
 }
 
 /**
@@ -100,20 +94,23 @@ export class Cache<T = string> {
   readonly #deps: CacheDeps<T>
   readonly #abortController = new AbortController()
   readonly #subscribers = new CacheSubscribers<T>()
-  readonly #waiters = new Set<() => void>()
+  readonly #progress: CacheProgress
+  /** The options of the calls that the cache makes in the background. */
+  readonly #call: CallOptions
   #entries = new PackedMap<T>()
   #invalidKeys = new Map<string, number>()
-  #revision = 0
-  #restoreCheck: Promise<void> | undefined
-  /** The header of the last watch response. */
-  #lastHeader: ResponseHeader | undefined
-  #isProgressOrdered: Promise<boolean> | undefined
-  #watch: Watch | undefined
   #updateLoop: Promise<void> = Promise.resolve()
 
   /** Internal: use `Etcd.cache()` to create a cache. */
   constructor(deps: CacheDeps<T>) {
     this.#deps = deps
+    this.#call = { signal: this.#abortController.signal, deadlineMs: deps.timeoutMs }
+    this.#progress = new CacheProgress({
+      connection: deps.connection,
+      key: deps.range.key,
+      call: this.#call,
+      fetchMatchingRevision: () => this.#fetchMatchingRevision(0n),
+    })
   }
 
   /** Returns the cached value, or undefined if the key does not exist. */
@@ -152,7 +149,20 @@ export class Cache<T = string> {
 
   /** The revision up to which the cache contains every change. */
   get revision(): number {
-    return this.#revision
+    return this.#progress.revision
+  }
+
+  /** False from when the cache notices an outage or an error until it is updated again. */
+  get isConnected(): boolean {
+    return this.#progress.isConnected
+  }
+
+  /**
+   * The time since etcd last confirmed that the cache follows it. It stays within a few seconds
+   * even if no key changes, and grows during an outage, including one that is not noticed yet.
+   */
+  get ageMs(): number {
+    return this.#progress.ageMs
   }
 
   /**
@@ -165,20 +175,27 @@ export class Cache<T = string> {
 
   /**
    * Resolves when the cache contains every change up to `revision`. The default is the newest
-   * revision that this client has seen, including its own writes.
+   * revision that this client has seen, including its own writes. It waits while the cache is not
+   * connected, because the cluster may have been restored.
    */
   async reaches(revision?: number, { timeout, signal }: CallSettings = {}): Promise<void> {
     const { link, label } = this.#deps
-    const targetRevision = revision ?? link.revision
+    const seenAtCall = link.seenRevision.value
+    // A restore during the wait lowers the revision that the client has seen.
+    const isReached = (): boolean =>
+      this.revision >= (revision ?? Math.min(seenAtCall, link.seenRevision.value))
     const timeoutMs = link.resolveTimeoutMs(timeout)
     const deadline = systemClock.now() + timeoutMs
-    while (this.#revision < targetRevision) {
+    const { signal: closeSignal } = this.#abortController
+    while (!isReached() || !(this.#progress.isWatching || closeSignal.aborted)) {
       signal?.throwIfAborted()
-      if (this.#abortController.signal.aborted) link.checkOpen()
+      link.checkOpen()
+      if (closeSignal.aborted) {
+        throw new ConnectionError(`${label}: this cache is closed`, { code: 'closed' })
+      }
       const remainingMs = deadline - systemClock.now()
       if (remainingMs <= 0) throw link.createTimeoutError(label, timeoutMs, this.#deps.connection)
-      void this.#requestProgress()
-      await this.#waitForProgress(Math.min(progressIntervalMs, remainingMs), signal)
+      await this.#progress.poll(Math.min(progressIntervalMs, remainingMs), signal)
     }
   }
 
@@ -207,70 +224,64 @@ export class Cache<T = string> {
 
   /** Internal: loads all keys and starts watching. `Etcd.cache()` calls it. */
   async begin({ signal }: CallSettings): Promise<void> {
-    this.#replaceContents(await this.#load(signal))
+    const baseline = await this.#load(signal)
     this.#deps.link.releases.add(this.#release)
-    this.#updateLoop = this.#runUpdateLoop()
+    this.#updateLoop = this.#runUpdateLoop(baseline)
   }
 
-  async #waitForProgress(ms: number, signal: AbortSignal | undefined): Promise<void> {
-    const wakeController = new AbortController()
-    const wake = (): void => wakeController.abort()
-    this.#waiters.add(wake)
-    const combinedSignal =
-      signal === undefined
-        ? wakeController.signal
-        : AbortSignal.any([wakeController.signal, signal])
-    await pause({ clock: systemClock }, ms, { signal: combinedSignal }).catch(() => {})
-    this.#waiters.delete(wake)
-  }
-
-  #advanceTo(revision: number): void {
-    if (revision > this.#revision) this.#revision = revision
-    for (const wake of this.#waiters) wake()
-  }
-
-  async #runUpdateLoop(): Promise<void> {
+  async #runUpdateLoop(firstBaseline: Baseline): Promise<void> {
+    const { link, label, onError } = this.#deps
     const { signal } = this.#abortController
-    for (let isCopyValid = true; !signal.aborted; ) {
+    const heartbeat = systemClock.every(heartbeatIntervalMs, () => this.#progress.checkSilence())
+    let baseline: Baseline | undefined = firstBaseline
+    let delayMs = minRetryDelayMs
+    while (!signal.aborted && !link.closeSignal.aborted) {
       try {
-        if (!isCopyValid) this.#replaceContents(await this.#load(signal))
-        isCopyValid = await this.#watchChanges()
+        await this.#watchChanges(baseline ?? (await this.#load(signal)), () => {
+          delayMs = minRetryDelayMs
+        })
       } catch (error) {
-        if (signal.aborted) return
-        this.#deps.onError(this.#deps.link.convertError(error, { label: this.#deps.label, signal }))
+        if (signal.aborted || link.closeSignal.aborted) break
+        onError(link.convertError(error, { label }))
+        await pause({ clock: systemClock }, delayMs, { signal }).catch(() => {})
+        delayMs = Math.min(2 * delayMs, maxRetryDelayMs)
       }
-      if (isCopyValid) await pause({ clock: systemClock }, retryDelayMs, { signal }).catch(() => {})
+      baseline = undefined
     }
+    heartbeat.cancel()
   }
 
-  /** Applies watch events until the watch ends. Returns false if the cache must be reloaded. */
-  async #watchChanges(): Promise<boolean> {
+  /** Applies watch events until the cache is closed or has to be loaded again. */
+  async #watchChanges(baseline: Baseline, onStart: () => void): Promise<void> {
     const { connection, range } = this.#deps
-    const reloadController = new AbortController()
-    const create = { ...range, start_revision: String(this.#revision + 1) }
-    this.#watch = connection.watch(create, {
-      signal: AbortSignal.any([this.#abortController.signal, reloadController.signal]),
-      waitsForLeader: true,
-      decodesLate: true,
-      onResume: (revision) => {
-        this.#restoreCheck = this.#checkForRestore(Number(revision), reloadController)
+    const progress = this.#progress
+    // The cluster must also have the cache's own revision, which may be ahead of the watch's.
+    const matchesAt = async (revision: bigint): Promise<boolean> =>
+      ((await this.#fetchMatchingRevision(revision)) ?? 0) >= this.revision
+    progress.watch = connection.watch(
+      { ...range, start_revision: String(baseline.revision + 1n) },
+      {
+        signal: this.#abortController.signal,
+        waitsForLeader: true,
+        decodesLate: true,
+        baseline: { ...baseline, matchesAt },
+        maxProgressIntervalMs: heartbeatIntervalMs,
+        onResponse: () => progress.confirm(),
+        onInterrupt: () => progress.disconnect(),
       },
-    })
-    for await (const response of this.#watch) {
-      if (response.canceled) {
-        if (response.compact_revision !== '0') return false
-        throw new Error(cancelReason(response))
+    )
+    try {
+      for await (const response of progress.watch) {
+        if (needsReread(response)) return
+        if (response.canceled) throw cancellationError(response)
+        if (response.created) onStart()
+        this.#apply(await this.#parseEvents(response))
+        const revision = deliveredRevision(response)
+        if (revision !== undefined) progress.advanceTo(revision)
       }
-      const updates = await this.#parseEvents(response)
-      // Wait for the restore check, so that no events from a different history enter the cache.
-      await this.#restoreCheck
-      if (reloadController.signal.aborted) return false
-      this.#lastHeader = response.header
-      this.#apply(updates)
-      const revision = deliveredRevision(response)
-      if (revision !== undefined) this.#advanceTo(revision)
+    } finally {
+      progress.disconnect()
     }
-    return !reloadController.signal.aborted
   }
 
   /**
@@ -308,9 +319,8 @@ export class Cache<T = string> {
     const previousEntries = this.#entries
     this.#entries = entries
     this.#invalidKeys = invalidKeys
-    this.#revision = revision
+    this.#progress.reset(revision)
     if (this.#subscribers.hasSubscribers) this.#notifyDifferences(previousEntries)
-    this.#advanceTo(revision)
   }
 
   #notifyDifferences(previousEntries: PackedMap<T>): void {
@@ -318,21 +328,26 @@ export class Cache<T = string> {
       if (!this.has(key)) this.#subscribers.publish({ key, value: undefined, previous: value })
     }
     for (const [key, { value, revision }] of this.#entries) {
-      if (previousEntries.revisionOf(key) === revision) continue
-      this.#subscribers.publish({ key, value, previous: previousEntries.get(key) })
+      const previous = previousEntries.get(key)
+      // After a restore, a key can have another value at the same revision.
+      const isSame =
+        previousEntries.revisionOf(key) === revision && isDeepStrictEqual(value, previous)
+      if (!isSame) this.#subscribers.publish({ key, value, previous })
     }
   }
 
-  async #load(signal: AbortSignal | undefined): Promise<CacheContents<T>> {
+  /** Replaces the contents with the current keys, and returns the baseline for the next watch. */
+  async #load(signal: AbortSignal | undefined): Promise<Baseline> {
     const { link, connection, range, timeoutMs } = this.#deps
-    const seenRevision = link.revision
     const call = { signal, deadlineMs: timeoutMs }
     const source = createClusterSource(
       { connection, clock: systemClock, call },
       { name: 'the cluster' },
     )
     const copy = { entries: new PackedMap<T>(), invalidKeys: new Map<string, number>() }
+    const baseline = new BaselineBuilder()
     for await (const pairs of source.keyValues(range, { detail: 'values' })) {
+      baseline.add(pairs)
       for (const pair of pairs) {
         const key = this.#keyOf(pair)
         const parsed = await this.#parseValue(key, pair)
@@ -341,10 +356,13 @@ export class Cache<T = string> {
       }
     }
     const revision = await source.revision()
-    // If the cluster is behind a revision that the client saw earlier, it has been restored from a
-    // backup. Lower the client's revision, or `reaches()` would wait for one that no longer exists.
-    if (revision < seenRevision) link.revision = revision
-    return { ...copy, revision }
+    // The cluster may have been restored to a lower revision, which `reaches()` would never see. A
+    // linearizable read lowers `seenRevision` in that case.
+    if (revision < link.seenRevision.value) {
+      await connection.kv.range({ key: range.key, count_only: true }, call)
+    }
+    this.#replaceContents({ ...copy, revision })
+    return baseline.build(revision)
   }
 
   #keyOf({ bytes, keyFrom, keyTo }: KeyValueView): string {
@@ -366,47 +384,12 @@ export class Cache<T = string> {
     }
   }
 
-  async #requestProgress(): Promise<void> {
-    const { connection } = this.#deps
-    this.#isProgressOrdered ??= connection.maintenance
-      .status({ deadlineMs: this.#deps.timeoutMs })
-      .then(({ version }) => hasOrderedProgress(version))
-    if (await this.#isProgressOrdered.catch(() => false)) await this.#watch?.requestProgress()
-    else await this.#catchUp()
-  }
-
   /**
-   * Advances the cache to the server's revision if its keys match the server's. This is the
-   * fallback for servers whose progress notifications can overtake events.
+   * Compares the cache with a summary of the server's keys at a revision, or at the current one if
+   * it is 0. Returns the server's current revision if they match.
    */
-  async #catchUp(): Promise<void> {
-    const startRevision = this.#revision
-    const serverState = await this.#fetchSummary().catch(() => undefined)
-    if (serverState === undefined || this.#revision !== startRevision) return
-    const isUpToDate = matchesSummary(
-      { entries: this.#entries, invalidKeys: this.#invalidKeys },
-      serverState,
-    )
-    if (isUpToDate) this.#advanceTo(Number(serverState.header?.revision ?? 0))
-  }
-
-  /**
-   * Checks, after the watch has resumed, that the cluster still has the same history. If it does
-   * not, aborts `reloadController`, which ends the watch and causes a reload.
-   */
-  async #checkForRestore(revision: number, reloadController: AbortController): Promise<void> {
-    // If the state cannot be read, for example because the cluster has not reached the revision,
-    // the cache is reloaded.
-    const serverState = await this.#fetchSummary(revision).catch(() => undefined)
-    const contents = { entries: this.#entries, invalidKeys: this.#invalidKeys }
-    const isSame = serverState !== undefined && isSameCluster(serverState.header, this.#lastHeader)
-    if (!isSame || !matchesSummary(contents, serverState)) reloadController.abort()
-  }
-
-  async #fetchSummary(
-    revision = 0,
-  ): Promise<RangeSummary & { header: ResponseHeader | undefined }> {
-    const { connection, range, timeoutMs, prefixLength } = this.#deps
+  async #fetchMatchingRevision(revision: bigint): Promise<number | undefined> {
+    const { connection, range, prefixLength } = this.#deps
     const newestFirst = {
       sort_target: 3,
       sort_order: 2,
@@ -414,24 +397,15 @@ export class Cache<T = string> {
       keys_only: true,
     } as const
     const request = { ...range, ...newestFirst, revision: String(revision) }
-    const { kvs, count, header } = await connection.kv.range(request, { deadlineMs: timeoutMs })
-    return {
-      header,
-      keyCount: Number(count),
-      newestKeys: kvs.map(({ key, mod_revision }) => {
-        return { key: key.toString('utf8', prefixLength), modRevision: Number(mod_revision) }
-      }),
-    }
+    const { kvs, count, header } = await connection.kv.range(request, this.#call)
+    const newestKeys = kvs.map(({ key, mod_revision }) => {
+      return { key: key.toString('utf8', prefixLength), modRevision: Number(mod_revision) }
+    })
+    const contents = { entries: this.#entries, invalidKeys: this.#invalidKeys }
+    const isMatch = matchesSummary(contents, { keyCount: Number(count), newestKeys })
+    return isMatch ? Number(header?.revision) : undefined
   }
 }
-
-/**
- * Returns whether two response headers can come from the same history. A cluster's Raft term never
- * decreases, except that restoring the cluster from a backup resets it.
- */
-const isSameCluster = (header?: ResponseHeader, previous?: ResponseHeader): boolean =>
-  header?.cluster_id === previous?.cluster_id &&
-  BigInt(header?.raft_term ?? 0) >= BigInt(previous?.raft_term ?? 0)
 
 /** Returns the revision up to which a response shows that all events have been delivered. */
 function deliveredRevision({ events, created, header }: WatchResponse): number | undefined {

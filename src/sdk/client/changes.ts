@@ -3,17 +3,16 @@
 // and the watch starts at the next revision so that nothing is missed.
 
 import type { Connection, WatchCreate } from '../../connection/connection.js'
-import { cancelReason } from '../../connection/errors.js'
+import { cancellationError } from '../../connection/errors.js'
 import type { KeyRange } from '../../connection/key-range.js'
+import { LinkedAbortController } from '../../connection/linked-abort.js'
+import { type Checkpoint, parseCheckpoint } from '../../connection/watch-checkpoint.js'
+import { type Baseline, BaselineBuilder } from '../../connection/watch-history.js'
 import { createClusterSource } from '../../data/keyspace/cluster-source.js'
 import { systemClock } from '../../platform/clock.js'
-import type { Event } from '../../protocol/etcd/gen/kv.js'
-import type { WatchResponse } from '../../protocol/etcd/gen/rpc.js'
-import { KeyValueView, type Change as StoredChange } from '../../protocol/etcd/key-value-view.js'
-import { EtcdError, etcdErrorCode } from '../../protocol/etcd/rpc-errors.js'
-import { LazyEvent } from '../../protocol/etcd/watch-response.js'
+import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
+import { type Change, type ChangeBatch, eventChanges, initialChanges } from './change.js'
 import type { Duration } from './duration.js'
-import { Entry } from './entry.js'
 import { TimeoutError } from './errors.js'
 import type { ClientLink } from './link.js'
 
@@ -23,6 +22,11 @@ export interface WatchSettings {
   initial?: boolean
   /** Starts at this revision, which may be in the past, instead of now. */
   fromRevision?: number
+  /**
+   * Continues after the change that had this `position`, in a watch of the same keys. If it is set,
+   * `initial` and `fromRevision` are ignored.
+   */
+  after?: string | undefined
   /** Includes the previous state of the key in each change, as `previous`. */
   previous?: boolean
   /**
@@ -32,21 +36,6 @@ export interface WatchSettings {
   timeout?: Duration
   /** Ends the iteration when aborted. */
   signal?: AbortSignal
-}
-
-/**
- * A change to one key, with the state of the key after the change. The value of a deleted key is
- * empty.
- */
-export type Change = Entry & {
-  readonly type: 'put' | 'delete'
-  /** True if this is an existing key delivered because of the `initial` option. */
-  readonly isInitial: boolean
-  /**
-   * The state of the key before the change, if the `previous` option is set and etcd still has that
-   * state.
-   */
-  readonly previous: Entry | undefined
 }
 
 /** A stream of changes, to be consumed with `for await`. */
@@ -74,8 +63,7 @@ export function watchChanges(
   const reader = new WatchReader(link, target, settings)
   const batches = reader.batches()
   let startPromise: Promise<void> | undefined
-  let batch: Batch = []
-  let index = 0
+  let batch = noChanges
   /** The number of pending `next()` calls. They receive their changes in call order. */
   let waitingCount = 0
   let queueTail = Promise.resolve()
@@ -87,17 +75,19 @@ export function watchChanges(
     startPromise ??= batches.next().then(() => {})
     return startPromise
   }
+  const nextInBatch = (): IteratorResult<Change, void> | undefined => {
+    const result = reader.isStopped ? undefined : batch.next()
+    return result?.done ? undefined : result
+  }
   const nextChange = async (): Promise<IteratorResult<Change, void>> => {
-    while (index === batch.length || reader.stopSignal.aborted) {
+    for (;;) {
+      const result = nextInBatch()
+      if (result !== undefined) return result
       await ready()
       const { done, value } = await batches.next()
       if (done) return { done, value: undefined }
       batch = value
-      index = 0
     }
-    // Create changes one at a time, so that a garbage collection during a large batch does not find
-    // thousands of live objects.
-    return { done: false, value: toChange(batch[index++], target.prefixLength) }
   }
   const nextChangeQueued = async (): Promise<IteratorResult<Change, void>> => {
     const predecessor = queueTail
@@ -119,7 +109,10 @@ export function watchChanges(
   }
   return {
     ready,
-    next: () => (waitingCount === 0 && index < batch.length ? nextChange() : nextChangeQueued()),
+    next() {
+      const result = waitingCount === 0 ? nextInBatch() : undefined
+      return result === undefined ? nextChangeQueued() : Promise.resolve(result)
+    },
     async return() {
       reader.stop()
       await batches.return()
@@ -131,119 +124,119 @@ export function watchChanges(
   }
 }
 
+const noChanges: ChangeBatch = { next: () => ({ done: true, value: undefined }) }
+
+/** What each step of a running watch needs. */
+interface WatchCall {
+  connection: Connection
+  timeoutMs: number
+  /** Aborted when the consumer stops, the client is closed, or the start takes too long. */
+  stop: AbortController
+}
+
 class WatchReader {
   readonly #link: ClientLink
   readonly #target: WatchTarget
   readonly #settings: WatchSettings
-  readonly #abortController = new AbortController()
-  /**
-   * Aborted when the consumer stops, the client is closed, or the watch takes too long to start.
-   */
-  readonly stopSignal: AbortSignal
+  readonly #checkpoint: Checkpoint | undefined
+  /** Undefined until the watch starts, so that a watch that is never used retains nothing. */
+  #stop: AbortController | undefined
 
   constructor(link: ClientLink, target: WatchTarget, settings: WatchSettings) {
     this.#link = link
     this.#target = target
     this.#settings = settings
-    const signals = [this.#abortController.signal, link.closeSignal, settings.signal]
-    this.stopSignal = AbortSignal.any(signals.filter((signal) => signal !== undefined))
+    const { after } = settings
+    this.#checkpoint = after === undefined ? undefined : parseCheckpoint(after)
+    if (after !== undefined && this.#checkpoint === undefined) {
+      throw new TypeError(`${target.label}: '${after}' is not the \`position\` of a change`)
+    }
+  }
+
+  get isStopped(): boolean {
+    return this.#stop?.signal.aborted === true
   }
 
   stop(): void {
-    this.#abortController.abort()
+    this.#stop?.abort()
   }
 
-  async *batches(): AsyncGenerator<Batch, void, undefined> {
+  async *batches(): AsyncGenerator<ChangeBatch, void, undefined> {
     const { label } = this.#target
-    const { initial, fromRevision, signal, timeout } = this.#settings
+    const { signal, timeout } = this.#settings
     const timeoutMs = this.#link.resolveTimeoutMs(timeout)
     // Throw on a closed client; otherwise a program that restarts a watch whenever it ends would
     // loop forever.
     this.#link.checkOpen()
+    const stop = new LinkedAbortController(this.#link.closeSignal, signal)
+    this.#stop = stop
     try {
-      const connection = await this.#link.connection({ timeout, signal })
-      const start = initial ? yield* this.#readInitial(connection, timeoutMs) : fromRevision
-      yield* this.#watchEvents(connection, { start, timeoutMs })
+      const call = { connection: await this.#link.connection(), timeoutMs, stop }
+      const checkpoint = this.#checkpoint
+      if (checkpoint === undefined ? this.#settings.initial : checkpoint.list) {
+        yield* this.#watchEvents(call, yield* this.#readInitial(call))
+      } else yield* this.#watchEvents(call, checkpoint && { revision: checkpoint.revision })
     } catch (error) {
       if (error instanceof TimeoutError) throw error
-      if (this.stopSignal.aborted) return
+      if (stop.signal.aborted) return
       throw this.#link.convertError(error, { label, signal, timeoutMs })
+    } finally {
+      stop.abort()
     }
   }
 
-  /** Yields the existing keys and returns the revision at which the watch must start. */
-  async *#readInitial(
-    connection: Connection,
-    timeoutMs: number,
-  ): AsyncGenerator<Batch, number, undefined> {
-    const { range } = this.#target
-    const call = { signal: this.stopSignal, deadlineMs: timeoutMs }
+  /** Yields the existing keys, or those after the checkpoint, and returns what they show. */
+  async *#readInitial({
+    connection,
+    timeoutMs,
+    stop,
+  }: WatchCall): AsyncGenerator<ChangeBatch, Baseline, undefined> {
+    const { range, prefixLength } = this.#target
+    const call = { signal: stop.signal, deadlineMs: timeoutMs }
+    const checkpoint = this.#checkpoint
+    // The read is within the range, because the user may not be allowed to read any other key.
+    const { header } = await connection.kv.range({ key: range.key, count_only: true }, call)
+    const revision = Number(checkpoint?.revision ?? header?.revision)
+    if (revision > Number(header?.revision)) throw new EtcdError('historyChanged')
+    yield noChanges
     const deps = { connection, clock: systemClock, call }
-    const source = createClusterSource(deps, { name: 'the cluster' })
-    const start = (await source.revision()) + 1
-    yield []
+    const source = createClusterSource(deps, { name: 'the cluster', revision })
+    const handledKey = checkpoint?.list?.after
+    const baseline = new BaselineBuilder()
     for await (const pairs of source.keyValues(range, { detail: 'values' })) {
-      yield pairs
+      baseline.add(pairs)
+      const unhandled = handledKey ? pairs.filter(({ key }) => key.compare(handledKey) > 0) : pairs
+      yield initialChanges(unhandled, { revision, prefixLength })
     }
-    return start
+    return baseline.build(revision)
   }
 
+  /** Yields the events after the baseline, or without one from `fromRevision` or from now. */
   async *#watchEvents(
-    connection: Connection,
-    { start, timeoutMs }: { start: number | undefined; timeoutMs: number },
-  ): AsyncGenerator<Batch, void, undefined> {
-    const { initial, previous } = this.#settings
-    const create: WatchCreate = { ...this.#target.range, prev_kv: previous === true }
+    { connection, timeoutMs, stop }: WatchCall,
+    baseline: Baseline | undefined,
+  ): AsyncGenerator<ChangeBatch, void, undefined> {
+    const { range, prefixLength, label } = this.#target
+    const { previous, fromRevision } = this.#settings
+    const start = baseline === undefined ? fromRevision : Number(baseline.revision) + 1
+    const create: WatchCreate = { ...range, prev_kv: previous === true }
     if (start !== undefined) create.start_revision = String(start)
+    const skip = { revision: start ?? 0, count: this.#checkpoint?.extraEvents ?? 0 }
     let isTimedOut = false
     const startTimer = systemClock.after(timeoutMs, () => {
       isTimedOut = true
-      this.stop()
+      stop.abort()
     })
-    const options = { signal: this.stopSignal, waitsForLeader: true, decodesLate: true }
+    const options = { signal: stop.signal, waitsForLeader: true, decodesLate: true, baseline }
     try {
       for await (const response of connection.watch(create, options)) {
         startTimer.cancel()
         if (response.canceled) throw cancellationError(response)
-        if (response.created && !initial) yield []
-        if (response.events.length > 0) yield response.events
+        yield eventChanges(response.events, { prefixLength, skip })
       }
     } finally {
       startTimer.cancel()
     }
-    if (isTimedOut) throw this.#link.createTimeoutError(this.#target.label, timeoutMs, connection)
+    if (isTimedOut) throw this.#link.createTimeoutError(label, timeoutMs, connection)
   }
-}
-
-type Batch = readonly (KeyValueView | Event)[]
-type PartialChange = { -readonly [K in keyof Change]?: Change[K] }
-
-/**
- * Converts an initial key-value or a watch event to a `Change`. It assigns the fields one by one,
- * because Object.assign() would take longer than all other work for a change.
- */
-function toChange(stored: Batch[number] | undefined, prefixLength: number): Change {
-  const isInitial = stored instanceof KeyValueView
-  if (!(isInitial || stored instanceof LazyEvent))
-    throw new Error('expected a lazily decoded watch event')
-  const event: Omit<StoredChange, 'revision'> = isInitial
-    ? { isDeletion: false, pair: stored }
-    : stored.change
-  const change: PartialChange = new Entry(event.pair, prefixLength)
-  change.type = event.isDeletion ? 'delete' : 'put'
-  change.isInitial = isInitial
-  change.previous = event.previous && new Entry(event.previous, prefixLength)
-  // The entry now has all fields of a Change.
-  return change as Change
-}
-
-/**
- * Returns the error for a canceled watch. Compaction has its own code, because the consumer must
- * then start over.
- */
-function cancellationError(response: WatchResponse): EtcdError {
-  if (response.compact_revision !== '0') return new EtcdError('compacted')
-  const message = cancelReason(response)
-  const [, details = ''] = /^(?:rpc error: code = \w+ desc = )?(.*)$/s.exec(message) ?? []
-  return new EtcdError(etcdErrorCode(details) ?? 'unknown', { message })
 }

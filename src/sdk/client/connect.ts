@@ -3,13 +3,18 @@
 // anything that `Etcd` does not offer.
 
 import { connect as connectWith } from '../../connection/connect.js'
-import type { Connection, ConnectOptions } from '../../connection/connection.js'
-import { type Channel, createObservedChannel } from '../../connection/observed-channel.js'
+import type { ConnectDeps, Connection, ConnectOptions } from '../../connection/connection.js'
+import {
+  type CallAttempt,
+  type Channel,
+  createObservedChannel,
+} from '../../connection/observed-channel.js'
 import { createTlsReloader } from '../../connection/tls.js'
 import { systemClock } from '../../platform/clock.js'
 import { systemEnvironment } from '../../platform/environment.js'
 import { systemRandom } from '../../platform/random.js'
 import { CallReport } from './call-report.js'
+import { warnOnError } from './callbacks.js'
 
 /** Options for `connect()`. Only `endpoints` is required. */
 export type ClientOptions = Pick<ConnectOptions, 'endpoints'> &
@@ -24,7 +29,15 @@ export type ClientOptions = Pick<ConnectOptions, 'endpoints'> &
  * Creates a connection to a cluster. It does not dial until the first call, unless `user` is set
  * and has to be authenticated.
  */
-export async function connect({ signal, onCall, ...options }: ClientOptions): Promise<Connection> {
+export function connect(options: ClientOptions): Promise<Connection> {
+  return openConnection(options, {})
+}
+
+/** Like `connect()`, with the dependencies that only `Etcd` sets. */
+export async function openConnection(
+  { signal, onCall, ...options }: ClientOptions,
+  clientDeps: Pick<ConnectDeps, 'logsInLazily' | 'seenRevision'>,
+): Promise<Connection> {
   const defaults: Omit<ConnectOptions, 'endpoints'> = {
     isSpread: true,
     dialTimeoutMs: 2000,
@@ -36,19 +49,12 @@ export async function connect({ signal, onCall, ...options }: ClientOptions): Pr
   }
   const wrapChannel = onCall && ((channel: Channel) => withCallReports(channel, onCall))
   const system = { clock: systemClock, random: systemRandom, env: systemEnvironment }
-  const deps = { ...system, signal, wrapChannel, createTlsReloader }
+  const deps = { ...system, ...clientDeps, signal, wrapChannel, createTlsReloader }
   return connectWith({ ...defaults, ...options }, deps)
 }
 
 const withCallReports = (channel: Channel, onCall: (call: CallReport) => void): Channel =>
   createObservedChannel(channel, {
     clock: systemClock,
-    onAttempt(attempt) {
-      try {
-        onCall(new CallReport(attempt))
-      } catch (error) {
-        // An error in the callback must not change the outcome of the call.
-        process.emitWarning(error instanceof Error ? error : String(error))
-      }
-    },
+    onAttempt: warnOnError((attempt: CallAttempt) => onCall(new CallReport(attempt))),
   })

@@ -67,6 +67,7 @@ const adviceByCode: Partial<Record<EtcdErrorCode, string>> = {
   compacted: 'this revision was compacted: start again at the current revision',
   corrupt: 'run `tsctl doctor`',
   duplicateKey: 'a transaction may put each key once',
+  historyChanged: 'read the keys again, for example with `initial: true`',
   leaderChanged: unknownOutcomeAdvice,
   leaseNotFound: 'the lease has expired or was revoked: create a new one',
   noSpace: 'the database is full: run `tsctl doctor`, which explains how to free space',

@@ -11,6 +11,7 @@
 import { observeLeaders } from '../../connection/concurrency/election.js'
 import type { Connection, TlsSettings } from '../../connection/connection.js'
 import { parseEndpoints } from '../../connection/endpoints.js'
+import { LinkedAbortController } from '../../connection/linked-abort.js'
 import type { KeyValue } from '../../protocol/etcd/gen/kv.js'
 import { type Cache, type CacheSettings, openCache } from './cache.js'
 import type { CallReport } from './call-report.js'
@@ -192,7 +193,8 @@ export class Etcd {
   /**
    * Atomically replaces a value with the result of `change`, and returns the resulting value. If
    * another client writes the key first, `change` is called again with the new value. If `change`
-   * returns undefined, the key is left unchanged.
+   * returns undefined, the key is left unchanged. Concurrent updates of one key by this client run
+   * one after the other.
    */
   async update(
     key: Data,
@@ -222,7 +224,7 @@ export class Etcd {
   /**
    * Watches the keys with a prefix or in a range, delivering every change exactly once. The
    * iteration throws an EtcdError with the code `compacted` if revisions that it needs have been
-   * compacted.
+   * compacted, and with the code `historyChanged` if the cluster was restored from a backup.
    */
   watch(keys: Keys = '', settings: WatchSettings = {}): Changes {
     const range = toKeyRange(this.#prefix, keys)
@@ -316,15 +318,15 @@ export class Etcd {
       kv.range({ key: this.#fullKey(name), count_only: true }, options),
     )
     const connection = await this.#link.connection()
-    const stopSignal = signal
-      ? AbortSignal.any([signal, this.#link.closeSignal])
-      : this.#link.closeSignal
+    const stop = new LinkedAbortController(signal, this.#link.closeSignal)
     try {
-      for await (const { kvs } of observeLeaders(connection, this.#fullKey(name), stopSignal)) {
+      for await (const { kvs } of observeLeaders(connection, this.#fullKey(name), stop.signal)) {
         yield kvs[0]?.value.toString() ?? ''
       }
     } catch (error) {
-      if (!stopSignal.aborted) throw this.#link.convertError(error, { label })
+      if (!stop.signal.aborted) throw this.#link.convertError(error, { label })
+    } finally {
+      stop.abort()
     }
   }
 
@@ -332,8 +334,10 @@ export class Etcd {
    * Returns the underlying connection, with etcd's services as typed messages: members, users,
    * roles, maintenance and snapshots.
    */
-  services(): Promise<Connection> {
-    return this.#link.connection()
+  async services(): Promise<Connection> {
+    const connection = await this.#link.connection()
+    await connection.login({ deadlineMs: this.#link.resolveTimeoutMs(undefined) })
+    return connection
   }
 
   /**

@@ -1,18 +1,18 @@
 // `ClientLink` is the state that all parts of an `Etcd` client share: the connection, the default
-// timeout, and the resources to release on close. The connection is created on the first call, and
-// again on the next call if its login failed.
+// timeout, and the resources to release on close. The connection is created on the first call.
 import { setMaxListeners } from 'node:events'
 import type { CallOptions } from '../../connection/calls.js'
 import type { Connection } from '../../connection/connection.js'
 import { ConnectionError, ContextError } from '../../connection/errors.js'
-import { pause } from '../../connection/retry.js'
+import { SeenRevision } from '../../connection/seen-revision.js'
 import { systemClock } from '../../platform/clock.js'
 import type { KeyValue } from '../../protocol/etcd/gen/kv.js'
 import type { ResponseHeader } from '../../protocol/etcd/gen/rpc.js'
-import { type ClientOptions, connect } from './connect.js'
+import { type ClientOptions, openConnection } from './connect.js'
 import { type Duration, parseDurationMs } from './duration.js'
 import { type Data, Entry, toBuffer, toStoredKey } from './entry.js'
 import { type TimeoutError, timeoutError, toClientError } from './errors.js'
+import { type CallDeadline, KeyQueue } from './key-queue.js'
 
 /** Options that every call accepts. */
 export interface CallSettings {
@@ -51,8 +51,8 @@ export class ClientLink {
    * client must not prefix it again.
    */
   readonly lockKeys = new Set<string>()
-  /** The highest revision seen in any response. */
-  revision = 0
+  readonly seenRevision = new SeenRevision()
+  readonly writeQueue = new KeyQueue()
   readonly #options: ClientOptions
   readonly #timeoutMs: number
   readonly #closeController = new AbortController()
@@ -93,7 +93,7 @@ export class ClientLink {
     }: { stored: readonly KeyValue[]; prefixLength: number } = noPreviousEntries,
   ): void {
     const revision = Number(header?.revision ?? 0)
-    if (revision > this.revision) this.revision = revision
+    this.seenRevision.record(revision)
     onAnswer?.({ revision, previous: stored.map((kv) => new Entry(toStoredKey(kv), prefixLength)) })
   }
 
@@ -102,42 +102,20 @@ export class ClientLink {
     if (this.#closeController.signal.aborted) throw closedError()
   }
 
-  /**
-   * Returns the connection, creating it if necessary. Creating it includes the login, for which
-   * this method waits no longer than the timeout.
-   */
-  async connection({ timeout, signal }: CallSettings = {}): Promise<Connection> {
-    if (this.#connection !== undefined) return this.#connection
-    const timerController = new AbortController()
-    const combinedSignal =
-      signal === undefined
-        ? timerController.signal
-        : AbortSignal.any([signal, timerController.signal])
-    const timer = pause({ clock: systemClock }, this.resolveTimeoutMs(timeout), {
-      signal: combinedSignal,
-    })
-    const expiry = timer.then(() => {
-      throw new ContextError('deadlineExceeded')
-    })
-    try {
-      return await Promise.race([this.#connect(), expiry])
-    } finally {
-      timerController.abort()
-    }
-  }
-
-  async #connect(): Promise<Connection> {
+  /** Returns the connection, creating it if necessary. This does not wait for the network. */
+  async connection(): Promise<Connection> {
     this.checkOpen()
-    // No signal is passed to `connect`, since every call would add a listener to that signal.
+    // No signal is passed, since every call would add a listener to that signal.
     // `close()` cancels all calls by closing the connection instead.
-    this.#connecting ??= connect(this.#options)
+    const { seenRevision } = this
+    this.#connecting ??= openConnection(this.#options, { logsInLazily: true, seenRevision })
     const connecting = this.#connecting
     try {
       const connection = await connecting
       if (!this.#closeController.signal.aborted) this.#connection = connection
       return connection
     } catch (error) {
-      // Do not cache a failed login, because the next attempt may succeed.
+      // Do not cache the failure, because a missing TLS file may exist at the next call.
       if (this.#connecting === connecting) this.#connecting = undefined
       throw error
     }
@@ -150,16 +128,13 @@ export class ClientLink {
   async call<T>(
     label: string | (() => string),
     { timeout, signal }: CallSettings,
-    run: (connection: Connection, options: CallOptions) => Promise<T>,
+    run: (connection: Connection, options: CallDeadline) => Promise<T>,
   ): Promise<T> {
     if (signal !== undefined) prepareSignal(signal)
     const timeoutMs = this.resolveTimeoutMs(timeout)
     try {
-      const callOptions = withSharedDeadline(timeoutMs, signal)
-      return await run(
-        this.#connection ?? (await this.connection({ timeout, signal })),
-        callOptions,
-      )
+      const deadline = createDeadline(timeoutMs, { signal, isFixed: timeout !== undefined })
+      return await run(this.#connection ?? (await this.connection()), deadline)
     } catch (error) {
       throw this.convertError(error, { label, signal, timeoutMs })
     }
@@ -221,15 +196,21 @@ function prepareSignal(signal: AbortSignal): void {
 }
 
 /**
- * Returns options with one deadline for all RPCs of a call: `deadlineMs` is always the time that
- * remains.
+ * Returns options with one deadline for all RPCs of a call. The client's default timeout starts
+ * again while the call waits in a queue that makes progress; a timeout of the call `isFixed`.
  */
-function withSharedDeadline(timeoutMs: number, signal: AbortSignal | undefined): CallOptions {
-  const deadline = systemClock.now() + timeoutMs
+function createDeadline(
+  timeoutMs: number,
+  { signal, isFixed }: { signal: AbortSignal | undefined; isFixed: boolean },
+): CallDeadline {
+  let deadline = systemClock.now() + timeoutMs
   return {
     signal,
     get deadlineMs() {
       return Math.max(0, deadline - systemClock.now())
+    },
+    extendFrom(atMs) {
+      if (!isFixed) deadline = Math.max(deadline, atMs + timeoutMs)
     },
   }
 }

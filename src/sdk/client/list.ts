@@ -1,7 +1,7 @@
 // This module implements the client's reads of many keys: a prefix or a range, either streamed
 // completely or as one page.
 
-import { type KeyRange, prefixRange } from '../../connection/key-range.js'
+import { type KeyRange, openEnd, prefixRange } from '../../connection/key-range.js'
 import { createClusterSource } from '../../data/keyspace/cluster-source.js'
 import { systemClock } from '../../platform/clock.js'
 import type { DeepPartial, RangeRequest } from '../../protocol/etcd/gen/rpc.js'
@@ -92,7 +92,7 @@ export async function* listEntries(
   }
   const toEntry = (stored: StoredKey) => new Entry(stored, prefix.length)
   try {
-    const connection = await link.connection({ timeout, signal })
+    const connection = await link.connection()
     const afterKey = after === undefined ? undefined : link.fullKey(prefix, after)
     const range = rangeAfter(toKeyRange(prefix, keys), afterKey, settings)
     if (range === undefined) return
@@ -151,7 +151,11 @@ function rangeAfter(
 ): KeyRange | undefined {
   if (after === undefined) return range
   if (sortBy !== 'key') throw new TypeError('`after` requires sorting by key')
-  if (descending) return after.compare(range.key) > 0 ? { ...range, range_end: after } : undefined
+  if (descending) {
+    if (after.compare(range.key) <= 0) return undefined
+    const isBeyondRange = !range.range_end.equals(openEnd) && after.compare(range.range_end) >= 0
+    return isBeyondRange ? range : { ...range, range_end: after }
+  }
   const key = Buffer.concat([after, Buffer.of(0)])
   return key.compare(range.key) > 0 ? { ...range, key } : range
 }

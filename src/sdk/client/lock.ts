@@ -10,7 +10,9 @@ import {
   oldestKeyRequest,
   type QueueEntry,
   queuePrefix,
+  waitUntilRemoved,
 } from '../../connection/concurrency/lease-queue.js'
+import { LinkedAbortController } from '../../connection/linked-abort.js'
 import { pause } from '../../connection/retry.js'
 import { systemClock } from '../../platform/clock.js'
 import type { KeyValue } from '../../protocol/etcd/gen/kv.js'
@@ -46,7 +48,10 @@ export interface Lock {
   readonly revision: number
   /** The key that represents the lock. A transaction can check that it still exists. */
   readonly key: string
-  /** Aborted when the lock is lost. Any work that the lock protects must then stop. */
+  /**
+   * Aborted when the lock is lost: its lease may have expired, its key is gone, or the user may no
+   * longer read the key. Any work that the lock protects must then stop.
+   */
   readonly lost: AbortSignal
   /** Releases the lock to the next waiter. */
   release(): Promise<void>
@@ -80,6 +85,7 @@ interface Claim {
 }
 
 interface AcquiredClaim extends HeldSession {
+  label: string
   entry: QueueEntry
 }
 
@@ -122,7 +128,7 @@ export async function tryLock(
       throw error
     })
   if (entry.isFirst && !heldSession.session.lost.aborted)
-    return createLock(link, { ...heldSession, entry })
+    return createLock(link, { ...heldSession, label: claim.label, entry })
   await heldSession.end()
   return undefined
 }
@@ -160,13 +166,34 @@ async function acquire(
   claim: Claim,
   { ttl = defaultTtl, timeout, signal }: LockSettings,
 ): Promise<AcquiredClaim> {
-  const { label } = claim
   signal?.throwIfAborted()
   const timeoutMs = timeout === undefined ? undefined : parseDurationMs(timeout)
-  const timeoutSignal = timeoutMs === undefined ? undefined : AbortSignal.timeout(timeoutMs)
-  const stopSignal = AbortSignal.any(
-    [link.closeSignal, signal, timeoutSignal].filter((candidate) => candidate !== undefined),
-  )
+  const stop = new LinkedAbortController(link.closeSignal, signal)
+  const timer =
+    timeoutMs === undefined ? undefined : systemClock.after(timeoutMs, () => stop.abort())
+  try {
+    return await queueUntilFirst(link, claim, { ttl, timeoutMs, stopSignal: stop.signal })
+  } catch (error) {
+    if (signal?.aborted) throw signal.reason
+    link.checkOpen()
+    throw stop.signal.aborted ? await waitTimeoutError(link, claim, timeoutMs ?? 0) : error
+  } finally {
+    timer?.cancel()
+    stop.abort()
+  }
+}
+
+/** Joins the queue, and joins it again with a new lease whenever the lease or the key is lost. */
+async function queueUntilFirst(
+  link: ClientLink,
+  claim: Claim,
+  {
+    ttl,
+    timeoutMs,
+    stopSignal,
+  }: { ttl: Duration; timeoutMs: number | undefined; stopSignal: AbortSignal },
+): Promise<AcquiredClaim> {
+  const { label } = claim
   // Limit the lease grant by the timeout of the wait too, because a lease that is granted after the
   // wait has ended would be useless.
   const grantSettings = {
@@ -180,13 +207,11 @@ async function acquire(
       heldSession = await holdSession(link, { label, ttl, revokeOnClose: true }, grantSettings)
       hasReachedEtcd = true
       const entry = await waitForTurn(link, { claim, held: heldSession }, stopSignal)
-      if (entry !== undefined) return { ...heldSession, entry }
+      if (entry !== undefined) return { ...heldSession, label, entry }
       releaseInBackground(heldSession)
     } catch (error) {
       releaseInBackground(heldSession)
-      if (signal?.aborted) throw signal.reason
-      link.checkOpen()
-      if (timeoutSignal?.aborted) throw await waitTimeoutError(link, claim, timeoutMs ?? 0)
+      if (stopSignal.aborted) throw error
       const converted = link.convertError(error, { label })
       // If no lease has been granted yet, etcd was never reachable. That is probably a
       // configuration error, so throw instead of retrying. Later, only transient errors are
@@ -210,12 +235,14 @@ async function waitForTurn(
   { claim, held: { session } }: { claim: Claim; held: HeldSession },
   stopSignal: AbortSignal,
 ): Promise<QueueEntry | undefined> {
-  const combinedSignal = AbortSignal.any([stopSignal, session.lost])
+  const stop = new LinkedAbortController(stopSignal, session.lost)
   try {
-    return await joinAndWait(await link.connection(), { ...claim, session }, combinedSignal)
+    return await joinAndWait(await link.connection(), { ...claim, session }, stop.signal)
   } catch (error) {
     if (session.lost.aborted) return undefined
     throw error
+  } finally {
+    stop.abort()
   }
 }
 
@@ -238,10 +265,35 @@ const leadershipLostError = ({ session }: HeldSession): unknown =>
   session.lost.reason ??
   new EtcdError('leaseNotFound', { message: 'proclaim: another client is now the leader' })
 
-function createLock(link: ClientLink, { entry, session, end }: AcquiredClaim): Lock {
+/** Abandons a holder's session when its key is gone, since the next waiter then has the lock. */
+async function abandonWhenKeyIsGone(
+  link: ClientLink,
+  { label, entry, session }: AcquiredClaim,
+  signal: AbortSignal,
+): Promise<void> {
+  while (!signal.aborted) {
+    try {
+      await waitUntilRemoved(await link.connection(), entry, signal)
+      const message = `${label}: its key no longer exists`
+      if (!signal.aborted) session.abandon(new EtcdError('keyNotFound', { message }))
+      return
+    } catch (error) {
+      if (signal.aborted) return
+      const converted = link.convertError(error, { label })
+      if (!isTransient(converted)) return session.abandon(converted)
+    }
+    await pause({ clock: systemClock }, retryDelayMs, { signal }).catch(() => {})
+  }
+}
+
+function createLock(link: ClientLink, acquired: AcquiredClaim): Lock {
+  const { entry, session, end } = acquired
   const key = entry.key.toString()
   link.lockKeys.add(key)
+  const holding = new LinkedAbortController(link.closeSignal, session.lost)
+  void abandonWhenKeyIsGone(link, acquired, holding.signal)
   const release = (): Promise<void> => {
+    holding.abort()
     link.lockKeys.delete(key)
     return end()
   }

@@ -1,6 +1,8 @@
 // This module implements `Etcd.register()`: a key that exists for as long as the program runs, as
 // used for service discovery.
+
 import { register } from '../../connection/concurrency/registration.js'
+import { warnOnError } from './callbacks.js'
 import { type Duration, parseTtlSeconds } from './duration.js'
 import { type Data, toBuffer } from './entry.js'
 import type { CallSettings, ClientLink, Release } from './link.js'
@@ -40,7 +42,10 @@ export async function registerKey(
   const seconds = parseTtlSeconds(ttl)
   const registration = await link.call(label, settings, (connection, callOptions) => {
     const options = { key, value: toBuffer(value), ttlSeconds: seconds, call: callOptions }
-    return register(connection, { ...options, ...(onChange && { onChange }) })
+    return register(connection, {
+      ...options,
+      ...(onChange && { onChange: warnOnError(onChange) }),
+    })
   })
   const releaseOnClose: Release = (_connection, callOptions) => registration.end(callOptions)
   link.releases.add(releaseOnClose)

@@ -2,7 +2,7 @@
 // transactional memory (STM) of etcd's Go client. It runs the caller's function, making all of its
 // reads at one revision and buffering its writes. The commit succeeds only if no key that was read
 // has changed. Otherwise the response to the commit carries the current values of those keys, and
-// the function runs again with them.
+// the function runs again with them, after the client's other writes that contend for the same key.
 
 import type { CallOptions } from '../../connection/calls.js'
 import type { Connection } from '../../connection/connection.js'
@@ -24,8 +24,8 @@ export interface Transacting {
   /** Returns the value parsed as JSON. Throws a SyntaxError if it is not valid JSON. */
   getJson<T = unknown>(key: Data): Promise<T | undefined>
   /**
-   * Buffers a write, which is committed with all others when the function returns. A key that was
-   * read keeps its lease unless `lease` is given.
+   * Buffers a write, which is committed with all others when the function returns. The key keeps
+   * its lease unless `lease` is given.
    */
   put(key: Data, value: Data, options?: { lease?: Lease | string }): void
   /** Buffers a write of the value as JSON. */
@@ -49,32 +49,51 @@ export async function transact<T>(
   { retry = false, ...settings }: RetrySettings,
 ): Promise<T> {
   return link.call('transaction', settings, async (connection, options) => {
-    let prefetched = new Map<string, ReadResult>()
-    let revision = '0'
-    for (let isRetry = false; ; isRetry = true) {
-      const attempt = new TransactionAttempt(
-        { link, prefix, connection, options },
-        { prefetched, revision },
-      )
+    const deps = { link, prefix, connection, options }
+    const runAttempt = async (start: AttemptStart): Promise<{ result: T } | AttemptStart> => {
+      const attempt = new TransactionAttempt(deps, start)
       try {
         const result = await work(attempt)
-        const response = await attempt.commit({ retry, isRetry })
+        const response = await attempt.commit({ retry, isRetry: start.isRetry })
         if (response !== undefined) link.recordHeader(response.header, settings)
-        if (response?.succeeded !== false) return result
-        // Retry without a delay, while the values in the response are still current.
-        prefetched = attempt.readsFrom(response)
-        revision = response.header?.revision ?? '0'
+        return response?.succeeded === false ? await attempt.restartFrom(response) : { result }
       } catch (error) {
         const isCompacted = error instanceof EtcdError && error.code === 'compacted'
         if (!isCompacted) throw error
         // The revision that this attempt reads at has been compacted, so start again at the current
         // one.
-        prefetched = new Map()
-        revision = '0'
+        return { ...firstStart, isRetry: true }
       }
     }
+    const runUntilCommitted = async (start: AttemptStart): Promise<T> => {
+      for (;;) {
+        const outcome = await runAttempt(start)
+        if ('result' in outcome) return outcome.result
+        start = outcome
+      }
+    }
+    // The keys are not known before the first attempt, so only a retry can wait in a queue.
+    const outcome = await runAttempt(firstStart)
+    if ('result' in outcome) return outcome.result
+    if (outcome.changedKey === undefined) return runUntilCommitted(outcome)
+    return link.writeQueue.run(outcome.changedKey, options, () => runUntilCommitted(outcome))
   })
 }
+
+/** What an attempt knows from the previous one. */
+interface AttemptStart {
+  readonly isRetry: boolean
+  readonly prefetched: ReadonlyMap<string, ReadResult>
+  /** The revision of `prefetched`, or '0' if it is empty. */
+  readonly revision: string
+  /** The first key that changed during the previous attempt. */
+  readonly changedKey?: Buffer | undefined
+}
+
+const firstStart: AttemptStart = { isRetry: false, prefetched: new Map(), revision: '0' }
+
+/** etcd's default limit on the comparisons of a transaction (--max-txn-ops). */
+const maxComparisons = 128
 
 interface AttemptDeps {
   link: ClientLink
@@ -97,10 +116,7 @@ class TransactionAttempt implements Transacting {
   #revision: string
   #firstRead: Promise<unknown> | undefined
 
-  constructor(
-    deps: AttemptDeps,
-    { prefetched, revision }: { prefetched: Map<string, ReadResult>; revision: string },
-  ) {
+  constructor(deps: AttemptDeps, { prefetched, revision }: AttemptStart) {
     this.#deps = deps
     this.#prefetched = prefetched
     this.#revision = revision
@@ -159,6 +175,14 @@ class TransactionAttempt implements Transacting {
       return { key: toKeyBytes(mapKey), target: 2, mod_revision } as const
     })
     const stored = new Map(reads)
+    const unread = await this.#fetchUnreadPuts()
+    // Only the lease (`target: 4`) of such a key is compared, so that writes without a read do not
+    // conflict. A transaction that is within etcd's limit must not exceed it because of these.
+    const compareLeases = [...unread]
+      .slice(0, Math.max(0, maxComparisons - compare.length))
+      .map(([mapKey, read]) => {
+        return { key: toKeyBytes(mapKey), target: 4, lease: String(read?.lease ?? 0n) } as const
+      })
     const isAlreadyApplied = [...this.#writes].every(([mapKey, write]) =>
       matchesWrite(stored.get(mapKey), write),
     )
@@ -168,23 +192,40 @@ class TransactionAttempt implements Transacting {
     const success = [...this.#writes].map(([mapKey, { value, lease }]) => {
       const key = toKeyBytes(mapKey)
       if (value === undefined) return { request_delete_range: { key } }
-      const leaseId = lease ?? String(stored.get(mapKey)?.lease ?? 0n)
+      const leaseId = lease ?? String((stored.get(mapKey) ?? unread.get(mapKey))?.lease ?? 0n)
       return { request_put: { key, value, lease: leaseId } }
     })
     const failure = reads.map(([mapKey]) => ({ request_range: { key: toKeyBytes(mapKey) } }))
     const txnOptions = { ...options, isRepeatable: retry }
-    return connection.kv.txn({ compare, success, failure }, txnOptions)
+    return connection.kv.txn(
+      { compare: [...compare, ...compareLeases], success, failure },
+      txnOptions,
+    )
   }
 
-  /**
-   * Returns the current values of the keys that were read, taken from the response to a failed
-   * commit.
-   */
-  readsFrom({ responses }: TxnResponse): Map<string, ReadResult> {
-    const mapKeys = [...this.#reads.keys()]
-    return new Map(
-      mapKeys.map((mapKey, index) => [mapKey, firstKeyOf(responses[index]?.response_range)]),
-    )
+  /** Reads the keys that are put without having been read, because they keep their leases. */
+  async #fetchUnreadPuts(): Promise<Map<string, ReadResult>> {
+    const { connection, options } = this.#deps
+    const fetches = [...this.#writes]
+      .filter(([, { value, lease }]) => value !== undefined && lease === undefined)
+      .filter(([mapKey]) => !this.#reads.has(mapKey))
+      .map(async ([mapKey]) => {
+        const response = await connection.kv.range({ key: toKeyBytes(mapKey) }, options)
+        return [mapKey, firstKeyOf(response)] as const
+      })
+    return new Map(await Promise.all(fetches))
+  }
+
+  /** Prepares the next attempt with the current values, which the failed commit has returned. */
+  async restartFrom({ responses, header }: TxnResponse): Promise<AttemptStart> {
+    const prefetched = new Map<string, ReadResult>()
+    let changedKey: Buffer | undefined
+    for (const [mapKey, read] of this.#reads) {
+      const current = firstKeyOf(responses[prefetched.size]?.response_range)
+      prefetched.set(mapKey, current)
+      if (current?.modRevision !== (await read)?.modRevision) changedKey ??= toKeyBytes(mapKey)
+    }
+    return { isRetry: true, prefetched, revision: header?.revision ?? '0', changedKey }
   }
 
   #toMapKey(key: Data): string {

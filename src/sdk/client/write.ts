@@ -69,14 +69,19 @@ export async function putKey(
     lease: lease === undefined ? '0' : leaseIdToDecimal(lease),
   }
   return link.call(label, settings, async (connection, options) => {
-    if (seconds !== undefined) {
-      const grant = await connection.lease.leaseGrant({ TTL: String(seconds) }, options)
-      request.lease = grant.ID
+    const write = async () => {
+      if (seconds !== undefined) {
+        const grant = await connection.lease.leaseGrant({ TTL: String(seconds) }, options)
+        request.lease = grant.ID
+      }
+      if (!retry) return sendPut(connection, { request, compare }, options)
+      const swap = { key, computeValue: () => request, isRepeatable: true }
+      return compareAndSwap(connection, swap, options)
     }
-    const write = { key, computeValue: () => request, isRepeatable: true }
-    const { isWritten, header, previous } = retry
-      ? await compareAndSwap(connection, write, options)
-      : await sendPut(connection, { request, compare }, options)
+    // The lease is granted after the wait in the queue, during which it could expire.
+    const { isWritten, header, previous } = await (retry
+      ? link.writeQueue.run(key, options, write)
+      : write())
     const stored = wantsPrevious && previous !== undefined ? [previous] : []
     link.recordHeader(header, settings, { stored, prefixLength })
     // Nothing was written, so the lease that was granted for this key is not needed.
@@ -133,7 +138,9 @@ export async function updateKey(
   const currentLabel = () => (hasRead ? label() : `read for ${label()}`)
   await link.call(currentLabel, settings, async (connection, options) => {
     const write = { key, computeValue, isRepeatable: retry }
-    const { header } = await compareAndSwap(connection, write, options)
+    const { header } = await link.writeQueue.run(key, options, () =>
+      compareAndSwap(connection, write, options),
+    )
     link.recordHeader(header, settings)
   })
   return result

@@ -142,8 +142,9 @@ function queueTests(serve: () => Promise<RunningServer>): void {
     const session = await openSession(direct, 60)
     const first = await joinQueue(direct, { name, session, value: Buffer.alloc(0) }, {})
     let isFirst = false
-    const revision = first.createRevision + 1n
-    const waiting = waitUntilFirst(proxied, { name, revision }, never).then(() => {
+    const second = await openSession(direct, 60)
+    const entry = await joinQueue(direct, { name, session: second, value: Buffer.alloc(0) }, {})
+    const waiting = waitUntilFirst(proxied, { name, entry }, never).then(() => {
       isFirst = true
     })
     const watched = observeLeaders(proxied, name, never)
@@ -161,6 +162,7 @@ function queueTests(serve: () => Promise<RunningServer>): void {
     await direct.kv.deleteRange({ key: first.key })
     await waiting
     await watched.return()
+    await second.close()
     await session.close()
   })
 }

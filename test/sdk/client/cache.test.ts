@@ -1,6 +1,7 @@
 // These tests check the client's live cache of a prefix, on the bundled server and on a real etcd.
 // It must equal the store after thousands of changes, despite broken connections, compactions and a
 // restored cluster.
+import { setTimeout as delay } from 'node:timers/promises'
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import { expect, test } from 'vitest'
@@ -44,6 +45,33 @@ onBothServers((on) => {
     // Unread changes are merged into one, with the current value and the original value.
     expect(seen).toEqual([{ key: 'a', value: undefined, previous: 1 }])
     expect(errors).toMatchObject([{ constructor: ValueError, problems: ['it is no JSON'] }])
+  })
+
+  test('reaches() covers registrations, locks and calls of services()', async () => {
+    const app = on.etcd.prefix('covered/')
+    // The parser is slower than a response, so the cache lags behind each write.
+    const parse = (value: string) => delay(10, value)
+    await using cache = await app.cache<unknown>('', { parse })
+    const valueAfter = async (write: Promise<unknown>): Promise<unknown[]> => {
+      await write
+      await cache.reaches()
+      return [...cache.values()]
+    }
+    const registration = app.register('me', 'starting')
+    expect(await valueAfter(registration)).toEqual(['starting'])
+    expect(await valueAfter((await registration).set('ready'))).toEqual(['ready'])
+    expect(await valueAfter((await registration).release())).toEqual([])
+    const { kv } = await app.services()
+    const raw = { key: Buffer.from('covered/a'), value: Buffer.from('raw') }
+    expect(await valueAfter(kv.put(raw))).toEqual(['raw'])
+    expect(await valueAfter(app.elect('boss', 'me'))).toEqual(['raw', 'me'])
+  })
+
+  test('reaches() throws when the cache is closed', async () => {
+    const cache = await on.etcd.cache('closed/')
+    const reaching = expect(cache.reaches(1e9)).rejects.toMatchObject({ code: 'closed' })
+    await cache.close()
+    await reaching
   })
 
   test('the cache uses at most twice the size of its keys and values in memory', async () => {

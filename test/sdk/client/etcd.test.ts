@@ -14,6 +14,25 @@ import { freePorts } from '../../support/free-ports.js'
 import { onBothServers } from './on-both-servers.js'
 
 onBothServers((on) => {
+  test.each([false, true])(
+    'transact() keeps the lease of a key that it has not read (retry: %s)',
+    async (retry) => {
+      await using lease = await on.etcd.lease('10m')
+      await on.etcd.put('kept', 'a', { lease })
+      await on.etcd.transact((t) => t.put('kept', 'b'), { retry })
+      expect(await on.etcd.entry('kept')).toMatchObject({ value: 'b', lease: lease.id })
+    },
+  )
+
+  test('a descending list after a key beyond its prefix stays within the prefix', async () => {
+    for (const key of ['down/a', 'down/b', 'downhill']) await on.etcd.put(key, '')
+    const keysAfter = async (after: string) => [
+      ...(await on.etcd.getAll('down/', { descending: true, after })).keys(),
+    ]
+    expect(await keysAfter('z')).toEqual(['down/b', 'down/a'])
+    expect(await keysAfter('down/b')).toEqual(['down/a'])
+  })
+
   let at = 0
   /** Returns a client with a prefix that no other test uses. */
   const isolatedClient = (): Etcd => on.etcd.prefix(`${at++}/`)

@@ -1,5 +1,6 @@
 // These tests cover locks and elections under production conditions, on the bundled server and on a
 // real etcd: fencing, timeouts that report their cause, deleted keys, and closing the client.
+import { once } from 'node:events'
 import { expect, test } from 'vitest'
 import { Etcd, type Lock, TimeoutError } from '../../../src/sdk/client/client.js'
 import { startCuttingProxy } from '../../support/cutting-proxy.js'
@@ -55,6 +56,41 @@ onBothServers((on) => {
     await first.release()
     await using leader = await second
     expect(await on.etcd.get(leader.key)).toBe('second')
+  })
+
+  test('a lock is lost when its key is deleted, but not when it is released', async () => {
+    const deleted = await on.etcd.lock('deleted')
+    await Promise.all([once(deleted.lost, 'abort'), on.etcd.delete(deleted.key)])
+    expect(deleted.lost.reason).toMatchObject({ code: 'keyNotFound' })
+    const released = await on.etcd.lock('deleted')
+    await released.release()
+    await using _next = await on.etcd.lock('deleted')
+    expect(released.lost.aborted).toBe(false)
+  })
+
+  test('a lock waits with a timeout that is longer than a timer allows', async () => {
+    const first = await on.etcd.lock('month')
+    const second = on.etcd.lock('month', { timeout: '720h' })
+    await untilQueued(on.etcd, 'month', 2)
+    await first.release()
+    await using lock = await second
+    expect(lock.revision).toBeGreaterThan(first.revision)
+  })
+
+  test('closing a client reports no failed stream to onCall', async () => {
+    const streamErrors: unknown[] = []
+    const closing = new Etcd({
+      endpoints: on.server.endpoint,
+      timeout: '60s',
+      onCall: ({ method, error }) => /Watch|KeepAlive/.test(method) && streamErrors.push(error),
+    })
+    await closing.lease('10m')
+    const changes = closing.watch('a')
+    await changes.ready()
+    const next = changes.next()
+    await closing.close()
+    await next
+    expect(new Set(streamErrors)).toEqual(new Set([undefined]))
   })
 
   test('closing a client releases its locks and aborts their lost signal', async () => {

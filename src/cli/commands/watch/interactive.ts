@@ -4,6 +4,7 @@
 // expect that.
 
 import type { Watch } from '../../../connection/connect.js'
+import { LinkedAbortController } from '../../../connection/linked-abort.js'
 import { type CommandContext, CommandError, UsageError } from '../../framework/command.js'
 import { readLines, SyntaxProblem, tokenize } from '../../framework/input-lines.js'
 import {
@@ -26,7 +27,7 @@ import {
 export async function runInteractiveWatch(ctx: CommandContext, environment: WatchEnvironment) {
   const connection = await ctx.connect()
   const sessionEnd = new AbortController()
-  const signal = AbortSignal.any([ctx.signal, sessionEnd.signal])
+  const signal = new LinkedAbortController(ctx.signal, sessionEnd.signal).signal
   const watches = new Set<Watch>()
   const watchTasks: Promise<void>[] = []
   // If the command that runs for an event fails, `failed` rejects, which ends all watches

@@ -8,6 +8,13 @@
 // a process that is killed in between handles that response again, but never misses one.
 
 import type { Connection, WatchCreate } from '../../../connection/connect.js'
+import { isHistoryChanged } from '../../../connection/errors.js'
+import { LinkedAbortController } from '../../../connection/linked-abort.js'
+import {
+  type Checkpoint,
+  formatCheckpoint,
+  parseCheckpoint,
+} from '../../../connection/watch-checkpoint.js'
 import { createClusterSource } from '../../../data/keyspace/cluster-source.js'
 import type { Source } from '../../../data/keyspace/source.js'
 import { type Event, Event_EventType } from '../../../protocol/etcd/gen/kv.js'
@@ -54,7 +61,7 @@ export async function* startResumableWatch(
     timeoutMs === undefined
       ? undefined
       : ctx.clock.after(timeoutMs, () => timeoutController.abort())
-  const signal = AbortSignal.any([ctx.signal, timeoutController.signal])
+  const { signal } = new LinkedAbortController(ctx.signal, timeoutController.signal)
   let remainingCount = eventCount ?? Number.POSITIVE_INFINITY
   try {
     const checkpoint = stateFile === undefined ? undefined : await readCheckpoint(ctx, stateFile)
@@ -179,6 +186,7 @@ async function* resumeWatch(
     { ...createRequest, start_revision: startRevision },
     { signal },
   )) {
+    if (isHistoryChanged(response)) return { reason: 'the cluster was restored', isRestored: true }
     if (response.canceled && response.compact_revision !== '0') {
       const reason = `changes after revision ${revision} were compacted`
       return { reason, isRestored: await wasRestored(ctx, params) }
@@ -360,57 +368,14 @@ function checkpointAfterEvents(
   return { revision: revision - 1n, extraEvents: earlierCount + sameRevisionEvents.length }
 }
 
-/** The position up to which a watch has handled events. */
-interface Checkpoint {
-  /**
-   * All events up to this revision were handled. If `list` is set, this is the revision of the
-   * unfinished listing instead.
-   */
-  revision: bigint
-  /**
-   * The number of events of the next revision that were also handled. It is nonzero if --count
-   * stopped the command partway through the events of one transaction.
-   */
-  extraEvents: number
-  /** The progress of an unfinished listing of the keys that existed at `revision`. */
-  list?: ListPosition | undefined
-}
-
-interface ListPosition {
-  /** The listing includes only keys modified after this revision, or all keys if it is 0n. */
-  since: bigint
-  /** The last key that was handled, or undefined if there is none yet. */
-  after: Buffer | undefined
-}
-
-/**
- * Reads the checkpoint from a --state file, or returns undefined if the file does not exist. The
- * file has one of three forms:
- *
- *     1835             all events up to revision 1835 were handled
- *     1835+2           two events of the next revision were also handled
- *     1835/1700/a2V5   the keys at revision 1835 that were modified after revision 1700 are being
- *                      listed, and the last one handled is a2V5 (base64)
- */
+/** Reads the checkpoint from a --state file, or returns undefined if the file does not exist. */
 async function readCheckpoint(ctx: CommandContext, file: string): Promise<Checkpoint | undefined> {
   if (!(await ctx.files.exists(file))) return undefined
-  const text = (await ctx.files.readFile(file)).toString().trim()
-  const [, revision, extraEvents = '0', since, key = ''] =
-    /^(\d{1,19})(?:\+(\d{1,9})|\/(\d{1,19})\/([\w+/]+=*))?$/.exec(text) ?? []
-  if (revision !== undefined) {
-    const after = Buffer.from(key, 'base64')
-    const list = since === undefined ? undefined : { since: BigInt(since), after }
-    return { revision: BigInt(revision), extraEvents: Number(extraEvents), list }
-  }
+  const checkpoint = parseCheckpoint((await ctx.files.readFile(file)).toString().trim())
+  if (checkpoint !== undefined) return checkpoint
   throw new CommandError(`${file} has no revision; was it written by \`watch --state\`?`, {
     exitCode: 1,
   })
-}
-
-/** Persisted format: the contents of a `--state` file, which `readCheckpoint` describes. */
-function formatCheckpoint({ revision, extraEvents, list }: Checkpoint): string {
-  if (list?.after !== undefined) return `${revision}/${list.since}/${list.after.toString('base64')}`
-  return extraEvents > 0 ? `${revision}+${extraEvents}` : String(revision)
 }
 
 /**

@@ -46,6 +46,8 @@ export interface Channel {
    * has failed since the last successful connection.
    */
   readonly lastConnectError: Error | undefined
+  /** The number of established connections that have been lost or given up. */
+  readonly disconnectCount: number
   /**
    * Sends later calls to another address, if one is reachable. Calls in progress stay on their
    * connection.
@@ -90,6 +92,9 @@ export function openChannel(options: ChannelOptions): DialingChannel {
     stream: (path, callOptions = {}) => new StreamingCall(deps, path, callOptions),
     get lastConnectError() {
       return dialer.lastError
+    },
+    get disconnectCount() {
+      return dialer.disconnectCount
     },
     get everConnected() {
       return dialer.everConnected

@@ -68,6 +68,7 @@ export interface DialerOptions extends Omit<ClientSessionOptions, 'address' | 'h
 export class Dialer {
   #everConnected = false
   #isClosed = false
+  #disconnectCount = 0
   readonly #options: DialerOptions
   readonly #waitingCalls = new Set<WaitingCall>()
   readonly #connections = new Set<ClientSession>() // All connections that are not closed.
@@ -98,6 +99,10 @@ export class Dialer {
 
   get everConnected(): boolean {
     return this.#everConnected
+  }
+
+  get disconnectCount(): number {
+    return this.#disconnectCount
   }
 
   get isClosed(): boolean {
@@ -261,6 +266,7 @@ export class Dialer {
       onDraining: ignore,
       onStall: ignore,
       onClosed: () => {
+        if (connection.wasReady) this.#disconnectCount++
         this.#connections.delete(connection)
         this.#notifyIfAllClosed()
       },
@@ -390,6 +396,7 @@ export class Dialer {
   #onConnectionLost(connection: ClientSession): void {
     if (this.#currentConnection !== connection) return
     this.#currentConnection = undefined
+    this.#disconnectCount++
     if (connection.wasUsed) this.#failedRounds = 0
     else this.#backOff() // A connection that never carried a call counts as a failure.
     if (this.#waitingCalls.size > 0) this.#scheduleRound()

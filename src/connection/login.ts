@@ -1,0 +1,182 @@
+// `Login` is the state machine that provides the auth token of a connection. It is loaded only when
+// there is a user.
+//
+//   state       meaning                           changes to
+//   loggedOut   there is no token                 loggedIn: an attempt succeeds
+//   loggedIn    calls send the token              loggedOut: a server rejects the token
+//                                                 suspect: a network connection is lost, or a call
+//                                                 with the token gets no response
+//   suspect     the token may be from before a    loggedIn: an attempt succeeds
+//               restore of the cluster            loggedOut: a server rejects the password or token
+//
+// A restored cluster does not reject a simple token from before the restore. It waits until its log
+// reaches the index in the token, which may take forever, so a suspect token has to be replaced.
+//
+// `Login` never retries. A call that needs a token starts an attempt or joins the current one, and
+// treats a failure as a failed attempt of its own. A login therefore has the deadline and the
+// retries of the call that needs it.
+import type { Clock } from '../platform/clock.js'
+import { AuthenticateRequest, AuthenticateResponse } from '../protocol/etcd/gen/rpc.js'
+import { etcdErrorCode } from '../protocol/etcd/rpc-errors.js'
+import { RpcError, Status } from '../protocol/grpc/status.js'
+import { isTokenRejected, isUnavailable } from './errors.js'
+import { attemptTimeoutMs, waitAtMost } from './retry.js'
+
+export interface User {
+  name: string
+  password: string
+}
+
+/** The result of one login. Tokens are compared by identity, since two logins may give one text. */
+export interface Token {
+  /** Undefined if authentication is not enabled; calls are then sent without a token. */
+  readonly text: string | undefined
+}
+
+interface Attempt {
+  readonly token: Promise<Token>
+  readonly startedAtMs: number
+}
+
+/**
+ * Lets connections to one cluster as the same user share a login. Checking a password is slow, and
+ * all members accept the same token.
+ */
+export interface SharedLogin {
+  lastAttempt?: Attempt
+}
+
+export interface AttemptOptions {
+  /** The time limit, or undefined for none. */
+  timeoutMs: number | undefined
+  /** Makes a member without a leader reject the attempt at once. */
+  needsLeader: boolean
+}
+
+export interface LoginDeps {
+  user: User
+  clock: Clock
+  shared: SharedLogin
+  send(path: string, request: Uint8Array, options: AttemptOptions): Promise<Buffer>
+  /** Returns a number that grows whenever a network connection is lost. */
+  getDisconnectCount(): number
+}
+
+/**
+ * The age up to which another connection's login is reused. Older tokens are not shared, because
+ * the cluster may have been restored in the meantime.
+ */
+const maxSharedAgeMs = 10_000
+
+/**
+ * How long to wait for another connection's login before logging in separately. That login may be
+ * stuck on an unresponsive member.
+ */
+const sharedWaitMs = 500
+
+type State =
+  | { readonly name: 'loggedOut'; readonly token?: undefined }
+  | { readonly name: 'loggedIn'; readonly token: Token; readonly disconnectCount: number }
+  | { readonly name: 'suspect'; readonly token: Token }
+
+export class Login {
+  readonly #deps: LoginDeps
+  #state: State = { name: 'loggedOut' }
+  #pending: Promise<Token> | undefined
+  /** The last attempt whose token this connection has used or tried to use. */
+  #lastAttempt: Attempt | undefined
+  #failureCount = 0
+
+  constructor(deps: LoginDeps) {
+    this.#deps = deps
+  }
+
+  get state(): State {
+    const state = this.#state
+    if (state.name === 'loggedIn' && state.disconnectCount !== this.#deps.getDisconnectCount())
+      this.#suspect(state.token)
+    return this.#state
+  }
+
+  /**
+   * Starts an attempt to log in, or joins the current one, in which case `options` are ignored. The
+   * attempt continues if its callers stop waiting, so that calls whose timeout is shorter than a
+   * password check succeed eventually.
+   */
+  attempt(
+    options: AttemptOptions = {
+      timeoutMs: attemptTimeoutMs(this.#failureCount + 1),
+      needsLeader: true,
+    },
+  ): Promise<Token> {
+    this.#pending ??= this.#logIn(options).finally(() => {
+      this.#pending = undefined
+    })
+    return this.#pending
+  }
+
+  /** Updates the state after a call with `token` has failed. */
+  reportFailure(token: Token, error: unknown): void {
+    // The failure says nothing about a newer token.
+    if (token !== this.#state.token) return
+    if (isTokenRejected(error)) this.#state = { name: 'loggedOut' }
+    else if (gotNoResponse(error)) this.#suspect(token)
+  }
+
+  #suspect(token: Token): void {
+    if (token.text !== undefined) this.#state = { name: 'suspect', token }
+  }
+
+  async #logIn(options: AttemptOptions): Promise<Token> {
+    try {
+      const token = await this.#obtainToken(options)
+      this.#state = { name: 'loggedIn', token, disconnectCount: this.#deps.getDisconnectCount() }
+      this.#failureCount = 0
+      return token
+    } catch (error) {
+      if (gotNoResponse(error)) this.#failureCount++
+      if (isUnavailable(error)) {
+        // The call that waits for the token has not been sent, so even a write may be retried.
+        const { details, cause } = error
+        throw new RpcError(Status.unavailable, details, { cause, unprocessed: true })
+      }
+      this.#state = { name: 'loggedOut' }
+      throw error
+    }
+  }
+
+  /** Reuses a recent login of another connection if there is one, and otherwise authenticates. */
+  async #obtainToken(options: AttemptOptions): Promise<Token> {
+    const { shared, clock } = this.#deps
+    const other = shared.lastAttempt
+    const startedAtMs = clock.now()
+    const isRecent = other !== undefined && startedAtMs - other.startedAtMs < maxSharedAgeMs
+    if (isRecent && other !== this.#lastAttempt) {
+      this.#lastAttempt = other
+      const token = await waitAtMost(other.token, { clock, ms: sharedWaitMs }).catch(() => {})
+      if (token?.text !== undefined) return token
+    }
+    this.#lastAttempt = { token: this.#authenticate(options), startedAtMs }
+    shared.lastAttempt = this.#lastAttempt
+    return this.#lastAttempt.token
+  }
+
+  async #authenticate(options: AttemptOptions): Promise<Token> {
+    const { user, send } = this.#deps
+    const request = AuthenticateRequest.encode(user).finish()
+    try {
+      const response = await send('/etcdserverpb.Auth/Authenticate', request, options)
+      return { text: AuthenticateResponse.decode(response).token }
+    } catch (error) {
+      const code = error instanceof RpcError ? etcdErrorCode(error.details) : undefined
+      if (code === 'authNotEnabled') return { text: undefined }
+      throw error
+    }
+  }
+}
+
+/** Returns whether a request was sent, and then timed out or lost its connection. */
+const gotNoResponse = (error: unknown): boolean =>
+  isUnavailable(error) &&
+  !error.unprocessed &&
+  (etcdErrorCode(error.details) ?? 'deadlineExceeded') === 'deadlineExceeded'

@@ -1,0 +1,181 @@
+// `WatchHistory` detects that a cluster was restored from a backup, or replaced, while a watch was
+// disconnected. The same revision numbers then identify other states, so a watch that resumed would
+// silently miss changes. Locks, elections, caches and plain watches all rely on this check.
+//
+// etcd does not report a restore, and the restored cluster often has the same ID. The check
+// therefore compares the cluster with what the watch has seen. Each of these proves a change:
+//
+// - The cluster ID differs, or a linearizable read reports a lower revision or Raft term.
+// - The last change that the consumer has seen is not in the cluster's history.
+// - The cluster's history has changes in revisions for which the watch has received none.
+//
+// The last two find a restored cluster that has already passed the revision of the watch.
+import { type Event, Event_EventType, type KeyValue } from '../protocol/etcd/gen/kv.js'
+import type {
+  RangeRequest,
+  RangeResponse,
+  ResponseHeader,
+  WatchCreateRequest,
+  WatchResponse,
+} from '../protocol/etcd/gen/rpc.js'
+import type { KeyValueView } from '../protocol/etcd/key-value-view.js'
+import { isTransientFailure } from './errors.js'
+
+type WatchedKeys = Partial<WatchCreateRequest> & { key: Buffer }
+type KeyState = Pick<KeyValue, 'key' | 'value' | 'mod_revision'>
+
+/** What a consumer knows about the watched keys at the revision before the start of its watch. */
+export interface Baseline {
+  readonly revision: bigint
+  /** The number of keys, if it is known. */
+  readonly keyCount?: number
+  /** The most recently modified key, if it is known. */
+  readonly newestKey?: KeyState | undefined
+  /**
+   * Returns whether the consumer's own copy, with all delivered events, equals the cluster's keys
+   * at a revision.
+   */
+  readonly matchesAt?: (revision: bigint) => Promise<boolean>
+}
+
+/** Summarizes the keys of a listing, batch by batch, as the baseline of the watch that follows. */
+export class BaselineBuilder {
+  #keyCount = 0
+  #newest: KeyValueView | undefined
+
+  add(pairs: readonly KeyValueView[]): void {
+    this.#keyCount += pairs.length
+    for (const pair of pairs) {
+      if (pair.modRevision > (this.#newest?.modRevision ?? 0)) this.#newest = pair
+    }
+  }
+
+  build(revision: number): Baseline {
+    const newest = this.#newest
+    // The bytes are copied, because a view would retain the whole response.
+    const newestKey = newest && {
+      key: Buffer.from(newest.key),
+      value: Buffer.from(newest.value),
+      mod_revision: String(newest.modRevision),
+    }
+    return { revision: BigInt(revision), keyCount: this.#keyCount, newestKey }
+  }
+}
+
+/** Sends a linearizable read. */
+export type ReadRange = (request: Partial<RangeRequest>) => Promise<RangeResponse>
+
+/**
+ * The largest range that is searched for keys that were modified unnoticed. etcd loads all keys of
+ * the range for that, and all clients reconnect at the same time. Larger ranges are only counted.
+ */
+const maxSearchedKeys = 10_000
+
+export class WatchHistory {
+  readonly #create: WatchedKeys
+  readonly #baseline: Baseline | undefined
+  #clusterId = '0'
+  #raftTerm = 0n
+  /** The highest revision that the cluster is known to have reached. */
+  #revision: bigint
+  /** The revision after which the watch starts, or undefined until the server has reported it. */
+  #startsAfter: bigint | undefined
+  #lastEvent: Event | undefined
+
+  constructor(create: WatchedKeys, baseline: Baseline | undefined) {
+    this.#create = create
+    this.#baseline = baseline
+    this.#revision = baseline?.revision ?? 0n
+    const start = BigInt(create.start_revision ?? '0')
+    this.#startsAfter = start > 0n ? start - 1n : undefined
+  }
+
+  /** Records a response of a stream that is known to be of the same history. */
+  record({ header, events }: WatchResponse): void {
+    this.#lastEvent = events.at(-1) ?? this.#lastEvent
+    if (header === undefined) return
+    const [revision, raftTerm] = [BigInt(header.revision), BigInt(header.raft_term)]
+    this.#startsAfter ??= revision
+    if (header.cluster_id !== '0') this.#clusterId = header.cluster_id
+    if (revision > this.#revision) this.#revision = revision
+    if (raftTerm > this.#raftTerm) this.#raftTerm = raftTerm
+  }
+
+  /**
+   * Returns whether a header contradicts what has been seen. Only the header of a linearizable read
+   * proves a change, because any other may come from a member that lags behind.
+   */
+  contradicts(header: ResponseHeader | undefined): boolean {
+    if (header === undefined) return false
+    if (this.#clusterId !== '0' && header.cluster_id !== this.#clusterId) return true
+    return BigInt(header.revision) < this.#revision || BigInt(header.raft_term) < this.#raftTerm
+  }
+
+  /**
+   * Returns whether the cluster's history differs from the one that the watch has delivered up to
+   * `revision`. Throws if the cluster is unavailable.
+   */
+  async hasChanged(revision: bigint, read: ReadRange): Promise<boolean> {
+    if (this.#revision === 0n) return false
+    const current = await unlessRejected(read({ key: this.#create.key, count_only: true }))
+    if (this.contradicts(current?.header)) return true
+    // A watch with filters has not received all changes, and one that starts in the future or at
+    // the first revision has not passed any.
+    if (this.#create.filters?.length || revision < 1n || revision > this.#revision) return false
+    if (await this.#isLastChangeMissing(revision, read)) return true
+    if (await this.#hasUnseenChanges(revision, read)) return true
+    const matchesAt = this.#baseline?.matchesAt
+    return matchesAt !== undefined && (await unlessRejected(matchesAt(revision))) === false
+  }
+
+  /** The key of the last change that the consumer has seen, in an event or in its baseline. */
+  get #lastChanged(): KeyState | undefined {
+    return this.#lastEvent?.kv ?? this.#baseline?.newestKey
+  }
+
+  async #isLastChangeMissing(revision: bigint, read: ReadRange): Promise<boolean> {
+    if (this.#lastChanged === undefined) return false
+    const { key, value, mod_revision: modRevision } = this.#lastChanged
+    const response = await unlessRejected(read({ key, revision: String(revision) }))
+    if (response === undefined) return false
+    const [stored] = response.kvs
+    if (this.#lastEvent?.type === Event_EventType.DELETE) return stored !== undefined
+    return stored?.mod_revision !== modRevision || !stored.value.equals(value)
+  }
+
+  /** Returns whether keys were written or deleted after the last change that the consumer saw. */
+  async #hasUnseenChanges(revision: bigint, read: ReadRange): Promise<boolean> {
+    const { key, range_end = Buffer.alloc(0) } = this.#create
+    const readAt = (at: bigint, request: Partial<RangeRequest>) =>
+      unlessRejected(read({ key, range_end, revision: String(at), ...request }))
+    const countAt = async (at: bigint): Promise<number | undefined> => {
+      const response = at < 1n ? undefined : await readAt(at, { count_only: true })
+      return response && Number(response.count)
+    }
+    const idleSince = BigInt(this.#lastEvent?.kv?.mod_revision ?? this.#startsAfter ?? revision)
+    const knownCount = this.#lastEvent === undefined ? this.#baseline?.keyCount : undefined
+    if (idleSince === revision && knownCount === undefined) return false
+    const count = await countAt(revision)
+    if (count === undefined) return false
+    if (count !== (knownCount ?? (await countAt(idleSince)) ?? count)) return true
+    if (count > maxSearchedKeys) return false
+    const lastChangedAt = BigInt(this.#lastChanged?.mod_revision ?? idleSince)
+    const search = { min_mod_revision: String(lastChangedAt + 1n), keys_only: true, limit: '1' }
+    // The revision is compared again, because a substitute of etcd may ignore the filter.
+    const found = (await readAt(revision, search))?.kvs[0]
+    return found !== undefined && BigInt(found.mod_revision) > lastChangedAt
+  }
+}
+
+/**
+ * Returns undefined if the server rejects a read, which proves nothing: the revision may have been
+ * compacted, or the user may have lost a permission.
+ */
+async function unlessRejected<T>(read: Promise<T>): Promise<T | undefined> {
+  try {
+    return await read
+  } catch (error) {
+    if (isTransientFailure(error)) throw error
+    return undefined
+  }
+}

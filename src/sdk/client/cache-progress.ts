@@ -1,0 +1,135 @@
+// `CacheProgress` knows how current a `Cache` is: its revision, whether its watch is connected, and
+// when etcd last confirmed it. A watch is silent while its keys do not change, so this class also
+// asks the server how far the cache has come.
+import type { CallOptions } from '../../connection/calls.js'
+import type { Connection, Watch } from '../../connection/connection.js'
+import { isTransientFailure } from '../../connection/errors.js'
+import { hasOrderedProgress } from '../../connection/past-events.js'
+import { waitAtMost } from '../../connection/retry.js'
+import { systemClock } from '../../platform/clock.js'
+
+/** The interval at which the cache expects a response from etcd. */
+export const heartbeatIntervalMs = 1000
+
+interface ProgressDeps {
+  readonly connection: Connection
+  /** A key that the user may read. */
+  readonly key: Buffer
+  readonly call: CallOptions
+  /** Returns the server's revision if the cached keys match the server's, otherwise undefined. */
+  fetchMatchingRevision(): Promise<number | undefined>
+}
+
+export class CacheProgress {
+  /** The current watch of the cache. */
+  watch: Watch | undefined
+  readonly #deps: ProgressDeps
+  readonly #waiters = new Set<() => void>()
+  #revision = 0
+  /** `loaded` lasts from a complete read of the keys until the watch has been created. */
+  #state: 'loaded' | 'watching' | 'disconnected' = 'disconnected'
+  #confirmedAtMs = systemClock.now()
+  /** Undefined until the server's version is known. */
+  #isProgressOrdered: boolean | undefined
+  #isRequesting = false
+
+  constructor(deps: ProgressDeps) {
+    this.#deps = deps
+  }
+
+  get revision(): number {
+    return this.#revision
+  }
+
+  get isConnected(): boolean {
+    return this.#state !== 'disconnected'
+  }
+
+  /** Whether the watch runs, and has therefore found the history that the cache has. */
+  get isWatching(): boolean {
+    return this.#state === 'watching'
+  }
+
+  get ageMs(): number {
+    return systemClock.now() - this.#confirmedAtMs
+  }
+
+  /** Records that all keys were loaded at `revision`, which may be lower after a restore. */
+  reset(revision: number): void {
+    this.#revision = revision
+    this.#state = 'loaded'
+    this.#confirmedAtMs = systemClock.now()
+  }
+
+  advanceTo(revision: number): void {
+    this.#revision = Math.max(this.#revision, revision)
+    for (const wake of this.#waiters) wake()
+  }
+
+  /** Records a response that shows that the cache follows the cluster. */
+  confirm(): void {
+    this.#state = 'watching'
+    this.#confirmedAtMs = systemClock.now()
+    for (const wake of this.#waiters) wake()
+  }
+
+  disconnect(): void {
+    this.#state = 'disconnected'
+  }
+
+  /** Asks the server for progress, and waits for any response, but at most for `ms`. */
+  async poll(ms: number, signal: AbortSignal | undefined): Promise<void> {
+    let wake = (): void => {}
+    const woken = new Promise<void>((resolve) => {
+      wake = resolve
+    })
+    this.#waiters.add(wake)
+    this.#request(() => this.#requestProgress())
+    await waitAtMost(woken, { clock: systemClock, ms, signal }).catch(() => {})
+    this.#waiters.delete(wake)
+  }
+
+  /**
+   * Confirms the cache with a read if the watch is silent. etcd does not respond to the progress
+   * requests of a watch until the cluster has reached its start revision.
+   */
+  checkSilence(): void {
+    if (this.ageMs < 1.5 * heartbeatIntervalMs) return
+    this.#request(async () => {
+      const { connection, key, call } = this.#deps
+      const { header } = await connection.kv.range({ key, count_only: true }, call)
+      if (this.isWatching && Number(header?.revision) === this.#revision) this.confirm()
+    })
+  }
+
+  /** Runs one request at a time. A failure only means that the cache is not confirmed. */
+  #request(send: () => Promise<void>): void {
+    if (this.#isRequesting || !this.isWatching) return
+    this.#isRequesting = true
+    const finish = (): void => {
+      this.#isRequesting = false
+    }
+    send().then(finish, finish)
+  }
+
+  async #requestProgress(): Promise<void> {
+    this.#isProgressOrdered ??= await this.#fetchIsProgressOrdered()
+    if (this.#isProgressOrdered) return this.watch?.requestProgress()
+    // The progress notifications of an older server can overtake events, so its keys are compared.
+    const startRevision = this.#revision
+    const revision = await this.#deps.fetchMatchingRevision()
+    if (revision !== undefined && this.isWatching && this.#revision === startRevision)
+      this.advanceTo(revision)
+  }
+
+  async #fetchIsProgressOrdered(): Promise<boolean> {
+    const { connection, call } = this.#deps
+    try {
+      return hasOrderedProgress((await connection.maintenance.status(call)).version)
+    } catch (error) {
+      if (isTransientFailure(error)) throw error
+      // The server may reveal its version only to root.
+      return false
+    }
+  }
+}

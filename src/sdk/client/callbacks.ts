@@ -1,0 +1,18 @@
+// This module calls the callbacks of a program from the client's background work, where an error
+// would be an unhandled rejection that ends the process.
+
+export const emitWarning = (error: unknown): void => {
+  process.emitWarning(error instanceof Error ? error : String(error))
+}
+
+/** Wraps a callback so that an error that it throws or rejects with becomes a process warning. */
+export const warnOnError =
+  <T>(callback: (argument: T) => unknown) =>
+  (argument: T): void => {
+    try {
+      const result = callback(argument)
+      if (result instanceof Promise) result.catch(emitWarning)
+    } catch (error) {
+      emitWarning(error)
+    }
+  }

@@ -1,0 +1,65 @@
+// `KeyQueue` lets the conditional writes of one client to the same key take turns. If n of them ran
+// at once, only one would succeed in each round, and they would need n²/2 attempts.
+import type { CallOptions } from '../../connection/calls.js'
+import { ContextError } from '../../connection/errors.js'
+import { waitAtMost } from '../../connection/retry.js'
+import { systemClock } from '../../platform/clock.js'
+
+/** The time limit of a call, which the queue may extend. */
+export interface CallDeadline extends CallOptions {
+  /** The time that remains. */
+  readonly deadlineMs: number
+  /** Reports that the call has waited for others that made progress at `atMs`. */
+  extendFrom(atMs: number): void
+}
+
+interface Queue {
+  /** Resolves when the last call in the queue, and with it every earlier one, has had its turn. */
+  tail: Promise<true>
+  /** The time at which a call of this queue last succeeded. */
+  succeededAtMs: number
+}
+
+export class KeyQueue {
+  readonly #queues = new Map<string, Queue>()
+
+  /** Runs `work` after all earlier calls for the key. Throws a ContextError if the wait ends. */
+  async run<T>(key: Buffer, call: CallDeadline, work: () => Promise<T>): Promise<T> {
+    const name = key.toString('latin1')
+    const existing = this.#queues.get(name)
+    const queue = existing ?? { tail: Promise.resolve(true), succeededAtMs: -Infinity }
+    const predecessor = queue.tail
+    let endTurn = (): void => {}
+    const tail = new Promise<true>((resolve) => {
+      endTurn = () => resolve(predecessor)
+    })
+    queue.tail = tail
+    this.#queues.set(name, queue)
+    void tail.then(() => {
+      if (queue.tail === tail) this.#queues.delete(name)
+    })
+    try {
+      if (existing !== undefined) await waitForTurn(predecessor, queue, call)
+      // A callback of the program that never returns must not block the key forever.
+      const timer = systemClock.after(call.deadlineMs, endTurn)
+      const result = await work().finally(() => timer.cancel())
+      queue.succeededAtMs = systemClock.now()
+      return result
+    } finally {
+      endTurn()
+    }
+  }
+}
+
+async function waitForTurn(turn: Promise<true>, queue: Queue, call: CallDeadline): Promise<void> {
+  for (;;) {
+    const limit = { clock: systemClock, ms: call.deadlineMs, signal: call.signal }
+    const hasTurn = await waitAtMost(turn, limit)
+    call.extendFrom(queue.succeededAtMs)
+    if (hasTurn) return
+    if (call.deadlineMs === 0)
+      throw new ContextError('deadlineExceeded', { cause: new Error(blocked) })
+  }
+}
+
+const blocked = 'earlier writes of this client to the same key have not finished'

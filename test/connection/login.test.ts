@@ -1,0 +1,178 @@
+// Tests, against a scripted server, that a login has the deadline and the retries of the call that
+// needs it, and that a token which may be from before a restore is replaced.
+import { expect, test } from 'vitest'
+import type { ConnectDeps } from '../../src/connection/connect.js'
+import { AuthenticateResponse, WatchResponse } from '../../src/protocol/etcd/gen/rpc.js'
+import { startCuttingProxy } from '../support/cutting-proxy.js'
+import { createManualClock, type ManualClock } from '../support/manual-clock.js'
+import { connected, failure } from './connecting.js'
+import { type FakeServer, startFakeServer, status, untilAborted } from './fake-server.js'
+
+const key = Buffer.from('k')
+const user = { name: 'root', password: 'secret' }
+const noLeader = status('unavailable', 'etcdserver: no leader')
+const timedOut = status('unavailable', 'etcdserver: request timed out')
+const wrongPassword = status(
+  'invalidArgument',
+  'etcdserver: authentication failed, invalid user ID or password',
+)
+const never = new Promise<never>(() => {})
+
+/**
+ * Starts a server that gives these responses to logins, and then repeats the last. Like a restored
+ * etcd, it never responds to a call with the token `stale`.
+ */
+function startServer(...logins: readonly (string | Error | Promise<string>)[]) {
+  let count = 0
+  const respond = (_request: Buffer, { metadata }: FakeServer['calls'][number]) =>
+    metadata.token === 'stale' ? never : Buffer.alloc(0)
+  return startFakeServer({
+    unary: {
+      async 'Auth/Authenticate'() {
+        const token = await logins[Math.min(count++, logins.length - 1)]
+        if (token instanceof Error) throw token
+        return AuthenticateResponse.encode({ header: undefined, token: token ?? '' }).finish()
+      },
+      'KV/Range': respond,
+      'KV/Put': respond,
+    },
+    streams: {
+      async 'Watch/Watch'(stream) {
+        const created = WatchResponse.fromPartial({ created: true })
+        if (stream.metadata.token !== 'stale')
+          await stream.write(WatchResponse.encode(created).finish())
+        await untilAborted(stream)
+      },
+    },
+  })
+}
+
+const connectLazily = ({ endpoint }: FakeServer, deps: Partial<ConnectDeps> = {}) =>
+  connected(endpoint, { user, keepaliveTimeMs: 0 }, { logsInLazily: true, ...deps })
+
+/** Returns the method and the token of each call that the server has received. */
+const callsOf = ({ calls }: FakeServer): string[] =>
+  calls.map(({ path, metadata }) => `${path.split('/').at(-1)} ${metadata.token ?? ''}`.trim())
+
+async function untilCalled(server: FakeServer, count: number): Promise<void> {
+  while (server.calls.length < count) await new Promise(setImmediate)
+}
+
+/** Lets only the short delays between attempts pass until `work` settles. */
+async function withRetryDelays<T>(clock: ManualClock, work: Promise<T>): Promise<T> {
+  let isSettled = false
+  const settled = work.finally(() => {
+    isSettled = true
+  })
+  settled.catch(() => {})
+  while (!isSettled) {
+    if (clock.pending().some((ms) => ms < 30)) clock.advance(30)
+    await new Promise(setImmediate)
+  }
+  return settled
+}
+
+test('a login that fails for a transient reason is retried, and the write is sent once', async () => {
+  await using server = await startServer(noLeader, timedOut, 't')
+  await using connection = await connectLazily(server)
+  await connection.kv.put({ key })
+  expect(callsOf(server)).toEqual(['Authenticate', 'Authenticate', 'Authenticate', 'Put t'])
+})
+
+test('a login without a response is retried within the deadline of the call', async () => {
+  await using server = await startServer(never, 't')
+  const clock = createManualClock()
+  await using connection = await connectLazily(server, { clock })
+  const put = connection.kv.put({ key }, { deadlineMs: 20_000 })
+  await untilCalled(server, 1)
+  clock.advance(2000)
+  await withRetryDelays(clock, put)
+  expect(callsOf(server)).toEqual(['Authenticate', 'Authenticate', 'Put t'])
+})
+
+test('a call that times out during a login does not end the login of the others', async () => {
+  let respond = (_token: string): void => {}
+  await using server = await startServer(new Promise((resolve) => (respond = resolve)))
+  const clock = createManualClock()
+  await using connection = await connectLazily(server, { clock })
+  const short = failure(connection.kv.put({ key }, { deadlineMs: 100 }))
+  const long = connection.kv.range({ key })
+  await untilCalled(server, 1)
+  clock.advance(100)
+  expect((await short).message).toBe('context deadline exceeded')
+  respond('t')
+  await long
+  expect(callsOf(server)).toEqual(['Authenticate', 'Range t'])
+})
+
+test('a wrong password fails the call at once, and the next call logs in again', async () => {
+  await using server = await startServer(wrongPassword, 't')
+  await using connection = await connectLazily(server)
+  expect(await failure(connection.kv.range({ key }))).toMatchObject({ code: 'authFailed' })
+  await connection.kv.range({ key })
+  expect(callsOf(server)).toEqual(['Authenticate', 'Authenticate', 'Range t'])
+})
+
+test('a token is replaced after a call with it got no response', async () => {
+  await using server = await startServer('stale', 'new')
+  const clock = createManualClock()
+  await using connection = await connectLazily(server, { clock })
+  const first = failure(connection.kv.put({ key }, { deadlineMs: 60_000 }))
+  await untilCalled(server, 2)
+  clock.advance(60_000)
+  await first
+  await connection.kv.put({ key })
+  expect(callsOf(server)).toEqual(['Authenticate', 'Put stale', 'Authenticate', 'Put new'])
+})
+
+test.each(['Range', 'Watch'])(
+  'a %s without a deadline replaces a token that hangs',
+  async (kind) => {
+    await using server = await startServer('stale', 'new')
+    const clock = createManualClock()
+    await using connection = await connectLazily(server, { clock })
+    const result: Promise<unknown> =
+      kind === 'Range'
+        ? connection.kv.range({ key })
+        : connection.watch({ key })[Symbol.asyncIterator]().next()
+    await untilCalled(server, 2)
+    clock.advance(10_000)
+    await withRetryDelays(clock, result)
+    expect(callsOf(server)).toEqual([
+      'Authenticate',
+      `${kind} stale`,
+      'Authenticate',
+      `${kind} new`,
+    ])
+  },
+)
+
+/** Returns the calls that a read makes after the network connection was lost. */
+async function readAfterReconnect(server: FakeServer): Promise<string[]> {
+  const port = Number(server.endpoint.split(':')[1])
+  await using proxy = await startCuttingProxy({ target: { host: '127.0.0.1', port } })
+  await using connection = await connected(`127.0.0.1:${proxy.port}`, { user })
+  proxy.cut()
+  await connection.kv.range({ key })
+  return callsOf(server).slice(1)
+}
+
+test('a token is replaced after a reconnect', async () => {
+  await using server = await startServer('old', 'new')
+  expect(await readAfterReconnect(server)).toEqual(['Authenticate', 'Range new'])
+})
+
+test('without a leader, a read after a reconnect uses the old token', async () => {
+  await using server = await startServer('old', noLeader)
+  expect(await readAfterReconnect(server)).toEqual(['Authenticate', 'Range old'])
+})
+
+test.each([
+  ['outlasts a transient failure of its login', timedOut, ''],
+  ['is canceled if the password is wrong', wrongPassword, wrongPassword.details],
+])('a watch %s', async (_what, error, reason) => {
+  await using server = await startServer(error, 't')
+  await using connection = await connectLazily(server)
+  const { value } = await connection.watch({ key })[Symbol.asyncIterator]().next()
+  expect(value).toMatchObject({ created: reason === '', cancel_reason: reason })
+})

@@ -1,0 +1,59 @@
+// These tests check that the concurrent conditional writes of one client take turns, so that their
+// number of RPCs is linear, and that a call which waits keeps its timeout and its signal.
+import { expect, test } from 'vitest'
+import { Etcd, TimeoutError } from '../../../src/sdk/client/client.js'
+import { type CallDeadline, KeyQueue } from '../../../src/sdk/client/key-queue.js'
+import { startEmbedded } from '../../support/embedded.js'
+
+const increment = (count = '0'): string => String(Number(count) + 1)
+
+test.each<[string, number, number, (etcd: Etcd) => Promise<unknown>]>([
+  ['update()', 1000, 2, (etcd) => etcd.update('k', increment)],
+  ['put() with retry', 200, 2, (etcd) => etcd.put('k', 'v', { retry: true })],
+  [
+    'transact()',
+    200,
+    4,
+    (etcd) => etcd.transact(async (t) => t.put('k', increment(await t.get('k')))),
+  ],
+])('%s: %i concurrent calls take at most %i RPCs each', async (_name, count, rpcs, write) => {
+  await using server = await startEmbedded({ storage: 'memory' })
+  let rpcCount = 0
+  await using etcd = new Etcd({
+    endpoints: server.endpoint,
+    timeout: '60s',
+    onCall: () => rpcCount++,
+  })
+  await Promise.all(Array.from({ length: count }, () => write(etcd)))
+  expect(rpcCount).toBeLessThanOrEqual(rpcs * count)
+  expect((await etcd.entry('k'))?.version).toBe(count)
+})
+
+test('calls that time out, are aborted or throw do not disturb the order of the others', async () => {
+  await using server = await startEmbedded({ storage: 'memory' })
+  await using etcd = new Etcd({ endpoints: server.endpoint, timeout: '60s' })
+  let finishFirst = (_value: string): void => {}
+  const firstValue = new Promise<string>((resolve) => (finishFirst = resolve))
+  const controller = new AbortController()
+  const first = etcd.update('k', () => firstValue)
+  const late = etcd.update('k', increment, { timeout: 1 }).catch((error) => error)
+  const aborted = etcd.update('k', increment, { signal: controller.signal }).catch((error) => error)
+  const throwing = etcd.update('k', () => Promise.reject('thrown')).catch((error) => error)
+  const last = etcd.update('k', increment)
+  expect(await late).toMatchObject({
+    constructor: TimeoutError,
+    message: expect.stringContaining('earlier writes of this client'),
+  })
+  controller.abort('aborted')
+  expect(await aborted).toBe('aborted')
+  finishFirst('10')
+  expect(await Promise.all([first, throwing, last])).toEqual(['10', 'thrown', '11'])
+})
+
+test('a call that never returns blocks its key only until its deadline', async () => {
+  const queue = new KeyQueue()
+  const key = Buffer.from('k')
+  const within = (deadlineMs: number): CallDeadline => ({ deadlineMs, extendFrom() {} })
+  void queue.run(key, within(1), () => new Promise(() => {}))
+  expect(await queue.run(key, within(60_000), async () => 'next')).toBe('next')
+})
