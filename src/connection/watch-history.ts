@@ -6,7 +6,7 @@
 // therefore compares the cluster with what the watch has seen. Each of these proves a change:
 //
 // - The cluster ID differs, or a linearizable read reports a lower revision or Raft term.
-// - The last change that the consumer has seen is not in the cluster's history.
+// - The last put or deletion that the consumer has seen is not in the cluster's history.
 // - The cluster's history has changes in revisions for which the watch has received none.
 //
 // The last two find a restored cluster that has already passed the revision of the watch.
@@ -81,6 +81,7 @@ export class WatchHistory {
   /** The revision after which the watch starts, or undefined until the server has reported it. */
   #startsAfter: bigint | undefined
   #lastEvent: Event | undefined
+  #lastPut: Event | undefined
 
   constructor(create: WatchedKeys, baseline: Baseline | undefined) {
     this.#create = create
@@ -93,6 +94,7 @@ export class WatchHistory {
   /** Records a response of a stream that is known to be of the same history. */
   record({ header, events }: WatchResponse): void {
     this.#lastEvent = events.at(-1) ?? this.#lastEvent
+    this.#lastPut = events.findLast(({ type }) => type === Event_EventType.PUT) ?? this.#lastPut
     if (header === undefined) return
     const [revision, raftTerm] = [BigInt(header.revision), BigInt(header.raft_term)]
     this.#startsAfter ??= revision
@@ -134,13 +136,21 @@ export class WatchHistory {
   }
 
   async #isLastChangeMissing(revision: bigint, read: ReadRange): Promise<boolean> {
-    if (this.#lastChanged === undefined) return false
-    const { key, value, mod_revision: modRevision } = this.#lastChanged
-    const response = await unlessRejected(read({ key, revision: String(revision) }))
-    if (response === undefined) return false
-    const [stored] = response.kvs
-    if (this.#lastEvent?.type === Event_EventType.DELETE) return stored !== undefined
-    return stored?.mod_revision !== modRevision || !stored.value.equals(value)
+    const last = this.#lastChanged
+    if (last === undefined) return false
+    const readAt = async ({ key }: KeyState, at: bigint) =>
+      (await unlessRejected(read({ key, revision: String(at) })))?.kvs
+    const isPutMissing = async (put: KeyState, at: bigint): Promise<boolean> => {
+      const kvs = await readAt(put, at)
+      if (kvs === undefined) return false
+      return !kvs.some((kv) => kv.mod_revision === put.mod_revision && kv.value.equals(put.value))
+    }
+    if (this.#lastEvent?.type !== Event_EventType.DELETE) return isPutMissing(last, revision)
+    if ((await readAt(last, revision))?.length === 1) return true
+    if ((await readAt(last, BigInt(last.mod_revision) - 1n))?.length === 0) return true
+    // Two histories can have the same deletion by chance, so the put before it is compared too.
+    const put = this.#lastPut?.kv ?? this.#baseline?.newestKey
+    return put !== undefined && isPutMissing(put, BigInt(put.mod_revision))
   }
 
   /** Returns whether keys were written or deleted after the last change that the consumer saw. */

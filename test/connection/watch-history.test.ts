@@ -57,6 +57,8 @@ test.each([
   ['another key at the last event', 'x=1 | wa=1', 'x=1 wb=1 x=2'],
   ['another value at the last event', 'x=1 | wa=1', 'x=1 wa=2 x=2'],
   ['a deletion that did not happen', 'wa=1 | -wa', 'wa=1 x=1 x=2'],
+  ['a deletion at another revision', 'wa=1 | x=1 -wa', 'wa=1 -wa x=1 x=2'],
+  ['another put before the same deletion', 'wa=1 | wb=1 -wa', 'wa=1 wb=2 -wa x=1'],
   ['a key of the baseline that has another value', 'wa=1', 'wa=2 x=1'],
   ['a key that was deleted before the baseline', 'wa=1 wb=1 -wa', 'wa=1 wb=1 x=1'],
   ['a key that was changed after the newest of the baseline', 'wa=1 wb=1 x=1', 'wa=1 wb=1 wa=2'],

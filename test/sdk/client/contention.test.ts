@@ -4,6 +4,9 @@ import { expect, test } from 'vitest'
 import { Etcd, TimeoutError } from '../../../src/sdk/client/client.js'
 import { type CallDeadline, KeyQueue } from '../../../src/sdk/client/key-queue.js'
 import { startEmbedded } from '../../support/embedded.js'
+import { allowSlowTests } from '../../support/timeouts.js'
+
+allowSlowTests()
 
 const increment = (count = '0'): string => String(Number(count) + 1)
 
