@@ -60,7 +60,7 @@ export async function startSyntheticBackup(
           const time = timeOf(change.revision)
           // Record that the change had not yet happened one second earlier.
           await writer.appendSample({
-            time: time - 1000,
+            time: Math.max(now, time - 1000),
             revision: change.revision - 1,
             compactRevision: compacted,
           })

@@ -61,6 +61,7 @@ export const exportCommand = defineCommand({
   async run(ctx, options) {
     const { from, to } = options
     await withSource(ctx, from, async (source) => {
+      await source.checkDigest?.()
       // The source may itself be an export of a longer prefix. Narrow the prefix to what the source
       // covers, so that the header of this export does not claim more.
       const directory = coveredDirectory(source, options.directory)

@@ -210,16 +210,17 @@ async function fetchMessages(
   { request, snapshot, stream }: GetOptions,
 ): Promise<AsyncIterable<Buffer> | Iterable<Buffer>> {
   if (snapshot !== undefined) {
-    const { openBackupRecords, parseBackupSpec } = await import(
-      '../../data/keyspace/save-source.js'
-    )
+    const { parseBackupSpec } = await import('../../data/keyspace/save-source.js')
     const { serveRangeFromRecords, snapshotRangeChunks } = await import(
       '../../data/snapshot/range.js'
     )
     const backupSpec = await parseBackupSpec(snapshot, ctx)
-    if (backupSpec !== undefined)
-      return serveRangeFromRecords(await openBackupRecords(backupSpec, ctx), request)
-    return snapshotRangeChunks(snapshot, request, { files: ctx.files })
+    if (backupSpec === undefined)
+      return snapshotRangeChunks(snapshot, request, { files: ctx.files })
+    const { openMoment } = await import('../../data/keyspace/backup-moment.js')
+    const { records, notices } = await openMoment(ctx, backupSpec)
+    for (const notice of notices) ctx.warn(`${notice}\n`)
+    return serveRangeFromRecords(records, request)
   }
   const budget = ctx.startCommandTimeout()
   const connection = await ctx.connect()

@@ -21,6 +21,7 @@ import {
   fromFlagHelp,
   parseSeparator,
   parseSourceFlag,
+  printNotices,
   reportNoKeys,
   withSource,
 } from '../framework/sources.js'
@@ -67,6 +68,7 @@ export const historyCommand = defineCommand({
     const diff = withDiff ? await loadValueDiff({ decode }) : undefined
     const authorOf = options.withAuthors ? await loadAuthorLookup(ctx, options) : undefined
     await withSource(ctx, options.from, async (source) => {
+      printNotices(ctx, source.describeMissingChanges?.())
       const previousValues = new PreviousValues()
       let isEmpty = true
       async function* rows(): AsyncGenerator<Iterable<EventRow>> {

@@ -8,6 +8,7 @@ import { coveredDirectory, type KeyDirectory } from '../../data/keyspace/key-dir
 import { openSource } from '../../data/keyspace/open-source.js'
 import type { Source } from '../../data/keyspace/source.js'
 import {
+  formatMoment,
   otherClusterOf,
   parseSourceSpec,
   type SourceSpec,
@@ -50,7 +51,13 @@ export async function resolveContextName(
   ctx: Pick<CommandContext, 'hasContext'>,
   spec: SourceSpec | undefined,
 ): Promise<SourceSpec | undefined> {
-  if (spec?.kind !== 'path' || !(await ctx.hasContext(spec.path))) return spec
+  if (spec?.kind !== 'path') return spec
+  // A context whose name only looks like a moment, such as `admin@h1`, takes precedence.
+  const literalName = `${spec.path}@${formatMoment(spec)}`
+  if (spec.history !== undefined && (await ctx.hasContext(literalName))) {
+    return { kind: 'cluster', context: literalName }
+  }
+  if (!(await ctx.hasContext(spec.path))) return spec
   const { path: context, kind: _kind, ...moment } = spec
   return { kind: 'cluster', context, ...moment }
 }
@@ -86,9 +93,12 @@ export async function openCommandSource(
   spec: SourceSpec | undefined,
 ): Promise<Source> {
   const resolvedSpec = (await resolveContextName(ctx, spec)) ?? { kind: 'cluster' }
-  const { time, revision } = resolvedSpec
+  const { history, time, revision } = resolvedSpec
   const path = await contextBackupPath(ctx, resolvedSpec)
   if (path !== undefined && time !== undefined) return openSpec(ctx, { kind: 'path', path, time })
+  if (path !== undefined && history !== undefined) {
+    return openSpec(ctx, { kind: 'path', path, history, ...(revision && { revision }) })
+  }
   const cluster = await openSpec(ctx, resolvedSpec, path)
   if (path === undefined || revision === undefined || !(await isRevisionCompacted(cluster)))
     return cluster
@@ -131,6 +141,14 @@ function openSpec(ctx: CommandContext, spec: SourceSpec, backupPath?: string): P
   })
 }
 
+/** Prints sentences about the data that a command reads, whether or not there is a terminal. */
+export function printNotices(
+  ctx: Pick<CommandContext, 'warn'>,
+  notices: readonly string[] = [],
+): void {
+  for (const notice of notices) ctx.warn(`${notice}\n`)
+}
+
 /** Opens a source, calls `action` with it, and closes it. */
 export async function withSource<T>(
   ctx: CommandContext,
@@ -139,6 +157,7 @@ export async function withSource<T>(
 ): Promise<T> {
   const source = await openCommandSource(ctx, spec)
   try {
+    printNotices(ctx, source.notices)
     return await action(source)
   } finally {
     await source.close()

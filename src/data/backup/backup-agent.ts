@@ -5,7 +5,8 @@
 // (the sequence of revisions) that the backup has recorded. A restored cluster does not, because it
 // reuses revision numbers for other changes. The session then watches all keys, appends the changes
 // to the `Journal` and takes snapshots when they are due. When a session fails with an error that
-// is not fatal, the next session resumes where the backup ends.
+// is not fatal, the next session resumes where the backup ends. A `BackupMonitor` checks the files
+// meanwhile.
 
 import { LargeAnswerError } from '../../connection/change-stream.js'
 import { CompactedError } from '../../connection/errors.js'
@@ -31,18 +32,17 @@ import {
   checksumsEqual,
   type LastRevisionChecksums,
 } from './last-revision-checksums.js'
+import { BackupMonitor, type MonitorDeps } from './monitor.js'
 import { NewerFormatError } from './segment-header.js'
-import { SecondWriterError, type Store } from './store.js'
+import { SecondWriterError } from './store.js'
 import { takeSnapshot } from './take-snapshot.js'
 import { type ChangeBatch, changesSizeBytes, WatchLanes } from './watch-lanes.js'
 
-export interface BackupAgentDeps extends JournalDeps {
-  /** Called once the journal is open, so that the caller can read the progress of the backup. */
-  onOpen?(journal: Pick<Journal, 'progress'>): void
+export interface BackupAgentDeps extends JournalDeps, MonitorDeps {
+  /** Called once the backup is open, so that the caller can read its status. */
+  onOpen?(monitor: Pick<BackupMonitor, 'status'>): void
   readonly connection: BackupConnection
   readonly snapshotEveryMs: number
-  /** The store from which finished files are read back for indexing. Defaults to `store`. */
-  readonly readStore?: Store
 }
 
 /** Ends a session so that a new one starts, without logging an error. */
@@ -59,30 +59,42 @@ const maxRetryMs = 5000
  * Runs the backup agent. Resolves when the signal is aborted, and throws errors that a retry cannot
  * fix.
  */
-export async function runBackupAgent(deps: BackupAgentDeps): Promise<void> {
-  const { signal, clock, log } = deps
+export async function runBackupAgent(agentDeps: BackupAgentDeps): Promise<void> {
+  const abortController = new AbortController()
+  const deps = { ...agentDeps, signal: AbortSignal.any([agentDeps.signal, abortController.signal]) }
   const journal = await Journal.open(deps)
-  deps.onOpen?.(journal)
+  const monitor = new BackupMonitor(journal, deps)
+  deps.onOpen?.(monitor)
+  const tasks = [runSessions(deps, journal), ...monitor.start()]
   try {
-    let retryMs = minRetryMs
-    let isFragmented = false
-    while (!signal.aborted) {
-      const startPosition = journal.position
-      try {
-        await new BackupSession(deps, journal, { isFragmented }).run()
-      } catch (error) {
-        if (signal.aborted) return
-        if (isFatal(error)) throw withPermissionHint(error)
-        isFragmented = error instanceof LargeAnswerError
-        if (journal.position?.lastRevision !== startPosition?.lastRevision) retryMs = minRetryMs
-        const isPlanned = isFragmented || error instanceof RestartSession
-        if (!isPlanned) log(`${messageOf(error)}: tries again`)
-        await pause({ clock }, retryMs, { signal }).catch(() => {})
-        retryMs = Math.min(2 * retryMs, maxRetryMs)
-      }
-    }
+    await Promise.race(tasks)
+  } catch (error) {
+    if (!agentDeps.signal.aborted) throw error
   } finally {
+    abortController.abort()
+    await Promise.allSettled(tasks)
     await journal.close()
+  }
+}
+
+async function runSessions(deps: BackupAgentDeps, journal: Journal): Promise<void> {
+  const { signal, clock, log } = deps
+  let retryMs = minRetryMs
+  let isFragmented = false
+  while (!signal.aborted) {
+    const startPosition = journal.position
+    try {
+      await new BackupSession(deps, journal, { isFragmented }).run()
+    } catch (error) {
+      if (signal.aborted) return
+      if (isFatal(error)) throw withPermissionHint(error)
+      isFragmented = error instanceof LargeAnswerError
+      if (journal.position?.lastRevision !== startPosition?.lastRevision) retryMs = minRetryMs
+      const isPlanned = isFragmented || error instanceof RestartSession
+      if (!isPlanned) log(`${messageOf(error)}: tries again`)
+      await pause({ clock }, retryMs, { signal }).catch(() => {})
+      retryMs = Math.min(2 * retryMs, maxRetryMs)
+    }
   }
 }
 
@@ -333,7 +345,7 @@ class BackupSession {
     let stall = { last: 0, polls: 0 }
     for (let pollCount = 1; ; pollCount++) {
       await this.#pause(pollIntervalMs)
-      const time = clock.wall()
+      const sentAt = clock.now()
       // Read the backup's last revision before the RPC, because events keep arriving during it.
       const { lastRevision } = this.#position
       const revision = await fetchRevision(connection, this.#signal)
@@ -341,7 +353,11 @@ class BackupSession {
       // Record no sample until the checksums have been compared, because the cluster may turn out
       // to have a different history.
       if (this.#pendingChecksums === undefined) {
-        await this.#journal.writeSample({ time, revision, compactRevision: this.#compactRevision })
+        await this.#journal.writeSample({
+          sentAt,
+          revision,
+          compactRevision: this.#compactRevision,
+        })
       }
       const isStalled = revision > lastRevision && stall.last === lastRevision
       stall = { last: lastRevision, polls: isStalled ? stall.polls + 1 : 0 }
@@ -434,9 +450,10 @@ class BackupSession {
   #snapshotReason(): string | undefined {
     const { clock, snapshotEveryMs } = this.#deps
     const { snapshot, changedBytes } = this.#position
-    if (snapshot === undefined) return 'there is none'
+    if (snapshot === undefined) return 'the present state is not restorable'
     if (this.#hasAuthChanged) return 'users or roles have changed'
-    if (clock.wall() - snapshot.time >= snapshotEveryMs) return 'the last one is old'
+    // The snapshot's time is in the future if the clock was ahead, and would delay the next one.
+    if (Math.abs(clock.wall() - snapshot.time) >= snapshotEveryMs) return 'the last one is old'
     const isOutgrown = changedBytes > Math.max(snapshot.size, minChangedBytes)
     return isOutgrown ? 'there are many changes' : undefined
   }

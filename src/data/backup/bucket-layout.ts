@@ -14,8 +14,7 @@
 // The end marker takes the name that the next part would have. Parts and end markers are written
 // only if no object of that name exists. Nothing can therefore be appended after the marker, not
 // even by a backup agent that was suspended or that lost a race with another agent.
-import type { StoredObject } from '../s3/bucket.js'
-import type { StoredFile } from './store.js'
+import type { StoredFile } from './file-names.js'
 
 /** One S3 object that holds `size` bytes of a file, starting at `offset`. */
 export interface ObjectPart {
@@ -56,6 +55,19 @@ export const partName = (file: string, start: number): string =>
     ? file
     : `${file}.${String(start).padStart(12, '0')}`
 
+/** Returns the name that the end marker of `segment` has, or must have. */
+export function endMarkerName(segment: BucketFile | undefined): string {
+  if (segment === undefined) return partName(placeholderSegmentName, 0)
+  // This is the segment's size unless a part is missing or truncated.
+  const ends = segment.objects.map(
+    (part) => part.offset + (isEndMarker(part, segment.name) ? 0 : part.size),
+  )
+  return partName(segment.name, Math.max(1, ...ends))
+}
+
+const isEndMarker = ({ size, offset }: ObjectPart, file: string): boolean =>
+  size === endMarkerSize && (offset > 0 || file === placeholderSegmentName)
+
 /**
  * Returns the phrase that reports an unexpectedly missing file, with a likely cause if `location`
  * is in a bucket.
@@ -69,7 +81,7 @@ export const missingFileText = (location: string): string =>
  * Groups objects into the files that they are parts of. `keyPrefix` is empty or ends with a slash.
  */
 export function groupObjectsByFile(
-  listing: readonly StoredObject[],
+  listing: readonly StoredFile[],
   keyPrefix: string,
 ): BucketFile[] {
   const partsByFile = new Map<string, ObjectPart[]>()
@@ -86,9 +98,7 @@ export function groupObjectsByFile(
 function assembleFile(name: string, objects: readonly ObjectPart[]): BucketFile {
   // If there are several end markers, the one with the lowest offset counts. An outdated one may
   // remain at a higher offset, after a part that was deleted.
-  const endMarker = objects.find(
-    (part) => part.size === endMarkerSize && (part.offset > 0 || name === placeholderSegmentName),
-  )
+  const endMarker = objects.find((part) => isEndMarker(part, name))
   const parts: ObjectPart[] = []
   let size = 0
   for (const part of objects) {

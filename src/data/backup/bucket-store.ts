@@ -8,21 +8,28 @@ import { BucketError } from '../s3/errors.js'
 import type { Upload } from '../s3/upload.js'
 import {
   type BucketFile,
+  endMarkerName,
   endMarkerSize,
   groupObjectsByFile,
   partName,
   placeholderSegmentName,
 } from './bucket-layout.js'
-import { fileKindOf, formatFileName, nextSequenceNumber } from './file-names.js'
+import {
+  fileKindOf,
+  formatFileName,
+  nextSequenceNumber,
+  type StoredFile,
+  sequenceNumberOf,
+} from './file-names.js'
 import { ObjectReader } from './object-reader.js'
 import { SegmentUploader, type UploadOptions } from './segment-uploader.js'
-import { type AppendOnlyFile, SecondWriterError, type Store, type StoredFile } from './store.js'
+import { type AppendOnlyFile, SecondWriterError, type Store } from './store.js'
 
 const copyChunkBytes = 8 * 1024 * 1024
 
 export class BucketStore implements Store {
   readonly name: string
-  readonly syncsAutomatically = true
+  readonly uploadIntervalMs: number | undefined
   readonly #bucket: Bucket
   readonly #keyPrefix: string
   readonly #uploadOptions: UploadOptions | undefined
@@ -38,6 +45,7 @@ export class BucketStore implements Store {
     this.#bucket = bucket
     this.#keyPrefix = prefix === '' ? '' : `${prefix}/`
     this.#uploadOptions = uploadOptions
+    this.uploadIntervalMs = uploadOptions?.intervalMs
   }
 
   async list(): Promise<readonly StoredFile[]> {
@@ -46,7 +54,8 @@ export class BucketStore implements Store {
 
   async open(name: string): Promise<FileHandle> {
     const reload = (): Promise<BucketFile> => this.#findFile(name)
-    const cached = this.#listedFiles.find((file) => file.name === name)
+    // A file without an end marker may have grown since it was listed.
+    const cached = this.#listedFiles.find((file) => file.name === name && file.hasEndMarker)
     return new ObjectReader(this.#bucket, cached ?? (await reload()), reload)
   }
 
@@ -69,20 +78,16 @@ export class BucketStore implements Store {
   async remove(name: string): Promise<void> {
     const file = (await this.#listFiles(name)).find((candidate) => candidate.name === name)
     const [first, ...others] = (file?.objects ?? []).map(({ objectName }) => objectName)
-    // Remove the object at offset 0 last, because later parts without it would look like
-    // corruption.
+    // Remove the object at offset 0 last, because later parts without it would look like damage.
     await this.#bucket.remove(others)
     if (first !== undefined) await this.#bucket.remove([first])
   }
 
-  /**
-   * Returns the name that the next part of the last segment would have, or undefined if there is no
-   * segment or the last one has an end marker.
-   */
-  async nextPartName(): Promise<string | undefined> {
+  /** Returns the last segment, unless there is none or it has an end marker. */
+  async findOpenSegment(): Promise<StoredFile | undefined> {
     await this.list()
     const last = this.#lastSegment
-    return last === undefined || last.hasEndMarker ? undefined : partName(last.name, last.size)
+    return last?.hasEndMarker ? undefined : last
   }
 
   /**
@@ -140,11 +145,10 @@ export class BucketStore implements Store {
    */
   async #writeEndMarker(nextName: string): Promise<string> {
     const lastWritten = this.#writtenSegments.findLast(({ uploadedSize }) => uploadedSize > 0)
-    const last = this.#lastSegment
-    const [file, size] = lastWritten
-      ? [lastWritten.name, lastWritten.uploadedSize]
-      : [last?.name ?? placeholderSegmentName, last?.size ?? 0]
-    const object = `${this.#keyPrefix}${partName(file, size)}`
+    const marker = lastWritten
+      ? partName(lastWritten.name, lastWritten.uploadedSize)
+      : endMarkerName(this.#lastSegment)
+    const object = `${this.#keyPrefix}${marker}`
     if (await this.#createIfAbsent(object, nextName)) {
       if (!this.#isConditionalWriteVerified && (await this.#createIfAbsent(object, ''))) {
         await this.#bucket.remove([object])
@@ -155,9 +159,15 @@ export class BucketStore implements Store {
       this.#isConditionalWriteVerified = true
       return nextName
     }
-    const recordedName = (await this.#bucket.read(object, 0, endMarkerSize)).toString()
-    if (fileKindOf(recordedName) === 'changes') return recordedName
-    throw new SecondWriterError(this.name)
+    const content = await this.#bucket.read(object, 0, endMarkerSize + 1)
+    if (content.length !== endMarkerSize) throw new SecondWriterError(this.name)
+    // The marker has no checksum. A damaged one must not keep the agent from continuing, or lead it
+    // to a number that a file already has.
+    const recordedName = content.toString()
+    const number = sequenceNumberOf(recordedName)
+    const isPlausible =
+      fileKindOf(recordedName) === 'changes' && number === sequenceNumberOf(nextName)
+    return isPlausible || lastWritten ? recordedName : nextName
   }
 
   get #lastSegment(): BucketFile | undefined {

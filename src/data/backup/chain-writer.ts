@@ -3,11 +3,18 @@
 // depends on the order of operations. A segment is synced before its valid size is recorded in the
 // header of the next segment. Likewise, a snapshot is synced before a segment header refers to it.
 import type { Change } from '../../protocol/etcd/key-value-view.js'
-import { type Chain, encodeSample, lastSegment } from './chain.js'
-import { formatFileName, nextSequenceNumber, sequenceNumberOf } from './file-names.js'
+import { type Chain, lastSegment } from './chain.js'
+import {
+  fileKindOf,
+  formatFileName,
+  nextSequenceNumber,
+  type StoredFile,
+  sequenceNumberOf,
+} from './file-names.js'
 import { encodeFrame, frameKind } from './frames.js'
 import { encodeLeases } from './leases.js'
 import { encodeRecord } from './records.js'
+import { encodeSample } from './samples.js'
 import {
   encodeSegmentHeader,
   type RevisionSample,
@@ -52,6 +59,7 @@ export class ChainWriter {
       file: last.name,
       size: last.validSize,
       lastRevision: last.lastRevision,
+      ...(last.lossAfter && { lostRevision: last.lossAfter.lastRevision }),
     }
   }
 
@@ -101,14 +109,24 @@ export class ChainWriter {
   /** Creates the next file of the backup. For a snapshot, the caller fills and closes the file. */
   async createFile(kind: 'changes' | 'db'): Promise<AppendOnlyFile> {
     const name = formatFileName(this.#nextSequenceNumber, this.#wall(), kind)
-    const isTaken = nextSequenceNumber(await this.#store.list()) > this.#nextSequenceNumber
-    const file = isTaken ? undefined : await this.#store.create(name).catch(ignoreAlreadyExists)
+    this.checkIsOnlyWriter(await this.#store.list())
+    const file = await this.#store.create(name).catch(ignoreAlreadyExists)
     if (file === undefined) throw new SecondWriterError(this.#store.name)
     // Continue from the number of the file that was actually created. In a bucket, that number can
     // differ from the requested one, because an earlier backup agent may already have chosen the
     // name of the next segment.
     this.#nextSequenceNumber = 1 + (sequenceNumberOf(file.name) ?? this.#nextSequenceNumber)
     return file
+  }
+
+  /** Throws SecondWriterError if `files`, a recent listing, has a file of a later writer. */
+  checkIsOnlyWriter(files: readonly StoredFile[]): void {
+    const isTaken = nextSequenceNumber(files) > this.#nextSequenceNumber
+    // Two writers that create a segment at the same time can give it the same number. Readers
+    // continue with the one whose name sorts last.
+    const lastName = files.findLast(({ name }) => fileKindOf(name) === 'changes')?.name ?? ''
+    const isSuperseded = this.#file !== undefined && lastName > this.#file.name
+    if (isTaken || isSuperseded) throw new SecondWriterError(this.#store.name)
   }
 
   /**
@@ -169,8 +187,8 @@ export class ChainWriter {
       this.#completeExtent = this.#syncedExtent
       this.#file = undefined
       await file.close()
-      // A store that syncs automatically (a bucket) has already retried, so its error is final.
-      if (this.#store.syncsAutomatically) throw error
+      // A bucket has already retried, so its error is final.
+      if (this.#store.uploadIntervalMs !== undefined) throw error
       throw new LostWritesError(`cannot sync ${file.name}`, { cause: error })
     }
   }

@@ -1,124 +1,112 @@
-// This module reads how the files of a backup fit together. The header of each segment (a file of
-// changes) names the previous segment and its valid size. Segments that follow each other without a
-// gap form a run; where changes are missing, a new run starts. A run can be read from its first
-// snapshot onward. Segments and snapshots are numbered in one sequence:
+// `readChain` is the one function that says what a backup can restore. Every command, the metrics
+// and the backup agent use its result:
 //
-//     run 1                                       run 2, after a gap
-//     segment 1 ──► segment 3 ──► segment 4       segment 5 ──► segment 7
-//                   snapshot 2                                  snapshot 6
+//     store ──► Inventory ──► runs ──► histories and their ranges
+//               inventory.ts  runs.ts  ranges.ts
+//               reads files   pure     pure
 //
-// A history is a period in which each revision number identifies one state of the cluster;
-// restoring the cluster starts a new one. A sample records the cluster's revision at a point in
-// time.
+// `readChain` reads only a small part of the backup, so it does not see damage inside a snapshot or
+// a finished segment. Readers check the bytes that they use. `verifyFiles` reads whole files and
+// computes the same result again with what it found.
+import { type ClockJump, findClockJumps } from './clock-jumps.js'
+import { fileKindOf, type StoredFile } from './file-names.js'
+import { type InspectOptions, type Inventory, inspectFiles, readInventory } from './inventory.js'
+import { findHistories, type History, segmentsOf } from './ranges.js'
+import { linkFiles, type Run, type Segment } from './runs.js'
+import type { Store } from './store.js'
 
-import { missingFileText } from './bucket-layout.js'
-import { fileKindOf } from './file-names.js'
-import { type FrameChunk, frameKind, readFrameChunks } from './frames.js'
-import { isChangesFrame, lastRevisionIn, type SeekPoint } from './records.js'
-import {
-  decodeSegmentHeader,
-  type RevisionSample,
-  type SegmentHeader,
-  type SnapshotInfo,
-} from './segment-header.js'
-import type { Store, StoredFile } from './store.js'
-
-/** A `.changes` file, which holds consecutive revisions of one history. */
-export interface Segment {
-  readonly name: string
-  readonly header: SegmentHeader
-  /** The time at which the segment was started, in milliseconds since the Unix epoch. */
-  readonly time: number
-  /**
-   * The number of bytes at the start of the file that are valid. Any later bytes are from an
-   * incomplete write and are ignored.
-   */
-  readonly validSize: number
-  /** The last complete revision, or `header.after` if the segment has none. */
-  readonly lastRevision: number
-  /**
-   * The result of scanning the segment. It is present only if no later header records the segment's
-   * valid size and last revision, as for the last segment.
-   */
-  readonly scan?: SegmentScan
-}
-
-/** Consecutive segments of one history with no revisions missing between them. */
-export interface Run {
-  readonly segments: readonly Segment[]
-  /** The snapshots of the run whose files still exist, oldest first. */
-  readonly snapshots: readonly SnapshotInfo[]
-}
-
-/** The structure of a whole backup. */
 export interface Chain {
+  /** The histories with their restorable and lost ranges, oldest first. */
+  readonly histories: readonly History[]
+  /** The runs of all histories, oldest first. */
+  readonly runs: readonly Run[]
+  readonly clockJumps: readonly ClockJump[]
+  /** Descriptions of the files that are missing or damaged. */
+  readonly problems: readonly string[]
   /** All files in the store that are named like backup files. */
   readonly storedFiles: readonly StoredFile[]
-  /** The runs, oldest first. */
-  readonly runs: readonly Run[]
-  /** Human-readable descriptions of files that are missing or have the wrong size. */
-  readonly problems: readonly string[]
+  readonly inventory: Inventory
 }
+
+/** Reads what the backup can restore. Throws NewerFormatError. */
+export const readChain = (store: Store): Promise<Chain> =>
+  readConsistently(store, async (chain) => chain)
+
+/** Reads the files completely, and returns the chain with any damage in them accounted for. */
+export const verifyFiles = async (
+  store: Store,
+  { inventory }: Chain,
+  options: InspectOptions,
+): Promise<Chain> => toChain(await inspectFiles(store, inventory, options))
+
+export function toChain(inventory: Inventory): Chain {
+  const { runs, problems } = linkFiles(inventory)
+  const histories = findHistories(runs, inventory)
+  // Some files matter only if a range depends on them, such as the predecessor of the oldest one.
+  const causes = histories
+    .flatMap(({ ranges }) => ranges)
+    .flatMap(({ state, cause }) =>
+      state === 'missing' || state === 'damaged' ? (cause ?? []) : [],
+    )
+  return {
+    histories,
+    runs,
+    clockJumps: findClockJumps(segmentsOf(runs)),
+    problems: [...new Set([...problems, ...causes])],
+    storedFiles: [...inventory.files.values()],
+    inventory,
+  }
+}
+
+/** Files are pruned or merged in a moment, so that a few attempts are enough. */
+const maxReadAttempts = 5
 
 /**
- * Reads the structure of the backup. Throws NewerFormatError, or CorruptionError if a segment
- * header is invalid.
+ * Reads the chain and passes it to `examine`. Another process may prune or merge files meanwhile,
+ * which looks like damage. So if there are problems or errors and files have changed, this starts
+ * again.
  */
-export async function readChain(store: Store): Promise<Chain> {
-  const stored = await listBackupFiles(store)
-  const missingText = missingFileText(store.name)
-  const problems = stored.flatMap(({ missingPartName }) =>
-    missingPartName ? [`${missingPartName} ${missingText}`] : [],
-  )
-  const segments = await readSegmentHeaders(store, stored)
-  const runs: { segments: Segment[]; snapshots: SnapshotInfo[] }[] = []
-  const sizes = new Map(stored.map(({ name, size }) => [name, size]))
-  let oldestSnapshotProblem: string | undefined
-  for (const [index, segment] of segments.entries()) {
-    const { header, name } = segment
-    const file = { ...segment, ...(await findExtent(store, segment, segments[index + 1]?.header)) }
-    if ((sizes.get(segment.name) ?? 0) < file.validSize) {
-      problems.push(`${segment.name} has ${sizes.get(segment.name)} bytes of ${file.validSize}`)
-    }
-    const run = runs.at(-1)
-    const previous = run?.segments.at(-1)
-    if (run !== undefined && previous !== undefined && isContinuation(file, previous))
-      run.segments.push(file)
-    else {
-      if (previous !== undefined)
-        problems.push(...missingSegmentProblems(file, previous, missingText))
-      runs.push({ segments: [file], snapshots: [] })
-    }
-    const { snapshot } = header
-    if (snapshot === undefined) continue
-    const size = sizes.get(snapshot.file)
-    const state = size === undefined ? missingText : `has ${size} bytes of ${snapshot.size}`
-    const problem = `${snapshot.file}, which ${name} names, ${state}`
-    if (size === snapshot.size) runs.at(-1)?.snapshots.push(snapshot)
-    else if (size !== undefined || hasSnapshot(runs)) problems.push(problem)
-    else oldestSnapshotProblem = problem
+export async function readConsistently<Result extends Pick<Chain, 'problems'>>(
+  store: Store,
+  examine: (chain: Chain) => Promise<Result>,
+): Promise<Result> {
+  let listing = await store.list()
+  for (let attempt = 1; ; attempt++) {
+    const reading = readInventory(store, listing).then(toChain).then(examine)
+    const isIntact = await reading.then(
+      ({ problems }) => problems.length === 0,
+      () => false,
+    )
+    if (isIntact || attempt === maxReadAttempts) return reading
+    const previous = listing
+    listing = await store.list()
+    if (!haveFilesChanged(previous, listing)) return reading
   }
-  // Missing snapshots that are older than all remaining ones are not a problem, because pruning
-  // removes them on purpose. Pruning never removes all snapshots, so report the problem if none is
-  // left.
-  if (oldestSnapshotProblem !== undefined && !hasSnapshot(runs))
-    problems.push(oldestSnapshotProblem)
-  return { storedFiles: stored, runs, problems }
 }
 
-const hasSnapshot = (runs: readonly Run[]): boolean =>
-  runs.some(({ snapshots }) => snapshots.length > 0)
-
-async function listBackupFiles(store: Store): Promise<readonly StoredFile[]> {
-  let files = await store.list()
-  // In a bucket, a file consists of several objects, and one of them may seem to be missing while
-  // they are being merged. List once more before reporting it.
-  if (files.some(({ missingPartName }) => missingPartName !== undefined)) files = await store.list()
-  return files.filter(({ name }) => fileKindOf(name) !== undefined)
+/** Returns whether a snapshot or segment was removed or has changed, apart from normal growth. */
+function haveFilesChanged(before: readonly StoredFile[], after: readonly StoredFile[]): boolean {
+  const current = new Map(after.map((file) => [file.name, file]))
+  const growing = before.findLast(({ name }) => fileKindOf(name) === 'changes')
+  return before.some((file) => {
+    const now = current.get(file.name)
+    if (now === undefined || now.missingPartName !== file.missingPartName) return true
+    return fileKindOf(file.name) === 'changes' && file !== growing && now.size !== file.size
+  })
 }
 
 export const lastSegment = ({ runs }: Pick<Chain, 'runs'>): Segment | undefined =>
   runs.at(-1)?.segments.at(-1)
+
+/** Returns the highest revision that clients may have seen in any history, even a pruned one. */
+export const highestRevisionOf = ({ histories }: Pick<Chain, 'histories'>): number =>
+  Math.max(
+    0,
+    ...histories.flatMap(({ runs, highestRevision }) => [
+      highestRevision,
+      lastSegment({ runs })?.header.earlierRevision ?? 0,
+    ]),
+  )
 
 /** A snapshot or segment that will not change any more. */
 export interface FinishedFile {
@@ -128,168 +116,11 @@ export interface FinishedFile {
 }
 
 /** Returns all snapshots, and all segments except the last one. */
-export const finishedFiles = (runs: readonly Run[]): FinishedFile[] => [
+export const finishedFiles = (
+  runs: readonly Pick<Run, 'snapshots' | 'segments'>[],
+): FinishedFile[] => [
   ...runs.flatMap(({ snapshots }) => snapshots.map(({ file: name, size }) => ({ name, size }))),
   ...runs
     .flatMap(({ segments }) => segments.map(({ name, validSize: size }) => ({ name, size })))
     .slice(0, -1),
 ]
-
-type SegmentStart = Pick<Segment, 'name' | 'header' | 'time'>
-
-/**
- * Reads the header of each segment. Segments without one, whose writer was killed just after
- * creating them, are skipped.
- */
-async function readSegmentHeaders(
-  store: Store,
-  stored: readonly StoredFile[],
-): Promise<SegmentStart[]> {
-  const names = stored.map(({ name }) => name).filter((name) => fileKindOf(name) === 'changes')
-  const segments: SegmentStart[] = []
-  for (let index = 0; index < names.length; index += headerReadConcurrency) {
-    const reads = names.slice(index, index + headerReadConcurrency).map(async (name) => {
-      const start = await readSegmentHeader(store, name)
-      return start === undefined ? [] : [{ name, ...start }]
-    })
-    segments.push(...(await Promise.all(reads)).flat())
-  }
-  return segments
-}
-
-/**
- * The number of segment headers that are read concurrently. Reading them one by one would be slow,
- * because an S3 round trip takes as long as reading 1 MB.
- */
-const headerReadConcurrency = 32
-
-/**
- * The number of bytes that are read to get a segment's header frame, which is smaller than this.
- */
-const headerReadBytes = 4096
-
-async function readSegmentHeader(
-  store: Store,
-  name: string,
-): Promise<Pick<SegmentStart, 'header' | 'time'> | undefined> {
-  await using handle = await store.open(name)
-  const file = `${store.name}/${name}`
-  for await (const { bytes, frames } of readFrameChunks(handle, {
-    file,
-    chunkSize: headerReadBytes,
-  })) {
-    const [first] = frames
-    if (first?.kind !== frameKind.header) break
-    return {
-      header: decodeSegmentHeader(bytes.subarray(first.from, first.to), file),
-      time: first.time,
-    }
-  }
-  return undefined
-}
-
-/**
- * Returns the valid size and last revision of a segment. They come from the header of the next
- * segment if it records them, and otherwise from a scan of the segment.
- */
-async function findExtent(
-  store: Store,
-  { name, header }: SegmentStart,
-  next: SegmentHeader | undefined,
-): Promise<Pick<Segment, 'validSize' | 'lastRevision' | 'scan'>> {
-  const recorded = next?.previous
-  if (recorded?.file === name)
-    return { validSize: recorded.size, lastRevision: recorded.lastRevision }
-  const scan = await scanSegment(store, name, header)
-  return { validSize: scan.validSize, lastRevision: scan.lastRevision, scan }
-}
-
-function isContinuation({ header }: Segment, before: Segment): boolean {
-  const { previous, history, after } = header
-  const isNext = previous?.file === before.name && history === before.header.history
-  return isNext && after === before.lastRevision
-}
-
-/**
- * Reports that the segment file which a header names as its predecessor is missing. A gap in
- * revisions that the backup agent itself recorded is not a problem.
- */
-function missingSegmentProblems(
-  { name, header }: Segment,
-  before: Segment,
-  missingText: string,
-): string[] {
-  if (header.previous === undefined || header.previous.file === before.name) return []
-  return [`${header.previous.file}, which ${name} continues, ${missingText}`]
-}
-
-interface SegmentScan {
-  readonly validSize: number
-  readonly lastRevision: number
-  /** The newest revision sample in the segment or its header. */
-  readonly sample: RevisionSample | undefined
-  /** The newest sample whose revision the stored changes have reached. */
-  readonly reachedSample: RevisionSample | undefined
-  readonly seekPoints: readonly SeekPoint[]
-}
-
-/** Scans a segment up to its last complete revision. */
-async function scanSegment(
-  store: Store,
-  name: string,
-  header: SegmentHeader,
-): Promise<SegmentScan> {
-  await using handle = await store.open(name)
-  const { after: last, sample } = header
-  const seekPoints: SeekPoint[] = []
-  let scan: SegmentScan = {
-    validSize: 0,
-    lastRevision: last,
-    sample,
-    reachedSample: sample,
-    seekPoints,
-  }
-  let time = 0
-  for await (const chunk of readFrameChunks(handle, { file: `${store.name}/${name}` })) {
-    const { validSize: position } = scan
-    // A seek point is a file offset at which a reader can start. Add one at the start of this chunk
-    // only if no revision continues from the previous chunk.
-    if (position === chunk.position) {
-      seekPoints.push({ position, time, lastRevision: scan.lastRevision, sample: scan.sample })
-    }
-    scan = { ...scanChunk(chunk, scan), seekPoints }
-    time = chunk.frames.reduce((latest, frame) => Math.max(latest, frame.time), time)
-  }
-  return scan
-}
-
-function scanChunk(chunk: FrameChunk, before: SegmentScan): Omit<SegmentScan, 'seekPoints'> {
-  let { validSize, lastRevision, sample, reachedSample } = before
-  for (const frame of chunk.frames) {
-    if (frame.kind === frameKind.partialChanges) continue
-    if (isChangesFrame(frame)) lastRevision = lastRevisionIn(chunk, frame)
-    if (frame.kind === frameKind.sample) sample = decodeSample(chunk.bytes, frame)
-    if (sample !== undefined && sample.revision <= lastRevision) reachedSample = sample
-    validSize = chunk.position + frame.to
-  }
-  return { validSize, lastRevision, sample, reachedSample }
-}
-
-/**
- * Encodes the content of a sample frame: the revision and the compaction revision, 8 bytes each.
- */
-export function encodeSample({ revision, compactRevision }: Omit<RevisionSample, 'time'>): Buffer {
-  const content = Buffer.allocUnsafe(16)
-  content.writeBigInt64LE(BigInt(revision), 0)
-  content.writeBigInt64LE(BigInt(compactRevision), 8)
-  return content
-}
-
-/** Decodes the sample frame whose content starts at offset `from` of `bytes`. */
-export function decodeSample(
-  bytes: Buffer,
-  { time, from }: { time: number; from: number },
-): RevisionSample {
-  const [revision, compacted] = [bytes.readBigInt64LE(from), bytes.readBigInt64LE(from + 8)]
-  return { time, revision: Number(revision), compactRevision: Number(compacted) }
-}

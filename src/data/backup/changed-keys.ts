@@ -5,10 +5,9 @@ import type { Change } from '../../protocol/etcd/key-value-view.js'
 import { type Interval, isInInterval } from '../snapshot/interval.js'
 import { keyAt } from '../snapshot/key-bucket.js'
 import { BrokenListError } from '../snapshot/merge-key-lists.js'
-import type { Run, Segment } from './chain.js'
 import { openIndex } from './key-index.js'
-import { lastRevisionOf } from './moment.js'
 import { changeAt, readChangeBlocks, revisionAt } from './records.js'
+import type { Run, Segment } from './runs.js'
 import type { Store } from './store.js'
 
 interface ChangeQuery {
@@ -49,10 +48,7 @@ export function segmentsBetween(
   runs: readonly Run[],
   { after, to }: Pick<ChangeQuery, 'after' | 'to'>,
 ): readonly Segment[] | undefined {
-  const run = runs.find(
-    (candidate) =>
-      (candidate.segments[0]?.header.after ?? to) <= after && lastRevisionOf(candidate) >= to,
-  )
+  const run = runs.find((candidate) => candidate.after <= after && candidate.lastRevision >= to)
   return run?.segments.filter(
     (segment) => segment.lastRevision > after && segment.header.after < to,
   )

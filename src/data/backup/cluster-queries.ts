@@ -7,7 +7,7 @@ import { pause } from '../../connection/retry.js'
 import type { Clock } from '../../platform/clock.js'
 import { summarizeRange } from '../../protocol/etcd/range-summary.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
-import type { Segment } from './chain.js'
+import type { Segment } from './runs.js'
 import type { AuthState } from './segment-header.js'
 
 /** The parts of a connection that the backup agent uses. */

@@ -4,7 +4,18 @@
 //     00000012-20261223T140501Z.db           a snapshot, as written by `snapshot save`
 //     00000013-20261223T140503Z.changes      a segment: the changes from that time on
 //     00000012-20261223T140501Z.db.keys      a key index: the sorted keys of a finished file
-import type { StoredFile } from './store.js'
+
+/** A file in the listing of a backup. */
+export interface StoredFile {
+  readonly name: string
+  readonly size: number
+  /**
+   * The name of a missing part in the middle of the file. In a bucket, and in a copy of one, a file
+   * consists of several parts. This field is set if the part that should follow the first `size`
+   * bytes is missing although later ones exist.
+   */
+  readonly missingPartName?: string
+}
 
 const fileNamePattern = /^(\d{8})-\d{8}T\d{6}Z\.(db|changes|(?:db|changes)\.(keys))$/
 

@@ -3,9 +3,9 @@
 //
 //     size:u32  crc:u32  kind:u8  time:u48  content          size counts everything after crc
 //
-// A frame is valid entirely or not at all: any bytes after the last frame with a correct checksum
-// were left by a killed process and are ignored. Integers are little-endian. Times are milliseconds
-// since the Unix epoch on the backup agent's clock.
+// A frame is valid entirely or not at all. A killed process can leave the beginning of a frame at
+// the end of a file, which is ignored; any other invalid bytes are damage. Integers are
+// little-endian. Times are milliseconds since the Unix epoch on the backup agent's clock.
 import assert from 'node:assert'
 import type { FileHandle } from '../../platform/files.js'
 import { crc32c } from '../../storage/crc32c.js'
@@ -77,30 +77,26 @@ export interface FrameChunk {
 
 const defaultChunkSize = 1024 * 1024
 
-export interface ReadFramesOptions {
-  /** The path to show in error messages. */
-  file: string
-  /**
-   * Every frame up to this offset must be valid. If it is undefined, reading stops at the first
-   * invalid frame.
-   */
-  end?: number | undefined
+interface FrameRange {
   /** The offset of the first frame to read. Defaults to 0. */
   start?: number | undefined
+  /** The offset at which reading stops. */
+  end: number
   /** The number of bytes to read at a time. */
   chunkSize?: number
 }
 
 /**
- * Reads the frames of a file in chunks. If `end` is set, throws CorruptionError when bytes before
- * it are missing or invalid.
+ * Reads the frames of a file in chunks. Throws CorruptionError, which names `file`, when bytes
+ * before `end` are missing or invalid.
  */
 export async function* readFrameChunks(
   handle: FileHandle,
-  { file, end, start = 0, chunkSize = defaultChunkSize }: ReadFramesOptions,
+  { file, ...range }: FrameRange & { file: string },
 ): AsyncGenerator<FrameChunk, void, undefined> {
+  const { start = 0, end } = range
   const size = await handle.size()
-  if (end !== undefined && end > size) {
+  if (end > size) {
     throw new CorruptionError('backup', {
       file,
       offset: size,
@@ -108,24 +104,67 @@ export async function* readFrameChunks(
       found: `the end after ${size}, and the rest ${missingFileText(file)}`,
     })
   }
-  const limit = end ?? size
+  let offset = start
+  for await (const chunk of readFrameChunksUntilInvalid(handle, range)) {
+    offset = chunk.position + (chunk.frames.at(-1)?.to ?? 0)
+    yield chunk
+  }
+  if (offset >= end) return
+  const expected = 'a frame with its checksum'
+  throw new CorruptionError('backup', { file, offset, expected, found: 'other bytes' })
+}
+
+/** Reads the frames of a file in chunks, and stops at the first invalid one. */
+export async function* readFrameChunksUntilInvalid(
+  handle: FileHandle,
+  { start = 0, end, chunkSize = defaultChunkSize }: FrameRange,
+): AsyncGenerator<FrameChunk, void, undefined> {
   let readSize = chunkSize
-  for (let position = start; position < limit; ) {
-    const bytes = Buffer.allocUnsafeSlow(Math.min(readSize, limit - position))
+  for (let position = start; position < end; ) {
+    const bytes = Buffer.allocUnsafeSlow(Math.min(readSize, end - position))
     const filled = bytes.subarray(0, await handle.read(bytes, position))
-    const { frames, to, needed } = parseFrames(filled)
-    readSize = chunkSize
+    const { frames, to, needed = 0 } = parseFrames(filled)
     if (frames.length > 0) {
       yield { bytes: filled, position, frames }
       position += to
-    } else if (needed !== undefined && needed > filled.length && position + needed <= limit) {
-      readSize = needed
-    } else if (end === undefined) return
-    else {
-      const expected = 'a frame with its checksum'
-      throw new CorruptionError('backup', { file, offset: position, expected, found: 'others' })
-    }
+      readSize = chunkSize
+    } else if (needed > bytes.length && position + needed <= end) readSize = needed
+    else return
   }
+}
+
+const segmentFrameKinds: ReadonlySet<number | undefined> = new Set([
+  frameKind.changes,
+  frameKind.partialChanges,
+  frameKind.sample,
+  frameKind.leases,
+])
+
+/**
+ * Examines the rest of a segment from its first invalid frame on, and returns the valid frames
+ * after that one. The rest is not damaged if an interrupted write explains it: it is the beginning
+ * of one frame, or the zeros that some file systems leave after a power failure.
+ */
+export function inspectInvalidBytes(rest: Buffer): {
+  isDamaged: boolean
+  laterChunks: FrameChunk[]
+} {
+  if (rest.length < frameHeaderSize || rest.every((byte) => byte === 0)) {
+    return { isDamaged: false, laterChunks: [] }
+  }
+  const laterChunks: FrameChunk[] = []
+  for (let position = 1; position + frameHeaderSize <= rest.length; position++) {
+    if (!segmentFrameKinds.has(rest[position + framePrefixSize])) continue
+    const bytes = rest.subarray(position)
+    const { frames, to } = parseFrames(bytes)
+    if (frames.length === 0) continue
+    laterChunks.push({ bytes, position, frames })
+    position += to - 1
+  }
+  const isCutOff = framePrefixSize + rest.readUInt32LE(0) > rest.length
+  // If the checksum matches all remaining bytes, the frame is complete and its size is damaged.
+  const isComplete = !isCutOff || crc32c(rest.subarray(framePrefixSize)) === rest.readUInt32LE(4)
+  return { isDamaged: isComplete || laterChunks.length > 0, laterChunks }
 }
 
 /**

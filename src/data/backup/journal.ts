@@ -10,15 +10,31 @@ import type { Clock } from '../../platform/clock.js'
 import type { Random } from '../../platform/random.js'
 import { isDiskFullError } from '../../platform/system-error.js'
 import type { Change } from '../../protocol/etcd/key-value-view.js'
-import { type Chain, type FinishedFile, finishedFiles, lastSegment, readChain } from './chain.js'
+import { CorruptionError } from '../../storage/errors.js'
+import { hasDigest } from '../snapshot/digest.js'
+import {
+  type Chain,
+  type FinishedFile,
+  finishedFiles,
+  highestRevisionOf,
+  lastSegment,
+  readChain,
+} from './chain.js'
 import { ChainWriter, LostWritesError } from './chain-writer.js'
-import type { ClusterPosition, RecordedPosition } from './cluster-queries.js'
-import { fileKindOf } from './file-names.js'
+import { maxClockStepMs } from './clock-jumps.js'
+import {
+  type ClusterPosition,
+  type RecordedPosition,
+  recordedPositionOf,
+} from './cluster-queries.js'
+import { fileKindOf, type StoredFile } from './file-names.js'
 import {
   checksumsAfter,
   type LastRevisionChecksums,
   readLastRevisionChecksums,
 } from './last-revision-checksums.js'
+import { newestMoment } from './moment.js'
+import { segmentsOf } from './ranges.js'
 import type { RevisionSample, SnapshotInfo } from './segment-header.js'
 import type { AppendOnlyFile, Store } from './store.js'
 import type { ChangeBatch } from './watch-lanes.js'
@@ -39,7 +55,7 @@ export interface BackupPosition extends RecordedPosition {
   readonly runAfterRevision: number
   readonly checksums: LastRevisionChecksums | undefined
   readonly sample: RevisionSample | undefined
-  /** The newest snapshot of the current run. */
+  /** The snapshot from which the present state can be restored, if there is one. */
   readonly snapshot: SnapshotInfo | undefined
   /** The number of bytes of changes written since `snapshot` was taken. */
   readonly changedBytes: number
@@ -50,11 +66,13 @@ export interface BackupPosition extends RecordedPosition {
  * the newest sample whose revision is among the stored changes, so the backup is complete up to
  * that sample's time.
  */
-export type BackupProgress = Pick<
-  BackupPosition,
-  'runAfterRevision' | 'lastRevision' | 'sample' | 'snapshot'
-> & {
+export interface BackupProgress extends Pick<BackupPosition, 'lastRevision' | 'sample'> {
   readonly reachedSample: RevisionSample | undefined
+}
+
+/** The response to a poll of the cluster. `sentAt` is a time on the monotonic clock. */
+export interface PollResult extends Omit<RevisionSample, 'time'> {
+  readonly sentAt: number
 }
 
 /**
@@ -82,6 +100,17 @@ export class Journal {
   #checksums: LastRevisionChecksums | undefined
   #hasOpenSegment = false
   #pendingSnapshot: SnapshotInfo | undefined
+  /** Whether the open segment may be damaged, so that the next write needs a new one. */
+  #isSegmentDiscarded = false
+  #historyNumber: number
+  /** The highest revision of the histories before the current one. */
+  #earlierRevision: number
+  /** The highest revision of all histories. */
+  #highestRevision: number
+  /** The wall clock minus the monotonic clock at the last write. */
+  #clockOffsetMs: number
+  /** The amount by which the wall clock was set since the open segment was started. */
+  #clockJumpMs = 0
   #queue: Promise<unknown> = Promise.resolve()
   #progress: BackupProgress | undefined
   /**
@@ -93,7 +122,6 @@ export class Journal {
   static async open(deps: JournalDeps): Promise<Journal> {
     const { store } = deps
     const chain = await readChain(store)
-    for (const problem of chain.problems) deps.log(`found a damaged backup: ${problem}`)
     await removeUnfinishedSnapshots(store, chain)
     return new Journal(deps, chain, await readBackupPosition(store, chain))
   }
@@ -103,6 +131,13 @@ export class Journal {
     this.#writer = new ChainWriter(deps.store, chain, deps.clock.wall)
     this.#position = position
     this.unindexedFiles = recentFiles(chain)
+    this.#historyNumber = chain.histories.at(-1)?.number ?? 0
+    this.#earlierRevision = Math.max(
+      lastSegment(chain)?.header.earlierRevision ?? 0,
+      highestRevisionOf({ histories: chain.histories.slice(0, -1) }),
+    )
+    this.#highestRevision = highestRevisionOf(chain)
+    this.#clockOffsetMs = deps.clock.wall() - deps.clock.now()
   }
 
   /**
@@ -135,13 +170,11 @@ export class Journal {
     const { position } = this
     const isNewRun = position === undefined || !isSameHistory || !hasAllRevisions
     if (!isNewRun && this.#hasOpenSegment && this.#isRevisionComplete) return
-    const history =
-      isSameHistory && position
-        ? position.history
-        : this.#deps.random.bytes(historyIdBytes).toString('hex')
+    const continued = isSameHistory ? position : undefined
+    const { clock, random } = this.#deps
     const next: BackupPosition = isNewRun
       ? {
-          history,
+          history: continued?.history ?? random.bytes(historyIdBytes).toString('hex'),
           clusterId,
           appliedIndexOffset,
           runAfterRevision: revision,
@@ -149,9 +182,11 @@ export class Journal {
           changedBytes: 0,
           checksums: undefined,
           snapshot: undefined,
-          sample: isSameHistory ? position?.sample : undefined,
+          sample: continued?.sample ?? { time: clock.wall(), revision, compactRevision: -1 },
         }
       : { ...position, appliedIndexOffset }
+    // A snapshot that is still unrecorded may belong to another history.
+    if (isNewRun) this.#pendingSnapshot = undefined
     await this.#enqueue(() => this.#startSegment(next))
   }
 
@@ -161,6 +196,7 @@ export class Journal {
    */
   write({ changes, isComplete }: ChangeBatch): Promise<void> {
     return this.#enqueue(async () => {
+      await this.#rotateIfDue()
       const position = this.#requiredPosition
       // If the previous batch was incomplete, this batch may either continue its revision or start
       // the next one. In that case, check against the incomplete revision instead of the last
@@ -180,14 +216,18 @@ export class Journal {
         lastRevision: this.#writer.lastRevision,
         checksums: this.#checksums,
       }
-      this.#position = { ...position, ...advance, changedBytes }
+      this.#position = { ...this.#requiredPosition, ...advance, changedBytes }
+      this.#highestRevision = Math.max(this.#highestRevision, this.#writer.lastRevision)
       await this.#rotateIfDue()
     })
   }
 
-  writeSample(sample: RevisionSample): Promise<void> {
+  writeSample({ sentAt, revision, compactRevision }: PollResult): Promise<void> {
     return this.#enqueue(async () => {
+      this.#highestRevision = Math.max(this.#highestRevision, revision)
       if (!this.#isRevisionComplete) return
+      await this.#rotateIfDue()
+      const sample = { time: Math.round(sentAt + this.#clockOffsetMs), revision, compactRevision }
       await this.#retryWhileFull(() => this.#writer.appendSample(sample))
       const position = { ...this.#requiredPosition, sample }
       this.#position = position
@@ -196,9 +236,8 @@ export class Journal {
       if (this.#pendingProgress.length === maxPendingProgress) this.#pendingProgress.pop()
       this.#pendingProgress.push({
         size: this.#writer.size,
-        progress: { ...position, reachedSample: reached },
+        progress: { lastRevision: position.lastRevision, sample, reachedSample: reached },
       })
-      await this.#rotateIfDue()
     })
   }
 
@@ -210,12 +249,16 @@ export class Journal {
   }
 
   async sync(): Promise<void> {
-    if (this.#deps.store.syncsAutomatically) return
+    if (this.#deps.store.uploadIntervalMs !== undefined) return
     await this.#enqueue(() => this.#writer.sync())
   }
 
   createSnapshotFile(): Promise<AppendOnlyFile> {
-    return this.#enqueue(() => this.#writer.createFile('db'))
+    return this.#enqueue(async () => {
+      // The changes that arrive during the snapshot must not go to a discarded segment.
+      await this.#rotateIfDue()
+      return this.#writer.createFile('db')
+    })
   }
 
   /** Records a completed snapshot in the header of a new segment, as soon as one can be started. */
@@ -224,6 +267,22 @@ export class Journal {
       this.#pendingSnapshot = snapshot
       await this.#rotateIfDue()
     })
+  }
+
+  /**
+   * Gives up on `snapshot`, because it or the changes after it are damaged, so that the agent takes
+   * a new one. It does nothing if there already is a newer one.
+   */
+  discardSnapshot(snapshot: SnapshotInfo): void {
+    const { position } = this
+    if (position?.snapshot?.file !== snapshot.file) return
+    this.#position = { ...position, snapshot: undefined }
+    this.#isSegmentDiscarded = true
+  }
+
+  /** Throws SecondWriterError if `files`, a recent listing, has a file of another agent. */
+  checkIsOnlyWriter(files: readonly StoredFile[]): Promise<void> {
+    return this.#enqueue(async () => this.#writer.checkIsOnlyWriter(files))
   }
 
   /** Discards the position, so that the next `resume` starts a new history. */
@@ -241,24 +300,46 @@ export class Journal {
   }
 
   async #rotateIfDue(): Promise<void> {
-    const isDue = this.#pendingSnapshot !== undefined || this.#writer.size > maxSegmentBytes
+    this.#observeClock()
+    const isDue =
+      this.#pendingSnapshot !== undefined ||
+      this.#isSegmentDiscarded ||
+      this.#clockJumpMs !== 0 ||
+      this.#writer.size > maxSegmentBytes
     if (isDue && this.#isRevisionComplete) await this.#startSegment(this.#requiredPosition)
+  }
+
+  /**
+   * Notices when the wall clock is set. The next header records that, so that the times within each
+   * segment are in order, and readers need only the headers to find a time.
+   */
+  #observeClock(): void {
+    const { clock, log } = this.#deps
+    const offsetMs = clock.wall() - clock.now()
+    const stepMs = Math.round(offsetMs - this.#clockOffsetMs)
+    this.#clockOffsetMs = offsetMs
+    if (Math.abs(stepMs) <= maxClockStepMs) return
+    this.#clockJumpMs += stepMs
+    log(`the clock was set ${stepMs > 0 ? 'forward' : 'back'} by ${Math.abs(stepMs) / 1000} s`)
   }
 
   async #startSegment(position: BackupPosition): Promise<void> {
     const { history, clusterId, appliedIndexOffset, lastRevision: after, sample } = position
-    // Ignore a snapshot that is older than the start of this run, because the changes between the
-    // two are missing.
-    const finished = this.#pendingSnapshot
-    const snapshot =
-      finished && finished.revision >= position.runAfterRevision ? finished : undefined
+    this.#observeClock()
+    const isNewHistory = history !== this.#position?.history
+    const [snapshot, clockJumpMs] = [this.#pendingSnapshot, this.#clockJumpMs]
+    const { uploadIntervalMs } = this.#deps.store
     const header = {
       history,
+      historyNumber: this.#historyNumber + (isNewHistory ? 1 : 0),
+      earlierRevision: isNewHistory ? this.#highestRevision : this.#earlierRevision,
       clusterId,
       after,
       appliedIndexOffset,
       ...(sample && { sample }),
       ...(snapshot && { snapshot }),
+      ...(clockJumpMs !== 0 && { clockJumpMs }),
+      ...(uploadIntervalMs !== undefined && { uploadIntervalMs }),
     }
     const previous = await this.#retryWhileFull(() => this.#writer.startSegment(header))
     // The previous segment is now completely stored, so all pending progress is visible to readers.
@@ -271,6 +352,11 @@ export class Journal {
     this.#hasOpenSegment = true
     this.#isRevisionComplete = true
     this.#pendingSnapshot = undefined
+    this.#isSegmentDiscarded = false
+    this.#clockJumpMs = 0
+    this.#historyNumber = header.historyNumber
+    this.#earlierRevision = header.earlierRevision
+    this.#highestRevision = Math.max(this.#highestRevision, after, snapshot?.revision ?? 0)
     this.#position = snapshot ? { ...position, snapshot, changedBytes: 0 } : position
   }
 
@@ -322,57 +408,46 @@ function checkConsecutive(previousRevision: number, changes: readonly Change[]):
 }
 
 /**
- * Removes snapshots that no segment header names: they were being written when the backup agent was
- * killed.
+ * Removes the snapshots that an agent was writing when it was killed. No header names them, and
+ * they lack the digest that ends a whole snapshot. Any other file is left for `prune`, because the
+ * header that names it may have been lost.
  */
-async function removeUnfinishedSnapshots(
-  store: Store,
-  { storedFiles, runs }: Chain,
-): Promise<void> {
-  const referenced = new Set(
-    runs.flatMap(({ segments }) => segments.map((file) => file.header.snapshot?.file)),
-  )
-  for (const { name } of storedFiles) {
-    if (fileKindOf(name) === 'db' && !referenced.has(name)) await store.remove(name)
+async function removeUnfinishedSnapshots(store: Store, chain: Chain): Promise<void> {
+  const segments = segmentsOf(chain.runs)
+  const named = new Set(segments.map(({ header }) => header.snapshot?.file))
+  for (const { name, size } of chain.storedFiles) {
+    if (fileKindOf(name) !== 'db' || named.has(name) || hasDigest(size)) continue
+    const index = segments.findLastIndex((segment) => segment.name < name)
+    const areLaterHeadersIntact = index >= 0 && segments.slice(index).every((one) => !one.lossAfter)
+    if (areLaterHeadersIntact) await store.remove(name)
   }
 }
 
-/**
- * Returns the newest snapshot of the last run, and the finished segments with changes after it.
- * These are the files that may still need an index.
- */
-function recentFiles({ runs }: Chain): FinishedFile[] {
-  const { snapshots = [], segments = [] } = runs.at(-1) ?? {}
-  const snapshot = snapshots.at(-1)
-  if (snapshot === undefined) return []
-  const laterSegments = segments.filter(({ lastRevision }) => lastRevision > snapshot.revision)
-  return finishedFiles([{ snapshots: [snapshot], segments: laterSegments }])
+/** Returns the finished files that the present state needs. They may still lack an index. */
+function recentFiles(chain: Chain): FinishedFile[] {
+  const moment = newestMoment(chain)
+  if (moment === undefined) return []
+  const { snapshot } = moment
+  const segments = chain.runs.at(-1)?.segments.filter((one) => one.lastRevision > snapshot.revision)
+  return finishedFiles([{ snapshots: [snapshot], segments: segments ?? [] }])
 }
 
 async function readBackupPosition(store: Store, chain: Chain): Promise<BackupPosition | undefined> {
-  const run = chain.runs.at(-1)
-  const file = lastSegment(chain)
-  if (run === undefined || file === undefined) return undefined
-  const { history, clusterId, appliedIndexOffset = Number.NEGATIVE_INFINITY } = file.header
-  const snapshot = run.snapshots.at(-1)
-  const snapshotIndex = run.segments.findLastIndex(
-    (segment) => segment.header.snapshot !== undefined,
-  )
-  const changedBytes = run.segments
-    .slice(Math.max(snapshotIndex, 0))
-    .reduce((sum, { validSize }) => sum + validSize, 0)
-  const sample = file.scan?.sample
-  const runAfter = run.segments[0]?.header.after ?? 0
-  const checksums = await readLastRevisionChecksums(store, chain)
+  const [run, segment] = [chain.runs.at(-1), lastSegment(chain)]
+  if (run === undefined || segment === undefined) return undefined
+  const moment = newestMoment(chain)
+  // A damaged segment must not keep the agent from starting. The monitor reports it.
+  const checksums = await readLastRevisionChecksums(store, chain).catch((error) => {
+    if (!(error instanceof CorruptionError)) throw error
+    return undefined
+  })
   return {
-    history,
-    clusterId,
-    appliedIndexOffset,
-    runAfterRevision: runAfter,
-    lastRevision: file.lastRevision,
+    ...recordedPositionOf(segment),
+    history: run.history,
+    runAfterRevision: run.after,
     checksums,
-    sample,
-    snapshot,
-    changedBytes,
+    sample: segment.lastSample,
+    snapshot: moment?.snapshot,
+    changedBytes: moment?.segments.reduce((sum, { validSize }) => sum + validSize, 0) ?? 0,
   }
 }

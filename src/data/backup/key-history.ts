@@ -2,22 +2,24 @@
 // revisions that the oldest snapshot still contains, then every later change with the time at which
 // it happened.
 //
-// The later changes come from segments (files of changes). A run is a sequence of segments with no
-// revisions missing. After a gap, reading continues with the first snapshot of the next run. Times
-// are estimated from samples, which record the cluster's revision at a point in time.
+// The later changes come from segments (files of changes). Where changes are lost, reading
+// continues with the next snapshot. Times are estimated from samples, which record the cluster's
+// revision at a point in time.
 import { type Change, KeyValueView } from '../../protocol/etcd/key-value-view.js'
-import { decodeRevision, revisionKeySize, tombstoneKeySize } from '../../storage/schema.js'
+import { decodeRevision, revisionKeySize } from '../../storage/schema.js'
 import { readRecordChanges } from '../snapshot/changes.js'
 import { type Interval, isInInterval } from '../snapshot/interval.js'
 import { keyAt } from '../snapshot/key-bucket.js'
 import type { KeyEntry } from '../snapshot/key-window.js'
 import { BrokenListError } from '../snapshot/merge-key-lists.js'
 import { checkRecord, type Records, type SortedRecords } from '../snapshot/records.js'
-import { decodeSample, type Run, type Segment } from './chain.js'
 import { type FrameChunk, frameKind, readFrameChunks } from './frames.js'
 import { openIndex } from './key-index.js'
 import { openMomentRecords } from './moment.js'
+import type { Coverage, RevisionRange } from './ranges.js'
 import { ChangeBlock, changeAt, isChangesFrame } from './records.js'
+import type { Segment } from './runs.js'
+import { decodeSample } from './samples.js'
 import type { RevisionSample } from './segment-header.js'
 import type { Store } from './store.js'
 
@@ -27,21 +29,45 @@ export interface KeyHistoryOptions {
   revision: number
 }
 
+/** Returns the coverages that reach further than all before them. Only those add any changes. */
+function selectExtending(coverages: readonly Coverage[], revision: number): Coverage[] {
+  const selected: Coverage[] = []
+  for (const coverage of coverages) {
+    const reached = selected.at(-1)?.to ?? 0
+    if (reached < Math.min(coverage.to, revision) && coverage.from <= revision)
+      selected.push(coverage)
+  }
+  return selected
+}
+
 /**
- * Yields the changes to the keys in revision order. `runs` must belong to one history (the cluster
- * was not restored between them) and be sorted oldest first.
+ * Returns the revisions whose changes `readKeyHistory` may lack. A snapshot keeps only the last put
+ * of each key up to its compaction revision, and no deletion.
  */
+export function findMissingChanges(
+  coverages: readonly Coverage[],
+  revision: number,
+): RevisionRange[] {
+  const selected = selectExtending(coverages, revision)
+  return selected
+    .slice(1)
+    .map(({ snapshot }, index) => ({
+      from: (selected[index]?.to ?? 0) + 1,
+      to: snapshot.compactRevision,
+    }))
+    .filter(({ from, to }) => from <= to)
+}
+
+/** Yields the changes to the keys in revision order. `coverages` must belong to one history. */
 export async function* readKeyHistory(
   store: Store,
-  runs: readonly Run[],
+  coverages: readonly Coverage[],
   { interval, revision }: KeyHistoryOptions,
 ): AsyncGenerator<readonly Change[], void, undefined> {
   let yieldedRevision = 0
   const newChanges = (changes: readonly Change[]): readonly Change[] =>
     changes.filter((change) => change.revision > yieldedRevision && change.revision <= revision)
-  for (const { snapshots, segments } of runs) {
-    const [snapshot] = snapshots
-    if (snapshot === undefined || yieldedRevision >= revision) continue
+  for (const { snapshot, segments } of selectExtending(coverages, revision)) {
     const last = Math.min(snapshot.revision, revision)
     const records = await openMomentRecords(store, { revision: last, snapshot, segments: [] })
     try {
@@ -53,7 +79,7 @@ export async function* readKeyHistory(
     } finally {
       await records.close()
     }
-    yieldedRevision = last
+    yieldedRevision = Math.max(yieldedRevision, last)
     const estimator = new ChangeTimeEstimator()
     for (const [index, file] of segments.entries()) {
       if (file.header.after >= revision) break
@@ -73,7 +99,7 @@ const maxIndexedKeys = 1000
 
 /**
  * Reads the changes through the snapshot's key index. Returns undefined if there is no usable
- * index, there are too many keys, or a key has more than one change.
+ * index, there are too many keys, or a key was deleted or has more than one change.
  */
 async function readChangesByIndex(
   records: Records,
@@ -88,27 +114,20 @@ async function readChangesByIndex(
   if (entries === undefined) return undefined
   const changes: (Change & { sub: number })[] = []
   for (const entry of entries) {
-    const { recordOffset, recordSize, isDeletion } = entry
-    // The revision is stored immediately before the record.
-    const revisionSize = isDeletion ? tombstoneKeySize : revisionKeySize
-    const bytes = await records.read(recordOffset - revisionSize, revisionSize + recordSize)
-    checkRecord(bytes.subarray(revisionSize), entry, sorted)
-    const { main: revision, sub } = decodeRevision(bytes, 0, revisionSize) ?? { main: 0, sub: 0 }
-    // Skip deletions at or before the compaction revision. They are left over from a compaction
-    // that was in progress when the snapshot was taken.
-    if (isDeletion && revision <= records.compactRevision) continue
-    changes.push({
-      revision,
-      sub,
-      isDeletion,
-      pair: new KeyValueView(bytes, revisionSize, bytes.length),
-    })
+    const { recordOffset, recordSize } = entry
+    // The revision is stored immediately before the record. The CRC does not cover it, so it only
+    // orders the changes within one revision.
+    const bytes = await records.read(recordOffset - revisionKeySize, revisionKeySize + recordSize)
+    checkRecord(bytes.subarray(revisionKeySize), entry, sorted)
+    const { sub = 0 } = decodeRevision(bytes, 0, revisionKeySize) ?? {}
+    const pair = new KeyValueView(bytes, revisionKeySize, bytes.length)
+    changes.push({ revision: pair.modRevision, sub, isDeletion: false, pair })
   }
   changes.sort((a, b) => a.revision - b.revision || a.sub - b.sub)
   return changes.map(({ sub: _, ...change }) => change)
 }
 
-type IndexEntry = Pick<KeyEntry, 'recordOffset' | 'recordSize' | 'isDeletion' | 'crc'>
+type IndexEntry = Pick<KeyEntry, 'recordOffset' | 'recordSize' | 'crc'>
 
 async function findIndexEntries(
   { lists }: SortedRecords,
@@ -120,9 +139,9 @@ async function findIndexEntries(
       for (let hasKey = block.seek(interval); hasKey; hasKey = block.next()) {
         const { recordOffset, recordSize, isDeletion, crc, keyStart, keyEnd } = block
         const key = block.bytes.toString('latin1', keyStart, keyEnd)
-        if (block.hasHistory || entries.has(key) || entries.size === maxIndexedKeys)
-          return undefined
-        entries.set(key, { recordOffset, recordSize, isDeletion, crc })
+        const isOnlyPut = !isDeletion && !block.hasHistory && !entries.has(key)
+        if (!isOnlyPut || entries.size === maxIndexedKeys) return undefined
+        entries.set(key, { recordOffset, recordSize, crc })
       }
     }
   }
@@ -151,40 +170,24 @@ async function mayContain(store: Store, { name, validSize }: Segment, interval: 
 }
 
 /**
- * Returns the newest part of `runs` that can be read within `maxBytes`, but at least the last
- * snapshot and the changes after it. If older data is left out, the time at which the part starts
- * is returned too.
+ * Returns the newest coverages that can be read within `maxBytes`, but at least the last one. The
+ * segments before their snapshots are left out.
  */
-export function selectRecentRuns(
-  runs: readonly Run[],
+export function selectRecentCoverages(
+  coverages: readonly Coverage[],
   maxBytes: number,
-): { part: readonly Run[]; since?: number } {
-  let part: readonly Run[] = []
-  let since: number | undefined
-  let laterBytes = 0
-  for (const run of runs.toReversed()) {
-    const later = part
-    for (const [index, snapshot] of [...run.snapshots.entries()].reverse()) {
-      const segments = run.segments.filter(({ lastRevision }) => lastRevision > snapshot.revision)
-      const bytes = segments.reduce(
-        (sum, { validSize }) => sum + validSize,
-        snapshot.size + laterBytes,
-      )
-      if (part.length > 0 && bytes > maxBytes) return { part, ...(since && { since }) }
-      part = [{ segments, snapshots: run.snapshots.slice(index) }, ...later]
-      since = snapshot.time
-    }
-    laterBytes = readSizeBytes(part)
-  }
-  return { part }
+): Coverage[] {
+  const trimmed = coverages.map((coverage) => ({
+    ...coverage,
+    segments: coverage.segments.filter((one) => one.lastRevision > coverage.snapshot.revision),
+  }))
+  const first = trimmed.findIndex((_, index) => readSizeBytes(trimmed.slice(index)) <= maxBytes)
+  return first === 0 ? [...coverages] : trimmed.slice(first)
 }
 
-const readSizeBytes = (runs: readonly Run[]): number =>
-  runs
-    .flatMap(({ segments, snapshots: [first] }) => [
-      first?.size ?? 0,
-      ...segments.map(({ validSize }) => validSize),
-    ])
+const readSizeBytes = (coverages: readonly Coverage[]): number =>
+  selectExtending(coverages, Number.POSITIVE_INFINITY)
+    .flatMap(({ snapshot, segments }) => [snapshot.size, ...segments.map((one) => one.validSize)])
     .reduce((sum, size) => sum + size, 0)
 
 async function* readSegmentChanges(

@@ -14,6 +14,8 @@
 // holds the offset of the directory. If the index is missing, incomplete or made for a different
 // file size, readers fall back to the file itself and get the same result.
 import type { FileHandle } from '../../platform/files.js'
+import { revisionKeySize } from '../../storage/schema.js'
+import { SnapshotError } from '../snapshot/errors.js'
 import type { Interval } from '../snapshot/interval.js'
 import { encodeKeyBlock, KeyBlock } from '../snapshot/key-block.js'
 import type { RecordBlock } from '../snapshot/key-bucket.js'
@@ -24,6 +26,7 @@ import { openRecords } from '../snapshot/records.js'
 import type { FinishedFile } from './chain.js'
 import { fileKindOf, indexFileName } from './file-names.js'
 import { encodeFrame, frameHeaderSize, frameKind, readFrame } from './frames.js'
+import { findDigestDamage } from './inventory.js'
 import { readChangeBlocks } from './records.js'
 import type { AppendOnlyFile, Store } from './store.js'
 
@@ -273,7 +276,9 @@ async function* buildKeyFrames(
     if (window === undefined || bytes.length > bytesLeft || count > recordsLeft) {
       if (window !== undefined) yield* encodeTable(window)
       bytesLeft = Math.max(Math.min(maxTableBytes, finished.size), bytes.length)
-      recordsLeft = Math.max(tableRecords, count)
+      // The window is allocated up front, so do not exceed what a file of this size can hold.
+      const fileRecordsMax = Math.ceil(finished.size / revisionKeySize)
+      recordsLeft = Math.max(Math.min(tableRecords, fileRecordsMax), count)
       const limits = { bytesMax: bytesLeft, recordsMax: recordsLeft, keepsDeleted: true }
       window = new KeyWindow({ from: Buffer.alloc(0), end: undefined }, limits)
     }
@@ -308,6 +313,9 @@ async function* readRecordBlocks(
     yield* readChangeBlocks(store, { name, validSize: size }, { after: 0, baseOffset: 0 })
     return
   }
+  // Readers trust the CRCs in the index, so they must not be computed from damaged records.
+  const [damage] = await findDigestDamage(store, name)
+  if (damage !== undefined) throw new SnapshotError(damage)
   const files = { open: () => store.open(name) }
   await using records = await openRecords(`${store.name}/${name}`, { files })
   yield* records.blocks()

@@ -1,32 +1,25 @@
 // This module ensures that only one backup agent writes to a backup.
 //
-// In a directory, a lock file names the owning process, so the lock of a killed process does not
-// block other agents on the same machine. An agent on another machine is detected when
-// `ChainWriter` creates a file.
+// In a directory, a lock file names the owning process. That process may run on another machine or
+// in another container, where its ID means nothing. So before an agent takes over a lock, it checks
+// that the backup has stopped growing. An S3 bucket has no lock, and only that check.
 //
-// An S3 bucket has no lock. A starting agent detects a running one by its uploads, and an agent
-// stops when a conditional write shows that another one wrote first.
+// An agent that was suspended or had no cluster does not write, and can be replaced by mistake. It
+// then stops when it sees a file of its successor, or when a conditional write to the bucket fails.
 import path from 'node:path'
 import { pause } from '../../connection/retry.js'
 import type { Files } from '../../platform/files.js'
-import { acquireLock, currentProcessOwner } from '../../storage/dir-lock.js'
+import { acquireLock, currentProcessOwner, type LockOwner } from '../../storage/dir-lock.js'
 import { DataDirError } from '../../storage/errors.js'
 import type { Bucket } from '../s3/bucket.js'
 import { parseS3Location } from '../s3/location.js'
 import { fileKindOf } from './file-names.js'
+import { readSegmentStart } from './inventory.js'
 import type { StoreDeps } from './open-store.js'
 import type { UploadOptions } from './segment-uploader.js'
-import { createFolderStore, type Store } from './store.js'
+import { createFolderStore, FolderError, type Store } from './store.js'
 
 const lockFileName = 'follow.lock'
-
-/**
- * Thrown when a backup location must not be written to, because it is in use or contains unrelated
- * files.
- */
-export class FolderError extends Error {
-  override readonly name = 'FolderError'
-}
 
 export interface LockedStore {
   readonly store: Store
@@ -43,7 +36,7 @@ export async function lockStore(
   uploadOptions: UploadOptions,
 ): Promise<LockedStore> {
   const bucketLocation = parseS3Location(location)
-  if (bucketLocation === undefined) return lockFolder(location, files)
+  if (bucketLocation === undefined) return lockFolder(location, files, uploadOptions)
   return lockBucket(
     await openBucket(bucketLocation.bucket, bucketLocation.endpoint),
     bucketLocation.objectName,
@@ -51,32 +44,63 @@ export async function lockStore(
   )
 }
 
+type WaitDeps = Pick<UploadOptions, 'clock' | 'signal' | 'log'>
+
+/** A running agent writes a sample every second. This allows for one slow poll. */
+const folderWaitMs = 2500
+
 /** Locks a backup directory, creating it if necessary. */
-export async function lockFolder(folder: string, files: Files): Promise<LockedStore> {
+export async function lockFolder(
+  folder: string,
+  files: Files,
+  deps: WaitDeps,
+): Promise<LockedStore> {
   await files.makeDir(folder)
   checkIsBackupOrEmpty(folder, await files.list(folder))
-  const owner = await currentProcessOwner(files)
+  const store = createFolderStore(folder, files)
+  const thisProcess = await currentProcessOwner(files)
+  const owner: LockOwner = {
+    ...thisProcess,
+    async isAlive(holder, file) {
+      if (await thisProcess.isAlive(holder, file)) return true
+      await checkIsNotGrowing(store, folderWaitMs, deps)
+      return false
+    },
+  }
   const unlock = await acquireLock(path.join(folder, lockFileName), owner, files).catch((error) => {
     if (!(error instanceof DataDirError)) throw error
     const [holder = 'another process'] = /process \d+/.exec(error.message) ?? []
     throw new FolderError(`${folder} is written by ${holder} already`, { cause: error })
   })
-  return { store: createFolderStore(folder, files), unlock }
+  return { store, unlock }
 }
+
+/** File systems and file managers create these in an otherwise empty volume. */
+const ignoredNames =
+  /^(lost\+found|\.snapshots?|\.DS_Store|System Volume Information|\$RECYCLE\.BIN)$/
 
 function checkIsBackupOrEmpty(location: string, names: readonly string[]): void {
   const isBackup = names.some(
     (name) => name.startsWith('follow.') || fileKindOf(name) !== undefined,
   )
-  if (isBackup || names.length === 0) return
-  throw new FolderError(`${location} has other files, such as ${names[0]}: use an empty folder`)
+  const other = names.find((name) => !ignoredNames.test(name))
+  if (isBackup || other === undefined) return
+  throw new FolderError(`${location} has other files, such as ${other}: use an empty folder`)
 }
 
-/**
- * Returns how long to wait for a sign of another agent. A running agent whose bucket is reachable
- * uploads at least once in this time.
- */
-const livenessWaitMs = (uploadIntervalMs: number): number => 2 * uploadIntervalMs + 2000
+/** Waits for `waitMs`, and throws FolderError if another agent writes to the store meanwhile. */
+async function checkIsNotGrowing(store: Store, waitMs: number, deps: WaitDeps): Promise<void> {
+  const readEnd = async (): Promise<string> => {
+    const last = (await store.list()).findLast(({ name }) => fileKindOf(name) === 'changes')
+    return `${last?.name} ${last?.size}`
+  }
+  const end = await readEnd()
+  const reason = 'the last follower did not say that it has stopped'
+  deps.log(`${reason}: looks for ${Math.ceil(waitMs / 1000)} s whether it still writes`)
+  await pause(deps, waitMs, { signal: deps.signal })
+  if ((await readEnd()) === end) return
+  throw new FolderError(`${store.name} is written by another follower already`)
+}
 
 /**
  * Opens a backup in a bucket for writing. An agent that stops normally writes an end marker object.
@@ -93,15 +117,12 @@ export async function lockBucket(
     store.name,
     (await store.list()).map((file) => file.name),
   )
-  const nextPart = await store.nextPartName()
-  if (nextPart !== undefined) {
-    const waitMs = livenessWaitMs(uploadOptions.intervalMs)
-    const reason = 'the last follower did not say that it has stopped'
-    uploadOptions.log(`${reason}: looks for ${Math.ceil(waitMs / 1000)} s whether it still writes`)
-    await pause(uploadOptions, waitMs, { signal: uploadOptions.signal })
-    if ((await store.nextPartName()) !== nextPart) {
-      throw new FolderError(`${store.name} is written by another follower already`)
-    }
+  const openSegment = await store.findOpenSegment()
+  if (openSegment !== undefined) {
+    const start = await readSegmentStart(store, openSegment.name)
+    const intervalMs = start?.header.uploadIntervalMs ?? uploadOptions.intervalMs
+    // A running agent whose bucket is reachable uploads at least once in this time.
+    await checkIsNotGrowing(store, 2 * intervalMs + 2000, uploadOptions)
   }
   await store.cleanUp()
   return { store, unlock: () => store.close() }

@@ -1,19 +1,22 @@
 // This module reads the state of a backup at one revision, called a moment. A moment consists of
 // the newest snapshot before the revision and the segments (files of changes) since then. A
 // snapshot at or after the revision also works, unless it has been compacted past the revision.
-//
-// A history is the life of a cluster between two restores, and a run is a sequence of its
-// segments with no revisions missing.
-import type { FileHandle, Files } from '../../platform/files.js'
+import type { FileHandle } from '../../platform/files.js'
+import { SnapshotError } from '../snapshot/errors.js'
 import type { RecordBlock } from '../snapshot/key-bucket.js'
 import { openRecords, type Records } from '../snapshot/records.js'
-import { type Chain, decodeSample, type Run, type Segment } from './chain.js'
+import type { Chain } from './chain.js'
 import { frameKind, readFrameChunks } from './frames.js'
+import { findDigestDamage } from './inventory.js'
 import { type KeyIndex, openIndex } from './key-index.js'
 import { decodeLeasesInto } from './leases.js'
+import { type Coverage, isRestorable } from './ranges.js'
 import { readChangeBlocks } from './records.js'
+import type { Segment } from './runs.js'
+import { decodeSample } from './samples.js'
 import type { SnapshotInfo } from './segment-header.js'
 import type { Store } from './store.js'
+import type { Position } from './timeline.js'
 
 /** The files needed to read one revision. */
 export interface Moment {
@@ -23,75 +26,64 @@ export interface Moment {
   readonly segments: readonly Segment[]
 }
 
-/** Returns the last complete revision of a run, or 0 if it has no segments. */
-export const lastRevisionOf = ({ segments }: Run): number => segments.at(-1)?.lastRevision ?? 0
-
 /**
- * Returns the moment for a revision of a history, or undefined if the backup does not contain it.
+ * Returns the moment for a position, or undefined if it is not restorable. Users and roles come
+ * from the snapshot and change without a new revision, so with `time`, a snapshot that was taken by
+ * then is preferred.
  */
 export function momentAt(
-  { runs }: Pick<Chain, 'runs'>,
-  { history, revision }: { history: string; revision: number },
+  { histories }: Pick<Chain, 'histories'>,
+  { history, revision, time = Number.POSITIVE_INFINITY }: Position & { time?: number | undefined },
 ): Moment | undefined {
-  let moment: Moment | undefined
-  for (const run of runs) {
-    if (run.segments[0]?.header.history !== history) continue
-    for (const snapshot of run.snapshots) {
-      const isAtOrAfter = snapshot.revision >= revision
-      const coversRevision = isAtOrAfter
-        ? snapshot.compactRevision <= revision
-        : revision <= lastRevisionOf(run)
-      // Use a snapshot at or after the revision only if no earlier snapshot covers it.
-      if (!coversRevision || (isAtOrAfter && moment !== undefined)) continue
-      moment = momentFrom(run, snapshot, revision)
-    }
-  }
-  return moment
+  const { coverages = [] } = histories.find(({ id }) => id === history) ?? {}
+  const usable = coverages.filter(({ from, to }) => from <= revision && revision <= to)
+  const earlier = usable.filter(({ snapshot }) => snapshot.revision <= revision)
+  const coverage =
+    earlier.findLast(({ snapshot }) => snapshot.time <= time) ?? earlier.at(-1) ?? usable[0]
+  return coverage && momentFrom(coverage, revision)
 }
 
-/** An inclusive range of revisions. */
-export interface RevisionRange {
-  readonly from: number
-  readonly to: number
+/** Returns the moment at the end of the backup, or undefined if that is not restorable. */
+export function newestMoment(chain: Pick<Chain, 'histories'>): Moment | undefined {
+  const history = chain.histories.at(-1)
+  const end = history?.ranges.at(-1)
+  return history && isRestorable(end)
+    ? momentAt(chain, { history: history.id, revision: end.to })
+    : undefined
 }
 
-/**
- * Returns the revision ranges of a history that the backup contains. The revisions between them are
- * lost.
- */
-export function coveredRevisionRanges(
-  { runs }: Pick<Chain, 'runs'>,
-  history: string,
-): RevisionRange[] {
-  const covered: RevisionRange[] = []
-  for (const run of runs) {
-    const { snapshots, segments } = run
-    if (snapshots.length === 0 || segments[0]?.header.history !== history) continue
-    const from = Math.min(...snapshots.map(({ compactRevision }) => Math.max(compactRevision, 1)))
-    const to = Math.max(lastRevisionOf(run), ...snapshots.map(({ revision }) => revision))
-    const previous = covered.at(-1)
-    if (previous === undefined || from > previous.to + 1) covered.push({ from, to })
-    else covered.splice(-1, 1, { from: Math.min(from, previous.from), to })
-  }
-  return covered
-}
-
-/**
- * Returns the moment for `revision` based on the given snapshot, which must contain the revision or
- * precede it.
- */
-export function momentFrom({ segments }: Run, snapshot: SnapshotInfo, revision: number): Moment {
+/** Returns the moment for `revision`, which must lie within `coverage`. */
+export function momentFrom({ snapshot, segments }: Coverage, revision: number): Moment {
   const needed = segments.filter(({ header, lastRevision }) => {
     return lastRevision > snapshot.revision && header.after < revision
   })
   return { revision, snapshot, segments: needed }
 }
 
-/** Opens the records of a moment. Throws SnapshotError or CorruptionError if a file is damaged. */
-export async function openMomentRecords(store: Store, moment: Moment): Promise<Records> {
+/** Returns the names of the files that a moment consists of. */
+export const filesOf = ({ snapshot, segments }: Moment): string[] => [
+  snapshot.file,
+  ...segments.map(({ name }) => name),
+]
+
+/**
+ * Opens the records of a moment. Every read is checked: frames and indexed records by their CRCs,
+ * and everything else in the snapshot by its digest, unless `isVerified` says that the caller has
+ * checked that. Throws SnapshotError or CorruptionError if a file is damaged.
+ */
+export async function openMomentRecords(
+  store: Store,
+  moment: Moment,
+  { isVerified = false }: { isVerified?: boolean } = {},
+): Promise<Records> {
   const { snapshot, segments, revision } = moment
-  const snapshotFiles: Pick<Files, 'open'> = { open: () => store.open(snapshot.file) }
-  const records = await openRecords(`${store.name}/${snapshot.file}`, { files: snapshotFiles })
+  const files = { open: () => store.open(snapshot.file) }
+  const records = await openRecords(`${store.name}/${snapshot.file}`, { files })
+  let digestCheck = isVerified ? Promise.resolve() : undefined
+  const checkDigestOnce = (): Promise<void> => {
+    digestCheck ??= checkDigest(store, snapshot.file)
+    return digestCheck
+  }
   const locations = assignBaseOffsets(snapshot.size, segments)
   const handles = new Map<string, Promise<FileHandle>>()
   const openCached = (name: string): Promise<FileHandle> => {
@@ -123,9 +115,10 @@ export async function openMomentRecords(store: Store, moment: Moment): Promise<R
   return {
     file: records.file,
     sizeBytes: records.sizeBytes + segments.reduce((sum, { validSize }) => sum + validSize, 0),
-    compactRevision: records.compactRevision,
+    compactRevision: snapshot.compactRevision,
     lastRevision: revision,
     async *blocks() {
+      await checkDigestOnce()
       yield* records.blocks()
       yield* readBlocks(locations)
     },
@@ -153,11 +146,18 @@ export async function openMomentRecords(store: Store, moment: Moment): Promise<R
       const handle = await openCached(location.segment.name)
       return bytes.subarray(0, await handle.read(bytes, offset - location.baseOffset))
     },
-    leaseTtls: async () =>
-      new Map([...(await records.leaseTtls()), ...(await readLeaseTtls(store, segments))]),
+    async leaseTtls() {
+      await checkDigestOnce()
+      return new Map([...(await records.leaseTtls()), ...(await readLeaseTtls(store, segments))])
+    },
     close,
     [Symbol.asyncDispose]: close,
   }
+}
+
+async function checkDigest(store: Store, name: string): Promise<void> {
+  const [damage] = await findDigestDamage(store, name)
+  if (damage !== undefined) throw new SnapshotError(`${store.name}/${damage}`)
 }
 
 interface SegmentLocation {

@@ -1,5 +1,5 @@
 // `ObjectReader` is a read-only file handle for a backup file that is stored as one or more S3
-// objects. It reads ahead and caches a few chunks.
+// objects, or as copies of them in a folder. It reads ahead and caches a few chunks.
 
 import type { FileHandle } from '../../platform/files.js'
 import type { Bucket } from '../s3/bucket.js'
@@ -25,14 +25,14 @@ interface Chunk {
  * file's objects again, because they change when the backup agent merges them.
  */
 export class ObjectReader implements FileHandle {
-  readonly #bucket: Bucket
+  readonly #bucket: Pick<Bucket, 'read'>
   readonly #reload: () => Promise<BucketFile>
   #file: BucketFile
   /** The cached chunks, most recently fetched first. */
   #chunks: Chunk[] = []
   #readAheadBytes = minReadAheadBytes
 
-  constructor(bucket: Bucket, file: BucketFile, reload: () => Promise<BucketFile>) {
+  constructor(bucket: Pick<Bucket, 'read'>, file: BucketFile, reload: () => Promise<BucketFile>) {
     this.#bucket = bucket
     this.#file = file
     this.#reload = reload

@@ -1,35 +1,88 @@
-// This module selects the files that a backup no longer needs for its retention period: the oldest
-// snapshots, each with the changes up to the next snapshot. The newest snapshot is always kept. The
-// snapshot that was last verified against the cluster is kept too, along with everything after it.
-import type { Chain } from './chain.js'
-import { fileKindOf, indexedFileName } from './file-names.js'
-import type { StoredFile } from './store.js'
-import type { Verification } from './verification-record.js'
+// This module selects and removes the files that a backup no longer needs for its retention period.
+// The backup will begin with the newest snapshot that is older than that period, so that snapshot
+// is verified first. If it is damaged, the one before it takes its place.
+import { type Chain, verifyFiles } from './chain.js'
+import { fileKindOf, indexedFileName, type StoredFile } from './file-names.js'
+import { type Coverage, type History, segmentsOf } from './ranges.js'
+import { findExpiredSnapshots, type Retention } from './retention.js'
+import type { SnapshotInfo } from './segment-header.js'
+import type { Store } from './store.js'
+
+export interface PrunePlan {
+  /** The files to remove, oldest first. */
+  readonly files: readonly StoredFile[]
+  /** Sentences that say why the oldest remaining files are kept. */
+  readonly reasons: readonly string[]
+}
+
+export async function planPrune(
+  store: Store,
+  chain: Chain,
+  retention: Retention,
+): Promise<PrunePlan> {
+  const reasons: string[] = []
+  for (const snapshot of findExpiredSnapshots(chain, retention).toReversed()) {
+    const { file } = snapshot
+    const files = filesBefore(chain, snapshot)
+    // Reading a whole snapshot is not worth it if nothing will be removed.
+    const names = files?.length ? [file] : []
+    const { inventory } = await verifyFiles(store, chain, { names })
+    const [damage] = inventory.snapshotDamage.get(file) ?? []
+    if (files !== undefined && damage === undefined) {
+      const reason = `keeps ${file} and all later files: the retention period begins after it`
+      return { files, reasons: [...reasons, reason] }
+    }
+    const problem = damage ?? `${file} or the changes after it cannot be read`
+    reasons.push(`keeps the files before ${file}, because ${problem}`)
+  }
+  return { files: [], reasons: [...reasons, explainNoExpiredSnapshot(chain, retention)] }
+}
+
+function explainNoExpiredSnapshot({ histories }: Chain, { keepForMs, now }: Retention): string {
+  const reason = 'keeps all files: no intact snapshot is older than the retention period'
+  const looksOld = histories
+    .flatMap(({ coverages }) => coverages)
+    .some(({ snapshot }) => snapshot.time < now - keepForMs)
+  return looksOld ? `${reason}, not counting clock jumps and pauses of more than a day` : reason
+}
 
 /**
- * Returns the files that can be deleted while every point since `time` (milliseconds since the Unix
- * epoch) stays readable.
+ * Returns the files that only states before `snapshot` need. Returns undefined if the snapshot is
+ * lost, or if an older one reaches a revision that it does not.
  */
-export function prunableFiles(
-  { runs, storedFiles }: Chain,
-  { time, verification }: { time: number; verification: Verification | undefined },
-): StoredFile[] {
-  const snapshots = runs.flatMap((run) => run.snapshots.map((snapshot) => ({ run, snapshot })))
-  const verifiedIndex = snapshots.findIndex(
-    ({ snapshot }) => snapshot.file === verification?.snapshot,
+function filesBefore(chain: Chain, snapshot: SnapshotInfo): StoredFile[] | undefined {
+  const isOwn = (coverage: Coverage): boolean => coverage.snapshot.file === snapshot.file
+  const history = chain.histories.find(({ coverages }) => coverages.some(isOwn))
+  if (history === undefined) return undefined
+  const index = history.coverages.findIndex(isOwn)
+  const [older, kept] = [history.coverages.slice(0, index), history.coverages.slice(index)]
+  if (older.some(({ to }) => to > (kept[0]?.to ?? 0))) return undefined
+  const firstSegment = firstNeededSegment(history, kept)
+  return chain.storedFiles.filter(
+    ({ name }) => name < (isSnapshot(name) ? snapshot.file : firstSegment),
   )
-  const neededIndex = snapshots.findLastIndex(({ snapshot }) => snapshot.time <= time)
-  const oldestKept =
-    snapshots[verifiedIndex < 0 ? neededIndex : Math.min(verifiedIndex, neededIndex)]
-  if (oldestKept === undefined) return []
-  const { run, snapshot } = oldestKept
-  // Keep the segment whose header names the snapshot, because that is what marks the snapshot as
-  // complete.
-  const firstKeptSegment = run.segments.find(({ header, lastRevision }) => {
-    return lastRevision > snapshot.revision || header.snapshot?.file === snapshot.file
-  })
-  return storedFiles.filter(({ name }) => {
-    const isSnapshotOrItsIndex = fileKindOf(indexedFileName(name)) === 'db'
-    return name < (isSnapshotOrItsIndex ? snapshot.file : (firstKeptSegment?.name ?? ''))
-  })
+}
+
+/** A segment is needed if it has changes after a snapshot, or if its header names the snapshot. */
+function firstNeededSegment({ runs }: History, kept: readonly Coverage[]): string {
+  const segment = segmentsOf(runs).find(({ header, lastRevision, lossAfter }) =>
+    kept.some(
+      ({ snapshot }) =>
+        Math.max(lastRevision, lossAfter?.lastRevision ?? 0) > snapshot.revision ||
+        header.snapshot?.file === snapshot.file,
+    ),
+  )
+  return segment?.name ?? ''
+}
+
+const isSnapshot = (name: string): boolean => fileKindOf(indexedFileName(name)) === 'db'
+
+/**
+ * Removes the snapshots first and then the segments, each oldest first. What remains after an
+ * interruption is then an intact backup, in which no snapshot lacks its changes.
+ */
+export async function removePrunedFiles(store: Store, { files }: PrunePlan): Promise<void> {
+  const names = files.map(({ name }) => name)
+  const segments = names.filter((name) => !isSnapshot(name))
+  for (const name of [...names.filter(isSnapshot), ...segments]) await store.remove(name)
 }

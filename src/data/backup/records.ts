@@ -16,7 +16,6 @@ import {
 } from '../../storage/schema.js'
 import type { RecordBlock } from '../snapshot/key-bucket.js'
 import { type Frame, type FrameChunk, frameKind, readFrameChunks } from './frames.js'
-import type { RevisionSample } from './segment-header.js'
 import type { Store } from './store.js'
 
 const sizeFieldBytes = 4
@@ -131,20 +130,17 @@ export function changeAt(block: RecordBlock, index: number): Change {
   return { revision: revisionAt(block, index), isDeletion, pair }
 }
 
-/** An offset in a segment at which reading can start, with a summary of everything before it. */
+/** An offset in a segment at which reading can start. */
 export interface SeekPoint {
   readonly position: number
-  /** The last complete revision before this point. */
+  /** The last complete revision before this point, or 0 if the segment has none there. */
   readonly lastRevision: number
-  /** The time of the newest frame before this point. */
-  readonly time: number
-  readonly sample: RevisionSample | undefined
 }
 
 interface SegmentRef {
   readonly name: string
   readonly validSize: number
-  readonly scan?: { readonly seekPoints: readonly SeekPoint[] }
+  readonly scan?: { readonly seekPoints: readonly SeekPoint[] } | undefined
 }
 
 /**

@@ -28,6 +28,14 @@ export interface SegmentHeader {
    * restored from a snapshot.
    */
   readonly appliedIndexOffset?: number
+  /** The number of the history, counted from 1. The first releases did not record it. */
+  readonly historyNumber?: number
+  /** The highest revision of all earlier histories, including pruned ones. */
+  readonly earlierRevision?: number
+  /** The amount by which the agent's clock was set just before this segment was started. */
+  readonly clockJumpMs?: number
+  /** The agent's interval between uploads, if it writes to a bucket. */
+  readonly uploadIntervalMs?: number
 }
 
 /** The part of a segment that is valid. Any bytes beyond it are ignored. */
@@ -40,6 +48,11 @@ export interface SegmentExtent {
    * between are lost: they were compacted while no backup agent was watching.
    */
   readonly lastRevision: number
+  /**
+   * It is set if the data after the valid bytes is damaged, and is the highest revision that the
+   * data is known to have had.
+   */
+  readonly lostRevision?: number
 }
 
 /** Describes a completed snapshot file of the backup. */
@@ -93,6 +106,10 @@ interface StoredSegmentHeader {
   readonly heard?: StoredRevisionSample | undefined
   readonly snapshot?: StoredSnapshotInfo | undefined
   readonly previous?: StoredPreviousSegment | undefined
+  readonly historyNumber?: number | undefined
+  readonly earlierRevision?: number | undefined
+  readonly clockJumpMs?: number | undefined
+  readonly uploadIntervalMs?: number | undefined
 }
 
 /** Persisted format: the field `heard` of StoredSegmentHeader. */
@@ -123,6 +140,7 @@ interface StoredPreviousSegment {
   readonly file: string
   readonly size: number
   readonly last: number
+  readonly lost?: number | undefined
 }
 
 export const encodeSegmentHeader = (header: SegmentHeader): Buffer =>
@@ -149,7 +167,16 @@ function toStored(header: SegmentHeader): StoredSegmentHeader {
       compacted: snapshot.compactRevision,
       auth: { isEnabled: snapshot.auth.isEnabled, revision: snapshot.auth.revision },
     },
-    previous: previous && { file: previous.file, size: previous.size, last: previous.lastRevision },
+    previous: previous && {
+      file: previous.file,
+      size: previous.size,
+      last: previous.lastRevision,
+      lost: previous.lostRevision,
+    },
+    historyNumber: header.historyNumber,
+    earlierRevision: header.earlierRevision,
+    clockJumpMs: header.clockJumpMs,
+    uploadIntervalMs: header.uploadIntervalMs,
   }
 }
 
@@ -175,8 +202,15 @@ function fromStored(stored: StoredSegmentHeader): SegmentHeader {
       auth: { isEnabled: snapshot.auth.isEnabled, revision: snapshot.auth.revision },
     }
   }
-  if (previous)
-    header.previous = { file: previous.file, size: previous.size, lastRevision: previous.last }
+  if (previous) {
+    const extent = { file: previous.file, size: previous.size, lastRevision: previous.last }
+    const { lost } = previous
+    header.previous = lost === undefined ? extent : { ...extent, lostRevision: lost }
+  }
+  if (stored.historyNumber !== undefined) header.historyNumber = stored.historyNumber
+  if (stored.earlierRevision !== undefined) header.earlierRevision = stored.earlierRevision
+  if (stored.clockJumpMs !== undefined) header.clockJumpMs = stored.clockJumpMs
+  if (stored.uploadIntervalMs !== undefined) header.uploadIntervalMs = stored.uploadIntervalMs
   return header
 }
 

@@ -1,71 +1,80 @@
-// This module derives the status of a backup from its files: how current it is, which revisions it
-// lacks, and how much space it uses.
-
-import { type Chain, lastSegment, readChain } from './chain.js'
-import { coveredRevisionRanges, type RevisionRange } from './moment.js'
+// This module summarizes the chain of a backup, and decides whether the backup is healthy.
+import { type Chain, lastSegment } from './chain.js'
+import { type BackupRange, formatRevisions, isRestorable, segmentsOf } from './ranges.js'
 import type { RevisionSample, SnapshotInfo } from './segment-header.js'
-import type { Store } from './store.js'
-import { readVerification, type Verification } from './verification-record.js'
+import { maxClockSkewMs } from './timeline.js'
+import type { Verification } from './verification-record.js'
 
 export interface BackupStatus {
+  readonly chain: Chain
   readonly cluster: string
   /** The last revision in the backup. */
   readonly revision: number
-  /**
-   * The time and revision of the newest poll of the cluster that the backup has caught up with, or
-   * undefined if there is none.
-   */
+  /** The newest poll of the cluster that the backup has caught up with, if there is one. */
   readonly reachedSample: RevisionSample | undefined
   /** The number of revisions by which the cluster was ahead when it was last polled. */
   readonly lagRevisions: number
+  /** The intact snapshots, oldest first. */
   readonly snapshots: readonly SnapshotInfo[]
-  /**
-   * The revision ranges that are lost. Only the newest history is considered. A history is one
-   * unbroken sequence of revisions, and a new one starts whenever the cluster is restored or
-   * replaced.
-   */
-  readonly gaps: readonly RevisionRange[]
-  readonly historyCount: number
-  readonly fileCount: number
+  /** The lost ranges between the restorable ranges of the newest history. */
+  readonly gaps: readonly BackupRange[]
   readonly sizeBytes: number
-  /**
-   * The last successful comparison of the backup with its cluster, or undefined if there has been
-   * none.
-   */
+  /** The last successful comparison of the backup with its cluster, if there has been one. */
   readonly verification: Verification | undefined
+  /** Why the backup does not protect the cluster's present state, or undefined if it does. */
+  readonly failure: string | undefined
+  /** Descriptions of missing and damaged files, and of the failure. */
   readonly problems: readonly string[]
 }
 
-/** Returns the status, or undefined if the store contains no backup yet. */
-export async function readBackupStatus(store: Store): Promise<BackupStatus | undefined> {
-  const chain = await readChain(store)
+/** Returns the status at the time `now`, or undefined if the backup has no readable segment. */
+export function summarizeChain(
+  chain: Chain,
+  { now, verification }: { now: number; verification: Verification | undefined },
+): BackupStatus | undefined {
   const segment = lastSegment(chain)
   if (segment === undefined) return undefined
-  const { history, clusterId } = segment.header
-  const { lastRevision: revision, scan } = segment
-  const histories = new Set(chain.runs.map((run) => run.segments[0]?.header.history))
+  const { lastRevision: revision, lastSample } = segment
+  const { ranges = [] } = chain.histories.at(-1) ?? {}
   return {
-    cluster: clusterId,
+    chain,
+    cluster: segment.header.clusterId,
     revision,
-    reachedSample: scan?.reachedSample,
-    gaps: findRevisionGaps(chain, history),
-    lagRevisions: Math.max(0, (scan?.sample?.revision ?? 0) - revision),
+    reachedSample: findReachedSample(chain),
+    lagRevisions: Math.max(0, (lastSample?.revision ?? 0) - revision),
     snapshots: chain.runs.flatMap(({ snapshots }) => snapshots),
-    historyCount: histories.size,
-    fileCount: chain.storedFiles.length,
+    gaps: ranges.slice(1, -1).filter((range) => !isRestorable(range)),
     sizeBytes: chain.storedFiles.reduce((sum, { size }) => sum + size, 0),
-    verification: await readVerification(store),
-    problems: chain.problems,
+    verification,
+    failure: findFailure(chain, now),
+    problems: findAllProblems(chain, now),
   }
 }
 
-/**
- * Returns the revision ranges of a history that are missing between the ranges that the backup
- * contains.
- */
-export function findRevisionGaps(chain: Chain, history: string): RevisionRange[] {
-  const covered = coveredRevisionRanges(chain, history)
-  return covered
-    .slice(1)
-    .map(({ from }, index) => ({ from: (covered[index]?.to ?? 0) + 1, to: from - 1 }))
+function findReachedSample({ histories }: Chain): RevisionSample | undefined {
+  const segments = segmentsOf(histories.at(-1)?.runs ?? [])
+  const lastRevision = segments.at(-1)?.lastRevision ?? 0
+  const isReached = ({ revision }: RevisionSample): boolean => revision <= lastRevision
+  for (const { scan, header } of segments.toReversed()) {
+    const sample = [header.sample ?? [], scan?.samples ?? []].flat().findLast(isReached)
+    if (sample !== undefined) return sample
+  }
+  return undefined
+}
+
+/** Returns why the newest state cannot be restored or cannot be trusted to be current. */
+function findFailure(chain: Chain, now: number): string | undefined {
+  const end = chain.histories.at(-1)?.ranges.at(-1)
+  if (end === undefined) return 'nothing can be restored: no file of changes can be read'
+  if (!isRestorable(end)) return `${formatRevisions(end)} cannot be restored: ${end.cause}`
+  if (end.toTime - now <= maxClockSkewMs) return undefined
+  const time = new Date(end.toTime).toISOString()
+  return `the newest time in the backup, ${time}, is in the future: a clock is wrong`
+}
+
+/** Returns the chain's problems, and its failure unless one of them already explains that. */
+export function findAllProblems(chain: Chain, now: number): string[] {
+  const failure = findFailure(chain, now)
+  const isExplained = failure === undefined || chain.problems.some((one) => failure.endsWith(one))
+  return isExplained ? [...chain.problems] : [...chain.problems, failure]
 }

@@ -6,17 +6,9 @@
 // segment (a file of changes); see `readChain`.
 import path from 'node:path'
 import type { FileHandle, Files } from '../../platform/files.js'
-
-export interface StoredFile {
-  readonly name: string
-  readonly size: number
-  /**
-   * The name of a missing object in the middle of the file. In a bucket, a file consists of several
-   * objects. This field is set if the object that should follow the first `size` bytes is missing
-   * although later ones exist.
-   */
-  readonly missingPartName?: string
-}
+import { type BucketFile, groupObjectsByFile } from './bucket-layout.js'
+import type { StoredFile } from './file-names.js'
+import { ObjectReader } from './object-reader.js'
 
 /** A file that is being written and can only be appended to. */
 export interface AppendOnlyFile {
@@ -38,8 +30,11 @@ export interface AppendOnlyFile {
 export interface Store {
   /** The store's location, as shown in messages. */
   readonly name: string
-  /** Whether appended bytes soon become durable without a call to `sync`. */
-  readonly syncsAutomatically?: boolean
+  /**
+   * The time after which appended bytes become durable without a call to `sync`. It is undefined if
+   * they do not, as in a folder.
+   */
+  readonly uploadIntervalMs?: number | undefined
   /** Lists the files, sorted bytewise by name. */
   list(): Promise<readonly StoredFile[]>
   /** Opens a file for reading. */
@@ -60,26 +55,89 @@ export class SecondWriterError extends Error {
   }
 }
 
+/**
+ * Thrown when a backup location must not be written to, because it is in use, was removed or
+ * contains unrelated files.
+ */
+export class FolderError extends Error {
+  override readonly name = 'FolderError'
+}
+
+/** Returns whether the disk could not read a file, which counts as damage to that file. */
+export const isUnreadableError = (error: unknown): boolean =>
+  error instanceof Error && 'code' in error && error.code === 'EIO'
+
+/** Returns a store whose reads fail once `signal` is aborted, so that a long check ends soon. */
+export function abortableStore(store: Store, signal: AbortSignal): Store {
+  return {
+    name: store.name,
+    list: () => store.list(),
+    create: (name) => store.create(name),
+    remove: (name) => store.remove(name),
+    async open(name) {
+      const handle = await store.open(name)
+      return {
+        async read(buffer, position) {
+          signal.throwIfAborted()
+          return handle.read(buffer, position)
+        },
+        size: () => handle.size(),
+        write: (buffers, position) => handle.write(buffers, position),
+        truncate: (length) => handle.truncate(length),
+        sync: () => handle.sync(),
+        close: () => handle.close(),
+        [Symbol.asyncDispose]: () => handle.close(),
+      }
+    },
+  }
+}
+
+/**
+ * Returns the store for a folder. The folder may be a copy of a bucket, in which a segment consists
+ * of several parts (see `groupObjectsByFile`).
+ */
 export function createFolderStore(folder: string, files: Files): Store {
   const pathOf = (name: string): string => path.join(folder, name)
+  let lastListing: Map<string, BucketFile> | undefined
+  async function list(): Promise<BucketFile[]> {
+    const entries: StoredFile[] = []
+    for (const name of await files.list(folder)) {
+      const stat = await files.stat(pathOf(name))
+      // Another process may have pruned the file since it was listed.
+      if (stat?.isFile) entries.push({ name, size: stat.size })
+    }
+    const listing = groupObjectsByFile(entries, '')
+    lastListing = new Map(listing.map((file) => [file.name, file]))
+    return listing
+  }
+  /** Returns the file if it has parts. Only a copy creates parts, so an old listing will do. */
+  async function findWithParts(name: string): Promise<BucketFile | undefined> {
+    if (lastListing === undefined) await list()
+    const file = lastListing?.get(name)
+    return file?.objects.some(({ offset }) => offset > 0) ? file : undefined
+  }
+  async function read(name: string, from: number, to: number): Promise<Buffer> {
+    await using handle = await files.open(pathOf(name), 'read')
+    const bytes = Buffer.allocUnsafe(to - from)
+    return bytes.subarray(0, await handle.read(bytes, from))
+  }
   return {
     name: folder,
-    async list() {
-      const storedFiles: StoredFile[] = []
-      for (const name of await files.list(folder)) {
-        const stat = await files.stat(pathOf(name))
-        // Another process may have pruned the file since it was listed.
-        if (stat?.isFile) storedFiles.push({ name, size: stat.size })
-      }
-      return storedFiles
+    list,
+    async open(name) {
+      const file = await findWithParts(name)
+      if (file === undefined) return files.open(pathOf(name), 'read')
+      return new ObjectReader({ read }, file, async () => file)
     },
-    open: (name) => files.open(pathOf(name), 'read'),
     async create(name) {
       return new LocalAppendOnlyFile(name, await files.open(pathOf(name), 'create'), () =>
         files.syncDir(folder),
       )
     },
     async remove(name) {
+      const { objects = [] } = (await findWithParts(name)) ?? {}
+      // Remove the last part first, because later parts without earlier ones look like damage.
+      for (const { objectName } of objects.toReversed()) await files.remove(pathOf(objectName))
       await files.remove(pathOf(name))
     },
   }

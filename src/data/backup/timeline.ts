@@ -8,111 +8,199 @@
 //     requested time   result
 //     14:00:01.5       one of 1700 to 1702, chosen by which changes had arrived by then
 //     14:05            unknown: the revision changed while no agent was running
-
-import { type Chain, decodeSample, type Segment } from './chain.js'
+//
+// The agent's clock may have been set, so the samples are in order of revision but not always in
+// order of time. A sample just before the requested time decides. Only if there is none, equal
+// revisions on both sides of a pause do, and only if no other sample contradicts those two times.
+import { type Chain, verifyFiles } from './chain.js'
 import { frameKind, readFrameChunks } from './frames.js'
-import { isChangesFrame, lastRevisionIn } from './records.js'
-import type { RevisionSample } from './segment-header.js'
+import { type History, segmentsOf } from './ranges.js'
+import { lastRevisionIn } from './records.js'
+import { endTimeOf, type Segment } from './runs.js'
 import type { Store } from './store.js'
 
-/**
- * The longest gap between samples that still allows a time to be mapped to a revision. It applies
- * to a time between two samples with different revisions, and to the distance from the last sample
- * to a later time.
- */
-const maxSampleGapMs = 10_000
+/** A sample stands for the times up to this much later. It allows for one slow poll. */
+export const maxSampleAgeMs = 2000
+/** The clocks of the agent and of a reader on another machine may differ by this much. */
+export const maxClockSkewMs = 60_000
 
-/**
- * The revision at a time, or the reason why it is not known. For a time outside the backup, the
- * result has the time at which the backup starts or ends.
- */
+/** A state of the cluster. `history` is the ID of its history. */
+export interface Position {
+  readonly history: string
+  readonly revision: number
+}
+
+export interface TimedPosition extends Position {
+  readonly time: number
+}
+
+/** The revision at a time, or the reason why it is not known. */
 export type TimeLookup =
-  | { readonly kind: 'found'; readonly history: string; readonly revision: number }
-  /** The revision changed between these two samples while no backup agent was running. */
-  | { readonly kind: 'unknown'; readonly before: RevisionSample; readonly after: RevisionSample }
+  | ({ readonly kind: 'found' } & Position)
+  /** The clock showed the time more than once, in these different states. */
+  | { readonly kind: 'ambiguous'; readonly positions: readonly Position[] }
+  /** The time lies between two samples, and the state in between is not known. */
+  | {
+      readonly kind: 'unknown'
+      readonly reason: 'notRunning' | 'clockJump' | 'lostFile'
+      readonly before: TimedPosition
+      readonly after: TimedPosition
+    }
   | { readonly kind: 'tooEarly'; readonly firstTime: number }
-  | { readonly kind: 'tooLate'; readonly last: number }
+  | { readonly kind: 'tooLate'; readonly last: TimedPosition }
+
+/** A sample with its location. */
+interface Observation extends TimedPosition {
+  readonly segmentIndex: number
+  /** The file offset from which the changes that arrived after the sample can be read. */
+  readonly offset: number
+  /** What happened between the previous observation and this one. */
+  readonly interruption: 'clockJump' | 'lostFile' | undefined
+}
 
 /**
- * Returns the revision that the cluster had at `time` (milliseconds since the Unix epoch), or the
- * reason why it is not known.
+ * Returns the revision that the cluster had when the agent's clock showed `time`, or the reason why
+ * it is not known. Both `time` and `now` are milliseconds since the Unix epoch.
  */
 export async function revisionAtTime(
   store: Store,
   chain: Chain,
-  time: number,
+  { time, now }: { time: number; now: number },
 ): Promise<TimeLookup> {
-  const segments = chain.runs.flatMap((run) => run.segments)
-  // Use the last match, because times occur twice if the clock was set back.
-  const index = segments.findLastIndex((segment) => segment.time <= time)
-  const segment = segments[index]
-  if (segment === undefined) return { kind: 'tooEarly', firstTime: segments[0]?.time ?? time }
-  const { history } = segment.header
-  const nearest = await findNearestSamples(store, segment, time)
-  let { after } = nearest
-  for (const next of segments.slice(index + 1)) {
-    if (after !== undefined || next.header.history !== history) break
-    after = (await findNearestSamples(store, next, time)).after
+  const names = segmentsOf(chain.runs)
+    .filter((segment) => mayContain(segment, time))
+    .map(({ name }) => name)
+  const segments = segmentsOf((await verifyFiles(store, chain, { names })).runs)
+  const observations = observationsIn(segments)
+  const positions = new Map<string, Position>()
+  for (const [index, sample] of observations.entries()) {
+    const next = observations[index + 1]
+    const isSuperseded = next !== undefined && next.time >= sample.time && next.time <= time
+    if (sample.time > time || time - sample.time > maxSampleAgeMs || isSuperseded) continue
+    const revision = await revisionAfterSample(store, segments, { sample, next, time })
+    positions.set(`${sample.history} ${revision}`, { history: sample.history, revision })
   }
-  const {
-    before = { time: segment.time, revision: segment.header.after, compactRevision: -1 },
-    arrivedRevision,
-  } = nearest
-  if (after === undefined) {
-    if (time - before.time > maxSampleGapMs) return { kind: 'tooLate', last: before.time }
-    return { kind: 'found', history, revision: Math.max(arrivedRevision, before.revision) }
-  }
-  if (after.revision !== before.revision && after.time - before.time > maxSampleGapMs) {
-    return { kind: 'unknown', before, after }
-  }
-  const revision = Math.min(Math.max(arrivedRevision, before.revision), after.revision)
-  return { kind: 'found', history, revision }
+  const [position, other] = positions.values()
+  if (position === undefined) return lookUpBetweenSamples(observations, { time, now })
+  return other === undefined
+    ? { kind: 'found', ...position }
+    : { kind: 'ambiguous', positions: [...positions.values()] }
 }
 
-interface NearestSamples {
-  before: RevisionSample | undefined
-  after: RevisionSample | undefined
-  /** The last revision that had arrived by the requested time. */
-  arrivedRevision: number
+/** Returns whether the samples around `time` may be inside the segment. */
+function mayContain(segment: Segment, time: number): boolean {
+  const [start, end] = [segment.time, endTimeOf(segment)]
+  // If the clock was set back within the segment, its first and last time are no bounds.
+  if (start - end > maxSampleAgeMs) return true
+  const times = [start, end, segment.header.sample?.time ?? start]
+  return Math.min(...times) <= time && time <= Math.max(...times) + maxSampleAgeMs
 }
 
-async function findNearestSamples(
-  store: Store,
-  { name, header, validSize, scan }: Segment,
-  time: number,
-): Promise<NearestSamples> {
-  const seekPoint = scan?.seekPoints.findLast((point) => point.time <= time)
-  const { sample: startSample, lastRevision: arrivedRevision } = seekPoint ?? {
-    sample: header.sample,
-    lastRevision: header.after,
-  }
-  const isBefore = startSample !== undefined && startSample.time <= time
-  const nearest: NearestSamples = {
-    before: isBefore ? startSample : undefined,
-    after: undefined,
-    arrivedRevision,
-  }
-  const file = `${store.name}/${name}`
-  const handle = await store.open(name)
-  try {
-    for await (const chunk of readFrameChunks(handle, {
-      file,
-      end: validSize,
-      start: seekPoint?.position,
-    })) {
-      for (const frame of chunk.frames) {
-        const isLater = frame.time > time
-        if (frame.kind === frameKind.sample) {
-          const sample = decodeSample(chunk.bytes, frame)
-          if (!isLater) Object.assign(nearest, { before: sample, after: undefined })
-          // Keep the nearest later sample, because the clock may have been ahead for a while.
-          else if (sample.time < (nearest.after?.time ?? Infinity)) nearest.after = sample
-        } else if (isChangesFrame(frame) && !isLater)
-          nearest.arrivedRevision = lastRevisionIn(chunk, frame)
-      }
+/** Lists the samples in the order of writing. An unscanned segment has only its first and last. */
+function observationsIn(segments: readonly Segment[]): Observation[] {
+  const observations: Observation[] = []
+  let interruption: Observation['interruption']
+  for (const [segmentIndex, segment] of segments.entries()) {
+    const { header, time, scan, lastSample, lossAfter } = segment
+    const { history } = header
+    const add = ({ time, revision }: Omit<TimedPosition, 'history'>, offset: number): void => {
+      const last = observations.at(-1)
+      if (last?.history === history && last.time === time && last.revision === revision) return
+      observations.push({ history, time, revision, segmentIndex, offset, interruption })
+      interruption = undefined
     }
-  } finally {
-    await handle.close()
+    // The first releases started a history without a sample, at the cluster's current revision.
+    const isFirst = segments[segmentIndex - 1]?.header.history !== history
+    const start = header.sample ?? (isFirst ? { time, revision: header.after } : undefined)
+    if (start !== undefined) add(start, 0)
+    if (header.clockJumpMs !== undefined) interruption = 'clockJump'
+    // A sample is written when its response arrives, so later changes may precede it in the file.
+    for (const [index, sample] of (scan?.samples ?? []).entries()) {
+      add(sample, scan?.samples[index - 1]?.endOffset ?? 0)
+    }
+    if (scan === undefined && lastSample !== undefined) add(lastSample, 0)
+    if (lossAfter !== undefined) interruption = 'lostFile'
   }
-  return nearest
+  return observations
+}
+
+/** Returns the sample's revision, or a later one if it had reached the agent by `time`. */
+async function revisionAfterSample(
+  store: Store,
+  segments: readonly Segment[],
+  { sample, next, time }: { sample: Observation; next: Observation | undefined; time: number },
+): Promise<number> {
+  const maxRevision = next?.history === sample.history ? next.revision : Number.POSITIVE_INFINITY
+  let { revision } = sample
+  if (revision >= maxRevision) return revision
+  for (const [index, segment] of segments.slice(sample.segmentIndex).entries()) {
+    const { history, clockJumpMs } = segment.header
+    if (index > 0 && (history !== sample.history || clockJumpMs !== undefined)) break
+    for await (const arrival of readArrivals(store, segment, index > 0 ? 0 : sample.offset)) {
+      if (arrival.time > time || arrival.revision > maxRevision) return revision
+      if (arrival.time >= sample.time) revision = Math.max(revision, arrival.revision)
+    }
+  }
+  return revision
+}
+
+/** Yields the time of each frame after offset `start`, and the revision that it ends, or 0. */
+async function* readArrivals(
+  store: Store,
+  { name, validSize: end }: Segment,
+  start: number,
+): AsyncGenerator<Omit<TimedPosition, 'history'>, void, undefined> {
+  await using handle = await store.open(name)
+  for await (const chunk of readFrameChunks(handle, {
+    file: `${store.name}/${name}`,
+    start,
+    end,
+  })) {
+    for (const frame of chunk.frames) {
+      const revision = frame.kind === frameKind.changes ? lastRevisionIn(chunk, frame) : 0
+      yield { time: frame.time, revision }
+    }
+  }
+}
+
+/** Looks up a time that no sample stands for. */
+function lookUpBetweenSamples(
+  observations: readonly Observation[],
+  { time, now }: { time: number; now: number },
+): TimeLookup {
+  const [first, last] = [observations[0], observations.at(-1)]
+  if (first === undefined || last === undefined) return { kind: 'tooEarly', firstTime: time }
+  if (time > last.time) return { kind: 'tooLate', last }
+  const index = observations.findLastIndex((observation) => observation.time <= time)
+  const [before, after] = [observations[index], observations[index + 1]]
+  if (before === undefined || after === undefined)
+    return { kind: 'tooEarly', firstTime: first.time }
+  const isClockPlausible =
+    after.time <= now + maxClockSkewMs &&
+    observations.every((other, at) =>
+      at <= index ? other.time <= before.time : other.time >= after.time,
+    )
+  const reason = isClockPlausible ? after.interruption : 'clockJump'
+  const { history, revision } = before
+  const isUnchanged =
+    reason === undefined && history === after.history && revision === after.revision
+  return isUnchanged
+    ? { kind: 'found', history, revision }
+    : { kind: 'unknown', reason: reason ?? 'notRunning', before, after }
+}
+
+/** Returns when a revision reached the agent, or undefined if only a snapshot has it. */
+export async function timeOfRevision(
+  store: Store,
+  { runs }: History,
+  revision: number,
+): Promise<number | undefined> {
+  const segment = segmentsOf(runs).find(
+    ({ header, lastRevision }) => header.after < revision && revision <= lastRevision,
+  )
+  if (segment === undefined) return undefined
+  for await (const arrival of readArrivals(store, segment, 0)) {
+    if (arrival.revision >= revision) return arrival.time
+  }
+  return undefined
 }

@@ -33,7 +33,12 @@ const isVerificationFile = (name: string): boolean => fileNamePattern.test(name)
 export async function readVerification(store: Store): Promise<Verification | undefined> {
   const name = (await store.list()).map((file) => file.name).findLast(isVerificationFile)
   if (name === undefined) return undefined
-  await using handle = await store.open(name)
+  // Another verification may have replaced the file since it was listed.
+  await using handle = await store.open(name).catch((error) => {
+    if (error.code !== 'ENOENT') throw error
+    return undefined
+  })
+  if (handle === undefined) return undefined
   const content = Buffer.alloc(await handle.size())
   await handle.read(content, 0)
   return parseVerification(content.toString())
@@ -42,6 +47,7 @@ export async function readVerification(store: Store): Promise<Verification | und
 function parseVerification(text: string): Verification | undefined {
   try {
     const stored: StoredVerification = JSON.parse(text)
+    if (Number.isNaN(new Date(stored.time).getTime())) return undefined
     return {
       time: Number(stored.time),
       history: stored.history,

@@ -1,10 +1,10 @@
 // This module verifies that a backup is readable and matches its cluster. `verifyBackup` first
-// checks each snapshot by itself. It then rebuilds each snapshot from the previous one and the
-// changes in between, where the backup has them all. The rebuilt and the stored snapshot must have
-// the same hash, which shows that every change is readable and none is missing.
-// `compareWithCluster` compares the backup's hash with that of the running cluster.
+// reads every file completely. It then rebuilds each snapshot from the previous one and the changes
+// in between, where the backup has them all. The rebuilt and the stored snapshot must have the same
+// hash, which shows that no change is missing. `compareWithCluster` compares the backup's hash with
+// that of the running cluster.
 import type { Connection } from '../../connection/connection.js'
-import type { Files } from '../../platform/files.js'
+import { CorruptionError } from '../../storage/errors.js'
 import { hashRecords } from '../snapshot/hashkv.js'
 import { verifySnapshot } from '../snapshot/verify.js'
 import {
@@ -12,121 +12,148 @@ import {
   type FinishedFile,
   finishedFiles,
   lastSegment,
-  type Run,
   readChain,
+  readConsistently,
+  verifyFiles,
 } from './chain.js'
 import { indexFileName } from './file-names.js'
 import { openIndex } from './key-index.js'
-import { lastRevisionOf, type Moment, momentAt, momentFrom, openMomentRecords } from './moment.js'
+import { filesOf, type Moment, momentAt, momentFrom, openMomentRecords } from './moment.js'
+import { segmentsOf } from './ranges.js'
 import type { SnapshotInfo } from './segment-header.js'
+import { findAllProblems } from './status.js'
 import type { Store } from './store.js'
-import { type Verification, writeVerification } from './verification-record.js'
+import type { Verification } from './verification-record.js'
 
 export interface VerifyResult {
+  /** The chain, with all damage accounted for. */
+  readonly chain: Chain
   readonly snapshotCount: number
   /** The number of snapshots that were rebuilt from changes and matched. */
   readonly comparedCount: number
+  /** It is empty if nothing is damaged and the newest state is restorable. */
   readonly problems: readonly string[]
 }
 
 interface VerifyDeps {
   store: Store
-  files: Files
+  /** Returns the current time, in milliseconds since the Unix epoch. */
+  wall(): number
   /** Reports each step before it starts, for a progress display. */
-  onStep(step: string): void
+  onStep?: (step: string) => void
 }
 
-export async function verifyBackup(deps: VerifyDeps): Promise<VerifyResult> {
-  const { store, onStep } = deps
-  const { runs, problems: chainProblems } = await readChain(store)
-  const problems = [...chainProblems]
-  const snapshots = runs.flatMap((run) => run.snapshots)
-  for (const { file } of snapshots) {
-    onStep(file)
-    problems.push(...(await findSnapshotProblems(deps, file)))
-  }
-  let comparedCount = 0
-  for (const run of runs) {
-    for (const [index, snapshot] of run.snapshots.entries()) {
-      const next = run.snapshots[index + 1]
-      const target = next ?? {
-        revision: lastRevisionOf(run),
-        compactRevision: snapshot.compactRevision,
-      }
-      // Skip a snapshot that cannot be rebuilt from the recorded changes. The member that supplied
-      // the snapshot may have been ahead of the last recorded change, or behind the previous
-      // snapshot.
-      if (target.revision > lastRevisionOf(run) || target.revision < snapshot.revision) continue
-      onStep(`changes since ${snapshot.file}`)
-      const problem = await findReplayProblem(store, run, { snapshot, next }).catch(messageOf)
-      if (problem !== undefined) problems.push(problem)
-      else if (next !== undefined) comparedCount++
+export function verifyBackup({
+  store,
+  wall,
+  onStep = () => {},
+}: VerifyDeps): Promise<VerifyResult> {
+  return readConsistently(store, async (unverified) => {
+    const allSnapshots = unverified.runs.flatMap((run) => run.snapshots)
+    const segments = segmentsOf(unverified.runs)
+    const chain = await verifyFiles(store, unverified, {
+      names: [...allSnapshots.map(({ file }) => file), ...segments.map(({ name }) => name)],
+      findSnapshotDamage: findSnapshotProblems,
+      onFile: onStep,
+    })
+    const problems = findAllProblems(chain, wall())
+    let comparedCount = 0
+    for (const snapshot of chain.runs.flatMap((run) => run.snapshots)) {
+      onStep(`changes before ${snapshot.file}`)
+      const { comparison } = await compareWithPrevious(store, chain, snapshot)
+      if (comparison.kind === 'different') problems.push(comparison.problem)
+      if (comparison.kind === 'same') comparedCount++
     }
-  }
-  for (const finished of finishedFiles(runs)) {
-    const problem = await findIndexProblem(store, finished).catch(messageOf)
-    // Several checks report the same problem for a damaged file.
-    if (problem !== undefined && !problems.includes(problem)) problems.push(problem)
-  }
-  return { snapshotCount: snapshots.length, comparedCount, problems }
+    for (const finished of finishedFiles(chain.runs)) {
+      problems.push(...(await findIndexProblems(store, finished)))
+    }
+    return { chain, snapshotCount: allSnapshots.length, comparedCount, problems }
+  })
 }
 
-const messageOf = (error: unknown): string =>
-  error instanceof Error ? error.message : String(error)
-
-async function findSnapshotProblems({ store, files }: VerifyDeps, name: string): Promise<string[]> {
+async function findSnapshotProblems(store: Store, name: string): Promise<string[]> {
   const file = `${store.name}/${name}`
+  // `verifySnapshot` calls `stat` only to report progress.
+  const files = { open: () => store.open(name), stat: async () => undefined }
   const { digest, findings } = await verifySnapshot(file, { files })
   const missing = digest === 'missing' ? [`${file} has no digest`] : []
   return [...missing, ...findings.map(({ offset, what }) => `${file} at ${offset}: ${what}`)]
 }
 
-async function findIndexProblem(store: Store, finished: FinishedFile): Promise<string | undefined> {
+async function findIndexProblems(store: Store, finished: FinishedFile): Promise<string[]> {
   const index = await openIndex(store, finished)
-  if (index === undefined) return undefined
+  if (index === undefined) return []
   try {
-    const isMatch = await index.matches(store, finished)
     const name = `${store.name}/${indexFileName(finished.name)}`
-    return isMatch ? undefined : `${name} has other keys than the file that it is of`
+    return (await index.matches(store, finished)) ? [] : [`${name} does not match ${finished.name}`]
+  } catch (error) {
+    if (!(error instanceof CorruptionError)) throw error
+    return [error.message]
   } finally {
     await index.close()
   }
 }
 
+export type SnapshotComparison =
+  | { readonly kind: 'same' }
+  | { readonly kind: 'different'; readonly problem: string }
+  /** No previous snapshot and unbroken run of changes lead to the snapshot. */
+  | { readonly kind: 'impossible' }
+
 /**
- * Replays the changes after `snapshot` and returns a description of any mismatch with `next`.
- * Without `next`, it only checks that the changes can be read.
+ * Rebuilds `snapshot` from the previous one and the changes in between, and compares the hashes. It
+ * verifies those files first, and returns the chain with their damage accounted for.
  */
-async function findReplayProblem(
+export async function compareWithPrevious(
   store: Store,
-  run: Run,
-  { snapshot, next }: { snapshot: SnapshotInfo; next: SnapshotInfo | undefined },
-): Promise<string | undefined> {
-  const { revision, compactRevision } = next ?? {
-    revision: lastRevisionOf(run),
-    compactRevision: snapshot.compactRevision,
+  unverified: Chain,
+  snapshot: SnapshotInfo,
+): Promise<{ chain: Chain; comparison: SnapshotComparison }> {
+  const candidate = rebuildingMoment(unverified, snapshot)
+  const names = candidate ? [snapshot.file, ...filesOf(candidate)] : []
+  const chain = await verifyFiles(store, unverified, { names })
+  const moment = rebuildingMoment(chain, snapshot)
+  if (moment === undefined || moment.snapshot !== candidate?.snapshot) {
+    return { chain, comparison: { kind: 'impossible' } }
   }
-  const rebuiltHash = await hashAt(store, momentFrom(run, snapshot, revision), compactRevision)
-  if (next === undefined) return undefined
-  const snapshotHash = await hashAt(
-    store,
-    { revision, snapshot: next, segments: [] },
-    compactRevision,
-  )
-  if (rebuiltHash === snapshotHash) return undefined
-  const inputs = `${snapshot.file} and the changes since then`
-  const mismatch = `hash ${rebuiltHash}, not ${snapshotHash}, at revision ${revision}`
-  return `${inputs} do not lead to ${next.file}: ${mismatch}`
+  const { revision, compactRevision } = snapshot
+  const options = { compactRevision, isVerified: true }
+  const rebuiltHash = await hashAt(store, moment, options)
+  const storedHash = await hashAt(store, { revision, snapshot, segments: [] }, options)
+  if (rebuiltHash === storedHash) return { chain, comparison: { kind: 'same' } }
+  const inputs = `${moment.snapshot.file} and the changes since then`
+  const mismatch = `hash ${rebuiltHash}, not ${storedHash}, at revision ${revision}`
+  const problem = `${inputs} do not lead to ${snapshot.file}: ${mismatch}`
+  return { chain, comparison: { kind: 'different', problem } }
+}
+
+/** Returns the moment at the revision of `snapshot` that is based on the previous snapshot. */
+function rebuildingMoment({ histories }: Chain, snapshot: SnapshotInfo): Moment | undefined {
+  const { file, revision, compactRevision } = snapshot
+  const previous = histories
+    .flatMap(({ coverages }) =>
+      coverages.filter((_, index) => coverages[index + 1]?.snapshot.file === file),
+    )
+    .at(0)
+  if (previous === undefined || revision > previous.to) return undefined
+  // The member that supplied the snapshot may have been behind the one that supplied the previous.
+  const isBehind =
+    revision < previous.snapshot.revision || compactRevision < previous.snapshot.compactRevision
+  return isBehind ? undefined : momentFrom(previous, revision)
 }
 
 /** Returns the hash that HashKV would report at the moment's revision with the given compaction. */
-async function hashAt(store: Store, moment: Moment, compactRevision: number): Promise<number> {
-  await using records = await openMomentRecords(store, moment)
+async function hashAt(
+  store: Store,
+  moment: Moment,
+  { compactRevision, isVerified }: { compactRevision: number; isVerified: boolean },
+): Promise<number> {
+  await using records = await openMomentRecords(store, moment, { isVerified })
   return (await hashRecords(records, { compactRevision, maxRevision: moment.revision })).hash
 }
 
 export type LiveComparison =
-  | { readonly kind: 'same'; readonly revision: number }
+  | { readonly kind: 'same'; readonly revision: number; readonly verification: Verification }
   | { readonly kind: 'different'; readonly revision: number; readonly problem: string }
   /** The backup agent is not running, or has not caught up. */
   | { readonly kind: 'behind'; readonly revision: number; readonly last: number }
@@ -144,10 +171,7 @@ interface CompareDeps {
  */
 const maxPolls = 50
 
-/**
- * Compares the cluster's hash with the hash of the same revision in the backup, and records a match
- * in the backup.
- */
+/** Compares the cluster's hash with the hash of the same revision in the backup. */
 export async function compareWithCluster(deps: CompareDeps): Promise<LiveComparison> {
   const { store, connection, wall, pause } = deps
   const time = wall()
@@ -162,15 +186,17 @@ export async function compareWithCluster(deps: CompareDeps): Promise<LiveCompari
   const history = lastSegment(chain)?.header.history ?? ''
   const moment = momentAt(chain, { history, revision })
   if (moment === undefined) return { kind: 'behind', revision, last: lastBackupRevision(chain) }
-  const rebuiltHash = await hashAt(store, moment, Number(compact_revision))
+  const rebuiltHash = await hashAt(store, moment, {
+    compactRevision: Number(compact_revision),
+    isVerified: false,
+  })
   if (rebuiltHash !== hash) {
     const clusterText = `the cluster has hash ${hash} at revision ${revision}`
     const problem = `${clusterText}, the backup ${rebuiltHash}`
     return { kind: 'different', revision, problem }
   }
   const verification: Verification = { time, history, revision, snapshot: moment.snapshot.file }
-  await writeVerification(store, verification)
-  return { kind: 'same', revision }
+  return { kind: 'same', revision, verification }
 }
 
 const lastBackupRevision = (chain: Chain): number => lastSegment(chain)?.lastRevision ?? 0

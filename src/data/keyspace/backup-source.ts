@@ -1,43 +1,23 @@
-// This module opens a continuous backup (written by `backup follow`) as a `Source` at one moment: a
-// revision, a time, or the newest revision. If the backup does not cover that moment, the error
-// names the nearest moments that it does cover.
+// This module opens a continuous backup (written by `backup follow`) as a `Source` at one moment.
 
 import type { KeyRange } from '../../connection/key-range.js'
 import type { Clock } from '../../platform/clock.js'
 import type { Files } from '../../platform/files.js'
 import type { Change } from '../../protocol/etcd/key-value-view.js'
-import { type Chain, lastSegment, type Run, readChain } from '../backup/chain.js'
+import { lastSegment } from '../backup/chain.js'
 import { findChangedKeys, readChangesBetween, segmentsBetween } from '../backup/changed-keys.js'
 import { fileKindOf } from '../backup/file-names.js'
 import { readKeyHistory } from '../backup/key-history.js'
-import { coveredRevisionRanges, momentAt, openMomentRecords } from '../backup/moment.js'
-import { openStore, type StoreDeps } from '../backup/open-store.js'
-import type { Store } from '../backup/store.js'
-import { revisionAtTime, type TimeLookup } from '../backup/timeline.js'
-import type { Records } from '../snapshot/records.js'
+import type { StoreDeps } from '../backup/open-store.js'
+import {
+  describeMissingChanges,
+  type MomentSpec,
+  type OpenMoment,
+  openMoment,
+} from './backup-moment.js'
 import { findKeysChangedSinceBackup } from './followed-cluster.js'
 import { RecordsSource, toInterval } from './snapshot-source.js'
-import {
-  type ComparableSource,
-  compactedRevisionMessage,
-  futureRevisionMessage,
-  type Latin1Keys,
-  type LiveCluster,
-  type Source,
-  SourceError,
-} from './source.js'
-import { formatLocalTime, parseTime } from './time-spec.js'
-
-interface MomentSpec {
-  path: string
-  revision?: number | undefined
-  /** The time as the user typed it; `parseTime` parses it. */
-  time?: string | undefined
-}
-
-interface MomentDeps extends StoreDeps {
-  clock: Pick<Clock, 'wall'>
-}
+import type { ComparableSource, Latin1Keys, LiveCluster, Source } from './source.js'
 
 /**
  * With fewer keys than this in the range, comparing them all is faster than watching the cluster
@@ -57,29 +37,6 @@ export async function isBackup(path: string, files: Files): Promise<boolean> {
 }
 
 /**
- * Resolves a revision or time to a moment of the backup. Throws SourceError if the backup does not
- * cover it.
- */
-export async function resolveMoment(deps: MomentDeps, spec: MomentSpec) {
-  const { path } = spec
-  const store = await openStore(path, deps)
-  const chain = await readChain(store)
-  const newest = lastSegment(chain)
-  if (newest === undefined) throw new SourceError(`${path} has no changes yet`)
-  const position =
-    spec.time === undefined
-      ? { history: newest.header.history, revision: spec.revision ?? newest.lastRevision }
-      : await resolveTime(store, chain, { path, time: spec.time, now: deps.clock.wall() })
-  const moment = momentAt(chain, position)
-  if (moment === undefined) {
-    throw new SourceError(
-      [missingRevisionMessage(path, chain, position), ...chain.problems].join('; '),
-    )
-  }
-  return { store, chain, history: position.history, moment }
-}
-
-/**
  * Opens the backup as a source at the requested moment. Throws SourceError, SnapshotError or
  * CorruptionError.
  */
@@ -87,46 +44,29 @@ export async function openBackupSource(
   deps: StoreDeps & { clock: Clock },
   spec: MomentSpec,
 ): Promise<Source> {
-  const { clock } = deps
-  const { store, chain, history, moment } = await resolveMoment(deps, spec)
-  const records = await openMomentRecords(store, moment)
-  const { revision } = moment
-  return new BackupSource(spec.path, { store, chain, history, revision, records, clock })
-}
-
-interface OpenBackup {
-  store: Store
-  chain: Chain
-  history: string
-  revision: number
-  records: Records
-  clock: Clock
+  return new BackupSource(spec.path, await openMoment(deps, spec), deps.clock)
 }
 
 class BackupSource extends RecordsSource {
   readonly hasChangeTimes = true
-  readonly #backup: OpenBackup
-  /**
-   * The runs (sequences of revisions without gaps) of this source's history. A backup has several
-   * histories if its cluster was restored or replaced.
-   */
-  readonly #runs: readonly Run[]
+  readonly notices: readonly string[]
+  readonly #backup: OpenMoment
+  readonly #clock: Clock
   /** Caches, for each running cluster, the keys that it has changed since the end of the backup. */
   readonly #changedSinceBackup = new WeakMap<
     LiveCluster,
     ReturnType<typeof findKeysChangedSinceBackup>
   >()
 
-  constructor(name: string, backup: OpenBackup) {
-    super(name, backup.records, backup.revision)
+  constructor(name: string, backup: OpenMoment, clock: Clock) {
+    super(name, backup.records, backup.moment.revision)
+    this.notices = backup.notices
     this.#backup = backup
-    this.#runs = backup.chain.runs.filter(
-      ({ segments: [first] }) => first?.header.history === backup.history,
-    )
+    this.#clock = clock
   }
 
   override get timeline(): string {
-    return `history ${this.#backup.history}`
+    return `history ${this.#backup.history.id}`
   }
 
   /**
@@ -134,13 +74,20 @@ class BackupSource extends RecordsSource {
    * that the cluster has compacted since.
    */
   override changes(range: KeyRange): AsyncIterable<readonly Change[]> {
-    const { store, revision } = this.#backup
-    return readKeyHistory(store, this.#runs, { interval: toInterval(range), revision })
+    const { store, history, moment } = this.#backup
+    const options = { interval: toInterval(range), revision: moment.revision }
+    return readKeyHistory(store, history.coverages, options)
+  }
+
+  describeMissingChanges(): string[] {
+    const { chain, history, moment } = this.#backup
+    return describeMissingChanges(chain, { path: this.name, history, revision: moment.revision })
   }
 
   changesUntil(range: KeyRange, to: number): AsyncIterable<readonly Change[]> | undefined {
-    const { store, revision: after } = this.#backup
-    const segments = segmentsBetween(this.#runs, { after, to })
+    const { store, history, moment } = this.#backup
+    const after = moment.revision
+    const segments = segmentsBetween(history.runs, { after, to })
     return (
       segments && readChangesBetween(store, segments, { interval: toInterval(range), after, to })
     )
@@ -158,13 +105,15 @@ class BackupSource extends RecordsSource {
     }
     const [count = 0] = await liveCluster.countKeys([range])
     if (count < watchKeysMin) return undefined
+    const { store, chain, history } = this.#backup
+    const deps = { store, chain, history: history.id, clock: this.#clock }
     const pendingKeys =
       this.#changedSinceBackup.get(liveCluster) ??
-      findKeysChangedSinceBackup(this.#backup, liveCluster, changedKeysMax)
+      findKeysChangedSinceBackup(deps, liveCluster, changedKeysMax)
     this.#changedSinceBackup.set(liveCluster, pendingKeys)
     const laterKeys = await pendingKeys
     if (laterKeys === undefined) return undefined
-    const last = lastSegment(this.#backup.chain)?.lastRevision ?? 0
+    const last = lastSegment(chain)?.lastRevision ?? 0
     return this.#findKeysChangedInBackup(
       range,
       Math.min(last, await liveCluster.revision()),
@@ -181,52 +130,12 @@ class BackupSource extends RecordsSource {
     revision: number,
     laterKeys: Latin1Keys = [],
   ): Promise<Latin1Keys | undefined> {
-    const { store, revision: ownRevision } = this.#backup
+    const { store, history, moment } = this.#backup
+    const ownRevision = moment.revision
     const [after, to] = [Math.min(ownRevision, revision), Math.max(ownRevision, revision)]
     const query = { interval: toInterval(range), after, to, maxKeys: changedKeysMax }
-    const keys = await findChangedKeys(store, this.#runs, query)
+    const keys = await findChangedKeys(store, history.runs, query)
     if (keys === undefined) return undefined
     return [...new Set([...keys, ...laterKeys])].sort()
   }
-}
-
-async function resolveTime(
-  store: Store,
-  chain: Chain,
-  { path, time: timeText, now }: { path: string; time: string; now: number },
-): Promise<{ history: string; revision: number }> {
-  const time = parseTime(timeText, now)
-  if (time > now)
-    throw new SourceError(`${timeText} is in the future: it is ${formatLocalTime(now)}`)
-  const result = await revisionAtTime(store, chain, time)
-  if (result.kind === 'found') return result
-  throw new SourceError(
-    `${path} has no data for ${formatLocalTime(time)}: ${explainMissingTime(result)}`,
-  )
-}
-
-function explainMissingTime(result: Exclude<TimeLookup, { kind: 'found' }>): string {
-  if (result.kind === 'tooEarly') return `it begins at ${formatLocalTime(result.firstTime)}`
-  if (result.kind === 'tooLate') return `it ends at ${formatLocalTime(result.last)}`
-  const { before, after } = result
-  const interval = `from ${formatLocalTime(before.time)} to ${formatLocalTime(after.time)}`
-  const span = `${interval} the backup was not running`
-  return `${span}; the nearest moments are @${before.revision} before and @${after.revision} after`
-}
-
-function missingRevisionMessage(
-  path: string,
-  chain: Chain,
-  { history, revision }: { history: string; revision: number },
-): string {
-  const covered = coveredRevisionRanges(chain, history)
-  const before = covered.findLast(({ to }) => to < revision)?.to
-  const after = covered.find(({ from }) => from > revision)?.from
-  const [first, last] = [covered[0]?.from ?? 0, covered.at(-1)?.to ?? 0]
-  if (first > revision) return compactedRevisionMessage(path, revision, first)
-  if (covered.length > 0 && last < revision) return futureRevisionMessage(path, revision, last)
-  const problem = `${path} does not have revision ${revision}`
-  if (covered.length === 0 && chain.problems.length > 0) return problem
-  if (covered.length === 0) return `${problem}: its first snapshot is not finished`
-  return `${problem}; the nearest moments are @${before} and @${after}`
 }

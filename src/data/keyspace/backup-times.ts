@@ -2,12 +2,11 @@
 // snapshots are, and at which times the cluster was observed at which revisions. The UIs draw their
 // timeline from the summary.
 
-import { decodeSample, lastSegment, readChain, type Segment } from '../backup/chain.js'
-import { frameKind, readFrameChunks } from '../backup/frames.js'
-import { coveredRevisionRanges, type RevisionRange } from '../backup/moment.js'
+import { readChain, verifyFiles } from '../backup/chain.js'
 import { openStore, type StoreDeps } from '../backup/open-store.js'
+import { isRestorable, type RevisionRange, segmentsOf } from '../backup/ranges.js'
+import type { Segment } from '../backup/runs.js'
 import type { RevisionSample } from '../backup/segment-header.js'
-import type { Store } from '../backup/store.js'
 
 export interface BackupTimes {
   /**
@@ -27,49 +26,41 @@ export interface BackupTimes {
  */
 const scanBytesMax = 64 * 1024 * 1024
 
-/** Reads the summary of the backup at `location`. Throws CorruptionError or NewerFormatError. */
+/** Reads the summary of the backup at `location`. Throws NewerFormatError. */
 export async function readBackupTimes(
   location: string,
   environment: StoreDeps,
 ): Promise<BackupTimes> {
   const store = await openStore(location, environment)
   const chain = await readChain(store)
-  const history = lastSegment(chain)?.header.history
-  if (history === undefined) return { coveredRanges: [], snapshotRevisions: [], samples: [] }
-  const runs = chain.runs.filter((run) => run.segments[0]?.header.history === history)
-  const samples: RevisionSample[][] = []
-  let totalBytes = 0
-  for (const file of runs.flatMap((run) => run.segments).reverse()) {
-    totalBytes += file.validSize
-    const headerSamples = file.header.sample === undefined ? [] : [file.header.sample]
-    samples.unshift(
-      totalBytes > scanBytesMax
-        ? headerSamples
-        : [...headerSamples, ...(await readSamples(store, file))],
-    )
-  }
+  const names = newestNames(segmentsOf(chain.histories.at(-1)?.runs ?? []))
+  const history = (await verifyFiles(store, chain, { names })).histories.at(-1)
+  const { ranges = [], coverages = [], runs = [] } = history ?? {}
   return {
-    coveredRanges: coveredRevisionRanges(chain, history),
-    snapshotRevisions: runs.flatMap((run) => run.snapshots.map(({ revision }) => revision)),
-    samples: samples.flat(),
+    coveredRanges: ranges.filter(isRestorable).map(({ from, to }) => ({ from, to })),
+    snapshotRevisions: coverages.map(({ snapshot }) => snapshot.revision),
+    samples: segmentsOf(runs).flatMap(samplesOf),
   }
 }
 
-async function readSamples(store: Store, { name, validSize }: Segment): Promise<RevisionSample[]> {
-  const samples: RevisionSample[] = []
-  await using handle = await store.open(name)
-  for await (const { bytes, frames } of readFrameChunks(handle, {
-    file: `${store.name}/${name}`,
-    end: validSize,
-  })) {
-    for (const frame of frames) {
-      if (frame.kind !== frameKind.sample) continue
-      const sample = decodeSample(bytes, frame)
-      // Of consecutive samples with the same revision (an idle period), keep only the first and the
-      // last.
-      if (samples.at(-2)?.revision === sample.revision) samples.pop()
-      samples.push(sample)
-    }
+function newestNames(segments: readonly Segment[]): string[] {
+  const names: string[] = []
+  let totalBytes = 0
+  for (const { name, validSize } of segments.toReversed()) {
+    totalBytes += validSize
+    if (totalBytes <= scanBytesMax) names.push(name)
   }
-  return samples
+  return names
+}
+
+function samplesOf({ header, scan }: Segment): RevisionSample[] {
+  const all = scan?.samples ?? []
+  // Of consecutive samples with the same revision (an idle period), keep the first and the last.
+  const samples = all
+    .filter(
+      ({ revision }, at) =>
+        all[at - 1]?.revision !== revision || all[at + 1]?.revision !== revision,
+    )
+    .map(({ time, revision, compactRevision }) => ({ time, revision, compactRevision }))
+  return header.sample === undefined ? samples : [header.sample, ...samples]
 }

@@ -13,8 +13,9 @@ import {
   findHistoryMismatch,
   recordedPositionOf,
 } from '../backup/cluster-queries.js'
-import { readKeyHistory, selectRecentRuns } from '../backup/key-history.js'
+import { readKeyHistory, selectRecentCoverages } from '../backup/key-history.js'
 import { openStore, type StoreDeps } from '../backup/open-store.js'
+import { describeMissingChanges } from './backup-moment.js'
 import { isBackup } from './backup-source.js'
 import { toInterval } from './snapshot-source.js'
 import { SourceError } from './source.js'
@@ -65,8 +66,8 @@ export async function readOlderChanges(
   if (backup === undefined) return undefined
   const { store, chain } = backup
   const newest = lastSegment(chain)
-  if (newest === undefined) return undefined
-  const { history } = newest.header
+  const history = chain.histories.at(-1)
+  if (newest === undefined || history === undefined) return undefined
   const recorded = recordedPositionOf(newest)
   const mismatch = findHistoryMismatch(
     recorded,
@@ -76,12 +77,20 @@ export async function readOlderChanges(
     warn(`the backup in ${path} belongs to another history, because ${mismatch}: ${consequence}`)
     return undefined
   }
-  const runs = chain.runs.filter(({ segments: [first] }) => first?.header.history === history)
-  const { part, since } = selectRecentRuns(runs, readBytesMax)
-  if (since !== undefined) warn(`changes before ${formatLocalTime(since)} are in --from ${path}`)
+  const coverages = selectRecentCoverages(history.coverages, readBytesMax)
+  const [first] = coverages
+  if (first === undefined) {
+    warn(`${path} cannot be read, because ${history.ranges.at(-1)?.cause}: ${consequence}`)
+    return undefined
+  }
+  if (coverages.length < history.coverages.length) {
+    warn(`changes before ${formatLocalTime(first.snapshot.time)} are in --from ${path}`)
+  }
+  const recent = { path, history: { ...history, coverages }, revision }
+  for (const text of describeMissingChanges(chain, recent)) warn(text)
   return {
-    changes: readKeyHistory(store, part, { interval: toInterval(range), revision }),
-    lastRevision: newest.lastRevision,
+    changes: readKeyHistory(store, coverages, { interval: toInterval(range), revision }),
+    lastRevision: Math.max(...coverages.map(({ to }) => to)),
   }
 }
 

@@ -10,7 +10,13 @@ import type { StoreDeps } from '../backup/open-store.js'
 import { parseS3Location } from '../s3/location.js'
 import type { ClusterBackup } from './older-changes.js'
 import { type Source, SourceError } from './source.js'
-import { type OtherCluster, otherClusterOf, type SourceSpec } from './source-spec.js'
+import {
+  formatMoment,
+  type MomentSuffix,
+  type OtherCluster,
+  otherClusterOf,
+  type SourceSpec,
+} from './source-spec.js'
 
 export interface OpenSourceDeps extends StoreDeps {
   /** Connects to `cluster`, or by default to the cluster that the global flags select. */
@@ -33,7 +39,8 @@ export interface OpenSourceDeps extends StoreDeps {
  */
 export async function openSource(spec: SourceSpec, deps: OpenSourceDeps): Promise<Source> {
   if (spec.kind === 'path') return openPathSource(deps, spec)
-  if (spec.time !== undefined) throw new SourceError(clusterTimeMessage(spec))
+  if (spec.time !== undefined || spec.history !== undefined)
+    throw new SourceError(clusterTimeMessage(spec))
   const cluster = otherClusterOf(spec)
   const connection = await deps.connect(cluster)
   const name = cluster === undefined ? await defaultClusterName(deps) : clusterName(cluster)
@@ -58,23 +65,23 @@ const clusterName = (cluster: OtherCluster): string =>
 const defaultClusterName = async ({ context, endpoints }: OpenSourceDeps): Promise<string> =>
   context ?? (await endpoints()).join(',')
 
-interface PathSpec {
-  path: string
-  revision?: number
-  time?: string
+interface PathSpec extends MomentSuffix {
+  readonly path: string
 }
 
 async function openPathSource(deps: StoreDeps & Pick<OpenSourceDeps, 'clock'>, spec: PathSpec) {
   const { files } = deps
-  const { path, revision, time } = (await literalPathSpec(spec, files)) ?? spec
+  const resolved = (await literalPathSpec(spec, files)) ?? spec
+  const { path, history, revision, time } = resolved
   const { openBackupSource, isBackup } = await import('./backup-source.js')
-  if (await isBackup(path, files)) return openBackupSource(deps, { path, revision, time })
+  if (await isBackup(path, files)) return openBackupSource(deps, resolved)
   if (parseS3Location(path) !== undefined && (await files.stat(path))?.isDirectory) {
     throw new SourceError(`${path} contains no backup: name a snapshot in it, or another folder`)
   }
-  if (time === undefined) return openFileSource(files, { path, revision })
+  if (time === undefined && history === undefined) return openFileSource(files, { path, revision })
+  const [where, what] = time === undefined ? ['in a history', 'histories'] : ['at a time', 'times']
   const problem = (await files.exists(path))
-    ? `${path} cannot be read at a time; only a backup made by \`backup follow\` records times`
+    ? `${path} cannot be read ${where}; only a backup made by \`backup follow\` records ${what}`
     : `${path}: no such file or directory`
   throw new SourceError(problem)
 }
@@ -85,7 +92,7 @@ async function openPathSource(deps: StoreDeps & Pick<OpenSourceDeps, 'clock'>, s
  * revision 1800 of `backup.db`.
  */
 async function literalPathSpec(spec: PathSpec, files: Files): Promise<PathSpec | undefined> {
-  const moment = spec.time ?? spec.revision
+  const moment = formatMoment(spec)
   const path = `${spec.path}@${moment}`
   return moment !== undefined && (await files.exists(path)) ? { path } : undefined
 }
@@ -104,11 +111,12 @@ async function openFileSource(
   throw new SourceError(`${problem} (${await exportSource.revision()}): leave out @${revision}`)
 }
 
-/** Returns the error message for a time on a cluster, which can only be read by revision. */
+/** Returns the error message for a moment of a cluster, which can only be read by revision. */
 function clusterTimeMessage(spec: SourceSpec): string {
   const cluster = otherClusterOf(spec)
   const name = cluster === undefined ? 'this cluster' : clusterName(cluster)
-  const problem = `${name} can be read at a revision, but not at a time`
-  const advice = 'name its backup, as in --from FOLDER@14:05, or tie it to a context'
+  const [where, example] = spec.time === undefined ? ['in a history', 'h1'] : ['at a time', '14:05']
+  const problem = `${name} can be read at a revision, but not ${where}`
+  const advice = `name its backup, as in --from FOLDER@${example}, or tie it to a context`
   return `${problem}: ${advice}: context set NAME --backup FOLDER`
 }

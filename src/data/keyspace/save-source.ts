@@ -2,20 +2,23 @@
 // revision or time, a snapshot file at any revision that it contains, or the data directory of a
 // stopped member.
 import path from 'node:path'
-import type { Clock } from '../../platform/clock.js'
+import type { Files } from '../../platform/files.js'
 import { compactRevisionAt, openMomentRecords } from '../backup/moment.js'
-import type { StoreDeps } from '../backup/open-store.js'
-import { type SnapshotContents, saveRecords } from '../backup/save-records.js'
+import { saveRecords } from '../backup/save-records.js'
+import { findDigestProblem } from '../snapshot/digest.js'
 import { openSnapshot } from '../snapshot/key-bucket.js'
 import { openMemberRecords } from '../snapshot/member-records.js'
-import { openRecords, type Records } from '../snapshot/records.js'
-import { isBackup, resolveMoment } from './backup-source.js'
+import { openRecords } from '../snapshot/records.js'
+import {
+  type MomentDeps,
+  type MomentSpec,
+  type ResolvedMoment,
+  withMoment,
+} from './backup-moment.js'
+import { isBackup } from './backup-source.js'
+import { damagedSnapshotMessage } from './snapshot-source.js'
 import { compactedRevisionMessage, futureRevisionMessage, SourceError } from './source.js'
 import { parseSourceSpec, type SourceSpec } from './source-spec.js'
-
-interface SaveSourceDeps extends StoreDeps {
-  clock: Pick<Clock, 'wall'>
-}
 
 /**
  * Parses `text` as a reference to a continuous backup. Returns undefined if it names a plain file,
@@ -23,8 +26,8 @@ interface SaveSourceDeps extends StoreDeps {
  */
 export async function parseBackupSpec(
   text: string,
-  { files }: Pick<SaveSourceDeps, 'files'>,
-): Promise<SourceSpec | undefined> {
+  { files }: { files: Files },
+): Promise<MomentSpec | undefined> {
   const spec = tryParseSpec(text)
   if (spec?.kind !== 'path') return undefined
   // Treat a failed stat as a file: the caller then opens it and reports the error.
@@ -43,67 +46,69 @@ function tryParseSpec(text: string): SourceSpec | undefined {
   }
 }
 
+export interface SavedSource {
+  readonly revision: number
+  /** Sentences that tell the user which state was saved. */
+  readonly notices: readonly string[]
+}
+
 /**
- * Saves the source that `spec` names as the snapshot file `target`, and returns its revision.
- * Throws SourceError, SnapshotError or CorruptionError.
+ * Saves the source that `spec` names as the snapshot file `target`. Throws SourceError,
+ * SnapshotError or CorruptionError.
  */
 export async function saveSourceAsSnapshot(
   target: string,
   spec: SourceSpec,
-  deps: SaveSourceDeps,
-): Promise<number> {
+  deps: MomentDeps,
+): Promise<SavedSource> {
   if (spec.kind !== 'path') {
     throw new SourceError('name the cluster with --endpoints; its current state is saved')
   }
-  const contents = await openContents(spec, deps)
-  try {
-    await saveRecords(target, contents, deps)
-    return contents.revision
-  } finally {
-    await contents.records.close()
-    await contents.settingsDatabase.close()
-  }
+  if (!(await isBackup(spec.path, deps.files))) return saveFileAsSnapshot(target, spec, deps)
+  const { moment, notices } = await saveMomentAsSnapshot(target, spec, deps)
+  return { revision: moment.revision, notices }
 }
 
-type PathSpec = SourceSpec & { kind: 'path' }
-
-async function openContents(spec: PathSpec, deps: SaveSourceDeps): Promise<SnapshotContents> {
-  const { files } = deps
-  if (await isBackup(spec.path, files)) {
-    const { store, moment } = await resolveMoment(deps, spec)
+/** Saves a moment of a backup as the snapshot file `target`, and returns which moment that is. */
+export function saveMomentAsSnapshot(
+  target: string,
+  spec: MomentSpec,
+  deps: MomentDeps,
+): Promise<ResolvedMoment> {
+  return withMoment(deps, spec, async (resolved) => {
+    const { store, moment } = resolved
     const compactRevision = await compactRevisionAt(store, moment)
-    const records = await openMomentRecords(store, moment)
+    await using records = await openMomentRecords(store, moment)
     const open = () => store.open(moment.snapshot.file)
-    const settings = await openSnapshot(records.file, { files: { open } })
-    return { records, settingsDatabase: settings, revision: moment.revision, compactRevision }
-  }
-  if (spec.time !== undefined) throw new SourceError(`${spec.path} has revisions, but no times`)
-  const isMember = (await files.stat(spec.path))?.isDirectory === true
-  const file = isMember ? path.join(spec.path, 'member/snap/db') : spec.path
-  const records = await (isMember ? openMemberRecords : openRecords)(spec.path, { files })
+    await using settingsDatabase = await openSnapshot(records.file, { files: { open } })
+    const { revision } = moment
+    await saveRecords(target, { records, settingsDatabase, revision, compactRevision }, deps)
+    return resolved
+  })
+}
+
+async function saveFileAsSnapshot(
+  target: string,
+  spec: MomentSpec,
+  { files }: { files: Files },
+): Promise<SavedSource> {
+  const name = spec.path
+  if (spec.time !== undefined) throw new SourceError(`${name} has revisions, but no times`)
+  if (spec.history !== undefined) throw new SourceError(`${name} has only one history`)
+  const isMember = (await files.stat(name))?.isDirectory === true
+  // The new file gets a valid digest, which would hide any damage of the old one.
+  const problem = isMember ? undefined : await findDigestProblem(name, { files })
+  if (problem !== undefined) throw new SourceError(damagedSnapshotMessage(name, problem))
+  await using records = await (isMember ? openMemberRecords : openRecords)(name, { files })
   const { compactRevision, lastRevision } = records
   const { revision = lastRevision } = spec
-  if (revision >= compactRevision && revision <= lastRevision) {
-    return {
-      records,
-      settingsDatabase: await openSnapshot(file, { files }),
-      revision,
-      compactRevision,
-    }
+  if (revision < compactRevision) {
+    throw new SourceError(compactedRevisionMessage(name, revision, compactRevision))
   }
-  await records.close()
-  const isCompacted = revision < compactRevision
-  const name = spec.path
-  throw new SourceError(
-    isCompacted
-      ? compactedRevisionMessage(name, revision, compactRevision)
-      : futureRevisionMessage(name, revision, lastRevision),
-  )
-}
-
-/** Opens the records of a backup that `parseBackupSpec` has recognized. */
-export async function openBackupRecords(spec: SourceSpec, deps: SaveSourceDeps): Promise<Records> {
-  if (spec.kind !== 'path') throw new SourceError('it is not a backup')
-  const { store, moment } = await resolveMoment(deps, spec)
-  return openMomentRecords(store, moment)
+  if (revision > lastRevision)
+    throw new SourceError(futureRevisionMessage(name, revision, lastRevision))
+  const file = isMember ? path.join(name, 'member/snap/db') : name
+  await using settingsDatabase = await openSnapshot(file, { files })
+  await saveRecords(target, { records, settingsDatabase, revision, compactRevision }, { files })
+  return { revision, notices: [] }
 }

@@ -5,7 +5,9 @@
 import { type KeyRange, openEnd } from '../../connection/key-range.js'
 import type { Files } from '../../platform/files.js'
 import type { Change, KeyValueView } from '../../protocol/etcd/key-value-view.js'
+import { awaitBoth } from '../snapshot/await-both.js'
 import { readRecordChanges } from '../snapshot/changes.js'
+import { findDigestProblem } from '../snapshot/digest.js'
 import type { Interval } from '../snapshot/interval.js'
 import { KeyReader } from '../snapshot/key-reader.js'
 import { openMemberRecords } from '../snapshot/member-records.js'
@@ -53,7 +55,8 @@ export async function openSnapshotSource(
       throw new SourceError(compactedRevisionMessage(path, requestedRevision, compactRevision))
     throw new SourceError(futureRevisionMessage(path, requestedRevision, lastRevision))
   }
-  return new SnapshotSource(path, records, revision ?? lastRevision)
+  const findProblem = async () => (isDirectory ? undefined : findDigestProblem(path, { files }))
+  return new SnapshotSource(path, records, { revision: revision ?? lastRevision, findProblem })
 }
 
 /** A source that reads the keys as of one revision from MVCC records, wherever those are stored. */
@@ -130,15 +133,68 @@ export function toInterval({ key, range_end: end }: KeyRange): Interval {
   return { from: key, end: end.equals(openEnd) ? undefined : end }
 }
 
+interface SnapshotContent {
+  revision: number
+  /** Returns a description of the mismatch if the file has a digest and it is wrong. */
+  findProblem(): Promise<string | undefined>
+}
+
+/**
+ * A snapshot has no checksum for each value, so no value is returned before the digest of the whole
+ * file has been checked. Listings of keys do without that, and so work on a damaged file too.
+ */
 class SnapshotSource extends RecordsSource {
   readonly #oldestRevision: number
+  readonly #findProblem: SnapshotContent['findProblem']
+  #problem: Promise<string | undefined> | undefined
 
-  constructor(name: string, records: Records, revision: number) {
+  constructor(name: string, records: Records, { revision, findProblem }: SnapshotContent) {
     super(name, records, revision)
     this.#oldestRevision = Math.max(1, records.compactRevision)
+    this.#findProblem = findProblem
   }
 
   async oldestRevision(): Promise<number> {
     return this.#oldestRevision
   }
+
+  async checkDigest(): Promise<void> {
+    this.#problem ??= this.#findProblem()
+    const problem = await this.#problem
+    if (problem !== undefined) throw new SourceError(damagedSnapshotMessage(this.name, problem))
+  }
+
+  override keyValues(
+    range: KeyRange,
+    options: ReadOptions = {},
+  ): AsyncIterable<readonly KeyValueView[]> {
+    const batches = super.keyValues(range, options)
+    return options.detail === 'values' ? this.#checked(batches) : batches
+  }
+
+  override changes(range: KeyRange): AsyncIterable<readonly Change[]> {
+    return this.#checked(super.changes(range))
+  }
+
+  override async get(keys: readonly Buffer[]): Promise<(KeyValueView | undefined)[]> {
+    const [, kvs] = await awaitBoth(this.checkDigest(), super.get(keys))
+    return kvs
+  }
+
+  /** Checks the digest while the first batch is read, which takes a pass over the file too. */
+  async *#checked<Batch>(batches: AsyncIterable<Batch>): AsyncGenerator<Batch, void, undefined> {
+    const checking = this.checkDigest()
+    checking.catch(() => {}) // It is awaited below, however the reading ends.
+    try {
+      for await (const batch of batches) {
+        await checking
+        yield batch
+      }
+    } finally {
+      await checking
+    }
+  }
 }
+
+export const damagedSnapshotMessage = (path: string, digestProblem: string): string =>
+  `${path} is damaged: ${digestProblem}`

@@ -3,7 +3,8 @@
 //     1800                      the cluster at that revision
 //     backup.db, ./dir          a file or a directory; backup.db@1800 is an older revision of it
 //     /backup/prod@14:05        a continuous backup at a time (see `parseTime`)
-//     s3://BUCKET/prod@14:05    the same in an S3 bucket
+//     /backup/prod@h1:1423      a revision in its first history; @h1 is the end of that history
+//     s3://BUCKET/prod@14:05    a continuous backup in an S3 bucket
 //     @20m                      the cluster's backup, 20 minutes ago
 //     https://10.0.0.7:2379     another cluster; several endpoints are separated by commas
 //     staging, staging@1800     the cluster of that context (a saved set of connection settings)
@@ -13,8 +14,10 @@
 import { parseS3Location } from '../s3/location.js'
 import { isTimeSpec } from './time-spec.js'
 
-/** A point in a source's history. At most one of the fields is set. */
-interface MomentSuffix {
+/** A point in a source's history. If `time` is set, the other fields are not. */
+export interface MomentSuffix {
+  /** The number of a history of a continuous backup. */
+  readonly history?: number
   readonly revision?: number
   /** The time as the user typed it. */
   readonly time?: string
@@ -56,12 +59,26 @@ export function parseSourceSpec(text: string): SourceSpec {
   return { kind: 'path', path: location, ...moment }
 }
 
+/** Returns the text after the `@` that names the moment, or undefined if there is none. */
+export function formatMoment({ history, revision, time }: MomentSuffix): string | undefined {
+  if (history === undefined) return time ?? revision?.toString()
+  return revision === undefined ? `h${history}` : `h${history}:${revision}`
+}
+
 /** Splits `text` at its last `@` if a revision or time follows it. */
 function splitMoment(text: string): MomentSuffix & { location: string } {
   const atIndex = text.lastIndexOf('@')
   const moment = atIndex < 0 ? '' : text.slice(atIndex + 1)
   const location = text.slice(0, atIndex)
   if (/^\d+$/.test(moment)) return { location, revision: parseRevision(moment) }
+  const [, history, revision] = /^h([1-9]\d{0,8})(?::(\d+))?$/.exec(moment) ?? []
+  if (history !== undefined) {
+    return {
+      location,
+      history: Number(history),
+      ...(revision && { revision: parseRevision(revision) }),
+    }
+  }
   return isTimeSpec(moment) ? { location, time: moment } : { location: text }
 }
 

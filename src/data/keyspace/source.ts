@@ -82,6 +82,8 @@ export interface Source {
    * revisions.
    */
   readonly directory?: KeyDirectory
+  /** Sentences that tell the user which state was opened, where the argument leaves that open. */
+  readonly notices?: readonly string[]
   /** Returns the revision at which everything is read, or 0 if the source has no revisions. */
   revision(): Promise<number>
   /**
@@ -104,6 +106,8 @@ export interface Source {
    * revision. An export has no history and throws SourceError.
    */
   changes(range: KeyRange): AsyncIterable<readonly Change[]>
+  /** Only for a backup: returns sentences that name the changes which `changes` leaves out. */
+  describeMissingChanges?(): readonly string[]
   /** Whether changes come with their times, as far as a backup has recorded them. */
   readonly hasChangeTimes?: boolean
   /**
@@ -141,6 +145,11 @@ export interface Source {
   ttlOf(lease: bigint): Promise<number | undefined>
   /** Returns the number of keys in each range. */
   countKeys(ranges: readonly KeyRange[]): Promise<number[]>
+  /**
+   * Only for a snapshot file: throws SourceError if its digest is wrong. Reading a value does this
+   * too, so only a caller that writes something before its first value needs to call it.
+   */
+  checkDigest?(): Promise<void>
   /** Closes the source's files. Connections are closed by the code that opened them. */
   close(): Promise<void>
 }

@@ -10,7 +10,7 @@ export type Progress = (amount: { doneBytes: number; totalBytes: number }) => vo
  */
 export async function createLeafCounter(
   file: string,
-  { files, progress }: { files: Files; progress?: Progress | undefined },
+  { files, progress }: { files: Pick<Files, 'stat'>; progress?: Progress | undefined },
 ): Promise<(leaf: Leaf) => void> {
   if (progress === undefined) return () => {}
   const totalBytes = (await files.stat(file))?.size ?? 0

@@ -45,7 +45,7 @@ const findingsMax = 100
 /** Verifies a snapshot file. Throws SnapshotError only if the file cannot be opened at all. */
 export async function verifySnapshot(
   file: string,
-  options: { files: Files; progress?: Progress },
+  options: { files: Pick<Files, 'open' | 'stat'>; progress?: Progress },
 ): Promise<SnapshotReport> {
   const report = new FindingCollector(file)
   await using handle = await options.files.open(file, 'read').catch((error) => {
@@ -63,7 +63,7 @@ export async function verifySnapshot(
 
 async function verifyContent(
   file: string,
-  options: { files: Files; progress?: Progress },
+  options: { files: Pick<Files, 'open' | 'stat'>; progress?: Progress },
   report: FindingCollector,
 ): Promise<void> {
   const content = new ContentChecker(report)

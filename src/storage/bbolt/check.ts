@@ -24,7 +24,7 @@ export interface DatabaseCheckResult {
 }
 
 interface CheckOptions {
-  files: Files
+  files: Pick<Files, 'open'>
   /** Called for each bucket, in order, before its leaves. */
   onBucket?: (name: Buffer) => void
   /**

@@ -108,10 +108,11 @@ test('revisions compacted while no agent was running form a gap between two runs
   await second.waitForRevision(await writeRandom(connection, random))
   await second.stop()
   expect(second.logLines[0]).toContain(`revisions ${before + 1} to ${compacted} were compacted`)
-  const { runs } = await readChain(store)
+  const { runs, histories } = await readChain(store)
   expect(runs).toHaveLength(2)
   const history = runs[0]?.segments[0]?.header.history ?? ''
-  const hasMoment = (revision: number) => momentAt({ runs }, { history, revision }) !== undefined
+  const hasMoment = (revision: number) =>
+    momentAt({ histories }, { history, revision }) !== undefined
   expect([before, before + 1, compacted - 1, compacted].map(hasMoment)).toEqual([
     ...[true, false, false, true],
   ])

@@ -223,7 +223,7 @@ test('reports the objects that a lifecycle rule has deleted', async () => {
   await (await writerOf(openStore())).startSegment({ history, clusterId: cluster, after: 5 })
   bucket.objects.delete(part)
   expect((await readChain(openStore())).problems[0]).toBe(missing)
-  await expect(contentAt(openStore(), 5)).rejects.toThrow(`the rest ${reason}`)
+  expect(await contentAt(openStore(), 5)).toBeUndefined()
 
   bucket.objects.delete(`prod/${snapshot.file}`)
   const machine = { files: new FakeFiles({ random: seededRandom(1) }), clock: systemClock }
@@ -261,7 +261,7 @@ test('reports a truncated file and a file in a newer format', async () => {
   await handle.truncate(size - 1)
   await handle.close()
   expect((await readChain(store)).problems).toEqual([`${name} has ${size - 1} bytes of ${size}`])
-  await expect(contentAt(store, 4)).rejects.toThrow(`backup /backup/${name} at`)
+  expect(await contentAt(store, 4)).toBeUndefined()
   const header = Buffer.from(JSON.stringify({ format: 2, history, cluster, after: 4 }))
   const later = await writer.createFile('changes')
   await later.append(encodeFrame(frameKind.header, 0, [header]))

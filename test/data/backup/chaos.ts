@@ -14,17 +14,16 @@ import { openEnd } from '../../../src/connection/key-range.js'
 import { BucketStore } from '../../../src/data/backup/bucket-store.js'
 import { type Chain, lastSegment, readChain } from '../../../src/data/backup/chain.js'
 import { momentAt, openMomentRecords } from '../../../src/data/backup/moment.js'
-import { findRevisionGaps } from '../../../src/data/backup/status.js'
+import { isRestorable } from '../../../src/data/backup/ranges.js'
 import { createFolderStore, type Store } from '../../../src/data/backup/store.js'
 import { revisionAtTime } from '../../../src/data/backup/timeline.js'
 import { verifyBackup } from '../../../src/data/backup/verify.js'
 import { openBucket } from '../../../src/data/s3/bucket.js'
-import { BucketFiles } from '../../../src/data/s3/files.js'
 import { loadBucketSettings } from '../../../src/data/s3/settings.js'
 import { hashRecords } from '../../../src/data/snapshot/hashkv.js'
 import { KeyReader } from '../../../src/data/snapshot/key-reader.js'
 import { systemClock } from '../../../src/platform/clock.js'
-import { type Files, systemFiles } from '../../../src/platform/files.js'
+import { systemFiles } from '../../../src/platform/files.js'
 import { systemRandom } from '../../../src/platform/random.js'
 import { connected } from '../../connection/connecting.js'
 import { eventually, type ProcessCluster } from '../../support/cluster.js'
@@ -36,8 +35,6 @@ export interface ChaosOptions {
   place: string
   /** The store through which the backup is read. */
   store: Store
-  /** The file system through which its snapshot files are read. */
-  files: Files
   /** Environment variables for the backup agent. */
   env?: Readonly<Record<string, string>>
   /** Called before each write to inject additional faults. */
@@ -46,12 +43,11 @@ export interface ChaosOptions {
   random: (limit: number) => number
 }
 
-type BackupTarget = Pick<ChaosOptions, 'place' | 'store' | 'files' | 'env'>
+type BackupTarget = Pick<ChaosOptions, 'place' | 'store' | 'env'>
 
 export const folderTarget = (place: string): BackupTarget => ({
   place,
   store: createFolderStore(place, systemFiles),
-  files: systemFiles,
 })
 
 /** Returns a backup target in a bucket. `env` supplies the S3 endpoint and credentials. */
@@ -61,9 +57,8 @@ export async function bucketTarget(
 ): Promise<BackupTarget> {
   const machine = { files: systemFiles, clock: systemClock, random: systemRandom, env }
   const bucket = openBucket(name, await loadBucketSettings(machine))
-  const files = new BucketFiles({ ...machine, bucket: async () => bucket })
   const store = new BucketStore(bucket, prefix)
-  return { place: `s3://${name}/${prefix}`, store, files, env }
+  return { place: `s3://${name}/${prefix}`, store, env }
 }
 
 export interface ChaosReport {
@@ -122,7 +117,7 @@ export async function runBackupChaos(
   cluster: ProcessCluster,
   options: ChaosOptions,
 ): Promise<ChaosReport> {
-  const { store, files, writes, random } = options
+  const { store, writes, random } = options
   await using connection = await connected(cluster.endpoints)
   /**
    * Returns a separate generator for work that consumes a varying amount of random numbers, so that
@@ -187,7 +182,7 @@ export async function runBackupChaos(
     await killing
     await agent.stop('SIGTERM')
   }
-  const { snapshotCount, problems } = await verifyBackup({ store, files, onStep: () => {} })
+  const { snapshotCount, problems } = await verifyBackup({ store, wall: Date.now })
   const comparison = await compareWithSamples(store, { states, hashes, compacted })
   return {
     revisions: newest,
@@ -321,7 +316,9 @@ async function compareWithSamples(
   const { states, hashes, compacted } = sampled
   const chain = await readChain(store)
   const history = historyOf(chain)
-  const gaps = findRevisionGaps(chain, history)
+  const gaps = (chain.histories.at(-1)?.ranges ?? [])
+    .filter((range) => !isRestorable(range))
+    .map(({ from, to = Number.POSITIVE_INFINITY }) => ({ from, to }))
   const problems: string[] = []
   let [sameStates, sameHashes, statesInGaps, hashesInGaps] = [0, 0, 0, 0]
   for (const { from, to } of gaps) {
@@ -381,7 +378,7 @@ async function checkTimeLookups(
 ): Promise<string[]> {
   const problems: string[] = []
   for (const { time } of states) {
-    const lookup = await revisionAtTime(store, chain, time)
+    const lookup = await revisionAtTime(store, chain, { time, now: Date.now() })
     if (lookup.kind !== 'found') continue
     const from = states.findLast((state) => state.time < time - spanMs)?.newest ?? 0
     const to = states.find((state) => state.time > time + spanMs)?.newest ?? lookup.revision

@@ -45,6 +45,8 @@ test('the position of a backup in a bucket advances only after the upload', asyn
   let triggerUpload = (): void => {}
   const clock: typeof systemClock = {
     ...systemClock,
+    now: () => 0,
+    wall: () => 0,
     after(_delayMs, callback) {
       triggerUpload = callback
       return { cancel: () => {} }
@@ -60,7 +62,7 @@ test('the position of a backup in a bucket advances only after the upload', asyn
   )
   for (const [at, revision] of [5, 6].entries()) {
     await journal.write({ changes: changesFrom(revision, 'a=1'), isComplete: true })
-    await journal.writeSample({ time: at, revision, compactRevision: 0 })
+    await journal.writeSample({ sentAt: at, revision, compactRevision: 0 })
     expect(journal.progress?.lastRevision).toBe([undefined, 5][at])
     triggerUpload()
     while (journal.progress?.lastRevision !== revision) await new Promise(setImmediate)

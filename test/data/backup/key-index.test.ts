@@ -148,9 +148,9 @@ async function queryAll(store: Store, moment: Moment, keys: readonly string[]) {
     for await (const kvs of reader.keyValues(interval, options)) results.push(...kvs.map(text))
     results.push('and')
   }
-  const { runs } = await readChain(store)
+  const { coverages = [] } = (await readChain(store)).histories[0] ?? {}
   for (const range of [interval, single]) {
-    for await (const changes of readKeyHistory(store, runs, { interval: range, revision })) {
+    for await (const changes of readKeyHistory(store, coverages, { interval: range, revision })) {
       results.push(...changes.map(({ pair, ...change }) => [change, text(pair)]))
     }
   }
@@ -211,7 +211,7 @@ test('a corrupt value is detected when it is read, and a corrupt index by verify
     await using handle = await files.open(`/backup/${name}`, 'write')
     await handle.write([Buffer.of(0xff)], offset)
   }
-  const problems = async () => (await verifyBackup({ store, files, onStep: () => {} })).problems
+  const problems = async () => (await verifyBackup({ store, wall: Date.now })).problems
   expect(await problems()).toEqual([])
   const index = indexFileName(finished[0]?.name ?? '')
   await damage(index, 40)

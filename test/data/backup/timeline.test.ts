@@ -38,7 +38,7 @@ async function revisionsAt(
         after: revision,
         ...(sample && { sample }),
       })
-    } else {
+    } else if (step === 'heard') {
       sample = { time: now * 1000, revision, compactRevision: compacted }
       await writer.appendSample(sample)
     }
@@ -46,7 +46,7 @@ async function revisionsAt(
   await writer.close()
   const chain = await readChain(store)
   const results = await Promise.all(
-    seconds.map((second) => revisionAtTime(store, chain, second * 1000)),
+    seconds.map((second) => revisionAtTime(store, chain, { time: second * 1000, now: now * 1000 })),
   )
   return results.map((one) => (one.kind === 'found' ? one.revision : one.kind))
 }
@@ -61,7 +61,7 @@ test('a time maps to the newest revision that was received or sampled by then', 
     [105, 'change', 8],
     [106, 'heard', 8],
   ]
-  const results = await revisionsAt(steps, [99, 100, 101, 102, 103, 104, 105, 106, 115, 117])
+  const results = await revisionsAt(steps, [99, 100, 101, 102, 103, 104, 105, 106, 108, 109])
   expect(results).toEqual(['tooEarly', 5, 5, 6, 7, 7, 8, 8, 8, 'tooLate'])
 })
 
@@ -79,18 +79,45 @@ test('a time at which no agent was running is known only if nothing changed', as
   expect(await revisionsAt(steps, [150, 250, 302, 304])).toEqual([5, 'unknown', 'unknown', 7])
 })
 
-test('a time that occurred twice because the clock was set back maps to the later revision', async () => {
+test('times after the clock was ahead have their own states, and skipped times have none', async () => {
   const steps: [number, string, number][] = [
     [100, 'begin', 5],
     [101, 'heard', 5],
-    [5000, 'change', 6],
-    [5001, 'heard', 6],
-    [102, 'heard', 6],
-    [103, 'change', 7],
-    [104, 'heard', 7],
-    [105, 'change', 8],
-    [106, 'heard', 8],
+    [5000, 'heard', 5],
+    [5000, 'begin', 5],
+    [5001, 'heard', 5],
+    [104, 'heard', 5],
+    [105, 'change', 6],
+    [106, 'heard', 6],
+    [200, 'begin', 6],
+    [201, 'change', 7],
+    [202, 'heard', 7],
   ]
-  const results = await revisionsAt(steps, [101, 102, 104, 105, 106, 4000])
-  expect(results).toEqual([5, 6, 7, 8, 8, 'tooLate'])
+  const results = await revisionsAt(steps, [101, 105, 106, 150, 202, 4000])
+  expect(results).toEqual([5, 6, 6, 'unknown', 7, 'tooLate'])
+})
+
+test('after the clock was set back, only times that it showed in two states are refused', async () => {
+  const steps: [number, string, number][] = [
+    [100, 'begin', 5],
+    [101, 'heard', 5],
+    [110, 'heard', 5],
+    [120, 'change', 6],
+    [120, 'heard', 6],
+    [110, 'begin', 6],
+    [110, 'heard', 6],
+    [114, 'change', 7],
+    [114, 'heard', 7],
+  ]
+  expect(await revisionsAt(steps, [101, 110, 114, 120])).toEqual([5, 'ambiguous', 7, 6])
+})
+
+test('a pause that ends in the future says nothing about the times in it', async () => {
+  const steps: [number, string, number?][] = [
+    [100, 'begin', 5],
+    [101, 'heard', 5],
+    [5000, 'heard', 5],
+    [300, 'read'],
+  ]
+  expect(await revisionsAt(steps, [101, 200])).toEqual([5, 'unknown'])
 })

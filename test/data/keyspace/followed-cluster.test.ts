@@ -73,7 +73,7 @@ class Recorder {
 
   at(revision: number | undefined): Promise<Source> {
     const deps = { files: this.#files, clock, openBucket: () => Promise.reject(new Error()) }
-    return openBackupSource(deps, { path: '/backup', revision })
+    return openBackupSource(deps, { path: '/backup', ...(revision && { revision }) })
   }
 
   async #startSegment(extraFields: object): Promise<void> {

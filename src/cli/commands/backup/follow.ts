@@ -1,17 +1,19 @@
 // `backup follow <folder>` runs the backup agent, which takes a snapshot and then records every
 // change until it is stopped.
 import type { Server } from 'node:http'
-import { type BackupAgentDeps, runBackupAgent } from '../../../data/backup/backup-agent.js'
+import { runBackupAgent } from '../../../data/backup/backup-agent.js'
 import { lockStore } from '../../../data/backup/lock.js'
+import type { BackupMonitor } from '../../../data/backup/monitor.js'
 import { openStore } from '../../../data/backup/open-store.js'
 import { defineCommand, UsageError } from '../../framework/command.js'
 import { parseLongDurationMs } from '../../framework/flag-values.js'
 import { requireFolderArg } from './folder.js'
-import { createStatusProvider, parseMetricsAddress, serveMetrics } from './metrics.js'
+import { parseMetricsAddress, serveMetrics } from './metrics.js'
 
 interface FollowFlags {
   snapshotEvery?: number | undefined
   uploadEvery?: number | undefined
+  keepFor?: number | undefined
   metrics?: string | undefined
 }
 
@@ -20,6 +22,8 @@ export interface FollowOptions {
   snapshotEveryMs: number
   /** The interval between uploads. It applies only to a backup in an S3 bucket. */
   uploadEveryMs: number
+  /** The retention period. Without one, nothing is pruned. */
+  keepForMs: number | undefined
   /** The address on which to serve Prometheus metrics. */
   metrics?: { host: string; port: number }
 }
@@ -38,10 +42,15 @@ export const followCommand = defineCommand({
         'interval between uploads to S3 (default 5s)',
         parseLongDurationMs,
       )
+      .option(
+        '--keep-for <duration>',
+        'prune what is older than this (e.g. 14d)',
+        parseLongDurationMs,
+      )
       .option('--metrics <address>', 'serve Prometheus metrics at HOST:PORT/metrics'),
   options: parseFollowOptions,
   async run(ctx, options) {
-    const { folder, snapshotEveryMs, uploadEveryMs } = options
+    const { folder, snapshotEveryMs, uploadEveryMs, keepForMs } = options
     // A signal is the normal way to stop the agent. Catch it, so that the changes received so far
     // are synced before the process exits.
     ctx.catchInterrupts()
@@ -52,16 +61,23 @@ export const followCommand = defineCommand({
     const { store, unlock } = await lockStore(folder, ctx, uploadOptions)
     let metricsServer: Server | undefined
     try {
-      let journal: Parameters<NonNullable<BackupAgentDeps['onOpen']>>[0] | undefined
-      const getStatus = createStatusProvider(store, { clock, getPosition: () => journal?.progress })
+      let monitor: Pick<BackupMonitor, 'status'> | undefined
+      const getStatus = () => monitor?.status
       metricsServer = options.metrics && (await serveMetrics(getStatus, options.metrics))
-      const connection = await ctx.connect()
-      const readStore = await openStore(folder, ctx)
-      const onOpen: BackupAgentDeps['onOpen'] = (openedJournal) => {
-        journal = openedJournal
-      }
-      const deps = { store, readStore, clock, random, signal, log, connection, snapshotEveryMs }
-      await runBackupAgent({ ...deps, onOpen })
+      await runBackupAgent({
+        store,
+        readStore: await openStore(folder, ctx),
+        connection: await ctx.connect(),
+        clock,
+        random,
+        signal,
+        log,
+        snapshotEveryMs,
+        keepForMs,
+        onOpen(opened) {
+          monitor = opened
+        },
+      })
       log('stopped')
     } finally {
       metricsServer?.close()
@@ -87,6 +103,7 @@ export function parseFollowOptions(
   {
     snapshotEvery: snapshotEveryMs = dayMs,
     uploadEvery: uploadEveryMs = uploadEveryMsDefault,
+    keepFor: keepForMs,
     metrics,
   }: FollowFlags,
   args: readonly string[],
@@ -96,8 +113,10 @@ export function parseFollowOptions(
     throw new UsageError('--snapshot-every must be at least 1m')
   if (uploadEveryMs < uploadEveryMsMin)
     throw new UsageError('--upload-every must be at least 100ms')
+  if (keepForMs !== undefined && keepForMs <= 0) throw new UsageError('--keep-for must be positive')
   return {
     folder,
+    keepForMs,
     snapshotEveryMs,
     uploadEveryMs,
     ...(metrics && { metrics: parseMetricsAddress(metrics) }),

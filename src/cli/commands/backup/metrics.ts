@@ -1,11 +1,7 @@
-// This module serves the Prometheus metrics of `backup follow`. The backup's current position comes
-// from the running backup agent. The other values are read from the backup's files, as in `backup
-// status`. They are read again every hour, because other processes verify and prune those files.
+// This module serves the Prometheus metrics of `backup follow`. The values come from the agent's
+// `BackupMonitor`, so a scrape reads no files.
 import { createServer, type Server } from 'node:http'
-import type { BackupProgress } from '../../../data/backup/journal.js'
-import { type BackupStatus, readBackupStatus } from '../../../data/backup/status.js'
-import type { Store } from '../../../data/backup/store.js'
-import type { Clock } from '../../../platform/clock.js'
+import type { BackupStatus } from '../../../data/backup/status.js'
 import { CommandError, UsageError } from '../../framework/command.js'
 
 interface Metric {
@@ -19,8 +15,13 @@ const toSeconds = (time: number | undefined): number | undefined => time && time
 const metrics: readonly Metric[] = [
   {
     name: 'reached_timestamp_seconds',
-    help: 'Up to this time the backup has everything.',
-    value: ({ reachedSample }) => toSeconds(reachedSample?.time),
+    help: 'Up to this time the backup has everything. It is 0 if that state cannot be restored.',
+    value: ({ reachedSample, failure }) => (failure ? 0 : toSeconds(reachedSample?.time)),
+  },
+  {
+    name: 'restorable',
+    help: 'Whether the newest state can be restored.',
+    value: ({ failure }) => (failure ? 0 : 1),
   },
   { name: 'revision', help: 'The last revision on disk.', value: ({ revision }) => revision },
   {
@@ -64,58 +65,15 @@ export function parseMetricsAddress(text: string): { host: string; port: number 
   return { host, port: Number(port) }
 }
 
-const hourMs = 60 * 60 * 1000
-
-type StatusProvider = () => Promise<BackupStatus | undefined>
-
-/**
- * Returns a function that combines the agent's live position with the status read from the files,
- * which is cached for an hour and refreshed in the background.
- */
-export function createStatusProvider(
-  store: Store,
-  { clock, getPosition }: { clock: Pick<Clock, 'wall'>; getPosition(): BackupProgress | undefined },
-): StatusProvider {
-  let cachedStatus: BackupStatus | undefined
-  let cachedAt = { time: 0, runAfter: -1 }
-  return async () => {
-    const position = getPosition()
-    const { runAfterRevision = -1 } = position ?? {}
-    // A run is a sequence of consecutive revisions in the backup, and `runAfterRevision` is the
-    // revision just before the current run. When the agent starts a new run, the backup may have
-    // gained a gap, so the status is reloaded then too.
-    const isStale = clock.wall() - cachedAt.time >= hourMs || runAfterRevision !== cachedAt.runAfter
-    if (cachedStatus === undefined || isStale) {
-      cachedAt = { time: clock.wall(), runAfter: runAfterRevision }
-      const refresh = readBackupStatus(store).then((status) => {
-        cachedStatus = status
-      })
-      if (cachedStatus === undefined) await refresh
-      else refresh.catch(() => {})
-    }
-    if (cachedStatus === undefined || position === undefined) return cachedStatus
-    const { lastRevision: revision, reachedSample, sample, snapshot } = position
-    const behind = Math.max(0, (sample?.revision ?? 0) - revision)
-    return {
-      ...cachedStatus,
-      revision,
-      reachedSample,
-      lagRevisions: behind,
-      ...(snapshot && { snapshots: [snapshot] }),
-    }
-  }
-}
-
 export async function serveMetrics(
-  getStatus: StatusProvider,
+  getStatus: () => BackupStatus | undefined,
   { host, port }: { host: string; port: number },
 ): Promise<Server> {
-  const server = createServer(async (request, response) => {
+  const server = createServer((request, response) => {
     const isMetricsRequest = request.method === 'GET' && request.url === '/metrics'
-    const text = isMetricsRequest ? await getStatus().then(formatMetrics, () => undefined) : ''
-    response.statusCode = !isMetricsRequest ? 404 : text === undefined ? 500 : 200
+    response.statusCode = isMetricsRequest ? 200 : 404
     response.setHeader('Content-Type', 'text/plain; version=0.0.4')
-    response.end(text)
+    response.end(isMetricsRequest ? formatMetrics(getStatus()) : '')
   })
   await new Promise<void>((resolve, reject) => {
     server.once('error', reject).listen(port, host, resolve)

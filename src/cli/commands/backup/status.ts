@@ -1,12 +1,15 @@
 // `backup status <folder>` prints how current and complete a backup is. With --max-lag, it exits
-// with 1 if the backup has fallen behind, for use in monitoring.
-import { type BackupStatus, readBackupStatus } from '../../../data/backup/status.js'
+// with 1 if the backup has fallen behind or cannot be restored, for use in monitoring.
+import { readChain } from '../../../data/backup/chain.js'
+import { type BackupStatus, summarizeChain } from '../../../data/backup/status.js'
+import { readVerification } from '../../../data/backup/verification-record.js'
 import { formatLocalTime } from '../../../data/keyspace/time-spec.js'
 import { CommandError, defineCommand } from '../../framework/command.js'
 import { parseLongDurationMs } from '../../framework/flag-values.js'
 import type { Column } from '../../output/column.js'
 import { humanSize } from '../../output/numbers.js'
 import { openBackupStore, requireFolderArg } from './folder.js'
+import { formatRangesTable, printRanges } from './ranges.js'
 
 interface StatusRow extends BackupStatus {
   lagSeconds: number | undefined
@@ -18,33 +21,50 @@ export const backupStatusCommand = defineCommand({
       .argument('<folder>')
       .option(
         '--max-lag <duration>',
-        'fail if the backup is further behind than this (e.g. 1m)',
+        'fail if the backup is further behind than this (e.g. 1m), or cannot be restored',
         parseLongDurationMs,
-      ),
-  options: ({ maxLag }: { maxLag: number | undefined }, args) => {
-    return { folder: requireFolderArg(args, 'status'), maxLagMs: maxLag }
+      )
+      .option('--ranges', 'list the ranges that can be restored, and why others cannot', false),
+  options: ({ maxLag, ranges }: { maxLag: number | undefined; ranges: boolean }, args) => {
+    return { folder: requireFolderArg(args, 'status'), maxLagMs: maxLag, listsRanges: ranges }
   },
-  async run(ctx, options) {
-    const { folder, maxLagMs } = options
-    const status = await readBackupStatus(await openBackupStore(ctx, folder))
-    if (status === undefined)
-      throw new CommandError(`${folder} has no changes yet`, { exitCode: 1 })
-    const { reachedSample } = status
-    const lagMs = reachedSample && Math.max(0, ctx.clock.wall() - reachedSample.time)
-    const lagSeconds = lagMs === undefined ? undefined : Math.round(lagMs / 100) / 10
-    await ctx.printRows(columns, [[{ ...status, lagSeconds }]], (out, row) => {
-      for (const line of formatStatusLines(row)) out.text(`${line}\n`)
-    })
-    if (maxLagMs === undefined || (lagMs !== undefined && lagMs <= maxLagMs)) return
-    const state =
-      reachedSample === undefined
-        ? 'has not started'
-        : `ends at ${formatLocalTime(reachedSample.time)}`
-    const advice = 'check that `backup follow` is running and can reach the cluster'
-    const message = `the backup ${state}: ${advice}`
-    throw new CommandError(message, { exitCode: 1 })
+  async run(ctx, { folder, maxLagMs, listsRanges }) {
+    const store = await openBackupStore(ctx, folder)
+    const chain = await readChain(store)
+    const now = ctx.clock.wall()
+    const status = summarizeChain(chain, { now, verification: await readVerification(store) })
+    if (status === undefined) {
+      const [problem = 'it has no changes yet'] = chain.problems
+      throw new CommandError(`${folder} cannot be read: ${problem}`, { exitCode: 1 })
+    }
+    const lagMs = status.reachedSample && now - status.reachedSample.time
+    if (listsRanges) await printRanges(ctx, chain)
+    else {
+      const lagSeconds = lagMs === undefined ? undefined : Math.round(Math.max(0, lagMs) / 100) / 10
+      await ctx.printRows(columns, [[{ ...status, lagSeconds }]], (out, row) => {
+        for (const line of formatStatusLines(row)) out.text(`${line}\n`)
+      })
+      if (ctx.terminalWidth !== undefined && ctx.globals.writeOut === 'simple')
+        await ctx.write(`\n${formatRangesTable(chain, now)}`)
+    }
+    const problem = maxLagMs === undefined ? undefined : findLagProblem(status, { now, maxLagMs })
+    if (problem !== undefined) throw new CommandError(problem, { exitCode: 1 })
   },
 })
+
+function findLagProblem(
+  { failure, reachedSample }: BackupStatus,
+  { now, maxLagMs }: { now: number; maxLagMs: number },
+): string | undefined {
+  if (failure !== undefined) return failure
+  const advice = 'check that `backup follow` is running and can reach the cluster'
+  if (reachedSample === undefined) return `the backup has not started: ${advice}`
+  const state = `the backup ends at ${formatLocalTime(reachedSample.time)}`
+  if (now - reachedSample.time > maxLagMs) return `${state}: ${advice}`
+  return reachedSample.time - now > maxLagMs
+    ? `${state}, in the future: a clock is wrong`
+    : undefined
+}
 
 const formatIsoTime = (time: number | undefined): string | undefined =>
   time === undefined ? undefined : new Date(time).toISOString()
@@ -78,6 +98,7 @@ const columns: readonly Column<StatusRow>[] = [
 function formatStatusLines(row: StatusRow): string[] {
   const { cluster, revision, reachedSample, lagSeconds, lagRevisions, snapshots, verification } =
     row
+  const { histories, storedFiles } = row.chain
   const lagSuffix = lagRevisions === 0 ? '' : `; the cluster was ${lagRevisions} revisions ahead`
   const coverageText = reachedSample
     ? `${formatLocalTime(reachedSample.time)}, ${lagSeconds} s ago${lagSuffix}`
@@ -94,9 +115,9 @@ function formatStatusLines(row: StatusRow): string[] {
     `reaches      ${coverageText}`,
     `revision     ${revision}`,
     `snapshots    ${snapshots.length}${lastSnapshotSuffix}`,
-    `size         ${humanSize(row.sizeBytes)} in ${row.fileCount} files`,
+    `size         ${humanSize(row.sizeBytes)} in ${storedFiles.length} files`,
     `compared     ${verifiedText ?? 'never: see backup verify --live'}`,
-    ...(row.historyCount > 1 ? [`histories    ${row.historyCount}: the cluster was restored`] : []),
+    ...(histories.length > 1 ? [`histories    ${histories.length}: the cluster was restored`] : []),
     ...row.gaps.map(({ from, to }) => `gap          revisions ${from} to ${to} are lost`),
     ...row.problems.map((problem) => `problem      ${problem}`),
   ]

@@ -42,8 +42,7 @@ async function checkBackup(ctx: CommandContext, path: string): Promise<FileFindi
   const store = await openBackupStore(ctx, path)
   const { snapshotCount, comparedCount, problems } = await verifyBackup({
     store,
-    files,
-    onStep: () => {},
+    wall: ctx.clock.wall,
   })
   const [firstProblem] = problems
   if (firstProblem !== undefined) {

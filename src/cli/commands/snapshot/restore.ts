@@ -98,10 +98,11 @@ export const restoreCommand = defineCommand({
     ctx.catchInterrupts()
     const { files, signal } = ctx
     const log = createEtcdutlLog(ctx)
+    const notices: string[] = []
     try {
       const { dataDir } = await withSpinner(ctx, `Restoring ${file}`, (showProgress) =>
-        withSnapshotFile(ctx, { file, restore }, (snapshot) =>
-          restoreSnapshot(snapshot, restore, {
+        withSnapshotFile(ctx, { file, restore, notices }, (snapshot, options) =>
+          restoreSnapshot(snapshot, options, {
             files,
             signal,
             ...(log && { log }),
@@ -110,6 +111,7 @@ export const restoreCommand = defineCommand({
           }),
         ),
       )
+      for (const notice of notices) ctx.warn(`${notice}\n`)
       if (ctx.stderr.isTTY && !log) {
         const summary = `${file} is restored: member ${restore.name} in ${dataDir}`
         ctx.warn(`${summary}\nstart it: ${formatStartCommand(restore, dataDir)}\n`)
@@ -129,29 +131,30 @@ export const restoreCommand = defineCommand({
 const memoryMapBytes = 10n * 1024n ** 3n
 
 /**
- * Calls `work` with the path of a snapshot file. If `file` names a point in time of a backup, the
- * state at that time is first saved as a temporary snapshot next to the data directory.
+ * Calls `work` with the path of a snapshot file and the options for restoring it. If `file` names a
+ * moment of a backup, that state is first saved as a temporary snapshot next to the data directory,
+ * and sentences that describe it are added to `notices`.
  */
 async function withSnapshotFile<T>(
   ctx: CommandContext,
-  { file, restore: { dataDir, name } }: RestoreCommandOptions,
-  work: (file: string) => Promise<T>,
+  { file, restore, notices }: RestoreCommandOptions & { notices: string[] },
+  work: (file: string, options: RestoreOptions) => Promise<T>,
 ): Promise<T> {
-  const { parseBackupSpec, saveSourceAsSnapshot } = await import(
-    '../../../data/keyspace/save-source.js'
-  )
+  const { parseBackupSpec } = await import('../../../data/keyspace/save-source.js')
   const backupSpec = await parseBackupSpec(file, ctx)
-  const target = path.resolve(dataDir || `${name}.etcd`)
+  const target = path.resolve(restore.dataDir || `${restore.name}.etcd`)
   const existingEntries = await ctx.files.list(target).catch(() => [])
   // The restore will reject a non-empty data directory, so do not write a temporary file first.
-  if (existingEntries.length > 0) return work(file)
-  if (backupSpec === undefined) return withObjectKeptOpen(ctx, file, work)
+  if (existingEntries.length > 0) return work(file, restore)
+  if (backupSpec === undefined) return withObjectKeptOpen(ctx, file, () => work(file, restore))
   const tempFile = `${target}.snapshot`
   if (await ctx.files.exists(tempFile))
     throw new CommandError(`${tempFile} already exists`, { exitCode: 1 })
+  const { prepareRestore } = await import('./restore-backup.js')
   try {
-    await saveSourceAsSnapshot(tempFile, backupSpec, ctx)
-    return await work(tempFile)
+    const prepared = await prepareRestore(ctx, backupSpec, { tempFile, restore })
+    notices.push(...prepared.notices)
+    return await work(tempFile, prepared.restore)
   } finally {
     await ctx.files.remove(tempFile)
   }
@@ -164,11 +167,11 @@ async function withSnapshotFile<T>(
 async function withObjectKeptOpen<T>(
   { files }: CommandContext,
   file: string,
-  work: (file: string) => Promise<T>,
+  work: () => Promise<T>,
 ): Promise<T> {
-  if (parseS3Location(file) === undefined) return work(file)
+  if (parseS3Location(file) === undefined) return work()
   const handle = await files.open(file, 'read')
-  return work(file).finally(() => handle.close())
+  return work().finally(() => handle.close())
 }
 
 /**

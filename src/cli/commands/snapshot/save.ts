@@ -20,7 +20,7 @@ import {
 } from '../../framework/command.js'
 import { isFatalError } from '../../framework/endpoints.js'
 import { withSpinner } from '../../framework/progress-line.js'
-import { parseSourceFlag } from '../../framework/sources.js'
+import { parseSourceFlag, printNotices } from '../../framework/sources.js'
 import { parseObjectLocation, uploadViaTempFile, withUpload } from './upload.js'
 
 export interface SaveOptions {
@@ -44,8 +44,11 @@ export const saveCommand = defineCommand({
     if (from !== undefined) {
       const { saveSourceAsSnapshot } = await import('../../../data/keyspace/save-source.js')
       const s3Location = parseObjectLocation(file)
-      const writeSnapshot = (target: string): Promise<number> =>
-        saveSourceAsSnapshot(target, from, ctx)
+      const writeSnapshot = async (target: string): Promise<number> => {
+        const { revision, notices } = await saveSourceAsSnapshot(target, from, ctx)
+        printNotices(ctx, notices)
+        return revision
+      }
       const revision = await (s3Location === undefined
         ? writeSnapshot(file)
         : uploadViaTempFile(ctx, s3Location, writeSnapshot))

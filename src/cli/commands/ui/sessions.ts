@@ -3,9 +3,13 @@
 
 import { assessHealth } from '../../../connection/diagnosis/cluster-health.js'
 import type { MemberView } from '../../../connection/diagnosis/cluster-view.js'
-import { otherClusterOf, type SourceSpec } from '../../../data/keyspace/source-spec.js'
+import {
+  formatMoment,
+  otherClusterOf,
+  type SourceSpec,
+} from '../../../data/keyspace/source-spec.js'
 import { tsctlVersion as version } from '../../../protocol/etcd/version.js'
-import type { CommandContext } from '../../framework/command.js'
+import { type CommandContext, UsageError } from '../../framework/command.js'
 import { surveyMembers } from '../../framework/endpoints.js'
 import { openCommandSource, resolveContextName } from '../../framework/sources.js'
 import { contextForCluster } from '../../ui/model/cluster-context.js'
@@ -47,6 +51,10 @@ export async function openSessions(
   })
 }
 
+/** The timeline of the UIs has the revisions of one history only, the newest. */
+const earlierHistoryMessage =
+  'to browse an earlier history, save it first: snapshot save FILE --from FOLDER@h1'
+
 /** Resolves --from to a cluster or a file, and to a revision or time within it. */
 async function resolveStartingPoint(ctx: CommandContext, from: SourceSpec | undefined) {
   const spec = await resolveContextName(ctx, from)
@@ -54,6 +62,7 @@ async function resolveStartingPoint(ctx: CommandContext, from: SourceSpec | unde
   const { time, revision, ...location } = spec
   const at = time ?? revision?.toString()
   if (location.kind === 'cluster') {
+    if (location.history !== undefined) throw new UsageError(earlierHistoryMessage)
     const otherCluster = otherClusterOf(location)
     return {
       ctx: otherCluster ? await contextForCluster(ctx, otherCluster) : ctx,
@@ -63,9 +72,11 @@ async function resolveStartingPoint(ctx: CommandContext, from: SourceSpec | unde
   }
   // `PATH@X` normally means the file PATH at the revision or time X, but a file whose name really
   // contains the `@` takes precedence.
-  const literalPath = `${location.path}@${at}`
-  const isLiteralPath = at !== undefined && (await ctx.files.exists(literalPath))
-  const file = isLiteralPath ? { ...location, path: literalPath } : location
+  const moment = formatMoment(spec)
+  const literalPath = `${location.path}@${moment}`
+  const isLiteralPath = moment !== undefined && (await ctx.files.exists(literalPath))
+  if (location.history !== undefined && !isLiteralPath) throw new UsageError(earlierHistoryMessage)
+  const file = isLiteralPath ? ({ kind: 'path', path: literalPath } as const) : location
   // Fail before the UI starts if the source cannot be opened.
   await (await openCommandSource(ctx, isLiteralPath ? file : spec)).close()
   return { ctx, file, at: isLiteralPath ? undefined : at }

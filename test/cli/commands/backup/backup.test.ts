@@ -5,13 +5,11 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { parseFollowOptions } from '../../../../src/cli/commands/backup/follow.js'
-import {
-  createStatusProvider,
-  parseMetricsAddress,
-  serveMetrics,
-} from '../../../../src/cli/commands/backup/metrics.js'
+import { parseMetricsAddress, serveMetrics } from '../../../../src/cli/commands/backup/metrics.js'
 import type { Connection } from '../../../../src/connection/connect.js'
+import { readChain } from '../../../../src/data/backup/chain.js'
 import { fileKindOf, indexedFileName } from '../../../../src/data/backup/file-names.js'
+import { type BackupStatus, summarizeChain } from '../../../../src/data/backup/status.js'
 import { createFolderStore } from '../../../../src/data/backup/store.js'
 import { type Clock, systemClock } from '../../../../src/platform/clock.js'
 import { systemFiles as files } from '../../../../src/platform/files.js'
@@ -111,39 +109,24 @@ test('status works as a probe: it fails if the backup lags or is missing', async
   ])
 })
 
-test('the metrics endpoint reports the stored status, and then the in-memory state of the agent', async () => {
-  let reads = 0
-  const store = createFolderStore(folder, files)
-  const list = async () => {
-    if (reads++ === 0) throw new Error('the disk is away')
-    return store.list()
-  }
-  const sample = { time: 5000, revision: 9, compactRevision: 0 }
-  const reach = {
-    runAfterRevision: 0,
-    lastRevision: 3,
-    sample,
-    reachedSample: sample,
-    snapshot: undefined,
-  }
-  const now = createStatusProvider(
-    { ...store, list },
-    { clock: systemClock, getPosition: () => reach },
-  )
-  const metricsServer = await serveMetrics(now, parseMetricsAddress('127.0.0.1:0'))
+test('the metrics are healthy only while the newest state is restorable', async () => {
+  let status: BackupStatus | undefined
+  const metricsServer = await serveMetrics(() => status, parseMetricsAddress('127.0.0.1:0'))
   try {
     const { port } = metricsServer.address() as AddressInfo
     const scrape = async () => (await fetch(`http://127.0.0.1:${port}/metrics`)).text()
-    expect(await scrape()).toBe('')
+    expect(await scrape()).toBe('\n')
+    const store = createFolderStore(folder, files)
+    const options = { now: Date.now(), verification: undefined }
+    status = summarizeChain(await readChain(store), options)
     const text = await scrape()
     expect(text).toMatch(/^# HELP tsctl_backup_reached_timestamp_seconds .*\n# TYPE .* gauge\n/)
+    expect(text).toMatch(/^tsctl_backup_reached_timestamp_seconds \d{10}/m)
+    expect(text).toContain('\ntsctl_backup_restorable 1\n')
     expect(text).toContain('\ntsctl_backup_revision 3\n')
-    const readsOfFirst = reads
-    reach.lastRevision = 7
-    expect(await scrape()).toMatch(
-      /\ntsctl_backup_revision 7\n(.*\n)*tsctl_backup_behind_revisions 2\n/,
-    )
-    expect(reads).toBe(readsOfFirst)
+    const list = async () => (await store.list()).filter(({ name }) => fileKindOf(name) !== 'db')
+    status = summarizeChain(await readChain({ ...store, list }), options)
+    expect(await scrape()).toMatch(/_reached_timestamp_seconds 0\n[\s\S]*_restorable 0\n/)
     expect((await fetch(`http://127.0.0.1:${port}/`)).status).toBe(404)
   } finally {
     metricsServer.close()
@@ -169,7 +152,11 @@ test('prune removes the oldest files and leaves a valid backup', async () => {
 
 test('follow rejects a folder that is locked or contains other files', async () => {
   const { lockFolder } = await import('../../../../src/data/backup/lock.js')
-  const { unlock } = await lockFolder(folder, files)
+  const { unlock } = await lockFolder(folder, files, {
+    clock: systemClock,
+    signal: new AbortController().signal,
+    log: () => {},
+  })
   const second = await cli('backup', 'follow', folder)
   expect([second.code, second.stderr]).toEqual([1, expect.stringContaining('is written by')])
   await unlock()

@@ -581,7 +581,7 @@ test('follows a backup that grows and is pruned while it is open', async () => {
   // A browser reload sends the same request.
   expect((await backup.call('start', {})).revision).toBe(await revision())
   expect([await value(), await value(old)]).toEqual(['4', '2'])
-  await run('backup', 'prune', folder, '--keep-for', '1m')
+  expect((await tsctl.run(['backup', 'prune', folder, '--keep-for', '0s'], env)).code).toBe(0)
   expect(await changeSummaries()).toEqual(['3 → 4', '3'])
   await expect(value(old)).rejects.toThrow('the oldest available revision is')
   await rm(folder, { recursive: true })

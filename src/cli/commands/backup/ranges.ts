@@ -1,0 +1,91 @@
+// This module prints the ranges of a backup: what can be restored, and why the rest cannot.
+import type { Chain } from '../../../data/backup/chain.js'
+import type { ClockJump } from '../../../data/backup/clock-jumps.js'
+import type { BackupRange, RangeState } from '../../../data/backup/ranges.js'
+import { maxClockSkewMs } from '../../../data/backup/timeline.js'
+import { formatLocalTime } from '../../../data/keyspace/time-spec.js'
+import type { CommandContext } from '../../framework/command.js'
+import type { Column } from '../../output/column.js'
+
+interface RangeRow extends Omit<BackupRange, 'state'> {
+  readonly history: number
+  readonly state: RangeState | 'clockJump'
+}
+
+/** Lists the ranges. Each jump of the clock follows the range in which it happened. */
+function toRows({ histories, clockJumps }: Chain): RangeRow[] {
+  return histories.flatMap(({ id, number, ranges }) => {
+    const jumps = clockJumps.filter(({ history }) => history === id).map(toJumpRow)
+    const rows = [...ranges, ...jumps].toSorted((a, b) => a.from - b.from)
+    return rows.map((row) => ({ ...row, history: number }))
+  })
+}
+
+function toJumpRow({ revision, fromTime, toTime }: ClockJump): Omit<RangeRow, 'history'> {
+  const cause =
+    toTime < fromTime
+      ? 'it was set back, so these times may name two states'
+      : 'it was set forward, so these times name no state'
+  return { state: 'clockJump', cause, from: revision, to: revision, fromTime, toTime }
+}
+
+const formatIsoTime = (time: number): string => new Date(time).toISOString()
+
+/** Public format: the fields of `backup status --ranges`. */
+const columns: readonly Column<RangeRow>[] = [
+  { name: 'history', value: ({ history }) => history },
+  { name: 'from', isLeftAligned: true, value: ({ fromTime }) => formatIsoTime(fromTime) },
+  { name: 'to', isLeftAligned: true, value: ({ toTime }) => formatIsoTime(toTime) },
+  { name: 'fromRevision', value: ({ from }) => from },
+  { name: 'toRevision', value: ({ to }) => to },
+  { name: 'state', isLeftAligned: true, value: ({ state }) => state },
+  { name: 'cause', isLeftAligned: true, isOptional: true, value: ({ cause }) => cause },
+]
+
+/** Prints the ranges in the --write-out format. */
+export function printRanges(ctx: CommandContext, chain: Chain): Promise<void> {
+  if (ctx.globals.writeOut === 'simple')
+    return ctx.write(formatRangesTable(chain, ctx.clock.wall()))
+  return ctx.printRows(columns, [toRows(chain)], () => {})
+}
+
+const stateNames: Readonly<Record<RangeRow['state'], string>> = {
+  restorable: 'restorable',
+  gap: 'gap',
+  missing: 'missing file',
+  damaged: 'damage',
+  noSnapshot: 'not restorable',
+  clockJump: 'unreliable clock',
+}
+
+/** Formats the ranges as aligned columns, with local times. */
+export function formatRangesTable(chain: Chain, now: number): string {
+  const rows = toRows(chain)
+  const newest = rows.findLast(({ state }) => state !== 'clockJump')
+  const cells = rows.map((row, index) => {
+    const { history, fromTime, toTime, from, to, state, cause } = row
+    const isCurrent = row === newest && toTime <= now && now - toTime < maxClockSkewMs
+    const startsHistory = history > 1 && index > 0 && rows[index - 1]?.history !== history
+    const note = startsHistory ? '; the cluster was restored or replaced' : ''
+    return [
+      String(history),
+      formatLocalTime(fromTime),
+      isCurrent ? `now (${Math.round((now - toTime) / 1000)} s ago)` : formatLocalTime(toTime),
+      from === to ? String(from) : `${from}-${to ?? '?'}`,
+      `${stateNames[state]}${cause === undefined ? '' : `: ${cause}`}${note}`,
+    ]
+  })
+  const lines = [['HISTORY', 'FROM', 'TO', 'REVISIONS', 'STATE'], ...cells]
+  const widthOf = (column: number): number =>
+    Math.max(...lines.map((line) => line[column]?.length ?? 0))
+  const widths = lines[0]?.map((_, column) => widthOf(column)) ?? []
+  return lines
+    .map(
+      (line) =>
+        `${line
+          .map((cell, column) => cell.padEnd(widths[column] ?? 0))
+          .join('  ')
+          .trimEnd()}\n`,
+    )
+    .join('')
+}

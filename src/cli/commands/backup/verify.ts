@@ -1,0 +1,64 @@
+// `backup verify <folder>` reads a whole backup, and checks each snapshot by rebuilding it from the
+// previous one and the recorded changes. With --live, it also compares the backup with the cluster.
+import { pause } from '../../../connection/retry.js'
+import type { Store } from '../../../data/backup/store.js'
+import { writeVerification } from '../../../data/backup/verification-record.js'
+import { compareWithCluster, verifyBackup } from '../../../data/backup/verify.js'
+import { type CommandContext, CommandError, defineCommand } from '../../framework/command.js'
+import { startProgressLine } from '../../framework/progress-line.js'
+import { openBackupStore, requireFolderArg } from './folder.js'
+import { formatRangesTable } from './ranges.js'
+
+export const verifyCommand = defineCommand({
+  declareArgs: (command) =>
+    command
+      .argument('<folder>')
+      .option('--live', 'also compare the backup with the running cluster by hash', false),
+  options: ({ live }, args) => ({ folder: requireFolderArg(args, 'verify'), isLive: live }),
+  async run(ctx, { folder, isLive }) {
+    const store = await openBackupStore(ctx, folder)
+    const { clock } = ctx
+    let step = folder
+    const progress = await startProgressLine(ctx, () => `Verifying ${step}`)
+    const onStep = (next: string): void => {
+      step = next
+    }
+    const verifying = verifyBackup({ store, wall: clock.wall, onStep })
+    const { chain, snapshotCount, comparedCount, problems } = await verifying.finally(() =>
+      progress.stop(),
+    )
+    for (const problem of problems) await ctx.write(`${problem}\n`)
+    const snapshots = `${snapshotCount} snapshot${snapshotCount === 1 ? '' : 's'}`
+    const rebuiltText = `${comparedCount} made again from the changes`
+    await ctx.write(`${snapshots}, ${rebuiltText}, ${problems.length} problems\n`)
+    // `status --ranges` reads too little to know this damage, so show what it has cost.
+    if (problems.length > 0) ctx.warn(formatRangesTable(chain, clock.wall()))
+    if (isLive) await compareWithLiveCluster(ctx, store)
+    if (problems.length === 0) return
+    throw new CommandError(`${problems.length} problems found in ${folder}`, { exitCode: 1 })
+  },
+})
+
+/** The interval at which --live checks whether the backup has caught up with the cluster. */
+const pollIntervalMs = 200
+
+/** Throws if the hashes of the backup and the cluster differ, or if the backup stays behind. */
+async function compareWithLiveCluster(ctx: CommandContext, store: Store): Promise<void> {
+  const comparison = await compareWithCluster({
+    store,
+    connection: await ctx.connect(),
+    wall: ctx.clock.wall,
+    pause: () => pause(ctx, pollIntervalMs),
+  })
+  const { revision } = comparison
+  if (comparison.kind === 'different') throw new CommandError(comparison.problem, { exitCode: 1 })
+  if (comparison.kind === 'behind') {
+    const lagText = `the backup ends at revision ${comparison.last}, the cluster is at ${revision}`
+    throw new CommandError(`${lagText}: is \`backup follow\` running?`, { exitCode: 1 })
+  }
+  await ctx.write(`the cluster has the same hash at revision ${revision}\n`)
+  // A monitor may be allowed only to read the backup, and the comparison holds without a record.
+  await writeVerification(store, comparison.verification).catch((error) => {
+    ctx.warn(`the result is not recorded for \`backup status\`: ${error.message}\n`)
+  })
+}

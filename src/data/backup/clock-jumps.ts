@@ -1,0 +1,41 @@
+// This module finds the points at which the clock of the backup agent was set, without I/O.
+// Revisions order a backup, and times are only labels: after the clock was set back, a time can
+// label two states, and after it was set forward, a span of time labels none.
+import type { Segment } from './runs.js'
+
+/** A smaller step of the clock is ignored, because samples are only that precise. */
+export const maxClockStepMs = 1000
+
+export interface ClockJump {
+  /** The ID of the history. */
+  readonly history: string
+  /** The cluster's revision at the last sample before the jump. */
+  readonly revision: number
+  /** The times that the clock showed before and after the jump. */
+  readonly fromTime: number
+  readonly toTime: number
+}
+
+/**
+ * A running agent starts a new segment at a jump and records it in the header. A jump while no
+ * agent ran, or under an agent of the first releases, shows only if the times go backward.
+ */
+export function findClockJumps(segments: readonly Segment[]): ClockJump[] {
+  const jumps: ClockJump[] = []
+  for (const { header, time, scan } of segments) {
+    const { history, sample, after, clockJumpMs } = header
+    let last = { time, revision: after }
+    const fromTime = clockJumpMs === undefined ? (sample?.time ?? time) : time - clockJumpMs
+    if (clockJumpMs !== undefined || fromTime - time > maxClockStepMs) {
+      jumps.push({ history, revision: sample?.revision ?? after, fromTime, toTime: time })
+    }
+    for (const [index, next] of (scan?.samples ?? []).entries()) {
+      // The first sample may have been requested before the header was written.
+      if (index > 0 && last.time - next.time > maxClockStepMs) {
+        jumps.push({ history, revision: last.revision, fromTime: last.time, toTime: next.time })
+      }
+      last = next
+    }
+  }
+  return jumps
+}

@@ -1,0 +1,52 @@
+// This module decides which snapshots are older than a retention period, without I/O. It does not
+// trust the time of one snapshot, because the agent's clock may have been wrong when it was taken,
+// or may be wrong now. A snapshot is old enough only if both of these hold:
+//
+// 1. The backup has recorded the retention period since then. A jump of the clock does not count,
+//    and neither does a long pause, which cannot be told from a jump while no agent ran.
+// 2. Nothing that was written before it has a time within the retention period.
+import type { Chain } from './chain.js'
+import { segmentsOf } from './ranges.js'
+import { endTimeOf, type Segment } from './runs.js'
+import type { SnapshotInfo } from './segment-header.js'
+
+/** The longest pause that counts as elapsed time. A clock error can cost at most this much. */
+export const maxCountedPauseMs = 24 * 60 * 60 * 1000
+
+export interface Retention {
+  readonly keepForMs: number
+  /** The current time, in milliseconds since the Unix epoch. */
+  readonly now: number
+}
+
+/** Returns the snapshots that were finished before the retention period began, oldest first. */
+export function findExpiredSnapshots(chain: Chain, { keepForMs, now }: Retention): SnapshotInfo[] {
+  const segments = segmentsOf(chain.runs)
+  const ages = agesOf(segments, now)
+  const isRecent = (time: number): boolean => time > now - keepForMs && time <= now
+  const expired: SnapshotInfo[] = []
+  for (const [index, { header, time }] of segments.entries()) {
+    const previous = segments[index - 1]
+    const hasRecentTime = isRecent(time) || (previous && isRecent(endTimeOf(previous)))
+    if (hasRecentTime || (ages[index] ?? 0) < keepForMs) break
+    if (header.snapshot !== undefined) expired.push(header.snapshot)
+  }
+  return expired
+}
+
+/** Returns, for each segment, the time that has certainly elapsed since it was started. */
+function agesOf(segments: readonly Segment[], now: number): number[] {
+  const ages: number[] = []
+  let ageMs = 0
+  let next: Segment | undefined
+  for (const segment of segments.toReversed()) {
+    const endTime = endTimeOf(segment)
+    const pauseMs = (next?.time ?? now) - endTime
+    const isReliable = next?.header.clockJumpMs === undefined && segment.lossAfter === undefined
+    if (isReliable && pauseMs > 0 && pauseMs <= maxCountedPauseMs) ageMs += pauseMs
+    ageMs += Math.max(0, endTime - segment.time)
+    ages.push(ageMs)
+    next = segment
+  }
+  return ages.reverse()
+}
