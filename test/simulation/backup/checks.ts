@@ -1,0 +1,186 @@
+// `BackupChecker` holds the invariants of the backup simulation. After every step it gets a copy of
+// all files, and checks reads, `verify` and the retention against the model.
+import assert from 'node:assert'
+import type { Chain } from '../../../src/data/backup/chain.js'
+import { openStore } from '../../../src/data/backup/open-store.js'
+import { isRestorable } from '../../../src/data/backup/ranges.js'
+import { maxSampleAgeMs } from '../../../src/data/backup/timeline.js'
+import { type VerifyResult, verifyBackup } from '../../../src/data/backup/verify.js'
+import { hasDigest } from '../../../src/data/snapshot/digest.js'
+import type { Damage } from './damage.js'
+import type { ModelCluster, ModelPosition } from './model-cluster.js'
+import { type Machine, SimulatedProcess } from './process.js'
+import { checkRestore, checkSource, modelHistoryOf, type Reader } from './reads.js'
+import { type Contents, createFolder, type Storage } from './storage.js'
+import type { WallClock } from './wall-clock.js'
+
+export interface CheckerDeps extends Machine {
+  readonly cluster: ModelCluster
+  readonly wallClock: WallClock
+  readonly keepForMs: number
+}
+
+/** What happened since the previous check. */
+export interface StepOutcome {
+  readonly damage: Damage | undefined
+  /**
+   * Whether two agents ran. The second may then continue from an earlier point than the first had
+   * reached, and fetch the rest again.
+   */
+  readonly hadTwoAgents: boolean
+}
+
+/** A request can take this long, so a sample can be this much newer than its time. */
+const maxDelayMs = 200
+
+export class BackupChecker {
+  readonly counts = { reads: 0, refusals: 0, detectedDamage: 0, prunedSnapshots: 0 }
+  /** Whether any file has been damaged so far. */
+  isDamaged = false
+  readonly #deps: CheckerDeps
+  #restorable: ModelPosition[] = []
+  #newest: (ModelPosition & { segment: string | undefined }) | undefined
+  /** For each whole snapshot file, the last time at which it did not exist yet. */
+  readonly #snapshots = new Map<string, number>()
+  #checkedAt = 0
+
+  constructor(deps: CheckerDeps) {
+    this.#deps = deps
+  }
+
+  readerOf(storage: Storage, process?: SimulatedProcess): Reader {
+    const { clock } = process ?? new SimulatedProcess(this.#deps)
+    return { ...storage.access(process), cluster: this.#deps.cluster, clock }
+  }
+
+  /** Checks all invariants, and returns the verified chain and the newest state. */
+  async check(
+    contents: Contents,
+    outcome: StepOutcome,
+  ): Promise<{ chain: Chain; newest?: ModelPosition | undefined }> {
+    const { damage } = outcome
+    this.isDamaged ||= damage !== undefined
+    const copy = await createFolder(contents)
+    const reader = this.readerOf(copy)
+    const { chain, problems } = await this.verify(reader, copy.path)
+    const newest = await checkRestore(reader, { path: copy.path })
+    assert(
+      newest !== undefined || problems.length > 0,
+      'verify passes, but the newest state is refused',
+    )
+    const isEndRestorable = isRestorable(chain.histories.at(-1)?.ranges.at(-1))
+    assert.equal(newest !== undefined, isEndRestorable, 'a restore disagrees with the ranges')
+    if (damage?.isDetectable) {
+      assert(problems.length > 0, `verify passes after: ${damage.description}`)
+      this.counts.detectedDamage++
+    }
+    this.#checkNewestIsNotOlder(newest, chain, outcome)
+    await this.#checkRanges(reader, { path: copy.path, chain })
+    await this.read(reader, copy.path)
+    this.#checkRetention(chain, contents, outcome)
+    this.#checkedAt = this.#deps.time.now
+    return { chain, newest }
+  }
+
+  /** Runs `verify`, which must find no damage if there is none. */
+  async verify(reader: Reader, path: string): Promise<VerifyResult> {
+    const store = await openStore(path, reader)
+    const result = await verifyBackup({ store, wall: reader.clock.wall })
+    const isExpected = /no snapshot was finished|no file of changes|is in the future/
+    const unexpected = result.problems.filter((problem) => !isExpected.test(problem))
+    assert(this.isDamaged || unexpected.length === 0, `verify reports: ${unexpected}`)
+    return result
+  }
+
+  /** Reads a random revision and a random time. */
+  async read(reader: Reader, path: string): Promise<void> {
+    const { cluster, time, wallClock, random } = this.#deps
+    await checkSource(reader, {
+      path,
+      ...(random(2) === 0 && { revision: 1 + random(cluster.position.revision) }),
+    })
+    const wall = wallClock.at(time.now - random(random(2) === 0 ? 5000 : time.now))
+    const position = await checkRestore(reader, { path, time: new Date(wall).toISOString() })
+    this.counts[position === undefined ? 'refusals' : 'reads']++
+    if (position === undefined) return
+    const isRight = wallClock
+      .whenShown(wall, maxSampleAgeMs)
+      .some((at) =>
+        cluster.wasCurrent(position, { from: at - maxSampleAgeMs, to: at + maxDelayMs }),
+      )
+    assert(
+      isRight,
+      `${JSON.stringify(position)} is not the state at ${wallClock.whenShown(wall, 0)}`,
+    )
+  }
+
+  /** The newest state moves backward only if the newest data was cut off. */
+  #checkNewestIsNotOlder(
+    newest: ModelPosition | undefined,
+    chain: Chain,
+    outcome: StepOutcome,
+  ): void {
+    const segment = [...chain.inventory.starts.keys()].at(-1)
+    // An agent continues after the intact part of a damaged segment, and fetches the rest again.
+    const isRefetching = this.isDamaged && segment !== this.#newest?.segment && !outcome.damage
+    if (outcome.damage?.cutsOffEnd || outcome.hadTwoAgents || isRefetching) this.#newest = undefined
+    if (newest === undefined) return
+    const { history, revision } = this.#newest ?? newest
+    const isOlder =
+      newest.history < history || (newest.history === history && newest.revision < revision)
+    assert(!isOlder, `the newest state went back from revision ${revision} to ${newest.revision}`)
+    this.#newest = { ...newest, segment }
+  }
+
+  /** A revision can be restored exactly if its range says so. */
+  async #checkRanges(
+    reader: Reader,
+    { path, chain }: { path: string; chain: Chain },
+  ): Promise<void> {
+    const { random } = this.#deps
+    const history = chain.histories[random(chain.histories.length)]
+    const range = history?.ranges[random(history.ranges.length)]
+    if (history === undefined || range === undefined) return
+    const { from, to = from } = range
+    const revision = Math.max(1, random(2) === 0 ? to : from + random(to - from + 1))
+    const position = await checkRestore(reader, { path, history: history.number, revision })
+    assert.equal(
+      position !== undefined,
+      isRestorable(range),
+      `revision ${revision} is ${range.state}`,
+    )
+  }
+
+  /** No command removes a state or a whole snapshot of the retention period. */
+  #checkRetention(chain: Chain, contents: Contents, { damage, hadTwoAgents }: StepOutcome): void {
+    const { cluster, time, wallClock, keepForMs } = this.#deps
+    const period = { from: time.now - keepForMs + wallClock.smallStepsMs, to: time.now }
+    const restorable = chain.histories.flatMap(({ id, ranges }) =>
+      ranges.filter(isRestorable).flatMap(({ from, to }) =>
+        Array.from({ length: to - from + 1 }, (_, at) => ({
+          history: modelHistoryOf(id),
+          revision: from + at,
+        })),
+      ),
+    )
+    const kept = new Set(restorable.map((position) => JSON.stringify(position)))
+    const isOurs = damage === undefined
+    for (const position of isOurs && !hadTwoAgents && period.from < period.to
+      ? this.#restorable
+      : []) {
+      const name = JSON.stringify(position)
+      assert(kept.has(name) || !cluster.wasCurrent(position, period), `${name} was lost`)
+    }
+    this.#restorable = restorable
+    for (const [name, absentAt] of this.#snapshots) {
+      if (hasDigest(contents.get(name)?.length ?? 0)) continue
+      assert(!isOurs || absentAt < period.from, `${name} was removed`)
+      this.#snapshots.delete(name)
+      if (isOurs) this.counts.prunedSnapshots++
+    }
+    for (const [name, { length }] of contents) {
+      const isNew = name.endsWith('.db') && hasDigest(length) && !this.#snapshots.has(name)
+      if (isNew) this.#snapshots.set(name, this.#checkedAt)
+    }
+  }
+}

@@ -1,0 +1,270 @@
+// This module simulates a continuous backup from a seed. The agent, its lock, `prune`, `verify` and
+// the readers are the real ones; the cluster, the clock and the folder or bucket are simulated.
+// Each step applies one fault or lets time pass, and `BackupChecker` then checks all invariants.
+import assert from 'node:assert'
+import { runBackupAgent } from '../../../src/data/backup/backup-agent.js'
+import { type Chain, readChain } from '../../../src/data/backup/chain.js'
+import { lockStore } from '../../../src/data/backup/lock.js'
+import { openStore } from '../../../src/data/backup/open-store.js'
+import { planPrune, removePrunedFiles } from '../../../src/data/backup/prune.js'
+import { seededRandom } from '../../support/fake-files.js'
+import { VirtualTime } from '../virtual-time.js'
+import { BackupChecker } from './checks.js'
+import { type Damage, injectDamage } from './damage.js'
+import { ModelCluster } from './model-cluster.js'
+import { type Machine, SimulatedProcess } from './process.js'
+import { type Contents, copyContents, createBucket, createFolder, type Storage } from './storage.js'
+import { WallClock } from './wall-clock.js'
+
+export interface BackupSimulationResult {
+  /** The violated invariant, if there is one. */
+  readonly failure: string | undefined
+  readonly trace: readonly string[]
+  readonly statistics: Readonly<Record<string, number>>
+}
+
+const stepCount = 24
+const maxStepMs = 4000
+/** The time in which a restarted agent must have made the cluster's present state restorable. */
+const recoveryMs = 60_000
+/** The fake bucket advances one request in each event, so events must never be far apart. */
+const tickMs = 20
+
+/** Runs one seed. Even seeds use a folder, and odd ones a bucket. */
+export async function simulateBackup(seed: number): Promise<BackupSimulationResult> {
+  const simulation = new BackupSimulation(
+    seed,
+    await (seed % 2 === 0 ? createFolder() : createBucket()),
+  )
+  const failure = await simulation.run().then(
+    () => undefined,
+    (error) => String(error instanceof assert.AssertionError ? error.message : error.stack),
+  )
+  return { failure, trace: simulation.trace, statistics: simulation.statistics }
+}
+
+interface Agent {
+  readonly process: SimulatedProcess
+  stop(): void
+}
+
+class BackupSimulation {
+  readonly trace: string[] = []
+  readonly #machine: Machine
+  readonly #storage: Storage
+  readonly #cluster: ModelCluster
+  readonly #wallClock: WallClock
+  readonly #checker: BackupChecker
+  readonly #keepForMs: number
+  readonly #faultCounts: Record<string, number> = {}
+  #agents: Agent[] = []
+  #hadTwoAgents = false
+  #hasPruned = false
+  #isWriting = true
+  /** The first failure of a command that runs concurrently with the steps. */
+  #failure: unknown
+
+  constructor(seed: number, storage: Storage) {
+    const [time, random] = [new VirtualTime(), seededRandom(seed)]
+    const wallClock = new WallClock(time)
+    this.#machine = { time, random, wall: () => wallClock.at(time.now) }
+    this.#storage = storage
+    this.#wallClock = wallClock
+    this.#cluster = new ModelCluster(time, random)
+    this.#keepForMs = 5000 + random(15_000)
+    const deps = { cluster: this.#cluster, wallClock, keepForMs: this.#keepForMs }
+    this.#checker = new BackupChecker({ ...this.#machine, ...deps })
+  }
+
+  get statistics(): Record<string, number> {
+    return { ...this.#faultCounts, ...this.#checker.counts }
+  }
+
+  async run(): Promise<void> {
+    const { random } = this.#machine
+    // Each seed leaves out some faults, so that the others are also tested without them.
+    const faults = Object.entries(this.#faults).filter(() => random(4) > 0)
+    const damageOneIn = random(3) === 0 ? Number.POSITIVE_INFINITY : 3 + random(10)
+    this.#tick(10 + random(60))
+    this.#startAgent()
+    try {
+      for (let step = 0; step < stepCount; step++) {
+        const [name, inject] = faults[random(faults.length)] ?? []
+        if (name !== undefined) this.#count(name, inject?.())
+        if (this.#liveAgents.length === 0 && random(3) > 0) this.#startAgent()
+        const state = await this.#advance(random(maxStepMs))
+        if (random(1000) < 1000 / damageOneIn) await this.#damage(state)
+      }
+      await this.#checkRecovery()
+    } finally {
+      for (const { process } of this.#agents) process.lifetime.end()
+    }
+  }
+
+  readonly #faults: Readonly<Record<string, () => unknown>> = {
+    kill: () => this.#liveAgents[0]?.process.killAfter(this.#machine.random(40)),
+    stop: () => this.#liveAgents[0]?.stop(),
+    secondWriter: () => {
+      // A suspended agent does not write, so the second one takes over.
+      if (this.#machine.random(2) === 0) this.#liveAgents[0]?.process.lifetime.pause(9000)
+      this.#startAgent()
+    },
+    setClock: () => this.#wallClock.set(this.#machine.random),
+    compact: () => this.#cluster.compact(),
+    restore: () => {
+      const { random } = this.#machine
+      if (random(2) === 0) return
+      this.#cluster.restore(random(3) === 0 ? 1 : 1 + random(this.#cluster.position.revision))
+    },
+    prune: () => this.#startCommand((process) => this.#prune(process)),
+    copy: () => this.#startCommand((process) => this.#copy(process)),
+    read: () =>
+      this.#startCommand(async (process) => {
+        const reader = this.#checker.readerOf(this.#storage, process)
+        await this.#checker.read(reader, this.#storage.path)
+        if (!this.#checker.isDamaged) await this.#checker.verify(reader, this.#storage.path)
+      }),
+  }
+
+  #count(fault: string, detail: unknown): void {
+    this.#faultCounts[fault] = (this.#faultCounts[fault] ?? 0) + 1
+    this.#log(`${fault} ${detail ?? ''}`)
+  }
+
+  #log(text: string): void {
+    this.trace.push(`${String(this.#machine.time.now).padStart(6)} ${text}`)
+  }
+
+  /** Writes to the cluster in one of `writeOneIn` ticks. */
+  #tick(writeOneIn: number): void {
+    const { time, random } = this.#machine
+    if (this.#isWriting && random(writeOneIn) === 0) this.#cluster.write()
+    time.after(tickMs, () => this.#tick(writeOneIn))
+  }
+
+  get #liveAgents(): Agent[] {
+    return this.#agents.filter(({ process }) => !process.lifetime.hasEnded)
+  }
+
+  /** Starts `backup follow`. It may end only because another agent writes. */
+  #startAgent(): void {
+    const { random } = this.#machine
+    const abortController = new AbortController()
+    const { signal } = abortController
+    const number = this.#agents.length
+    const log = (text: string): void => this.#log(`agent ${number}: ${text}`)
+    const keepForMs = random(2) === 0 ? this.#keepForMs : undefined
+    this.#hasPruned ||= keepForMs !== undefined
+    const historyId = () => Buffer.of(this.#cluster.position.history, random(256), random(256))
+    const follow = async (process: SimulatedProcess): Promise<void> => {
+      const { clock } = process
+      const { path } = this.#storage
+      const access = this.#storage.access(process)
+      const intervalMs = [200, 1000][random(2)] ?? 0
+      const { store, unlock } = await lockStore(path, access, { clock, intervalMs, signal, log })
+      const running = runBackupAgent({
+        store,
+        readStore: await openStore(path, access),
+        connection: this.#cluster.connect(process),
+        random: { below: random, bytes: historyId },
+        snapshotEveryMs: 3000 + random(12_000),
+        clock,
+        signal,
+        log,
+        keepForMs,
+      })
+      await running.finally(unlock)
+    }
+    const process = this.#startCommand((started) =>
+      follow(started).catch((error) => {
+        log(`ends: ${error.message}`)
+        const isRefused = ['SecondWriterError', 'FolderError'].includes(error.name)
+        if (!isRefused && !signal.aborted && !this.#isRemovedFile(error)) throw error
+      }),
+    )
+    this.#agents.push({ process, stop: () => abortController.abort() })
+    this.#hadTwoAgents ||= this.#liveAgents.length > 1
+  }
+
+  /** A file can be removed or pruned between the listing and the read of a command. */
+  #isRemovedFile(error: NodeJS.ErrnoException): boolean {
+    return error.code === 'ENOENT' && (this.#checker.isDamaged || this.#hasPruned)
+  }
+
+  #startCommand(command: (process: SimulatedProcess) => Promise<unknown>): SimulatedProcess {
+    const process = new SimulatedProcess(this.#machine)
+    process
+      .sleep(0)
+      .then(() => command(process))
+      .catch((error) => {
+        this.#failure ??= error
+      })
+      .finally(() => process.lifetime.end())
+    return process
+  }
+
+  async #prune(process: SimulatedProcess): Promise<void> {
+    const { random, wall } = this.#machine
+    this.#hasPruned = true
+    const store = await openStore(this.#storage.path, this.#storage.access(process))
+    try {
+      const retention = { keepForMs: this.#keepForMs, now: wall() }
+      const plan = await planPrune(store, await readChain(store), retention)
+      this.#log(`prunes ${plan.files.map(({ name }) => name)}: ${plan.reasons}`)
+      if (random(3) === 0) process.killAfter(random(plan.files.length))
+      await removePrunedFiles(store, plan)
+    } catch (error) {
+      if (!(error instanceof Error && this.#isRemovedFile(error))) throw error
+    }
+  }
+
+  /** Copies the backup to a folder while it is written. */
+  async #copy(process: SimulatedProcess): Promise<void> {
+    const pause = () => process.sleep(this.#machine.random(100))
+    const copy = await createFolder(await copyContents(this.#storage, pause))
+    const reader = this.#checker.readerOf(copy)
+    await this.#checker.read(reader, copy.path)
+    // A copy that overlaps with pruning may have a snapshot without its changes, and says so.
+    if (!this.#hasPruned) await this.#checker.verify(reader, copy.path)
+  }
+
+  async #advance(ms: number) {
+    const { time } = this.#machine
+    await time.runUntil(time.now + ms, () => this.#failure !== undefined)
+    if (this.#failure !== undefined) throw this.#failure
+    return this.#check(undefined)
+  }
+
+  async #check(damage: Damage | undefined) {
+    const contents = await copyContents(this.#storage)
+    const result = await this.#checker.check(contents, { damage, hadTwoAgents: this.#hadTwoAgents })
+    this.#hadTwoAgents = this.#liveAgents.length > 1
+    return { contents, ...result }
+  }
+
+  async #damage(state: { contents: Contents; chain: Chain }): Promise<void> {
+    const damage = await injectDamage({
+      ...state,
+      storage: this.#storage,
+      random: this.#machine.random,
+    })
+    if (damage === undefined) return
+    this.#count('damage', damage.description)
+    await this.#check(damage)
+  }
+
+  /** Once the faults are over, an agent makes the present restorable without an operator. */
+  async #checkRecovery(): Promise<void> {
+    const { time } = this.#machine
+    for (const { process } of this.#agents) process.lifetime.end()
+    this.#cluster.write()
+    this.#isWriting = false
+    const { history, revision } = this.#cluster.position
+    for (const deadline = time.now + recoveryMs; time.now < deadline; ) {
+      if (this.#liveAgents.length === 0) this.#startAgent()
+      const { newest } = await this.#advance(maxStepMs)
+      if (newest?.history === history && newest.revision === revision) return
+    }
+    assert.fail('the present state did not become restorable')
+  }
+}
