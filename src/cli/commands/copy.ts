@@ -22,7 +22,7 @@ import {
   fromFlagHelp,
   parseSeparator,
   parseSourceFlag,
-  resolveContextName,
+  resolveSourceSpec,
   withSource,
 } from '../framework/sources.js'
 
@@ -82,7 +82,7 @@ export const copyCommand = defineCommand({
   },
   async run(ctx, options) {
     const { from, onlyNew, prune, leases } = options
-    const to = await resolveContextName(ctx, options.to)
+    const to = await resolveSourceSpec(ctx, options.to)
     if (to?.kind === 'path') throw new UsageError(`--to: there is no context ${to.path}`, 1)
     const connection = await connectToSource(ctx, to)
     await withSource(ctx, from, (origin) =>

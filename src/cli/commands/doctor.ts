@@ -12,7 +12,7 @@ import {
   UsageError,
 } from '../framework/command.js'
 import { parseShortDurationMs } from '../framework/flag-values.js'
-import { parseSourceFlag, resolveContextName, withSource } from '../framework/sources.js'
+import { parseSourceFlag, resolveSourceSpec, withSource } from '../framework/sources.js'
 import type { Column } from '../output/column.js'
 import { checkCluster } from './doctor/cluster.js'
 import { checkEndpoint } from './doctor/endpoint.js'
@@ -83,7 +83,7 @@ const defaultTimeoutMs = 1000
  * the files at that path.
  */
 async function checkSource(ctx: CommandContext, from: string): Promise<readonly FindingRow[]> {
-  const spec = await resolveContextName(ctx, parseSourceFlag(from))
+  const spec = await resolveSourceSpec(ctx, parseSourceFlag(from))
   if (spec?.kind !== 'cluster') return checkFiles(ctx, from)
   const findings = await withSource(ctx, spec, (source) => checkStoredTypes(ctx, source))
   return findings.length > 0 ? findings : [okFileFinding('kubernetes', 'no objects of Kubernetes')]

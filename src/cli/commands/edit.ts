@@ -58,7 +58,7 @@ export const editCommand = defineCommand({
         targetName: (await ctx.endpoints()).join(','),
         connection,
         fetchLeaseTtl: undefined,
-        expectsOverwrites: true,
+        overwrites: 'expect' as const,
         async *changes() {
           yield [change]
         },

@@ -1,5 +1,5 @@
 // `find [prefix]` prints the keys at and under a prefix that match all conditions. Values are read
-// only if they are needed.
+// only if they are needed. With --deleted, it searches the keys that no longer exist instead.
 
 import { directoryRanges } from '../../data/keyspace/key-directory.js'
 import { compileGlob, compileRegex, type Pattern } from '../../data/keyspace/pattern.js'
@@ -10,14 +10,23 @@ import {
   sortOrders,
   sortResults,
 } from '../../data/keyspace/sort-results.js'
+import type { ReadDetail, Source } from '../../data/keyspace/source.js'
 import { KeyValueView } from '../../protocol/etcd/key-value-view.js'
-import { argToBytes, defineCommand, parseLeaseId, UsageError } from '../framework/command.js'
+import {
+  argToBytes,
+  type CommandContext,
+  defineCommand,
+  parseLeaseId,
+  UsageError,
+} from '../framework/command.js'
 import {
   encryptionConfigFlag,
   loadValueDecoder,
   parseDecodeOptions,
 } from '../framework/decode-flags.js'
+import { checkDeletedFlags, sinceFlag } from '../framework/deleted-flags.js'
 import { parseSafeInt, ValueError } from '../framework/flag-values.js'
+import { printRowsWithHeader } from '../framework/header-line.js'
 import {
   fromFlagHelp,
   parseSeparator,
@@ -28,7 +37,8 @@ import {
 import type { Column } from '../output/column.js'
 import type { ValueDecoder } from '../output/decode.js'
 import { humanSize } from '../output/numbers.js'
-import type { Batches } from '../output/row-list.js'
+import type { Batches, SimpleRowWriter } from '../output/row-list.js'
+import type { Listing } from './find/listing.js'
 
 export const findCommand = defineCommand({
   isPaged: true,
@@ -51,6 +61,9 @@ export const findCommand = defineCommand({
         parseSizeBytes,
       )
       .option('--lease <id>', 'match keys with this lease (hexadecimal; 0 means none)')
+      .option('--deleted', 'search the keys that no longer exist, with their last values', false)
+      .option(...sinceFlag)
+      .option('--include-leased', 'with --deleted: also list keys that had a lease', false)
       .option('-l, --long', 'also print the size of the value and the last revision')
       .option(
         '--sort-by <order>',
@@ -83,7 +96,14 @@ export const findCommand = defineCommand({
     }
     const directory = { prefix: argToBytes(prefix), separator }
     const { null: endsWithNul, long: isLong = false, sortBy: order } = flags
-    return { directory, search, endsWithNul, ...parseDecodeOptions(flags), isLong, from, order }
+    checkDeletedFlags(flags)
+    if (flags.includeLeased && !flags.deleted) {
+      throw new UsageError('--include-leased needs --deleted')
+    }
+    const includesLeased = flags.includeLeased || lease !== undefined
+    const deleted = flags.deleted ? { since: flags.since, includesLeased } : undefined
+    const output = { endsWithNul, isLong, order, ...parseDecodeOptions(flags) }
+    return { directory, search, from, deleted, ...output }
   },
   async run(ctx, options) {
     const { directory, endsWithNul, isLong, order } = options
@@ -98,43 +118,62 @@ export const findCommand = defineCommand({
       ...(isLong ? [sizeColumn] : []),
       ...(decoding === undefined ? [] : [valueColumn(decoding)]),
     ]
+    const detail =
+      decoding === undefined ? requiredDetail(search, isLong || order === 'size') : 'values'
+    const matches = createMatcher(search)
+    const writeKey: SimpleRowWriter<FoundKey> = (out, kv) => {
+      if (endsWithNul) out.bytes(kv.key).text('\0')
+      else if (kv instanceof KeyValueView) out.lineFromRange(kv.bytes, kv.keyFrom, kv.keyTo)
+      else out.line(kv.key)
+      if (decoding !== undefined && !endsWithNul) out.valueLine(kv)
+    }
+    const listing = { directory, matches, order, isLong, columns: outputColumns, writeKey }
     await withSource(ctx, options.from, async (source) => {
       if (source.directory !== undefined && search.newerThan !== undefined) {
         throw new UsageError(`${source.name} is an export: it has no revisions for --newer-than`, 1)
       }
-      let isEmpty = true
-      const detail =
-        decoding === undefined ? requiredDetail(search, isLong || order === 'size') : 'values'
-      const matches = createMatcher(search)
-      const isWanted = (kv: KeyValueView): boolean => {
-        isEmpty = false
-        return matches(kv)
+      if (options.deleted === undefined) {
+        return printKeys(ctx, source, { ...listing, detail, keepsValues: decoding !== undefined })
       }
-      async function* matchingKeys(): AsyncGenerator<Iterable<KeyValueView>> {
-        for (const range of directoryRanges(directory)) {
-          const options = { detail, isWanted }
-          yield* source.transientKeyValues?.(range, options) ?? source.keyValues(range, options)
-        }
-      }
-      const rows: Batches<FoundKey> =
-        order === undefined
-          ? matchingKeys()
-          : [await sortResults(matchingKeys(), { order, withValues: decoding !== undefined })]
-      await ctx.printRows(outputColumns, rows, (out, kv) => {
-        if (isLong) out.text(formatSizeAndRevision(kv))
-        if (endsWithNul) out.bytes(kv.key).text('\0')
-        else if (kv instanceof KeyValueView) out.lineFromRange(kv.bytes, kv.keyFrom, kv.keyTo)
-        else out.line(kv.key)
-        if (decoding !== undefined && !endsWithNul) out.valueLine(kv)
-      })
-      if (isEmpty) await reportNoKeys(ctx, source, directory)
-      if (unreadableCount > 0) {
-        const values = unreadableCount === 1 ? '1 value is' : `${unreadableCount} values are`
-        ctx.warn(`${values} encrypted or corrupt and could not be searched\n`)
-      }
+      const { printDeletedKeys } = await import('./find/deleted.js')
+      const withValues = detail === 'values'
+      await printDeletedKeys(ctx, source, { ...listing, ...options.deleted, withValues })
     })
+    if (unreadableCount > 0) {
+      const values = unreadableCount === 1 ? '1 value is' : `${unreadableCount} values are`
+      ctx.warn(`${values} encrypted or corrupt and could not be searched\n`)
+    }
   },
 })
+
+async function printKeys(
+  ctx: CommandContext,
+  source: Source,
+  listing: Listing & { detail: ReadDetail; keepsValues: boolean },
+): Promise<void> {
+  const { directory, matches, order, isLong, detail, keepsValues, writeKey } = listing
+  let isEmpty = true
+  const isWanted = (kv: KeyValueView): boolean => {
+    isEmpty = false
+    return matches(kv)
+  }
+  async function* matchingKeys(): AsyncGenerator<Iterable<KeyValueView>> {
+    for (const range of directoryRanges(directory)) {
+      const options = { detail, isWanted }
+      yield* source.transientKeyValues?.(range, options) ?? source.keyValues(range, options)
+    }
+  }
+  const rows: Batches<FoundKey> =
+    order === undefined
+      ? matchingKeys()
+      : [await sortResults(matchingKeys(), { order, withValues: keepsValues })]
+  const header = isLong ? '    SIZE   REVISION  KEY' : undefined
+  await printRowsWithHeader(ctx, { columns: listing.columns, header }, rows, (out, kv) => {
+    if (isLong) out.text(formatSizeAndRevision(kv))
+    writeKey(out, kv)
+  })
+  if (isEmpty) await reportNoKeys(ctx, source, directory)
+}
 
 const parseGlob = (text: string) => ({ text, pattern: compilePattern(compileGlob, text) })
 const parseRegex = (text: string): Pattern => compilePattern(compileRegex, text)

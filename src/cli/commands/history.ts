@@ -2,7 +2,7 @@
 // oldest first. On a running cluster, these are the changes that have not been compacted.
 
 import { prefixRange } from '../../connection/key-range.js'
-import { formatLocalTime } from '../../data/keyspace/time-spec.js'
+import { formatChangeTime } from '../../data/keyspace/time-spec.js'
 import { KeyValue } from '../../protocol/etcd/gen/kv.js'
 import type { Change, KeyValueView } from '../../protocol/etcd/key-value-view.js'
 import {
@@ -91,7 +91,7 @@ export const historyCommand = defineCommand({
           const { key, value, modRevision } = kv
           const isPut = event === 'PUT'
           const size = isPut ? humanSize(value.length) : ''
-          const timeSuffix = source.hasChangeTimes === true ? ` ${formatChangeTime(time)}` : ''
+          const timeSuffix = source.hasChangeTimes === true ? ` ${formatTimeCell(time)}` : ''
           const revisionText = `${String(modRevision).padStart(10)}${timeSuffix}`
           const summary = `${revisionText} ${event.padEnd(6)} ${size.padStart(7)}`
           const showsValue = isPut && diff === undefined
@@ -148,19 +148,10 @@ function previewValue(
   return fit.truncateText(previewText(value, 4 * width), width)
 }
 
-/**
- * Formats the time of a change, which a backup records as an interval. The end of the interval is
- * shown. If the interval is long, as when `backup follow` was not running, the text is "by TIME".
- */
-function formatChangeTime(time: Change['time']): string {
-  if (time === undefined) return ' '.repeat(timeWidth)
-  const isApproximate = time.to - time.from > exactTimeToleranceMs
-  return `${isApproximate ? 'by ' : ''}${formatLocalTime(time.to)}`.padStart(timeWidth)
-}
+const formatTimeCell = (time: Change['time']): string =>
+  (time === undefined ? '' : formatChangeTime(time)).padStart(timeWidth)
 
 const timeWidth = 'by 2026-12-23 14:05:01'.length
-/** The time of a change is shown as exact if it is known to within this interval. */
-const exactTimeToleranceMs = 10_000
 
 /** Indents text to go under the line of its change. */
 const indent = (lines: string): string => lines.replace(/^(?=.)/gm, '    ')

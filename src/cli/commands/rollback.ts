@@ -1,7 +1,7 @@
 // `tsctl rollback` restores earlier values of keys. With `<prefix> --from <source>`, it restores
 // the keys that were changed or deleted since that source (an older revision, a backup or a file).
 // With `--changes <revisions>`, it reverts those revisions for the keys that have not changed again
-// since.
+// since. With `<prefix> --deleted`, it restores only keys that no longer exist.
 
 import type { KeyRange } from '../../connection/key-range.js'
 import type { PastSpan } from '../../connection/past-events.js'
@@ -17,6 +17,7 @@ import { type RevisionSpan, restrictToKeys } from '../../data/keyspace/touched-k
 import type { UndoLog } from '../../data/keyspace/undo-log.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { argToBytes, type CommandContext, defineCommand, UsageError } from '../framework/command.js'
+import { checkDeletedFlags, sinceFlag } from '../framework/deleted-flags.js'
 import {
   declarePlanFlags,
   executePlan,
@@ -47,22 +48,30 @@ export const rollbackCommand = defineCommand({
           'revert these revisions, e.g. 1835-1841',
           parseRevisionRanges,
         )
+        .option('--deleted', 'restore the keys that no longer exist, and change no other', false)
+        .option(...sinceFlag)
         .option('--prune', 'delete keys that do not exist in the source', false)
         .option('--separator <string>', 'separator between path segments', '/'),
     ),
   options(flags, args) {
-    const { from, changes, prune, separator, ...planFlags } = flags
+    const { from, changes, deleted, since, prune, separator, ...planFlags } = flags
     const [prefix = '', ...rest] = args
     if (rest.length > 0) throw new UsageError('rollback takes one key or prefix')
     const directory = { prefix: argToBytes(prefix), separator: parseSeparator(separator) }
+    checkDeletedFlags(flags)
+    if (deleted) {
+      if (changes !== undefined || prune) {
+        throw new UsageError('--deleted cannot be combined with --changes or --prune')
+      }
+      if (args.length === 0) throw new UsageError(needsPrefixMessage('--deleted'))
+      return { ...planFlags, directory, to: { deleted: { from, since } } }
+    }
     if (changes !== undefined && from === undefined && !prune)
       return { ...planFlags, directory, to: { changes } }
     if (from === undefined || changes !== undefined) {
-      throw new UsageError('specify either --from @20m [--prune] or --changes 1835')
+      throw new UsageError('specify one of --deleted, --from 20m [--prune] or --changes 1835')
     }
-    if (args.length === 0) {
-      throw new UsageError('rollback --from needs a key or prefix; use "" for all keys')
-    }
+    if (args.length === 0) throw new UsageError(needsPrefixMessage('--from'))
     return { ...planFlags, directory, to: { from, prune } }
   },
   async run(ctx, options) {
@@ -72,6 +81,13 @@ export const rollbackCommand = defineCommand({
     await withSource(ctx, undefined, async (current) => {
       const target = current.name
       await pinRevision(current, ranges)
+      if ('deleted' in to) {
+        const { from, since } = to.deleted
+        const { restoreDeletedKeys } = await import('./rollback/deleted.js')
+        const restoreFrom = (source: Source) =>
+          restoreDeletedKeys(ctx, { source, cluster: current }, { ...options, since })
+        return from === undefined ? restoreFrom(current) : withSource(ctx, from, restoreFrom)
+      }
       if ('changes' in to) {
         const savedChanges = await loadCompactedChanges(ctx, directory, to.changes)
         const states =
@@ -98,15 +114,15 @@ export const rollbackCommand = defineCommand({
         const changes = () =>
           planSync({ current, desired: source }, directoryRanges(restorableDirectory), rules)
         const ttlOf = (lease: bigint) => source.ttlOf(lease)
-        await executePlan(
-          ctx,
-          { connection, fetchLeaseTtl: ttlOf, targetName: target, changes },
-          options,
-        )
+        const plan = { connection, fetchLeaseTtl: ttlOf, targetName: target, changes }
+        await executePlan(ctx, { ...plan, overwrites: 'confirm' }, options)
       })
     })
   },
 })
+
+const needsPrefixMessage = (flag: string): string =>
+  `rollback ${flag} needs a key or prefix; use "" for all keys`
 
 /**
  * Returns the state before and after each revision range. If the events of the ranges can be read,

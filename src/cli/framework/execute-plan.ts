@@ -3,7 +3,7 @@
 // deletions, and writes without overwriting concurrent changes. On a terminal, it then prints the
 // command that undoes the result.
 //
-// The command exits with code 7 if deletions were not confirmed or keys were modified concurrently.
+// The command exits with code 7 if the plan was not confirmed or keys were modified concurrently.
 import type { Connection } from '../../connection/connect.js'
 import type { KeyRange } from '../../connection/key-range.js'
 import { applyChanges, findDeniedKey } from '../../data/keyspace/apply.js'
@@ -40,7 +40,7 @@ export const declarePlanFlags = <Flags>(command: ArgsDeclaration<Flags>) =>
   command
     .option('--dry-run', 'print the changes without applying them', false)
     .option('--diff', 'with --dry-run: also print a diff of each value', false)
-    .option('--yes', 'delete keys without confirmation', false)
+    .option('--yes', 'do not ask for confirmation', false)
     .option(
       '--leases <rule>',
       'how to handle leased keys: skip, renew (grant a new lease) or drop (write without one)',
@@ -62,10 +62,12 @@ export interface Plan {
   otherCluster?: OtherCluster | undefined
   connection: Connection
   /**
-   * Whether replacing values is the purpose of the command, as it is for `edit`. If so, the notice
-   * of how many existing values change is not printed.
+   * What a user on a terminal sees if existing values change: their number ('report', the default),
+   * a question ('confirm'), or nothing, because that is the purpose of the command ('expect').
    */
-  expectsOverwrites?: boolean
+  overwrites?: 'report' | 'confirm' | 'expect'
+  /** A further confirmation before the first write, which --yes skips. It throws to refuse. */
+  confirm?(): Promise<void>
   /**
    * Yields the planned changes in batches, with a `SkipReason` in place of each key that is
    * skipped. It is called several times and must yield the same items each time.
@@ -90,6 +92,8 @@ interface PlanSummary {
   omitted: Record<SkipReason, number>
   /** The first `listedKeysMax` keys that would be deleted. */
   listedDeletions: Buffer[]
+  /** The first `listedKeysMax` keys whose values would be replaced. */
+  listedOverwrites: Buffer[]
   /**
    * The error from the guard (the read-only and protected-prefix rules of a context), if the guard
    * forbids the plan.
@@ -120,14 +124,18 @@ export async function executePlan(
   if (flags.dryRun) return
   const { written, replaced, deleted } = summary
   if (written + deleted === 0) return ctx.write('nothing to change\n')
-  if (ctx.isInteractive && replaced > 0 && !plan.expectsOverwrites) {
-    const values = replaced === 1 ? '1 existing value' : `${replaced} existing values`
-    ctx.warn(`this changes ${values}\n`)
+  const { overwrites = 'report' } = plan
+  const isReported = overwrites === 'report' || (overwrites === 'confirm' && flags.yes)
+  if (ctx.isInteractive && replaced > 0 && isReported) {
+    ctx.warn(`this changes ${formatValueCount(replaced)}\n`)
   }
   // Fail before the first write rather than partway through.
   if (summary.guardError !== undefined) throw summary.guardError
   await requireWritePermission(ctx, plan)
-  if (deleted > 0) await confirmDeletions(ctx, summary, { plan, isSure: flags.yes })
+  if (!flags.yes) {
+    await plan.confirm?.()
+    await confirmLosses(ctx, plan, summary)
+  }
   await applyPlan(ctx, plan, written + deleted)
 }
 
@@ -167,7 +175,12 @@ async function printPlan(ctx: CommandContext, plan: Plan, { diff }: PlanFlags): 
 async function summarizePlan(ctx: CommandContext, plan: Plan): Promise<PlanSummary> {
   const omitted = { leased: 0, extra: 0, there: 0, newer: 0 }
   const counts = { written: 0, replaced: 0, deleted: 0, omitted }
-  const summary: PlanSummary = { ...counts, listedDeletions: [], guardError: undefined }
+  const summary: PlanSummary = {
+    ...counts,
+    listedDeletions: [],
+    listedOverwrites: [],
+    guardError: undefined,
+  }
   const { guard } = plan.connection
   const limit = ctx.globals.maxRequestBytes || requestBytesMax
   const leases = new Map<bigint, Buffer>()
@@ -182,7 +195,9 @@ async function summarizePlan(ctx: CommandContext, plan: Plan): Promise<PlanSumma
         continue
       }
       summary.written++
-      if (before !== undefined) summary.replaced++
+      if (before !== undefined && summary.replaced++ < listedKeysMax) {
+        summary.listedOverwrites.push(key)
+      }
       if (key.length + value.length <= limit) continue
       const size = `${key.length + value.length} bytes, but the request limit is ${limit}`
       const hint = '--max-request-bytes on client and server'
@@ -280,22 +295,44 @@ function reportSkipped(ctx: CommandContext, { omitted }: PlanSummary): void {
   }
 }
 
-async function confirmDeletions(
+/** Confirms the plan's deletions and, where `Plan.overwrites` says so, its overwrites. */
+async function confirmLosses(ctx: CommandContext, plan: Plan, summary: PlanSummary): Promise<void> {
+  const { written, replaced, deleted, listedDeletions, listedOverwrites } = summary
+  const overwritten = plan.overwrites === 'confirm' && ctx.isInteractive ? replaced : 0
+  if (deleted + overwritten === 0) return
+  const { targetName } = plan
+  const overwriting = `overwrite ${formatValueCount(overwritten)}`
+  const deleting = `delete ${deleted} ${deleted === 1 ? 'key' : 'keys'}`
+  if (overwritten === 0) {
+    if (ctx.isInteractive) ctx.warn(formatKeyList(listedDeletions, { count: deleted, mark: '' }))
+    return confirmAction(ctx, { action: `${deleting} and write ${written}`, targetName })
+  }
+  ctx.warn(formatKeyList(listedOverwrites, { count: overwritten, mark: '~ ' }))
+  ctx.warn(formatKeyList(listedDeletions, { count: deleted, mark: '- ' }))
+  const created = written - overwritten
+  const actions = [overwriting, deleted > 0 && deleting, created > 0 && `create ${created}`]
+  await confirmAction(ctx, { action: actions.filter(Boolean).join(' and '), targetName })
+}
+
+const formatValueCount = (count: number): string =>
+  count === 1 ? '1 existing value' : `${count} existing values`
+
+/** Formats the first of `count` keys, one on each line. */
+function formatKeyList(keys: readonly Buffer[], { count, mark }: { count: number; mark: string }) {
+  const more = count > keys.length ? `  and ${count - keys.length} more\n` : ''
+  return keys.map((key) => `  ${mark}${displayText(key)}\n`).join('') + more
+}
+
+/** Asks whether to do `action`. Throws if the reply is no, or if there is no terminal to ask on. */
+export async function confirmAction(
   ctx: CommandContext,
-  { written, deleted, listedDeletions }: PlanSummary,
-  { plan, isSure }: { plan: Plan; isSure: boolean },
+  { action, targetName }: { action: string; targetName: string },
 ): Promise<void> {
-  if (isSure) return
-  const action = `delete ${deleted} ${deleted === 1 ? 'key' : 'keys'} and write ${written}`
   if (!ctx.isInteractive) {
     const advice = 'use --yes to confirm or --dry-run to preview'
-    const message = `nothing written: this would ${action}; ${advice}`
-    throw new CommandError(message, { exitCode: 7 })
+    throw new CommandError(`nothing written: this would ${action}; ${advice}`, { exitCode: 7 })
   }
-  const more =
-    deleted > listedDeletions.length ? `  and ${deleted - listedDeletions.length} more\n` : ''
-  ctx.warn(listedDeletions.map((key) => `  ${displayText(key)}\n`).join('') + more)
-  if (await ctx.confirm(`This will ${action} in ${plan.targetName}. Continue?`)) return
+  if (await ctx.confirm(`This will ${action} in ${targetName}. Continue?`)) return
   throw new CommandError('nothing written', { exitCode: 7 })
 }
 

@@ -6,13 +6,15 @@ import type { Connection } from '../../connection/connect.js'
 import { openEnd } from '../../connection/key-range.js'
 import { coveredDirectory, type KeyDirectory } from '../../data/keyspace/key-directory.js'
 import { openSource } from '../../data/keyspace/open-source.js'
-import type { Source } from '../../data/keyspace/source.js'
+import { type Source, SourceError } from '../../data/keyspace/source.js'
 import {
   formatMoment,
+  notAMomentMessage,
   otherClusterOf,
   parseSourceSpec,
   type SourceSpec,
 } from '../../data/keyspace/source-spec.js'
+import { isTimeSpec } from '../../data/keyspace/time-spec.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { displayText } from '../output/display-text.js'
 import { argToBytes, type CommandContext, UsageError } from './command.js'
@@ -20,7 +22,7 @@ import { ValueError } from './flag-values.js'
 
 /** The description of --from. */
 export const fromFlagHelp =
-  'read from a revision, a backup (FILE@REV, FOLDER@14:05, FOLDER@20m), an export, a data ' +
+  'read from a moment (1800, 20m, 14:05), a backup (FILE@REV, FOLDER@20m), an export, a data ' +
   'directory, or a cluster (URL or context)'
 
 /**
@@ -43,23 +45,36 @@ export function parseSeparator(text: string): Buffer {
 }
 
 /**
- * If `spec.path` is the name of a context (a saved cluster configuration), returns a spec for the
- * cluster of that context. Otherwise returns `spec` unchanged. `staging` may be a context, but
- * `./staging` is always a file.
+ * Decides what a spec that was parsed as a path means. It is the first of these that applies:
+ *
+ *     a context       `staging` or `staging@20m`; `./staging` is always a file
+ *     a file          one that exists, even if its name looks like a moment
+ *     a time          `20m` or `14:05`, in the backup of the current cluster
+ *
+ * @throws SourceError if what follows the `@` of a known source is not a moment
  */
-export async function resolveContextName(
-  ctx: Pick<CommandContext, 'hasContext'>,
+export async function resolveSourceSpec(
+  ctx: Pick<CommandContext, 'hasContext' | 'files'>,
   spec: SourceSpec | undefined,
 ): Promise<SourceSpec | undefined> {
   if (spec?.kind !== 'path') return spec
+  const { path, kind: _kind, ...moment } = spec
+  const momentText = formatMoment(moment)
   // A context whose name only looks like a moment, such as `admin@h1`, takes precedence.
-  const literalName = `${spec.path}@${formatMoment(spec)}`
-  if (spec.history !== undefined && (await ctx.hasContext(literalName))) {
+  const literalName = `${path}@${momentText}`
+  if (momentText !== undefined && (await ctx.hasContext(literalName))) {
     return { kind: 'cluster', context: literalName }
   }
-  if (!(await ctx.hasContext(spec.path))) return spec
-  const { path: context, kind: _kind, ...moment } = spec
-  return { kind: 'cluster', context, ...moment }
+  if (await ctx.hasContext(path)) return { kind: 'cluster', context: path, ...moment }
+  const atIndex = path.lastIndexOf('@')
+  const mayBeMoment = momentText === undefined && (isTimeSpec(path) || atIndex >= 0)
+  if (!mayBeMoment || (await ctx.files.exists(path))) return spec
+  if (atIndex < 0) return { kind: 'cluster', time: path }
+  const location = path.slice(0, atIndex)
+  if (location === '' || (await ctx.hasContext(location)) || (await ctx.files.exists(location))) {
+    throw new SourceError(notAMomentMessage(path.slice(atIndex + 1)))
+  }
+  return spec
 }
 
 /** Returns the backup directory that the source's context configures, if any. */
@@ -80,7 +95,7 @@ export async function connectToSource(
   ctx: CommandContext,
   spec: SourceSpec | undefined,
 ): Promise<Connection> {
-  const otherCluster = otherClusterOf(await resolveContextName(ctx, spec))
+  const otherCluster = otherClusterOf(await resolveSourceSpec(ctx, spec))
   return otherCluster === undefined ? ctx.connect() : ctx.connectTo(otherCluster)
 }
 
@@ -92,7 +107,7 @@ export async function openCommandSource(
   ctx: CommandContext,
   spec: SourceSpec | undefined,
 ): Promise<Source> {
-  const resolvedSpec = (await resolveContextName(ctx, spec)) ?? { kind: 'cluster' }
+  const resolvedSpec = (await resolveSourceSpec(ctx, spec)) ?? { kind: 'cluster' }
   const { history, time, revision } = resolvedSpec
   const path = await contextBackupPath(ctx, resolvedSpec)
   if (path !== undefined && time !== undefined) return openSpec(ctx, { kind: 'path', path, time })

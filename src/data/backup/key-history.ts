@@ -25,12 +25,14 @@ import type { Store } from './store.js'
 
 export interface KeyHistoryOptions {
   interval: Interval
+  /** Only changes after this revision are included. */
+  after?: number
   /** The last revision to include. */
   revision: number
 }
 
 /** Returns the coverages that reach further than all before them. Only those add any changes. */
-function selectExtending(coverages: readonly Coverage[], revision: number): Coverage[] {
+export function selectExtending(coverages: readonly Coverage[], revision: number): Coverage[] {
   const selected: Coverage[] = []
   for (const coverage of coverages) {
     const reached = selected.at(-1)?.to ?? 0
@@ -62,30 +64,29 @@ export function findMissingChanges(
 export async function* readKeyHistory(
   store: Store,
   coverages: readonly Coverage[],
-  { interval, revision }: KeyHistoryOptions,
+  { interval, after = 0, revision }: KeyHistoryOptions,
 ): AsyncGenerator<readonly Change[], void, undefined> {
-  let yieldedRevision = 0
+  let yieldedRevision = after
   const newChanges = (changes: readonly Change[]): readonly Change[] =>
     changes.filter((change) => change.revision > yieldedRevision && change.revision <= revision)
   for (const { snapshot, segments } of selectExtending(coverages, revision)) {
     const last = Math.min(snapshot.revision, revision)
-    const records = await openMomentRecords(store, { revision: last, snapshot, segments: [] })
-    try {
+    if (last > after) {
+      const moment = { revision: last, snapshot, segments: [] }
+      await using records = await openMomentRecords(store, moment)
       const indexedChanges = await readChangesByIndex(records, interval)
       if (indexedChanges !== undefined) yield newChanges(indexedChanges)
       else
         for await (const changes of readRecordChanges(records, interval, last))
           yield newChanges(changes)
-    } finally {
-      await records.close()
     }
     yieldedRevision = Math.max(yieldedRevision, last)
     const estimator = new ChangeTimeEstimator()
     for (const [index, file] of segments.entries()) {
       if (file.header.after >= revision) break
       if (
-        hasSamplesForNext(file, segments[index + 1]) ||
-        (await mayContain(store, file, interval))
+        (file.lastRevision >= after && hasSamplesForNext(file, segments[index + 1])) ||
+        (file.lastRevision > after && (await mayContain(store, file, interval)))
       ) {
         for await (const changes of readSegmentChanges(store, file, { interval, estimator }))
           yield newChanges(changes)

@@ -199,7 +199,10 @@ const pauseDescriptions = {
   lostFile: 'a file of the backup is missing or damaged',
 } as const
 
-function explainMissingTime(chain: Chain, lookup: Exclude<TimeLookup, { kind: 'found' }>): string {
+export function explainMissingTime(
+  chain: Chain,
+  lookup: Exclude<TimeLookup, { kind: 'found' }>,
+): string {
   const name = (position: Position): string => formatPosition(chain, position)
   switch (lookup.kind) {
     case 'tooEarly':

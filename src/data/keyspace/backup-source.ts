@@ -15,9 +15,16 @@ import {
   type OpenMoment,
   openMoment,
 } from './backup-moment.js'
+import { readBackupHistory } from './deleted/backup-history.js'
 import { findKeysChangedSinceBackup } from './followed-cluster.js'
 import { RecordsSource, toInterval } from './snapshot-source.js'
-import type { ComparableSource, Latin1Keys, LiveCluster, Source } from './source.js'
+import type {
+  ComparableSource,
+  Latin1Keys,
+  LiveCluster,
+  RecordedHistory,
+  Source,
+} from './source.js'
 
 /**
  * With fewer keys than this in the range, comparing them all is faster than watching the cluster
@@ -77,6 +84,11 @@ class BackupSource extends RecordsSource {
     const { store, history, moment } = this.#backup
     const options = { interval: toInterval(range), revision: moment.revision }
     return readKeyHistory(store, history.coverages, options)
+  }
+
+  async recordedHistory(): Promise<RecordedHistory> {
+    const end = { revision: this.#backup.moment.revision, now: this.#clock.wall() }
+    return readBackupHistory({ ...this.#backup, path: this.name }, end)
   }
 
   describeMissingChanges(): string[] {

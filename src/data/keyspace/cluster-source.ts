@@ -14,9 +14,11 @@ import type { Change, KeyValueView } from '../../protocol/etcd/key-value-view.js
 import { summarizeRange } from '../../protocol/etcd/range-summary.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { readClusterChanges } from './cluster-changes.js'
+import { joinHistories } from './deleted/recorded-history.js'
 import { ClusterKeyLookup, operationsMax } from './key-lookup.js'
 import { decodeFirstKeys, decodeKeyValues, decodeTransientKeyValues } from './key-values.js'
 import type { OlderChanges } from './older-changes.js'
+import { readChangesAdaptively } from './parallel-watch.js'
 import {
   type ComparableSource,
   compactedRevisionMessage,
@@ -28,6 +30,8 @@ import {
   type LookupOptions,
   type LookupResults,
   type ReadOptions,
+  type RecordedHistory,
+  type RecordedSpan,
   type Source,
   SourceError,
 } from './source.js'
@@ -43,14 +47,14 @@ export interface ClusterSourceOptions {
   name: string
   /** The revision to read at. The default is the current one. */
   revision?: number | undefined
-  /**
-   * Reads the changes up to a revision from the cluster's backup. It resolves to undefined if the
-   * backup has none.
-   */
-  readOlderChanges?: ReadOlderChanges | undefined
+  backup?: BackupReader | undefined
 }
 
-type ReadOlderChanges = (range: KeyRange, revision: number) => Promise<OlderChanges | undefined>
+/** Reads a cluster's backup up to a revision. The results are undefined if it is unusable. */
+export interface BackupReader {
+  readChanges(range: KeyRange, revision: number): Promise<OlderChanges | undefined>
+  readHistory(revision: number): Promise<RecordedHistory | undefined>
+}
 
 /** The maximum number of calls in flight when many single keys are requested. */
 const inFlightMax = 32
@@ -114,7 +118,7 @@ class ClusterSource implements Source {
     range: (request, options) => this.#range(request, { ...this.#deps.call, ...options }),
     ranges: (requests, options) => this.#rangeMany(requests, options),
   })
-  readonly #readOlderChanges: ReadOlderChanges | undefined
+  readonly #backup: BackupReader | undefined
   #revision: number | undefined
   #supportsRangeTxn = true
   /**
@@ -127,9 +131,9 @@ class ClusterSource implements Source {
   /** The first request, while it is in flight. Other requests wait for it to pin the revision. */
   #pinning: Promise<void> | undefined
 
-  constructor(deps: ClusterSourceDeps, { name, revision, readOlderChanges }: ClusterSourceOptions) {
+  constructor(deps: ClusterSourceDeps, { name, revision, backup }: ClusterSourceOptions) {
     this.name = name
-    this.#readOlderChanges = readOlderChanges
+    this.#backup = backup
     this.#deps = deps
     this.#revision = revision
   }
@@ -154,14 +158,15 @@ class ClusterSource implements Source {
   /**
    * Returns the oldest readable revision. etcd reports that revision only in the error of a watch
    * that starts at a compacted one. If nothing has been compacted, such a watch would make the
-   * server read its whole history, so a range read at revision 1 is tried first.
+   * server read its whole history, so a range read at revision 1 is tried first. Both name `key`,
+   * which the user must be allowed to read.
    */
-  async oldestRevision(): Promise<number> {
+  async oldestRevision(key: Buffer = openEnd): Promise<number> {
     const { connection, call } = this.#deps
-    const first = connection.rangeRaw({ key: openEnd, revision: '1' }, call)
+    const first = connection.rangeRaw({ key, revision: '1' }, call)
     const firstResponse = await first.catch(() => undefined)
     if (firstResponse !== undefined) return 1
-    const range = { key: openEnd, range_end: Buffer.alloc(0) }
+    const range = { key, range_end: Buffer.alloc(0) }
     try {
       for await (const _ of connection.pastEvents({ range, from: 1, to: 1 }, call)) break
       return 1
@@ -221,7 +226,7 @@ class ClusterSource implements Source {
   }
 
   get hasChangeTimes(): boolean {
-    return this.#readOlderChanges !== undefined
+    return this.#backup !== undefined
   }
 
   async *changes(range: KeyRange): AsyncGenerator<readonly Change[], void, undefined> {
@@ -229,7 +234,7 @@ class ClusterSource implements Source {
     const { deadlineMs } = call
     // Pin the revision with this range, because the user may not be allowed to read any other.
     if (this.#revision === undefined) await this.countKeys([range])
-    const older = await this.#readOlderChanges?.(range, await this.revision())
+    const older = await this.#backup?.readChanges(range, await this.revision())
     if (older !== undefined) yield* older.changes
     yield* readClusterChanges(
       this,
@@ -241,6 +246,24 @@ class ClusterSource implements Source {
       range,
       older?.lastRevision,
     )
+  }
+
+  async recordedHistory(ranges: readonly KeyRange[]): Promise<RecordedHistory> {
+    const { connection, call, clock } = this.#deps
+    const readChanges = (span: PastSpan) => connection.pastEvents(span, call)
+    // This read pins the revision, and fails if that revision is not readable.
+    await this.countKeys(ranges)
+    const to = await this.revision()
+    const span: RecordedSpan = {
+      after: Math.min(await this.oldestRevision(ranges.at(-1)?.key), to),
+      to,
+      changes: (range, part) =>
+        readChangesAdaptively(readChanges, { range, from: part.after + 1, to: part.to }, clock),
+      openState: async (revision) => createClusterSource(this.#deps, { name: this.name, revision }),
+      ttlOf: (lease) => this.ttlOf(lease),
+    }
+    const older = await this.#backup?.readHistory(to)
+    return older === undefined ? { spans: [span] } : joinHistories(older, span)
   }
 
   usage(range: KeyRange): AsyncIterable<readonly KeyUsage[]> {

@@ -1,7 +1,7 @@
 // This module supplements the history of a running cluster from its continuous backup, which has
 // the changes that the cluster has compacted and the time of every change. Reading weeks of backup
-// would take minutes, so only the newest part is used. To read the whole backup, the user names it
-// with --from.
+// would take minutes, so a key's history uses only the newest part. To read the whole backup, the
+// user names it with --from.
 
 import type { Connection } from '../../connection/connection.js'
 import type { KeyRange } from '../../connection/key-range.js'
@@ -17,8 +17,9 @@ import { readKeyHistory, selectRecentCoverages } from '../backup/key-history.js'
 import { openStore, type StoreDeps } from '../backup/open-store.js'
 import { describeMissingChanges } from './backup-moment.js'
 import { isBackup } from './backup-source.js'
+import { type BackupHistoryRef, readBackupHistory } from './deleted/backup-history.js'
 import { toInterval } from './snapshot-source.js'
-import { SourceError } from './source.js'
+import { type RecordedHistory, SourceError } from './source.js'
 import { formatLocalTime } from './time-spec.js'
 
 export interface OlderChanges {
@@ -46,17 +47,17 @@ interface OlderChangesDeps extends ClusterBackup, StoreDeps {
  */
 const readBytesMax = 512 * 1024 * 1024
 
+const consequence = 'times and compacted changes are missing'
+
 /**
- * Returns the backup's changes to `range` up to `revision`. Returns undefined if the backup is
- * unavailable, or if it no longer matches the cluster because the cluster was restored or replaced.
+ * Opens the newest history of the backup. Warns and returns undefined if the backup is unavailable,
+ * or if it no longer matches the cluster because the cluster was restored or replaced.
  */
-export async function readOlderChanges(
+async function openMatchingBackup(
   deps: OlderChangesDeps,
-  range: KeyRange,
   revision: number,
-): Promise<OlderChanges | undefined> {
+): Promise<BackupHistoryRef | undefined> {
   const { path, connection, clock, warn } = deps
-  const consequence = 'times and compacted changes are missing'
   // A backup that is damaged, has a newer format or is unreachable causes a warning instead of an
   // error, because the cluster's own history is still available.
   const backup = await openBackup(path, deps).catch((error) => {
@@ -77,13 +78,33 @@ export async function readOlderChanges(
     warn(`the backup in ${path} belongs to another history, because ${mismatch}: ${consequence}`)
     return undefined
   }
+  if (history.coverages.length > 0) return { path, store, chain, history }
+  warn(`${path} cannot be read, because ${history.ranges.at(-1)?.cause}: ${consequence}`)
+  return undefined
+}
+
+/** Returns all that the backup has recorded up to `revision`, or undefined if it is unusable. */
+export async function readOlderHistory(
+  deps: OlderChangesDeps,
+  revision: number,
+): Promise<RecordedHistory | undefined> {
+  const backup = await openMatchingBackup(deps, revision)
+  return backup && readBackupHistory(backup, { revision, now: deps.clock.wall() })
+}
+
+/** Returns the backup's recent changes up to `revision`, or undefined if it is unusable. */
+export async function readOlderChanges(
+  deps: OlderChangesDeps,
+  range: KeyRange,
+  revision: number,
+): Promise<OlderChanges | undefined> {
+  const backup = await openMatchingBackup(deps, revision)
+  if (backup === undefined) return undefined
+  const { path, store, chain, history } = backup
+  const { warn } = deps
   const coverages = selectRecentCoverages(history.coverages, readBytesMax)
   const [first] = coverages
-  if (first === undefined) {
-    warn(`${path} cannot be read, because ${history.ranges.at(-1)?.cause}: ${consequence}`)
-    return undefined
-  }
-  if (coverages.length < history.coverages.length) {
+  if (first !== undefined && coverages.length < history.coverages.length) {
     warn(`changes before ${formatLocalTime(first.snapshot.time)} are in --from ${path}`)
   }
   const recent = { path, history: { ...history, coverages }, revision }

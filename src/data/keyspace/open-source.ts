@@ -3,11 +3,11 @@
 
 import type { CallOptions } from '../../connection/calls.js'
 import type { Connection } from '../../connection/connection.js'
-import type { KeyRange } from '../../connection/key-range.js'
 import type { Clock } from '../../platform/clock.js'
 import type { Files } from '../../platform/files.js'
 import type { StoreDeps } from '../backup/open-store.js'
 import { parseS3Location } from '../s3/location.js'
+import type { BackupReader } from './cluster-source.js'
 import type { ClusterBackup } from './older-changes.js'
 import { type Source, SourceError } from './source.js'
 import {
@@ -46,17 +46,15 @@ export async function openSource(spec: SourceSpec, deps: OpenSourceDeps): Promis
   const name = cluster === undefined ? await defaultClusterName(deps) : clusterName(cluster)
   const { createClusterSource } = await import('./cluster-source.js')
   const { backup } = deps
-  const olderChanges =
-    backup &&
-    (async (range: KeyRange, revision: number) => {
-      const older = await import('./older-changes.js')
-      return older.readOlderChanges({ ...deps, ...backup, connection }, range, revision)
-    })
+  const loadOlder = () => import('./older-changes.js')
+  const backupDeps = backup && { ...deps, ...backup, connection }
+  const backupReader: BackupReader | undefined = backupDeps && {
+    readChanges: async (range, revision) =>
+      (await loadOlder()).readOlderChanges(backupDeps, range, revision),
+    readHistory: async (revision) => (await loadOlder()).readOlderHistory(backupDeps, revision),
+  }
   const { revision } = spec
-  return createClusterSource(
-    { ...deps, connection },
-    { name, revision, readOlderChanges: olderChanges },
-  )
+  return createClusterSource({ ...deps, connection }, { name, revision, backup: backupReader })
 }
 
 const clusterName = (cluster: OtherCluster): string =>

@@ -12,6 +12,7 @@ import type { Interval } from '../snapshot/interval.js'
 import { KeyReader } from '../snapshot/key-reader.js'
 import { openMemberRecords } from '../snapshot/member-records.js'
 import { openRecords, type Records } from '../snapshot/records.js'
+import { borrowState } from './deleted/recorded-history.js'
 import { lookUpByScan } from './key-lookup.js'
 import {
   compactedRevisionMessage,
@@ -20,6 +21,8 @@ import {
   type LookupOptions,
   type LookupResults,
   type ReadOptions,
+  type RecordedHistory,
+  type RecordedSpan,
   type Source,
   SourceError,
 } from './source.js'
@@ -144,18 +147,37 @@ interface SnapshotContent {
  * file has been checked. Listings of keys do without that, and so work on a damaged file too.
  */
 class SnapshotSource extends RecordsSource {
+  readonly #records: Records
   readonly #oldestRevision: number
   readonly #findProblem: SnapshotContent['findProblem']
   #problem: Promise<string | undefined> | undefined
 
   constructor(name: string, records: Records, { revision, findProblem }: SnapshotContent) {
     super(name, records, revision)
+    this.#records = records
     this.#oldestRevision = Math.max(1, records.compactRevision)
     this.#findProblem = findProblem
   }
 
   async oldestRevision(): Promise<number> {
     return this.#oldestRevision
+  }
+
+  async recordedHistory(): Promise<RecordedHistory> {
+    await this.checkDigest()
+    const records = this.#records
+    const span: RecordedSpan = {
+      after: this.#oldestRevision,
+      to: await this.revision(),
+      async *changes(range, { after, to }) {
+        for await (const changes of readRecordChanges(records, toInterval(range), to)) {
+          yield changes.filter(({ revision }) => revision > after)
+        }
+      },
+      openState: async (revision) => borrowState(new RecordsSource(this.name, records, revision)),
+      ttlOf: (lease) => this.ttlOf(lease),
+    }
+    return { spans: [span] }
   }
 
   async checkDigest(): Promise<void> {

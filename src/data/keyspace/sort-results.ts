@@ -17,27 +17,47 @@ const memoryBytesMax = 256 * 1024 * 1024
 const rowOverheadBytes = 200
 
 /** Returns the results with the largest or the newest first. Ties keep their original order. */
-export async function sortResults(
+export const sortResults = (
   batches: AsyncIterable<Iterable<KeyValueView>>,
   { order, withValues }: { order: SortOrder; withValues: boolean },
-): Promise<readonly FoundKey[]> {
-  const rows: FoundKey[] = []
-  let memoryBytes = 0
-  for await (const kvs of batches) {
-    for (const kv of kvs) {
+): Promise<readonly FoundKey[]> =>
+  sortRows<KeyValueView, FoundKey>(batches, {
+    keep(kv) {
       const { valueSize, createRevision, modRevision, version } = kv
-      const key = Buffer.from(kv.key)
       const value = withValues ? Buffer.from(kv.value) : noBytes
-      rows.push({ key, value, valueSize, createRevision, modRevision, version })
-      memoryBytes += key.length + value.length + rowOverheadBytes
+      return { key: Buffer.from(kv.key), value, valueSize, createRevision, modRevision, version }
+    },
+    sizeOf: ({ key, value }) => key.length + value.length,
+    rankOf: (row) => (order === 'size' ? row.valueSize : row.modRevision),
+  })
+
+interface RowOrder<Item, Row> {
+  /** Returns what is held of an item until all have arrived. */
+  keep(item: Item): Row
+  /** Returns the number of bytes in the row's key and value. */
+  sizeOf(row: Row): number
+  rankOf(row: Row): number
+}
+
+/** Returns the rows with the highest rank first. Throws SourceError if they are too many. */
+export async function sortRows<Item, Row>(
+  batches: AsyncIterable<Iterable<Item>>,
+  { keep, sizeOf, rankOf }: RowOrder<Item, Row>,
+): Promise<readonly Row[]> {
+  const rows: Row[] = []
+  let memoryBytes = 0
+  for await (const items of batches) {
+    for (const item of items) {
+      const row = keep(item)
+      rows.push(row)
+      memoryBytes += sizeOf(row) + rowOverheadBytes
       if (memoryBytes > memoryBytesMax) {
         const problem = `more than ${rows.length} keys are too many to sort`
         throw new SourceError(`${problem}: name a longer prefix, or --larger`)
       }
     }
   }
-  const sortField = order === 'size' ? 'valueSize' : 'modRevision'
-  return rows.sort((a, b) => b[sortField] - a[sortField])
+  return rows.sort((a, b) => rankOf(b) - rankOf(a))
 }
 
 const noBytes = Buffer.alloc(0)

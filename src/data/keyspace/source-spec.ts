@@ -5,12 +5,12 @@
 //     /backup/prod@14:05        a continuous backup at a time (see `parseTime`)
 //     /backup/prod@h1:1423      a revision in its first history; @h1 is the end of that history
 //     s3://BUCKET/prod@14:05    a continuous backup in an S3 bucket
-//     @20m                      the cluster's backup, 20 minutes ago
+//     @20m, 20m                 the cluster's backup, 20 minutes ago
 //     https://10.0.0.7:2379     another cluster; several endpoints are separated by commas
 //     staging, staging@1800     the cluster of that context (a saved set of connection settings)
 //
-// A context name is parsed as a path here. The caller, which has the list of contexts, converts it
-// to a cluster.
+// A context name, and a time without its `@`, are parsed as paths here. The caller, which knows the
+// contexts and the files, converts them to a cluster (`resolveSourceSpec`).
 import { parseS3Location } from '../s3/location.js'
 import { isTimeSpec } from './time-spec.js'
 
@@ -52,6 +52,7 @@ export function otherClusterOf(spec: SourceSpec | undefined): OtherCluster | und
 export function parseSourceSpec(text: string): SourceSpec {
   if (text === '') throw new RangeError('it is empty')
   if (/^[+-]?\d+$/.test(text)) return { kind: 'cluster', revision: parseRevision(text) }
+  if (isTimeSpec(text)) return { kind: 'path', path: text }
   const { location, ...moment } = splitMoment(text)
   if (location === '') return { kind: 'cluster', ...moment }
   const isCluster = parseS3Location(location) === undefined && isEndpoint(location)
@@ -65,21 +66,26 @@ export function formatMoment({ history, revision, time }: MomentSuffix): string 
   return revision === undefined ? `h${history}` : `h${history}:${revision}`
 }
 
-/** Splits `text` at its last `@` if a revision or time follows it. */
+/**
+ * Parses a moment: a revision, a time, or a history of a backup. Returns undefined if `text` is
+ * none of these. Throws RangeError for an impossible revision.
+ */
+export function parseMoment(text: string): MomentSuffix | undefined {
+  if (/^\d+$/.test(text)) return { revision: parseRevision(text) }
+  const [, history, revision] = /^h([1-9]\d{0,8})(?::(\d+))?$/.exec(text) ?? []
+  if (history === undefined) return isTimeSpec(text) ? { time: text } : undefined
+  return { history: Number(history), ...(revision && { revision: parseRevision(revision) }) }
+}
+
+export const notAMomentMessage = (text: string): string =>
+  `${JSON.stringify(text)} is not a moment: name a revision, or a time such as 20m, 14:05, ` +
+  'yesterday or "2026-12-23 14:05 UTC"'
+
+/** Splits `text` at its last `@` if a moment follows it. */
 function splitMoment(text: string): MomentSuffix & { location: string } {
   const atIndex = text.lastIndexOf('@')
-  const moment = atIndex < 0 ? '' : text.slice(atIndex + 1)
-  const location = text.slice(0, atIndex)
-  if (/^\d+$/.test(moment)) return { location, revision: parseRevision(moment) }
-  const [, history, revision] = /^h([1-9]\d{0,8})(?::(\d+))?$/.exec(moment) ?? []
-  if (history !== undefined) {
-    return {
-      location,
-      history: Number(history),
-      ...(revision && { revision: parseRevision(revision) }),
-    }
-  }
-  return isTimeSpec(moment) ? { location, time: moment } : { location: text }
+  const moment = atIndex < 0 ? undefined : parseMoment(text.slice(atIndex + 1))
+  return moment === undefined ? { location: text } : { location: text.slice(0, atIndex), ...moment }
 }
 
 /**

@@ -106,6 +106,11 @@ export interface Source {
    * revision. An export has no history and throws SourceError.
    */
   changes(range: KeyRange): AsyncIterable<readonly Change[]>
+  /**
+   * Returns the past of the source, in which `findDeletedKeys` searches. Absent for an export.
+   * `ranges` are the keys that will be read, because the user may not be allowed to read others.
+   */
+  recordedHistory?(ranges: readonly KeyRange[]): Promise<RecordedHistory>
   /** Only for a backup: returns sentences that name the changes which `changes` leaves out. */
   describeMissingChanges?(): readonly string[]
   /** Whether changes come with their times, as far as a backup has recorded them. */
@@ -168,6 +173,49 @@ export type ComparableSource = Pick<
 
 export interface LiveCluster extends Pick<Source, 'revision' | 'countKeys'> {
   readonly connection: Connection
+}
+
+/** The keys at one revision. */
+export type PastState = Pick<Source, 'keyValues' | 'get' | 'getInBatches' | 'liveCluster' | 'close'>
+
+/** The revisions from `after` (exclusive) to `to` (inclusive). It is empty if both are equal. */
+export interface ChangeSpan {
+  readonly after: number
+  readonly to: number
+}
+
+export interface RecordedSpan extends ChangeSpan {
+  /** Yields the changes to `range` in a part of the span that is not empty, oldest first. */
+  changes(range: KeyRange, part: ChangeSpan): AsyncIterable<readonly Change[]>
+  /** Opens the state at a revision from `after` to `to`. The caller closes it. */
+  openState(revision: number): Promise<PastState>
+  /** Returns the granted TTL in seconds of a lease that existed in the span, if it is known. */
+  ttlOf(lease: bigint): Promise<number | undefined>
+}
+
+/** The revision that a store had at a time. */
+export interface RevisionAtTime {
+  readonly revision: number
+  /** Says why the revision is not exact, if it is not. */
+  readonly warning?: string
+}
+
+/**
+ * What a source knows about its past: spans of revisions in which every change is recorded. Between
+ * two spans that do not touch lies a gap, of which only the states at both ends are known:
+ *
+ *     revision     100 ────────── 180         230 ────────── 260 ────────── 265
+ *     span         ├─── backup ────┤    gap    ├─── backup ────┼── cluster ──┤
+ */
+export interface RecordedHistory {
+  /** At least one span, oldest first. The last one ends at the source's revision. */
+  readonly spans: readonly RecordedSpan[]
+  /** Sentences that name a part of the past that the spans leave out. */
+  readonly warnings?: readonly string[]
+  /** The first time that was recorded, in milliseconds since the Unix epoch. */
+  readonly firstTime?: number | undefined
+  /** Looks up a time. It is absent if no times are recorded. Throws SourceError. */
+  readonly revisionAt?: ((time: number) => Promise<RevisionAtTime>) | undefined
 }
 
 /** The source does not exist, is invalid, or does not have the requested revision. */

@@ -1,56 +1,66 @@
 // This module parses and formats the times that can follow the `@` in a source argument:
 //
-//     20m, 1h30m, 2d          that long ago
-//     14:05, 14:05:30         the most recent occurrence of that local time
-//     2026-12-23, 2026-12-23 14:05, 2026-12-23T14:05:00Z, …+01:00
+//     20m, 1h30m, 2d ago      that long ago
+//     14:05, 14:05:30 UTC     the most recent occurrence of that time
+//     yesterday 14:05         a day without a time, also `today`, means its beginning
+//     2026-12-23, 2026-12-23 14:05 UTC, 2026-12-23T14:05:00Z, …+01:00, …+01
+//     20261223T140500Z        as in the names of a backup's files
 //
 // A time without a zone is in this machine's time zone. When daylight saving time ends, one hour
 // occurs twice; a time in that hour is rejected as ambiguous instead of guessed.
 import { parseUnsignedDurationMs } from '../../protocol/etcd/duration.js'
 import { SourceError } from './source.js'
 
-const timeOfDayPattern = /^(\d{1,2}):(\d\d)(?::(\d\d))?$/
-const datePattern =
-  /^(\d{4})-(\d\d)-(\d\d)(?:[T ](\d\d):(\d\d)(?::(\d\d(?:\.\d+)?))?\s?(Z|[+-]\d\d:?\d\d)?)?$/
+const clockPattern = String.raw`(?<hour>\d{1,2}):(?<minute>\d\d)(?::(?<second>\d\d(?:\.\d+)?))?`
+const zonePattern = String.raw`\s?(?<zone>Z|UTC|GMT|[+-]\d\d(?::?\d\d)?)`
+const timePatterns = [
+  `${clockPattern}(?:${zonePattern})?`,
+  `(?<dayName>today|yesterday)(?: ${clockPattern})?(?:${zonePattern})?`,
+  String.raw`(?<year>\d{4})-(?<month>\d\d)-(?<day>\d\d)` +
+    `(?:[T ]${clockPattern}(?:${zonePattern})?| (?<utc>UTC))?`,
+  String.raw`(?<year>\d{4})(?<month>\d\d)(?<day>\d\d)T(?<hour>\d\d)(?<minute>\d\d)` +
+    String.raw`(?<second>\d\d)?(?:${zonePattern})?`,
+].map((source) => new RegExp(`^${source}$`, 'i'))
+
+const matchTime = (text: string): Readonly<Record<string, string | undefined>> | undefined =>
+  timePatterns.map((pattern) => pattern.exec(text)?.groups).find(Boolean)
+
+const parseAgeMs = (text: string): number | undefined =>
+  parseUnsignedDurationMs(text.replace(/ ago$/, ''))
 
 export const isTimeSpec = (text: string): boolean =>
-  parseUnsignedDurationMs(text) !== undefined ||
-  timeOfDayPattern.test(text) ||
-  datePattern.test(text)
+  parseAgeMs(text) !== undefined || matchTime(text) !== undefined
 
 /**
  * Returns the time in milliseconds since the Unix epoch. Throws SourceError if it does not exist or
  * is ambiguous.
  */
 export function parseTime(text: string, now: number): number {
-  const durationMs = parseUnsignedDurationMs(text)
-  if (durationMs !== undefined) return now - Math.round(durationMs)
-  const [, hour, minute, second = '0'] = timeOfDayPattern.exec(text) ?? []
-  if (hour !== undefined) {
-    const today = new Date(now)
-    const timeOfDay = [Number(hour), Number(minute), Number(second)]
-    const daysAgo = (days: number): number => {
-      const date = new Date(today.getFullYear(), today.getMonth(), today.getDate() - days, 12)
-      return localTimestamp(text, [
-        date.getFullYear(),
-        date.getMonth() + 1,
-        date.getDate(),
-        ...timeOfDay,
-      ])
-    }
-    const time = daysAgo(0)
-    return time <= now ? time : daysAgo(1)
+  const ageMs = parseAgeMs(text)
+  if (ageMs !== undefined) return now - Math.round(ageMs)
+  const fields = matchTime(text)
+  if (fields === undefined) throw new SourceError(`there is no time ${text}`)
+  const { year, month, day, dayName, hour = 0, minute = 0, second = 0, utc, zone = utc } = fields
+  const offsetMs = zone === undefined ? undefined : parseZoneOffsetMs(text, zone)
+  const timeOn = (date: readonly unknown[]): number => {
+    const numbers = [...date, hour, minute, second].map(Number)
+    if (offsetMs === undefined) return localTimestamp(text, numbers)
+    return utcTimestamp(text, numbers) - offsetMs
   }
-  const [, ...fields] = datePattern.exec(text) ?? []
-  const zone = fields[6]
-  const numbers = fields.slice(0, 6).map((field) => Number(field ?? 0))
-  if (zone === undefined) return localTimestamp(text, numbers)
-  return utcTimestamp(text, numbers) - parseZoneOffsetMs(zone)
+  if (year !== undefined) return timeOn([year, month, day])
+  const daysAgo = (days: number): number => {
+    const date = new Date(now + (offsetMs ?? zoneOffsetAt(now)) - days * dayMs)
+    return timeOn([date.getUTCFullYear(), date.getUTCMonth() + 1, date.getUTCDate()])
+  }
+  if (dayName !== undefined) return daysAgo(dayName.toLowerCase() === 'today' ? 0 : 1)
+  const time = daysAgo(0)
+  return time <= now ? time : daysAgo(1)
 }
 
-function parseZoneOffsetMs(zone: string): number {
-  const [, sign, hours, minutes] = /^([+-])(\d\d):?(\d\d)$/.exec(zone) ?? []
-  const offsetMs = Number(hours ?? 0) * 3_600_000 + Number(minutes ?? 0) * 60_000
+function parseZoneOffsetMs(text: string, zone: string): number {
+  const [, sign, hours = 0, minutes = 0] = /^([+-])(\d\d):?(\d\d)?$/.exec(zone) ?? []
+  if (Number(hours) > 23 || Number(minutes) > 59) throw new SourceError(`there is no time ${text}`)
+  const offsetMs = Number(hours) * 3_600_000 + Number(minutes) * 60_000
   return sign === '-' ? -offsetMs : offsetMs
 }
 
@@ -106,3 +116,13 @@ export function formatZonedTime(time: number): string {
  */
 export const formatLocalTime = (time: number): string =>
   new Date(time + zoneOffsetAt(time)).toISOString().slice(0, 19).replace('T', ' ')
+
+/** The time of a change is shown as exact if it is known to within this interval. */
+const exactTimeToleranceMs = 10_000
+
+/**
+ * Formats the time of a change, which a backup records as an interval. The end of the interval is
+ * shown. If the interval is long, as when `backup follow` was not running, the text is "by TIME".
+ */
+export const formatChangeTime = ({ from, to }: { from: number; to: number }): string =>
+  `${to - from > exactTimeToleranceMs ? 'by ' : ''}${formatLocalTime(to)}`

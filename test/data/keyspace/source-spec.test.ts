@@ -17,6 +17,8 @@ const validSpecs: readonly [string, SourceSpec][] = [
   ['s3://b1/pre@fix@1800', { kind: 'path', path: 's3://b1/pre@fix', revision: 1800 }],
   ['S3://b1@20m', { kind: 'path', path: 'S3://b1', time: '20m' }],
   ['@20m', { kind: 'cluster', time: '20m' }],
+  ['14:05', { kind: 'path', path: '14:05' }],
+  ['prod@yesterday', { kind: 'path', path: 'prod', time: 'yesterday' }],
   ['@1800', { kind: 'cluster', revision: 1800 }],
   ['http://a:1@2d', { kind: 'cluster', endpoints: ['http://a:1'], time: '2d' }],
   ['me@10.0.0.7:2379', { kind: 'cluster', endpoints: ['me@10.0.0.7:2379'] }],

@@ -29,6 +29,18 @@ test.each([
   ['2026-12-22T14:05:00Z', '2026-12-22T14:05Z'],
   ['2026-12-22 14:05+05:30', '2026-12-22T08:35Z'],
   ['2026-12-22', '2026-12-21T23:00Z'],
+  ['20m ago', '2026-12-23T13:05Z'],
+  ['13:05 UTC', '2026-12-23T13:05Z'],
+  ['13:26Z', '2026-12-22T13:26Z'],
+  ['today', '2026-12-22T23:00Z'],
+  ['yesterday', '2026-12-21T23:00Z'],
+  ['Yesterday 9:05', '2026-12-22T08:05Z'],
+  ['yesterday 14:05 UTC', '2026-12-22T14:05Z'],
+  ['2026-12-22 UTC', '2026-12-22T00:00Z'],
+  ['2026-12-22 14:05:00 UTC', '2026-12-22T14:05Z'],
+  ['2026-12-22 14:05:00+00', '2026-12-22T14:05Z'],
+  ['2026-12-22 14:05:00-08', '2026-12-22T22:05Z'],
+  ['20261222T140500Z', '2026-12-22T14:05Z'],
 ])('%s resolves to %s', (text, expected) => {
   expect(isTimeSpec(text)).toBe(true)
   expect(resolveTime(text, '2026-12-23T13:25:00Z')).toBe(expected)
@@ -52,7 +64,7 @@ test('rejects a time that daylight saving skips or repeats, and lists the candid
   )
 })
 
-test.each(['2026-06-31', '2026-13-01', '2026-12-01 25:00', '24:30'])(
+test.each(['2026-06-31', '2026-13-01', '2026-12-01 25:00', '24:30', '14:05+25'])(
   'rejects the nonexistent time %s',
   (text) => {
     expect(() => parseTime(text, 0)).toThrow('there is no time')

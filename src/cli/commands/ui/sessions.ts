@@ -11,7 +11,7 @@ import {
 import { tsctlVersion as version } from '../../../protocol/etcd/version.js'
 import { type CommandContext, UsageError } from '../../framework/command.js'
 import { surveyMembers } from '../../framework/endpoints.js'
-import { openCommandSource, resolveContextName } from '../../framework/sources.js'
+import { openCommandSource, resolveSourceSpec } from '../../framework/sources.js'
 import { contextForCluster } from '../../ui/model/cluster-context.js'
 import type { HealthPoll } from '../../ui/model/health-monitor.js'
 import type { MemberHealth } from '../../ui/model/protocol.js'
@@ -57,7 +57,7 @@ const earlierHistoryMessage =
 
 /** Resolves --from to a cluster or a file, and to a revision or time within it. */
 async function resolveStartingPoint(ctx: CommandContext, from: SourceSpec | undefined) {
-  const spec = await resolveContextName(ctx, from)
+  const spec = await resolveSourceSpec(ctx, from)
   if (spec === undefined) return { ctx, file: undefined, at: undefined }
   const { time, revision, ...location } = spec
   const at = time ?? revision?.toString()

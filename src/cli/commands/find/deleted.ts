@@ -1,0 +1,102 @@
+// `find --deleted` prints the keys that no longer exist, each as it last was, with its deletion.
+import type { DeletedKey, Deletion } from '../../../data/keyspace/deleted/deleted-keys.js'
+import { type FoundKey, type SortOrder, sortRows } from '../../../data/keyspace/sort-results.js'
+import type { Source } from '../../../data/keyspace/source.js'
+import type { CommandContext } from '../../framework/command.js'
+import {
+  formatDeletionRevision,
+  formatDeletionTime,
+  openDeletedKeys,
+  reportSearch,
+  type Since,
+} from '../../framework/deleted-flags.js'
+import { printRowsWithHeader } from '../../framework/header-line.js'
+import type { Column } from '../../output/column.js'
+import { hexId, humanSize } from '../../output/numbers.js'
+import type { Listing } from './listing.js'
+
+interface DeletedListing extends Listing {
+  readonly since: Since | undefined
+  readonly includesLeased: boolean
+  readonly withValues: boolean
+}
+
+export async function printDeletedKeys(
+  ctx: CommandContext,
+  source: Source,
+  listing: DeletedListing,
+): Promise<void> {
+  const { directory, since, includesLeased, matches, withValues, order, isLong } = listing
+  const deleted = await openDeletedKeys(ctx, source, { directory, since, withValues })
+  let [keyCount, leasedCount] = [0, 0]
+  async function* matchingKeys(): AsyncGenerator<readonly DeletedKey[]> {
+    for await (const batch of deleted.read()) {
+      const matching = batch.filter(({ kv }) => matches(kv))
+      const listed = includesLeased ? matching : matching.filter(({ kv }) => kv.lease === 0n)
+      leasedCount += matching.length - listed.length
+      keyCount += listed.length
+      yield listed
+    }
+  }
+  const rows = order === undefined ? matchingKeys() : [await sortKeys(matchingKeys(), order)]
+  const columns = [
+    ...listing.columns.map(toDeletedColumn),
+    ...deletionColumns,
+    ...(includesLeased ? [leaseColumn] : []),
+  ]
+  const header = isLong ? longHeader : undefined
+  await printRowsWithHeader(ctx, { columns, header }, rows, (out, { kv, deletion }) => {
+    if (isLong) out.text(`${formatDeletion(deletion)} ${humanSize(kv.valueSize).padStart(8)}  `)
+    listing.writeKey(out, kv)
+  })
+  if (leasedCount > 0) {
+    const keys =
+      leasedCount === 1 ? '1 key had a lease and is' : `${leasedCount} keys had a lease and are`
+    ctx.warn(`${keys} left out; see --include-leased\n`)
+  }
+  reportSearch(ctx, deleted, { prefix: directory.prefix, keyCount })
+}
+
+/** Sorts by size, or by the revision of the deletion. */
+const sortKeys = (batches: AsyncIterable<readonly DeletedKey[]>, order: SortOrder) =>
+  sortRows<DeletedKey, DeletedKey>(batches, {
+    keep: (row) => row,
+    sizeOf: ({ kv }) => kv.to - kv.from,
+    rankOf: ({ kv, deletion }) => (order === 'size' ? kv.valueSize : deletion.revisionBefore),
+  })
+
+const timeWidth = '2026-12-25 14:05:01'.length
+const longHeader = `${'DELETED'.padEnd(timeWidth)}   REVISION     SIZE  KEY`
+
+const formatDeletion = (deletion: Deletion): string =>
+  `${formatDeletionTime(deletion).padEnd(timeWidth)} ` +
+  formatDeletionRevision(deletion).padStart(10)
+
+const toDeletedColumn = ({
+  value,
+  cell = value,
+  ...column
+}: Column<FoundKey>): Column<DeletedKey> => ({
+  ...column,
+  value: ({ kv }) => value(kv),
+  cell: ({ kv }) => cell(kv),
+})
+
+const deletionColumns: readonly Column<DeletedKey>[] = [
+  {
+    name: 'deleteRevision',
+    value: ({ deletion }) => deletion.revision,
+    cell: ({ deletion }) => formatDeletionRevision(deletion),
+  },
+  {
+    name: 'deleteTime',
+    isLeftAligned: true,
+    value: ({ deletion: { time } }) => time && new Date(time.to).toISOString(),
+    cell: ({ deletion }) => formatDeletionTime(deletion),
+  },
+]
+
+const leaseColumn: Column<DeletedKey> = {
+  name: 'lease',
+  value: ({ kv: { lease } }) => (lease === 0n ? undefined : hexId(String(lease))),
+}

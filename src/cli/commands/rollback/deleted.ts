@@ -1,0 +1,67 @@
+// `rollback --deleted` restores the deleted keys below a prefix with their last values. Keys from
+// several deletions need a confirmation, because some were probably deleted on purpose.
+import type { DeletedKeysQuery } from '../../../data/keyspace/deleted/deleted-keys.js'
+import {
+  type DeletionGroup,
+  type DeletionGroups,
+  groupByDeletion,
+  planUndelete,
+} from '../../../data/keyspace/deleted/plan-undelete.js'
+import type { Source } from '../../../data/keyspace/source.js'
+import type { CommandContext } from '../../framework/command.js'
+import { formatDeletionTime, openDeletedKeys, reportSearch } from '../../framework/deleted-flags.js'
+import { confirmAction, executePlan, type PlanFlags } from '../../framework/execute-plan.js'
+import { displayText } from '../../output/display-text.js'
+
+/** Restores in `cluster` what `source` has of its deleted keys. The two may be the same. */
+export async function restoreDeletedKeys(
+  ctx: CommandContext,
+  { source, cluster }: { source: Source; cluster: Source },
+  options: PlanFlags & Pick<DeletedKeysQuery, 'directory' | 'since'>,
+): Promise<void> {
+  const { directory, since, leases } = options
+  const target = source === cluster ? undefined : cluster
+  const deleted = await openDeletedKeys(ctx, source, { directory, since, target, withValues: true })
+  const deletions = await groupByDeletion(deleted, { leases })
+  const { keyCount } = deletions
+  if (keyCount === 0) reportSearch(ctx, deleted, { prefix: directory.prefix, keyCount })
+  const needsConfirmation = !isOneDeletion(deletions)
+  const plan = {
+    connection: await ctx.connect(),
+    targetName: cluster.name,
+    changes: () => planUndelete(deleted, { leases }),
+    fetchLeaseTtl: deleted.ttlOf,
+    ...(needsConfirmation && { confirm: () => confirmDeletions(ctx, deletions, cluster.name) }),
+  }
+  await executePlan(ctx, plan, options)
+}
+
+/** Keys that disappeared in a gap may come from any number of deletions. */
+const isOneDeletion = ({ groups, keyCount }: DeletionGroups): boolean =>
+  keyCount <= 1 || (groups.length === 1 && groups[0]?.deletion.revision !== undefined)
+
+async function confirmDeletions(
+  ctx: CommandContext,
+  { groups, keyCount }: DeletionGroups,
+  targetName: string,
+): Promise<void> {
+  const earlierCount = groups.reduce((rest, group) => rest - group.keyCount, keyCount)
+  const lines = groups.map(formatGroup)
+  if (earlierCount > 0) lines.push(`earlier: ${formatKeyCount(earlierCount)}`)
+  ctx.warn(lines.map((line) => `  ${line}\n`).join(''))
+  const { revision } = groups[0]?.deletion ?? {}
+  if (revision !== undefined) ctx.warn(`--since ${revision} restores only the last deletion\n`)
+  const origin = groups.length > 1 ? 'several deletions' : 'deletions that are not recorded'
+  const action = `restore ${keyCount} keys from ${origin}`
+  await confirmAction(ctx, { action, targetName })
+}
+
+function formatGroup({ deletion, keyCount, firstKeys }: DeletionGroup): string {
+  const { revision, revisionBefore, time } = deletion
+  const when = revision === undefined ? `after revision ${revisionBefore}` : `revision ${revision}`
+  const timeText = time === undefined ? '' : `, ${formatDeletionTime(deletion)}`
+  const keys = [...firstKeys.map(displayText), ...(keyCount > firstKeys.length ? ['…'] : [])]
+  return `${when}${timeText}: ${formatKeyCount(keyCount)} (${keys.join(', ')})`
+}
+
+const formatKeyCount = (count: number): string => (count === 1 ? '1 key' : `${count} keys`)

@@ -1,0 +1,100 @@
+// This module presents the restorable ranges of one history of a backup as a `RecordedHistory`.
+import type { Chain } from '../../backup/chain.js'
+import { readKeyHistory, selectExtending } from '../../backup/key-history.js'
+import { momentAt, momentFrom, openMomentRecords } from '../../backup/moment.js'
+import { type Coverage, type History, segmentsOf } from '../../backup/ranges.js'
+import type { Store } from '../../backup/store.js'
+import { revisionAtTime } from '../../backup/timeline.js'
+import { describeEarlierHistory, explainMissingTime } from '../backup-moment.js'
+import { RecordsSource, toInterval } from '../snapshot-source.js'
+import {
+  type RecordedHistory,
+  type RecordedSpan,
+  type RevisionAtTime,
+  SourceError,
+} from '../source.js'
+import { formatLocalTime } from '../time-spec.js'
+
+export interface BackupHistoryRef {
+  /** The location of the backup, for messages. */
+  readonly path: string
+  readonly store: Store
+  readonly chain: Chain
+  readonly history: History
+}
+
+/** Returns what the backup has recorded up to `revision`. */
+export function readBackupHistory(
+  backup: BackupHistoryRef,
+  { revision, now }: { revision: number; now: number },
+): RecordedHistory {
+  const { store, history } = backup
+  const coverages = selectExtending(history.coverages, revision)
+  const spans = coverages.map((coverage, index): RecordedSpan => {
+    const to = Math.min(coverage.to, revision)
+    let ttls: Promise<ReadonlyMap<bigint, number>> | undefined
+    return {
+      after: Math.max(coverage.from, coverages[index - 1]?.to ?? 0),
+      to,
+      changes: (range, { after, to: last }) =>
+        readKeyHistory(store, [coverage], { interval: toInterval(range), after, revision: last }),
+      openState: (stateRevision) => openState(backup, coverage, stateRevision),
+      async ttlOf(lease) {
+        ttls ??= readLeaseTtls(store, coverage, to)
+        return (await ttls).get(lease)
+      },
+    }
+  })
+  return {
+    spans,
+    warnings: describeEarlierHistory(backup.chain, backup),
+    firstTime: history.ranges[0]?.fromTime,
+    revisionAt: (time) => findRevisionAt(backup, { time, now }),
+  }
+}
+
+/** Opens a revision from the nearest snapshot, which may be later than that of `coverage`. */
+async function openState(
+  { path, store, chain, history }: BackupHistoryRef,
+  coverage: Coverage,
+  revision: number,
+): Promise<RecordsSource> {
+  const moment =
+    momentAt(chain, { history: history.id, revision }) ?? momentFrom(coverage, revision)
+  return new RecordsSource(path, await openMomentRecords(store, moment), revision)
+}
+
+async function readLeaseTtls(store: Store, coverage: Coverage, to: number) {
+  await using records = await openMomentRecords(store, momentFrom(coverage, to))
+  return await records.leaseTtls()
+}
+
+/**
+ * Returns the revision at a time. Where the backup was not running, it returns the last revision
+ * before, so that no deletion is missed. Changes from before its first start are left out instead,
+ * because they can be of any age.
+ */
+async function findRevisionAt(
+  { path, store, chain, history }: BackupHistoryRef,
+  { time, now }: { time: number; now: number },
+): Promise<RevisionAtTime> {
+  const lookup = await revisionAtTime(store, chain, { time, now })
+  const problem = (reason: string): string =>
+    `${path} has no data for ${formatLocalTime(time)}: ${reason}`
+  if (lookup.kind === 'ambiguous') throw new SourceError(problem(explainMissingTime(chain, lookup)))
+  if (lookup.kind === 'tooEarly') {
+    const revision = segmentsOf(history.runs)[0]?.header.after ?? 0
+    const reason = explainMissingTime(chain, lookup)
+    return { revision, warning: `${problem(reason)}; earlier deletions are left out` }
+  }
+  const position =
+    lookup.kind === 'found' ? lookup : lookup.kind === 'tooLate' ? lookup.last : lookup.before
+  const { number = 0 } = chain.histories.find(({ id }) => id === position.history) ?? {}
+  if (number !== history.number) {
+    return { revision: number < history.number ? 0 : history.highestRevision }
+  }
+  const { revision } = position
+  if (lookup.kind === 'found') return { revision }
+  const consequence = `all deletions after revision ${revision} are included`
+  return { revision, warning: `${problem(explainMissingTime(chain, lookup))}; ${consequence}` }
+}

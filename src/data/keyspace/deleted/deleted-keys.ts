@@ -1,0 +1,179 @@
+// This module finds deleted keys: keys that do not exist in a source, but did exist in the history
+// that the source still has. For a cluster, that history includes the backup of its context.
+//
+// The changes are read twice, once for the deletions and once for the last values, so the time
+// follows the number of changes that are searched. Memory is limited by `DeletionWindow`.
+import type { KeyRange } from '../../../connection/key-range.js'
+import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
+import { directoryRanges, type KeyDirectory } from '../key-directory.js'
+import { type RecordedHistory, type RevisionAtTime, type Source, SourceError } from '../source.js'
+import type { MomentSuffix } from '../source-spec.js'
+import { formatLocalTime, parseTime } from '../time-spec.js'
+import { type DeletedKey, DeletionWindow, type WindowOptions } from './deletion-window.js'
+import { gapPeriod, type Period, recordedPeriod } from './periods.js'
+import { borrowState } from './recorded-history.js'
+
+export type { DeletedKey, Deletion } from './deletion-window.js'
+
+export interface DeletedKeysQuery {
+  readonly directory: KeyDirectory
+  /** The first revision or time to search. By default, the whole history is searched. */
+  readonly since?: Pick<MomentSuffix, 'revision' | 'time'> | undefined
+  /** The present time in milliseconds since the Unix epoch, for a `since` such as `2h`. */
+  readonly now: number
+  /** Without values, the keys still have their sizes, revisions and leases. */
+  readonly withValues: boolean
+  /** The cluster from which the keys are missing, if that is not the source itself. */
+  readonly target?: Source | undefined
+  /** The memory for the keys of one pass over the changes. */
+  readonly windowBytesMax?: number
+}
+
+export interface DeletedKeys {
+  /** Deletions after this revision are found. */
+  readonly afterRevision: number
+  /** Deletions from this time on are found. Without `since`, there may be earlier ones too. */
+  readonly fromTime: number | undefined
+  /** Sentences that say where the result is incomplete or inexact. */
+  readonly warnings: readonly string[]
+  /** Yields the keys in key order. Every call yields the same keys, while the source is open. */
+  read(): AsyncIterable<readonly DeletedKey[]>
+  /** Returns the granted TTL in seconds of a deleted key's lease, if it is known. */
+  ttlOf(lease: bigint): Promise<number | undefined>
+}
+
+/** This is enough for about 250,000 keys without their values. */
+const windowBytesDefault = 48 * 1024 * 1024
+
+/** Prepares the search. The changes are read by `read`. Throws SourceError. */
+export async function findDeletedKeys(
+  source: Source,
+  query: DeletedKeysQuery,
+): Promise<DeletedKeys> {
+  const { directory, target, withValues, windowBytesMax = windowBytesDefault } = query
+  const ranges = directoryRanges(directory)
+  const history = await readHistory(source, ranges, query)
+  const since = await resolveSince(source, history, query)
+  const { spans } = history
+  const periods: Period[] = []
+  const warnings = [history.warnings ?? [], since.warning ?? []].flat()
+  for (const [index, span] of spans.entries()) {
+    const previous = spans[index - 1]
+    if (previous !== undefined && Math.max(previous.to, since.revision) < span.after) {
+      periods.push(gapPeriod(previous, () => span.openState(span.after)))
+      warnings.push(describeGap(previous.to + 1, span.after))
+    }
+    const after = Math.max(span.after, since.revision)
+    if (after < span.to) periods.push(recordedPeriod({ ...span, after }))
+  }
+  const last = spans.at(-1)
+  if (target !== undefined && last !== undefined) {
+    periods.push(gapPeriod(last, async () => borrowState(target)))
+  }
+  const oldestRevision = spans[0]?.after ?? 0
+  if (
+    query.since?.revision !== undefined &&
+    since.revision < oldestRevision &&
+    oldestRevision > 1
+  ) {
+    warnings.push(`the history of ${source.name} begins after revision ${oldestRevision}`)
+  }
+  return {
+    afterRevision: Math.max(oldestRevision, since.revision),
+    fromTime: query.since === undefined ? history.firstTime : since.time,
+    warnings,
+    read: createReader(periods, ranges, { bytesMax: windowBytesMax, withValues }),
+    async ttlOf(lease) {
+      for (const span of spans.toReversed()) {
+        const ttl = await span.ttlOf(lease)
+        if (ttl !== undefined) return ttl
+      }
+      return undefined
+    },
+  }
+}
+
+async function readHistory(
+  source: Source,
+  ranges: readonly KeyRange[],
+  { target }: DeletedKeysQuery,
+): Promise<RecordedHistory> {
+  const history = await source.recordedHistory?.(ranges)
+  if (history !== undefined) return history
+  if (target === undefined) throw new SourceError(`${source.name} is an export: it has no history`)
+  const revision = await source.revision()
+  const span = {
+    after: revision,
+    to: revision,
+    changes: (range: KeyRange) => source.changes(range),
+    openState: async () => borrowState(source),
+    ttlOf: (lease: bigint) => source.ttlOf(lease),
+  }
+  return { spans: [span] }
+}
+
+/** Returns the revision after which the search begins, and its time if that is known. */
+async function resolveSince(
+  { name }: Source,
+  { firstTime, revisionAt }: RecordedHistory,
+  { since, now }: DeletedKeysQuery,
+): Promise<RevisionAtTime & { time: number | undefined }> {
+  if (since?.revision !== undefined) return { revision: since.revision - 1, time: undefined }
+  if (since?.time === undefined) return { revision: 0, time: undefined }
+  const time = parseTime(since.time, now)
+  if (time > now) {
+    throw new SourceError(`${since.time} is in the future: it is ${formatLocalTime(now)}`)
+  }
+  if (revisionAt === undefined) {
+    const problem = `${name} has no record of times, which only a backup keeps`
+    throw new SourceError(`${problem}: name a revision instead of ${since.time}, or no moment`)
+  }
+  return { ...(await revisionAt(time)), time: Math.max(time, firstTime ?? time) }
+}
+
+function describeGap(from: number, to: number): string {
+  const revisions = from === to ? `revision ${from}` : `revisions ${from} to ${to}`
+  const consequence = 'a key that was deleted then has its last recorded value, if it has one'
+  return `the changes of ${revisions} are not recorded: ${consequence}`
+}
+
+/**
+ * Returns `DeletedKeys.read`. A range that fits in one window is searched only once, because a plan
+ * reads its keys several times.
+ */
+function createReader(
+  periods: readonly Period[],
+  ranges: readonly KeyRange[],
+  options: WindowOptions,
+): DeletedKeys['read'] {
+  const completeWindows = new Map<KeyRange, DeletionWindow>()
+  return async function* () {
+    for (const whole of ranges) {
+      for (let range: KeyRange | undefined = whole; range !== undefined; ) {
+        const window: DeletionWindow =
+          completeWindows.get(range) ?? (await fillWindow(periods, range, options))
+        if (range === whole && window.rest === undefined) completeWindows.set(range, window)
+        range = window.rest
+        yield* window.batches()
+      }
+    }
+  }
+}
+
+async function fillWindow(
+  periods: readonly Period[],
+  range: KeyRange,
+  options: WindowOptions,
+): Promise<DeletionWindow> {
+  const window = new DeletionWindow(range, options)
+  try {
+    for (const period of periods) await period.addDeletions(window)
+    for (const period of periods) await period.addLastStates(window)
+    return window
+  } catch (error) {
+    // The directory `/app` includes the key `/app`, which a permission for `/app/` does not cover.
+    const isDenied = error instanceof EtcdError && error.code === 'permissionDenied'
+    if (isDenied && range.range_end.length === 0) return new DeletionWindow(range, options)
+    throw error
+  }
+}

@@ -1,0 +1,63 @@
+// This module turns deleted keys into a plan that restores them. The plan only creates keys, and
+// each only if it still does not exist, so it never overwrites or deletes anything.
+import { type LeaseRule, type PlanItem, planChange } from '../plan.js'
+import type { DeletedKey, DeletedKeys, Deletion } from './deleted-keys.js'
+
+export interface UndeleteRules {
+  readonly leases: LeaseRule
+  /** Selects the keys to restore. By default, all are restored. */
+  readonly isWanted?: ((key: DeletedKey) => boolean) | undefined
+}
+
+/** Yields the plan. `deleted` must have been found with values. */
+export async function* planUndelete(
+  deleted: Pick<DeletedKeys, 'read'>,
+  { leases, isWanted = () => true }: UndeleteRules,
+): AsyncGenerator<readonly PlanItem[], void, undefined> {
+  const rules = { prune: false, onlyNew: true, leases }
+  for await (const batch of deleted.read()) {
+    yield batch
+      .filter(isWanted)
+      .map(({ kv }) => planChange({ key: kv.key, before: undefined, after: kv }, rules))
+  }
+}
+
+export interface DeletionGroup {
+  readonly deletion: Deletion
+  readonly keyCount: number
+  /** The first `listedKeysMax` keys. */
+  readonly firstKeys: readonly Buffer[]
+}
+
+export interface DeletionGroups {
+  /** The newest `groupsMax` deletions, newest first. */
+  readonly groups: readonly DeletionGroup[]
+  /** The number of keys in all deletions, including those that are not in `groups`. */
+  readonly keyCount: number
+}
+
+const groupsMax = 10
+const listedKeysMax = 3
+
+/** Groups the keys that `planUndelete` would restore by the deletion that removed them. */
+export async function groupByDeletion(
+  deleted: Pick<DeletedKeys, 'read'>,
+  { leases, isWanted = () => true }: UndeleteRules,
+): Promise<DeletionGroups> {
+  const groups: { deletion: Deletion; keyCount: number; firstKeys: Buffer[] }[] = []
+  let keyCount = 0
+  for await (const batch of deleted.read()) {
+    for (const { kv, deletion } of batch.filter(isWanted)) {
+      if (leases === 'skip' && kv.lease !== 0n) continue
+      keyCount++
+      const { revisionBefore } = deletion
+      const group = groups.find((other) => other.deletion.revisionBefore === revisionBefore)
+      if (group === undefined) {
+        groups.push({ deletion, keyCount: 1, firstKeys: [Buffer.from(kv.key)] })
+        groups.sort((a, b) => b.deletion.revisionBefore - a.deletion.revisionBefore)
+        groups.splice(groupsMax)
+      } else if (group.keyCount++ < listedKeysMax) group.firstKeys.push(Buffer.from(kv.key))
+    }
+  }
+  return { groups, keyCount }
+}

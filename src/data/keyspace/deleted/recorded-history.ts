@@ -1,0 +1,25 @@
+// This module has the functions with which sources build their `RecordedHistory`.
+import type { PastState, RecordedHistory, RecordedSpan } from '../source.js'
+
+/** Returns a view of `source` that leaves it open, for a span that does not own it. */
+export const borrowState = (source: Omit<PastState, 'close'>): PastState => ({
+  keyValues: source.keyValues.bind(source),
+  get: source.get.bind(source),
+  ...(source.getInBatches && { getInBatches: source.getInBatches.bind(source) }),
+  ...(source.liveCluster && { liveCluster: source.liveCluster }),
+  close: async () => {},
+})
+
+/**
+ * Returns the history of a cluster with a backup. The backup's spans are preferred, because they
+ * have times and cost the cluster nothing. `cluster` supplies the revisions that they lack.
+ */
+export function joinHistories(backup: RecordedHistory, cluster: RecordedSpan): RecordedHistory {
+  const spans: RecordedSpan[] = []
+  for (const span of [...backup.spans, { ...cluster, after: cluster.to }]) {
+    const after = Math.max(cluster.after, spans.at(-1)?.to ?? 0)
+    if (after < span.after) spans.push({ ...cluster, after, to: span.after })
+    spans.push(span)
+  }
+  return { ...backup, spans }
+}

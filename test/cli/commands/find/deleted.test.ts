@@ -1,0 +1,69 @@
+// Tests `find --deleted` on a cluster that has compacted the deletions, and on its backup.
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import {
+  type BackedUpCluster,
+  startBackedUpCluster,
+} from '../../../data/keyspace/deleted/backed-up-cluster.js'
+import { type ContextCli, createContextCli, onTerminal } from './context-cli.js'
+
+let cluster: BackedUpCluster
+let cli: ContextCli
+
+beforeAll(async () => {
+  cluster = await startBackedUpCluster()
+  cli = await createContextCli(cluster)
+  const { ID } = await cluster.connection.lease.leaseGrant({ TTL: '600' })
+  await cluster.put('/app', 'own key') // revision 2
+  await cluster.put('/application', 'other')
+  await cluster.put('/app/url', 'postgres://db')
+  await cluster.record(async () => {
+    await cluster.put('/app/mode', 'live') // revision 5
+    await cluster.put('/app/session', 'x', ID)
+    await cluster.connection.lease.leaseRevoke({ ID }) // revision 7
+    await cluster.delete('/app/url')
+    await cluster.delete('/app', '/b') // revision 9
+    await cluster.put('/app/kept', '1')
+  })
+  await cli(`snapshot save ${cluster.dir}/s.db`)
+  await cluster.compact()
+})
+
+afterAll(() => cluster[Symbol.asyncDispose]())
+
+const leaseNote = '1 key had a lease and is left out; see --include-leased\n'
+
+test('lists the deleted keys of a directory, and counts those with a lease', async () => {
+  const listed = { code: 0, stdout: '/app\n/app/mode\n/app/url\n', stderr: leaseNote }
+  expect(await cli('find /app --deleted')).toEqual(listed)
+  expect(await cli(`find /app --deleted --from ${cluster.dir}/s.db`)).toEqual(listed)
+  expect((await cli('find /app/ --deleted --include-leased')).stdout).toContain('/app/session\n')
+})
+
+test('a terminal gets column titles, and learns how far back the search went', async () => {
+  expect(await cli('find /app/ --deleted -l', onTerminal())).toEqual({
+    code: 0,
+    stdout:
+      'DELETED               REVISION     SIZE  KEY\n' +
+      'TIME          9      4 B  /app/mode\n' +
+      'TIME          8     13 B  /app/url\n',
+    stderr: `${leaseNote}2 deleted keys below /app/; searched back to revision 2, with times since TIME\n`,
+  })
+})
+
+test('conditions apply to the last value, and rows carry the deletion', async () => {
+  const { stdout } = await cli('find /app --deleted --value postgres -w jsonl')
+  expect(JSON.parse(stdout)).toMatchObject({ key: '/app/url', modRevision: 4, deleteRevision: 8 })
+  expect((await cli('find /app --deleted --sort-by size')).stdout).toBe(
+    '/app/url\n/app\n/app/mode\n',
+  )
+})
+
+test('--since takes a revision or a time', async () => {
+  expect((await cli('find /app/ --deleted --since 9')).stdout).toBe('/app/mode\n')
+  const { stdout, stderr } = await cli('find /app/ --deleted --since yesterday')
+  expect(stdout).toBe('/app/mode\n/app/url\n')
+  expect(stderr).toContain('B has no data for TIME: it begins at TIME')
+  expect((await cli('find --deleted --since soon')).stderr).toContain('"soon" is not a moment')
+  expect((await cli('find --deleted --since 2999-01-01')).stderr).toContain('is in the future')
+  expect((await cli('find --since 9')).stderr).toContain('--since needs --deleted')
+})

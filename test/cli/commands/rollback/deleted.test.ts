@@ -1,0 +1,95 @@
+// Tests `rollback --deleted`, and the question before `rollback --from` overwrites a value.
+import { writeFile } from 'node:fs/promises'
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import {
+  type BackedUpCluster,
+  startBackedUpCluster,
+} from '../../../data/keyspace/deleted/backed-up-cluster.js'
+import { type ContextCli, createContextCli, onTerminal } from '../find/context-cli.js'
+
+let cluster: BackedUpCluster
+let cli: ContextCli
+
+beforeAll(async () => {
+  cluster = await startBackedUpCluster()
+  cli = await createContextCli(cluster)
+  const { ID } = await cluster.connection.lease.leaseGrant({ TTL: '600' })
+  await cluster.put('/leased/a', 'x', ID) // revision 2
+  await cluster.record(async () => {
+    for (const key of ['/one/a', '/one/b', '/one/fixed', '/two/a', '/two/b']) {
+      await cluster.put(key, 'old')
+    }
+    await cluster.delete('/one/a', '/one/c') // revision 8
+    await cluster.put('/one/fixed', 'new')
+    await cluster.delete('/two/a')
+    await cluster.delete('/two/b') // revision 11
+    await cluster.connection.lease.leaseRevoke({ ID })
+  })
+  await cluster.compact()
+})
+
+afterAll(() => cluster[Symbol.asyncDispose]())
+
+const valuesOf = async (prefix: string): Promise<string> =>
+  (await cli(`get --prefix ${prefix}`)).stdout.trim().replaceAll('\n', ' ')
+
+test('restores one deletion after a compaction, and keeps a later change', async () => {
+  expect(await cli('rollback /one --deleted')).toEqual({
+    code: 0,
+    stdout: '2 written, 0 deleted\n',
+    stderr: '',
+  })
+  expect(await valuesOf('/one')).toBe('/one/a old /one/b old /one/fixed new')
+  expect((await cli('rollback /one --deleted')).stdout).toBe('nothing to change\n')
+})
+
+test('several deletions need a confirmation', async () => {
+  const groups =
+    '  revision 11, TIME: 1 key (/two/b)\n  revision 10, TIME: 1 key (/two/a)\n' +
+    '--since 11 restores only the last deletion\n'
+  const inScript = await cli('rollback /two/ --deleted')
+  expect([inScript.code, inScript.stderr.replaceAll('by TIME', 'TIME')]).toEqual([
+    7,
+    expect.stringContaining(`${groups}Error: nothing written: this would restore 2 keys`),
+  ])
+  expect((await cli('rollback /two/ --deleted', onTerminal('n\n'))).code).toBe(7)
+  expect(await valuesOf('/two')).toBe('')
+  expect((await cli('rollback /two/ --deleted --since 11')).code).toBe(0)
+  expect(await valuesOf('/two')).toBe('/two/b old')
+  await cluster.delete('/two/b')
+  expect((await cli('rollback /two/ --deleted --yes')).stdout).toBe('2 written, 0 deleted\n')
+})
+
+test('a key with a lease is restored only on request, with the TTL from the backup', async () => {
+  expect((await cli('rollback /leased/ --deleted')).stderr).toContain('1 key has a lease')
+  expect((await cli('rollback /leased/ --deleted --leases renew')).code).toBe(0)
+  const { kv, lease } = cluster.connection
+  const { kvs } = await kv.range({ key: Buffer.from('/leased/a') })
+  expect((await lease.leaseTimeToLive({ ID: kvs[0]?.lease ?? '0' })).grantedTTL).toBe('600')
+})
+
+test('--from restores what a file has and the cluster lacks', async () => {
+  const file = `${cluster.dir}/export.jsonl`
+  await cluster.put('/file/a', 'old')
+  await cluster.put('/file/b', 'old')
+  await writeFile(file, (await cli('export /file/')).stdout)
+  await cluster.delete('/file/a')
+  await cluster.put('/file/b', 'new')
+  expect((await cli(`rollback /file/ --deleted --from ${file}`)).code).toBe(0)
+  expect(await valuesOf('/file')).toBe('/file/a old /file/b new')
+})
+
+test('--from asks before it overwrites, but only on a terminal', async () => {
+  await cluster.put('/ask/a', 'old')
+  const line = `rollback /ask/ --from ${await cluster.revision()}`
+  await cluster.put('/ask/a', 'new')
+  const refused = await cli(line, onTerminal('n\n'))
+  expect([refused.code, refused.stderr]).toEqual([
+    7,
+    expect.stringContaining('  ~ /ask/a\nThis will overwrite 1 existing value in prod. Continue?'),
+  ])
+  expect(await valuesOf('/ask')).toBe('/ask/a new')
+  expect((await cli(line, onTerminal('y\n'))).code).toBe(0)
+  await cluster.put('/ask/a', 'new')
+  expect(await cli(line)).toEqual({ code: 0, stdout: '1 written, 0 deleted\n', stderr: '' })
+})
