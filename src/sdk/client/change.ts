@@ -49,12 +49,15 @@ export function* eventChanges(
 ): ChangeBatch {
   let countInRevision = 0
   let next = parseEvent(events[0])
+  // `revision` is decoded on each access, so it is read only once for each event.
+  let nextRevision = next?.revision ?? 0
   for (let index = 1; next !== undefined; index++) {
     const change = next
-    const { revision } = change
+    const revision = nextRevision
     next = parseEvent(events[index])
+    nextRevision = next?.revision ?? 0
     const isHandled = revision === skip.revision && countInRevision < skip.count
-    const isLast = next?.revision !== revision
+    const isLast = nextRevision !== revision
     countInRevision = isLast ? 0 : countInRevision + 1
     if (isHandled) continue
     yield new WatchChange(change, prefixLength, isLast ? revision : revision - 1, countInRevision)
