@@ -1,8 +1,10 @@
 // Tests, against a scripted server, that a login has the deadline and the retries of the call that
 // needs it, and that a token which may be from before a restore is replaced.
+
 import { expect, test } from 'vitest'
 import type { ConnectDeps } from '../../src/connection/connect.js'
 import { AuthenticateResponse, WatchResponse } from '../../src/protocol/etcd/gen/rpc.js'
+import type { Channel } from '../../src/protocol/grpc/client/channel.js'
 import { startCuttingProxy } from '../support/cutting-proxy.js'
 import { createManualClock, type ManualClock } from '../support/manual-clock.js'
 import { connected, failure } from './connecting.js'
@@ -151,8 +153,12 @@ test.each(['Range', 'Watch'])(
 async function readAfterReconnect(server: FakeServer): Promise<string[]> {
   const port = Number(server.endpoint.split(':')[1])
   await using proxy = await startCuttingProxy({ target: { host: '127.0.0.1', port } })
-  await using connection = await connected(`127.0.0.1:${proxy.port}`, { user })
+  let channel: Channel | undefined
+  const deps = { wrapChannel: (opened: Channel) => (channel = opened) }
+  await using connection = await connected(`127.0.0.1:${proxy.port}`, { user }, deps)
   proxy.cut()
+  // The client is idle when it notices the loss, so no call fails because of it.
+  while (channel?.disconnectCount === 0) await new Promise(setImmediate)
   await connection.kv.range({ key })
   return callsOf(server).slice(1)
 }
