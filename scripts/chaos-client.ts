@@ -3,6 +3,7 @@
 // and permissions change. With `--program etcd`, it uses the etcd on the PATH.
 //
 //     npx tsx scripts/chaos-client.ts --program etcd --tokens jwt --rounds 200 --seed 1
+import '../test/support/aws-isolation.mjs'
 import { parseArgs } from 'node:util'
 import { faultNames, runClientChaos } from '../test/sdk/client/chaos.js'
 import { seededRandom } from '../test/support/cutting-proxy.js'
