@@ -18,16 +18,27 @@ const commonModules = [
 /** The fast path, and the executable's entry point that runs it, must not load the common chunk. */
 const fastPath = /[\\/]fast-path[\\/]|[\\/]executable\.ts$/
 
+const awsSdk = /node_modules[\\/]@(aws-sdk|smithy)[\\/]/
+
 export const commonChunk = {
   name: 'common-chunk',
   setup(context) {
     const root = context.initialOptions.absWorkingDir
+    const withCommon = (file) => ({
+      path: path.relative(root, file).replaceAll(path.sep, '/'),
+      namespace: 'with-common',
+    })
     context.onResolve({ filter: /^\./ }, ({ path: id, kind, importer, resolveDir }) => {
       const isTarget = kind === 'dynamic-import' || kind === 'entry-point'
       if (!isTarget || importer.includes('node_modules') || fastPath.test(importer + id))
         return undefined
-      const source = path.relative(root, path.join(resolveDir, id)).replaceAll(path.sep, '/')
-      return { path: source, namespace: 'with-common' }
+      return withCommon(path.join(resolveDir, id))
+    })
+    // The AWS SDK has its own `import()` targets, which share built-in modules with our code.
+    context.onResolve({ filter: /^(\.|@aws-sdk|@smithy)/ }, async ({ path: id, ...args }) => {
+      if (args.kind !== 'dynamic-import' || !awsSdk.test(args.importer)) return undefined
+      const options = { kind: 'import-statement', resolveDir: args.resolveDir }
+      return withCommon((await context.resolve(id, options)).path)
     })
     context.onLoad({ filter: /.*/, namespace: 'with-common' }, ({ path: source }) => {
       const imports = commonModules.map((name) => `import './${name}'\n`).join('')

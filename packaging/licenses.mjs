@@ -5,7 +5,7 @@ import fs from 'node:fs'
 import path from 'node:path'
 import { build } from 'esbuild'
 import { peerDependenciesExternal } from './entry-points.mjs'
-import { root } from './options.mjs'
+import { common, root } from './options.mjs'
 
 /** All bundled code is reachable from these files. */
 const entryPoints = [
@@ -36,19 +36,15 @@ export async function licenses() {
 
 async function bundledFiles() {
   const { metafile } = await build({
-    absWorkingDir: root,
+    ...common,
     entryPoints,
     outdir: 'dist',
     plugins: [peerDependenciesExternal],
-    bundle: true,
-    platform: 'node',
-    target: 'node20',
     format: 'esm',
     jsx: 'automatic',
     jsxImportSource: 'preact',
     write: false,
     metafile: true,
-    logLevel: 'warning',
   })
   const bundledInputs = Object.values(metafile.outputs).flatMap(({ inputs }) =>
     Object.entries(inputs),
@@ -63,8 +59,12 @@ function licenseOf(folder, usedFiles) {
   const read = (file) => fs.readFileSync(path.join(root, file), 'utf8')
   const { name, version, license } = JSON.parse(read(`${folder}/package.json`))
   const file = fs.readdirSync(path.join(root, folder)).find((entry) => /^licen[cs]e/i.test(entry))
-  const text =
-    file === undefined ? copyrightHeaders(usedFiles.map(read)) : read(`${folder}/${file}`).trim()
+  // Some packages of the AWS SDK have no license file, but have the same license as the others.
+  const fallback = () =>
+    name.startsWith('@aws-sdk/') && license === 'Apache-2.0'
+      ? read('node_modules/@aws-sdk/client-s3/LICENSE').trim()
+      : copyrightHeaders(usedFiles.map(read))
+  const text = file === undefined ? fallback() : read(`${folder}/${file}`).trim()
   if (text === '') throw new Error(`${name} ${version} is bundled but has no license text`)
   return `${name} ${version}: ${license}\n\n${text}`
 }

@@ -12,6 +12,8 @@ export const common = {
   bundle: true,
   platform: 'node',
   target: 'node20',
+  // Only the ES modules of the AWS SDK let esbuild leave out unused operations.
+  mainFields: ['module', 'main'],
   minifySyntax: true,
   minifyWhitespace: true,
   legalComments: 'none',

@@ -113,14 +113,22 @@ const finerRules: readonly FinerRule[] = [
 
 /** Each package, with the folders of src/ that may import it. */
 const packages: Readonly<Record<string, readonly string[]>> = {
+  '@aws-sdk/client-s3': ['data/s3'],
+  '@aws-sdk/credential-provider-http': ['data/s3'],
+  '@aws-sdk/credential-provider-ini': ['data/s3'],
+  '@aws-sdk/credential-provider-web-identity': ['data/s3'],
   '@bufbuild/protobuf': ['protocol/etcd'],
   '@noble/ciphers': ['data/kubernetes'],
+  '@smithy/core': ['data/s3'],
+  '@smithy/credential-provider-imds': ['data/s3'],
+  '@smithy/node-http-handler': ['data/s3'],
   chalk: ['cli/output'],
   'cli-table3': ['cli/output'],
   commander: ['cli/framework', 'cli/commands'],
   diff: ['cli/output'],
   'cross-spawn': ['platform'],
   etcd3: ['connection', 'sdk/test-server'],
+  'https-proxy-agent': ['data/s3'],
   ora: ['cli/framework'],
   preact: ['cli/ui/web'],
   'string-width': ['cli/output'],

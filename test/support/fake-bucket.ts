@@ -74,10 +74,11 @@ export class FakeBucket {
           if (ifAbsent && objects.has(name)) fail('EEXIST', name)
           objects.set(name, Buffer.from(content))
         }),
-      createUpload: (name) => {
-        const target = { ...bucket, hasMarker: async () => false }
-        return new Upload(target, { name, marker: '' }, async () => fail('EFBIG', name))
-      },
+      createUpload: (name) =>
+        new Upload({
+          write: (content) => bucket.write(name, content),
+          startMultipart: async () => fail('EFBIG', name),
+        }),
       async remove(names) {
         for (const name of names) await change(() => objects.delete(name))
       },

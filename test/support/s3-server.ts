@@ -2,7 +2,7 @@
 // directory: SeaweedFS, or MinIO with S3_SERVER=minio. Startup takes about a second, so a test file
 // shares one server and each test creates its own bucket.
 //
-// If `weed` is not on PATH, the suites that need it are skipped with that reason. With
+// If the server is not on PATH, the suites that need it are skipped with that reason. With
 // INTEROP=required they fail instead, unless S3_SERVER=none declares that this machine cannot run
 // it. SeaweedFS 4.18 blocks writers for the first 15 seconds, so .ci/run installs an older version.
 import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process'
@@ -11,16 +11,23 @@ import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { createInterface } from 'node:readline'
+import {
+  CreateBucketCommand,
+  PutObjectLockConfigurationCommand,
+  S3Client,
+} from '@aws-sdk/client-s3'
 import { describe } from 'vitest'
-import { signedHeaders } from '../../src/data/s3/signature.js'
+import { withEnvironmentVariables } from '../../src/platform/environment.js'
 import { freePorts } from './free-ports.js'
 
 export const isMinio = process.env.S3_SERVER === 'minio'
-const program = isMinio ? 'minio' : 'weed'
-const isInstalled = spawnSync(program, ['--version'], { stdio: 'ignore' }).error === undefined
+
+type S3Program = 'weed' | 'minio'
+const defaultProgram: S3Program = isMinio ? 'minio' : 'weed'
 
 /** Declares a suite that needs an S3 server. */
-export function describeWithS3(name: string, suite: () => void): void {
+export function describeWithS3(name: string, suite: () => void, program = defaultProgram): void {
+  const isInstalled = spawnSync(program, ['--version'], { stdio: 'ignore' }).error === undefined
   const { INTEROP, S3_SERVER } = process.env
   if (isInstalled || (INTEROP === 'required' && S3_SERVER !== 'none')) describe(name, suite)
   else describe.skip(`${name} (SKIPPED: the S3 server ${program} is not installed)`, suite)
@@ -39,8 +46,13 @@ export interface S3Server {
   readonly readerKeys: S3Keys
   /** The environment variables that authenticate a command as the user with full access. */
   readonly env: Readonly<Record<string, string>>
-  /** A bucket name must have 3 to 63 characters. */
-  createBucket(name: string): Promise<void>
+  /** A client with full access, to configure and inspect buckets. */
+  readonly client: S3Client
+  /**
+   * A bucket name must have 3 to 63 characters. With `hasObjectLock`, the bucket is versioned and
+   * retains every version for a day.
+   */
+  createBucket(name: string, options?: { hasObjectLock?: boolean }): Promise<void>
   /** Kills the process. `start()` then serves the same data on the same ports. */
   kill(): Promise<void>
   start(): Promise<void>
@@ -50,15 +62,15 @@ export interface S3Server {
 const keys = { accessKey: 'writer', secretKey: 'secret/of+writer' }
 const readerKeys = { accessKey: 'reader', secretKey: 'secret/of+reader' }
 
-export async function startS3Server(): Promise<S3Server> {
+export async function startS3Server(program = defaultProgram): Promise<S3Server> {
   const dir = await mkdtemp(path.join(tmpdir(), 's3-server-'))
   const ports = await freePorts(portFlags.length)
   const endpoint = `http://127.0.0.1:${ports[0]}`
-  const args = isMinio ? minioArgs(dir, ports) : await weedArgs(dir, ports)
+  const args = program === 'minio' ? minioArgs(dir, ports) : await weedArgs(dir, ports)
   let running: ChildProcess | undefined
 
   async function start(): Promise<void> {
-    running = await startProcess(args)
+    running = await startProcess(program, args)
   }
 
   async function kill(): Promise<void> {
@@ -71,23 +83,28 @@ export async function startS3Server(): Promise<S3Server> {
   }
 
   await start()
-  if (isMinio) addMinioReader(dir, endpoint)
+  if (program === 'minio') addMinioReader(dir, endpoint)
+  const client = createAdminClient(endpoint)
   return {
     endpoint,
     keys,
     readerKeys,
     env: { AWS_ACCESS_KEY_ID: keys.accessKey, AWS_SECRET_ACCESS_KEY: keys.secretKey },
-    async createBucket(name) {
-      const url = new URL(`${endpoint}/${name}`)
-      const request = { method: 'PUT', url, headers: {}, body: Buffer.alloc(0) }
-      const credentials = { accessKeyId: keys.accessKey, secretAccessKey: keys.secretKey }
-      const signing = { region: 'us-east-1', credentials, time: Date.now() }
-      const response = await fetch(url, { method: 'PUT', headers: signedHeaders(request, signing) })
-      if (!response.ok) throw new Error(`bucket ${name}: ${await response.text()}`)
+    client,
+    async createBucket(name, { hasObjectLock = false } = {}) {
+      const lock = hasObjectLock ? { ObjectLockEnabledForBucket: true } : {}
+      await client.send(new CreateBucketCommand({ Bucket: name, ...lock }))
+      if (!hasObjectLock) return
+      const Rule = { DefaultRetention: { Mode: 'COMPLIANCE', Days: 1 } } as const
+      const ObjectLockConfiguration = { ObjectLockEnabled: 'Enabled', Rule } as const
+      await client.send(
+        new PutObjectLockConfigurationCommand({ Bucket: name, ObjectLockConfiguration }),
+      )
     },
     kill,
     start,
     async [Symbol.asyncDispose]() {
+      client.destroy()
       await kill()
       await rm(dir, { recursive: true, force: true })
       for (const [index, port] of ports.entries()) {
@@ -95,6 +112,14 @@ export async function startS3Server(): Promise<S3Server> {
       }
     },
   }
+}
+
+function createAdminClient(endpoint: string): S3Client {
+  const credentials = { accessKeyId: keys.accessKey, secretAccessKey: keys.secretKey }
+  return withEnvironmentVariables(
+    { AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED: 'true' },
+    () => new S3Client({ endpoint, region: 'us-east-1', forcePathStyle: true, credentials }),
+  )
 }
 
 async function weedArgs(dir: string, ports: readonly number[]): Promise<string[]> {
@@ -129,11 +154,15 @@ const minioArgs = (dir: string, ports: readonly number[]): string[] => [
   path.join(dir, 'data'),
 ]
 
+export const minioKmsKey = 'backup-key'
+
 const minioEnv = {
   MINIO_ROOT_USER: keys.accessKey,
   MINIO_ROOT_PASSWORD: keys.secretKey,
   MINIO_BROWSER: 'off',
   MINIO_UPDATE: 'off',
+  // This built-in key enables server-side encryption without a key server.
+  MINIO_KMS_SECRET_KEY: `${minioKmsKey}:${Buffer.alloc(32, 'k').toString('base64')}`,
 }
 
 /** Creates the read-only user with MinIO's client `mc`, because the S3 API cannot create users. */
@@ -174,7 +203,7 @@ const socketNames = [
 ]
 
 /** Resolves when the server accepts clients. Rejects with the log if it exits first. */
-async function startProcess(args: readonly string[]): Promise<ChildProcess> {
+async function startProcess(program: S3Program, args: readonly string[]): Promise<ChildProcess> {
   const env = { PATH: process.env.PATH, HOME: tmpdir(), ...minioEnv }
   const child = spawn(program, [...args], { env, stdio: ['ignore', 'pipe', 'pipe'] })
   const log: string[] = []

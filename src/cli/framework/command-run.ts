@@ -125,15 +125,12 @@ export function createCommandRun(
     return resolved
   })
   const globals = (): GlobalOptions => resolvedSettings().options
-  const bucket = async (name: string, endpoint?: string): Promise<Bucket> => {
-    const { openBucket } = await import('../../data/s3/bucket.js')
-    const { loadBucketSettings } = await import('../../data/s3/settings.js')
-    const { s3Endpoint } = globals()
-    const url = parsed.explicitFlags.has('s3-endpoint') ? s3Endpoint : endpoint || s3Endpoint
-    const endpointEnv = url === '' ? {} : { AWS_ENDPOINT_URL_S3: url }
-    const bucketDeps = { files: io.files, clock, random, env: { ...env, ...endpointEnv } }
-    return openBucket(name, await loadBucketSettings(bucketDeps))
-  }
+  const loadBucketOpener = once(async () => {
+    const { createBucketOpener } = await import('./buckets.js')
+    return createBucketOpener(io, { globals: globals(), explicitFlags: parsed.explicitFlags })
+  })
+  const bucket = async (name: string, endpoint?: string): Promise<Bucket> =>
+    (await loadBucketOpener())(name, endpoint)
   const loadBucketFiles = once(async (): Promise<Files> => {
     const { BucketFiles } = await import('../../data/s3/files.js')
     return new BucketFiles({ files: io.files, random, bucket })

@@ -63,6 +63,10 @@ export interface GlobalOptions {
   readonly discoverySrvName: string
   /** The URL of the S3 server. If it is empty, the AWS environment variables and defaults apply. */
   readonly s3Endpoint: string
+  readonly s3VirtualHosted: boolean
+  /** The server-side encryption of uploads. If it is empty, the bucket's default applies. */
+  readonly s3Sse: '' | 'AES256' | 'aws:kms' | 'aws:kms:dsse'
+  readonly s3KmsKey: string
   /** The value of --context. The context that is actually in effect is `Settings.context`. */
   readonly context: string
 }
@@ -144,6 +148,12 @@ const enumKind = (choices: readonly string[]) => ({
   },
   defaultText: choices[0] ?? '',
   default: choices[0] ?? '',
+})
+
+/** Like `enumKind`, but the default is the empty string, which also overrides a context's value. */
+const optionalEnumKind = (choices: readonly string[]) => ({
+  ...stringKind(),
+  parse: (arg: string): string => (arg === '' ? arg : enumKind(choices).parse(arg)),
 })
 
 export const globalFlags: readonly GlobalFlag[] = [
@@ -273,6 +283,19 @@ export const globalFlags: readonly GlobalFlag[] = [
     stringKind(),
     'S3-compatible server for s3:// URLs, if not AWS',
   ),
+  booleanFlag(
+    's3-virtual-hosted',
+    's3VirtualHosted',
+    false,
+    'put the bucket in the host name of --s3-endpoint, not in the path',
+  ),
+  valueFlag(
+    's3-sse',
+    's3Sse',
+    optionalEnumKind(['AES256', 'aws:kms', 'aws:kms:dsse']),
+    'server-side encryption of uploads to S3: AES256, aws:kms, aws:kms:dsse',
+  ),
+  valueFlag('s3-kms-key', 's3KmsKey', stringKind(), 'KMS key that encrypts uploads to S3'),
   valueFlag('context', 'context', stringKind(), 'name of the context to use (see "help context")'),
 ]
 

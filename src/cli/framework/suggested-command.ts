@@ -67,13 +67,12 @@ function clusterArgs(
   ]
 }
 
-/**
- * Returns --s3-endpoint if a flag or variable set it. A value from a context need not be repeated.
- */
+/** Returns the --s3-* flags that a flag or variable set. A context's values need no repeating. */
 function bucketArgs({ settings }: Pick<CommandContext, 'settings'>): readonly string[] {
-  const { flag, value, origin } =
-    settings.all.find((setting) => setting.flag.key === 's3Endpoint') ?? {}
-  return flag && (origin === 'flag' || origin === 'variable') ? flagArgs(flag, value) : []
+  return settings.all
+    .filter(({ flag }) => flag.name.startsWith('s3-'))
+    .filter(({ origin }) => origin === 'flag' || origin === 'variable')
+    .flatMap(({ flag, value }) => flagArgs(flag, value))
 }
 
 function flagArgs({ name, key, isBoolean }: GlobalFlag, value: unknown): readonly string[] {

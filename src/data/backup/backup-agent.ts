@@ -34,7 +34,7 @@ import {
 } from './last-revision-checksums.js'
 import { BackupMonitor, type MonitorDeps } from './monitor.js'
 import { NewerFormatError } from './segment-header.js'
-import { SecondWriterError } from './store.js'
+import { removeIfAllowed, SecondWriterError } from './store.js'
 import { takeSnapshot } from './take-snapshot.js'
 import { type ChangeBatch, changesSizeBytes, WatchLanes } from './watch-lanes.js'
 
@@ -468,7 +468,7 @@ class BackupSession {
       const snapshot = await takeSnapshot(file, snapshotDeps)
       const isStale = snapshot.revision < this.#position.runAfterRevision
       if (isStale) {
-        await store.remove(snapshot.file)
+        await removeIfAllowed(store, snapshot.file)
         throw new Error('the member that it is of is behind')
       }
       await this.#journal.addSnapshot(snapshot)

@@ -4,7 +4,7 @@
 
 import type { FileHandle } from '../../platform/files.js'
 import type { Bucket } from '../s3/bucket.js'
-import { BucketError } from '../s3/errors.js'
+import { BucketError, isRefusal } from '../s3/errors.js'
 import type { Upload } from '../s3/upload.js'
 import {
   type BucketFile,
@@ -95,19 +95,32 @@ export class BucketStore implements Store {
    * segments.
    */
   async cleanUp(): Promise<void> {
-    await this.#bucket.abortUploads(this.#keyPrefix)
+    const logRefusal = (error: unknown): void => {
+      if (!isRefusal(error)) throw error
+      this.#uploadOptions?.log(`${error.message}: continues without cleaning up`)
+    }
+    await this.#bucket.abortUploads(this.#keyPrefix).catch(logRefusal)
+    await this.#mergeLeftoverParts().catch(logRefusal)
+  }
+
+  async #mergeLeftoverParts(): Promise<void> {
     for (const file of this.#listedFiles) {
       const unmergedParts = file.objects.filter(({ offset }) => offset > 0 && offset < file.size)
       if (fileKindOf(file.name) !== 'changes' || unmergedParts.length === 0) continue
-      const upload = this.#bucket.createUpload(`${this.#keyPrefix}${file.name}`)
-      const handle = await this.open(file.name)
-      for (let offset = 0; offset < file.size; offset += copyChunkBytes) {
-        const chunk = Buffer.alloc(Math.min(copyChunkBytes, file.size - offset))
-        await upload.append([chunk.subarray(0, await handle.read(chunk, offset))])
-      }
-      await upload.finish()
+      // The first object is already complete if only the deletion failed last time.
+      if (file.objects[0]?.size !== file.size) await this.#rewriteAsOneObject(file)
       await this.#bucket.remove(unmergedParts.map(({ objectName }) => objectName))
     }
+  }
+
+  async #rewriteAsOneObject({ name, size }: BucketFile): Promise<void> {
+    const upload = this.#bucket.createUpload(`${this.#keyPrefix}${name}`)
+    const handle = await this.open(name)
+    for (let offset = 0; offset < size; offset += copyChunkBytes) {
+      const chunk = Buffer.alloc(Math.min(copyChunkBytes, size - offset))
+      await upload.append([chunk.subarray(0, await handle.read(chunk, offset))])
+    }
+    await upload.finish()
   }
 
   /**
@@ -151,9 +164,12 @@ export class BucketStore implements Store {
     const object = `${this.#keyPrefix}${marker}`
     if (await this.#createIfAbsent(object, nextName)) {
       if (!this.#isConditionalWriteVerified && (await this.#createIfAbsent(object, ''))) {
-        await this.#bucket.remove([object])
+        // The marker is now empty, which would keep out the next agent. Remove or restore it.
+        await this.#bucket
+          .remove([object])
+          .catch(() => this.#bucket.write(object, Buffer.from(nextName)))
         const problem = 'lets a second writer overwrite what the first one wrote'
-        const advice = 'a backup needs a server with conditional writes (If-None-Match)'
+        const advice = 'use a server with conditional writes (If-None-Match), or --single-writer'
         throw new BucketError(`${this.#bucket.name} ${problem}: ${advice}`, { code: 'ENOTSUP' })
       }
       this.#isConditionalWriteVerified = true

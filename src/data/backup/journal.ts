@@ -36,7 +36,7 @@ import {
 import { newestMoment } from './moment.js'
 import { segmentsOf } from './ranges.js'
 import type { RevisionSample, SnapshotInfo } from './segment-header.js'
-import type { AppendOnlyFile, Store } from './store.js'
+import { type AppendOnlyFile, removeIfAllowed, type Store } from './store.js'
 import type { ChangeBatch } from './watch-lanes.js'
 
 export interface JournalDeps {
@@ -419,7 +419,7 @@ async function removeUnfinishedSnapshots(store: Store, chain: Chain): Promise<vo
     if (fileKindOf(name) !== 'db' || named.has(name) || hasDigest(size)) continue
     const index = segments.findLastIndex((segment) => segment.name < name)
     const areLaterHeadersIntact = index >= 0 && segments.slice(index).every((one) => !one.lossAfter)
-    if (areLaterHeadersIntact) await store.remove(name)
+    if (areLaterHeadersIntact) await removeIfAllowed(store, name)
   }
 }
 

@@ -194,8 +194,8 @@ export class BackupMonitor {
     const now = chain.histories.at(-1)?.ranges.at(-1)?.toTime ?? clock.wall()
     const plan = await planPrune(this.#store, chain, { keepForMs, now })
     if (plan.files.length === 0) return
-    await removePrunedFiles(store, plan)
-    log(`pruned ${plan.files.length} files; ${plan.reasons.join('; ')}`)
+    const { removed, refusal } = await removePrunedFiles(store, plan)
+    log(`pruned ${removed.length} files; ${refusal ?? plan.reasons.join('; ')}`)
   }
 }
 

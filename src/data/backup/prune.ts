@@ -1,6 +1,7 @@
 // This module selects and removes the files that a backup no longer needs for its retention period.
 // The backup will begin with the newest snapshot that is older than that period, so that snapshot
 // is verified first. If it is damaged, the one before it takes its place.
+import { isRefusal } from '../s3/errors.js'
 import { type Chain, verifyFiles } from './chain.js'
 import { fileKindOf, indexedFileName, type StoredFile } from './file-names.js'
 import { type Coverage, type History, segmentsOf } from './ranges.js'
@@ -77,12 +78,31 @@ function firstNeededSegment({ runs }: History, kept: readonly Coverage[]): strin
 
 const isSnapshot = (name: string): boolean => fileKindOf(indexedFileName(name)) === 'db'
 
+export interface PruneResult {
+  /** The files that were removed, oldest first. */
+  readonly removed: readonly StoredFile[]
+  /** If a bucket refused a deletion, a sentence that says which files remain and why. */
+  readonly refusal?: string
+}
+
 /**
  * Removes the snapshots first and then the segments, each oldest first. What remains after an
- * interruption is then an intact backup, in which no snapshot lacks its changes.
+ * interruption or a refusal is then an intact backup, in which no snapshot lacks its changes.
  */
-export async function removePrunedFiles(store: Store, { files }: PrunePlan): Promise<void> {
+export async function removePrunedFiles(store: Store, { files }: PrunePlan): Promise<PruneResult> {
   const names = files.map(({ name }) => name)
-  const segments = names.filter((name) => !isSnapshot(name))
-  for (const name of [...names.filter(isSnapshot), ...segments]) await store.remove(name)
+  const orderedNames = [...names.filter(isSnapshot), ...names.filter((name) => !isSnapshot(name))]
+  for (const [index, name] of orderedNames.entries()) {
+    try {
+      await store.remove(name)
+    } catch (error) {
+      if (!isRefusal(error)) throw error
+      const retained = new Set(orderedNames.slice(index))
+      return {
+        removed: files.filter((file) => !retained.has(file.name)),
+        refusal: `${retained.size} expired files are retained, from ${name} on: ${error.message}`,
+      }
+    }
+  }
+  return { removed: files }
 }

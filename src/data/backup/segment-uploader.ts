@@ -10,7 +10,7 @@ import { pause } from '../../connection/retry.js'
 import type { Clock, Timer } from '../../platform/clock.js'
 import { isDiskFullError } from '../../platform/system-error.js'
 import type { Bucket } from '../s3/bucket.js'
-import { BucketError } from '../s3/errors.js'
+import { BucketError, isRefusal } from '../s3/errors.js'
 import { partName } from './bucket-layout.js'
 import { type AppendOnlyFile, SecondWriterError } from './store.js'
 
@@ -52,6 +52,8 @@ export class SegmentUploader implements AppendOnlyFile {
    */
   #queue: Promise<void> = Promise.resolve()
   #failure: unknown
+  /** Becomes false if the bucket refuses to overwrite or delete parts. */
+  #canMerge = true
 
   constructor(bucket: Bucket, keyPrefix: string, name: string, options: UploadOptions) {
     this.name = name
@@ -118,7 +120,7 @@ export class SegmentUploader implements AppendOnlyFile {
       await this.#withRetry(() =>
         this.#bucket.write(this.#objectKey(start), bytes, { ifAbsent: true }),
       )
-      this.#uploadedParts.push({ start, bytes, mergeCount: 0 })
+      if (this.#canMerge) this.#uploadedParts.push({ start, bytes, mergeCount: 0 })
       this.#uploadedSize += bytes.length
       await this.#mergeIfDue()
     }
@@ -137,14 +139,23 @@ export class SegmentUploader implements AppendOnlyFile {
   async #merge(parts: readonly UploadedPart[]): Promise<void> {
     const [first, ...others] = parts
     if (first === undefined || others.length === 0) return
-    await this.#withRetry(async () => {
-      const upload = this.#bucket.createUpload(this.#objectKey(first.start))
-      for (const { bytes } of parts) await upload.append([bytes])
-      await upload.finish()
-    })
-    await this.#withRetry(() =>
-      this.#bucket.remove(others.map(({ start }) => this.#objectKey(start))),
-    )
+    try {
+      await this.#withRetry(async () => {
+        const upload = this.#bucket.createUpload(this.#objectKey(first.start))
+        for (const { bytes } of parts) await upload.append([bytes])
+        await upload.finish()
+      })
+      await this.#withRetry(() =>
+        this.#bucket.remove(others.map(({ start }) => this.#objectKey(start))),
+      )
+    } catch (error) {
+      if (!isRefusal(error)) throw error
+      // The parts are complete without the merge, and further merges would only add copies.
+      this.#options.log(`${error.message}: continues without merging the parts of ${this.name}`)
+      this.#canMerge = false
+      this.#uploadedParts = []
+      return
+    }
     const bytes = Buffer.concat(parts.map((part) => part.bytes))
     this.#uploadedParts.splice(-parts.length, parts.length, {
       ...first,

@@ -6,6 +6,7 @@
 // segment (a file of changes); see `readChain`.
 import path from 'node:path'
 import type { FileHandle, Files } from '../../platform/files.js'
+import { isRefusal } from '../s3/errors.js'
 import { type BucketFile, groupObjectsByFile } from './bucket-layout.js'
 import type { StoredFile } from './file-names.js'
 import { ObjectReader } from './object-reader.js'
@@ -66,6 +67,15 @@ export class FolderError extends Error {
 /** Returns whether the disk could not read a file, which counts as damage to that file. */
 export const isUnreadableError = (error: unknown): boolean =>
   error instanceof Error && 'code' in error && error.code === 'EIO'
+
+/** Removes a file that does no harm if it stays, as it does in a bucket that refuses deletions. */
+export async function removeIfAllowed(store: Store, name: string): Promise<void> {
+  try {
+    await store.remove(name)
+  } catch (error) {
+    if (!isRefusal(error)) throw error
+  }
+}
 
 /** Returns a store whose reads fail once `signal` is aborted, so that a long check ends soon. */
 export function abortableStore(store: Store, signal: AbortSignal): Store {

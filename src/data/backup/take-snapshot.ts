@@ -8,7 +8,7 @@ import { openRecords } from '../snapshot/records.js'
 import { receiveSnapshot } from '../snapshot/save.js'
 import type { BackupConnection } from './cluster-queries.js'
 import type { SnapshotInfo } from './segment-header.js'
-import type { AppendOnlyFile, Store } from './store.js'
+import { type AppendOnlyFile, removeIfAllowed, type Store } from './store.js'
 
 interface TakeSnapshotDeps {
   store: Store
@@ -34,7 +34,7 @@ export async function takeSnapshot(
     const { name, size } = file
     return { file: name, size, time: wall(), ...(await readSnapshotMetadata(store, name)) }
   } catch (error) {
-    await store.remove(file.name)
+    await removeIfAllowed(store, file.name)
     throw error
   }
 }

@@ -2,7 +2,7 @@
 // record is one small file in the backup, which the next verification replaces:
 //
 //     verified-20261223T140501Z.json
-import type { Store } from './store.js'
+import { removeIfAllowed, type Store } from './store.js'
 
 export interface Verification {
   /** The time at which the cluster's hash was requested, in milliseconds since the Unix epoch. */
@@ -77,5 +77,5 @@ export async function writeVerification(store: Store, verification: Verification
   } finally {
     await file.close()
   }
-  for (const oldName of existing) await store.remove(oldName)
+  for (const oldName of existing) await removeIfAllowed(store, oldName)
 }

@@ -1,14 +1,31 @@
 // This module parses S3 URLs of the form `s3://BUCKET/NAME`, as used by the AWS tools, and routes
 // file operations on them to S3. URLs that tsctl builds internally may also name the server:
-// `s3://BUCKET/NAME?endpoint=http://10.0.0.7:9000`.
+// `s3://BUCKET/NAME?endpoint=http://10.0.0.7:9000`, followed by `&virtual-hosted` if it
+// expects the bucket in the host name.
 import type { Files } from '../../platform/files.js'
 
 export interface S3Location {
   readonly bucket: string
   /** The object name, or a folder name without the trailing slash. Empty for the whole bucket. */
   readonly objectName: string
+  /** The text after `?endpoint=`, which `parseServerQuery` splits. */
   readonly endpoint: string | undefined
 }
+
+interface S3Server {
+  readonly endpoint: string
+  readonly isVirtualHosted: boolean
+}
+
+const virtualHostedSuffix = '&virtual-hosted'
+
+export const formatServerQuery = ({ endpoint, isVirtualHosted }: S3Server): string =>
+  `?endpoint=${endpoint}${isVirtualHosted ? virtualHostedSuffix : ''}`
+
+export const parseServerQuery = (text: string): S3Server => ({
+  endpoint: text.replace(virtualHostedSuffix, ''),
+  isVirtualHosted: text.endsWith(virtualHostedSuffix),
+})
 
 /**
  * Matches AWS web addresses, which users may copy from a browser. They are rejected with a hint to

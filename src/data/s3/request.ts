@@ -1,177 +1,169 @@
-// This module sends one signed request to an S3 server, with a timeout. It retries with exponential
-// backoff while the server is busy or unreachable.
+// `S3Requester` sends requests to one bucket through the AWS SDK. It retries them itself, because
+// the SDK retries neither the 52x statuses of gateways nor a download that breaks off.
+import { Readable } from 'node:stream'
+import { S3Client } from '@aws-sdk/client-s3'
 import { pause, withJitter } from '../../connection/retry.js'
-import type { Clock } from '../../platform/clock.js'
-import type { Random } from '../../platform/random.js'
-import { noResponseStatus, type S3Failure, toBucketError } from './errors.js'
-import { awsUriEncode, type Credentials, signedHeaders } from './signature.js'
+import { withEnvironmentVariables } from '../../platform/environment.js'
+import {
+  BucketError,
+  isExpiredSession,
+  noResponseStatus,
+  notS3Code,
+  type S3Response,
+  toBucketError,
+} from './errors.js'
+import type { BucketSettings } from './settings.js'
+import type { RequestHandler } from './transport.js'
 
-export interface BucketSettings {
-  /** The URL of the S3 server, or undefined for AWS. */
-  readonly endpoint?: string | undefined
-  readonly region: string
-  /**
-   * Returns the current credentials. It is called for every request, because some credentials
-   * expire after an hour.
-   */
-  credentials(): Promise<Credentials>
-  /**
-   * Whether another program refreshes the credentials, in which case an expired session is a
-   * transient error.
-   */
-  readonly hasRenewableCredentials?: boolean
-  readonly clock: Clock
-  readonly random: Random
-}
-
-export interface BucketRequest {
-  readonly method: 'GET' | 'HEAD' | 'PUT' | 'POST' | 'DELETE'
-  /** The object name, or empty for the bucket itself. */
-  readonly name?: string
-  readonly query?: Readonly<Record<string, string>>
-  readonly headers?: Readonly<Record<string, string>>
-  readonly body?: Uint8Array
-  /**
-   * The S3 permission that the request needs, such as `PutObject`. It is used in error messages.
-   */
-  readonly permission: string
-}
-
-export interface BucketResponse {
-  readonly status: number
-  readonly headers: Headers
-  readonly body: Buffer
-}
-
-/**
- * The maximum number of attempts. With backoffs of 0.1 s, 0.3 s and so on, the server has about 12
- * s to recover.
- */
+/** With backoffs of 0.1 s, 0.3 s and so on, the server has about 12 s to recover. */
 const attemptsMax = 6
 const initialBackoffMs = 100
 const backoffFactor = 3
-/**
- * The timeout for a complete response. The time needed to upload the request body at
- * `bytesPerMsMin` is added to it.
- */
-const responseTimeoutMs = 20_000
-/** The slowest upload speed that the timeout allows for. */
-const bytesPerMsMin = 50
 
-/**
- * Sends the request and resolves with the response if its status is in `expectedStatuses`.
- * @throws BucketError
- */
-export async function sendRequest(
-  bucket: string,
-  settings: BucketSettings,
-  request: BucketRequest,
-  expectedStatuses: readonly number[],
-): Promise<BucketResponse> {
-  const baseUrl = bucketBaseUrl(bucket, settings)
-  let backoffMs = initialBackoffMs
-  for (let attempt = 1; ; attempt++) {
-    const response = await sendOnce(baseUrl, settings, request)
-    const errorDetails =
-      Math.floor(response.status / 100) === 2 ? undefined : parseErrorDetails(response)
-    const isAboutObject = !/^(NoSuchBucket|ExpiredToken)$/.test(errorDetails?.code ?? '')
-    if (expectedStatuses.includes(response.status) && isAboutObject) return response
-    const { accessKeyId, sessionToken } = await settings.credentials()
-    // MinIO reports an expired session as an unknown access key.
-    const isSessionExpired =
-      sessionToken !== undefined && errorDetails?.code === 'InvalidAccessKeyId'
-    const error = toBucketError({
-      bucket: `s3://${bucket}`,
-      host: new URL(baseUrl).host,
-      requestedRegion: settings.region,
-      status: response.status,
-      ...errorDetails,
-      accessKeyId,
-      permission: `s3:${request.permission}`,
-      ...(isSessionExpired && { code: 'ExpiredToken' }),
-      hasRenewableCredentials: settings.hasRenewableCredentials,
+export class S3Requester {
+  readonly #bucket: string
+  readonly #settings: BucketSettings
+  readonly #client: S3Client
+
+  constructor(bucket: string, settings: BucketSettings) {
+    this.#bucket = bucket
+    this.#settings = settings
+    this.#client = createClient(settings)
+  }
+
+  /**
+   * Runs `request` until it succeeds or a retry cannot help. `permission` is the action that it
+   * needs, such as `s3:PutObject`.
+   * @throws BucketError
+   */
+  async send<T>(permission: string, request: (client: S3Client) => Promise<T>): Promise<T> {
+    const { endpoint, region, credentials, random } = this.#settings
+    let backoffMs = initialBackoffMs
+    for (let attempt = 1; ; attempt++) {
+      const { accessKeyId, sessionToken } = await credentials.get()
+      try {
+        return await request(this.#client)
+      } catch (cause) {
+        const failure = {
+          ...responseOf(cause),
+          bucket: `s3://${this.#bucket}`,
+          host: endpoint === undefined ? `S3 in ${region}` : new URL(endpoint).host,
+          requestedRegion: region,
+          accessKeyId,
+          hasSession: sessionToken !== undefined,
+          hasRenewableCredentials: credentials.isRenewable,
+          permission,
+        }
+        const error = toBucketError(failure)
+        const shouldRenew = isExpiredSession(failure) && credentials.isRenewable
+        if (shouldRenew) credentials.invalidate()
+        // If the source has no new session yet, it may take long to get one. Only `backup follow`
+        // waits for that.
+        const shouldRetry = shouldRenew ? attempt === 1 : error.code === 'EAGAIN'
+        if (!shouldRetry || attempt === attemptsMax) throw error
+      }
+      await pause(this.#settings, withJitter(backoffMs, random))
+      backoffMs *= backoffFactor
+    }
+  }
+}
+
+function createClient(settings: BucketSettings): S3Client {
+  const { endpoint, region, isPathStyle, credentials, requestHandler } = settings
+  const create = (): S3Client =>
+    new S3Client({
+      ...(endpoint !== undefined && { endpoint }),
+      region,
+      forcePathStyle: isPathStyle,
+      // Without `memoized`, the SDK would keep credentials that have no expiry forever.
+      credentials: Object.assign(() => credentials.get(), { memoized: true }),
+      requestHandler: withResponseChecks(requestHandler),
+      maxAttempts: 1,
+      // Not every server accepts the SDK's CRC checksums. Uploads carry Content-MD5 instead.
+      requestChecksumCalculation: 'WHEN_REQUIRED',
+      responseChecksumValidation: 'WHEN_REQUIRED',
+      expectContinueHeader: false,
+      // A wrong clock also falsifies the times in a backup, so it is reported instead of hidden.
+      disableClockSkewCorrection: true,
     })
-    // Only EAGAIN is retried here. Expired credentials can be transient too, but new ones may take
-    // long to appear, so that retry is left to the caller (`backup follow`).
-    if (error.code !== 'EAGAIN' || attempt === attemptsMax) throw error
-    await pause(settings, withJitter(backoffMs, settings.random))
-    backoffMs *= backoffFactor
+  // The first client in a process warns that later versions of the SDK need Node 22.
+  const variables = { AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED: 'true' }
+  return withEnvironmentVariables(variables, create)
+}
+
+/** A failure that is detected outside the SDK. */
+class ResponseError extends Error {
+  readonly response: S3Response
+
+  constructor(response: S3Response) {
+    super(response.message)
+    this.response = response
   }
 }
 
-async function sendOnce(
-  baseUrl: string,
-  { region, credentials, clock }: BucketSettings,
-  { method, name = '', query = {}, headers = {}, body = Buffer.alloc(0) }: BucketRequest,
-): Promise<BucketResponse> {
-  const queryParams = Object.entries(query)
-    .map(([key, value]) => `${awsUriEncode(key)}=${awsUriEncode(value)}`)
-    .sort()
-  const url = new URL(
-    `${baseUrl}/${name.split('/').map(awsUriEncode).join('/')}?${queryParams.join('&')}`,
-  )
-  const signing = { region, credentials: await credentials(), time: clock.wall() }
-  const options: RequestInit = {
-    method,
-    headers: signedHeaders({ method, url, headers, body }, signing),
-    body: method === 'GET' || method === 'HEAD' ? null : body,
-    // Do not follow redirects, because the signature is valid for only one URL.
-    redirect: 'manual',
-    signal: AbortSignal.timeout(responseTimeoutMs + Math.ceil(body.length / bytesPerMsMin)),
-  }
-  try {
-    const response = await fetch(url, options)
-    const { status } = response
-    return { status, headers: response.headers, body: Buffer.from(await response.arrayBuffer()) }
-  } catch (error) {
-    // The message of a `fetch()` error is generic; the actual reason is in its cause.
-    const { cause, message } = error as Error & { cause?: NodeJS.ErrnoException }
-    const reason = cause?.message || cause?.code || message
-    return { status: noResponseStatus, headers: new Headers(), body: Buffer.from(reason) }
-  }
-}
+/** Returns the error for a successful response that no S3 server would send. */
+export const notS3Error = (message: string): Error =>
+  new ResponseError({ status: 200, code: notS3Code, message })
 
 /**
- * Returns the bucket's base URL without a trailing slash. Custom endpoints use path-style URLs,
- * because self-hosted servers rarely have a host name per bucket.
+ * Wraps a transport so that it receives each response completely and rejects web pages, which the
+ * SDK would take for a success.
  */
-export function bucketBaseUrl(
-  bucket: string,
-  { endpoint, region }: Pick<BucketSettings, 'endpoint' | 'region'>,
-): string {
-  if (endpoint !== undefined) return `${endpoint.replace(/\/+$/, '')}/${bucket}`
-  const host = `s3.${region}.amazonaws.com${region.startsWith('cn-') ? '.cn' : ''}`
-  // The wildcard certificate for *.HOST does not cover a bucket name that contains dots.
-  return bucket.includes('.') ? `https://${host}/${bucket}` : `https://${bucket}.${host}`
+function withResponseChecks(transport: RequestHandler): RequestHandler {
+  async function receive(...args: Parameters<RequestHandler['handle']>) {
+    try {
+      const { response } = await transport.handle(...args)
+      const chunks: Buffer[] = []
+      for await (const chunk of response.body) chunks.push(chunk)
+      return { response, body: Buffer.concat(chunks) }
+    } catch (error) {
+      if (error instanceof BucketError) throw error
+      const { name, code = '', message } = error as NodeJS.ErrnoException
+      const isStalled = name === 'TimeoutError' && code === ''
+      const reason = isStalled ? 'the connection stalled' : message
+      throw new ResponseError({ status: noResponseStatus, code, message: reason })
+    }
+  }
+  return {
+    async handle(request, options) {
+      const { response, body } = await receive(request, options)
+      const { method, headers } = request
+      const isObjectRead = method === 'HEAD' || headers.range !== undefined
+      const contentType = response.headers['content-type'] ?? 'no content type'
+      if (response.statusCode === 200 && !isObjectRead && /<Error[\s>]/.test(body.toString())) {
+        // S3 may send the status before it knows the outcome. Such an error calls for a retry.
+        response.statusCode = 503
+      } else if (response.statusCode === 200) {
+        const expectsNoBody = method === 'PUT' || method === 'DELETE'
+        const isPage = isObjectRead ? /html/i.test(contentType) : expectsNoBody && body.length > 0
+        if (isPage) throw notS3Error(`it sent a page with ${contentType}`)
+      }
+      response.body = Readable.from([body])
+      return { response }
+    },
+  }
 }
 
-function parseErrorDetails({
-  status,
-  headers,
-  body,
-}: BucketResponse): Pick<S3Failure, 'code' | 'message' | 'region'> {
-  const text = body.toString()
-  const [code = '', message] = [xmlField(text, 'Code'), xmlField(text, 'Message')]
-  const region = headers.get('x-amz-bucket-region') ?? xmlField(text, 'Region')
-  return { code, region, message: message ?? (status === noResponseStatus ? text : '') }
+/** The fields that the SDK adds to the error for a response. */
+interface SdkError extends Error {
+  readonly Code?: string
+  readonly Region?: string
+  readonly $response?: { statusCode: number; headers: Record<string, string> }
 }
 
-/** Returns the text of the first XML element called `name` that has no child elements. */
-export function xmlField(xml: string, name: string): string | undefined {
-  const content = new RegExp(`<${name}(?: [^>]*)?>([^<]*)</${name}>`).exec(xml)?.[1]
-  return content === undefined ? undefined : unescapeXml(content)
+/** Extracts the server's response from an error of the SDK. */
+function responseOf(error: unknown): S3Response {
+  if (error instanceof ResponseError) return error.response
+  if (error instanceof BucketError) throw error
+  const { Code = '', Region, message, $response } = error as SdkError
+  if ($response === undefined) {
+    // The SDK has rejected a setting, such as a region with a space, and sent nothing.
+    throw new BucketError(`invalid S3 settings: ${message}`, { code: 'EINVAL', cause: error })
+  }
+  const { statusCode: status, headers } = $response
+  if (status < 300) return { status, code: notS3Code, message: 'its response is not valid XML' }
+  // Without an error code, the message is a text of the SDK and not of the server.
+  const serverMessage = Code === '' || message === 'UnknownError' ? '' : message
+  const region = headers['x-amz-bucket-region'] ?? Region
+  return { status, code: Code, message: serverMessage, region }
 }
-
-const xmlEntities: Readonly<Record<string, string>> = {
-  amp: '&',
-  lt: '<',
-  gt: '>',
-  quot: '"',
-  apos: "'",
-}
-
-const unescapeXml = (text: string): string =>
-  text.replace(/&(?:#(\d+)|#x([\da-f]+)|(\w+));/gi, (match, decimal, hex, entityName) => {
-    if (entityName !== undefined) return xmlEntities[entityName] ?? match
-    return String.fromCodePoint(decimal === undefined ? Number.parseInt(hex, 16) : Number(decimal))
-  })

@@ -22,6 +22,8 @@ test('flags without a default are empty, or undefined if they name a file', () =
     discoverySrvName: '',
     columns: [],
     s3Endpoint: '',
+    s3Sse: '',
+    s3KmsKey: '',
     context: '',
   })
 })

@@ -28,7 +28,7 @@ export interface LiveRun {
 export function liveRun(
   argv: readonly string[],
   env: Record<string, string> = {},
-  { isTerminal = false } = {},
+  { isTerminal = false, clock = systemClock } = {},
 ): LiveRun {
   const output = { stdout: '', stderr: '' }
   const waiters = new Set<() => void>()
@@ -47,7 +47,7 @@ export function liveRun(
     stdout: sink('stdout'),
     stderr: isTerminal ? asTerminal(sink('stderr')) : sink('stderr'),
     env: { ...longTimeoutEnv, ...env },
-    clock: systemClock,
+    clock,
     random: systemRandom,
     files: systemFiles,
     onInterrupt(callback) {

@@ -214,6 +214,9 @@ test('uses etcdctl’s defaults if no flags or variables are set', () => {
     color: 'auto',
     columns: [],
     s3Endpoint: '',
+    s3VirtualHosted: false,
+    s3Sse: '',
+    s3KmsKey: '',
     context: '',
   })
 })
@@ -229,7 +232,11 @@ const samples: Readonly<Record<string, readonly [string, unknown]>> = {
 test.each(globalFlags.map((flag) => [flag.name, flag] as const))(
   '--%s can be set by its variable, and the flag takes precedence',
   (name, flag) => {
-    const choices: Record<string, string> = { 'table-style': 'unicode', color: 'never' }
+    const choices: Record<string, string> = {
+      'table-style': 'unicode',
+      color: 'never',
+      's3-sse': 'AES256',
+    }
     const choice = choices[name]
     const [text, value] = flag.isBoolean
       ? [String(!flag.default), !flag.default]

@@ -1,21 +1,21 @@
 // Tests the S3 client against a real S3 server, through a proxy that injects network faults.
-import { afterAll, beforeAll, expect, test, vi } from 'vitest'
+import { afterAll, beforeAll, expect, test } from 'vitest'
 import { type Bucket, openBucket } from '../../../src/data/s3/bucket.js'
-import type { BucketSettings } from '../../../src/data/s3/request.js'
-import { signedHeaders } from '../../../src/data/s3/signature.js'
-import { systemClock as clock } from '../../../src/platform/clock.js'
-import { systemRandom as random } from '../../../src/platform/random.js'
+import type { BucketSettings } from '../../../src/data/s3/settings.js'
 import { type FaultyS3, startFaultyS3 } from '../../support/faulty-s3.js'
 import { describeWithS3, isMinio, type S3Server, startS3Server } from '../../support/s3-server.js'
+import { credentialsOf, testSettings } from './test-settings.js'
 
 describeWithS3('a bucket', () => {
   let server: S3Server
   let proxy: FaultyS3
+  let defaults: BucketSettings
 
   beforeAll(async () => {
     server = await startS3Server()
     await server.createBucket('objects')
     proxy = await startFaultyS3(server.endpoint)
+    defaults = await testSettings({ env: server.env }, { endpoint: proxy.endpoint })
   })
 
   afterAll(async () => {
@@ -23,15 +23,7 @@ describeWithS3('a bucket', () => {
     await server[Symbol.asyncDispose]()
   })
 
-  /** Returns settings whose retry delays are 100 times shorter. */
-  const settings = (overrides: Partial<BucketSettings> = {}): BucketSettings => ({
-    endpoint: proxy.endpoint,
-    region: 'us-east-1',
-    credentials: async () => keysOf(server.keys),
-    clock: { ...clock, after: (ms, callback) => clock.after(ms / 100, callback) },
-    random,
-    ...overrides,
-  })
+  const settings = (overrides?: Partial<BucketSettings>) => ({ ...defaults, ...overrides })
   const keysOf = ({ accessKey: accessKeyId, secretKey: secretAccessKey }: S3Server['keys']) => ({
     accessKeyId,
     secretAccessKey,
@@ -40,7 +32,9 @@ describeWithS3('a bucket', () => {
     openBucket('objects', settings(overrides))
 
   test('stores objects under any name', async () => {
-    const names = ['a b', 'a+b', 'a%20b', "ü'(日本)!*~&=?#;", 'x'].map((name) => `n/${name}`)
+    const names = ['a b', ' a ', '007', '<a>', 'a+b', 'a%20b', "ü'(日本)!*~&=?#;", 'x'].map(
+      (name) => `n/${name}`,
+    )
     // MinIO rejects a name with a double slash.
     if (!isMinio) names.push('n/a//b')
     for (const name of names) await bucket().write(name, Buffer.from(name))
@@ -59,25 +53,6 @@ describeWithS3('a bucket', () => {
     await expect(bucket().read('n/x', 0, 1)).rejects.toMatchObject({ code: 'ENOENT' })
   })
 
-  test('lists objects across several pages', async () => {
-    const names = Array.from({ length: 10 }, (_, at) => `pages/${at}`)
-    for (const name of [...names, 'pages/sub/x']) await bucket().write(name, Buffer.alloc(0))
-    const { fetch } = globalThis
-    const signing = { region: 'us-east-1', credentials: keysOf(server.keys), time: Date.now() }
-    // Request pages of three objects instead of 1000.
-    const fetchSpy = vi.spyOn(globalThis, 'fetch').mockImplementation((address) => {
-      const url = new URL(String(address).replace('&prefix=', '&max-keys=3&prefix='))
-      const request = { method: 'GET', url, headers: {}, body: Buffer.alloc(0) }
-      return fetch(url, { headers: signedHeaders(request, signing) })
-    })
-    try {
-      expect((await bucket().list('pages/')).map(({ name }) => name)).toEqual(names)
-      expect(fetchSpy.mock.calls.length).toBeGreaterThan(3)
-    } finally {
-      fetchSpy.mockRestore()
-    }
-  })
-
   test('uploads a large object in parts and makes it visible atomically', async () => {
     const upload = bucket().createUpload('large')
     const parts = [3, 6].map((size, at) => Buffer.alloc(size * 1_000_000, `${at}`))
@@ -93,7 +68,7 @@ describeWithS3('a bucket', () => {
     const below = bucket().createUpload('less/below')
     await below.append([Buffer.alloc(8_400_000)])
     await bucket().abortUploads('le')
-    await expect(left.finish()).rejects.toThrow('could not be put together')
+    await expect(left.finish()).rejects.toThrow('could not be completed')
     await below.finish()
     const failing = bucket().createUpload('failing')
     await failing.append([Buffer.alloc(8_400_000)])
@@ -143,13 +118,14 @@ describeWithS3('a bucket', () => {
     proxy.fault = () => 507
     await expect(bucket().write('busy', Buffer.from('x'))).rejects.toMatchObject({
       code: 'ENOSPC',
-      message: 's3://objects is full',
+      message: 's3://objects is full (507 XMinioStorageFull)',
     })
     proxy.fault = undefined
   })
 
   test('an expired session is a transient error only if the credentials are renewed', async () => {
-    const upload = bucket({ hasRenewableCredentials: true }).createUpload('session')
+    const credentials = credentialsOf('file', keysOf(server.keys))
+    const upload = bucket({ credentials }).createUpload('session')
     await upload.append([Buffer.alloc(2 ** 23)])
     proxy.fault = () => 400
     const expired = { code: 'ExpiredToken', message: expect.stringContaining('session') }
@@ -161,12 +137,12 @@ describeWithS3('a bucket', () => {
     expect(await bucket().stat('session')).toMatchObject({ size: 2 ** 23 })
     // MinIO reports an expired session with status 403.
     proxy.fault = () => 403
-    const credentials = async () => ({ ...keysOf(server.keys), sessionToken: 'ended' })
-    const listing = bucket({ hasRenewableCredentials: true, credentials }).list('')
+    const session = credentialsOf('file', { ...keysOf(server.keys), sessionToken: 'ended' })
+    const listing = bucket({ credentials: session }).list('')
     await expect(listing).rejects.toMatchObject({ ...expired, isTransient: true })
     // The session expires between a PUT whose response is lost and the HEAD that checks which
     // writer created the object.
-    const writer = bucket({ hasRenewableCredentials: true })
+    const writer = bucket({ credentials })
     const write = () => writer.write('new', Buffer.from('x'), { ifAbsent: true })
     const lost = loseResponses('PUT', 1)
     proxy.fault = (request) => (request.method === 'PUT' ? lost?.(request) : 400) ?? 'none'
@@ -181,16 +157,16 @@ describeWithS3('a bucket', () => {
     const write = (overrides: Partial<BucketSettings>, name = 'objects') =>
       openBucket(name, settings(overrides)).write('x', Buffer.from('x'))
     const asUser = (accessKeyId: string, secretAccessKey: string) => ({
-      credentials: async () => ({ accessKeyId, secretAccessKey }),
+      credentials: credentialsOf('fixed', { accessKeyId, secretAccessKey }),
     })
     const { accessKey, secretKey } = server.readerKeys
     const writer = server.keys.accessKey
     const cases: [Promise<unknown>, RegExp][] = [
       [openBucket('nowhere', settings()).list(''), /^bucket s3:\/\/nowhere not found at 127/],
-      [write(asUser(accessKey, secretKey)), /^the access key reader may not .* s3:PutObject$/],
+      [write(asUser(accessKey, secretKey)), /refused s3:PutObject for the access key reader \(403/],
       [write(asUser('nobody', 'x')), /does not recognize access key nobody/],
       [write(asUser(writer, 'x')), /^the secret of the access key writer is wrong/],
-      [write({ clock: { ...clock, wall: () => Date.now() - 3_600_000 } }), /^the local clock/],
+      [write({ region: 'eu west' }), /^invalid S3 settings: .*eu west/],
       [write({ endpoint: 'http://127.0.0.1:9' }), /^127.0.0.1:9 does not serve s3:\/\/objects: /],
     ]
     await Promise.all(cases.map(([request, message]) => expect(request).rejects.toThrow(message)))

@@ -1,10 +1,9 @@
 // Tests that the endpoint, region and credentials of a bucket are read from the same environment
 // variables and files as in the AWS tools.
-import { describe, expect, test } from 'vitest'
-import { bucketBaseUrl } from '../../../src/data/s3/request.js'
-import { loadBucketSettings } from '../../../src/data/s3/settings.js'
-import { systemClock as clock } from '../../../src/platform/clock.js'
-import { systemRandom as random } from '../../../src/platform/random.js'
+import { afterEach, describe, expect, test, vi } from 'vitest'
+import { testSettings } from './test-settings.js'
+
+afterEach(() => void vi.unstubAllEnvs())
 
 const [accessKeyId, secretAccessKey] = ['AKIA1', 'se/cr+et=']
 
@@ -14,29 +13,38 @@ function settingsOf(env: Record<string, string>, texts: Record<string, string> =
     if (text === undefined) throw Object.assign(new Error(file), { code: 'ENOENT' })
     return Buffer.from(text)
   }
-  return loadBucketSettings({
-    env: { HOME: '/home/me', ...env },
-    files: { readFile },
-    clock,
-    random,
-  })
+  return testSettings({ env: { HOME: '/home/me', ...env }, files: { readFile } })
 }
 
-test('builds a virtual-hosted or path-style URL, as the server requires', () => {
-  const addresses = [
-    bucketBaseUrl('b', { endpoint: undefined, region: 'eu-west-1' }),
-    bucketBaseUrl('b.example.com', { endpoint: undefined, region: 'eu-west-1' }),
-    bucketBaseUrl('b', { endpoint: undefined, region: 'cn-north-1' }),
-    bucketBaseUrl('b', { endpoint: 'http://127.0.0.1:9000/', region: 'x' }),
-    bucketBaseUrl('b', { endpoint: 'https://example.com/s3', region: 'x' }),
-  ]
-  expect(addresses).toEqual([
-    'https://b.s3.eu-west-1.amazonaws.com',
-    'https://s3.eu-west-1.amazonaws.com/b.example.com',
-    'https://b.s3.cn-north-1.amazonaws.com.cn',
-    'http://127.0.0.1:9000/b',
-    'https://example.com/s3/b',
-  ])
+test('an endpoint has path style and AWS has not, unless the profile says otherwise', async () => {
+  const env = { AWS_ENDPOINT_URL: 'http://127.0.0.1:9' }
+  const withStyle = (style: string) => ({
+    '/home/me/.aws/config': `[default]\ns3 =\n  addressing_style = ${style}\n`,
+  })
+  expect((await settingsOf({})).isPathStyle).toBe(false)
+  expect((await settingsOf(env)).isPathStyle).toBe(true)
+  expect((await settingsOf(env, withStyle('auto'))).isPathStyle).toBe(true)
+  expect((await settingsOf(env, withStyle('virtual'))).isPathStyle).toBe(false)
+  expect((await settingsOf({}, withStyle('path'))).isPathStyle).toBe(true)
+})
+
+test('AWS_DEFAULT_PROFILE selects a profile, whose services name the endpoint', async () => {
+  vi.stubEnv('AWS_PROFILE', undefined)
+  const profile = '[profile p]\nservices = own\nendpoint_url = http://all\n'
+  const services = '[services own]\ns3 =\n  endpoint_url = http://own\n'
+  const env = { AWS_DEFAULT_PROFILE: 'p' }
+  const files = { '/home/me/.aws/config': profile + services }
+  expect((await settingsOf(env, files)).endpoint).toBe('http://own')
+  const ignoring = { ...env, AWS_IGNORE_CONFIGURED_ENDPOINT_URLS: 'true' }
+  expect((await settingsOf(ignoring, files)).endpoint).toBeUndefined()
+  const withoutServices = settingsOf(env, { '/home/me/.aws/config': profile })
+  await expect(withoutServices).rejects.toThrow('has no section [services own]')
+})
+
+test('an unusable CA bundle is reported', async () => {
+  const env = { AWS_CA_BUNDLE: '/ca' }
+  await expect(settingsOf(env)).rejects.toThrow('open /ca: no such file or directory')
+  await expect(settingsOf(env, { '/ca': 'text' })).rejects.toThrow('contains no PEM certificate')
 })
 
 test('environment variables take precedence over the profile', async () => {
@@ -56,6 +64,7 @@ test('environment variables take precedence over the profile', async () => {
   await expect(withPassword).rejects.toThrow(/not https:\/\/…@s3\.example\.com$/)
   expect((await settingsOf({}, files)).region).toBe('eu-west-1')
   expect((await settingsOf({ AWS_DEFAULT_REGION: 'a', AWS_REGION: 'b' }, files)).region).toBe('b')
+  expect((await settingsOf({ AWS_DEFAULT_REGION: 'a' }, files)).region).toBe('a')
   expect((await settingsOf({})).region).toBe('us-east-1')
 })
 
@@ -64,7 +73,11 @@ describe('credentials', () => {
 
   test('are read from environment variables', async () => {
     const { credentials } = await settingsOf({ ...keys, AWS_SESSION_TOKEN: 't', AWS_PROFILE: 'p' })
-    expect(await credentials()).toEqual({ accessKeyId, secretAccessKey, sessionToken: 't' })
+    expect(await credentials.get()).toMatchObject({
+      accessKeyId,
+      secretAccessKey,
+      sessionToken: 't',
+    })
   })
 
   const profileKeys = `aws_access_key_id=${accessKeyId}\naws_secret_access_key=${secretAccessKey}\n`
@@ -82,7 +95,7 @@ describe('credentials', () => {
         { AWS_PROFILE: 'backup', AWS_SHARED_CREDENTIALS_FILE: '/keys' },
         { '/keys': text },
       )
-      expect(await credentials()).toEqual({ accessKeyId, secretAccessKey })
+      expect(await credentials.get()).toMatchObject({ accessKeyId, secretAccessKey })
     })
   }
 
@@ -91,16 +104,25 @@ describe('credentials', () => {
       '/home/me/.aws/config': `[profile my backup]\n${profileKeys}`,
     }
     const { credentials } = await settingsOf({ AWS_PROFILE: 'my backup' }, files)
-    expect(await credentials()).toEqual({ accessKeyId, secretAccessKey })
+    expect(await credentials.get()).toMatchObject({ accessKeyId, secretAccessKey })
     files['/home/me/.aws/credentials'] = `[my backup]\n${profileKeys}aws_session_token = new\n`
     const renewed = { accessKeyId, secretAccessKey, sessionToken: 'new' }
-    expect(await credentials()).toEqual(renewed)
+    expect(await credentials.get()).toMatchObject(renewed)
     for (const file of Object.keys(files)) files[file] = ''
-    expect(await credentials()).toEqual(renewed)
+    expect(await credentials.get()).toMatchObject(renewed)
   })
 
-  test('that are missing cause an error that names the profile', async () => {
-    const { credentials } = await settingsOf({ AWS_PROFILE: 'p' })
-    await expect(credentials()).rejects.toThrow('the profile "p" has no access key')
+  test('that are missing cause an error that lists every source', async () => {
+    const { credentials } = await settingsOf({})
+    await expect(credentials.get()).rejects.toThrow(
+      /AWS_ACCESS_KEY_ID.*"default" in \/home\/me\/.aws\/config.*WEB_IDENTITY.*CONTAINER.*instance role/,
+    )
+  })
+
+  test.each([
+    [{ AWS_PROFILE: 'p' }, 'the profile "p" is not in /home/me/.aws/config or'],
+    [{ AWS_ACCESS_KEY_ID: 'a' }, 'but AWS_SECRET_ACCESS_KEY is not'],
+  ])('are not taken from another source with %o', async (env, message) => {
+    await expect(settingsOf(env)).rejects.toThrow(message)
   })
 })

@@ -5,7 +5,9 @@ import { runBackupAgent } from '../../../data/backup/backup-agent.js'
 import { lockStore } from '../../../data/backup/lock.js'
 import type { BackupMonitor } from '../../../data/backup/monitor.js'
 import { openStore } from '../../../data/backup/open-store.js'
-import { defineCommand, UsageError } from '../../framework/command.js'
+import { isServerBusy } from '../../../data/s3/errors.js'
+import { forSingleWriter } from '../../../data/s3/single-writer.js'
+import { type CommandContext, defineCommand, UsageError } from '../../framework/command.js'
 import { parseLongDurationMs } from '../../framework/flag-values.js'
 import { requireFolderArg } from './folder.js'
 import { parseMetricsAddress, serveMetrics } from './metrics.js'
@@ -14,6 +16,7 @@ interface FollowFlags {
   snapshotEvery?: number | undefined
   uploadEvery?: number | undefined
   keepFor?: number | undefined
+  singleWriter?: boolean | undefined
   metrics?: string | undefined
 }
 
@@ -24,6 +27,8 @@ export interface FollowOptions {
   uploadEveryMs: number
   /** The retention period. Without one, nothing is pruned. */
   keepForMs: number | undefined
+  /** Whether the user promises that no other agent writes to the bucket. */
+  isSingleWriter: boolean
   /** The address on which to serve Prometheus metrics. */
   metrics?: { host: string; port: number }
 }
@@ -47,44 +52,65 @@ export const followCommand = defineCommand({
         'prune what is older than this (e.g. 14d)',
         parseLongDurationMs,
       )
+      .option('--single-writer', 'promise that no other agent runs, if S3 lacks conditional writes')
       .option('--metrics <address>', 'serve Prometheus metrics at HOST:PORT/metrics'),
   options: parseFollowOptions,
   async run(ctx, options) {
-    const { folder, snapshotEveryMs, uploadEveryMs, keepForMs } = options
     // A signal is the normal way to stop the agent. Catch it, so that the changes received so far
     // are synced before the process exits.
     ctx.catchInterrupts()
-    const { clock, random, signal } = ctx
+    const { clock, signal } = ctx
     const log = (text: string): void =>
       ctx.warn(`${new Date(clock.wall()).toISOString().replace(/\.\d+/, '')} ${text}\n`)
-    const uploadOptions = { clock, intervalMs: uploadEveryMs, signal, log }
-    const { store, unlock } = await lockStore(folder, ctx, uploadOptions)
-    let metricsServer: Server | undefined
-    try {
-      let monitor: Pick<BackupMonitor, 'status'> | undefined
-      const getStatus = () => monitor?.status
-      metricsServer = options.metrics && (await serveMetrics(getStatus, options.metrics))
-      await runBackupAgent({
-        store,
-        readStore: await openStore(folder, ctx),
-        connection: await ctx.connect(),
-        clock,
-        random,
-        signal,
-        log,
-        snapshotEveryMs,
-        keepForMs,
-        onOpen(opened) {
-          monitor = opened
-        },
-      })
-      log('stopped')
-    } finally {
-      metricsServer?.close()
-      await unlock()
+    // A running agent retries by itself. This loop covers the requests that open the backup.
+    while (!signal.aborted) {
+      try {
+        return await follow(ctx, options, log)
+      } catch (error) {
+        if (signal.aborted || !isServerBusy(error)) throw error
+        log(`${error.message}: tries again`)
+      }
     }
   },
 })
+
+async function follow(
+  ctx: CommandContext,
+  options: FollowOptions,
+  log: (text: string) => void,
+): Promise<void> {
+  const { folder, snapshotEveryMs, uploadEveryMs, keepForMs, isSingleWriter } = options
+  const { clock, random, signal, files } = ctx
+  const openBucket: CommandContext['openBucket'] = isSingleWriter
+    ? async (name, endpoint) => forSingleWriter(await ctx.openBucket(name, endpoint))
+    : ctx.openBucket
+  const uploadOptions = { clock, intervalMs: uploadEveryMs, signal, log }
+  const { store, unlock } = await lockStore(folder, { files, openBucket }, uploadOptions)
+  let metricsServer: Server | undefined
+  try {
+    let monitor: Pick<BackupMonitor, 'status'> | undefined
+    const getStatus = () => monitor?.status
+    metricsServer = options.metrics && (await serveMetrics(getStatus, options.metrics))
+    await runBackupAgent({
+      store,
+      readStore: await openStore(folder, ctx),
+      connection: await ctx.connect(),
+      clock,
+      random,
+      signal,
+      log,
+      snapshotEveryMs,
+      keepForMs,
+      onOpen(opened) {
+        monitor = opened
+      },
+    })
+    log('stopped')
+  } finally {
+    metricsServer?.close()
+    await unlock()
+  }
+}
 
 const dayMs = 24 * 60 * 60 * 1000
 /**
@@ -104,6 +130,7 @@ export function parseFollowOptions(
     snapshotEvery: snapshotEveryMs = dayMs,
     uploadEvery: uploadEveryMs = uploadEveryMsDefault,
     keepFor: keepForMs,
+    singleWriter: isSingleWriter = false,
     metrics,
   }: FollowFlags,
   args: readonly string[],
@@ -117,6 +144,7 @@ export function parseFollowOptions(
   return {
     folder,
     keepForMs,
+    isSingleWriter,
     snapshotEveryMs,
     uploadEveryMs,
     ...(metrics && { metrics: parseMetricsAddress(metrics) }),

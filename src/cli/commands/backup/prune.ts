@@ -1,8 +1,15 @@
 // `backup prune <folder>` removes the snapshots and changes that only states before the retention
 // period need, and says why it keeps the rest.
+import path from 'node:path'
 import { readChain } from '../../../data/backup/chain.js'
-import { planPrune, removePrunedFiles } from '../../../data/backup/prune.js'
-import { defineCommand, UsageError } from '../../framework/command.js'
+import { type PruneResult, planPrune, removePrunedFiles } from '../../../data/backup/prune.js'
+import { parseS3Location } from '../../../data/s3/location.js'
+import {
+  type CommandContext,
+  CommandError,
+  defineCommand,
+  UsageError,
+} from '../../framework/command.js'
 import { parseLongDurationMs } from '../../framework/flag-values.js'
 import { humanSize } from '../../output/numbers.js'
 import { openBackupStore, requireFolderArg } from './folder.js'
@@ -28,10 +35,31 @@ export const pruneCommand = defineCommand({
       now: ctx.clock.wall(),
     })
     for (const reason of plan.reasons) ctx.warn(`${reason}\n`)
-    for (const { name, size } of plan.files) await ctx.write(`${name} ${humanSize(size)}\n`)
-    if (!isDryRun) await removePrunedFiles(store, plan)
-    const size = humanSize(plan.files.reduce((sum, file) => sum + file.size, 0))
+    const versionsNote = plan.files[0] && (await describeVersions(ctx, folder, plan.files[0].name))
+    const { removed, refusal }: PruneResult = isDryRun
+      ? { removed: plan.files }
+      : await removePrunedFiles(store, plan)
+    for (const { name, size } of removed) await ctx.write(`${name} ${humanSize(size)}\n`)
+    const size = humanSize(removed.reduce((sum, file) => sum + file.size, 0))
     const outcome = isDryRun ? 'would be removed' : 'removed'
-    await ctx.write(`${plan.files.length} files ${outcome}, ${size}\n`)
+    await ctx.write(`${removed.length} files ${outcome}, ${size}\n`)
+    if (versionsNote !== undefined && removed.length > 0) ctx.warn(`${versionsNote}\n`)
+    if (refusal !== undefined) throw new CommandError(refusal, { exitCode: 1 })
   },
 })
+
+/** Returns a warning if the backup is in a bucket that keeps the content of deleted objects. */
+async function describeVersions(
+  ctx: CommandContext,
+  folder: string,
+  oldestFile: string,
+): Promise<string | undefined> {
+  const location = parseS3Location(folder)
+  if (location === undefined) return undefined
+  const bucket = await ctx.openBucket(location.bucket, location.endpoint)
+  const object = await bucket.stat(path.posix.join(location.objectName, oldestFile))
+  if (!object?.isVersioned) return undefined
+  const note = `${bucket.name} keeps removed files as versions until a lifecycle rule expires them`
+  const until = object.retainedUntil?.toISOString().replace(/\.\d+/, '')
+  return until === undefined ? note : `${note}; Object Lock protects the oldest one until ${until}`
+}

@@ -17,7 +17,7 @@
 import { readFile } from 'node:fs/promises'
 import path from 'node:path'
 import { directoryRanges } from '../../../data/keyspace/key-directory.js'
-import { parseS3Location } from '../../../data/s3/location.js'
+import { formatServerQuery, parseS3Location } from '../../../data/s3/location.js'
 import { systemErrorText } from '../../../platform/system-error.js'
 import { argToBytes, UsageError } from '../command.js'
 import { decodeTextFile } from '../file-text.js'
@@ -202,8 +202,9 @@ class ContextParser {
         const location = this.#resolvePath(parseString(value))
         // Attach the S3 endpoint to the URL, because another cluster's backup may be on a different
         // server.
-        const hasCustomEndpoint = values.s3Endpoint && parseS3Location(location) !== undefined
-        return hasCustomEndpoint ? `${location}?endpoint=${values.s3Endpoint}` : location
+        const { s3Endpoint: endpoint, s3VirtualHosted } = values
+        if (typeof endpoint !== 'string' || parseS3Location(location) === undefined) return location
+        return `${location}${formatServerQuery({ endpoint, isVirtualHosted: !!s3VirtualHosted })}`
       }),
       guard:
         isReadOnly || prefixes.length > 0

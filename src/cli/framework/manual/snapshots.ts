@@ -57,6 +57,9 @@ completely on disk. Use \`-\` to write to standard output.
 $ tsctl snapshot save "backup-$(date +%F).db"
 - compress the snapshot
 $ tsctl snapshot save - | gzip > backup.db.gz
+- encrypt the snapshot, which contains every secret of the cluster
+$ tsctl snapshot save - | age -R recipients.txt > backup.db.age
+! needs age
 - create a snapshot from a point in time of a continuous backup
 $ tsctl snapshot save before.db --from /backup/prod@14:05
 ! needs a running backup agent

@@ -1,0 +1,85 @@
+// This module builds the HTTP transport for S3, STS and SSO. It adds what the AWS SDK lacks: the
+// proxy variables, a CA bundle, and a timeout for transfers that stall.
+import type { AgentOptions } from 'node:https'
+import net from 'node:net'
+import { NodeHttpHandler } from '@smithy/node-http-handler'
+import { HttpsProxyAgent } from 'https-proxy-agent'
+import { BucketError, redactUrl } from './errors.js'
+import type { Env } from './profile.js'
+
+export type RequestHandler = Pick<NodeHttpHandler, 'handle'>
+
+interface TransportOptions {
+  readonly env: Env
+  /** The certificates that replace the system's, in PEM format. */
+  readonly ca: Buffer | undefined
+  /** How long a connection may transfer no byte. A slow transfer may take any time. */
+  readonly stallTimeoutMs: number
+}
+
+export function createRequestHandler(options: TransportOptions): RequestHandler {
+  const { env, ca, stallTimeoutMs } = options
+  const timeouts = { connectionTimeout: stallTimeoutMs, socketTimeout: stallTimeoutMs }
+  const agentOptions = { keepAlive: true, ...(ca && { ca }) }
+  const direct = new NodeHttpHandler({ ...timeouts, httpsAgent: agentOptions })
+  const proxy = env.https_proxy || env.HTTPS_PROXY
+  if (!proxy) return direct
+  const noProxy = env.no_proxy || env.NO_PROXY || ''
+  let proxied: RequestHandler | undefined
+  return {
+    handle(request, requestOptions) {
+      const { protocol, hostname, port = 443 } = request
+      if (protocol !== 'https:' || matchesNoProxy({ hostname, port }, noProxy)) {
+        return direct.handle(request, requestOptions)
+      }
+      // The agent is created at its first use, so that an invalid URL fails only if it matters.
+      proxied ??= new NodeHttpHandler({ ...timeouts, httpsAgent: proxyAgent(proxy, agentOptions) })
+      return proxied.handle(request, requestOptions)
+    },
+  }
+}
+
+function proxyAgent(proxy: string, options: AgentOptions): HttpsProxyAgent<string> {
+  const url = proxy.includes('://') ? proxy : `http://${proxy}`
+  if (!/^https?:/i.test(url) || !URL.canParse(url)) {
+    const problem = 'HTTPS_PROXY must be a URL such as http://proxy.example.com:3128'
+    throw new BucketError(`${problem}, not ${redactUrl(url)}`, { code: 'EINVAL' })
+  }
+  const agent = new HttpsProxyAgent(url, options)
+  // The constructor applies the options only to the connection to the proxy. The connection inside
+  // the tunnel needs the CA bundle too.
+  Object.assign(agent.options, options)
+  return agent
+}
+
+/**
+ * Returns whether NO_PROXY excludes the server. An entry is `*`, a domain (which includes its
+ * subdomains), an IP address or a CIDR range. A domain or an address may have a port.
+ */
+export function matchesNoProxy(
+  { hostname, port }: { hostname: string; port: number },
+  noProxy: string,
+): boolean {
+  const address = hostname.replace(/^\[(.*)\]$/, '$1')
+  const names = [address, hostname, `${hostname}:${port}`]
+  const entries = noProxy.toLowerCase().match(/[^\s,]+/g) ?? []
+  return entries.some((entry) => {
+    if (entry === '*') return true
+    if (entry.includes('/')) return isInRange(address, entry)
+    const domain = entry.replace(/^\*?\./, '')
+    return names.some((name) => name === domain || name.endsWith(`.${domain}`))
+  })
+}
+
+function isInRange(address: string, cidr: string): boolean {
+  const [, network = '', prefixLength] = /^(.*)\/(\d+)$/.exec(cidr) ?? []
+  const version = net.isIP(network)
+  const bits = Number(prefixLength)
+  if (version === 0 || version !== net.isIP(address) || bits > (version === 4 ? 32 : 128)) {
+    return false
+  }
+  const family = version === 4 ? 'ipv4' : 'ipv6'
+  const range = new net.BlockList()
+  range.addSubnet(network, bits, family)
+  return range.check(address, family)
+}

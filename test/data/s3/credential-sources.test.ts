@@ -1,0 +1,171 @@
+// Tests each source of credentials with the built program, against mocks on loopback. S3, STS and
+// SSO have a private CA and are reached through a proxy. TSCTL_BINARY selects the executable.
+import { execFile } from 'node:child_process'
+import { createHash } from 'node:crypto'
+import { once } from 'node:events'
+import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
+import http from 'node:http'
+import net, { type AddressInfo } from 'node:net'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
+import { programArgv } from '../../support/program.js'
+import {
+  type ReceivedRequest,
+  type ScriptedResponse,
+  type ScriptedS3,
+  startScriptedS3,
+} from '../../support/scripted-s3.js'
+import { tlsFixture } from '../../support/tls-fixture.js'
+import { madeUpKeys } from './test-settings.js'
+
+const expiry = new Date(Date.now() + 24 * 3_600_000)
+const roleArn = 'arn:aws:iam::123456789012:role/backup'
+const json = (value: unknown): ScriptedResponse => ({ body: JSON.stringify(value) })
+
+/** Plays STS, SSO and OIDC. The name of each key says how it was obtained. */
+function serveLogins({ url, headers, body, accessKeyId }: ReceivedRequest) {
+  if (url.pathname === '/token') return json({ accessToken: 'refreshed', expiresIn: 3600 })
+  if (url.pathname === '/federation/credentials') {
+    const key = { accessKeyId: `sso-${headers['x-amz-sso_bearer_token']}`, secretAccessKey: 's' }
+    return json({ roleCredentials: { ...key, sessionToken: 't', expiration: expiry.getTime() } })
+  }
+  const form = new URLSearchParams(body.toString())
+  const action = form.get('Action')
+  if (action === null) return undefined
+  const fields = {
+    AccessKeyId: `sts-${form.get('WebIdentityToken') ?? accessKeyId}`,
+    SecretAccessKey: 's',
+    SessionToken: 't',
+    Expiration: expiry.toISOString(),
+  }
+  const elements = Object.entries(fields).map(([name, text]) => `<${name}>${text}</${name}>`)
+  const result = `<${action}Result><Credentials>${elements.join('')}</Credentials></${action}Result>`
+  return { body: `<${action}Response>${result}</${action}Response>` }
+}
+
+/** Plays the credential endpoint of a container and the metadata service of an instance. */
+function serveMetadata({ url: { pathname }, headers }: ReceivedRequest): ScriptedResponse {
+  if (pathname === '/latest/api/token') return { body: 'v2' }
+  if (pathname.endsWith('/security-credentials/')) return { body: 'role' }
+  const AccessKeyId = `metadata-${headers.authorization ?? headers['x-aws-ec2-metadata-token']}`
+  return json({ AccessKeyId, SecretAccessKey: 's', Token: 't', Expiration: expiry })
+}
+
+describe('the built program', () => {
+  let aws: ScriptedS3
+  let metadata: ScriptedS3
+  let home: string
+  let tunnelCount = 0
+  /** The proxy connects every tunnel to the mock, whichever host the client names. */
+  const proxy = http.createServer().on('connect', (_request, client: net.Socket) => {
+    tunnelCount++
+    const server = net.connect(Number(new URL(aws.endpoint).port), '127.0.0.1')
+    client.write('HTTP/1.1 200 OK\r\n\r\n')
+    client.on('error', () => server.destroy()).pipe(server)
+    server.on('error', () => client.destroy()).pipe(client)
+  })
+
+  beforeAll(async () => {
+    aws = await startScriptedS3({ hasTls: true })
+    aws.script = serveLogins
+    metadata = await startScriptedS3()
+    metadata.script = serveMetadata
+    await once(proxy.listen(0, '127.0.0.1'), 'listening')
+    home = await mkdtemp(path.join(tmpdir(), 'aws-home-'))
+    const cache = path.join(home, '.aws/sso/cache')
+    await mkdir(cache, { recursive: true })
+    const login = { accessToken: 'old', expiresAt: new Date(0), refreshToken: 'r' }
+    await writeFile(
+      path.join(cache, `${createHash('sha1').update('work').digest('hex')}.json`),
+      JSON.stringify({ ...login, clientId: 'c', clientSecret: 's' }),
+    )
+    await writeFile(path.join(home, 'token'), 'pod')
+    const key = { Version: 1, AccessKeyId: 'process', SecretAccessKey: 's' }
+    await writeFile(path.join(home, 'key.json'), JSON.stringify(key))
+    await writeFile(
+      path.join(home, 'config'),
+      `[profile my keys]\naws_access_key_id = static\naws_secret_access_key = s
+[profile role]\nrole_arn = ${roleArn}\nsource_profile = my keys
+[profile process]\ncredential_process = cat key.json
+[profile locked]\ncredential_process = echo vault is sealed >&2 && false
+[profile sso]\nsso_session = work\nsso_account_id = 123456789012\nsso_role_name = backup
+[sso-session work]\nsso_region = eu-west-1\nsso_start_url = https://127.0.0.1:9/start`,
+    )
+  })
+
+  afterAll(async () => {
+    proxy.close()
+    await aws[Symbol.asyncDispose]()
+    await metadata[Symbol.asyncDispose]()
+    await rm(home, { recursive: true })
+  })
+
+  beforeEach(() => {
+    aws.requests.length = 0
+    tunnelCount = 0
+  })
+
+  /** Looks up an object that does not exist, and returns standard error. */
+  function lookUp(variables: Record<string, string>): Promise<string> {
+    const [program = '', ...programArgs] = programArgv()
+    const env = {
+      PATH: process.env.PATH,
+      HOME: home,
+      AWS_CONFIG_FILE: '~/config',
+      // Nothing listens on this port, so a request that bypasses the proxy fails.
+      AWS_ENDPOINT_URL: 'https://127.0.0.1:9',
+      HTTPS_PROXY: `127.0.0.1:${(proxy.address() as AddressInfo).port}`,
+      AWS_CA_BUNDLE: tlsFixture('ca.crt'),
+      AWS_EC2_METADATA_SERVICE_ENDPOINT: metadata.endpoint,
+      AWS_EC2_METADATA_DISABLED: 'false',
+      ...variables,
+    }
+    const args = [...programArgs, 'snapshot', 'status', 's3://backups/a.db']
+    return new Promise((resolve) => {
+      execFile(program, args, { env, cwd: home }, (_error, _stdout, stderr) => resolve(stderr))
+    })
+  }
+  const notFound = 'Error: stat s3://backups/a.db: no such file or directory\n'
+
+  test.each<[string, () => Record<string, string>, string]>([
+    ['variables, before a profile', () => ({ ...madeUpKeys, AWS_PROFILE: 'role' }), 'key'],
+    ['a role in a profile', () => ({ AWS_DEFAULT_PROFILE: 'role' }), 'sts-static'],
+    ['credential_process', () => ({ AWS_PROFILE: 'process' }), 'process'],
+    ['SSO with an expired token', () => ({ AWS_PROFILE: 'sso' }), 'sso-refreshed'],
+    [
+      'a web identity',
+      () => ({ AWS_WEB_IDENTITY_TOKEN_FILE: 'token', AWS_ROLE_ARN: roleArn }),
+      'sts-pod',
+    ],
+    [
+      'a container',
+      () => ({
+        AWS_CONTAINER_CREDENTIALS_FULL_URI: metadata.endpoint,
+        AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE: 'token',
+      }),
+      'metadata-pod',
+    ],
+    ['an instance role', () => ({}), 'metadata-v2'],
+  ])('gets credentials from %s', async (_, variables, accessKeyId) => {
+    expect(await lookUp(variables())).toBe(notFound)
+    expect(aws.requests.at(-1)?.accessKeyId).toBe(accessKeyId)
+  })
+
+  test('reports a failing source instead of using the instance role', async () => {
+    expect(await lookUp({ AWS_PROFILE: 'locked' })).toMatch(/"locked" failed: .*vault is sealed/)
+    expect(aws.requests).toEqual([])
+  })
+
+  test('lists the sources if the metadata service is unreachable', async () => {
+    const stderr = await lookUp({ AWS_EC2_METADATA_SERVICE_ENDPOINT: 'http://127.0.0.1:9' })
+    expect(stderr).toMatch(/^Error: no credentials for S3: looked for .*instance role \(.+\)\n$/)
+  })
+
+  test('bypasses the proxy for NO_PROXY, and trusts the server only with the CA', async () => {
+    const direct = { ...madeUpKeys, AWS_ENDPOINT_URL: aws.endpoint, NO_PROXY: '127.0.0.0/8' }
+    expect(await lookUp(direct)).toBe(notFound)
+    expect(await lookUp({ ...direct, AWS_CA_BUNDLE: '' })).toMatch(/not trusted.*AWS_CA_BUNDLE/)
+    expect(tunnelCount).toBe(0)
+  })
+})
