@@ -450,7 +450,7 @@ class BackupSession {
   #snapshotReason(): string | undefined {
     const { clock, snapshotEveryMs } = this.#deps
     const { snapshot, changedBytes } = this.#position
-    if (snapshot === undefined) return 'the present state is not restorable'
+    if (snapshot === undefined) return 'there is no usable one'
     if (this.#hasAuthChanged) return 'users or roles have changed'
     // The snapshot's time is in the future if the clock was ahead, and would delay the next one.
     if (Math.abs(clock.wall() - snapshot.time) >= snapshotEveryMs) return 'the last one is old'

@@ -58,8 +58,8 @@ export function toChain(inventory: Inventory): Chain {
   }
 }
 
-/** Files are pruned or merged in a moment, so that a few attempts are enough. */
-const maxReadAttempts = 5
+/** Pruning removes one file after another, and each removal can make an attempt fail. */
+const maxReadAttempts = 100
 
 /**
  * Reads the chain and passes it to `examine`. Another process may prune or merge files meanwhile,

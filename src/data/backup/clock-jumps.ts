@@ -6,6 +6,12 @@ import type { Segment } from './runs.js'
 /** A smaller step of the clock is ignored, because samples are only that precise. */
 export const maxClockStepMs = 1000
 
+/**
+ * A pause in the recording cannot be told from a jump of the clock while no agent ran. Only a pause
+ * up to this long is taken for elapsed time, which limits what a wrong clock can cost.
+ */
+export const maxTrustedPauseMs = 24 * 60 * 60 * 1000
+
 export interface ClockJump {
   /** The ID of the history. */
   readonly history: string

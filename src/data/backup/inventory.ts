@@ -4,10 +4,11 @@
 // files completely.
 import { CorruptionError } from '../../storage/errors.js'
 import { readDigest } from '../snapshot/digest.js'
+import { SnapshotError } from '../snapshot/errors.js'
 import { fileKindOf, type StoredFile } from './file-names.js'
 import { frameKind, readFrameChunksUntilInvalid } from './frames.js'
 import { decodeSegmentHeader, type SegmentExtent, type SegmentHeader } from './segment-header.js'
-import { type SegmentScan, scanSegment } from './segment-scan.js'
+import { type SegmentScan, scanSegment, withoutOrderedSamples } from './segment-scan.js'
 import { isUnreadableError, type Store } from './store.js'
 
 export interface SegmentStart {
@@ -71,6 +72,11 @@ export interface InspectOptions {
   readonly names: readonly string[]
   /** Describes the damage of a snapshot. By default, only its digest is checked. */
   readonly findSnapshotDamage?: (store: Store, name: string) => Promise<readonly string[]>
+  /**
+   * Keeps only the samples that the ranges depend on, because a year has millions. Times cannot be
+   * looked up in the result.
+   */
+  readonly dropsSamples?: boolean
   /** Reports each file before it is read. */
   readonly onFile?: (name: string) => void
 }
@@ -79,7 +85,7 @@ export interface InspectOptions {
 export async function inspectFiles(
   store: Store,
   inventory: Inventory,
-  { names, findSnapshotDamage = findDigestDamage, onFile }: InspectOptions,
+  { names, findSnapshotDamage = findDigestDamage, dropsSamples, onFile }: InspectOptions,
 ): Promise<Inventory> {
   const extents = recordedExtents(inventory.starts)
   const scans = new Map(inventory.scans)
@@ -87,14 +93,23 @@ export async function inspectFiles(
   for (const name of names) {
     if (scans.has(name) || snapshotDamage.has(name)) continue
     onFile?.(name)
-    if (fileKindOf(name) === 'db') snapshotDamage.set(name, await findSnapshotDamage(store, name))
-    else scans.set(name, await scanSegment(store, name, extents.get(name)?.size))
+    if (fileKindOf(name) === 'db') {
+      snapshotDamage.set(name, await findSnapshotDamage(store, name))
+      continue
+    }
+    const scan = await scanSegment(store, name, extents.get(name)?.size)
+    scans.set(name, dropsSamples ? withoutOrderedSamples(scan) : scan)
   }
   return { ...inventory, scans, snapshotDamage }
 }
 
-/** Returns a description of the damage if a snapshot does not match its digest. */
-export async function findDigestDamage(store: Store, name: string): Promise<string[]> {
+/** Throws SnapshotError if a snapshot does not match its digest. */
+export async function checkDigest(store: Store, name: string): Promise<void> {
+  const [damage] = await findDigestDamage(store, name)
+  if (damage !== undefined) throw new SnapshotError(`${store.name}/${damage}`)
+}
+
+async function findDigestDamage(store: Store, name: string): Promise<string[]> {
   await using handle = await store.open(name)
   try {
     const { stored, computed } = await readDigest(handle)

@@ -15,7 +15,6 @@
 // file size, readers fall back to the file itself and get the same result.
 import type { FileHandle } from '../../platform/files.js'
 import { revisionKeySize } from '../../storage/schema.js'
-import { SnapshotError } from '../snapshot/errors.js'
 import type { Interval } from '../snapshot/interval.js'
 import { encodeKeyBlock, KeyBlock } from '../snapshot/key-block.js'
 import type { RecordBlock } from '../snapshot/key-bucket.js'
@@ -26,7 +25,7 @@ import { openRecords } from '../snapshot/records.js'
 import type { FinishedFile } from './chain.js'
 import { fileKindOf, indexFileName } from './file-names.js'
 import { encodeFrame, frameHeaderSize, frameKind, readFrame } from './frames.js'
-import { findDigestDamage } from './inventory.js'
+import { checkDigest } from './inventory.js'
 import { readChangeBlocks } from './records.js'
 import type { AppendOnlyFile, Store } from './store.js'
 
@@ -314,8 +313,7 @@ async function* readRecordBlocks(
     return
   }
   // Readers trust the CRCs in the index, so they must not be computed from damaged records.
-  const [damage] = await findDigestDamage(store, name)
-  if (damage !== undefined) throw new SnapshotError(damage)
+  await checkDigest(store, name)
   const files = { open: () => store.open(name) }
   await using records = await openRecords(`${store.name}/${name}`, { files })
   yield* records.blocks()

@@ -2,12 +2,11 @@
 // the newest snapshot before the revision and the segments (files of changes) since then. A
 // snapshot at or after the revision also works, unless it has been compacted past the revision.
 import type { FileHandle } from '../../platform/files.js'
-import { SnapshotError } from '../snapshot/errors.js'
 import type { RecordBlock } from '../snapshot/key-bucket.js'
 import { openRecords, type Records } from '../snapshot/records.js'
 import type { Chain } from './chain.js'
 import { frameKind, readFrameChunks } from './frames.js'
-import { findDigestDamage } from './inventory.js'
+import { checkDigest } from './inventory.js'
 import { type KeyIndex, openIndex } from './key-index.js'
 import { decodeLeasesInto } from './leases.js'
 import { type Coverage, isRestorable } from './ranges.js'
@@ -68,8 +67,8 @@ export const filesOf = ({ snapshot, segments }: Moment): string[] => [
 
 /**
  * Opens the records of a moment. Every read is checked: frames and indexed records by their CRCs,
- * and everything else in the snapshot by its digest, unless `isVerified` says that the caller has
- * checked that. Throws SnapshotError or CorruptionError if a file is damaged.
+ * and everything else in the snapshot by its digest, unless `isVerified` says that the caller
+ * checks that. Throws SnapshotError or CorruptionError if a file is damaged.
  */
 export async function openMomentRecords(
   store: Store,
@@ -153,11 +152,6 @@ export async function openMomentRecords(
     close,
     [Symbol.asyncDispose]: close,
   }
-}
-
-async function checkDigest(store: Store, name: string): Promise<void> {
-  const [damage] = await findDigestDamage(store, name)
-  if (damage !== undefined) throw new SnapshotError(`${store.name}/${damage}`)
 }
 
 interface SegmentLocation {

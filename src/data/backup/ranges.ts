@@ -8,7 +8,7 @@
 //     run of changes          ├──────────────────────────────────┤
 //     restorable          ├──────────────────────────────────────┤
 import type { Inventory } from './inventory.js'
-import { endTimeOf, findMissingPredecessor, type Loss, type Run, type Segment } from './runs.js'
+import { endTimeOf, findLossBefore, type Loss, type Run, type Segment } from './runs.js'
 import type { SnapshotInfo } from './segment-header.js'
 
 /** An inclusive range of revisions. */
@@ -131,7 +131,7 @@ function findRanges(
   const findLoss = ({ from, to }: RevisionRange): Loss | undefined => {
     const before = runs.findLast(({ lastRevision }) => lastRevision < from)?.segments.at(-1)
     const followsRestorable = restorable.some((range) => range.to === from - 1)
-    const lostChanges = before ? before.lossAfter : findMissingPredecessor(first.name, inventory)
+    const lostChanges = before ? before.lossAfter : findLossBefore(first, inventory)
     const lostSnapshot = lostSnapshots.find(
       ({ snapshot }) => oldestRevisionIn(snapshot) <= to && coverageOf(snapshot, runs).to >= from,
     )

@@ -6,12 +6,10 @@
 //    and neither does a long pause, which cannot be told from a jump while no agent ran.
 // 2. Nothing that was written before it has a time within the retention period.
 import type { Chain } from './chain.js'
+import { maxTrustedPauseMs } from './clock-jumps.js'
 import { segmentsOf } from './ranges.js'
 import { endTimeOf, type Segment } from './runs.js'
 import type { SnapshotInfo } from './segment-header.js'
-
-/** The longest pause that counts as elapsed time. A clock error can cost at most this much. */
-export const maxCountedPauseMs = 24 * 60 * 60 * 1000
 
 export interface Retention {
   readonly keepForMs: number
@@ -43,7 +41,7 @@ function agesOf(segments: readonly Segment[], now: number): number[] {
     const endTime = endTimeOf(segment)
     const pauseMs = (next?.time ?? now) - endTime
     const isReliable = next?.header.clockJumpMs === undefined && segment.lossAfter === undefined
-    if (isReliable && pauseMs > 0 && pauseMs <= maxCountedPauseMs) ageMs += pauseMs
+    if (isReliable && pauseMs > 0 && pauseMs <= maxTrustedPauseMs) ageMs += pauseMs
     ageMs += Math.max(0, endTime - segment.time)
     ages.push(ageMs)
     next = segment

@@ -188,8 +188,16 @@ function lossSeenByAgent(extent: SegmentExtent | undefined): LostChanges | undef
   return { state: 'damaged', cause, lastRevision: extent.lostRevision, isOpenEnded: true }
 }
 
+/** Returns why the predecessor of a segment cannot be read, if that is so. */
+export function findLossBefore({ name, header }: Segment, inventory: Inventory): Loss | undefined {
+  const { previous } = header
+  if (previous === undefined || inventory.starts.has(previous.file)) return undefined
+  const extents = new Map([[previous.file, previous]])
+  return findMissingPredecessor(name, inventory) ?? findLossIn(previous.file, inventory, extents)
+}
+
 /** Returns a loss if the segment that the header of `name` refers to does not exist. */
-export function findMissingPredecessor(
+function findMissingPredecessor(
   name: string,
   { files, starts, location }: Inventory,
 ): LostChanges | undefined {
@@ -201,7 +209,11 @@ export function findMissingPredecessor(
 }
 
 function findSegmentProblems(inventory: Inventory, extents: Extents): string[] {
-  return segmentNames(inventory).flatMap((name, index) => {
+  const names = segmentNames(inventory)
+  // An agent that was replaced while suspended may upload a part of a segment that was pruned
+  // meanwhile. Such a file has no beginning and precedes all others.
+  const oldest = names.findIndex((name) => inventory.files.get(name)?.size !== 0)
+  return names.slice(Math.max(oldest, 0)).flatMap((name, index) => {
     // The predecessor of the oldest segment was removed by pruning.
     const missing = index === 0 ? undefined : findMissingPredecessor(name, inventory)
     return [missing, findLossIn(name, inventory, extents)].flatMap((loss) => loss?.cause ?? [])

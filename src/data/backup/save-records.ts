@@ -18,6 +18,7 @@ import {
   encodeRevision,
   metaKey,
 } from '../../storage/schema.js'
+import { awaitBoth } from '../snapshot/await-both.js'
 import { readDigest } from '../snapshot/digest.js'
 import { keyAt, type RecordBlock, revisionAt } from '../snapshot/key-bucket.js'
 import { KeyTable } from '../snapshot/key-table.js'
@@ -31,6 +32,8 @@ export interface SnapshotContents {
   compactRevision: number
   /** The database from which users, roles and all other buckets are copied. */
   settingsDatabase: Database
+  /** Checks the source while the snapshot is written. If it throws, nothing is saved. */
+  checkSource?(): Promise<void>
 }
 
 /** The TTL for leases that ended before the backup agent could request their TTL. */
@@ -45,7 +48,8 @@ export async function saveRecords(
   const tempPath = `${target}.part`
   await files.remove(tempPath)
   try {
-    await createDatabase(tempPath, bucketStreams(contents), { files })
+    const checking = contents.checkSource?.() ?? Promise.resolve()
+    await awaitBoth(checking, createDatabase(tempPath, bucketStreams(contents), { files }))
     const handle = await files.open(tempPath, 'write')
     try {
       const { computed, contentBytes } = await readDigest(handle)

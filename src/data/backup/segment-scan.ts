@@ -60,6 +60,15 @@ export async function scanSegment(
   }
 }
 
+/** Keeps only the first and last sample of each sequence in which the time does not go back. */
+export function withoutOrderedSamples(scan: SegmentScan): SegmentScan {
+  const samples = scan.samples.filter(({ time }, index, all) => {
+    const [before, after] = [all[index - 1], all[index + 1]]
+    return before === undefined || after === undefined || before.time > time || time > after.time
+  })
+  return { ...scan, samples }
+}
+
 function lastRevisionOfChunk(chunk: FrameChunk): number {
   const frame = chunk.frames.findLast(isChangesFrame)
   return frame === undefined ? 0 : lastRevisionIn(chunk, frame)

@@ -90,7 +90,10 @@ export class SegmentUploader implements AppendOnlyFile {
   async close(): Promise<void> {
     this.#timer?.cancel()
     const finish = async (): Promise<void> => {
-      await this.#merge(this.#uploadedParts)
+      // Merging would bring back a segment that was pruned while this agent was suspended.
+      const isStored =
+        this.#uploadedParts.length > 1 && (await this.#bucket.stat(this.#objectKey(0)))
+      if (isStored) await this.#merge(this.#uploadedParts)
       this.#uploadedParts = []
     }
     this.#enqueue(finish).catch(() => {})

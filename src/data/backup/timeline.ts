@@ -11,8 +11,9 @@
 //
 // The agent's clock may have been set, so the samples are in order of revision but not always in
 // order of time. A sample just before the requested time decides. Only if there is none, equal
-// revisions on both sides of a pause do, and only if no other sample contradicts those two times.
+// revisions on both sides of a pause do, unless it is long or other samples contradict its times.
 import { type Chain, verifyFiles } from './chain.js'
+import { maxTrustedPauseMs } from './clock-jumps.js'
 import { frameKind, readFrameChunks } from './frames.js'
 import { type History, segmentsOf } from './ranges.js'
 import { lastRevisionIn } from './records.js'
@@ -183,7 +184,10 @@ function lookUpBetweenSamples(
   const reason = isClockPlausible ? after.interruption : 'clockJump'
   const { history, revision } = before
   const isUnchanged =
-    reason === undefined && history === after.history && revision === after.revision
+    reason === undefined &&
+    after.time - before.time <= maxTrustedPauseMs &&
+    history === after.history &&
+    revision === after.revision
   return isUnchanged
     ? { kind: 'found', history, revision }
     : { kind: 'unknown', reason: reason ?? 'notRunning', before, after }

@@ -5,6 +5,7 @@
 // that of the running cluster.
 import type { Connection } from '../../connection/connection.js'
 import { CorruptionError } from '../../storage/errors.js'
+import { SnapshotError } from '../snapshot/errors.js'
 import { hashRecords } from '../snapshot/hashkv.js'
 import { verifySnapshot } from '../snapshot/verify.js'
 import {
@@ -54,6 +55,7 @@ export function verifyBackup({
     const chain = await verifyFiles(store, unverified, {
       names: [...allSnapshots.map(({ file }) => file), ...segments.map(({ name }) => name)],
       findSnapshotDamage: findSnapshotProblems,
+      dropsSamples: true,
       onFile: onStep,
     })
     const problems = findAllProblems(chain, wall())
@@ -87,7 +89,7 @@ async function findIndexProblems(store: Store, finished: FinishedFile): Promise<
     const name = `${store.name}/${indexFileName(finished.name)}`
     return (await index.matches(store, finished)) ? [] : [`${name} does not match ${finished.name}`]
   } catch (error) {
-    if (!(error instanceof CorruptionError)) throw error
+    if (!(error instanceof CorruptionError || error instanceof SnapshotError)) throw error
     return [error.message]
   } finally {
     await index.close()

@@ -3,6 +3,7 @@
 // stopped member.
 import path from 'node:path'
 import type { Files } from '../../platform/files.js'
+import { checkDigest } from '../backup/inventory.js'
 import { compactRevisionAt, openMomentRecords } from '../backup/moment.js'
 import { saveRecords } from '../backup/save-records.js'
 import { findDigestProblem } from '../snapshot/digest.js'
@@ -78,11 +79,13 @@ export function saveMomentAsSnapshot(
   return withMoment(deps, spec, async (resolved) => {
     const { store, moment } = resolved
     const compactRevision = await compactRevisionAt(store, moment)
-    await using records = await openMomentRecords(store, moment)
+    await using records = await openMomentRecords(store, moment, { isVerified: true })
     const open = () => store.open(moment.snapshot.file)
     await using settingsDatabase = await openSnapshot(records.file, { files: { open } })
     const { revision } = moment
-    await saveRecords(target, { records, settingsDatabase, revision, compactRevision }, deps)
+    const checkSource = () => checkDigest(store, moment.snapshot.file)
+    const contents = { records, settingsDatabase, revision, compactRevision, checkSource }
+    await saveRecords(target, contents, deps)
     return resolved
   })
 }

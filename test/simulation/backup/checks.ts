@@ -42,6 +42,8 @@ export class BackupChecker {
   #newest: (ModelPosition & { segment: string | undefined }) | undefined
   /** For each whole snapshot file, the last time at which it did not exist yet. */
   readonly #snapshots = new Map<string, number>()
+  /** The snapshots that were damaged at the last check, before that step's new damage. */
+  #damagedSnapshots: readonly string[] = []
   #checkedAt = 0
 
   constructor(deps: CheckerDeps) {
@@ -176,11 +178,21 @@ export class BackupChecker {
       if (hasDigest(contents.get(name)?.length ?? 0)) continue
       assert(!isOurs || absentAt < period.from, `${name} was removed`)
       this.#snapshots.delete(name)
-      if (isOurs) this.counts.prunedSnapshots++
+      if (!isOurs) continue
+      this.counts.prunedSnapshots++
+      const hasOldIntact = [...this.#snapshots].some(
+        ([other, otherAbsentAt]) =>
+          other > name && otherAbsentAt < period.from && !this.#damagedSnapshots.includes(other),
+      )
+      assert(hasOldIntact, `${name} was removed, and no intact snapshot takes its place`)
     }
+    const lost = chain.runs.flatMap((run) => run.lostSnapshots)
+    if (isOurs) this.#damagedSnapshots = lost.map(({ snapshot }) => snapshot.file)
     for (const [name, { length }] of contents) {
       const isNew = name.endsWith('.db') && hasDigest(length) && !this.#snapshots.has(name)
-      if (isNew) this.#snapshots.set(name, this.#checkedAt)
+      // A suspended agent finishes its upload late, so the age of that snapshot is not known.
+      if (isNew)
+        this.#snapshots.set(name, hadTwoAgents ? Number.NEGATIVE_INFINITY : this.#checkedAt)
     }
   }
 }

@@ -28,9 +28,9 @@ export async function injectDamage(deps: DamageDeps): Promise<Damage | undefined
   const listing = [...contents].map(([name, { length }]) => ({ name, size: length }))
   const files = groupObjectsByFile(listing, '')
   // Indexes and other files matter less, and the newest files most.
-  const candidates =
-    random(5) === 0 ? files : files.filter(({ name }) => /\.(db|changes)$/.test(name))
-  const file = candidates.at(-1 - random(random(2) === 0 ? candidates.length : 2))
+  const pattern = [/./, /\.db$/, /\.db$/, /\.changes$/, /\.changes$/][random(5)]
+  const candidates = files.filter(({ name }) => pattern?.test(name))
+  const file = candidates.at(-1 - random(random(3) === 0 ? 2 : candidates.length))
   const object = file?.objects[random(file.objects.length)]
   const content = object && contents.get(object.objectName)
   if (file === undefined || object === undefined || !content?.length) return undefined

@@ -29,6 +29,7 @@ const maxStepMs = 4000
 const recoveryMs = 60_000
 /** The fake bucket advances one request in each event, so events must never be far apart. */
 const tickMs = 20
+const ticksPerCompaction = 150
 
 /** Runs one seed. Even seeds use a folder, and odd ones a bucket. */
 export async function simulateBackup(seed: number): Promise<BackupSimulationResult> {
@@ -56,6 +57,8 @@ class BackupSimulation {
   readonly #wallClock: WallClock
   readonly #checker: BackupChecker
   readonly #keepForMs: number
+  /** With frequent compactions, a snapshot has few old revisions and cannot replace another. */
+  readonly #isAutoCompacting: boolean
   readonly #faultCounts: Record<string, number> = {}
   #agents: Agent[] = []
   #hadTwoAgents = false
@@ -71,6 +74,7 @@ class BackupSimulation {
     this.#storage = storage
     this.#wallClock = wallClock
     this.#cluster = new ModelCluster(time, random)
+    this.#isAutoCompacting = random(2) === 0
     this.#keepForMs = 5000 + random(15_000)
     const deps = { cluster: this.#cluster, wallClock, keepForMs: this.#keepForMs }
     this.#checker = new BackupChecker({ ...this.#machine, ...deps })
@@ -122,13 +126,16 @@ class BackupSimulation {
       this.#startCommand(async (process) => {
         const reader = this.#checker.readerOf(this.#storage, process)
         await this.#checker.read(reader, this.#storage.path)
-        if (!this.#checker.isDamaged) await this.#checker.verify(reader, this.#storage.path)
+        // Damage that appears while `verify` runs may end it with an error.
+        await this.#checker.verify(reader, this.#storage.path).catch((error) => {
+          if (!this.#checker.isDamaged) throw error
+        })
       }),
   }
 
   #count(fault: string, detail: unknown): void {
     this.#faultCounts[fault] = (this.#faultCounts[fault] ?? 0) + 1
-    this.#log(`${fault} ${detail ?? ''}`)
+    this.#log(typeof detail === 'string' ? `${fault}: ${detail}` : fault)
   }
 
   #log(text: string): void {
@@ -139,6 +146,7 @@ class BackupSimulation {
   #tick(writeOneIn: number): void {
     const { time, random } = this.#machine
     if (this.#isWriting && random(writeOneIn) === 0) this.#cluster.write()
+    if (this.#isAutoCompacting && random(ticksPerCompaction) === 0) this.#cluster.compact()
     time.after(tickMs, () => this.#tick(writeOneIn))
   }
 

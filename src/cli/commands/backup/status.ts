@@ -34,8 +34,9 @@ export const backupStatusCommand = defineCommand({
     const now = ctx.clock.wall()
     const status = summarizeChain(chain, { now, verification: await readVerification(store) })
     if (status === undefined) {
-      const [problem = 'it has no changes yet'] = chain.problems
-      throw new CommandError(`${folder} cannot be read: ${problem}`, { exitCode: 1 })
+      const [problem] = chain.problems
+      const state = problem === undefined ? 'has no changes yet' : `cannot be read: ${problem}`
+      throw new CommandError(`${folder} ${state}`, { exitCode: 1 })
     }
     const lagMs = status.reachedSample && now - status.reachedSample.time
     if (listsRanges) await printRanges(ctx, chain)
@@ -44,7 +45,7 @@ export const backupStatusCommand = defineCommand({
       await ctx.printRows(columns, [[{ ...status, lagSeconds }]], (out, row) => {
         for (const line of formatStatusLines(row)) out.text(`${line}\n`)
       })
-      if (ctx.terminalWidth !== undefined && ctx.globals.writeOut === 'simple')
+      if (ctx.isInteractive && ctx.globals.writeOut === 'simple')
         await ctx.write(`\n${formatRangesTable(chain, now)}`)
     }
     const problem = maxLagMs === undefined ? undefined : findLagProblem(status, { now, maxLagMs })

@@ -8,10 +8,12 @@ it at any point in time: FOLDER@14:05, FOLDER@20m, FOLDER@1756. For a single-fil
 
 # backup follow
 Runs the backup agent, which takes a snapshot and then records every change until it is stopped.
-After a crash, it resumes where it left off. Events that an operator should know about are logged to
-standard error. The backup can also be in an S3 bucket: s3://BUCKET/PREFIX (see --s3-endpoint).
+After a crash, it resumes where it left off. It verifies each new snapshot, replaces one that can no
+longer be used, and with --keep-for prunes the backup. Events that an operator should know about are
+logged to standard error. The backup can also be in an S3 bucket: s3://BUCKET/PREFIX (see
+--s3-endpoint).
 - back up to a directory
-$ tsctl backup follow /backup/prod
+$ tsctl backup follow /backup/prod --keep-for 14d
 ! needs a running backup agent
 - back up to an S3 bucket
 $ tsctl backup follow s3://backups/prod
@@ -27,7 +29,10 @@ compared with the cluster. It reads only the backup and does not contact the clu
 - check the backup from a monitoring system
 $ tsctl backup status /backup/prod --max-lag 1m
 ! needs a running backup agent
-* The exit code is 1 if the backup is further behind than --max-lag.
+- list the ranges that can be restored
+$ tsctl backup status /backup/prod --ranges
+! needs a running backup agent
+* The exit code is 1 if the backup is further behind than --max-lag, or cannot be restored.
 
 # backup verify
 Reads the whole backup, rebuilds each snapshot from the previous one and the changes in between, and
@@ -35,12 +40,12 @@ compares the two. With --live, it also compares the backup's hash with the clust
 - verify a backup against the cluster
 $ tsctl backup verify /backup/prod --live
 ! needs a running backup agent
-* The exit code is 1 if any problem is found.
+* The exit code is 1 if a file is damaged, or if the newest state cannot be restored.
 
 # backup prune
 Removes the oldest snapshots of a backup, each with the changes up to the next snapshot. Every point
-in time within the retention period remains readable. The newest snapshot and the one last compared
-with the cluster are always kept.
+in time within the retention period remains readable. The snapshot that the backup will begin with
+is verified first. Clock jumps and pauses of more than a day do not count as age.
 - keep two weeks, with a preview first
 $ tsctl backup prune /backup/prod --keep-for 14d --dry-run
 $ tsctl backup prune /backup/prod --keep-for 14d

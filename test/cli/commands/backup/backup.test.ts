@@ -90,6 +90,20 @@ test(
   },
 )
 
+test('verify --live passes if it may not record its result', async () => {
+  const readOnly: typeof files = {
+    ...files,
+    open: (file, mode) =>
+      mode === 'read' ? files.open(file, mode) : Promise.reject(new Error('EROFS')),
+  }
+  // Each second has its own record, and an existing one is not written again.
+  const clock = { ...systemClock, wall: () => Date.now() + 5000 }
+  const env = { ETCDCTL_ENDPOINTS: server.endpoint }
+  const options = { env, clock, files: readOnly, connection: 'real' } as const
+  const { code, stderr } = await run(['backup', 'verify', folder, '--live'], options)
+  expect([code, stderr]).toEqual([0, expect.stringContaining('is not recorded')])
+})
+
 test('doctor --from recognizes a backup folder', async () => {
   const { code, stdout } = await cli('doctor', '--from', folder)
   expect([code, stdout]).toEqual([0, expect.stringMatching(/^ok +database +sound, \d+ snapshots/)])

@@ -120,6 +120,12 @@ test('status --ranges lists every range with its state', async () => {
   })
 })
 
+test('status shows the ranges below its summary only on a terminal', async () => {
+  const { stdout } = await run(['backup', 'status', folder], { terminal: { columns: 120 } })
+  expect(String(stdout)).toMatch(/^cluster [\s\S]*\n\nHISTORY +FROM/)
+  expect((await cli('backup status B')).stdout).not.toContain('HISTORY')
+})
+
 test.each([
   ['B', 'x\n', 'B ends at revision 3, 2026-12-23 14:07:00\n'],
   ['B@h1', 'b\nc\n', 'history 1 of B ends at revision 8, 2026-12-23 14:04:00\n'],
