@@ -8,7 +8,7 @@ import { fromTokenFile } from '@aws-sdk/credential-provider-web-identity'
 import { fromInstanceMetadataSource } from '@smithy/credential-provider-imds'
 import { BucketError } from './errors.js'
 import { type Env, type Profile, type ProfileDeps, readProfile } from './profile.js'
-import type { RequestHandler } from './transport.js'
+import type { RequestHandler } from './stall-timeout.js'
 
 export interface Credentials {
   readonly accessKeyId: string

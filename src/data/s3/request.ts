@@ -13,7 +13,7 @@ import {
   toBucketError,
 } from './errors.js'
 import type { BucketSettings } from './settings.js'
-import type { RequestHandler } from './transport.js'
+import type { RequestHandler } from './stall-timeout.js'
 
 /** With backoffs of 0.1 s, 0.3 s and so on, the server has about 12 s to recover. */
 const attemptsMax = 6
@@ -105,28 +105,16 @@ class ResponseError extends Error {
 export const notS3Error = (message: string): Error =>
   new ResponseError({ status: 200, code: notS3Code, message })
 
-/**
- * Wraps a transport so that it receives each response completely and rejects web pages, which the
- * SDK would take for a success.
- */
+/** Wraps a transport so that it rejects web pages, which the SDK would take for a success. */
 function withResponseChecks(transport: RequestHandler): RequestHandler {
-  async function receive(...args: Parameters<RequestHandler['handle']>) {
-    try {
-      const { response } = await transport.handle(...args)
-      const chunks: Buffer[] = []
-      for await (const chunk of response.body) chunks.push(chunk)
-      return { response, body: Buffer.concat(chunks) }
-    } catch (error) {
-      if (error instanceof BucketError) throw error
-      const { name, code = '', message } = error as NodeJS.ErrnoException
-      const isStalled = name === 'TimeoutError' && code === ''
-      const reason = isStalled ? 'the connection stalled' : message
-      throw new ResponseError({ status: noResponseStatus, code, message: reason })
-    }
-  }
   return {
-    async handle(request, options) {
-      const { response, body } = await receive(request, options)
+    async handle(request) {
+      const { response } = await transport.handle(request).catch((error: NodeJS.ErrnoException) => {
+        if (error instanceof BucketError) throw error
+        const { code = '', message } = error
+        throw new ResponseError({ status: noResponseStatus, code, message })
+      })
+      const body: Buffer = response.body
       const { method, headers } = request
       const isObjectRead = method === 'HEAD' || headers.range !== undefined
       const contentType = response.headers['content-type'] ?? 'no content type'
@@ -138,6 +126,7 @@ function withResponseChecks(transport: RequestHandler): RequestHandler {
         const isPage = isObjectRead ? /html/i.test(contentType) : expectsNoBody && body.length > 0
         if (isPage) throw notS3Error(`it sent a page with ${contentType}`)
       }
+      // GetObject expects a stream.
       response.body = Readable.from([body])
       return { response }
     },

@@ -8,7 +8,8 @@ import { CredentialCache } from './credential-cache.js'
 import { chooseCredentialSource } from './credential-sources.js'
 import { BucketError, redactUrl } from './errors.js'
 import { type Env, type Profile, type ProfileDeps, readProfile } from './profile.js'
-import { createRequestHandler, type RequestHandler } from './transport.js'
+import type { RequestHandler } from './stall-timeout.js'
+import { createRequestHandler } from './transport.js'
 
 /** The server-side encryption that every upload requests. */
 export interface Encryption {

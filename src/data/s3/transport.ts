@@ -4,10 +4,10 @@ import type { AgentOptions } from 'node:https'
 import net from 'node:net'
 import { NodeHttpHandler } from '@smithy/node-http-handler'
 import { HttpsProxyAgent } from 'https-proxy-agent'
+import { systemClock } from '../../platform/clock.js'
 import { BucketError, redactUrl } from './errors.js'
 import type { Env } from './profile.js'
-
-export type RequestHandler = Pick<NodeHttpHandler, 'handle'>
+import { type RequestHandler, withStallTimeout } from './stall-timeout.js'
 
 interface TransportOptions {
   readonly env: Env
@@ -17,11 +17,16 @@ interface TransportOptions {
   readonly stallTimeoutMs: number
 }
 
+/** The handler returns the body of each response as a Buffer. */
 export function createRequestHandler(options: TransportOptions): RequestHandler {
-  const { env, ca, stallTimeoutMs } = options
-  const timeouts = { connectionTimeout: stallTimeoutMs, socketTimeout: stallTimeoutMs }
+  // A socket moves in real time, whichever clock drives the retries.
+  const timeout = { clock: systemClock, timeoutMs: options.stallTimeoutMs }
+  return withStallTimeout(createProxyAwareHandler(options), timeout)
+}
+
+function createProxyAwareHandler({ env, ca }: TransportOptions): RequestHandler {
   const agentOptions = { keepAlive: true, ...(ca && { ca }) }
-  const direct = new NodeHttpHandler({ ...timeouts, httpsAgent: agentOptions })
+  const direct = new NodeHttpHandler({ httpsAgent: agentOptions })
   const proxy = env.https_proxy || env.HTTPS_PROXY
   if (!proxy) return direct
   const noProxy = env.no_proxy || env.NO_PROXY || ''
@@ -33,7 +38,7 @@ export function createRequestHandler(options: TransportOptions): RequestHandler 
         return direct.handle(request, requestOptions)
       }
       // The agent is created at its first use, so that an invalid URL fails only if it matters.
-      proxied ??= new NodeHttpHandler({ ...timeouts, httpsAgent: proxyAgent(proxy, agentOptions) })
+      proxied ??= new NodeHttpHandler({ httpsAgent: proxyAgent(proxy, agentOptions) })
       return proxied.handle(request, requestOptions)
     },
   }

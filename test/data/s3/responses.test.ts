@@ -53,7 +53,7 @@ describe('a request', () => {
       const settings = await settingsWith({ endpoint: 'http://localhost:9/s3', isVirtualHosted })
       const handle = async ({ hostname, path }: { hostname: string; path: string }) => {
         urls.push(hostname + path)
-        return { response: { statusCode: 204, headers: {}, body: [] } }
+        return { response: { statusCode: 204, headers: {}, body: Buffer.alloc(0) } }
       }
       await openBucket('backups', { ...settings, requestHandler: { handle } }).remove(['a'])
     }
