@@ -139,7 +139,7 @@ const batchSize = 1000
 export async function writeLargeBackup(folder: string): Promise<string> {
   await mkdir(folder)
   const store = createFolderStore(folder, files)
-  let now = Date.now() - 3_600_000
+  let now = Date.now() - 3_000_000
   const writer = new ChainWriter(store, await readChain(store), () => now)
   const snapshotFile = await writer.createFile('db')
   await snapshotFile.close()
@@ -180,6 +180,7 @@ async function measureLargeBackupReads({ dir, print }: BenchContext): Promise<vo
     ['2 s and 200 MiB', 'ls'],
     ['200 MiB', 'find', '/registry', '--name', 'pod-77'],
     ['200 MiB', 'history', '/registry/pods/7/pod-7'],
+    ['5 s and 200 MiB', 'find', '--deleted', '--since', '1h'],
     ['10 s and 200 MiB', 'snapshot', 'save', snapshotPath],
   ]
   for (const [goal, ...args] of commands) {
@@ -194,11 +195,15 @@ async function measureLargeBackupReads({ dir, print }: BenchContext): Promise<vo
   }
 }
 
-/** Returns the change at `index`. Each key is written twice, with a 200-byte value. */
+/**
+ * Returns the change at `index`. Each key is written with a 200-byte value. Later, every eleventh
+ * key is deleted, and the others are written again.
+ */
 function changeOf(index: number): Change {
   const revision = index + 2
   const name = `/registry/pods/${index % 50}/pod-${index % million}`
   const createRevision = String((index % million) + 2)
+  const isDeletion = index >= million && index % 11 === 0
   const bytes = Buffer.from(
     KeyValue.encode({
       key: Buffer.from(name),
@@ -209,5 +214,5 @@ function changeOf(index: number): Change {
       version: '1',
     }).finish(),
   )
-  return { revision, isDeletion: false, pair: new KeyValueView(bytes, 0, bytes.length) }
+  return { revision, isDeletion, pair: new KeyValueView(bytes, 0, bytes.length) }
 }

@@ -12,12 +12,13 @@ import { type Interval, isInInterval } from '../snapshot/interval.js'
 import { keyAt } from '../snapshot/key-bucket.js'
 import type { KeyEntry } from '../snapshot/key-window.js'
 import { BrokenListError } from '../snapshot/merge-key-lists.js'
+import type { ChangeFilter } from '../snapshot/record.js'
 import { checkRecord, type Records, type SortedRecords } from '../snapshot/records.js'
 import { type FrameChunk, frameKind, readFrameChunks } from './frames.js'
 import { openIndex } from './key-index.js'
 import { openMomentRecords } from './moment.js'
 import type { Coverage, RevisionRange } from './ranges.js'
-import { ChangeBlock, changeAt, isChangesFrame } from './records.js'
+import { ChangeBlock, changeAt, isDeletionAt, revisionAt } from './records.js'
 import type { Segment } from './runs.js'
 import { decodeSample } from './samples.js'
 import type { RevisionSample } from './segment-header.js'
@@ -29,6 +30,8 @@ export interface KeyHistoryOptions {
   after?: number
   /** The last revision to include. */
   revision: number
+  /** Selects among the changes in segments. It also sees some outside the revisions above. */
+  isWanted?: ChangeFilter | undefined
 }
 
 /** Returns the coverages that reach further than all before them. Only those add any changes. */
@@ -64,7 +67,7 @@ export function findMissingChanges(
 export async function* readKeyHistory(
   store: Store,
   coverages: readonly Coverage[],
-  { interval, after = 0, revision }: KeyHistoryOptions,
+  { interval, after = 0, revision, isWanted }: KeyHistoryOptions,
 ): AsyncGenerator<readonly Change[], void, undefined> {
   let yieldedRevision = after
   const newChanges = (changes: readonly Change[]): readonly Change[] =>
@@ -88,7 +91,11 @@ export async function* readKeyHistory(
         (file.lastRevision >= after && hasSamplesForNext(file, segments[index + 1])) ||
         (file.lastRevision > after && (await mayContain(store, file, interval)))
       ) {
-        for await (const changes of readSegmentChanges(store, file, { interval, estimator }))
+        for await (const changes of readSegmentChanges(store, file, {
+          interval,
+          isWanted,
+          estimator,
+        }))
           yield newChanges(changes)
       }
       yieldedRevision = Math.max(yieldedRevision, Math.min(file.lastRevision, revision))
@@ -191,37 +198,44 @@ const readSizeBytes = (coverages: readonly Coverage[]): number =>
     .flatMap(({ snapshot, segments }) => [snapshot.size, ...segments.map((one) => one.validSize)])
     .reduce((sum, size) => sum + size, 0)
 
+interface SegmentReadOptions extends Pick<KeyHistoryOptions, 'interval' | 'isWanted'> {
+  estimator: ChangeTimeEstimator
+}
+
 async function* readSegmentChanges(
   store: Store,
   { name, header, validSize }: Segment,
-  { interval, estimator }: { interval: Interval; estimator: ChangeTimeEstimator },
+  options: SegmentReadOptions,
 ): AsyncGenerator<readonly Change[], void, undefined> {
   const file = `${store.name}/${name}`
   await using handle = await store.open(name)
-  if (header.sample !== undefined) estimator.add(header.sample)
+  if (header.sample !== undefined) options.estimator.add(header.sample)
   for await (const chunk of readFrameChunks(handle, { file, end: validSize })) {
-    yield [...changesInChunk(chunk, { file, interval, estimator })]
+    yield changesInChunk(chunk, file, options)
   }
 }
 
-function* changesInChunk(
+function changesInChunk(
   chunk: FrameChunk,
-  {
-    file,
-    interval,
-    estimator,
-  }: { file: string; interval: Interval; estimator: ChangeTimeEstimator },
-): Generator<Change, void, undefined> {
+  file: string,
+  { interval, isWanted, estimator }: SegmentReadOptions,
+): Change[] {
+  const changes: Change[] = []
+  const records = { file }
+  const block = new ChangeBlock(chunk, { after: 0, baseOffset: 0, file })
+  let index = 0
   for (const frame of chunk.frames) {
     if (frame.kind === frameKind.sample) estimator.add(decodeSample(chunk.bytes, frame))
-    if (!isChangesFrame(frame)) continue
-    const block = new ChangeBlock({ ...chunk, frames: [frame] }, { after: 0, baseOffset: 0, file })
-    for (let index = 0; index < block.count; index++) {
-      if (!isInInterval(block.bytes, keyAt({ file }, block, index), interval)) continue
+    for (; index < block.count && block.keyStart(index) < frame.to; index++) {
+      const key = keyAt(records, block, index)
+      if (!isInInterval(block.bytes, key, interval)) continue
+      if (isWanted?.(block.bytes, key, isDeletionAt(block, index)) === false) continue
       const { revision, isDeletion, pair } = changeAt(block, index)
-      yield { revision, isDeletion, pair, time: estimator.estimate(revision, frame.time) }
+      changes.push({ revision, isDeletion, pair, time: estimator.estimate(revision, frame.time) })
     }
   }
+  if (block.count > 0) estimator.advanceTo(revisionAt(block, block.count - 1))
+  return changes
 }
 
 /**
@@ -234,11 +248,18 @@ class ChangeTimeEstimator {
   readonly #samples: RevisionSample[] = []
 
   add(sample: RevisionSample): void {
+    // Of the samples of an idle period, only the last one is needed.
+    if (this.#samples.at(-1)?.revision === sample.revision) this.#samples.pop()
     this.#samples.push(sample)
   }
 
-  estimate(revision: number, arrivalTime: number): NonNullable<Change['time']> {
+  /** Forgets the samples that no change from `revision` on needs. */
+  advanceTo(revision: number): void {
     while ((this.#samples[1]?.revision ?? revision) < revision) this.#samples.shift()
+  }
+
+  estimate(revision: number, arrivalTime: number): NonNullable<Change['time']> {
+    this.advanceTo(revision)
     const [before] = this.#samples
     const from = before !== undefined && before.revision < revision ? before.time : arrivalTime
     return { from: Math.min(from, arrivalTime), to: arrivalTime }

@@ -124,10 +124,12 @@ export class ChangeBlock implements RecordBlock {
 export const revisionAt = (block: RecordBlock, index: number): number =>
   Number(block.bytes.readBigUInt64BE(block.keyStart(index)))
 
+export const isDeletionAt = (block: RecordBlock, index: number): boolean =>
+  block.valueStart(index) - block.keyStart(index) === tombstoneKeySize
+
 export function changeAt(block: RecordBlock, index: number): Change {
   const pair = new KeyValueView(block.bytes, block.valueStart(index), block.valueEnd(index))
-  const isDeletion = block.valueStart(index) - block.keyStart(index) === tombstoneKeySize
-  return { revision: revisionAt(block, index), isDeletion, pair }
+  return { revision: revisionAt(block, index), isDeletion: isDeletionAt(block, index), pair }
 }
 
 /** An offset in a segment at which reading can start. */

@@ -15,6 +15,7 @@ import type { Connection } from '../../connection/connection.js'
 import type { KeyRange } from '../../connection/key-range.js'
 import type { Change, KeyValueView } from '../../protocol/etcd/key-value-view.js'
 import type { KeyUsage } from '../snapshot/key-reader.js'
+import type { ChangeFilter } from '../snapshot/record.js'
 
 export type { KeyUsage } from '../snapshot/key-reader.js'
 
@@ -185,8 +186,15 @@ export interface ChangeSpan {
 }
 
 export interface RecordedSpan extends ChangeSpan {
-  /** Yields the changes to `range` in a part of the span that is not empty, oldest first. */
-  changes(range: KeyRange, part: ChangeSpan): AsyncIterable<readonly Change[]>
+  /**
+   * Yields the changes to `range` in a part of the span that is not empty, oldest first. Changes
+   * that `mayMatter` rejects may be left out.
+   */
+  changes(
+    range: KeyRange,
+    part: ChangeSpan,
+    mayMatter: ChangeFilter,
+  ): AsyncIterable<readonly Change[]>
   /** Opens the state at a revision from `after` to `to`. The caller closes it. */
   openState(revision: number): Promise<PastState>
   /** Returns the granted TTL in seconds of a lease that existed in the span, if it is known. */

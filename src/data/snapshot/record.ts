@@ -9,6 +9,9 @@ export interface KeySpan {
   end: number
 }
 
+/** Selects changes by their keys, before they are decoded. */
+export type ChangeFilter = (bytes: Buffer, key: KeySpan, isDeletion: boolean) => boolean
+
 const keyTag = 0x0a
 
 /**

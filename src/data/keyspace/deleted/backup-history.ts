@@ -36,8 +36,13 @@ export function readBackupHistory(
     return {
       after: Math.max(coverage.from, coverages[index - 1]?.to ?? 0),
       to,
-      changes: (range, { after, to: last }) =>
-        readKeyHistory(store, [coverage], { interval: toInterval(range), after, revision: last }),
+      changes: (range, { after, to: last }, isWanted) =>
+        readKeyHistory(store, [coverage], {
+          interval: toInterval(range),
+          after,
+          revision: last,
+          isWanted,
+        }),
       openState: (stateRevision) => openState(backup, coverage, stateRevision),
       async ttlOf(lease) {
         ttls ??= readLeaseTtls(store, coverage, to)

@@ -42,8 +42,8 @@ export interface DeletedKeys {
   ttlOf(lease: bigint): Promise<number | undefined>
 }
 
-/** This is enough for about 250,000 keys without their values. */
-const windowBytesDefault = 48 * 1024 * 1024
+/** This is enough for about 750,000 keys without their values. */
+const windowBytesDefault = 40 * 1024 * 1024
 
 /** Prepares the search. The changes are read by `read`. Throws SourceError. */
 export async function findDeletedKeys(
@@ -149,11 +149,12 @@ function createReader(
   const completeWindows = new Map<KeyRange, DeletionWindow>()
   return async function* () {
     for (const whole of ranges) {
-      for (let range: KeyRange | undefined = whole; range !== undefined; ) {
-        const window: DeletionWindow =
-          completeWindows.get(range) ?? (await fillWindow(periods, range, options))
-        if (range === whole && window.rest === undefined) completeWindows.set(range, window)
-        range = window.rest
+      const window = completeWindows.get(whole) ?? new DeletionWindow(options)
+      if (!completeWindows.has(whole)) await fillWindow(window, whole, periods)
+      if (window.rest === undefined) completeWindows.set(whole, window)
+      yield* window.batches()
+      while (window.rest !== undefined) {
+        await fillWindow(window, window.rest, periods)
         yield* window.batches()
       }
     }
@@ -161,19 +162,18 @@ function createReader(
 }
 
 async function fillWindow(
-  periods: readonly Period[],
+  window: DeletionWindow,
   range: KeyRange,
-  options: WindowOptions,
-): Promise<DeletionWindow> {
-  const window = new DeletionWindow(range, options)
+  periods: readonly Period[],
+): Promise<void> {
+  window.reset(range)
   try {
     for (const period of periods) await period.addDeletions(window)
     for (const period of periods) await period.addLastStates(window)
-    return window
   } catch (error) {
     // The directory `/app` includes the key `/app`, which a permission for `/app/` does not cover.
     const isDenied = error instanceof EtcdError && error.code === 'permissionDenied'
-    if (isDenied && range.range_end.length === 0) return new DeletionWindow(range, options)
-    throw error
+    if (!isDenied || range.range_end.length > 0) throw error
+    window.reset(range)
   }
 }

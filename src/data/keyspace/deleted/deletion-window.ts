@@ -1,16 +1,24 @@
-// `DeletionWindow` collects the deleted keys of a key range in a bounded amount of memory. When it
-// is full, it drops its highest keys and shortens its range. Those keys need another window, and so
-// another pass over the changes.
+// `DeletionWindow` collects the deleted keys of a key range in a bounded amount of memory: first
+// their deletions, then their last states. When it is full, it drops its highest keys and shortens
+// its range. Those keys need another pass over the changes.
+//
+// An entry is an index into parallel arrays, and a hash table finds the entry of a key.
 import type { KeyRange } from '../../../connection/key-range.js'
 import { type Change, KeyValueView } from '../../../protocol/etcd/key-value-view.js'
-import { varintSize } from '../../../protocol/etcd/varint.js'
+import { varintSize, writeVarint } from '../../../protocol/etcd/varint.js'
+import { keyValueTag } from '../../../protocol/etcd/wire.js'
+import { isInInterval } from '../../snapshot/interval.js'
+import { KeyHash } from '../../snapshot/key-table.js'
+import { LazySortedKeys } from '../../snapshot/lazy-key-sort.js'
 import { batchKeysMax } from '../key-values.js'
+import { type ChangeSpan, SourceError } from '../source.js'
+import { type BytePart, ByteStrings, keepEntries } from './byte-strings.js'
+import { KeyFilter } from './key-filter.js'
 
-/** One act of deleting. The keys that it deleted share the object. */
 export interface Deletion {
-  /** It is undefined if the keys disappeared in a gap, where the changes are not recorded. */
+  /** It is undefined if the key disappeared in a gap, where the changes are not recorded. */
   readonly revision: number | undefined
-  /** The last revision at which the keys are known to have existed. */
+  /** The last revision at which the key is known to have existed. It identifies the deletion. */
   readonly revisionBefore: number
   /** When it happened, if a backup has recorded that. */
   readonly time: Change['time']
@@ -25,140 +33,277 @@ export interface DeletedKey {
   readonly deletion: Deletion
 }
 
-interface Entry {
-  readonly deletion: Deletion
-  /** The encoded KeyValue as a latin1 string, which takes a fraction of the memory of a Buffer. */
-  encodedKv: string
-  valueSize: number
+export interface WindowOptions {
+  /** The limit for the keys and their last states together. */
+  readonly bytesMax: number
+  readonly withValues: boolean
 }
 
-/** The approximate size of an `Entry`, its slot in the map and the headers of its strings. */
-const entryOverheadBytes = 130
+/** The window has one entry for this many bytes. An entry takes about as many again. */
+const bytesPerEntry = 56
 
-/** The share of the keys that a full window keeps. */
+/** The share of its entries and bytes that a full window keeps. */
 const keptShare = 0.75
 
 /** A batch ends early at this size, which limits the memory for large values. */
 const batchBytesMax = 1024 * 1024
 
-export interface WindowOptions {
-  readonly bytesMax: number
-  readonly withValues: boolean
-}
+/** The most that the tag and the length of a field take. */
+const fieldHeaderBytesMax = 6
 
-export const latin1KeyOf = ({ bytes, keyFrom, keyTo }: KeyValueView): string =>
-  bytes.toString('latin1', keyFrom, keyTo)
+const unknownSize = 2 ** 32 - 1
+
+const noBytes = Buffer.alloc(0)
 
 export class DeletionWindow {
-  readonly #requested: KeyRange
-  readonly #options: WindowOptions
-  readonly #entries = new Map<string, Entry>()
-  /** The lowest key that was dropped. It and all higher keys are outside the window. */
-  #end: string | undefined
-  #sizeBytes = 0
+  readonly withValues: boolean
+  /** Contains at least the window's keys. */
+  readonly filter = new KeyFilter()
+  #requested: KeyRange = { key: noBytes, range_end: noBytes }
+  /** `end` is the lowest key that was dropped. It and all higher keys are outside the window. */
+  #kept: { from: Buffer; end: Buffer | undefined } = { from: noBytes, end: undefined }
+  #count = 0
+  readonly #keys: ByteStrings
+  /** The fields of the last KeyValue that follow its key. */
+  readonly #states: ByteStrings
+  /** The size of the last value, or `unknownSize` while the last state is unknown. */
+  readonly #valueSizes: Uint32Array
+  /** `Deletion.revisionBefore`, negated for a gap. It is NaN if the key exists again. */
+  readonly #revisions: Float64Array
+  /** The end of `Deletion.time`, or 0 if there is none. */
+  readonly #times: Float64Array
+  readonly #timeWidthsMs: Uint32Array
+  /** A hash table of the entries' IDs plus 1. */
+  readonly #slots: Uint32Array
+  readonly #hash = new KeyHash()
+  #sorted: LazySortedKeys | undefined
 
-  constructor(range: KeyRange, options: WindowOptions) {
+  constructor({ bytesMax, withValues }: WindowOptions) {
+    const entriesMax = Math.ceil(bytesMax / bytesPerEntry)
+    this.withValues = withValues
+    this.#keys = new ByteStrings({ entriesMax, bytesMax })
+    this.#states = new ByteStrings({ entriesMax, bytesMax })
+    this.#valueSizes = new Uint32Array(entriesMax)
+    this.#revisions = new Float64Array(entriesMax)
+    this.#times = new Float64Array(entriesMax)
+    this.#timeWidthsMs = new Uint32Array(entriesMax)
+    this.#slots = new Uint32Array(2 * entriesMax)
+  }
+
+  /** Empties the window and moves it to `range`. */
+  reset(range: KeyRange): void {
     this.#requested = range
-    this.#options = options
+    this.#kept.end = undefined
+    this.filter.clear()
+    if (this.#count > 0) this.#keepOnly(() => false)
   }
 
   /** The keys that the window covers. */
   get range(): KeyRange {
-    if (this.#end === undefined) return this.#requested
-    return { key: this.#requested.key, range_end: Buffer.from(this.#end, 'latin1') }
+    return { key: this.#requested.key, range_end: this.#kept.end ?? this.#requested.range_end }
   }
 
   /** The part of the requested range that did not fit, if there is one. */
   get rest(): KeyRange | undefined {
-    if (this.#end === undefined) return undefined
-    return { key: Buffer.from(this.#end, 'latin1'), range_end: this.#requested.range_end }
-  }
-
-  get withValues(): boolean {
-    return this.#options.withValues
+    return this.#kept.end && { key: this.#kept.end, range_end: this.#requested.range_end }
   }
 
   /** Returns whether a key of the requested range is still within the window's range. */
-  covers(key: string): boolean {
-    return this.#end === undefined || key < this.#end
+  covers({ bytes, keyFrom: start, keyTo: end }: KeyValueView): boolean {
+    return isInInterval(bytes, { start, end }, this.#kept)
   }
 
-  get isEmpty(): boolean {
-    return this.#entries.size === 0
-  }
-
-  addDeletion(key: string, deletion: Deletion): void {
-    if (!this.covers(key)) return
-    this.remove(key)
-    this.#entries.set(key, { deletion, encodedKv: '', valueSize: 0 })
-    this.#grow(entryOverheadBytes + key.length)
+  addDeletion(kv: KeyValueView, { revision, revisionBefore, time }: Deletion): void {
+    const { bytes, keyFrom, keyTo } = kv
+    if (!this.covers(kv)) return
+    this.#makeSpace({ entries: 1, bytes: keyTo - keyFrom })
+    if (!this.covers(kv)) return
+    const slot = this.#findSlot(bytes, keyFrom, keyTo)
+    if (this.#slots[slot] === 0) {
+      this.#keys.set(this.#count, bytes, [[keyFrom, keyTo]])
+      this.#states.set(this.#count, bytes, [])
+      this.#valueSizes[this.#count] = unknownSize
+      this.#slots[slot] = ++this.#count
+      this.filter.add(bytes, keyFrom, keyTo)
+    }
+    const id = (this.#slots[slot] ?? 0) - 1
+    this.#revisions[id] = revision === undefined ? -revisionBefore : revisionBefore
+    this.#times[id] = time?.to ?? 0
+    this.#timeWidthsMs[id] = time === undefined ? 0 : Math.min(time.to - time.from, 2 ** 32 - 1)
+    this.#sorted = undefined
   }
 
   /** Forgets a key that exists again. */
-  remove(key: string): void {
-    const entry = this.#entries.get(key)
-    if (entry === undefined) return
-    this.#entries.delete(key)
-    this.#sizeBytes -= entryOverheadBytes + key.length + entry.encodedKv.length
+  remove(kv: KeyValueView): void {
+    const id = this.#find(kv)
+    if (id !== undefined) this.#revisions[id] = Number.NaN
   }
 
-  deletionOf(key: string): Deletion | undefined {
-    return this.#entries.get(key)?.deletion
+  /** Returns whether the key was deleted in `span`, and its last state is still unknown. */
+  lacksState(kv: KeyValueView, span: ChangeSpan): boolean {
+    const id = this.#find(kv)
+    return id !== undefined && this.#lacksState(id, span)
   }
 
-  /** Stores `kv` as the last state of `key`, if that key is in the window. */
-  setLastState(key: string, kv: KeyValueView): void {
-    const entry = this.#entries.get(key)
-    if (entry === undefined) return
-    const previousSize = entry.encodedKv.length
-    entry.encodedKv = encodeKeyValue(kv, this.#options)
-    entry.valueSize = kv.valueSize
-    this.#grow(entry.encodedKv.length - previousSize)
+  /** Stores `kv` as the last state of its key, if that key was deleted in `span`. */
+  setLastState(kv: KeyValueView, span: ChangeSpan): void {
+    let id = this.#find(kv)
+    if (id === undefined || !this.#isDeletedIn(id, span)) return
+    const parts = this.#statePartsOf(kv)
+    const bytes = parts.reduce((sum, [start, end]) => sum + end - start, 0)
+    if (this.#makeSpace({ entries: 0, bytes })) id = this.#find(kv)
+    if (id === undefined) return
+    this.#states.set(id, kv.bytes, parts)
+    this.#valueSizes[id] = kv.valueSize
   }
 
-  /** Returns, sorted, the keys of the selected deletions whose last state is not known yet. */
-  keysWithoutState(isSelected: (deletion: Deletion) => boolean): string[] {
-    const keys: string[] = []
-    for (const [key, { deletion, encodedKv }] of this.#entries) {
-      if (encodedKv === '' && isSelected(deletion)) keys.push(key)
+  /** Counts the keys that were deleted in `span` and have no last state yet. */
+  findMissingStates(span: ChangeSpan): { count: number; lastRevisionBefore: number } {
+    let [count, lastRevisionBefore] = [0, 0]
+    for (let id = 0; id < this.#count; id++) {
+      if (!this.#lacksState(id, span)) continue
+      count++
+      lastRevisionBefore = Math.max(lastRevisionBefore, Math.abs(this.#revisions[id] ?? 0))
     }
-    return keys.sort()
+    return { count, lastRevisionBefore }
+  }
+
+  /** Yields those keys in key order. Their states may be set meanwhile. */
+  *keysWithoutState(span: ChangeSpan): Generator<readonly Buffer[], void, undefined> {
+    // A full window drops only its highest keys, so the others keep their positions.
+    for (let at = 0; at < this.#sortedKeys().length; at += batchKeysMax) {
+      const ids = this.#sortedIds(at).filter((id) => this.#lacksState(id, span))
+      if (ids.length > 0) yield Array.from(ids, (id) => Buffer.from(this.#keys.get(id)))
+    }
   }
 
   /** Yields the keys whose last state is known, in key order. */
   *batches(): Generator<readonly DeletedKey[], void, undefined> {
-    let batch: DeletedKey[] = []
-    let batchBytes = 0
-    for (const key of [...this.#entries.keys()].sort()) {
-      const entry = this.#entries.get(key)
-      if (entry === undefined || entry.encodedKv === '') continue
-      const bytes = Buffer.from(entry.encodedKv, 'latin1')
-      const kv = new KeyValueView(bytes, 0, bytes.length, entry.valueSize)
-      batch.push({ kv, deletion: entry.deletion })
-      batchBytes += bytes.length
-      if (batch.length < batchKeysMax && batchBytes < batchBytesMax) continue
-      yield batch
-      batch = []
-      batchBytes = 0
-    }
-    if (batch.length > 0) yield batch
-  }
-
-  #grow(bytes: number): void {
-    this.#sizeBytes += bytes
-    while (this.#sizeBytes > this.#options.bytesMax && this.#entries.size > 1) {
-      const keys = [...this.#entries.keys()].sort()
-      const droppedKeys = keys.slice(Math.floor(keys.length * keptShare))
-      for (const key of droppedKeys) this.remove(key)
-      this.#end = droppedKeys[0]
+    for (let at = 0; at < this.#sortedKeys().length; at += batchKeysMax) {
+      let ids: number[] = []
+      let sizeBytes = 0
+      for (const id of this.#sortedIds(at)) {
+        if (this.#valueSizes[id] === unknownSize) continue
+        ids.push(id)
+        sizeBytes += fieldHeaderBytesMax + this.#keys.sizeOf(id) + this.#states.sizeOf(id)
+        if (sizeBytes < batchBytesMax) continue
+        yield this.#toDeletedKeys(ids, sizeBytes)
+        ids = []
+        sizeBytes = 0
+      }
+      if (ids.length > 0) yield this.#toDeletedKeys(ids, sizeBytes)
     }
   }
-}
 
-function encodeKeyValue(kv: KeyValueView, { withValues }: WindowOptions): string {
-  const { bytes, from, to, valueFrom, valueTo } = kv
-  if (withValues || valueFrom === valueTo) return bytes.toString('latin1', from, to)
-  const fieldStart = valueFrom - varintSize(valueTo - valueFrom) - 1
-  const parts = [bytes.subarray(from, fieldStart), bytes.subarray(valueTo, to)]
-  return Buffer.concat(parts).toString('latin1')
+  #toDeletedKeys(ids: readonly number[], sizeBytes: number): DeletedKey[] {
+    const bytes = Buffer.allocUnsafe(sizeBytes)
+    let end = 0
+    return ids.map((id) => {
+      const start = end
+      bytes[start] = keyValueTag.key
+      const keyStart = writeVarint(bytes, start + 1, this.#keys.sizeOf(id))
+      end = this.#states.copyTo(id, bytes, this.#keys.copyTo(id, bytes, keyStart))
+      const kv = new KeyValueView(bytes, start, end, this.#valueSizes[id])
+      const [stored = 0, to = 0] = [this.#revisions[id], this.#times[id]]
+      const time = to === 0 ? undefined : { from: to - (this.#timeWidthsMs[id] ?? 0), to }
+      const revision = stored > 0 ? stored + 1 : undefined
+      return { kv, deletion: { revision, revisionBefore: Math.abs(stored), time } }
+    })
+  }
+
+  /** Returns the parts of `kv` to store, which follow its key. */
+  #statePartsOf({ keyTo, valueFrom, valueTo, to }: KeyValueView): BytePart[] {
+    if (this.withValues || valueFrom === valueTo) return [[keyTo, to]]
+    const fieldStart = valueFrom - varintSize(valueTo - valueFrom) - 1
+    return [
+      [keyTo, fieldStart],
+      [valueTo, to],
+    ]
+  }
+
+  #isDeletedIn(id: number, { after, to }: ChangeSpan): boolean {
+    const revisionBefore = Math.abs(this.#revisions[id] ?? 0)
+    return after <= revisionBefore && revisionBefore < to
+  }
+
+  #lacksState(id: number, span: ChangeSpan): boolean {
+    return this.#isDeletedIn(id, span) && this.#valueSizes[id] === unknownSize
+  }
+
+  #find({ bytes, keyFrom, keyTo }: KeyValueView): number | undefined {
+    if (!this.filter.mayHave(bytes, keyFrom, keyTo)) return undefined
+    const entry = this.#slots[this.#findSlot(bytes, keyFrom, keyTo)] ?? 0
+    return entry === 0 ? undefined : entry - 1
+  }
+
+  /** Returns the slot of a key, or the empty slot where it belongs. */
+  #findSlot(bytes: Buffer, start: number, end: number): number {
+    const slots = this.#slots
+    this.#hash.compute(bytes, start, end)
+    for (let slot = this.#hash.low % slots.length; ; slot = (slot + 1) % slots.length) {
+      const entry = slots[slot] ?? 0
+      if (entry === 0 || this.#keys.equals(entry - 1, bytes, start, end)) return slot
+    }
+  }
+
+  #sortedKeys(): LazySortedKeys {
+    if (this.#sorted !== undefined) return this.#sorted
+    if (this.#revisions.subarray(0, this.#count).some(Number.isNaN)) this.#keepOnly(() => true)
+    this.#sorted = new LazySortedKeys(this.#count, this.#keys, () => undefined)
+    return this.#sorted
+  }
+
+  #sortedIds(from: number): Uint32Array {
+    return this.#sortedKeys().slice(from, Math.min(from + batchKeysMax, this.#count))
+  }
+
+  /** Makes space for more entries and bytes. Returns whether that has renumbered the entries. */
+  #makeSpace(needed: { entries: number; bytes: number }): boolean {
+    const fits = (share: number): boolean =>
+      this.#count + needed.entries <= Math.ceil(share * this.#revisions.length) &&
+      this.#keys.usedBytes + this.#states.usedBytes + needed.bytes <=
+        share * this.#keys.bytes.length
+    if (fits(1)) return false
+    // Freeing the keys that exist again and the replaced states may be enough.
+    this.#keepOnly(() => true)
+    if (!fits(keptShare)) {
+      do this.#dropHighestKeys()
+      while (!fits(1) && this.#count > 1)
+    }
+    if (fits(1)) return true
+    throw new SourceError(`a deleted key or its value is too large: ${needed.bytes} bytes`)
+  }
+
+  #dropHighestKeys(): void {
+    if (this.#count < 2) return
+    const position = Math.floor(this.#count * keptShare)
+    const [firstDropped = 0] = this.#sortedKeys().slice(position, position + 1)
+    this.#kept.end = Buffer.from(this.#keys.get(firstDropped))
+    const { bytes, starts, ends } = this.#keys
+    this.#keepOnly((id) =>
+      isInInterval(bytes, { start: starts[id] ?? 0, end: ends[id] ?? 0 }, this.#kept),
+    )
+  }
+
+  /** Keeps the selected entries, unless their keys exist again, and renumbers them. */
+  #keepOnly(isKept: (id: number) => boolean): void {
+    const allIds = new Uint32Array(this.#count)
+    let count = 0
+    for (let id = 0; id < this.#count; id++) {
+      if (!Number.isNaN(this.#revisions[id]) && isKept(id)) allIds[count++] = id
+    }
+    const ids = allIds.subarray(0, count)
+    for (const column of [this.#valueSizes, this.#revisions, this.#times, this.#timeWidthsMs]) {
+      keepEntries(column, ids)
+    }
+    this.#keys.keepOnly(ids)
+    this.#states.keepOnly(ids)
+    this.#count = count
+    this.#sorted = undefined
+    this.#slots.fill(0)
+    const { bytes, starts, ends } = this.#keys
+    for (let id = 0; id < count; id++) {
+      this.#slots[this.#findSlot(bytes, starts[id] ?? 0, ends[id] ?? 0)] = id + 1
+    }
+  }
 }

@@ -1,12 +1,11 @@
 // A `Period` is a part of the past that is searched for deletions: a span of recorded changes, or a
 // gap between two known states. The search first lets every period add its deletions to a window,
 // oldest first. Each period then supplies the last states of the keys that are still deleted.
-import type { KeyRange } from '../../../connection/key-range.js'
-import type { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
+import type { ChangeFilter } from '../../snapshot/record.js'
 import { mergeByKey } from '../compare.js'
 import { lookUpKeys } from '../key-lookup.js'
-import type { PastState, RecordedSpan } from '../source.js'
-import { type Deletion, type DeletionWindow, latin1KeyOf } from './deletion-window.js'
+import type { ChangeSpan, PastState, RecordedSpan } from '../source.js'
+import type { Deletion, DeletionWindow } from './deletion-window.js'
 
 export interface Period {
   /** Adds the keys that the period deleted, and removes those that it created again. */
@@ -17,45 +16,33 @@ export interface Period {
 
 /** Returns the period for the changes of `span`, which must not be empty. */
 export function recordedPeriod(span: RecordedSpan): Period {
-  const isOwn = ({ revision = 0 }: Deletion): boolean =>
-    span.after < revision && revision <= span.to
-  /** For each window, the part of the span in which the last values of its keys can be written. */
-  const putSpans = new WeakMap<DeletionWindow, { after: number; to: number }>()
   return {
     async addDeletions(window) {
-      let deletion: Deletion | undefined
-      let [firstPut, lastPut] = [0, 0]
-      let lastPutBeforeDeletion = 0
-      for await (const changes of span.changes(window.range, span)) {
-        for (const { revision, isDeletion, pair, time } of changes) {
-          if (isDeletion) {
-            if (deletion?.revision !== revision) {
-              deletion = { revision, revisionBefore: revision - 1, time }
-            }
-            window.addDeletion(latin1KeyOf(pair), deletion)
-            lastPutBeforeDeletion = lastPut
-            continue
-          }
-          firstPut ||= revision
-          lastPut = revision
-          // Only the put that creates a key can follow its deletion.
-          if (!window.isEmpty && pair.version <= 1) window.remove(latin1KeyOf(pair))
-        }
+      const { filter } = window
+      // The filter sees a whole batch before the window does, so it must learn of deletions itself.
+      const mayMatter: ChangeFilter = (bytes, { start, end }, isDeletion) => {
+        if (isDeletion) filter.add(bytes, start, end)
+        return isDeletion || filter.mayHave(bytes, start, end)
       }
-      if (lastPutBeforeDeletion > 0) {
-        putSpans.set(window, { after: firstPut - 1, to: lastPutBeforeDeletion })
+      for await (const changes of span.changes(window.range, span, mayMatter)) {
+        for (const { revision, isDeletion, pair, time } of changes) {
+          if (isDeletion) window.addDeletion(pair, { revision, revisionBefore: revision - 1, time })
+          else window.remove(pair)
+        }
       }
     },
     async addLastStates(window) {
-      const putSpan = putSpans.get(window)
-      if (putSpan !== undefined && window.keysWithoutState(isOwn).length > 0) {
-        for await (const changes of span.changes(window.range, putSpan)) {
+      const part = { after: span.after, to: window.findMissingStates(span).lastRevisionBefore }
+      const mayMatter: ChangeFilter = (bytes, { start, end }, isDeletion) =>
+        !isDeletion && window.filter.mayHave(bytes, start, end)
+      if (part.after < part.to) {
+        for await (const changes of span.changes(window.range, part, mayMatter)) {
           for (const { isDeletion, pair } of changes) {
-            if (!isDeletion) offerState(window, pair, isOwn)
+            if (!isDeletion) window.setLastState(pair, span)
           }
         }
       }
-      await addStatesFrom(() => span.openState(span.after), window, isOwn)
+      await addStatesFrom(() => span.openState(span.after), window, span)
     },
   }
 }
@@ -73,23 +60,16 @@ export function gapPeriod(
         withState(openAfter, async (newer) => {
           const { range } = window
           for await (const entries of mergeByKey(older.keyValues(range), newer.keyValues(range))) {
-            for (const { key, after } of entries) {
-              if (after === undefined) window.addDeletion(key.toString('latin1'), deletion)
-              else if (!window.isEmpty) window.remove(key.toString('latin1'))
+            for (const { before: oldKv, after: newKv } of entries) {
+              if (newKv !== undefined) window.remove(newKv)
+              else if (oldKv !== undefined) window.addDeletion(oldKv, deletion)
             }
           }
         }),
       ),
-    addLastStates: (window) => addStatesFrom(openBefore, window, (other) => other === deletion),
+    addLastStates: (window) =>
+      addStatesFrom(openBefore, window, { after: before.to, to: before.to + 1 }),
   }
-}
-
-type DeletionFilter = (deletion: Deletion) => boolean
-
-function offerState(window: DeletionWindow, kv: KeyValueView, isOwn: DeletionFilter): void {
-  const key = latin1KeyOf(kv)
-  const deletion = window.deletionOf(key)
-  if (deletion !== undefined && isOwn(deletion)) window.setLastState(key, kv)
 }
 
 /** With more keys than this, one scan of a file is faster than a lookup of each key. */
@@ -99,39 +79,38 @@ const lookupKeysMax = 100
 async function addStatesFrom(
   open: () => Promise<PastState>,
   window: DeletionWindow,
-  isOwn: DeletionFilter,
+  span: ChangeSpan,
 ): Promise<void> {
-  const keys = window.keysWithoutState(isOwn)
-  const [first, last] = [keys[0], keys.at(-1)]
-  if (first === undefined || last === undefined) return
+  let missingCount = window.findMissingStates(span).count
+  if (missingCount === 0) return
   await withState(open, async (state) => {
-    const isScanned = state.liveCluster === undefined && keys.length > lookupKeysMax
-    const range: KeyRange = { key: toBytes(first), range_end: toBytes(`${last}\0`) }
-    const detail = window.withValues ? 'values' : 'sizes'
-    const batches = isScanned ? state.keyValues(range, { detail }) : lookUpInBatches(state, keys)
-    let index = 0
-    for await (const kvs of batches) {
+    const isScanned = state.liveCluster === undefined && missingCount > lookupKeysMax
+    for await (const kvs of (isScanned ? scanStates : lookUpStates)(state, window, span)) {
       for (const kv of kvs) {
         if (kv === undefined) continue
-        const key = latin1KeyOf(kv)
-        while ((keys[index] ?? key) < key) index++
-        if (keys[index] === key) window.setLastState(key, kv)
-        if (!window.covers(key)) return
+        if (!window.covers(kv)) return
+        if (!window.lacksState(kv, span)) continue
+        window.setLastState(kv, span)
+        if (--missingCount === 0) return
       }
     }
   })
 }
 
-/** How many keys are converted to Buffers at a time: as many as the largest lookup in a cluster. */
-const lookupBatchKeys = 4096
-
-async function* lookUpInBatches(state: PastState, keys: readonly string[]) {
-  for (let at = 0; at < keys.length; at += lookupBatchKeys) {
-    yield* lookUpKeys(state, keys.slice(at, at + lookupBatchKeys).map(toBytes))
-  }
+function scanStates(state: PastState, window: DeletionWindow, span: ChangeSpan) {
+  const [[key = window.range.key] = []] = window.keysWithoutState(span)
+  return state.keyValues(
+    { ...window.range, key },
+    {
+      detail: window.withValues ? 'values' : 'sizes',
+      isWanted: (kv) => window.filter.mayHave(kv.bytes, kv.keyFrom, kv.keyTo),
+    },
+  )
 }
 
-const toBytes = (key: string): Buffer => Buffer.from(key, 'latin1')
+async function* lookUpStates(state: PastState, window: DeletionWindow, span: ChangeSpan) {
+  for (const keys of window.keysWithoutState(span)) yield* lookUpKeys(state, keys)
+}
 
 async function withState(
   open: () => Promise<PastState>,

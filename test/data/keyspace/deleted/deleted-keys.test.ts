@@ -124,9 +124,14 @@ test('joins the backup and the cluster, and finds keys that disappeared in a gap
 
 test('a small window gives the same keys in several passes', async () => {
   const spec = { kind: 'path', path: cluster.folder } as const
-  const { rows } = await search({ spec, windowBytesMax: 15_000 })
+  const { rows } = await search({ spec, windowBytesMax: 3000 })
   expect(rows).toEqual(expected({ after: 1, to: backupEnd }))
   expect(rows.length).toBeGreaterThan(200)
+})
+
+test('a small window also works on a cluster', async () => {
+  const { rows } = await search({ hasBackup: false, windowBytesMax: 3000 })
+  expect(rows).toEqual(expected({ after: backupEnd, to: newest() }))
 })
 
 test('`since` selects the deletions from a revision on', async () => {
