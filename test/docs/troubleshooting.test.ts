@@ -23,6 +23,7 @@ const sections: Readonly<Record<string, readonly DiagnosisStep[]>> = {
   'Users and permissions': ['login', 'permissions'],
   'The cluster does not answer': ['quorum', 'leader', 'read', 'write'],
   'The database and the clock': ['quota', 'fragmentation', 'alarms', 'clock', 'history'],
+  'The backup': ['backup'],
 }
 
 const fixedPlaceholders: Readonly<Record<string, string>> = {

@@ -7,6 +7,7 @@ import { type ContextFields, updateContextsFile } from '../framework/contexts/ed
 import { type Contexts, readContexts } from '../framework/contexts/file.js'
 import { locateContextsFile } from '../framework/contexts/location.js'
 import { envVariableName, type Setting } from '../framework/global-flags.js'
+import { printRowsWithHeader } from '../framework/header-line.js'
 import type { ArgsDeclaration } from '../framework/parse.js'
 import { formatMaskedValue } from '../framework/settings.js'
 import { formatSuggestedCommand } from '../framework/suggested-command.js'
@@ -140,7 +141,12 @@ async function runList(ctx: CommandContext): Promise<void> {
       protectedPrefixes: (guard?.protected ?? []).map(({ prefix }) => prefix),
     }
   })
-  await ctx.printRows(listColumns, [rows], (out, { name }) => out.text(`${name}\n`))
+  const nameWidth = Math.max('NAME'.length, ...rows.map(({ name }) => name.length))
+  const header = `${'NAME'.padEnd(nameWidth)}  ENDPOINTS`
+  await printRowsWithHeader(ctx, { columns: listColumns, header }, [rows], (out, row) => {
+    const wideLine = `${row.name.padEnd(nameWidth)}  ${row.endpoints.join(',')}`.trimEnd()
+    out.text(`${ctx.terminalWidth === undefined ? row.name : wideLine}\n`)
+  })
   if (!ctx.stderr.isTTY) return
   if (rows.length === 0) {
     const createCommand = formatSuggestedCommand(['context', 'set', 'NAME', '--endpoints', 'URL'])

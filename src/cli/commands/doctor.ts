@@ -14,6 +14,7 @@ import {
 import { parseShortDurationMs } from '../framework/flag-values.js'
 import { parseSourceFlag, resolveSourceSpec, withSource } from '../framework/sources.js'
 import type { Column } from '../output/column.js'
+import { checkBackup } from './doctor/backup.js'
 import { checkCluster } from './doctor/cluster.js'
 import { checkEndpoint } from './doctor/endpoint.js'
 import { checkFiles } from './doctor/files.js'
@@ -36,6 +37,7 @@ export const doctorCommand = defineCommand({
         '--from <source>',
         'check a data directory, snapshot, backup, or Kubernetes objects in a cluster',
       )
+      .option('--all', 'on a terminal, also print the checks that passed', false)
       .option('--strict', 'also exit with code 1 on warnings', false)
       .addOption<{ timeout: number }>(
         command
@@ -46,16 +48,22 @@ export const doctorCommand = defineCommand({
   options(flags, args) {
     if (args.length > 0) throw new UsageError('doctor takes no arguments')
     if (flags.from === '') throw new UsageError('--from needs a directory, a file or a cluster')
-    const { strict, from, timeout: timeoutMs } = flags
-    return from === undefined ? { strict, timeoutMs } : { strict, timeoutMs, from }
+    const { strict, all: printsAll, from, timeout: timeoutMs } = flags
+    return { strict, printsAll, timeoutMs, from }
   },
   async run(ctx, options) {
-    const { strict, from, timeoutMs } = options
+    const { strict, printsAll, from, timeoutMs } = options
     const findings: readonly FindingRow[] = await (from === undefined
       ? runAllChecks(ctx, timeoutMs)
       : checkSource(ctx, from))
     const paint = await ctx.loadPaint()
-    await ctx.printRows(columns, [findings], (out, row) => {
+    const isForReader = ctx.terminalWidth !== undefined && ctx.globals.writeOut === 'simple'
+    // The checks of files describe them, so they are of interest even if they pass.
+    const isBrief = isForReader && !printsAll && from === undefined
+    const rows = findings.filter(
+      ({ step, result }) => !isBrief || result !== 'ok' || step === 'backup',
+    )
+    await ctx.printRows(columns, [rows], (out, row) => {
       const { step, endpoint = '', result, seen, remedy } = row
       const mentionsEndpoint = seen.includes(endpoint.replace(/^https?:\/\//, ''))
       const endpointPrefix = mentionsEndpoint ? '' : `${endpoint}: `
@@ -66,7 +74,13 @@ export const doctorCommand = defineCommand({
     const count = (result: Finding['result']): number =>
       findings.filter((finding) => finding.result === result).length
     const [failureCount, warningCount] = [count('failure'), count('warning')]
-    if (failureCount === 0 && (!strict || warningCount === 0)) return
+    if (failureCount === 0 && (!strict || warningCount === 0)) {
+      if (!isForReader) return
+      const verdict = warningCount === 0 ? 'No problems' : formatCount(warningCount, 'warning')
+      const passed = `${formatCount(count('ok'), 'check') || 'no check'} passed`
+      const line = `${verdict}; ${passed}${isBrief ? ' (--all lists them)' : ''}`
+      return ctx.write(`${paint(warningCount === 0 ? 'good' : 'changed', line)}\n`)
+    }
     const parts = [formatCount(failureCount, 'failure'), formatCount(warningCount, 'warning')]
     throw new CommandError(parts.filter((part) => part !== '').join(', '), { exitCode: 1 })
   },
@@ -95,12 +109,15 @@ const resultLabels = { ok: 'ok', warning: 'warning', failure: 'FAILURE' }
 const formatCount = (count: number, noun: string): string =>
   count === 0 ? '' : `${count} ${noun}${count === 1 ? '' : 's'}`
 
-/** Runs all endpoint, cluster and member checks, and returns the findings in step order. */
+/** Runs the checks of endpoints, cluster, members and backup. The findings are in step order. */
 export async function runAllChecks(
   ctx: CommandContext,
   timeoutMs = defaultTimeoutMs,
 ): Promise<readonly Finding[]> {
-  return (await collectFindings(ctx, timeoutMs)).map((finding) => withRemedy(finding, ctx))
+  const findings = await collectFindings(ctx, timeoutMs)
+  const isClusterUp = findings.some(({ step, result }) => step === 'quorum' && result !== 'failure')
+  const backupFindings = await checkBackup(ctx, { isClusterUp })
+  return [...findings, ...backupFindings].map((finding) => withRemedy(finding, ctx))
 }
 
 async function collectFindings(

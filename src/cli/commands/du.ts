@@ -5,6 +5,7 @@
 import { type EntryUsage, measureDirectory } from '../../data/keyspace/directory-usage.js'
 import { argToBytes, defineCommand, UsageError } from '../framework/command.js'
 import { parseSafeInt } from '../framework/flag-values.js'
+import { printRowsWithHeader } from '../framework/header-line.js'
 import {
   fromFlagHelp,
   parseSeparator,
@@ -43,15 +44,21 @@ export const duCommand = defineCommand({
         bytesColumn,
         ...(hasOldRevisions ? [oldRevisionsColumn] : []),
       ]
-      await ctx.printRows(columns, [entries], (out, { path, keyCount, ...sizes }) => {
-        const cells = [
-          formatOptionalSize(sizes.bytes),
-          formatOptionalSize(sizes.pastBytes),
-          String(keyCount),
-        ]
-        for (const cell of cells) if (cell !== undefined) out.text(`${cell.padStart(8)} `)
-        out.text(' ').line(path)
-      })
+      const header = `    SIZE ${hasOldRevisions ? '     OLD ' : ''}    KEYS  NAME`
+      await printRowsWithHeader(
+        ctx,
+        { columns, header },
+        [entries],
+        (out, { path, keyCount, ...sizes }) => {
+          const cells = [
+            formatOptionalSize(sizes.bytes),
+            formatOptionalSize(sizes.pastBytes),
+            String(keyCount),
+          ]
+          for (const cell of cells) if (cell !== undefined) out.text(`${cell.padStart(8)} `)
+          out.text(' ').line(path)
+        },
+      )
       if (omittedCount > 0) ctx.warn(`${omittedCount} smaller entries are not listed\n`)
       if (entries.length === 0) await reportNoKeys(ctx, source, directory)
       else if (ctx.stderr.isTTY) ctx.warn(`${formatTotal(total)}\n`)

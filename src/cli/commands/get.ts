@@ -1,9 +1,10 @@
-// `get <key> [range_end]` prints a key or a range of keys from a server or a snapshot file. The
+// `get <key> [range_end]` prints a key or a range of keys from a server or another source. The
 // response is left in its protobuf encoding if the output format can print that directly, so that
 // the speed of a large read is limited by the network and not by decoding.
 
 import type { CallOptions } from '../../connection/calls.js'
 import type { Connection } from '../../connection/connect.js'
+import type { SourceSpec } from '../../data/keyspace/source-spec.js'
 import { type DeepPartial, type RangeRequest, RangeResponse } from '../../protocol/etcd/gen/rpc.js'
 import { locateField, rangeTag } from '../../protocol/etcd/wire.js'
 import {
@@ -17,6 +18,7 @@ import { encryptionConfigFlag, parseDecodeOptions } from '../framework/decode-fl
 import { parseInt64 } from '../framework/flag-values.js'
 import type { ArgsDeclaration, FlagsOf } from '../framework/parse.js'
 import { checkRangeFlags, keyRangeFromArgs } from '../framework/range-flags.js'
+import { fromFlagHelp, parseSourceFlag } from '../framework/source-flag.js'
 import { beginsWithHeader, isRowFormat } from '../output/result.js'
 
 export type GetFlags = FlagsOf<typeof declareArgs>
@@ -29,6 +31,8 @@ export interface GetOptions {
   stream: boolean
   /** The snapshot file or backup to read instead of a server. */
   snapshot: string | undefined
+  /** The source to read instead of the server. */
+  from?: SourceSpec
 }
 
 const declareArgs = (command: ArgsDeclaration) =>
@@ -67,6 +71,7 @@ const declareArgs = (command: ArgsDeclaration) =>
     .option('--stream', 'stream the response from the server in chunks', false)
     .option('--decode', decodeFlagHelp, false)
     .option(...encryptionConfigFlag)
+    .option('--from <source>', fromFlagHelp, parseSourceFlag)
     .option('--snapshot <file>', 'read from this snapshot file or backup instead of a server', '')
 
 export const getCommand = defineCommand({
@@ -89,9 +94,22 @@ export const getCommand = defineCommand({
     // Scripts expect no output for an empty result, but on a terminal a notice avoids confusion.
     const { key = Buffer.alloc(0), range_end: end = Buffer.alloc(0) } = request
     const name = goQuote(String(key))
-    ctx.warn(end.length === 0 ? `there is no key ${name}\n` : `no keys in the range from ${name}\n`)
+    if (end.length > 0) return ctx.warn(`no keys in the range from ${name}\n`)
+    ctx.warn(`there is no key ${name}\n`)
+    if (options.snapshot === undefined) await reportKeysBelow(ctx, Buffer.from(key), options)
   },
 })
+
+async function reportKeysBelow(ctx: CommandContext, prefix: Buffer, options: GetOptions) {
+  const { openCommandSource } = await import('../framework/sources.js')
+  const { describeKeysBelow } = await import('../framework/keys-below.js')
+  const revision = Number(options.request.revision) || undefined
+  const spec = options.from ?? { kind: 'cluster', ...(revision !== undefined && { revision }) }
+  const source = await openCommandSource(ctx, spec)
+  const directory = { prefix, separator: Buffer.from('/') }
+  const text = await describeKeysBelow(source, directory).finally(() => source.close())
+  if (text !== undefined) ctx.warn(`${text}: --prefix prints them, and \`ls\` lists their names\n`)
+}
 
 export function parseGetOptions(flags: GetFlags, args: readonly string[]): GetOptions {
   const [key, end] = args
@@ -118,8 +136,13 @@ export function parseGetOptions(flags: GetFlags, args: readonly string[]): GetOp
     ...parseRevisionFilters(flags),
   }
   const snapshot = flags.snapshot === '' ? undefined : flags.snapshot
-  const { stream, countOnly, printValueOnly: valuesOnly } = flags
-  return { request, countOnly, valuesOnly, stream, snapshot }
+  const { from, stream, countOnly, printValueOnly: valuesOnly } = flags
+  if (from !== undefined && (snapshot !== undefined || request.revision !== '0')) {
+    throw new UsageError(
+      '--from cannot be combined with --snapshot or --rev; use --from SOURCE@REV',
+    )
+  }
+  return { request, countOnly, valuesOnly, stream, snapshot, ...(from && { from }) }
 }
 
 function isSerializable(consistency: string): boolean {
@@ -207,8 +230,10 @@ async function* readResponseMessages(
 
 async function fetchMessages(
   ctx: CommandContext,
-  { request, snapshot, stream }: GetOptions,
+  options: GetOptions,
 ): Promise<AsyncIterable<Buffer> | Iterable<Buffer>> {
+  const { request, snapshot, from } = options
+  if (from !== undefined) return readFromSource(ctx, from, options)
   if (snapshot !== undefined) {
     const { parseBackupSpec } = await import('../../data/keyspace/save-source.js')
     const { serveRangeFromRecords, snapshotRangeChunks } = await import(
@@ -223,10 +248,40 @@ async function fetchMessages(
     return serveRangeFromRecords(records, request)
   }
   const budget = ctx.startCommandTimeout()
-  const connection = await ctx.connect()
+  return fetchFromServer(ctx, { connection: await ctx.connect(), budget }, options)
+}
+
+async function fetchFromServer(
+  ctx: CommandContext,
+  { connection, budget }: { connection: Connection; budget: () => CallOptions },
+  { request, stream }: GetOptions,
+): Promise<AsyncIterable<Buffer> | Iterable<Buffer>> {
   if (!stream) return [await connection.rangeRaw(request, budget())]
   if (!beginsWithHeader(ctx.globals.writeOut)) return connection.rangeStream(request, budget())
   return streamWithHeaderFirst(connection, request, budget())
+}
+
+async function* readFromSource(
+  ctx: CommandContext,
+  spec: SourceSpec,
+  options: GetOptions,
+): AsyncGenerator<Buffer> {
+  const { openCommandSource, printNotices } = await import('../framework/sources.js')
+  const source = await openCommandSource(ctx, spec)
+  try {
+    printNotices(ctx, source.notices)
+    const connection = source.liveCluster?.connection
+    if (connection === undefined) {
+      const { serveRangeFromSource } = await import('../../data/keyspace/serve-range.js')
+      return yield* serveRangeFromSource(source, options.request)
+    }
+    const server = { connection, budget: ctx.startCommandTimeout() }
+    const revision = spec.revision === undefined ? 0 : await source.revision()
+    const request = { ...options.request, revision: String(revision) }
+    yield* await fetchFromServer(ctx, server, { ...options, request })
+  } finally {
+    await source.close()
+  }
 }
 
 /**

@@ -17,6 +17,8 @@ import {
   loadValueDecoder,
   parseDecodeOptions,
 } from '../framework/decode-flags.js'
+import { printRowsWithHeader } from '../framework/header-line.js'
+import { describeKeysBelow } from '../framework/keys-below.js'
 import {
   fromFlagHelp,
   parseSeparator,
@@ -82,8 +84,18 @@ export const historyCommand = defineCommand({
         withTime: source.hasChangeTimes === true,
         decode,
       })
-      await ctx.printRows(
-        authorOf === undefined ? columns : [...columns, authorColumn(authorOf)],
+      const timeTitle = source.hasChangeTimes === true ? ` ${'TIME'.padStart(timeWidth)}` : ''
+      const titles = [
+        `  REVISION${timeTitle} EVENT     SIZE`,
+        isPrefix && 'KEY',
+        diff === undefined && decoding === undefined && 'VALUE',
+      ]
+      await printRowsWithHeader(
+        ctx,
+        {
+          columns: authorOf === undefined ? columns : [...columns, authorColumn(authorOf)],
+          header: titles.filter(Boolean).join('  '),
+        },
         rows(),
         (out, row) => {
           const { event, kv, previousKv, time } = row
@@ -118,13 +130,16 @@ export const historyCommand = defineCommand({
           }
         },
       )
-      if (!isEmpty) return
-      if (isPrefix) await reportNoKeys(ctx, source, { prefix: name, separator })
-      else if (ctx.stderr.isTTY) {
-        const key = displayText(name)
-        const prefixHint = `${key}${separator} selects the keys under it`
-        ctx.warn(`no changes of the key ${key} in ${source.name}; ${prefixHint}\n`)
-      }
+      const directory = { prefix: name, separator }
+      if (isPrefix && isEmpty) await reportNoKeys(ctx, source, directory)
+      if (isPrefix || !ctx.stderr.isTTY) return
+      const key = displayText(name)
+      const notes = [
+        isEmpty && `no changes of the key ${key} in ${source.name}`,
+        await describeKeysBelow(source, directory),
+      ].filter(Boolean)
+      const prefixHint = `${key}${separator} selects the keys under it`
+      if (notes.length > 0) ctx.warn(`${[...notes, prefixHint].join('; ')}\n`)
     })
   },
 })

@@ -5,6 +5,7 @@ import { type DirectoryEntry, listDirectory } from '../../data/keyspace/list-dir
 import type { Source } from '../../data/keyspace/source.js'
 import { argToBytes, defineCommand, UsageError } from '../framework/command.js'
 import { parseSafeInt } from '../framework/flag-values.js'
+import { printRowsWithHeader } from '../framework/header-line.js'
 import {
   fromFlagHelp,
   parseSeparator,
@@ -46,8 +47,9 @@ export const lsCommand = defineCommand({
       }
       const columns = withCounts ? [nameColumn, countColumn] : [nameColumn]
       const [styleStart = '', styleEnd = ''] = (await ctx.loadPaint())('heading', ' ').split(' ')
-      await ctx.printRows(
-        columns,
+      await printRowsWithHeader(
+        ctx,
+        { columns, header: withCounts ? '    KEYS NAME' : undefined },
         rows(),
         (out, { path, nameOffset, depth, keyCount, isDirectory }) => {
           if (keyCount !== undefined) out.text(`${String(keyCount).padStart(8)} `)

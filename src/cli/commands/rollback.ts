@@ -45,7 +45,7 @@ export const rollbackCommand = defineCommand({
         .option('--from <source>', fromFlagHelp, parseSourceFlag)
         .option(
           '--changes <revisions>',
-          'revert these revisions, e.g. 1835-1841',
+          'undo these revisions, e.g. 1835-1841',
           parseRevisionRanges,
         )
         .option('--deleted', 'restore the keys that no longer exist, and change no other', false)

@@ -1,11 +1,13 @@
 // `tsctl status` summarizes the whole cluster from any one endpoint: the leader, each member's
-// database size and Raft lag, and a last line with the overall health.
+// database size and Raft lag, a line with the overall health, and the state of its backup.
 
-import { assessHealth } from '../../connection/diagnosis/cluster-health.js'
+import { assessHealth, isLeader } from '../../connection/diagnosis/cluster-health.js'
 import type { MemberView } from '../../connection/diagnosis/cluster-view.js'
 import { pause } from '../../connection/retry.js'
+import type { BackupHealth } from '../../data/keyspace/backup-health.js'
 import type { Member } from '../../protocol/etcd/gen/rpc.js'
 import { type CommandContext, CommandError, defineCommand } from '../framework/command.js'
+import { readContextBackupHealth } from '../framework/context-backup.js'
 import { surveyMembers } from '../framework/endpoints.js'
 import { parseShortDurationMs } from '../framework/flag-values.js'
 import type { Paint } from '../output/colors.js'
@@ -29,6 +31,7 @@ export const statusCommand = defineCommand({
     if (isWatch) return watchStatus(ctx, timeoutMs)
     const reports = await surveyMembers(ctx, { timeoutMs })
     await printStatus(ctx, reports)
+    await printBackupHealth(ctx, await readBackup(ctx, reports))
     const { text, isHealthy } = assessHealth(reports)
     if (!isHealthy) throw new CommandError(printsHealthSummary(ctx) ? '' : text, { exitCode: 1 })
   },
@@ -40,18 +43,34 @@ const defaultTimeoutMs = 800
 /** The interval between refreshes with --watch. */
 const refreshIntervalMs = 2000
 
+/** Reading a backup costs more than polling the members, so --watch does it less often. */
+const refreshesPerBackupRead = 15
+
 async function watchStatus(ctx: CommandContext, timeoutMs: number): Promise<void> {
   ctx.catchInterrupts()
   let knownMembers: readonly Member[] | undefined
-  while (!ctx.signal.aborted) {
+  let backup: BackupHealth | undefined
+  for (let refresh = 0; !ctx.signal.aborted; refresh++) {
     const reports = await surveyMembers(ctx, { timeoutMs, fallbackMembers: knownMembers })
     if (ctx.signal.aborted) return
     if (ctx.isInteractive) await ctx.write(clearScreen)
     else if (knownMembers !== undefined && printsHealthSummary(ctx)) await ctx.write('\n')
     await printStatus(ctx, reports)
+    if (refresh % refreshesPerBackupRead === 0) backup = await readBackup(ctx, reports)
+    await printBackupHealth(ctx, backup)
     knownMembers = reports.map(({ member }) => member)
     await pause(ctx, refreshIntervalMs, { signal: ctx.signal }).catch(() => {})
   }
+}
+
+const readBackup = (ctx: CommandContext, reports: readonly MemberView[]) =>
+  readContextBackupHealth(ctx, { isClusterUp: reports.some(isLeader) })
+
+/** A problem is always a warning. Only a terminal learns of a current backup. */
+async function printBackupHealth(ctx: CommandContext, health: BackupHealth | undefined) {
+  if (health === undefined) return
+  if (health.state !== 'current') ctx.warn(`warning: ${health.summary}\n`)
+  else if (ctx.stderr.isTTY) ctx.warn(`${health.summary}\n`)
 }
 
 const clearScreen = '\x1b[H\x1b[2J'

@@ -11,32 +11,15 @@ import {
   formatMoment,
   notAMomentMessage,
   otherClusterOf,
-  parseSourceSpec,
+  parseMoment,
   type SourceSpec,
 } from '../../data/keyspace/source-spec.js'
 import { isTimeSpec } from '../../data/keyspace/time-spec.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { displayText } from '../output/display-text.js'
 import { argToBytes, type CommandContext, UsageError } from './command.js'
-import { ValueError } from './flag-values.js'
 
-/** The description of --from. */
-export const fromFlagHelp =
-  'read from a moment (1800, 20m, 14:05), a backup (FILE@REV, FOLDER@20m), an export, a data ' +
-  'directory, or a cluster (URL or context)'
-
-/**
- * Parses the value of --from or --to.
- * @throws ValueError
- */
-export function parseSourceFlag(text: string): SourceSpec {
-  try {
-    return parseSourceSpec(text)
-  } catch (error) {
-    if (error instanceof RangeError) throw new ValueError(error.message)
-    throw error
-  }
-}
+export { fromFlagHelp, parseSourceFlag } from './source-flag.js'
 
 /** Parses the value of --separator, which divides a key into path segments. */
 export function parseSeparator(text: string): Buffer {
@@ -88,6 +71,21 @@ async function contextBackupPath(
   const { locateContextsFile } = await import('./contexts/location.js')
   return (await readContexts(locateContextsFile(ctx.env))).getContext(spec.context, true)
     .backupLocation
+}
+
+/**
+ * Like `resolveSourceSpec`, for a command that reads only files. A moment of a cluster is converted
+ * to that moment of its backup, and an existing path is never a context.
+ */
+export async function resolveStoredSpec(
+  ctx: CommandContext,
+  spec: SourceSpec,
+): Promise<SourceSpec> {
+  if (spec.kind === 'path' && (await ctx.files.exists(spec.path))) return spec
+  const resolved = (await resolveSourceSpec(ctx, spec)) ?? spec
+  const path = await contextBackupPath(ctx, resolved)
+  const moment = parseMoment(formatMoment(resolved) ?? '')
+  return path === undefined || moment === undefined ? resolved : { kind: 'path', path, ...moment }
 }
 
 /** Connects to the cluster that `spec` names, or to the current cluster if it names no other. */

@@ -136,4 +136,26 @@ export const clusterDiagnoses = {
         '--auto-compaction-retention=1h',
     ),
   }),
+  ...atStep('backup', {
+    backupStopped: warning(
+      'the backup in {path} has stopped',
+      'read the log of its agent, or start one: {tsctl} backup follow {path}',
+    ),
+    backupOfOtherHistory: warning(
+      'the backup in {path} belongs to another history',
+      'if this cluster was restored or replaced, start the agent: {tsctl} backup follow {path}',
+    ),
+    backupUnrestorable: warning(
+      'the newest state of the backup in {path} cannot be restored',
+      'a running agent takes a new snapshot; if none runs: {tsctl} backup follow {path}',
+    ),
+    backupDamaged: warning(
+      'a file of the backup in {path} is missing or damaged',
+      'find out what is lost: {tsctl} backup verify {path}',
+    ),
+    backupUnreadable: warning(
+      'the backup in {path} cannot be read',
+      'get access to it, or correct the context: tsctl context set NAME --backup FOLDER',
+    ),
+  }),
 }

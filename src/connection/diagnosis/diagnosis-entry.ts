@@ -23,6 +23,7 @@ export const diagnosisSteps = [
   'alarms',
   'clock',
   'history',
+  'backup',
 ] as const
 
 export type DiagnosisStep = (typeof diagnosisSteps)[number]

@@ -63,6 +63,9 @@ export async function saveSourceAsSnapshot(
   deps: MomentDeps,
 ): Promise<SavedSource> {
   if (spec.kind !== 'path') {
+    if (spec.time !== undefined) {
+      throw new SourceError(`only a backup has the moment ${spec.time}: use --from FOLDER@TIME`)
+    }
     throw new SourceError('name the cluster with --endpoints; its current state is saved')
   }
   if (!(await isBackup(spec.path, deps.files))) return saveFileAsSnapshot(target, spec, deps)

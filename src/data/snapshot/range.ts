@@ -64,12 +64,30 @@ export async function* serveRangeFromRecords(
     const revision = Number(request.revision)
     if (revision > 0 && revision < compactRevision) throw new EtcdError('compacted')
     if (revision > lastRevision) throw new EtcdError('futureRevision')
-    yield encodeResponse({ header: headerAt(lastRevision) })
     const reader = new KeyReader(records, revision > 0 ? revision : lastRevision)
-    yield* isInKeyOrder(request) ? streamInKeyOrder(reader, request) : streamSorted(reader, request)
+    yield* serveRange(reader, request, lastRevision)
   } finally {
     await records.close()
   }
+}
+
+/** The keys at the revision that a request names. */
+export interface RangeSource extends Pick<KeyReader, 'count'> {
+  keyValues(
+    interval: Interval,
+    options: { withValues: boolean },
+  ): AsyncIterable<readonly KeyValueView[]>
+}
+
+/** Yields the response in chunks, with `headerRevision` in its header. */
+export async function* serveRange(
+  reader: RangeSource,
+  partialRequest: DeepPartial<RangeRequest>,
+  headerRevision: number,
+): AsyncGenerator<Buffer, void, undefined> {
+  const request = RangeRequest.fromPartial(partialRequest)
+  yield encodeResponse({ header: headerAt(headerRevision) })
+  yield* isInKeyOrder(request) ? streamInKeyOrder(reader, request) : streamSorted(reader, request)
 }
 
 /** The IDs and the term are 0, because no member serves the request. */
@@ -83,7 +101,7 @@ const headerAt = (revision: number) => ({
 const encodeResponse = (response: DeepPartial<RangeResponse>): Buffer =>
   Buffer.from(RangeResponse.encode(RangeResponse.fromPartial(response)).finish())
 
-async function* streamInKeyOrder(reader: KeyReader, request: RangeRequest) {
+async function* streamInKeyOrder(reader: RangeSource, request: RangeRequest) {
   const interval = toInterval(request)
   if (request.count_only) {
     yield encodeResponse({ count: String(await reader.count(interval)) })
@@ -113,7 +131,7 @@ const revisionsOf = ({ modRevision: main, createRevision }: KeyValueView) => ({
   createRevision,
 })
 
-async function* streamSorted(reader: KeyReader, request: RangeRequest) {
+async function* streamSorted(reader: RangeSource, request: RangeRequest) {
   const interval = toInterval(request)
   const fetchMax = fetchLimit(request) || Number.POSITIVE_INFINITY
   const fetched: Sortable[] = []

@@ -13,6 +13,17 @@ export function requireFolderArg(args: readonly string[], commandName: string): 
   throw new UsageError(`backup ${commandName} takes one folder`)
 }
 
+/** Like `requireFolderArg`, for a command that can take the folder from the context. */
+export const optionalFolderArg = (args: readonly string[], commandName: string) =>
+  args.length === 0 ? undefined : requireFolderArg(args, commandName)
+
+/** Returns `folder`, or else the backup that the context names. */
+export function folderOrDefault(ctx: CommandContext, folder: string | undefined): string {
+  const location = folder ?? ctx.settings.context?.backupLocation
+  if (location !== undefined) return location
+  throw new UsageError('name the folder of the backup, or add it: context set NAME --backup FOLDER')
+}
+
 /** Opens an existing backup. Throws if `folder` was not written by `backup follow`. */
 export async function openBackupStore(ctx: CommandContext, folder: string): Promise<Store> {
   if (await isBackup(folder, ctx.files)) return openStore(folder, ctx)

@@ -1,4 +1,4 @@
-// `backup prune <folder>` removes the snapshots and changes that only states before the retention
+// `backup prune [folder]` removes the snapshots and changes that only states before the retention
 // period need, and says why it keeps the rest.
 import path from 'node:path'
 import { readChain } from '../../../data/backup/chain.js'
@@ -12,23 +12,25 @@ import {
 } from '../../framework/command.js'
 import { parseLongDurationMs } from '../../framework/flag-values.js'
 import { humanSize } from '../../output/numbers.js'
-import { openBackupStore, requireFolderArg } from './folder.js'
+import { folderOrDefault, openBackupStore, optionalFolderArg } from './folder.js'
 
 export const pruneCommand = defineCommand({
   declareArgs: (command) =>
     command
-      .argument('<folder>')
+      .argument('[folder]')
       .option('--keep-for <duration>', 'retention period (e.g. 14d, 12h)', parseLongDurationMs)
       .option('--dry-run', 'list the files without removing them', false),
   options(flags, args) {
-    const folder = requireFolderArg(args, 'prune')
+    const folder = optionalFolderArg(args, 'prune')
     const { keepFor: keepForMs, dryRun: isDryRun } = flags
     if (keepForMs === undefined)
       throw new UsageError('a retention period is required: --keep-for 14d')
     if (keepForMs < 0) throw new UsageError('--keep-for cannot be negative')
     return { folder, keepForMs, isDryRun }
   },
-  async run(ctx, { folder, keepForMs, isDryRun }) {
+  async run(ctx, options) {
+    const { keepForMs, isDryRun } = options
+    const folder = folderOrDefault(ctx, options.folder)
     const store = await openBackupStore(ctx, folder)
     const plan = await planPrune(store, await readChain(store), {
       keepForMs,

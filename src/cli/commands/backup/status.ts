@@ -1,4 +1,4 @@
-// `backup status <folder>` prints how current and complete a backup is. With --max-lag, it exits
+// `backup status [folder]` prints how current and complete a backup is. With --max-lag, it exits
 // with 1 if the backup has fallen behind or cannot be restored, for use in monitoring.
 import { readChain } from '../../../data/backup/chain.js'
 import { type BackupStatus, summarizeChain } from '../../../data/backup/status.js'
@@ -8,7 +8,7 @@ import { CommandError, defineCommand } from '../../framework/command.js'
 import { parseLongDurationMs } from '../../framework/flag-values.js'
 import type { Column } from '../../output/column.js'
 import { humanSize } from '../../output/numbers.js'
-import { openBackupStore, requireFolderArg } from './folder.js'
+import { folderOrDefault, openBackupStore, optionalFolderArg } from './folder.js'
 import { formatRangesTable, printRanges } from './ranges.js'
 
 interface StatusRow extends BackupStatus {
@@ -18,7 +18,7 @@ interface StatusRow extends BackupStatus {
 export const backupStatusCommand = defineCommand({
   declareArgs: (command) =>
     command
-      .argument('<folder>')
+      .argument('[folder]')
       .option(
         '--max-lag <duration>',
         'fail if the backup is further behind than this (e.g. 1m), or cannot be restored',
@@ -26,9 +26,11 @@ export const backupStatusCommand = defineCommand({
       )
       .option('--ranges', 'list the ranges that can be restored, and why others cannot', false),
   options: ({ maxLag, ranges }: { maxLag: number | undefined; ranges: boolean }, args) => {
-    return { folder: requireFolderArg(args, 'status'), maxLagMs: maxLag, listsRanges: ranges }
+    return { folder: optionalFolderArg(args, 'status'), maxLagMs: maxLag, listsRanges: ranges }
   },
-  async run(ctx, { folder, maxLagMs, listsRanges }) {
+  async run(ctx, options) {
+    const { maxLagMs, listsRanges } = options
+    const folder = folderOrDefault(ctx, options.folder)
     const store = await openBackupStore(ctx, folder)
     const chain = await readChain(store)
     const now = ctx.clock.wall()

@@ -1,4 +1,4 @@
-// `backup verify <folder>` reads a whole backup, and checks each snapshot by rebuilding it from the
+// `backup verify [folder]` reads a whole backup, and checks each snapshot by rebuilding it from the
 // previous one and the recorded changes. With --live, it also compares the backup with the cluster.
 import { pause } from '../../../connection/retry.js'
 import type { Store } from '../../../data/backup/store.js'
@@ -6,16 +6,18 @@ import { writeVerification } from '../../../data/backup/verification-record.js'
 import { compareWithCluster, verifyBackup } from '../../../data/backup/verify.js'
 import { type CommandContext, CommandError, defineCommand } from '../../framework/command.js'
 import { startProgressLine } from '../../framework/progress-line.js'
-import { openBackupStore, requireFolderArg } from './folder.js'
+import { folderOrDefault, openBackupStore, optionalFolderArg } from './folder.js'
 import { formatRangesTable } from './ranges.js'
 
 export const verifyCommand = defineCommand({
   declareArgs: (command) =>
     command
-      .argument('<folder>')
+      .argument('[folder]')
       .option('--live', 'also compare the backup with the running cluster by hash', false),
-  options: ({ live }, args) => ({ folder: requireFolderArg(args, 'verify'), isLive: live }),
-  async run(ctx, { folder, isLive }) {
+  options: ({ live }, args) => ({ folder: optionalFolderArg(args, 'verify'), isLive: live }),
+  async run(ctx, options) {
+    const { isLive } = options
+    const folder = folderOrDefault(ctx, options.folder)
     const store = await openBackupStore(ctx, folder)
     const { clock } = ctx
     let step = folder

@@ -20,7 +20,7 @@ import {
 } from '../../framework/command.js'
 import { isFatalError } from '../../framework/endpoints.js'
 import { withSpinner } from '../../framework/progress-line.js'
-import { parseSourceFlag, printNotices } from '../../framework/sources.js'
+import { parseSourceFlag, printNotices, resolveStoredSpec } from '../../framework/sources.js'
 import { parseObjectLocation, uploadViaTempFile, withUpload } from './upload.js'
 
 export interface SaveOptions {
@@ -43,9 +43,10 @@ export const saveCommand = defineCommand({
     if (parseObjectLocation(file) === undefined) await checkTargetPath(ctx, file)
     if (from !== undefined) {
       const { saveSourceAsSnapshot } = await import('../../../data/keyspace/save-source.js')
+      const spec = await resolveStoredSpec(ctx, from)
       const s3Location = parseObjectLocation(file)
       const writeSnapshot = async (target: string): Promise<number> => {
-        const { revision, notices } = await saveSourceAsSnapshot(target, from, ctx)
+        const { revision, notices } = await saveSourceAsSnapshot(target, spec, ctx)
         printNotices(ctx, notices)
         return revision
       }

@@ -22,6 +22,10 @@ $ tsctl ls /app --from backup.db
 # find
 Prints the keys at and under PREFIX that match all conditions. Results are streamed, so memory use
 does not grow with the number of keys. With --sort-by, all keys are read before any is printed.
+
+With --deleted, it searches the keys that no longer exist, each as it last was. It looks as far back
+as the cluster's history and the context's backup reach, or as --since says. Keys that had a lease
+are only counted, unless --include-leased is set.
 - match the last path segment of the key
 < tsctl put /app/db/host db1
 < tsctl put /app/db/port 5432
@@ -37,6 +41,8 @@ $ tsctl find -l --sort-by size | head -2
 $ tsctl find --newer-than 2
 - delete the matching keys
 $ tsctl find /app --name 'h*' -0 | xargs -0 -n1 tsctl del
+- list deleted keys: the time and revision of the deletion, and the last size
+$ tsctl find /app --deleted -l
 * Keys may contain newlines. Use -0 to end each key with a NUL byte, or -w jsonl to print one object
 per line.
 * Size units match the output: 10k is 10,000 bytes, and 10Ki is 10,240.

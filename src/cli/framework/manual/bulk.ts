@@ -1,4 +1,4 @@
-// This module holds the manual pages of the bulk commands, which export, import, copy and roll back
+// This module holds the manual pages of the bulk commands, which export, import, copy and restore
 // many keys. `parsePages` reads this text. Its line markers are `#` command, `-` example title, `<`
 // hidden setup, `$` example command, `!` reason why the example is not run for the docs, and `*`
 // note for scripts.
@@ -75,15 +75,26 @@ $ tsctl import shop.jsonl --dry-run
 \`export\`.
 
 # rollback
-Restores changed or deleted keys. --from restores their state at a revision, in a backup or in
-another cluster. --changes undoes the given revisions. Newer keys are kept unless --prune is set.
+Restores changed or deleted keys.
+
+--deleted restores the keys that no longer exist, with their last values, and changes no other key.
+If they come from several deletions, it lists those and asks. With --from, it restores what that
+source has or had, and the cluster lacks.
+
+--from alone restores the state at a moment, in a backup or in another cluster. On a terminal, it
+asks before it overwrites a value. Newer keys are kept unless --prune is set.
+
+--changes undoes the given revisions.
 
 Keys that are modified concurrently are skipped. After an interruption, run the same command again
 to finish.
-- undo a deletion, using the revision that \`history\` shows
+- restore deleted keys
 < tsctl txn --then "put app/a 1" --then "put app/b 2"
 < tsctl del app/ --prefix
-$ tsctl rollback --changes 3
+$ tsctl rollback app --deleted
+- undo a change, using the revision that \`history\` shows
+< tsctl put app/a wrong
+$ tsctl rollback --changes 5
 - restore a single key from a snapshot
 < tsctl snapshot save backup.db
 < tsctl put app/a wrong
@@ -91,8 +102,8 @@ $ tsctl rollback app/a --from backup.db
 - preview the changes
 < tsctl put app/b 3
 $ tsctl rollback app --from backup.db --dry-run --diff
-* In a script, a change that deletes keys needs --yes. Without it, nothing is written and the exit
-code is 7.
+* In a script, deleting keys needs --yes, and so does restoring keys from several deletions. Without
+it, nothing is written and the exit code is 7.
 * The exit code is also 7 if keys were modified concurrently; those keys are listed.
 
 # copy

@@ -7,6 +7,9 @@ Prints the state of the whole cluster, whichever member --endpoints points to: t
 and used size of each database, the log entries that each member has yet to apply, response times,
 and alarms. Members are queried in parallel, so one that is down does not delay the others. The last
 line shows how many more failures the cluster can tolerate.
+
+If the context names a backup, a terminal also shows how far that reaches. A backup that has stopped
+or cannot be restored causes a warning on standard error, which does not change the exit code.
 - check whether the cluster is healthy
 $ tsctl status
 - refresh continuously until Ctrl-C

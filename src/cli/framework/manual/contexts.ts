@@ -38,7 +38,8 @@ $ tsctl context use --none
 * The default context is ignored when tsctl is invoked as etcdctl.
 
 # context list
-Lists the names of all contexts. Other output formats show more details.
+Lists the names of all contexts, and on a terminal their endpoints.
+Other output formats show more details.
 - list the names, then show a table
 < tsctl context set dev --endpoints 10.0.0.1:2379
 < tsctl context set prod --endpoints 10.0.0.2:2379 --protect /registry/

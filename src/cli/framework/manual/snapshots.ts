@@ -26,6 +26,7 @@ $ tsctl diff /app/ --from /backup/prod@20m
 # backup status
 Prints the time up to which a backup is complete, any missing revisions, and when it was last
 compared with the cluster. It reads only the backup and does not contact the cluster.
+Without FOLDER, it uses the backup that the context names.
 - check the backup from a monitoring system
 $ tsctl backup status /backup/prod --max-lag 1m
 ! needs a running backup agent
@@ -37,6 +38,7 @@ $ tsctl backup status /backup/prod --ranges
 # backup verify
 Reads the whole backup, rebuilds each snapshot from the previous one and the changes in between, and
 compares the two. With --live, it also compares the backup's hash with the cluster's.
+Without FOLDER, it uses the backup that the context names.
 - verify a backup against the cluster
 $ tsctl backup verify /backup/prod --live
 ! needs a running backup agent
@@ -46,6 +48,7 @@ $ tsctl backup verify /backup/prod --live
 Removes the oldest snapshots of a backup, each with the changes up to the next snapshot. Every point
 in time within the retention period remains readable. The snapshot that the backup will begin with
 is verified first. Clock jumps and pauses of more than a day do not count as age.
+Without FOLDER, it uses the backup that the context names.
 - keep two weeks, with a preview first
 $ tsctl backup prune /backup/prod --keep-for 14d --dry-run
 $ tsctl backup prune /backup/prod --keep-for 14d

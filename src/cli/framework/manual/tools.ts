@@ -39,8 +39,9 @@ $ tsctl check datascale --load s
 # doctor
 Diagnoses connection and cluster problems. It checks each step of a request: name, address, TCP,
 TLS, HTTP/2, version, login, permissions, quorum, leader, a read, a write, quota, fragmentation,
-alarms, clock and history. It reports the result of each step and, for a problem, the command or
-flag that fixes it. All endpoints are checked in parallel.
+alarms, clock, history, and the backup that the context names. For a problem, it prints the command
+or flag that fixes it. On a terminal, it leaves out the checks that passed and ends with a verdict.
+All endpoints are checked in parallel.
 
 It changes nothing. The test write is a transaction whose condition is always false. It is committed
 to the log of a majority of the members, but uses no quota, creates no key or revision, and works

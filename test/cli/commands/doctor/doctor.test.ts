@@ -24,7 +24,9 @@ describe('doctor on a healthy cluster', () => {
       connection: 'real',
     })
     expect({ code, stderr }).toEqual({ code: 0, stderr: '' })
-    expect(parseRows(stdout).map(({ step }) => step)).toEqual(diagnosisSteps)
+    // Only a context names a backup.
+    const steps = diagnosisSteps.filter((step) => step !== 'backup')
+    expect(parseRows(stdout).map(({ step }) => step)).toEqual(steps)
   })
 
   test('sends its test write through the Raft log without changing the revision', async () => {

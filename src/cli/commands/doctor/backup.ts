@@ -1,0 +1,26 @@
+// This module is the `doctor` check of the backup that the context names.
+import type { Symptom } from '../../../connection/diagnosis/diagnosis.js'
+import type { BackupState } from '../../../data/keyspace/backup-health.js'
+import type { CommandContext } from '../../framework/command.js'
+import { readContextBackupHealth } from '../../framework/context-backup.js'
+import { type Finding, okFinding, problemFinding } from './finding.js'
+
+const symptoms: Readonly<Record<Exclude<BackupState, 'current'>, Symptom>> = {
+  stopped: 'backupStopped',
+  damaged: 'backupDamaged',
+  unrestorable: 'backupUnrestorable',
+  otherHistory: 'backupOfOtherHistory',
+  unreadable: 'backupUnreadable',
+}
+
+export async function checkBackup(
+  ctx: CommandContext,
+  cluster: { isClusterUp: boolean },
+): Promise<Finding[]> {
+  const health = await readContextBackupHealth(ctx, cluster)
+  if (health === undefined) return []
+  const { state, summary } = health
+  if (state === 'current') return [okFinding('backup', summary)]
+  const facts = { path: ctx.settings.context?.backupLocation ?? '' }
+  return [{ ...problemFinding({ symptom: symptoms[state], facts }), seen: summary }]
+}

@@ -1,0 +1,128 @@
+// Tests the commands that use the backup of the context, and what a terminal gets in addition.
+import { writeFile } from 'node:fs/promises'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { readChain } from '../../../src/data/backup/chain.js'
+import { createFolderStore } from '../../../src/data/backup/store.js'
+import { systemClock } from '../../../src/platform/clock.js'
+import { systemFiles } from '../../../src/platform/files.js'
+import {
+  type BackedUpCluster,
+  startBackedUpCluster,
+} from '../../data/keyspace/deleted/backed-up-cluster.js'
+import { run } from '../framework/run.js'
+import { type ContextCli, createContextCli, onTerminal } from './find/context-cli.js'
+
+let cluster: BackedUpCluster
+let cli: ContextCli
+/** A time at which /app/mode was `old`, and the time at which the agent stopped. */
+let [between, end] = [0, 0]
+
+const clockAt = (time: number, delayMs = 0) => ({
+  clock: { ...systemClock, wall: () => time + delayMs },
+})
+
+beforeAll(async () => {
+  cluster = await startBackedUpCluster()
+  cli = await createContextCli(cluster)
+  await cluster.put('/app/mode', 'old') // revision 2
+  await cluster.record(() => cluster.put('/app/mode', 'new'))
+  const { runs } = await readChain(createFolderStore(cluster.folder, systemFiles))
+  const first = runs[0]?.segments[0]
+  between = first?.header.sample?.time ?? first?.time ?? 0
+  end = systemClock.wall()
+  await cluster.compact()
+})
+
+afterAll(() => cluster[Symbol.asyncDispose]())
+
+describe('sources and moments', () => {
+  const getMode = async (from: string, options = {}) =>
+    (await cli(`get /app/mode --print-value-only --from ${from}`, options)).stdout
+
+  test('get reads a revision, a context, a backup and an export', async () => {
+    const file = `${cluster.dir}/export.jsonl`
+    await writeFile(file, (await cli('export /app/ --from 2')).stdout)
+    const sources = ['2', '3', 'prod', 'prod@2', cluster.folder, file]
+    const values = await Promise.all(sources.map((from) => getMode(from)))
+    expect(values.join('')).toBe('old\nnew\nnew\nold\nnew\nold\n')
+    expect((await cli('get a --from 2 --rev 2')).stderr).toContain('cannot be combined')
+  })
+
+  test('a time needs no @, unless a file has its name', async () => {
+    const later = clockAt(between, 20 * 60_000)
+    expect(await getMode('20m', later)).toBe('old\n')
+    const saved = await cli(`snapshot save ${cluster.dir}/then.db --from 20m`, later)
+    expect(saved.stdout).toContain('Revision 2\n')
+    const files = { ...systemFiles, exists: async (name: string) => name === '20m' }
+    expect((await cli('ls --from 20m', { ...later, files })).stderr).toContain('open 20m')
+  })
+
+  test('a misspelled moment is called that', async () => {
+    expect((await cli('ls --from prod@noon')).stderr).toContain('"noon" is not a moment')
+    const { stderr } = await run(['ls', '--from', '14:05'])
+    expect(stderr).toContain('can be read at a revision, but not at a time')
+  })
+})
+
+describe('the health of the backup', () => {
+  const reach = 'reaches from TIME to TIME, revision 3\n'
+
+  test('status shows it on a terminal, and warns everywhere once it has stopped', async () => {
+    expect((await cli('status', clockAt(end))).stderr).toBe('')
+    const onScreen = await cli('status', { ...clockAt(end), ...onTerminal() })
+    expect(onScreen.stderr).toBe(`the backup in B ${reach}`)
+    const stopped = await cli('status', clockAt(end, 120_000))
+    expect(stopped.stderr).toBe(`warning: the backup in B has stopped; it ${reach}`)
+    expect(stopped.stdout).not.toContain('backup')
+  })
+
+  test('doctor warns, with the command that starts the agent', async () => {
+    const { stdout } = await cli('doctor --timeout 60s', clockAt(end, 120_000))
+    expect(stdout).toMatch(/^warning +backup +the backup in B has stopped; it reaches /m)
+    expect(stdout).toContain('tsctl --context prod backup follow B\n')
+  })
+
+  test('on a terminal, doctor is brief and gives a verdict', async () => {
+    const options = { ...clockAt(end), ...onTerminal() }
+    const { stdout } = await cli('doctor --timeout 60s', options)
+    expect(stdout.match(/^ok +\w+/gm)).toEqual(['ok       backup'])
+    expect(stdout).toMatch(/; \d+ checks passed \(--all lists them\)\n$/)
+    expect((await cli('doctor --timeout 60s --all', options)).stdout).toMatch(/^ok +quorum/m)
+  })
+
+  test.each(['status', 'verify', 'prune --keep-for 1d --dry-run'])(
+    'backup %s takes the folder from the context',
+    async (command) => {
+      const result = await cli(`backup ${command}`, clockAt(end))
+      expect(result.code).toBe(0)
+      expect(result).toEqual(await cli(`backup ${command} ${cluster.folder}`, clockAt(end)))
+      const { stderr } = await run(['backup', ...command.split(' ')])
+      expect(stderr).toContain('name the folder of the backup')
+    },
+  )
+})
+
+describe('on a terminal', () => {
+  test.each([
+    ['ls -l /app', '    KEYS NAME'],
+    ['du /app', '    SIZE     KEYS  NAME'],
+    ['find -l /app', '    SIZE   REVISION  KEY'],
+    ['history /app/', '  REVISION                   TIME EVENT     SIZE  KEY  VALUE'],
+    ['context list', 'NAME  ENDPOINTS'],
+  ])('%s has column titles', async (line, titles) => {
+    expect((await cli(line, onTerminal())).stdout.split('\n')[0]).toBe(titles)
+    expect((await cli(line)).stdout).not.toContain(titles)
+  })
+
+  test('context list shows the endpoints', async () => {
+    expect((await cli('context list', onTerminal())).stdout).toContain(`prod  ${cluster.endpoint}`)
+  })
+
+  test.each(['get /app/', 'get /app', 'history /app'])(
+    '%s mentions the keys below',
+    async (line) => {
+      expect((await cli(line, onTerminal())).stderr).toContain('1 key is below /app/')
+      expect((await cli(line)).stderr).toBe('')
+    },
+  )
+})
