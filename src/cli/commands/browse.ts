@@ -10,6 +10,7 @@ import {
   UsageError,
 } from '../framework/command.js'
 import { fromFlagHelp, parseSourceFlag } from '../framework/sources.js'
+import { UndoSummary } from '../ui/model/undo-summary.js'
 import { type FromFlag, openSessions } from './ui/sessions.js'
 
 export const browseCommand = defineCommand({
@@ -38,7 +39,13 @@ export const browseCommand = defineCommand({
     const quietCtx: CommandContext = Object.create(ctx, {
       warn: { value: (text: string): void => void deferredWarnings.add(text) },
     })
-    const sessions = await openSessions(quietCtx, { from, path, canWrite: from === undefined })
+    const undoSummary = new UndoSummary()
+    const sessions = await openSessions(quietCtx, {
+      from,
+      path,
+      canWrite: from === undefined,
+      onUndoableWrite: (write) => undoSummary.add(write),
+    })
     try {
       const { runTerminalUi } = await import('../ui/terminal/terminal-ui.js')
       const { stderr, stdin, clock, signal } = ctx
@@ -64,10 +71,16 @@ export const browseCommand = defineCommand({
           const { editValue } = await import('./edit.js')
           return editValue(ctx, text, (edited) => save(edited.toString()))
         },
+        async keepEdit({ key, value }) {
+          const { createDraft } = await import('./edit/draft.js')
+          const content = { key: argToBytes(key), value: Buffer.from(value), extension: undefined }
+          const { file } = await createDraft(ctx, content)
+          ctx.warn(`your edit of ${key} was not written; it is kept in ${file}\n`)
+        },
       })
     } finally {
       await sessions.close()
-      for (const text of deferredWarnings) ctx.warn(text)
+      for (const text of [...deferredWarnings, ...undoSummary.hints()]) ctx.warn(text)
     }
   },
 })

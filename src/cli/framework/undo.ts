@@ -49,8 +49,11 @@ export function undoLocation({ env, files, clock }: CommandContext): UndoFolder 
   return folder === undefined ? undefined : { files, folder, wallMs: clock.wall() }
 }
 
-/** Creates the recorder for one command. */
-export function createUndoRecorder(ctx: CommandContext): UndoRecorder {
+/** Creates the recorder for one command. `report` receives the command that undoes it. */
+export function createUndoRecorder(
+  ctx: CommandContext,
+  report = (command: string): void => ctx.warn(`undo: ${command}\n`),
+): UndoRecorder {
   const location = undoLocation(ctx)
   const writer = location && new UndoWriter(location, ctx.random.below(2 ** 32))
   const revisions = new Set<number>()
@@ -106,7 +109,7 @@ export function createUndoRecorder(ctx: CommandContext): UndoRecorder {
           : ''
       const args = ['rollback', ...(prefixArg === '' ? [] : [prefixArg]), '--changes']
       const undoArgs = [...args, formatRevisionRanges([...revisions])]
-      ctx.warn(`undo: ${formatSuggestedCommand(undoArgs, ctx, otherCluster)}\n`)
+      report(formatSuggestedCommand(undoArgs, ctx, otherCluster))
     },
   }
 }

@@ -59,6 +59,8 @@ export interface HealthSummary {
   text: string
   /** Whether every member is healthy and no alarm is raised. */
   isHealthy: boolean
+  /** Whether enough voters are healthy for writes. It is true if the members are not known. */
+  hasQuorum: boolean
 }
 
 export function assessHealth(views: readonly MemberView[]): HealthSummary {
@@ -74,6 +76,7 @@ export function assessHealth(views: readonly MemberView[]): HealthSummary {
   return {
     text: `${text}${alarmSuffix}`,
     isHealthy: healthy.length === views.length && alarms.length === 0,
+    hasQuorum: spareVoters >= 0 || !listsRealMembers(views),
   }
 }
 

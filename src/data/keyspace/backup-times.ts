@@ -4,16 +4,16 @@
 
 import { readChain, verifyFiles } from '../backup/chain.js'
 import { openStore, type StoreDeps } from '../backup/open-store.js'
-import { isRestorable, type RevisionRange, segmentsOf } from '../backup/ranges.js'
+import { type BackupRange, segmentsOf } from '../backup/ranges.js'
 import type { Segment } from '../backup/runs.js'
 import type { RevisionSample } from '../backup/segment-header.js'
 
 export interface BackupTimes {
   /**
-   * The revision ranges that the backup covers since the cluster was last restored or replaced. It
-   * has no data for the gaps between them.
+   * The ranges of revisions since the cluster was last restored or replaced, including those that
+   * cannot be restored.
    */
-  readonly coveredRanges: readonly RevisionRange[]
+  readonly ranges: readonly BackupRange[]
   /** The revisions of the snapshots. */
   readonly snapshotRevisions: readonly number[]
   /** Pairs of a time and the revision that the cluster had at that time, oldest first. */
@@ -37,7 +37,7 @@ export async function readBackupTimes(
   const history = (await verifyFiles(store, chain, { names })).histories.at(-1)
   const { ranges = [], coverages = [], runs = [] } = history ?? {}
   return {
-    coveredRanges: ranges.filter(isRestorable).map(({ from, to }) => ({ from, to })),
+    ranges,
     snapshotRevisions: coverages.map(({ snapshot }) => snapshot.revision),
     samples: segmentsOf(runs).flatMap(samplesOf),
   }

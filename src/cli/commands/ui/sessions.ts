@@ -16,6 +16,8 @@ import { contextForCluster } from '../../ui/model/cluster-context.js'
 import type { HealthPoll } from '../../ui/model/health-monitor.js'
 import type { MemberHealth } from '../../ui/model/protocol.js'
 import { createSessionPool, type SessionPool } from '../../ui/model/session-pool.js'
+import { earlierHistoryMessage } from '../../ui/model/source-cache.js'
+import { formatUndoHint, type UndoableWrite } from '../../ui/model/undo-summary.js'
 import { buildStatusRows, type StatusRow, statusColumns } from '../status/rows.js'
 
 /** The parsed value of --from and its original text. */
@@ -29,6 +31,8 @@ export interface SessionOptions {
   /** The key or prefix to show first. Empty for all keys. */
   readonly path: string
   readonly canWrite: boolean
+  /** Receives each write. By default, the command that undoes it is printed at once. */
+  readonly onUndoableWrite?: (write: UndoableWrite) => void
 }
 
 /** Opens the sessions through which a UI reads the cluster, or the source named by --from. */
@@ -42,6 +46,7 @@ export async function openSessions(
     path,
     canWrite,
     version,
+    onUndoableWrite: options.onUndoableWrite ?? ((write) => ctx.warn(formatUndoHint(write))),
     createHealthPoller,
     async runDoctorChecks(sourceCtx) {
       const { runAllChecks } = await import('../doctor.js')
@@ -50,10 +55,6 @@ export async function openSessions(
     },
   })
 }
-
-/** The timeline of the UIs has the revisions of one history only, the newest. */
-const earlierHistoryMessage =
-  'to browse an earlier history, save it first: snapshot save FILE --from FOLDER@h1'
 
 /** Resolves --from to a cluster or a file, and to a revision or time within it. */
 async function resolveStartingPoint(ctx: CommandContext, from: SourceSpec | undefined) {
@@ -120,11 +121,10 @@ export function summarizeHealth(
   const timedOutNames = reports
     .filter(({ isTimedOut }) => isTimedOut)
     .map(({ member }) => member.name)
-  const { text, isHealthy } = assessHealth(reports)
+  const { text, isHealthy, hasQuorum } = assessHealth(reports)
   const rows = buildStatusRows(reports)
   const revisions = reports.map(({ result }) => Number(result?.status.header?.revision ?? 0))
   const revision = Math.max(0, ...revisions)
-  const hasQuorum = !text.includes('no majority')
   return {
     verdict: timedOutNames.length > 0 ? `no response yet from ${timedOutNames.join(', ')}` : text,
     state: timedOutNames.length > 0 ? 'worse' : isHealthy ? 'good' : hasQuorum ? 'worse' : 'bad',

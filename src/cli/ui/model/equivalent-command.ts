@@ -28,6 +28,8 @@ export interface ViewLocation {
   readonly find?: string | undefined
   /** Whether the list shows only the keys that have changed since `at`. */
   readonly isOnlyChanged?: boolean | undefined
+  /** Whether the list shows the deleted keys instead of the existing ones. */
+  readonly showsDeleted?: boolean | undefined
   /** The key for which the access view shows who has the permission `may`. */
   readonly who?: string | undefined
   /** The permission that the access view checks for the key `who`. The default is `read`. */
@@ -76,6 +78,8 @@ export function equivalentCommand(
     ]
     return formatCommand(commandArgs(['diff'], [key], comparisonFlags.flat()))
   }
+  if (location.showsDeleted)
+    return formatCommand(commandArgs(['find'], directoryArgs, ['--deleted', '-l', ...fromFlag]))
   if (find !== undefined)
     return formatCommand(commandArgs(['find'], directoryArgs, ['--text', find, ...fromFlag]))
   if (isComparison)
@@ -93,7 +97,7 @@ export function equivalentCommand(
  * Returns the value of `--from` that selects `moment` in the file `from`, such as `backup@20m`. If
  * `from` is empty, the value refers to the cluster, as in `1800` or `@20m`.
  */
-export const formatSourceAt = (moment: string, from = ''): string =>
+const formatSourceAt = (moment: string, from = ''): string =>
   from === '' && /^\d+$/.test(moment) ? moment : `${from}@${moment}`
 
 /**

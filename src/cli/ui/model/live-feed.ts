@@ -2,9 +2,11 @@
 // also records when each revision was observed, because etcd stores no timestamps.
 
 import type { Connection } from '../../../connection/connect.js'
+import { isHistoryChanged, needsReread } from '../../../connection/errors.js'
 import type { KeyRange } from '../../../connection/key-range.js'
 import type { Clock } from '../../../platform/clock.js'
 import type { Change } from '../../../protocol/etcd/key-value-view.js'
+import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { LazyEvent } from '../../../protocol/etcd/watch-response.js'
 import { bytesToArg } from '../../framework/argument.js'
 import type { LiveUpdate, Row } from './protocol.js'
@@ -28,6 +30,13 @@ const batchIntervalMs = 100
  */
 const maxRowsPerUpdate = 500
 
+interface WatchOptions {
+  readonly range: KeyRange
+  readonly revision: number
+  /** Discards what was read from the cluster so far, and returns its current revision. */
+  reopen(): Promise<number>
+}
+
 export class LiveFeed {
   readonly #clock: Clock
   readonly #listeners = new Set<(liveUpdate: LiveUpdate) => void>()
@@ -36,6 +45,7 @@ export class LiveFeed {
   #pendingChanges: Map<string, Change> | undefined = new Map()
   #observations: RevisionObservation[] = []
   #revision = 0
+  #restoreCount = 0
   #isWatching = false
   #isFlushScheduled = false
 
@@ -58,11 +68,36 @@ export class LiveFeed {
     return this.#isWatching
   }
 
-  /** Watches `range` for changes after `revision` until `close()` is called. */
-  async watch(connection: Connection, range: KeyRange, revision: number): Promise<void> {
+  /**
+   * Watches `range` for changes after `revision` until `close()` is called or the server rejects
+   * the watch. If changes were compacted or the cluster was restored, it calls `reopen` for the
+   * current revision, makes the UIs reload, and continues from there.
+   */
+  async watch(
+    connection: Pick<Connection, 'watch'>,
+    { range, revision, reopen }: WatchOptions,
+  ): Promise<void> {
     this.#revision = revision
-    addObservation(this.#observations, revision, this.#clock.wall())
-    const createRequest = { ...range, start_revision: String(revision + 1) }
+    for (;;) {
+      addObservation(this.#observations, this.#revision, this.#clock.wall())
+      const end = await this.#receiveChanges(connection, range)
+      if (end === 'closed') return
+      this.#revision = await reopen()
+      if (end === 'restored') {
+        this.#restoreCount++
+        this.#observations = []
+      }
+      this.#pendingChanges = undefined
+      this.#flush()
+    }
+  }
+
+  /** Runs one watch, and returns why it has ended. */
+  async #receiveChanges(
+    connection: Pick<Connection, 'watch'>,
+    range: KeyRange,
+  ): Promise<'closed' | 'compacted' | 'restored'> {
+    const createRequest = { ...range, start_revision: String(this.#revision + 1) }
     const options = {
       signal: this.#abortController.signal,
       waitsForLeader: true,
@@ -70,11 +105,16 @@ export class LiveFeed {
     }
     try {
       for await (const response of connection.watch(createRequest, options)) {
+        if (needsReread(response)) return isHistoryChanged(response) ? 'restored' : 'compacted'
         this.#isWatching = true
         for (const event of response.events) {
           if (event instanceof LazyEvent) this.#recordChange(event.change)
         }
       }
+      return 'closed'
+    } catch (error) {
+      if (error instanceof EtcdError && error.code === 'historyChanged') return 'restored'
+      throw error
     } finally {
       this.#isWatching = false
     }
@@ -85,7 +125,7 @@ export class LiveFeed {
    * current revision.
    */
   async *subscribe(signal: AbortSignal): AsyncGenerator<LiveUpdate, void, undefined> {
-    const queue: LiveUpdate[] = [{ revision: this.#revision, rows: [] }]
+    const queue: LiveUpdate[] = [this.#createUpdate([])]
     let wake = (): void => undefined
     const listener = (liveUpdate: LiveUpdate): void => {
       // Bound the queue of a slow subscriber by replacing it with one update that requests a full
@@ -128,13 +168,18 @@ export class LiveFeed {
     this.#clock.after(batchIntervalMs, () => this.#flush())
   }
 
+  #createUpdate(rows: LiveUpdate['rows']): LiveUpdate {
+    const restoreCount = this.#restoreCount
+    return { revision: this.#revision, rows, ...(restoreCount > 0 && { restoreCount }) }
+  }
+
   #flush(): void {
     const rows =
       this.#pendingChanges &&
       Array.from(this.#pendingChanges, ([key, { revision, isDeletion, pair: kv }]): Row => {
         return isDeletion ? { key, size: 0, revision, value: undefined } : toRow(kv)
       })
-    const liveUpdate = { revision: this.#revision, rows }
+    const liveUpdate = this.#createUpdate(rows)
     this.#pendingChanges = new Map()
     this.#isFlushScheduled = false
     for (const listener of this.#listeners) listener(liveUpdate)

@@ -14,22 +14,28 @@ import { argToBytes, bytesToArg } from '../../framework/argument.js'
 import { formatRevisionRanges, type UndoRecorder } from '../../framework/undo.js'
 import { kubectlEditHint } from '../../output/decode.js'
 import { type ChangeSummarizer, createChangeSummarizer } from './change-summary.js'
-import { commandArgs, formatSourceAt } from './equivalent-command.js'
+import { commandArgs } from './equivalent-command.js'
+import { formatCount } from './format.js'
 import type { ChangeIntent, Plan, PlanItem, WriteResult } from './protocol.js'
 import { ScreenError } from './screen-error.js'
+import { collectUndeleteSteps } from './undelete-plan.js'
+import type { UndoableWrite } from './undo-summary.js'
 import { diffValues } from './value.js'
 
 interface PlannerDeps {
   connect(): Promise<Connection>
   /** Opens the latest state of the cluster. It is never served from a cache. */
   openLatest(): Promise<Source>
+  /** Calls `read` with the latest state, which stays open until `read` has finished. */
+  withLatest<T>(read: (source: Source) => Promise<T>): Promise<T>
   /** Opens the state at a past revision or time. */
   openAt(at: string): Promise<Source>
   /**
    * Creates a recorder of old values, so that a write can still be undone after the next
-   * compaction.
+   * compaction. `report` receives the command that does so.
    */
-  createUndoRecorder(): UndoRecorder
+  createUndoRecorder(report: (command: string) => void): UndoRecorder
+  onUndoableWrite(write: UndoableWrite): void
   formatCommand(args: readonly string[]): string
   /** The deadline of each RPC. */
   deadlineMs: number
@@ -41,6 +47,8 @@ interface PreparedPlan {
   readonly notes: readonly string[]
   /** The equivalent tsctl command. For an executed plan, it is the command that undoes it. */
   readonly command: string
+  /** The ID of the write that this plan undoes completely, if any. */
+  readonly undoneId?: number | undefined
 }
 
 /**
@@ -86,6 +94,7 @@ export class Planner {
         ? await diffValues(firstStep.key, firstStep.before?.value, firstStep.value)
         : [],
       writtenCount: steps.length - deleted,
+      addedCount: steps.filter(({ before }) => before === undefined).length,
       deletedCount: deleted,
       notes: [...notes],
       refusal: rejection,
@@ -107,7 +116,13 @@ export class Planner {
     async function* changes(): AsyncGenerator<readonly PlannedChange[]> {
       yield prepared?.steps ?? []
     }
-    const undo = this.#deps.createUndoRecorder()
+    const writeId = ++this.#lastId
+    let changedCount = 0
+    const undo = this.#deps.createUndoRecorder((undoCommand) => {
+      const undoneId = changedCount === prepared.steps.length ? prepared.undoneId : undefined
+      const { title } = prepared
+      this.#deps.onUndoableWrite({ id: writeId, title, command: undoCommand, undoneId })
+    })
     const revisions = new Set<number>()
     const { writtenCount, deletedCount, conflictingKeys, deniedKeys } = await applyChanges(
       connection,
@@ -119,6 +134,7 @@ export class Planner {
         onUnconfirmed: (batch) => undo.addUnconfirmed(batch),
         async onWritten(batch, writeInfo) {
           revisions.add(writeInfo.revision)
+          changedCount += batch.length
           await undo.add(
             batch.map((change) => ({ ...change, isDeleted: change.value === undefined })),
             writeInfo,
@@ -137,7 +153,6 @@ export class Planner {
       '--changes',
       formatRevisionRanges([...revisions]),
     ])
-    const writeId = ++this.#lastId
     const revision = Math.max(0, ...revisions)
     const result = {
       id: writeId,
@@ -204,8 +219,10 @@ export class Planner {
           command: formatCommand(commandArgs(['del'], [prefix], ['--prefix'])),
         }
       }
-      case 'putBack':
+      case 'restore':
         return this.#prepareRestore(intent)
+      case 'undelete':
+        return this.#prepareUndelete(intent)
       case 'undo':
         return this.#prepareUndo(intent.write)
     }
@@ -264,8 +281,10 @@ export class Planner {
     key,
     prefix,
     at,
-  }: ChangeIntent & { what: 'putBack' }): Promise<PreparedPlan> {
+  }: ChangeIntent & { what: 'restore' }): Promise<PreparedPlan> {
     const [latest, desired] = [await this.#deps.openLatest(), await this.#deps.openAt(at)]
+    // The command names the revision, because a time such as `20m` means another one later.
+    const revision = String(await desired.revision())
     const directory: KeyDirectory = { prefix: argToBytes(key ?? prefix), separator }
     const ranges =
       key === undefined
@@ -297,13 +316,29 @@ export class Planner {
     const separatorFlags = counts.flat().some(Boolean) ? ['--separator', '//'] : []
     const args = deletesKey
       ? commandArgs(['del'], [key])
-      : commandArgs(
-          ['rollback'],
-          [key ?? prefix],
-          ['--from', formatSourceAt(at), ...separatorFlags],
-        )
-    const title = `Put ${key ?? (prefix || 'all keys')} back as at ${at}`
+      : commandArgs(['rollback'], [key ?? prefix], ['--from', revision, ...separatorFlags])
+    const title = `Restore ${key ?? (prefix || 'all keys')} to revision ${revision}`
     return { title, steps: steps.steps, notes, command: this.#deps.formatCommand(args) }
+  }
+
+  async #prepareUndelete(intent: ChangeIntent & { what: 'undelete' }): Promise<PreparedPlan> {
+    const collector = new StepCollector()
+    const { leasedCount, warnings, commands } = await this.#deps.withLatest((source) =>
+      collectUndeleteSteps(source, intent, (step) => collector.add(copyChange(step))),
+    )
+    const { steps } = collector
+    rejectKubernetesObjects(steps)
+    const [first, second] = steps
+    const subject =
+      first !== undefined && second === undefined
+        ? bytesToArg(first.key)
+        : formatCount(steps.length, 'deleted key')
+    const leaseNote = skippedKeysNote(leasedCount, [
+      'had a lease and stays deleted',
+      'had a lease and stay deleted',
+    ])
+    const command = commands.map((args) => this.#deps.formatCommand(args)).join(' && ')
+    return { title: `Restore ${subject}`, steps, notes: [...leaseNote, ...warnings], command }
   }
 
   async #prepareUndo(writeId: number): Promise<PreparedPlan> {
@@ -332,7 +367,9 @@ export class Planner {
       'was changed since and stays',
       'were changed since and stay',
     ])
-    return { title: `Undo: ${executedPlan.title}`, steps, notes, command: executedPlan.command }
+    const { title, command } = executedPlan
+    const undoneId = changedSinceCount === 0 ? writeId : undefined
+    return { title: `Undo: ${title}`, steps, notes, command, undoneId }
   }
 }
 

@@ -43,6 +43,13 @@ export interface Methods {
   previews: { params: { keys: string[]; at: Moment }; result: { rows: (Row | null)[] } }
   /** Lists the most recently changed keys below a prefix. */
   recent: { params: { prefix: string }; result: RecentChanges }
+  /**
+   * Lists the keys below a prefix that were deleted and do not exist now. With `isRecent`, only the
+   * latest revisions are searched, which is cheap enough to do without being asked.
+   */
+  deleted: { params: { prefix: string; isRecent: boolean }; result: DeletedList & ReloadHint }
+  /** Returns the final result of the stream `changes`. */
+  changedRows: { params: { prefix: string; at: string }; result: RowPage & ReloadHint }
   /** Counts the keys below each prefix that were added, changed or deleted since a moment. */
   marks: { params: { prefixes: string[]; at: string }; result: { marks: ChangeCounts[] } }
   /** Returns the value and metadata of one key, or undefined if it does not exist. */
@@ -63,6 +70,8 @@ export interface Methods {
    */
   oldRevisions: { params: object; result: { revision: number } }
   cluster: { params: object; result: ClusterHealth }
+  /** Reports on the backup of the cluster's context. The result is undefined if there is none. */
+  backup: { params: object; result: BackupReport | undefined }
   findings: { params: object; result: { findings: Finding[] } }
   access: { params: object; result: AccessOverview }
   /** Prepares a change and returns its preview without writing anything. */
@@ -73,7 +82,10 @@ export interface Methods {
 
 /** The streaming methods, which deliver their results as they become available. */
 export interface StreamMethods {
-  /** Searches below a prefix for keys whose name or value contains the text. */
+  /**
+   * Searches below a prefix for keys whose name or value contains the text. In the latest state,
+   * the matching deleted keys follow the existing ones.
+   */
   find: { params: { prefix: string; text: string; at: Moment }; result: SearchBatch }
   /**
    * Like `rows`, but returns only keys that changed since the moment `at`. Each result contains all
@@ -113,6 +125,8 @@ export interface Timeline {
    * the backup has.
    */
   gaps: Interval[]
+  /** The ranges that the backup cannot restore. The cluster may still have them. */
+  backupLosses: BackupLoss[]
   /** The revisions of the backup's snapshots. */
   snapshots: number[]
   /**
@@ -121,6 +135,19 @@ export interface Timeline {
   observations: RevisionObservation[]
   /** The error message if the cluster's backup cannot be read. */
   problem: string | undefined
+}
+
+/** An inclusive range of revisions that a backup lacks, because of a gap or of damage. */
+export interface BackupLoss extends Interval {
+  /** A sentence that names the revisions and the cause. */
+  description: string
+}
+
+export interface BackupReport {
+  /** A few words for a header, such as `backup stopped`. It is undefined if all is well. */
+  warning: string | undefined
+  /** A sentence that says how far the backup reaches, and what is wrong with it. */
+  summary: string
 }
 
 /**
@@ -226,6 +253,40 @@ export interface RecentChanges {
   count: number
   /** The most recently changed keys, newest first. It is empty for a very large directory. */
   rows: Row[]
+}
+
+export interface ReloadHint {
+  /**
+   * How long a UI waits after a live update before it repeats this expensive request. The delay
+   * grows with the duration of the request, which limits the load on a busy cluster.
+   */
+  reloadDelayMs: number
+}
+
+export interface DeletedList {
+  /** The most recently deleted keys, newest first. Keys that had a lease are omitted. */
+  rows: DeletedRow[]
+  /** The number of deleted keys without a lease, including those that `rows` omits. */
+  count: number
+  leasedCount: number
+  /** The first revision that was searched. */
+  fromRevision: number
+  /** The last revision that was searched. */
+  revision: number
+  /** Sentences that say where the list is incomplete. */
+  warnings: string[]
+}
+
+export interface DeletedRow {
+  key: string
+  /** The size and the preview of the last value. */
+  size: number
+  value: Preview
+  /** The revision of the deletion, or undefined if it happened in a gap of the history. */
+  revision: number | undefined
+  /** The last revision at which the key can be read. The keys of one deletion share it. */
+  revisionBefore: number
+  time: Interval | undefined
 }
 
 export type ChangeKind = 'added' | 'changed' | 'deleted'
@@ -449,7 +510,9 @@ export type ChangeIntent =
   | { what: 'delete'; key: string }
   | { what: 'deleteLevel'; prefix: string }
   /** Restores a key or a directory to its state at a moment. */
-  | { what: 'putBack'; key: string | undefined; prefix: string; at: string }
+  | { what: 'restore'; key: string | undefined; prefix: string; at: string }
+  /** Restores the given deleted keys below a prefix, or all of them if `keys` is undefined. */
+  | { what: 'undelete'; prefix: string; keys: string[] | undefined }
   | { what: 'undo'; write: number }
 
 /** The preview of a prepared change. */
@@ -463,6 +526,8 @@ export interface Plan {
   lines: ValueComparison['lines']
   /** The number of keys that the plan creates or changes. */
   writtenCount: number
+  /** How many of those keys it creates. */
+  addedCount: number
   deletedCount: number
   /** Notes on which keys stay unchanged, and why. */
   notes: string[]
@@ -497,6 +562,8 @@ export interface SearchBatch {
   rows: Row[]
   scannedCount: number
   isDone: boolean
+  /** Set in the last batch if the deleted keys could not be searched. */
+  warning?: string
 }
 
 /** A batch of changes that the watch has observed. */
@@ -504,4 +571,9 @@ export interface LiveUpdate {
   revision: number
   /** The changed keys, or undefined if there are too many and the UI must reload what it shows. */
   rows: Row[] | undefined
+  /**
+   * How often the cluster was restored or replaced during the session, if it was. Revisions from
+   * before and after such an event cannot be compared.
+   */
+  restoreCount?: number
 }

@@ -160,7 +160,7 @@ export function changeKindOf({ before, after }: Pick<Difference, 'before' | 'aft
 }
 
 /** The maximum number of matches. A search with more matches than this should be refined. */
-const maxMatches = 500
+export const maxMatches = 500
 
 /** The interval between progress reports. */
 const progressIntervalMs = 250
@@ -170,24 +170,24 @@ const progressIntervalMs = 250
  * `text` is ASCII.
  */
 export async function* searchRows(
-  source: Source,
+  source: Pick<Source, 'keyValues'>,
   { prefix, text }: { prefix: string; text: string },
   { now }: { now(): number },
 ): AsyncGenerator<SearchBatch, void, undefined> {
-  const matches = createTextMatcher(text)
-  const nameOffset = argToBytes(prefix).length
+  const matches = createTextMatcher({ prefix, text })
   let scannedCount = 0
   let count = 0
   let rows: Row[] = []
   let reportedAtMs = now()
   const countAndMatch = (kv: KeyValueView): boolean => {
     scannedCount++
-    return matches(kv, nameOffset)
+    return matches(kv)
   }
   const range = prefixRange(argToBytes(prefix))
   for await (const kvs of source.keyValues(range, { detail: 'values', isWanted: countAndMatch })) {
-    for (const kv of kvs.slice(0, maxMatches - count)) rows.push(toRow(kv))
-    count += rows.length
+    const newMatches = kvs.slice(0, maxMatches - count)
+    rows.push(...newMatches.map(toRow))
+    count += newMatches.length
     if (count >= maxMatches) break
     if (now() - reportedAtMs < progressIntervalMs) continue
     yield { rows, scannedCount, isDone: false }
@@ -198,16 +198,22 @@ export async function* searchRows(
 }
 
 /**
- * Returns a matcher for `text`. Bytes are compared as latin1, so that text is also found inside
- * binary values.
+ * Returns a matcher for `text` in a value, or in a name after `prefix`. Bytes are compared as
+ * latin1, so that text is also found inside binary values.
  */
-function createTextMatcher(text: string): (kv: KeyValueView, nameOffset: number) => boolean {
+export function createTextMatcher({
+  prefix,
+  text,
+}: {
+  prefix: string
+  text: string
+}): (kv: KeyValueView) => boolean {
+  const nameOffset = argToBytes(prefix).length
   const needle = argToBytes(text)
   const pattern = needle.toString('latin1').replace(/[.*+?^${}()|[\]\\]/g, '\\$&')
   // A non-ASCII letter consists of several bytes, which the `i` flag cannot fold correctly.
   const isAscii = needle.every((byte) => byte < 0x80)
   const regex = new RegExp(pattern, isAscii ? 'i' : '')
   const containsText = (data: Buffer): boolean => regex.test(data.toString('latin1'))
-  return ({ key, value }, nameOffset) =>
-    containsText(key.subarray(nameOffset)) || containsText(value)
+  return ({ key, value }) => containsText(key.subarray(nameOffset)) || containsText(value)
 }

@@ -3,8 +3,11 @@
 // once for each revision. The latest state of a cluster is reopened after a write.
 import path from 'node:path'
 import type { Source } from '../../../data/keyspace/source.js'
-import type { SourceSpec } from '../../../data/keyspace/source-spec.js'
-import { isTimeSpec } from '../../../data/keyspace/time-spec.js'
+import {
+  notAMomentMessage,
+  parseMoment,
+  type SourceSpec,
+} from '../../../data/keyspace/source-spec.js'
 import { argToBytes } from '../../framework/argument.js'
 import type { CommandContext } from '../../framework/command.js'
 import { openCommandSource } from '../../framework/sources.js'
@@ -63,6 +66,20 @@ export class SourceCache {
     return isCurrent ? source : this.reopenLatest()
   }
 
+  /**
+   * Calls `read` with the latest state. A cluster is opened for this call alone, because the next
+   * write closes the cached one, and a slow read would then fail.
+   */
+  async withLatest<T>(read: (source: Source) => Promise<T>): Promise<T> {
+    if (this.#deps.spec !== undefined) return read(await this.at(undefined))
+    const source = await this.#open(undefined)
+    try {
+      return await read(source)
+    } finally {
+      await source.close()
+    }
+  }
+
   /** Reopens the latest state, even if the cached one seems current. */
   async reopenLatest(): Promise<Source> {
     await this.#evict([undefined])
@@ -97,8 +114,7 @@ export class SourceCache {
   }
 
   #getOrOpen(moment: Moment): Promise<Source> {
-    const ctx = this.#usesSerializableReads ? withSerializableReads(this.#deps.ctx) : this.#deps.ctx
-    const source = this.#sources.get(moment) ?? this.#open(ctx, moment)
+    const source = this.#sources.get(moment) ?? this.#open(moment)
     this.#sources.delete(moment)
     this.#sources.set(moment, source)
     source.catch(() => this.#sources.delete(moment))
@@ -111,7 +127,8 @@ export class SourceCache {
     return source
   }
 
-  async #open(ctx: CommandContext, moment: Moment): Promise<Source> {
+  async #open(moment: Moment): Promise<Source> {
+    const ctx = this.#usesSerializableReads ? withSerializableReads(this.#deps.ctx) : this.#deps.ctx
     const { spec, path: readablePath } = this.#deps
     const source = await openCommandSource(ctx, specAtMoment(spec, moment))
     // A cluster source takes its revision from the first response that it receives. Left to itself,
@@ -130,8 +147,13 @@ export class SourceCache {
 
 function specAtMoment(spec: SourceSpec | undefined, at: Moment): SourceSpec | undefined {
   if (at === undefined) return spec
-  const baseSpec = spec ?? { kind: 'cluster' }
-  if (/^\d{1,15}$/.test(at)) return { ...baseSpec, revision: Number(at) }
-  if (isTimeSpec(at)) return { ...baseSpec, time: at }
-  throw new ScreenError(`${at} is neither a revision nor a time`)
+  const text = at.trim().replace(/^@/, '')
+  const moment = /^0+$|^\d{16,}$/.test(text) ? undefined : parseMoment(text)
+  if (moment === undefined) throw new ScreenError(notAMomentMessage(text))
+  if (moment.history !== undefined) throw new ScreenError(earlierHistoryMessage)
+  return { ...(spec ?? { kind: 'cluster' }), ...moment }
 }
+
+/** The timeline of the UIs has the revisions of one history only, the newest. */
+export const earlierHistoryMessage =
+  'to browse an earlier history, save it first: snapshot save FILE --from FOLDER@h1'

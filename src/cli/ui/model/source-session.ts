@@ -3,16 +3,20 @@
 // the terminal UI (`tsctl browse`) both render its results; this module knows nothing about their
 // presentation.
 
+import assert from 'node:assert'
 import { prefixRange } from '../../../connection/key-range.js'
 import type { Source } from '../../../data/keyspace/source.js'
 import type { SourceSpec } from '../../../data/keyspace/source-spec.js'
+import type { Clock } from '../../../platform/clock.js'
 import type { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
 import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { argToBytes } from '../../framework/argument.js'
 import type { CommandContext } from '../../framework/command.js'
 import { formatSuggestedCommand, localShell } from '../../framework/suggested-command.js'
 import { loadAccessOverview } from './access.js'
+import { createBackupMonitor } from './backup-monitor.js'
 import { countChangesBelow } from './change-counts.js'
+import { listDeletedKeys } from './deleted-rows.js'
 import { listEntries, listSubdirectories } from './directory-entries.js'
 import { HealthMonitor, type HealthPoll } from './health-monitor.js'
 import { LiveFeed } from './live-feed.js'
@@ -22,16 +26,21 @@ import type {
   Finding,
   Methods,
   Moment,
+  ReloadHint,
+  RowPage,
   SessionInfo,
   SourceList,
   StreamMethods,
 } from './protocol.js'
 import { findRecentChanges } from './recent-changes.js'
-import { listRows, searchRows, streamChangedRows, toRow } from './rows.js'
+import { revisionTime } from './revision-times.js'
+import { listRows, streamChangedRows, toRow } from './rows.js'
 import { ScreenError } from './screen-error.js'
+import { searchKeys } from './search.js'
 import { SourceCache } from './source-cache.js'
 import { loadSpaceUsage } from './space.js'
 import { TimelineLoader } from './timeline-loader.js'
+import type { UndoableWrite } from './undo-summary.js'
 import { compareVersions, loadKeyHistory, loadValueDetails } from './value.js'
 
 export interface SessionDeps {
@@ -48,6 +57,8 @@ export interface SessionDeps {
   readonly at: Moment
   readonly version: string
   readonly canWrite: boolean
+  /** Receives each write, with the command that undoes it. */
+  onUndoableWrite(write: UndoableWrite): void
   /** Creates a function that polls the status of the members each time it is called. */
   createHealthPoller(ctx: CommandContext): () => Promise<HealthPoll>
   /** Runs the checks of `tsctl doctor`. */
@@ -106,7 +117,7 @@ export function createSourceSession(deps: SessionDeps): SourceSession {
     const isFirst = initialInfo === undefined
     await cache.refreshIfBackupChanged()
     initialInfo ??= loadInitialInfo(deps, cache).then((info) => {
-      if (isCluster) startWatching(live, ctx, info)
+      if (isCluster) startWatching({ live, ctx, cache }, info)
       return info
     })
     const info = await initialInfo.catch((error) => {
@@ -118,7 +129,8 @@ export function createSourceSession(deps: SessionDeps): SourceSession {
     const revision = isFirst ? info.revision : await (await cache.at(undefined)).revision()
     return { ...info, revision, writes: (await planner)?.undoableWrites() ?? [] }
   }
-  const keyMethods = withReopenRetry(cache, keyHandlers(cache, timeline))
+  const keyMethods = withReopenRetry(cache, keyHandlers(cache, timeline, ctx.clock))
+  const keyStreams = keyStreamHandlers(ctx, cache, keyMethods)
   return {
     methods: withDiagnosis(ctx, {
       async start({ includeRows = false }) {
@@ -132,6 +144,15 @@ export function createSourceSession(deps: SessionDeps): SourceSession {
       },
       sources: () => deps.listSources(),
       ...keyMethods,
+      changedRows: (params, signal = new AbortController().signal) =>
+        withReloadHint(ctx.clock, async () => {
+          let page: RowPage | undefined
+          for await (page of keyStreams.changes({ ...params, after: undefined }, signal)) {
+            signal.throwIfAborted()
+          }
+          assert(page !== undefined, 'the stream of changes ends with a complete page')
+          return page
+        }),
       async space({ prefix, at }) {
         // Prefer the database copy if there is one: unlike the cluster's API, it shows the size of
         // old revisions.
@@ -146,7 +167,7 @@ export function createSourceSession(deps: SessionDeps): SourceSession {
         : readOnlyHandlers),
     }),
     streams: {
-      ...keyStreamHandlers(ctx, cache, keyMethods),
+      ...keyStreams,
       live: (_, signal) => live.subscribe(signal),
     },
     async close() {
@@ -165,10 +186,8 @@ function keyStreamHandlers(
   keyMethods: Pick<MethodHandlers, 'rows'>,
 ): Omit<StreamHandlers, 'live'> {
   return {
-    find: ({ prefix, text, at }) =>
-      streamWithDiagnosis(ctx, async function* () {
-        yield* searchRows(await cache.at(at), { prefix, text }, ctx.clock)
-      }),
+    find: (params, signal) =>
+      streamWithDiagnosis(ctx, () => searchKeys(cache, params, { clock: ctx.clock, signal })),
     changes: (params) =>
       streamWithDiagnosis(ctx, async function* () {
         // Reading one row first makes the cache switch to the backup if the cluster has compacted
@@ -186,9 +205,15 @@ type HandlersFor<Q extends keyof Methods> = Pick<MethodHandlers, Q>
 function keyHandlers(
   cache: SourceCache,
   timeline: TimelineLoader,
+  clock: Clock,
 ): Omit<
   MethodHandlers,
-  'start' | 'sources' | 'space' | keyof typeof fileHandlers | keyof typeof readOnlyHandlers
+  | 'start'
+  | 'sources'
+  | 'space'
+  | 'changedRows'
+  | keyof typeof fileHandlers
+  | keyof typeof readOnlyHandlers
 > {
   const openLatest = (): Promise<Source> => cache.at(undefined)
   return {
@@ -221,6 +246,13 @@ function keyHandlers(
       const source = await openLatest()
       return findRecentChanges(source, prefix, (await timeline.load(source)).oldest)
     },
+    async deleted(params) {
+      const observations = await timeline.observations()
+      const timeOf = (revision: number) => revisionTime(observations, revision)
+      return withReloadHint(clock, () =>
+        cache.withLatest((source) => listDeletedKeys(source, { ...params, timeOf })),
+      )
+    },
     async marks({ prefixes, at }, signal) {
       const sides = { older: await cache.at(at), now: await openLatest() }
       return { marks: await countChangesBelow(sides, prefixes, signal) }
@@ -244,6 +276,18 @@ function keyHandlers(
       return compareVersions(argToBytes(key), older, newer)
     },
   }
+}
+
+const minReloadDelayMs = 1000
+
+/** A reload waits this many times as long as the previous request took. */
+const reloadBackoffFactor = 10
+
+async function withReloadHint<T>(clock: Clock, load: () => Promise<T>): Promise<T & ReloadHint> {
+  const startMs = clock.now()
+  const result = await load()
+  const backoffMs = reloadBackoffFactor * (clock.now() - startMs)
+  return { ...result, reloadDelayMs: Math.max(minReloadDelayMs, backoffMs) }
 }
 
 /**
@@ -314,6 +358,7 @@ function clusterHandlers(
   const callOptions = { deadlineMs: ctx.globals.commandTimeoutMs }
   return {
     cluster: () => health.getHealth(),
+    backup: createBackupMonitor(ctx),
     findings: async () => ({ findings: [...(await runDoctorChecks(ctx))] }),
     access: async () => loadAccessOverview(await ctx.connect(), callOptions),
     async file() {
@@ -336,6 +381,7 @@ function clusterHandlers(
 
 const fileHandlers = {
   cluster: async () => rejectRequest('a file has no members'),
+  backup: async () => undefined,
   findings: async () => ({ findings: [] }),
   access: async () => rejectRequest('only a cluster has users and permissions'),
   file: async () => undefined,
@@ -352,7 +398,10 @@ const readOnlyHandlers = {
  * Loads the planner, which previews and executes writes. It is loaded only when the user makes the
  * first change, so that it does not delay showing the first keys.
  */
-async function loadPlanner({ ctx }: SessionDeps, cache: SourceCache): Promise<Planner> {
+async function loadPlanner(
+  { ctx, onUndoableWrite }: SessionDeps,
+  cache: SourceCache,
+): Promise<Planner> {
   const [{ Planner: PlannerClass }, { createUndoRecorder }] = await Promise.all([
     import('./planner.js'),
     import('../../framework/undo.js'),
@@ -361,7 +410,9 @@ async function loadPlanner({ ctx }: SessionDeps, cache: SourceCache): Promise<Pl
     connect: () => ctx.connect(),
     openLatest: () => cache.reopenLatest(),
     openAt: (at) => cache.at(at),
-    createUndoRecorder: () => createUndoRecorder(ctx),
+    withLatest: (read) => cache.withLatest(read),
+    createUndoRecorder: (report) => createUndoRecorder(ctx, report),
+    onUndoableWrite,
     formatCommand: (args) => formatSuggestedCommand(args, ctx),
     deadlineMs: ctx.globals.commandTimeoutMs,
   })
@@ -434,14 +485,23 @@ const withTrailingSlash = (path: string): string =>
  * the initial prefix is watched instead.
  */
 function startWatching(
-  live: LiveFeed,
-  ctx: CommandContext,
+  { live, ctx, cache }: { live: LiveFeed; ctx: CommandContext; cache: SourceCache },
   initialInfo: Pick<SessionInfo, 'revision' | 'prefix'>,
 ): void {
+  const reopen = async (): Promise<number> => {
+    await cache.clear()
+    return (await cache.at(undefined)).revision()
+  }
   const watch = async (): Promise<void> => {
     const connection = await ctx.connect()
-    await live.watch(connection, prefixRange(Buffer.alloc(0)), initialInfo.revision)
-    await live.watch(connection, prefixRange(argToBytes(initialInfo.prefix)), initialInfo.revision)
+    for (const prefix of ['', initialInfo.prefix]) {
+      const range = prefixRange(argToBytes(prefix))
+      await live.watch(connection, {
+        range,
+        revision: live.revision || initialInfo.revision,
+        reopen,
+      })
+    }
   }
   // A failed watch is not fatal: without live updates the UI may be stale, but it is still correct.
   watch().catch(() => undefined)

@@ -4,13 +4,14 @@
 
 import { CompactedError } from '../../../connection/errors.js'
 import { openEnd } from '../../../connection/key-range.js'
+import { type BackupRange, formatRevisions, isRestorable } from '../../../data/backup/ranges.js'
 import type { BackupTimes } from '../../../data/keyspace/backup-times.js'
 import type { Source } from '../../../data/keyspace/source.js'
 import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { argToBytes } from '../../framework/argument.js'
 import type { CommandContext } from '../../framework/command.js'
 import type { LiveFeed } from './live-feed.js'
-import type { Timeline as TimelineResult } from './protocol.js'
+import type { BackupLoss, Timeline as TimelineResult } from './protocol.js'
 import {
   addObservation,
   downsample,
@@ -42,7 +43,7 @@ interface BackupInfo {
   readonly problem: string | undefined
 }
 
-const noBackupTimes: BackupTimes = { coveredRanges: [], snapshotRevisions: [], samples: [] }
+const noBackupTimes: BackupTimes = { ranges: [], snapshotRevisions: [], samples: [] }
 
 export class TimelineLoader {
   readonly #ctx: CommandContext
@@ -58,7 +59,7 @@ export class TimelineLoader {
     const { times, problem } = await this.#backupInfo()
     const newest = await source.revision()
     const sourceRange = { from: await this.#oldestRevision(source), to: newest }
-    const ranges = mergeRanges([...times.coveredRanges, sourceRange])
+    const ranges = mergeRanges([...times.ranges.filter(isRestorable), sourceRange])
     const gaps = ranges
       .slice(1)
       .map(({ from }, index) => ({ from: ranges[index]?.to ?? 0, to: from }))
@@ -66,8 +67,11 @@ export class TimelineLoader {
       oldest: Math.max(1, ranges[0]?.from ?? newest),
       newest,
       gaps: gaps.map(({ from, to }) => ({ from: from + 1, to: to - 1 })),
+      backupLosses: times.ranges
+        .filter((range) => !isRestorable(range))
+        .map((range) => toBackupLoss(range, newest)),
       snapshots: [...times.snapshotRevisions],
-      observations: [...downsample(await this.#allObservations(), maxObservations)],
+      observations: [...downsample(await this.observations(), maxObservations)],
       problem,
     }
   }
@@ -99,10 +103,11 @@ export class TimelineLoader {
   }
 
   async timeOfRevision(revision: number): Promise<Interval | undefined> {
-    return revisionTime(await this.#allObservations(), revision)
+    return revisionTime(await this.observations(), revision)
   }
 
-  async #allObservations(): Promise<readonly RevisionObservation[]> {
+  /** Returns the known times of revisions, from the backup and from this session's watch. */
+  async observations(): Promise<readonly RevisionObservation[]> {
     const { observations } = await this.#backupInfo()
     const merged = observations.map((observation) => ({ ...observation }))
     for (const { revision, from, to } of this.#deps.live.observations) {
@@ -146,6 +151,11 @@ export class TimelineLoader {
       return { times: noBackupTimes, observations, problem: `${folder} cannot be read: ${reason}` }
     }
   }
+}
+
+function toBackupLoss(range: BackupRange, newest: number): BackupLoss {
+  const { from, to = Math.max(from, newest), cause } = range
+  return { from, to, description: `the backup lacks ${formatRevisions(range)}: ${cause}` }
 }
 
 /** Sorts ranges of revisions and merges those that overlap or are adjacent. */

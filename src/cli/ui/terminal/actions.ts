@@ -1,14 +1,22 @@
 // This module defines what each key press does in the terminal UI, as pure functions from a state
 // to the next state. The shortcuts match those of the web UI (`tsctl ui`).
 
-import { parentDirectory } from '../model/format.js'
+import { parentDirectory, splitKey } from '../model/format.js'
 import type { ChangeIntent, Moment } from '../model/protocol.js'
 import { computeLayout } from './layout.js'
 import { applyEditingKey, createPrompt, insertText } from './prompt.js'
 import { selectedChange, selectedChangeIndex } from './queries.js'
+import {
+  isRestoreView,
+  keyUnderCursor,
+  moveRowCursor,
+  restoreIntent,
+  toggleDeletedKey,
+} from './restore-views.js'
 import { withCursor, withFailuresRetried } from './results.js'
 import {
   cachedResult,
+  draftsWithout,
   type Prompt,
   type State,
   selectedEntry,
@@ -23,12 +31,22 @@ import {
 export type Effect =
   | { readonly do: 'plan'; readonly intent: ChangeIntent }
   | { readonly do: 'write'; readonly plan: number }
-  /** Opens the value in the user's editor. */
-  | { readonly do: 'edit'; readonly key: string; readonly value: string; readonly revision: number }
+  /** Opens the value in the user's editor, or the `draft` of an earlier edit if there is one. */
+  | {
+      readonly do: 'edit'
+      readonly key: string
+      readonly value: string
+      readonly draft: string | undefined
+      readonly revision: number
+    }
+  /** Resolves a time to its revision, for the prompt in which it was typed. */
+  | { readonly do: 'resolve'; readonly time: string; readonly prompt: MomentPrompt }
   | { readonly do: 'copy'; readonly text: string }
   /** Switches to another cluster or backup, or to the initial source if `source` is undefined. */
   | { readonly do: 'open'; readonly source: string | undefined }
   | { readonly do: 'redraw' | 'suspend' | 'quit' }
+
+export type MomentPrompt = 'moment' | 'compare'
 
 /** The next state, optionally with an effect to run. */
 export type Transition = State | readonly [State, Effect]
@@ -40,8 +58,9 @@ export const shortcutHelp: readonly (readonly [keys: string, what: string])[] = 
   ['← Backspace', 'the level above'],
   ['/', 'find in names and values, or go to a path'],
   ['h', 'history: each change and what it did'],
-  ['b', 'put back the value of that change or moment'],
-  ['D', 'compare with another moment'],
+  ['x', 'deleted keys; Space selects'],
+  ['b B', 'restore the selection, restore all listed keys'],
+  ['D', 'compare a key or a prefix with another moment'],
   ['@', 'another moment'],
   ['c', 'another cluster or backup'],
   ['e n d u', 'edit, new, delete, undo'],
@@ -62,6 +81,7 @@ export function handleKeyPress(state: State, keyName: string): Transition {
     return handleSourceListKey(state, state.sourceCursor, keyName)
   const next = withFailuresRetried(state)
   return (
+    (isRestoreView(next) ? handleRestoreViewKey(next, keyName) : undefined) ??
     handleMovementKey(next, keyName) ??
     (Object.hasOwn(actions, keyName) ? actions[keyName]?.(next) : undefined) ??
     next
@@ -79,9 +99,31 @@ function handlePlanKey(state: State, planId: number, keyName: string): Transitio
       { ...closedState, message: 'Writing…' },
       { do: 'write', plan: planId },
     ]
-  return isRejected || /^(n|q|escape|enter)$/.test(keyName)
-    ? { ...closedState, message: 'Nothing was changed' }
-    : state
+  if (!isRejected && !/^(n|q|escape|enter)$/.test(keyName)) return state
+  // Only an explicit no discards an edit.
+  const drafts = keyName === 'n' && !isRejected ? draftsWithout(state, planId) : state.drafts
+  const isKept = [...drafts.values()].some((draft) => draft.planId === planId)
+  const message = isKept ? 'Nothing was changed; e resumes your edit' : 'Nothing was changed'
+  return { ...closedState, drafts, message }
+}
+
+/** Handles the keys of the views `deleted` and `changes`, or returns undefined for another key. */
+function handleRestoreViewKey(state: State, keyName: string): Transition | undefined {
+  if (keyName === 'b' || keyName === 'B') {
+    const intent = restoreIntent(state, keyName === 'b' ? 'selection' : 'all')
+    if (intent === undefined) return withMessage(state, 'There is nothing to restore')
+    return ifWritable((current) => [current, { do: 'plan', intent }], 'any')(state)
+  }
+  if (keyName === ' ' && state.view === 'deleted') return toggleDeletedKey(state)
+  // These keys act on the selection of the keys view, which is hidden.
+  if (/^[hDyYs[\]]$/.test(keyName)) return state
+  const key = keyUnderCursor(state)
+  if (!/^(enter|right|l)$/.test(keyName) || key === undefined) return undefined
+  // The key may exist on only one side, so it is opened like a search result.
+  const row = { key, size: 0, revision: 0, value: undefined }
+  const search = { text: undefined, rows: [row], scannedCount: 1, isDone: true }
+  const opened = withCursor({ ...withView(state, 'keys'), search }, 0)
+  return { ...opened, focus: 'history', selectedRevision: 0 }
 }
 
 function handleSourceListKey(state: State, index: number, keyName: string): Transition {
@@ -131,6 +173,7 @@ function handleMovementKey(state: State, keyName: string): State | undefined {
   }
   const step = Object.hasOwn(steps, keyName) ? steps[keyName] : undefined
   if (step === undefined) return undefined
+  if (isRestoreView(state)) return moveRowCursor(state, step)
   if (state.view === 'keys' && state.focus === 'list') {
     const { list, search, cursor } = state
     if (step === -Infinity && list.after !== undefined && search === undefined) {
@@ -180,6 +223,10 @@ const actions: Readonly<Record<string, (state: State) => Transition>> = {
   '2': (state) => withView(state, 'space'),
   '3': (state) => withView(state, 'cluster'),
   '4': (state) => withView(state, 'access'),
+  x: (state) =>
+    state.view === 'deleted'
+      ? withView(state, 'keys')
+      : withView(state.at === undefined ? state : withMoment(state, undefined), 'deleted'),
   '/': (state) => withPrompt(state, createPrompt('find')),
   c: (state) => ({ ...state, sourceCursor: 0 }),
   '@': (state) => withPrompt(state, createPrompt('moment', state.at)),
@@ -197,9 +244,7 @@ const actions: Readonly<Record<string, (state: State) => Transition>> = {
   ']': (state) => stepThroughHistory(state, -1),
   D: (state) => {
     if (state.comparedMoment !== undefined) return { ...state, comparedMoment: undefined }
-    return selectedKey(state) === undefined
-      ? withMessage(state, 'Choose a key to compare')
-      : withPrompt(state, createPrompt('compare', String(Math.max(1, state.revision - 1))))
+    return withPrompt(state, createPrompt('compare', String(Math.max(1, state.revision - 1))))
   },
   y: (state) => {
     const { result } = selectedValue(state)
@@ -232,7 +277,7 @@ const actions: Readonly<Record<string, (state: State) => Transition>> = {
     const [lastWrite] = state.writes
     if (lastWrite === undefined) return withMessage(state, 'Nothing was changed here')
     return [state, { do: 'plan', intent: { what: 'undo', write: lastWrite.id } }]
-  }),
+  }, 'any'),
   b: ifWritable(restoreSelection),
 }
 
@@ -240,7 +285,13 @@ const withMessage = (state: State, message: string): State => ({ ...state, messa
 
 const withPrompt = (state: State, input: Prompt): State => ({ ...state, view: 'keys', input })
 
-const withView = (state: State, view: State['view']): State => ({ ...state, view, scrollOffset: 0 })
+const withView = (state: State, view: State['view']): State => ({
+  ...state,
+  view,
+  scrollOffset: 0,
+  rowIndex: 0,
+  deletedChoice: undefined,
+})
 
 const selectedValue = (state: State) => {
   const key = selectedKey(state) ?? ''
@@ -252,6 +303,7 @@ const selectedValue = (state: State) => {
  * comparison, the focus on the right pane, a search, or viewing a past revision.
  */
 function goBack(state: State): State {
+  if (state.view === 'changes') return withMoment(state, undefined)
   if (state.view !== 'keys') return withView(state, 'keys')
   if (state.comparedMoment !== undefined)
     return { ...state, comparedMoment: undefined, scrollOffset: 0 }
@@ -296,10 +348,12 @@ function openDirectory(state: State, prefix: string, targetPath?: string): State
 const goToPath = (state: State, path: string): State =>
   openDirectory(state, parentDirectory(path), path)
 
+/** Goes to a moment. A view of the past begins with the keys that differ from now. */
 const withMoment = (state: State, moment: Moment): State => {
   const targetPath = selectedEntry(state)?.path
   return {
-    ...state,
+    ...withView(state, moment === undefined ? 'keys' : 'changes'),
+    search: undefined,
     at: moment,
     list: unloadedList(targetPath),
     focus: 'list',
@@ -318,10 +372,13 @@ function stepThroughHistory(state: State, step: number): State {
   return moveChangeSelection(state, step)
 }
 
-function ifWritable(action: (state: State) => Transition): (state: State) => Transition {
+function ifWritable(
+  action: (state: State) => Transition,
+  views: 'keys' | 'any' = 'keys',
+): (state: State) => Transition {
   return (state) => {
     const { sessionInfo, view } = state
-    if (view !== 'keys') return state
+    if (views === 'keys' && view !== 'keys') return state
     if (sessionInfo.refusal !== undefined) return withMessage(state, sessionInfo.refusal)
     if (sessionInfo.canWrite) return action(state)
     const otherClusterMessage = 'You can only change the cluster that this screen was started for'
@@ -345,19 +402,33 @@ function editSelection(state: State): Transition {
   if (isMasked) return withMessage(state, 'This is a secret: s shows it')
   if (!isText)
     return withMessage(state, 'An editor would change this value, because it is not text')
-  return [state, { do: 'edit', key, value, revision }]
+  return [state, { do: 'edit', key, value, draft: state.drafts.get(key)?.value, revision }]
 }
 
 function restoreSelection(state: State): Transition {
   const entry = selectedEntry(state)
   const change = state.focus === 'history' ? selectedChange(state) : undefined
   const moment = change === undefined ? (state.comparedMoment ?? state.at) : String(change.to)
+  const isDeleted =
+    change === undefined
+      ? moment === undefined && state.search?.rows[state.cursor.index]?.mark === 'deleted'
+      : change.isDeletion && state.at === undefined && selectedValue(state).result === undefined
+  if (entry !== undefined && isDeleted) {
+    const { path } = entry
+    return [
+      state,
+      { do: 'plan', intent: { what: 'undelete', prefix: splitKey(path)[0], keys: [path] } },
+    ]
+  }
   if (entry === undefined || moment === undefined) {
-    return withMessage(state, 'First choose what to put back: h for a change, @ for a moment')
+    return withMessage(
+      state,
+      'First choose what to restore: x for deleted keys, h for a change, @ for a moment',
+    )
   }
   const { path, isDirectory } = entry
   const target = isDirectory ? { key: undefined, prefix: path } : { key: path, prefix: '' }
-  return [state, { do: 'plan', intent: { what: 'putBack', ...target, at: moment } }]
+  return [state, { do: 'plan', intent: { what: 'restore', ...target, at: moment } }]
 }
 
 function handlePromptKey(state: State, input: Prompt, keyName: string): Transition {
@@ -373,17 +444,17 @@ function submitPrompt(state: State, { what, text, key }: Prompt): Transition {
   switch (what) {
     case 'find':
       return submitSearch(state, text)
-    case 'moment': {
+    case 'moment':
+    case 'compare': {
       const moment = text.trim().replace(/^@/, '')
-      return withMoment(state, moment === '' || moment === 'now' ? undefined : moment)
-    }
-    case 'compare':
-      return {
-        ...state,
-        comparedMoment: text.trim().replace(/^@/, ''),
-        scrollOffset: 0,
-        focus: 'list',
+      if (moment === '' || moment === 'now') {
+        return what === 'moment' ? withMoment(state, undefined) : state
       }
+      // A time such as `20m` is resolved once, so that the screen and the command below it keep
+      // referring to the same revision.
+      if (/^\d+$/.test(moment)) return applyRevision(state, what, moment)
+      return [state, { do: 'resolve', time: moment, prompt: what }]
+    }
     case 'newKey':
       if (text === '') return withMessage(state, 'A key needs a name')
       return { ...state, input: createPrompt('newValue', '', text) }
@@ -393,6 +464,16 @@ function submitPrompt(state: State, { what, text, key }: Prompt): Transition {
         { do: 'plan', intent: { what: 'put', key: key ?? '', value: text, revision: 0 } },
       ]
   }
+}
+
+/** Applies the revision from a prompt. `compare` on a directory compares all keys below it. */
+export function applyRevision(state: State, prompt: MomentPrompt, revision: string): State {
+  if (prompt === 'moment') return withMoment(state, revision)
+  if (selectedKey(state) !== undefined) {
+    return { ...state, comparedMoment: revision, scrollOffset: 0, focus: 'list' }
+  }
+  const directory = selectedEntry(state)?.path ?? state.prefix
+  return withMoment(openDirectory(state, directory), revision)
 }
 
 function submitSearch(state: State, text: string): State {

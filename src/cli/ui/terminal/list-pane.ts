@@ -2,7 +2,7 @@
 // of a search. A subdirectory is shown with its key count, and a key with a preview of its value.
 
 import { formatCount, formatNumber } from '../model/format.js'
-import type { DirectoryEntry, Row } from '../model/protocol.js'
+import type { DirectoryEntry, Preview } from '../model/protocol.js'
 import { entryGroupAt } from './queries.js'
 import { escapeToOneLine, fitToWidth, type StyledLine, truncateToWidth } from './spans.js'
 import { cachedResult, listedEntries, type State } from './state.js'
@@ -56,7 +56,10 @@ function emptyMessage({ search, list, sessionInfo, at, prefix }: State): string 
 
 function entrySummary(state: State, { path, isDirectory }: DirectoryEntry, index: number): string {
   const { search, at } = state
-  if (search !== undefined) return formatPreview(search.rows[index])
+  if (search !== undefined) {
+    const { mark, value, oldValue } = search.rows[index] ?? {}
+    return mark === 'deleted' ? `(deleted) ${formatPreview(oldValue)}` : formatPreview(value)
+  }
   const { directories, keys } = entryGroupAt(state.list.names, index)
   if (isDirectory) {
     const { result } = cachedResult(state, 'counts', { prefixes: directories, at })
@@ -64,10 +67,10 @@ function entrySummary(state: State, { path, isDirectory }: DirectoryEntry, index
     return count === undefined ? '…' : formatCount(count, 'key')
   }
   const { result } = cachedResult(state, 'previews', { keys, at })
-  return formatPreview(result?.rows[keys.indexOf(path)])
+  return formatPreview(result?.rows[keys.indexOf(path)]?.value)
 }
 
-function formatPreview(row: Row | null | undefined): string {
-  const { text = '', isDescription } = row?.value ?? {}
+export function formatPreview(preview: Preview | undefined): string {
+  const { text = '', isDescription } = preview ?? {}
   return isDescription ? `(${text})` : text
 }

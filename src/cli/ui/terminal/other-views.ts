@@ -1,6 +1,7 @@
 // This module renders the views of the terminal UI other than the keys view: space usage, cluster
 // health, access control, and the list of sources.
 
+import { wrapText } from '../../output/text-width.js'
 import { formatCount, formatDuration, formatNumber, formatSize } from '../model/format.js'
 import type {
   AccessOverview,
@@ -9,7 +10,7 @@ import type {
   MemberHealth,
   SpaceUsage,
 } from '../model/protocol.js'
-import { fitToWidth, type StyledLine } from './spans.js'
+import { escapeToOneLine, fitToWidth, type StyledLine } from './spans.js'
 import { cachedResult, type State } from './state.js'
 
 export function renderOtherView(state: State): readonly StyledLine[] {
@@ -21,11 +22,11 @@ export function renderOtherView(state: State): readonly StyledLine[] {
       )
     case 'cluster': {
       const lines = renderResult(cachedResult(state, 'cluster', {}), renderClusterHealth)
-      return [...lines, ...renderFindings(state)]
+      return [...lines, ...renderBackup(state), ...renderFindings(state)]
     }
     case 'access':
       return renderResult(cachedResult(state, 'access', {}), renderAccessOverview)
-    case 'keys':
+    default:
       return []
   }
 }
@@ -60,7 +61,7 @@ export function renderSourceList(state: State, selectedIndex: number): readonly 
   )
 }
 
-function renderResult<Result>(
+export function renderResult<Result>(
   { result, problem }: { readonly result?: Result; readonly problem?: string },
   render: (result: Result) => StyledLine[],
 ): StyledLine[] {
@@ -102,13 +103,32 @@ function renderClusterHealth({ verdict, state, members, samples }: ClusterHealth
   ]
 }
 
+function renderBackup(state: State): StyledLine[] {
+  const { result } = cachedResult(state, 'backup', {})
+  if (result === undefined) return []
+  const style = result.warning === undefined ? 'good' : 'bad'
+  const lines = wrapText(escapeToOneLine(result.summary), state.size.columns - 1)
+  return [
+    ...lines.map((line): StyledLine => [' ', [style, line]]),
+    ...renderBackupLosses(state),
+    [],
+  ]
+}
+
+/** Lists the ranges of revisions that the backup cannot restore. */
+export const renderBackupLosses = (state: State): StyledLine[] =>
+  (cachedResult(state, 'timeline', {}).result?.backupLosses ?? []).map(({ description }) => [
+    ' ',
+    ['bad', description],
+  ])
+
 function renderMember(member: MemberHealth): StyledLine {
   const { name, address, role = '', problem, warnings } = member
   const identity = ` ${fitToWidth(name, 16)} ${fitToWidth(address, 22)} ${fitToWidth(role, 9)}`
   if (problem !== undefined) return [identity, ['bad', problem]]
   const { version = '', size: bytes = 0, raftLag = 0, roundTripMs } = member
   const time = roundTripMs === undefined ? 'late' : `${roundTripMs.toFixed(1)} ms`
-  const metrics = `${version}  ${formatSize(bytes)}  ${time}  lag ${formatNumber(raftLag)}`
+  const metrics = `${version}  ${formatSize(bytes)}  ${time}  Raft lag ${formatNumber(raftLag)}`
   return [identity, metrics, ['bad', warnings.map((warning) => `  ${warning}`).join('')]]
 }
 
@@ -130,11 +150,11 @@ function renderSparklines(samples: readonly HealthSample[]): StyledLine[] {
   })
   return [
     [
-      ` ${fitToWidth('Writes a second', 18)}`,
+      ` ${fitToWidth('Writes a second', 20)}`,
       ...renderSparkline(writes, (value) => formatNumber(Math.round(value))),
     ],
     [
-      ` ${fitToWidth('Slowest answer', 18)}`,
+      ` ${fitToWidth('Slowest round trip', 20)}`,
       ...renderSparkline(slowest, (value) => `${value.toFixed(1)} ms`),
     ],
   ]

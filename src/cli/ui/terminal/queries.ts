@@ -39,7 +39,12 @@ function requiredQueries(state: State): Query[] {
   const { view, prefix, at, sessionInfo, sourceCursor } = state
   if (sourceCursor !== undefined) return [{ method: 'sources', params: {} }]
   const healthQueries: Query[] =
-    sessionInfo.kind === 'cluster' ? [{ method: 'cluster', params: {} }] : []
+    sessionInfo.kind === 'cluster'
+      ? [
+          { method: 'cluster', params: {} },
+          { method: 'backup', params: {} },
+        ]
+      : []
   switch (view) {
     case 'keys':
       return [
@@ -47,14 +52,36 @@ function requiredQueries(state: State): Query[] {
         ...selectionQueries(state),
         ...summaryQueries(state),
         ...healthQueries,
+        ...recentDeletionQueries(state),
+      ]
+    case 'deleted':
+      return [{ method: 'deleted', params: { prefix, isRecent: false } }, ...healthQueries]
+    case 'changes':
+      return [
+        { method: 'changedRows', params: { prefix, at: at ?? '' } },
+        { method: 'timeline', params: {} },
+        ...healthQueries,
       ]
     case 'space':
       return [{ method: 'space', params: { prefix, at } }, ...healthQueries]
     case 'cluster':
-      return [...healthQueries, { method: 'findings', params: {} }]
+      return [
+        ...healthQueries,
+        { method: 'timeline', params: {} },
+        { method: 'findings', params: {} },
+      ]
     case 'access':
       return [{ method: 'access', params: {} }, ...healthQueries]
   }
+}
+
+/**
+ * The recent deletions are requested after the list, so that they do not delay it. The history of a
+ * file can be slow to read, so it is searched only on request.
+ */
+function recentDeletionQueries({ sessionInfo, list, prefix, at }: State): Query[] {
+  const isWanted = sessionInfo.kind === 'cluster' && list.isLoaded && at === undefined
+  return isWanted ? [{ method: 'deleted', params: { prefix, isRecent: true } }] : []
 }
 
 function pageQueries({ list, prefix, at, cursor, search, results }: State): Query[] {

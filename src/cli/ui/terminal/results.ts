@@ -1,8 +1,15 @@
 // This module merges query results, failures and live updates into the state of the terminal UI.
 // Entries are inserted and removed in place and the cursor stays on its entry, so the list does not
 // jump while the user reads it.
+import { affectsDeletedList } from '../model/deleted-view.js'
 import { compareKeys } from '../model/listing.js'
-import type { DirectoryEntry, EntryPage, LiveUpdate } from '../model/protocol.js'
+import type {
+  DeletedList,
+  DirectoryEntry,
+  EntryPage,
+  LiveUpdate,
+  ReloadHint,
+} from '../model/protocol.js'
 import { computeLayout, scrollTopFor } from './layout.js'
 import {
   type CachedResult,
@@ -142,14 +149,22 @@ const recountRevisions = 1000
  * Applies a live update: marks the affected results as stale, and adds or removes entries of the
  * list.
  */
-export function withLiveUpdate(state: State, { revision, rows }: LiveUpdate): State {
+export function withLiveUpdate(state: State, { revision, rows, restoreCount }: LiveUpdate): State {
   const changedKeys = rows?.map(({ key }) => key)
   const results = new Map(state.results)
   for (const [cacheKey, cached] of results) {
-    if (!cached.isStale && isAffected(cached, changedKeys, revision))
+    if (cached.isStale) continue
+    if (isAffected(cached, changedKeys, revision) || (restoreCount && rows === undefined))
       results.set(cacheKey, { ...cached, isStale: true })
+    else if (cached.staleAtMs === undefined && isSlowQueryAffected(cached, rows)) {
+      // The cast is safe because the result of every slow query has the hint.
+      const { reloadDelayMs = 0 } = (cached.result ?? {}) as Partial<ReloadHint>
+      results.set(cacheKey, { ...cached, staleAtMs: state.now + reloadDelayMs })
+    }
   }
-  const next = { ...state, results, revision: Math.max(revision, state.revision) }
+  // After a restore of the cluster, the revision can be lower than before.
+  const newest = restoreCount ? revision : Math.max(revision, state.revision)
+  const next = { ...state, results, revision: newest }
   if (state.at !== undefined) return next
   if (rows === undefined) {
     const isFullyLoaded = state.list.after === undefined && !state.list.hasMore
@@ -190,6 +205,17 @@ function isAffected(
   }
 }
 
+/** Returns whether changes affect a query that is too expensive to repeat after each of them. */
+function isSlowQueryAffected({ query, result }: CachedResult, rows: LiveUpdate['rows']): boolean {
+  const { method, params } = query
+  if (method === 'changedRows')
+    return rows?.some(({ key }) => key.startsWith(params.prefix)) ?? true
+  if (method !== 'deleted') return false
+  // The cast is safe because the method is `deleted`.
+  const list = result as DeletedList | undefined
+  return affectsDeletedList({ rows }, { prefix: params.prefix, list })
+}
+
 function applyKeyChange(
   entries: readonly DirectoryEntry[],
   key: string,
@@ -228,14 +254,17 @@ function insertionIndex(entries: readonly DirectoryEntry[], path: string): numbe
   return low
 }
 
+const polledMethods: ReadonlySet<Query['method']> = new Set(['cluster', 'backup', 'timeline'])
+
 /**
- * Updates the current time. It also marks transient failures and the health of the members as
- * stale, because no live update causes those to be reloaded.
+ * Updates the current time. It also marks transient failures and the health of the members and of
+ * the backup as stale, because no live update causes those to be reloaded.
  */
 export const withTick = (state: State, now: number): State => ({
   ...markStaleWhere(
     state,
-    ({ isTransient, query }) => isTransient === true || query.method === 'cluster',
+    ({ isTransient, staleAtMs = Infinity, query }) =>
+      isTransient === true || staleAtMs <= now || polledMethods.has(query.method),
   ),
   now,
 })
@@ -246,6 +275,10 @@ export const withTick = (state: State, now: number): State => ({
  */
 export const withFailuresRetried = (state: State): State =>
   markStaleWhere(state, ({ problem }) => problem !== undefined)
+
+/** Reloads the slow queries without their delay, so that the user's own write shows at once. */
+export const withSlowQueriesReloaded = (state: State): State =>
+  markStaleWhere(state, ({ query }) => query.method === 'deleted' || query.method === 'changedRows')
 
 function markStaleWhere(state: State, shouldReload: (cached: CachedResult) => boolean): State {
   const results = new Map(state.results)

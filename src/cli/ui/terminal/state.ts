@@ -25,7 +25,14 @@ export interface State {
   readonly now: number
   /** The newest known revision of the cluster or file. */
   readonly revision: number
-  readonly view: ViewLocation['view']
+  /** `deleted` lists the deleted keys, and `changes` the keys that differ between `at` and now. */
+  readonly view: ViewLocation['view'] | 'deleted' | 'changes'
+  /** The index of the selected row in the views `deleted` and `changes`. */
+  readonly rowIndex: number
+  /** The deleted keys that the user has selected, or undefined before the first choice. */
+  readonly deletedChoice: ReadonlySet<string> | undefined
+  /** The edited values that have not been written, by key. */
+  readonly drafts: ReadonlyMap<string, Draft>
   /** The current directory: a prefix that ends with the separator, or empty for all keys. */
   readonly prefix: string
   /** The past revision or time that is shown, or undefined for the latest state. */
@@ -58,6 +65,12 @@ export interface State {
   readonly sourceCursor: number | undefined
 }
 
+export interface Draft {
+  readonly value: string
+  /** The plan that would write the value, or undefined if there is none because of a conflict. */
+  readonly planId: number | undefined
+}
+
 /** The entries of the current directory that have been loaded so far. */
 export interface EntryList {
   readonly names: readonly DirectoryEntry[]
@@ -81,7 +94,8 @@ export interface EntryList {
 }
 
 export interface Search {
-  readonly text: string
+  /** It is undefined if `rows` is a single key that was opened from another view. */
+  readonly text: string | undefined
   readonly rows: readonly Row[]
   readonly scannedCount: number
   readonly isDone: boolean
@@ -110,6 +124,7 @@ export interface Prompt {
  */
 export type QueryMethod =
   | ('names' | 'counts' | 'previews' | 'value' | 'history' | 'difference')
+  | ('deleted' | 'changedRows' | 'backup' | 'timeline')
   | ('space' | 'cluster' | 'findings' | 'access' | 'sources')
 
 /** A method call whose result the UI needs for rendering. */
@@ -126,6 +141,8 @@ export interface CachedResult {
   readonly isTransient?: boolean
   /** Whether the result must be reloaded. It is still rendered until the new one arrives. */
   readonly isStale: boolean
+  /** The time at which the result becomes stale, for a query that is too slow to repeat at once. */
+  readonly staleAtMs?: number
   /** The newest revision that was known when the result arrived. */
   readonly revision: number
 }
@@ -151,7 +168,10 @@ export function initialState(sessionInfo: SessionInfo, size: TerminalSize, now: 
     now,
     revision,
     prefix,
-    view: 'keys',
+    view: at === undefined || key !== undefined ? 'keys' : 'changes',
+    rowIndex: 0,
+    deletedChoice: undefined,
+    drafts: new Map(),
     at,
     list: unloadedList(key),
     search: undefined,
@@ -194,6 +214,10 @@ const searchEntries = ({ rows }: Search): readonly DirectoryEntry[] => {
   return names
 }
 const entriesByRows = new WeakMap<readonly Row[], readonly DirectoryEntry[]>()
+
+/** Returns the drafts without the one that the plan `planId` would write. */
+export const draftsWithout = ({ drafts }: State, planId: number): State['drafts'] =>
+  new Map([...drafts].filter(([, draft]) => draft.planId !== planId))
 
 export const selectedEntry = (state: State): DirectoryEntry | undefined =>
   listedEntries(state)[state.cursor.index]

@@ -38,6 +38,8 @@ export interface TerminalUiDeps {
     target: { readonly key: string; readonly value: string },
     use: (edited: string) => Promise<T>,
   ): Promise<T>
+  /** Saves an edited value that was not written when the UI ends. */
+  keepEdit(edit: { readonly key: string; readonly value: string }): Promise<void>
   /** A signal that is aborted when the process should exit. */
   readonly signal: AbortSignal
 }
@@ -110,6 +112,7 @@ class TerminalUi {
       this.stop()
       await this.#pendingWork
       this.#terminal.release()
+      for (const [key, { value }] of this.#state.drafts) await this.#deps.keepEdit({ key, value })
     }
   }
 
@@ -125,7 +128,9 @@ class TerminalUi {
   }
 
   dispatch(event: Event): void {
-    if (this.#stopController.signal.aborted) return
+    // The outcome of an edit or a write still decides which drafts are kept after the UI stops.
+    const affectsDrafts = event.what === 'edited' || event.what === 'written'
+    if (this.#stopController.signal.aborted && !affectsDrafts) return
     this.#stopOnError(() => {
       const next = update(this.#state, event)
       const [state, effect] = Array.isArray(next) ? next : [next]
@@ -226,8 +231,8 @@ class TerminalUi {
   #restartSearch(): void {
     this.#searchController?.abort()
     const { search, prefix, at } = this.#state
-    if (search === undefined) return
-    const { text } = search
+    const text = search?.text
+    if (text === undefined) return
     const controller = new AbortController()
     this.#searchController = controller
     const readMatches = async (): Promise<void> => {
@@ -255,7 +260,11 @@ class TerminalUi {
       case 'plan':
         return { what: 'planned', plan: await methods.plan(effect.intent) }
       case 'write':
-        return { what: 'written', written: await methods.write(effect) }
+        return { what: 'written', written: await methods.write(effect), planId: effect.plan }
+      case 'resolve': {
+        const { revision } = await methods.moment({ at: effect.time })
+        return { what: 'resolved', prompt: effect.prompt, revision }
+      }
       case 'edit':
         return this.#edit(effect)
       case 'open':
@@ -275,13 +284,16 @@ class TerminalUi {
     }
   }
 
-  #edit({ key, value, revision }: Effect & { do: 'edit' }): Promise<Event> {
+  #edit({ key, value, draft = value, revision }: Effect & { do: 'edit' }): Promise<Event> {
     const planEdit = async (edited: string): Promise<Event> => {
-      if (edited === value) return { what: 'said', message: 'Nothing was changed' }
+      if (edited === value) return { what: 'reverted', key }
       const intent = { what: 'put', key, value: edited, revision } as const
-      return { what: 'planned', plan: await this.#session.methods.plan(intent) }
+      const outcome = await this.#session.methods
+        .plan(intent)
+        .catch((error) => ({ problem: errorMessage(error) }))
+      return { what: 'edited', key, value: edited, outcome }
     }
-    return this.#lendTerminal(() => this.#deps.edit({ key, value }, planEdit))
+    return this.#lendTerminal(() => this.#deps.edit({ key, value: draft }, planEdit))
   }
 
   async #openSource(source: string | undefined): Promise<Event> {

@@ -3,11 +3,19 @@
 
 import { formatCount } from '../model/format.js'
 import type { LiveUpdate, Plan, SearchBatch, SessionInfo, WriteResult } from '../model/protocol.js'
-import { handleKeyPress, type Transition } from './actions.js'
+import { applyRevision, handleKeyPress, type MomentPrompt, type Transition } from './actions.js'
 import { computeLayout } from './layout.js'
 import { insertText } from './prompt.js'
-import { withCursor, withFailure, withLiveUpdate, withResult, withTick } from './results.js'
-import { initialState, type Query, type State, type TerminalSize } from './state.js'
+import { isRestoreView, moveRowCursor } from './restore-views.js'
+import {
+  withCursor,
+  withFailure,
+  withLiveUpdate,
+  withResult,
+  withSlowQueriesReloaded,
+  withTick,
+} from './results.js'
+import { draftsWithout, initialState, type Query, type State, type TerminalSize } from './state.js'
 
 /**
  * An input to `update()`. Besides user input and the timer, there are these events:
@@ -18,6 +26,9 @@ import { initialState, type Query, type State, type TerminalSize } from './state
  *     news       the watch delivered a live update
  *     found      a search returned a batch of results
  *     planned    the preview of a change (a plan) is ready
+ *     edited     the editor has returned a value, which has a plan or cannot be written
+ *     reverted   the editor has returned the stored value
+ *     resolved   a time from a prompt was resolved to its revision
  *     written    a plan was executed
  *     opened     the UI switched to another cluster or backup
  *     said       a status message should be shown
@@ -41,7 +52,15 @@ export type Event =
   | { readonly what: 'news'; readonly liveUpdate: LiveUpdate }
   | { readonly what: 'found'; readonly text: string; readonly found: SearchBatch }
   | { readonly what: 'planned'; readonly plan: Plan }
-  | { readonly what: 'written'; readonly written: WriteResult }
+  | {
+      readonly what: 'edited'
+      readonly key: string
+      readonly value: string
+      readonly outcome: Plan | { readonly problem: string }
+    }
+  | { readonly what: 'reverted'; readonly key: string }
+  | { readonly what: 'resolved'; readonly prompt: MomentPrompt; readonly revision: number }
+  | { readonly what: 'written'; readonly written: WriteResult; readonly planId: number }
   | { readonly what: 'opened'; readonly sessionInfo: SessionInfo }
   | { readonly what: 'said'; readonly message: string }
 
@@ -77,9 +96,17 @@ export function update(state: State, event: Event): Transition {
       if (state.input !== undefined || state.isHelpOpen) return state
       return { ...state, plan: event.plan, scrollOffset: 0, message: undefined }
     case 'written':
-      return withWriteResult(state, event.written)
+      return withWriteResult(state, event)
+    case 'edited':
+      return withEdit(state, event)
+    case 'reverted': {
+      const drafts = new Map([...state.drafts].filter(([key]) => key !== event.key))
+      return { ...state, drafts, message: 'Nothing was changed' }
+    }
+    case 'resolved':
+      return applyRevision(state, event.prompt, String(event.revision))
     case 'opened':
-      return initialState(event.sessionInfo, state.size, state.now)
+      return { ...initialState(event.sessionInfo, state.size, state.now), drafts: state.drafts }
     case 'said':
       return { ...state, message: event.message }
   }
@@ -104,6 +131,7 @@ function handleWheel(state: State, { column, by }: { column: number; by: number 
   const { isSplit, listWidth } = computeLayout(state.size)
   const isOnList = isSplit ? column < listWidth : state.focus === 'list'
   const lines = by * linesPerWheelStep
+  if (isRestoreView(state) && state.plan === undefined) return moveRowCursor(state, lines)
   if (state.view === 'keys' && state.plan === undefined && isOnList) {
     return withCursor(state, state.cursor.index + lines)
   }
@@ -113,25 +141,47 @@ function handleWheel(state: State, { column, by }: { column: number; by: number 
 function withSearchBatch(
   state: State,
   text: string,
-  { rows, scannedCount, isDone }: SearchBatch,
+  { rows, scannedCount, isDone, warning }: SearchBatch,
 ): State {
   const { search } = state
   if (search === undefined || search.text !== text) return state
   const allRows = rows.length === 0 ? search.rows : [...search.rows, ...rows]
-  return { ...state, search: { text, rows: allRows, scannedCount, isDone } }
+  const message = warning ?? state.message
+  return { ...state, message, search: { text, rows: allRows, scannedCount, isDone } }
 }
 
-function withWriteResult(state: State, result: WriteResult): State {
+/** Keeps an edited value as a draft until it is written or the user declines to write it. */
+function withEdit(state: State, { key, value, outcome }: Event & { what: 'edited' }): Transition {
+  const planId = 'problem' in outcome ? undefined : outcome.id
+  const next = { ...state, drafts: new Map(state.drafts).set(key, { value, planId }) }
+  if (!('problem' in outcome)) return update(next, { what: 'planned', plan: outcome })
+  return { ...next, message: `Not written, e resumes your edit: ${outcome.problem}` }
+}
+
+function withWriteResult(
+  state: State,
+  { written: result, planId }: Event & { what: 'written' },
+): State {
   const { skippedKeys, revision, title } = result
   const count = result.writtenCount + result.deletedCount
+  const drafts = draftsWithout(state, planId)
+  const draftNote = drafts.size < state.drafts.size ? ', e resumes your edit' : ''
   const outcome =
-    count === 0 ? 'Nothing was written' : `${title}: done at revision ${revision}, u undoes it`
+    count === 0
+      ? `Nothing was written${draftNote}`
+      : `${title}: done at revision ${revision}, u undoes it`
   const skippedTexts = skippedKeys.map(({ key, reason }) => `${key} ${skipReasons[reason]}`)
   const othersText =
     skippedKeys.length > 1 ? ` and ${formatCount(skippedKeys.length - 1, 'other key')}` : ''
   const message = skippedKeys.length === 0 ? outcome : `${outcome}; ${skippedTexts[0]}${othersText}`
   const writes = count === 0 ? state.writes : [result, ...state.writes]
-  return { ...state, plan: undefined, writes, message, now: state.now }
+  return {
+    ...withSlowQueriesReloaded(state),
+    plan: undefined,
+    writes,
+    message,
+    drafts: count === 0 ? state.drafts : drafts,
+  }
 }
 
 const skipReasons = {

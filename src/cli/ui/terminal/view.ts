@@ -11,9 +11,16 @@ import { renderListPane } from './list-pane.js'
 import { renderOtherView, renderSourceList } from './other-views.js'
 import { selectedChangeBounds } from './queries.js'
 import {
+  changeSymbols,
+  isRestoreView,
+  recentDeletionsNote,
+  renderRestoreView,
+} from './restore-views.js'
+import {
   alignLeftAndRight,
   escapeToOneLine,
   fitToWidth,
+  lineWidth,
   renderLine,
   type StyledLine,
 } from './spans.js'
@@ -46,7 +53,7 @@ export function renderFrame(state: State, paint: Paint): Frame {
   const lines = [
     fullWidth(renderHeader(state)),
     ...renderBody(state, paint),
-    fullWidth([['faint', horizontalRule(state)]]),
+    fullWidth(renderRule(state)),
     fullWidth([['faint', ` ${currentCommand(state)}`]]),
     fullWidth(footer.line),
   ]
@@ -84,14 +91,9 @@ function renderOverlay(state: State): readonly StyledLine[] | undefined {
     return shortcutHelp.map(([keys, description]) => [` ${fitToWidth(keys, 13)} ${description}`])
   if (state.plan !== undefined) return renderPlan(state.plan)
   if (state.sourceCursor !== undefined) return renderSourceList(state, state.sourceCursor)
+  if (isRestoreView(state)) return renderRestoreView(state)
   return state.view === 'keys' ? undefined : renderOtherView(state)
 }
-
-const changeSymbols = {
-  added: ['good', '+'],
-  changed: ['changed', '~'],
-  deleted: ['bad', '-'],
-} as const
 
 function renderPlan(plan: Plan): StyledLine[] {
   const { title, items, writtenCount, deletedCount, notes, refusal } = plan
@@ -115,11 +117,13 @@ const healthStyles = { good: 'good', worse: 'changed', bad: 'bad' } as const
 function renderHeader(state: State): StyledLine {
   const { sessionInfo, at, revision, size } = state
   const { result: cluster } = cachedResult(state, 'cluster', {})
+  const backupWarning = cachedResult(state, 'backup', {}).result?.warning
   const left: StyledLine = [
     [' ', ['heading', sessionInfo.name]],
     cluster === undefined
       ? []
       : ['   ', [healthStyles[cluster.state], cluster.verdict.split(',')[0]] as const],
+    backupWarning === undefined ? [] : ['   ', ['bad', backupWarning] as const],
     revision > 0 ? [`   revision ${revision}`] : [],
     at === undefined ? [] : ['   ', ['past', `AT ${at}`] as const],
   ].flat() as StyledLine
@@ -129,6 +133,18 @@ function renderHeader(state: State): StyledLine {
     ...sessionInfo.protected.map((prefix) => `PROTECTED ${prefix}`),
   ]
   return alignLeftAndRight(left, [`${guards.join('  ')} `], size.columns)
+}
+
+/** Renders the line below the panes, which also mentions recently deleted keys. */
+function renderRule(state: State): StyledLine {
+  const rule = horizontalRule(state)
+  const note = state.view === 'keys' && state.plan === undefined && recentDeletionsNote(state)
+  if (!note) return [['faint', rule]]
+  const start: StyledLine = [
+    ['faint', '─'],
+    ['changed', ` ${note} `],
+  ]
+  return [...start, ['faint', rule.slice(lineWidth(start))]]
 }
 
 function horizontalRule({
@@ -156,6 +172,10 @@ function horizontalRule({
 export function currentCommand(state: State): string {
   const { view: currentView, prefix, at, search, focus, comparedMoment, sessionInfo, plan } = state
   if (plan !== undefined) return plan.command
+  if (currentView === 'deleted' || currentView === 'changes') {
+    const showsDeleted = currentView === 'deleted'
+    return equivalentCommand({ view: 'keys', in: prefix, at, showsDeleted }, sessionInfo)
+  }
   const key = selectedKey(state)
   const isSearchFocused = focus === 'list' && search !== undefined
   const diffBounds =
@@ -179,13 +199,23 @@ const promptLabels: Readonly<Record<Prompt['what'], string>> = {
   newValue: 'Value:',
 }
 
-const hints = '? help  / find  h history  e edit  n new  d delete  u undo  D diff  @ moment  q quit'
+const keysHints =
+  '? help  / find  x deleted  h history  e edit  n new  d delete  u undo  D diff  @ moment  q quit'
+
+const viewHints: Readonly<Partial<Record<State['view'], string>>> = {
+  deleted: 'Space select  b restore selected  B restore all  Enter history  u undo  Esc back',
+  changes: 'b restore key  B restore all  Enter open  1 all keys then  u undo  Esc back to now',
+}
 
 function renderFooter(state: State): { line: StyledLine; caret?: number } {
   const { input, plan, message } = state
   if (input !== undefined) return renderPrompt(input, state.size.columns)
   if (plan !== undefined) return { line: [' ', ['heading', confirmationPrompt(plan)]] }
-  return { line: [message === undefined ? ['faint', ` ${hints}`] : ` ${message}`] }
+  return {
+    line: [
+      message === undefined ? ['faint', ` ${viewHints[state.view] ?? keysHints}`] : ` ${message}`,
+    ],
+  }
 }
 
 function confirmationPrompt({ writtenCount, deletedCount, refusal }: Plan): string {

@@ -15,6 +15,7 @@ import type {
   HealthSample,
   MemberHealth,
 } from '../model/protocol.js'
+import { BackupSummary } from './backup-status.js'
 import { CopyableCommand, ErrorMessage, Icon, ScrollArea } from './components.js'
 import { useApp, useQuery } from './hooks.js'
 
@@ -30,6 +31,7 @@ export function ClusterView(): JSX.Element {
           <i class={`dot ${health.state}`} /> {health.verdict}
         </h1>
         <MemberTable members={health.members} />
+        <BackupSummary />
       </section>
       <Plots health={health} />
       <Findings key={healthFingerprint(health)} />
@@ -52,7 +54,7 @@ const columnTitles = [
   'Size',
   'In use',
   'Of quota',
-  'To apply',
+  'Raft lag',
 ]
 
 const MemberTable = ({ members }: { members: readonly MemberHealth[] }): JSX.Element => (
@@ -60,7 +62,7 @@ const MemberTable = ({ members }: { members: readonly MemberHealth[] }): JSX.Ele
     <table>
       <thead>
         <tr>
-          {[...columnTitles, 'Answers in'].map((title, index) => (
+          {[...columnTitles, 'Round trip'].map((title, index) => (
             <th key={title} class={index > 3 ? 'figure' : ''}>
               {title}
             </th>
@@ -117,7 +119,7 @@ function MemberRow({ member }: { member: MemberHealth }): JSX.Element {
         </>
       ) : (
         <td colSpan={7} class="bad">
-          {escapeInvisible(problem ?? 'no answer')}
+          {escapeInvisible(problem ?? 'no response')}
         </td>
       )}
     </tr>
@@ -153,13 +155,13 @@ function buildPlots({ samples, members }: ClusterResult): readonly Plot[] {
       lines: [{ name: 'cluster', values: writes }],
     },
     {
-      title: 'Answer time',
+      title: 'Round trip',
       unit: ' ms',
       fractionDigits: 1,
       lines: seriesPerMember(({ roundTripMs }) => roundTripMs),
     },
     {
-      title: 'Entries to apply',
+      title: 'Raft lag',
       unit: '',
       fractionDigits: 0,
       lines: seriesPerMember(({ raftLag }) => raftLag),

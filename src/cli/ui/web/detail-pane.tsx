@@ -4,6 +4,7 @@
 import type { JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import { shellQuote } from '../../framework/shell-quote.js'
+import { toDiffLines } from '../model/diff-lines.js'
 import {
   escapeInvisible,
   formatAge,
@@ -16,11 +17,12 @@ import type { KeyChange, KeyHistory, ValueDetails } from '../model/protocol.js'
 import { revisionTime } from '../model/revision-times.js'
 import { formatMoment } from '../model/timeline-scale.js'
 import { CopyButton, copyText, ErrorMessage } from './components.js'
-import { DiffView } from './diff-view.js'
+import { DiffView, UnifiedDiff } from './diff-view.js'
 import { DirectorySummary } from './directory-summary.js'
+import { Editor } from './editor.js'
 import { highlightSyntax } from './highlight.js'
 import { isJsonEqual, useApp, useQuery } from './hooks.js'
-import { Editor, PlanView } from './plan.js'
+import { PlanView } from './plan.js'
 import { momentToRestore } from './route.js'
 
 export function DetailPane(): JSX.Element {
@@ -35,9 +37,16 @@ export function DetailPane(): JSX.Element {
   const params = key === undefined ? undefined : { key, at, isRevealed }
   const query = useQuery('value', params, mayHaveChanged && revision)
   const value = query.result
-  if (editing === 'new') return <Editor value={undefined} />
-  if (editedValue)
-    return <Editor value={(isJsonEqual(query.params, params) && value) || editedValue} />
+  if (editing === 'new') return <Editor value={undefined} isDeleted={false} />
+  if (editedValue) {
+    const isLoaded = isJsonEqual(query.params, params)
+    return (
+      <Editor
+        value={(isLoaded && value) || editedValue}
+        isDeleted={isLoaded && value === undefined}
+      />
+    )
+  }
   if (intent !== undefined) return <PlanView />
   if (key === undefined) return <DirectorySummary />
   if (query.error !== undefined) return <ErrorMessage error={query.error} />
@@ -110,9 +119,16 @@ function KeyHeader({
 }
 
 function MissingKey(): JSX.Element {
-  const { route, timeline } = useApp()
-  const { at } = route
+  const { route, timeline, deleted, history } = useApp()
+  const { at, key = '' } = route
   const now = Date.now()
+  const [lastChange] = history.params?.key === key ? (history.result?.changes ?? []) : []
+  const revisionBefore =
+    deleted.result?.rows.find((row) => row.key === key)?.revisionBefore ??
+    (lastChange?.isDeletion ? lastChange.from : undefined)
+  if (at === undefined && revisionBefore !== undefined) {
+    return <DeletedValue name={key} revisionBefore={revisionBefore} />
+  }
   return (
     <div class="blank">
       <h2>No such key</h2>
@@ -121,6 +137,38 @@ function MissingKey(): JSX.Element {
         is known of its past is below.
       </p>
     </div>
+  )
+}
+
+/** Renders the last value of a deleted key, with a button that restores it. */
+function DeletedValue({
+  name,
+  revisionBefore,
+}: {
+  name: string
+  revisionBefore: number
+}): JSX.Element {
+  const { sessionInfo, setIntent } = useApp()
+  const { result } = useQuery('difference', {
+    key: name,
+    from: String(revisionBefore),
+    to: undefined,
+  })
+  const restore = (): void =>
+    setIntent({ what: 'undelete', prefix: splitKey(name)[0], keys: [name] })
+  return (
+    <>
+      <p class="notice warning">
+        This key was deleted after revision {revisionBefore}.
+        <span class="grow" />
+        {sessionInfo.canWrite && (
+          <button type="button" data-does="undelete" onClick={restore}>
+            Restore…
+          </button>
+        )}
+      </p>
+      {result !== undefined && <UnifiedDiff lines={toDiffLines(result.lines)} />}
+    </>
   )
 }
 
@@ -166,10 +214,10 @@ function ValueActions({ value }: { value: ValueDetails }): JSX.Element {
       {canChange && restoreMoment !== undefined && (
         <button
           type="button"
-          title="Put back the value of that change or moment (b)"
-          onClick={() => setIntent({ what: 'putBack', key, prefix: '', at: restoreMoment })}
+          title="Restore the value of that change or moment (b)"
+          onClick={() => setIntent({ what: 'restore', key, prefix: '', at: restoreMoment })}
         >
-          Put back…
+          Restore…
         </button>
       )}
     </div>

@@ -1,14 +1,32 @@
 // This module renders the web UI's detail pane while no key is selected. It shows how many keys the
-// current directory (a key prefix) has, and which of them changed most recently.
+// current directory (a key prefix) has, and which were changed or deleted most recently.
 import type { JSX } from 'preact'
 import { useRef } from 'preact/hooks'
 import { escapeInvisible, formatAge } from '../model/format.js'
+import type { DeletedRow, Row } from '../model/protocol.js'
 import { revisionTime } from '../model/revision-times.js'
 import { formatKeyCount, Icon } from './components.js'
 import { useApp, useQuery } from './hooks.js'
 
+const maxLastChanges = 12
+
+type LastChange = Pick<Row, 'key' | 'revision' | 'value'>
+
+/** Merges the changed and the deleted keys, newest first. A deleted key has no value. */
+function mergeLastChanges(changed: readonly Row[], deleted: readonly DeletedRow[]): LastChange[] {
+  const changedKeys = new Set(changed.map(({ key }) => key))
+  const deletions = deleted
+    .filter(({ key }) => !changedKeys.has(key))
+    .map(({ key, revisionBefore, revision = revisionBefore }) => ({
+      key,
+      revision,
+      value: undefined,
+    }))
+  return [...changed, ...deletions].sort((a, b) => b.revision - a.revision).slice(0, maxLastChanges)
+}
+
 export function DirectorySummary(): JSX.Element {
-  const { sessionInfo, route, revision, timeline, isReady, navigate, setIntent } = useApp()
+  const { sessionInfo, route, revision, timeline, isReady, navigate, setIntent, deleted } = useApp()
   const { in: directory, at } = route
   const keyCount = useRef(0)
   // This request scans all keys in the directory, so a directory of more than 1,000 keys is
@@ -19,13 +37,15 @@ export function DirectorySummary(): JSX.Element {
     Math.floor(revision / (keyCount.current > 1000 ? 10 : 1)),
   )
   keyCount.current = result?.count ?? 0
-  if (result === undefined || result.count === 0) {
+  const deletedRows = params?.prefix === directory ? (deleted.result?.rows ?? []) : []
+  if (result === undefined || result.count + deletedRows.length === 0) {
     return <section class="detail" aria-label="Value" />
   }
   const { prefix = directory } = params ?? {}
   const isProtected = sessionInfo.protected.some(
     (protectedPrefix) => prefix !== '' && prefix.startsWith(protectedPrefix),
   )
+  const lastChanges = mergeLastChanges(result.rows, deletedRows)
   const formatChangeTime = (modRevision: number): string => {
     const time = timeline && revisionTime(timeline.observations, modRevision)
     return time ? formatAge(time.to, Date.now()) : String(modRevision)
@@ -43,15 +63,19 @@ export function DirectorySummary(): JSX.Element {
           </span>
         )}
       </p>
-      {result.rows.length > 0 && <h2 class="recents">Last changes</h2>}
-      {result.rows.map(({ key, revision: modRevision, value }) => (
+      {lastChanges.length > 0 && <h2 class="recents">Last changes</h2>}
+      {lastChanges.map(({ key, revision: modRevision, value }) => (
         <button type="button" class="recent" key={key} onClick={() => navigate({ key })}>
           <span class="dim">{formatChangeTime(modRevision)}</span>
           <span class="mono">{escapeInvisible(key.slice(prefix.length))}</span>
-          <span class="mono dim">{value && escapeInvisible(value.text)}</span>
+          {value === undefined ? (
+            <span class="bad">deleted</span>
+          ) : (
+            <span class="mono dim">{escapeInvisible(value.text)}</span>
+          )}
         </button>
       ))}
-      {sessionInfo.canWrite && !isProtected && prefix !== '' && (
+      {sessionInfo.canWrite && !isProtected && prefix !== '' && result.count > 0 && (
         <p class="actions">
           <button type="button" onClick={() => setIntent({ what: 'deleteLevel', prefix })}>
             Delete {formatKeyCount(result.count)}…

@@ -6,6 +6,7 @@ import { useState } from 'preact/hooks'
 import { escapeInvisible, formatCount, formatTime } from '../model/format.js'
 import { formatRevisionTime, listMomentShortcuts } from '../model/timeline-scale.js'
 import { callMethod } from './api-client.js'
+import { BackupLosses, BackupWarning } from './backup-status.js'
 import { CopyableCommand, focusRows, Icon, Popover } from './components.js'
 import { useApp, useQuery } from './hooks.js'
 import { shortcutHelp } from './shortcuts.js'
@@ -45,6 +46,7 @@ export function Header(): JSX.Element {
         ))}
       </nav>
       <span class="grow" />
+      <BackupWarning />
       <WritesMenu />
       <WriteModeIndicator />
       <Popover name="keys" label="?" title="Keys of this page (?)" buttonClass="quiet">
@@ -132,6 +134,10 @@ function MomentPicker({ onClose }: { onClose(): void }): JSX.Element {
     navigate({ at, from: undefined, to: undefined }, true)
   }
   const resolveMoment = (at: string): void => {
+    if (/^@?(now)?$/.test(at)) {
+      selectMoment(undefined)
+      return
+    }
     callMethod('moment', { at }).then(
       ({ revision: resolvedRevision }) =>
         selectMoment(resolvedRevision >= revision ? undefined : String(resolvedRevision)),
@@ -144,7 +150,7 @@ function MomentPicker({ onClose }: { onClose(): void }): JSX.Element {
       <input
         class="mono"
         aria-label="Moment"
-        placeholder={`${revision - 1}, 14:05, 20m, 2026-12-24 08:00`}
+        placeholder={`${revision - 1}, 14:05, 20m, yesterday`}
         onKeyDown={(event) => {
           if (event.key === 'Enter') resolveMoment(event.currentTarget.value.trim())
         }}
@@ -171,6 +177,7 @@ function MomentPicker({ onClose }: { onClose(): void }): JSX.Element {
             </span>
           </button>
         ))}
+      <BackupLosses />
       {timeline?.problem !== undefined && (
         <p class="bad wrap">{escapeInvisible(timeline.problem)}</p>
       )}

@@ -38,6 +38,10 @@ export interface AppState {
   readonly history: QueryState<'history'>
   /** The health of the members. There is no result if the source is a file. */
   readonly cluster: QueryState<'cluster'>
+  /** The health of the cluster's backup. There is no result if the context names none. */
+  readonly backup: QueryState<'backup'>
+  /** The deleted keys of the directory: all of them in the Deleted view, else the recent ones. */
+  readonly deleted: QueryState<'deleted'>
   /** The latest batch of changes from the cluster. */
   readonly liveUpdate: LiveUpdate | undefined
   /** Shows a message that disappears by itself. */

@@ -15,7 +15,9 @@ import {
   formatKeyCount,
   Icon,
 } from './components.js'
+import { DeletedKeyList } from './deleted-list.js'
 import { useApp } from './hooks.js'
+import { toggleDeletedList } from './route.js'
 import { RowList } from './row-list.js'
 import type { RowListState } from './use-listing.js'
 
@@ -26,10 +28,7 @@ interface ListPaneProps {
 }
 
 export function ListPane({ isTreeOpen, onToggleTree }: ListPaneProps): JSX.Element {
-  const { route, rowList } = useApp()
-  const { listing, search, error, isLoaded, retry } = rowList
-  const count = rowCount(listing)
-  const isEmpty = isLoaded && count === 0 && search?.isDone !== false
+  const { route, navigate, sessionInfo, editing, setEditing } = useApp()
   return (
     <section class="list" aria-label="Keys">
       <div class="bar">
@@ -44,7 +43,37 @@ export function ListPane({ isTreeOpen, onToggleTree }: ListPaneProps): JSX.Eleme
         </button>
         <Breadcrumbs prefix={route.in} />
         <SearchField />
+        <button
+          type="button"
+          title="Deleted keys (x)"
+          aria-pressed={route.showsDeleted === true}
+          onClick={() => navigate(toggleDeletedList(route), true)}
+        >
+          Deleted
+        </button>
+        {sessionInfo.canWrite && route.at === undefined && (
+          <button
+            type="button"
+            title="Create a key (n)"
+            disabled={editing !== undefined}
+            onClick={() => setEditing('new')}
+          >
+            New key
+          </button>
+        )}
       </div>
+      {route.showsDeleted ? <DeletedKeyList key={route.in} /> : <KeyList />}
+    </section>
+  )
+}
+
+function KeyList(): JSX.Element {
+  const { route, rowList } = useApp()
+  const { listing, search, error, isLoaded, retry } = rowList
+  const count = rowCount(listing)
+  const isEmpty = isLoaded && count === 0 && search?.isDone !== false
+  return (
+    <>
       {route.at !== undefined && <ChangesSinceBar at={route.at} />}
       {error !== undefined && (
         <ErrorMessage error={error}>
@@ -55,6 +84,9 @@ export function ListPane({ isTreeOpen, onToggleTree }: ListPaneProps): JSX.Eleme
           )}
         </ErrorMessage>
       )}
+      {search?.warning !== undefined && (
+        <p class="notice warning">{escapeInvisible(search.warning)}</p>
+      )}
       {error === undefined && (isEmpty ? <EmptyState /> : <RowList />)}
       <div class="tail">
         {!isLoaded && !error && <span class="awaited">Reading…</span>}
@@ -64,14 +96,11 @@ export function ListPane({ isTreeOpen, onToggleTree }: ListPaneProps): JSX.Eleme
         <span class="grow" />
         <AllChangesButton />
       </div>
-    </section>
+    </>
   )
 }
 
-/**
- * Renders a button that lists all changes since the oldest known revision, which is how a user
- * finds deleted keys.
- */
+/** Renders a button that lists all changes since the oldest known revision. */
 function AllChangesButton(): JSX.Element | null {
   const { route, navigate, timeline } = useApp()
   if (route.at !== undefined || route.find !== undefined || timeline === undefined) return null
@@ -83,7 +112,7 @@ function AllChangesButton(): JSX.Element | null {
       type="button"
       class="quiet"
       title="Keys that are not as they were at the oldest moment that is known"
-      onClick={() => navigate({ at: String(oldest), isOnlyChanged: true, key: undefined }, true)}
+      onClick={() => navigate({ at: String(oldest), key: undefined }, true)}
     >
       changes since {time === undefined ? `revision ${oldest}` : formatTime(time.to, Date.now())}
     </button>
@@ -127,9 +156,9 @@ function ChangesSinceBar({ at }: { at: string }): JSX.Element {
       {sessionInfo.canWrite && changedCount > 0 && (
         <button
           type="button"
-          onClick={() => setIntent({ what: 'putBack', key: undefined, prefix: route.in, at })}
+          onClick={() => setIntent({ what: 'restore', key: undefined, prefix: route.in, at })}
         >
-          Put back…
+          Restore…
         </button>
       )}
     </div>

@@ -22,11 +22,12 @@ import { DirectoryTree } from './directory-tree.js'
 import { Header } from './header.js'
 import { AppContext, type AppState, useApp, useQuery } from './hooks.js'
 import { ListPane } from './list-pane.js'
-import { formatRoute, parseRoute, type Route } from './route.js'
+import { changeRoute, formatRoute, parseRoute, type Route } from './route.js'
 import { handleShortcut } from './shortcuts.js'
 import { SpaceView } from './space.js'
 import { TimelineBar } from './timeline-bar.js'
 import { UnavailablePage } from './unavailable-page.js'
+import { useDeletedKeys } from './use-deleted-keys.js'
 import { useListing } from './use-listing.js'
 
 /**
@@ -36,10 +37,10 @@ import { useListing } from './use-listing.js'
 function useRoute(sessionInfo: SessionInfo): [Route, AppState['navigate']] {
   const readRoute = useCallback((): Route => {
     const route = parseRoute(location.hash)
-    const hasExplicitRoute = /[#&?](in|key|at|find)=|#(?!keys)./.test(location.hash)
+    const hasExplicitRoute = /[#&?](in|key|at|find|deleted)=|#(?!keys)./.test(location.hash)
     if (hasExplicitRoute) return route
     const { prefix, key, at } = sessionInfo
-    return { ...route, in: prefix, key, at }
+    return { ...route, in: prefix, key, at, isOnlyChanged: at !== undefined && key === undefined }
   }, [sessionInfo])
   const [route, setRoute] = useState(readRoute)
   const current = useRef(route)
@@ -50,9 +51,7 @@ function useRoute(sessionInfo: SessionInfo): [Route, AppState['navigate']] {
     return () => removeEventListener('popstate', onPopState)
   }, [readRoute])
   const navigate = useCallback((changes: Partial<Route>, addsHistoryEntry = false): void => {
-    const requested = { ...current.current, ...changes }
-    // The "only changed" filter needs a past moment to compare with.
-    const next = requested.at === undefined ? { ...requested, isOnlyChanged: undefined } : requested
+    const next = changeRoute(current.current, changes)
     const fragment = formatRoute(next)
     if (fragment === formatRoute(current.current)) return
     current.current = next
@@ -79,7 +78,9 @@ function useLiveUpdates(
           for await (const update of callStream('live', {}, abortController.signal)) {
             // Changes made while the stream was disconnected are unknown. An update without `rows`
             // makes the components reload their data.
-            const hasMissedChanges = isFirst && update.revision > sessionInfo.revision
+            const hasMissedChanges =
+              isFirst &&
+              (update.revision > sessionInfo.revision || update.restoreCount !== undefined)
             setLiveUpdate(hasMissedChanges ? { ...update, rows: undefined } : update)
             isFirst = false
           }
@@ -92,21 +93,29 @@ function useLiveUpdates(
     if (sessionInfo.kind === 'cluster') void subscribe()
     return () => abortController.abort()
   }, [sessionInfo])
-  return [Math.max(sessionInfo.revision, liveUpdate?.revision ?? 0), liveUpdate]
+  const initialRevision = liveUpdate?.restoreCount === undefined ? sessionInfo.revision : 0
+  return [Math.max(initialRevision, liveUpdate?.revision ?? 0), liveUpdate]
 }
 
 /**
- * Loads the timeline, and reloads it every thousand revisions. In between, it adds the revisions
- * that the UI observes itself.
+ * Loads the timeline, and reloads it every thousand revisions, after a restore of the cluster, and
+ * when the backup's health changes. In between, it adds the revisions that the UI observes itself.
  */
-function useTimeline(revision: number, isReady: boolean): Timeline | undefined {
-  const { result } = useQuery('timeline', isReady ? {} : undefined, Math.floor(revision / 1000))
-  const observed = useRef<{ revision: number; time: number }[]>([])
-  useMemo(() => observed.current.push({ revision, time: Date.now() }), [revision])
+function useTimeline({
+  revision,
+  isReady,
+  liveUpdate,
+  backup,
+}: Pick<AppState, 'revision' | 'isReady' | 'liveUpdate' | 'backup'>): Timeline | undefined {
+  const restoreCount = liveUpdate?.restoreCount
+  const version = [Math.floor(revision / 1000), restoreCount, backup.result?.warning].join()
+  const { result } = useQuery('timeline', isReady ? {} : undefined, version)
+  const observed = useMemo<{ revision: number; time: number }[]>(() => [], [restoreCount])
+  useMemo(() => observed.push({ revision, time: Date.now() }), [revision])
   return useMemo(() => {
     if (result === undefined) return undefined
     const observations = result.observations.map((observation) => ({ ...observation }))
-    for (const observation of observed.current)
+    for (const observation of observed)
       addObservation(observations, observation.revision, observation.time)
     return { ...result, observations, newest: Math.max(result.newest, revision) }
   }, [result, revision])
@@ -115,13 +124,20 @@ function useTimeline(revision: number, isReady: boolean): Timeline | undefined {
 const healthPollIntervalMs = 5000
 
 /** Polls the cluster's health, because the failure of a member produces no live update. */
-function useClusterHealth(sessionInfo: SessionInfo, isReady: boolean): AppState['cluster'] {
+function useClusterHealth(
+  sessionInfo: SessionInfo,
+  isReady: boolean,
+): Pick<AppState, 'cluster' | 'backup'> {
   const [pollCount, setPollCount] = useState(0)
   useEffect(() => {
     const timer = setInterval(() => setPollCount((count) => count + 1), healthPollIntervalMs)
     return () => clearInterval(timer)
   }, [])
-  return useQuery('cluster', sessionInfo.kind === 'cluster' && isReady ? {} : undefined, pollCount)
+  const params = sessionInfo.kind === 'cluster' && isReady ? {} : undefined
+  return {
+    cluster: useQuery('cluster', params, pollCount),
+    backup: useQuery('backup', params, pollCount),
+  }
 }
 
 /**
@@ -148,6 +164,8 @@ function useKeyHistory(
 
 const toastDurationMs = 3000
 
+const openEditMessage = 'Write or leave your edit first'
+
 interface AppProps {
   sessionInfo: SessionInfo
   openSource: AppState['openSource']
@@ -161,23 +179,27 @@ function App({ sessionInfo, openSource }: AppProps): JSX.Element {
   // Other requests wait until the first rows are rendered, because they would delay those rows.
   const isListSettled = rowList.isLoaded || rowList.error !== undefined
   useEffect(() => setReady((previous) => previous || isListSettled), [isListSettled])
-  const timeline = useTimeline(revision, isReady)
   const history = useKeyHistory(route.key, { revision, liveUpdate })
-  const cluster = useClusterHealth(sessionInfo, isReady || route.view !== 'keys')
+  const { cluster, backup } = useClusterHealth(sessionInfo, isReady || route.view !== 'keys')
+  const timeline = useTimeline({ revision, isReady, liveUpdate, backup })
   const [toast, showToast] = useState('')
   const [intent, setIntent] = useState<ChangeIntent>()
   const [editing, setEditing] = useState<AppState['editing']>()
   const [command, setCommand] = useState<string>()
   const [writes, setWrites] = useState<readonly WriteResult[]>(sessionInfo.writes)
+  const deleted = useDeletedKeys({ route, liveUpdate, sessionInfo, isReady, writes })
   useEffect(() => {
     if (toast === '') return undefined
     const timer = setTimeout(() => showToast(''), toastDurationMs)
     return () => clearTimeout(timer)
   }, [toast])
   const onWritten = useCallback((written: WriteResult): void => {
-    setWrites((previous) => [written, ...previous])
     setIntent(undefined)
-    setEditing(undefined)
+    // If nothing was written because of a conflict, the editor stays open with its text.
+    if (written.writtenCount + written.deletedCount > 0) {
+      setWrites((previous) => [written, ...previous])
+      setEditing(undefined)
+    }
     showToast(formatWriteResult(written))
     // If the focused element has been removed, move the focus to the list.
     requestAnimationFrame(() => {
@@ -188,13 +210,16 @@ function App({ sessionInfo, openSource }: AppProps): JSX.Element {
     sessionInfo,
     route,
     navigate,
-    openSource,
+    openSource: (source) =>
+      editing === undefined ? openSource(source) : showToast(openEditMessage),
     revision,
     timeline,
     rowList,
     isReady,
     history,
     cluster,
+    backup,
+    deleted,
     liveUpdate,
     showToast,
     writes,
@@ -206,6 +231,11 @@ function App({ sessionInfo, openSource }: AppProps): JSX.Element {
     command,
     setCommand,
   }
+  useEffect(() => {
+    if (editing === undefined || route.view === 'keys') return
+    navigate({ view: 'keys' })
+    showToast(openEditMessage)
+  }, [editing, route.view])
   const latestApp = useRef(app)
   latestApp.current = app
   useLayoutEffect(() => {
@@ -238,13 +268,15 @@ function formatWriteResult({ writtenCount, deletedCount, skippedKeys }: WriteRes
       ? ''
       : `; ${formatCount(skippedKeys.length, 'key')} skipped (changed concurrently or not writable)`
   const verb = writtenCount === 0 ? 'deleted' : 'written'
+  if (changedCount === 0) return `Nothing was written${skippedNote}`
   return `${formatCount(changedCount, 'key')} ${verb}${skippedNote}. u undoes it`
 }
 
 function CurrentView(): JSX.Element {
-  const { route } = useApp()
+  const { route, editing, intent } = useApp()
   const [isTreeOpen, setTreeOpen] = useState(false)
-  switch (route.view) {
+  // Another view would unmount the editor and lose its text.
+  switch (editing === undefined ? route.view : 'keys') {
     case 'space':
       return <SpaceView />
     case 'cluster':
@@ -255,7 +287,7 @@ function CurrentView(): JSX.Element {
   }
   const classNames = [
     'keys',
-    route.key === undefined ? '' : 'has-key',
+    (route.key ?? editing ?? intent) === undefined ? '' : 'has-key',
     isTreeOpen ? 'has-tree' : '',
   ]
   return (
@@ -311,6 +343,7 @@ function Footer(): JSX.Element {
       : [
           ['/', 'find'],
           ['h', 'history'],
+          ['x', 'deleted'],
           ['@', 'moment'],
           ['?', 'keys'],
         ]

@@ -1,4 +1,4 @@
-// This module renders the web UI's value editor and the previews of changes. Such a preview is
+// This module renders the web UI's previews of changes. Such a preview is
 // called a plan, and is shown with a button that executes it. Edits, deletions, restores and undos
 // all work the same way: they are checked against the context's write restrictions, previewed and
 // then written, and they can be undone.
@@ -6,8 +6,7 @@ import type { JSX } from 'preact'
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { toDiffLines } from '../model/diff-lines.js'
 import { escapeInvisible, formatCount, splitKey } from '../model/format.js'
-import { indentForEditing, isJsonContainer } from '../model/json-layout.js'
-import type { ChangeIntent, ChangeKind, Plan, ValueDetails } from '../model/protocol.js'
+import type { ChangeKind, Plan } from '../model/protocol.js'
 import { callMethod } from './api-client.js'
 import { Icon } from './components.js'
 import { UnifiedDiff } from './diff-view.js'
@@ -53,18 +52,17 @@ export function PlanView(): JSX.Element {
   )
 }
 
-function summarizePlan({ items, writtenCount, deletedCount }: Plan): string {
-  const added = items.filter(({ mark }) => mark === 'added').length
+function summarizePlan({ addedCount: added, writtenCount, deletedCount }: Plan): string {
   const changed = writtenCount - added
   const phrases = [
-    ...(added > 0 ? [`${added} to write again`] : []),
+    ...(added > 0 ? [`${added} to create`] : []),
     ...(changed > 0 ? [`${changed} to change`] : []),
     ...(deletedCount > 0 ? [`${deletedCount} to delete`] : []),
   ]
   return phrases.join(', ') || 'nothing to change'
 }
 
-function PlanItems({ plan }: { plan: Plan | undefined }): JSX.Element | null {
+export function PlanItems({ plan }: { plan: Plan | undefined }): JSX.Element | null {
   if (plan === undefined) return null
   const omittedCount = plan.writtenCount + plan.deletedCount - plan.items.length
   return (
@@ -90,7 +88,7 @@ function PlanItems({ plan }: { plan: Plan | undefined }): JSX.Element | null {
   )
 }
 
-const RejectionNotice = ({ reason }: { reason: string }): JSX.Element => (
+export const RejectionNotice = ({ reason }: { reason: string }): JSX.Element => (
   <p class="notice warning" role="alert">
     <Icon name="lock" /> {escapeInvisible(reason)}
   </p>
@@ -100,7 +98,7 @@ const RejectionNotice = ({ reason }: { reason: string }): JSX.Element => (
  * Renders the confirm and cancel buttons. A rejected plan shows the reason instead of a confirm
  * button.
  */
-function PlanActions({
+export function PlanActions({
   plan,
   onCancel,
 }: {
@@ -138,143 +136,10 @@ function PlanActions({
             {verb} {formatCount(count, 'key')} <kbd>Ctrl Enter</kbd>
           </button>
         )}
-        <button type="button" onClick={onCancel}>
+        <button type="button" data-does="leave" onClick={onCancel}>
           Leave
         </button>
       </p>
     </div>
   )
 }
-
-/** The delay between the last keystroke and the request for a plan. */
-const planDebounceMs = 250
-
-/**
- * Holds the editor's state: the current text, the version that it is based on, and the plan for
- * writing it.
- */
-function useDraft(value: ValueDetails | undefined) {
-  const { route, liveUpdate } = useApp()
-  const [name, setName] = useState(value?.key ?? route.in)
-  // Single-line JSON is indented only for editing. It is written back in its original format.
-  const [layout] = useState(() => indentForEditing(value?.stored ?? ''))
-  const [text, setText] = useState(layout?.text ?? value?.stored ?? '')
-  const [base, setBase] = useState({ revision: value?.revision ?? 0, stored: value?.stored ?? '' })
-  const [intent, setIntent] = useState<ChangeIntent>()
-  const isNew = value === undefined
-  const stored = layout?.toStored(text) ?? text
-  useEffect(() => {
-    const hasNothingToWrite = isNew ? name === '' || name.endsWith('/') : stored === base.stored
-    if (hasNothingToWrite) {
-      setIntent(undefined)
-      return undefined
-    }
-    const { revision } = base
-    const putIntent = { what: 'put', key: name, value: stored, revision } as const
-    const timer = setTimeout(() => setIntent(putIntent), planDebounceMs)
-    return () => clearTimeout(timer)
-  }, [name, stored, base, isNew])
-  const { result, params, error } = useQuery('plan', intent, liveUpdate?.revision)
-  const isCurrent = params?.what === 'put' && params.value === stored && params.key === name
-  return {
-    name,
-    setName,
-    text,
-    setText,
-    setBase,
-    isNew,
-    isChanged: stored !== base.stored,
-    breaksJson: isJsonContainer(base.stored) && !isJsonContainer(stored),
-    /** The current value, if another client has changed the key since editing began. */
-    conflictingValue: value !== undefined && value.revision !== base.revision ? value : undefined,
-    displayedPlan: intent === undefined ? undefined : result,
-    plan: isCurrent && error === undefined ? result : undefined,
-    refusal: intent === undefined ? undefined : error?.message,
-  }
-}
-
-/**
- * Renders the editor for `value`, with the plan below it. If `value` is undefined, it creates a new
- * key.
- */
-export function Editor({ value }: { value: ValueDetails | undefined }): JSX.Element {
-  const { setEditing, showToast } = useApp()
-  const draft = useDraft(value)
-  const { name, text, conflictingValue, isNew } = draft
-  const valueField = useRef<HTMLTextAreaElement>(null)
-  const nameField = useRef<HTMLInputElement>(null)
-  // Focus before the next paint, because the user may keep typing.
-  useLayoutEffect(() => (isNew ? nameField : valueField).current?.focus(), [isNew])
-  const cancel = (): void => {
-    setEditing(undefined)
-    if (draft.isChanged) showToast('Your text was not written')
-  }
-  return (
-    <section class="detail editor" aria-label={isNew ? 'New key' : 'Edit'}>
-      <header>
-        {isNew ? (
-          <input
-            class="mono"
-            ref={nameField}
-            value={name}
-            aria-label="Name of the new key"
-            spellcheck={false}
-            onInput={({ currentTarget }) => draft.setName(currentTarget.value)}
-          />
-        ) : (
-          <h1>
-            <span class="dim">{escapeInvisible(splitKey(name)[0])}</span>
-            {escapeInvisible(splitKey(name)[1])}
-          </h1>
-        )}
-      </header>
-      {conflictingValue !== undefined && (
-        <ConflictNotice
-          onAcceptTheirs={() => {
-            draft.setText(
-              indentForEditing(conflictingValue.stored)?.text ?? conflictingValue.stored,
-            )
-            draft.setBase(conflictingValue)
-          }}
-          onOverwrite={() => draft.setBase(conflictingValue)}
-        />
-      )}
-      <textarea
-        ref={valueField}
-        value={text}
-        aria-label="Value"
-        spellcheck={false}
-        onInput={({ currentTarget }) => draft.setText(currentTarget.value)}
-      />
-      <div class="shown">
-        {draft.breaksJson && (
-          <p class="notice warning">
-            <Icon name="warning" /> The value is no longer valid JSON.
-          </p>
-        )}
-        {draft.refusal === undefined || conflictingValue !== undefined ? (
-          <PlanItems plan={draft.displayedPlan} />
-        ) : (
-          <RejectionNotice reason={draft.refusal} />
-        )}
-      </div>
-      <PlanActions
-        plan={conflictingValue === undefined ? draft.plan : undefined}
-        onCancel={cancel}
-      />
-    </section>
-  )
-}
-
-const ConflictNotice = (props: { onAcceptTheirs(): void; onOverwrite(): void }): JSX.Element => (
-  <p class="notice warning" role="alert">
-    Another client has changed this key since you started editing.
-    <span class="grow" />
-    <button type="button" onClick={props.onAcceptTheirs}>
-      Take theirs
-    </button>
-    <button type="button" onClick={props.onOverwrite}>
-      Write over it
-    </button>
-  </p>
-)

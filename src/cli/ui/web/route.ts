@@ -20,6 +20,32 @@ export interface Route extends ViewLocation {
  */
 export const momentToRestore = ({ to, from, at }: Route): string | undefined => to ?? from ?? at
 
+/**
+ * Applies `changes` to a route. A view of the past begins with the keys that differ from now. The
+ * list of deleted keys ends when the user searches or goes to the past.
+ */
+export function changeRoute(route: Route, changes: Partial<Route>): Route {
+  const next = { ...route, ...changes }
+  const entersPast = route.at === undefined && next.find === undefined
+  const isPresent = next.at === undefined
+  return {
+    ...next,
+    isOnlyChanged: isPresent ? undefined : entersPast || next.isOnlyChanged,
+    showsDeleted: isPresent && next.find === undefined ? next.showsDeleted : undefined,
+  }
+}
+
+/** The changes that open or close the list of deleted keys. */
+export const toggleDeletedList = ({ showsDeleted }: Route): Partial<Route> => ({
+  view: 'keys',
+  showsDeleted: !showsDeleted,
+  key: undefined,
+  at: undefined,
+  find: undefined,
+  from: undefined,
+  to: undefined,
+})
+
 const views = ['keys', 'space', 'cluster', 'access'] as const
 
 export function parseRoute(hash: string): Route {
@@ -40,13 +66,15 @@ export function parseRoute(hash: string): Route {
     ...(params.has('to') && { to: param('to') }),
     ...(params.has('find') && { find: param('find') }),
     ...(params.has('only') && { isOnlyChanged: true }),
+    ...(params.has('deleted') && { showsDeleted: true }),
     ...(params.has('who') && { who: param('who') }),
     ...(params.has('may') && { may: param('may') === 'write' ? 'write' : 'read' }),
   }
 }
 
-export function formatRoute({ view, isOnlyChanged, ...fields }: Route): string {
-  const parts = Object.entries({ ...fields, only: isOnlyChanged ? '1' : undefined })
+export function formatRoute({ view, isOnlyChanged, showsDeleted, ...fields }: Route): string {
+  const flags = { only: isOnlyChanged ? '1' : undefined, deleted: showsDeleted ? '1' : undefined }
+  const parts = Object.entries({ ...fields, ...flags })
     .filter(([, value]) => value !== undefined && value !== '')
     .map(([field, value]) => `${field}=${encodeParam(String(value))}`)
   return `#${view}${parts.length > 0 ? `?${parts.join('&')}` : ''}`

@@ -298,13 +298,17 @@ function KeyRow({
       {isPast && <ValuePreview value={oldValue} placeholder="not there yet" />}
       {isPast ? (
         <span class="now">
-          {mark !== undefined && <ValuePreview value={value} placeholder="deleted" />}
+          <ValuePreview value={mark && value} placeholder={mark ? 'deleted' : 'unchanged'} />
         </span>
       ) : (
-        <ValuePreview value={value} placeholder="deleted" find={route.find} />
+        <ValuePreview value={value ?? oldValue} placeholder="deleted" find={route.find} />
       )}
       {!isPast && <span class="figure wide">{formatSize(row.size)}</span>}
-      {!isPast && <span class="figure">{lastChangeText}</span>}
+      {!isPast && (
+        <span class="figure">
+          {mark === 'deleted' ? <span class="bad">deleted</span> : lastChangeText}
+        </span>
+      )}
     </div>
   )
 }

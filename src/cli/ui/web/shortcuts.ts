@@ -4,7 +4,7 @@
 
 import { copyText } from './components.js'
 import type { AppState } from './hooks.js'
-import { momentToRestore } from './route.js'
+import { momentToRestore, toggleDeletedList } from './route.js'
 
 /** The shortcuts and their descriptions, for the help that `?` opens. */
 export const shortcutHelp: readonly (readonly [keys: string, what: string])[] = [
@@ -20,7 +20,9 @@ export const shortcutHelp: readonly (readonly [keys: string, what: string])[] = 
   ['c', 'another cluster or backup'],
   ['y Y', 'copy the value, copy the key'],
   ['e n d u', 'edit, new, delete, undo'],
-  ['b', 'put back the value of that change or moment'],
+  ['x', 'deleted keys'],
+  ['b', 'restore that change, that moment, or the selected deleted keys'],
+  ['B', 'restore all deleted keys'],
   ['1 2 3 4', 'the views'],
   ['Esc', 'back'],
 ]
@@ -55,7 +57,8 @@ addEventListener('pointerdown', () => elementObserver.disconnect())
 export function handleShortcut(event: KeyboardEvent, app: AppState): void {
   elementObserver.disconnect()
   const { key, target, ctrlKey, metaKey, altKey } = event
-  const isTyping = /^(INPUT|TEXTAREA|SELECT)$/.test((target as Element | null)?.tagName ?? '')
+  const isTyping =
+    target instanceof Element && target.matches('input:not([type=checkbox]), textarea, select')
   if ((ctrlKey || metaKey) && key === 'Enter') findElement('[data-does=write]')?.click()
   else if (key === 'Escape') goBack(app)
   if (key === 'Escape' || isTyping || ctrlKey || metaKey || altKey) return
@@ -68,17 +71,21 @@ export function handleShortcut(event: KeyboardEvent, app: AppState): void {
 
 /**
  * Handles Esc by leaving the first of these that applies: the editor, the preview of a change, a
- * view other than the keys view, the search, the comparison, the past revision, or the selected
- * key.
+ * view other than the keys view, the search, the comparison, the past revision, the selected key,
+ * or the list of deleted keys. The editor asks first if it has text to lose.
  */
-function goBack({ route, navigate, intent, setIntent, editing, setEditing }: AppState): void {
-  if (editing !== undefined) setEditing(undefined)
-  else if (intent !== undefined) setIntent(undefined)
+function goBack({ route, navigate, intent, setIntent, editing }: AppState): void {
+  if (editing !== undefined) {
+    findElement('[data-does=leave]')?.click()
+    return
+  }
+  if (intent !== undefined) setIntent(undefined)
   else if (route.view !== 'keys') navigate({ view: 'keys' }, true)
   else if (route.find !== undefined) navigate({ find: undefined })
   else if (route.from !== undefined) navigate({ from: undefined, to: undefined })
   else if (route.at !== undefined) navigate({ at: undefined }, true)
   else if (route.key !== undefined) navigate({ key: undefined })
+  else if (route.showsDeleted) navigate({ showsDeleted: undefined }, true)
   findElement('.rows')?.focus()
 }
 
@@ -90,6 +97,7 @@ function shortcutActions(app: AppState): Readonly<Record<string, () => void>> {
   const ifWritable = (action: () => void) => (): void => {
     const reason = readOnlyReason(app)
     if (reason !== undefined) showToast(reason)
+    else if (app.editing !== undefined) showToast('Write or leave your edit first')
     else if (route.at !== undefined)
       showToast('You are viewing a past revision: go back to now to change keys')
     else action()
@@ -124,13 +132,20 @@ function shortcutActions(app: AppState): Readonly<Record<string, () => void>> {
       if (route.key !== undefined) app.setIntent({ what: 'delete', key: route.key })
       else if (route.in !== '') app.setIntent({ what: 'deleteLevel', prefix: route.in })
     }),
+    x: () => navigate(toggleDeletedList(route), true),
+    B: ifWritable(() => findElement('[data-does=undelete-all]')?.click()),
     b() {
       const at = momentToRestore(route)
+      const undeleteButton = findElement('[data-does=undelete]')
       const reason = readOnlyReason(app)
       if (reason !== undefined) showToast(reason)
+      else if (at === undefined && route.showsDeleted) whenRendered('[data-does=undelete]', 'click')
+      else if (at === undefined && undeleteButton !== null) undeleteButton.click()
       else if (at === undefined)
-        showToast('First choose what to put back: h for a change, @ for a moment')
-      else app.setIntent({ what: 'putBack', key: route.key, prefix: route.in, at })
+        showToast(
+          'First choose what to restore: x for deleted keys, h for a change, @ for a moment',
+        )
+      else app.setIntent({ what: 'restore', key: route.key, prefix: route.in, at })
     },
     u: ifWritable(() => {
       const [lastWrite] = writes

@@ -126,9 +126,14 @@ function DatabaseFileBar({
   const segments = [
     ...(isRoot ? [['keys', currentBytes, 'keys', 'what is stored now'] as const] : []),
     isRoot
-      ? (['old', inUse - currentBytes, 'old revisions and tables', 'go with a compaction'] as const)
+      ? ([
+          'old',
+          inUse - currentBytes,
+          'old revisions and overhead',
+          'a compaction frees only the old revisions',
+        ] as const)
       : (['old', inUse, 'in use', ''] as const),
-    ['free', file.size - inUse, 'free pages', 'go with defrag'] as const,
+    ['free', file.size - inUse, 'free pages', 'defrag frees them'] as const,
     // Servers before etcd 3.6 do not report their quota, so the remaining capacity is omitted for
     // them.
     ...(quota === undefined

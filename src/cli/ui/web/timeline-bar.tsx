@@ -1,7 +1,7 @@
 // This module renders the web UI's timeline, a slider over all revisions that can be viewed. The
 // slider's marks and labels need no extra requests, because they come from data that the UI has
-// already loaded: the last changes of the listed keys, the history of the selected key, the
-// backup's snapshots, and the known times of revisions.
+// already loaded: the last changes and deletions of the directory, the history of the selected
+// key, the backup's snapshots and losses, and the known times of revisions.
 import type { JSX } from 'preact'
 import { useMemo, useRef, useState } from 'preact/hooks'
 import { formatTime } from '../model/format.js'
@@ -61,10 +61,10 @@ function TimelineSlider({ timeline }: { timeline: Timeline }): JSX.Element {
   }
   const revisionUnderPointer = ({ clientX }: PointerEvent): number => {
     const left = container.current?.getBoundingClientRect().left ?? 0
-    return revisionAt(scale, clientX - left, [...changes.key, ...changes.directory])
+    return revisionAt(scale, clientX - left, [...changes.key, ...changes.stops])
   }
   const onKeyDown = (event: KeyboardEvent): void => {
-    const stops = changes.key.length > 0 ? changes.key : changes.directory
+    const stops = changes.key.length > 0 ? changes.key : changes.stops
     const step = (direction: 1 | -1): number =>
       findNextChange(scale, { at, changes: stops, step: direction })
     const next = {
@@ -82,6 +82,8 @@ function TimelineSlider({ timeline }: { timeline: Timeline }): JSX.Element {
     const text = formatMoment(String(revision), timeline, Date.now())
     return text.startsWith('revision') ? text : `${revision}  ${text}`
   }
+  const lossAt = (revision: number) =>
+    timeline.backupLosses.find(({ from, to }) => from <= revision && revision <= to)
   const tooltipLeft = (revision: number): number =>
     Math.max(0, Math.min(width - 110, positionOfRevision(scale, revision) - 40))
   return (
@@ -91,6 +93,7 @@ function TimelineSlider({ timeline }: { timeline: Timeline }): JSX.Element {
       role="slider"
       tabIndex={0}
       aria-label="Moment"
+      title={lossAt(hoveredRevision ?? 0)?.description}
       aria-valuemin={oldest}
       aria-valuemax={newest}
       aria-valuenow={at}
@@ -125,7 +128,7 @@ interface TicksProps {
 
 function Ticks({ timeline, scale, changes, at }: TicksProps): JSX.Element {
   const { route } = useApp()
-  const { oldest, newest, gaps, snapshots, observations } = timeline
+  const { oldest, newest, gaps, backupLosses, snapshots, observations } = timeline
   const end = scale.offset + scale.length
   const x = (revision: number): number => positionOfRevision(scale, revision)
   const labels = chooseTimelineLabels(scale, { observations, now: Date.now(), width: labelWidth })
@@ -144,6 +147,14 @@ function Ticks({ timeline, scale, changes, at }: TicksProps): JSX.Element {
         </g>
       ))}
       <path class="level" d={ticksPath(distinctPositions(scale, changes.directory), 8)} />
+      <path class="deletion" d={ticksPath(distinctPositions(scale, changes.deletions), 5)} />
+      {backupLosses.map((loss) => (
+        <path
+          key={loss.from}
+          class="loss"
+          d={`M${x(Math.max(oldest, loss.from - 0.5))} 18H${x(Math.min(newest, loss.to + 0.5))}`}
+        />
+      ))}
       <path class="key" d={ticksPath(distinctPositions(scale, changes.key), 3)} />
       {distinctPositions(scale, snapshots).map((position) => (
         <path key={position} class="snapshot" d={`M${position - 3.5} 1h7l-3.5 5z`} />
@@ -212,6 +223,10 @@ function TimelineStatus(): JSX.Element {
 interface ChangeRevisions {
   /** The revisions at which the listed keys last changed. */
   readonly directory: readonly number[]
+  /** The revisions at which keys of the directory were deleted. */
+  readonly deletions: readonly number[]
+  /** The revisions at which the slider stops: the changes, and the state before each deletion. */
+  readonly stops: readonly number[]
   /** The revisions at which the selected key changed. */
   readonly key: readonly number[]
 }
@@ -221,11 +236,14 @@ interface ChangeRevisions {
  * changed.
  */
 function useChangeRevisions(): ChangeRevisions {
-  const { rowList, history } = useApp()
+  const { rowList, history, deleted } = useApp()
   const directory = useMemo(
     () => [...new Set(loadedRows(rowList.listing).map((row) => row.revision))],
     [rowList.listing],
   )
   const keyRevisions = history.result?.changes.map((change) => change.revision) ?? []
-  return { directory, key: keyRevisions }
+  const deletedRows = deleted.result?.rows ?? []
+  const deletions = [...new Set(deletedRows.flatMap(({ revision }) => revision ?? []))]
+  const stops = [...new Set([...directory, ...deletedRows.map((row) => row.revisionBefore)])]
+  return { directory, deletions, stops, key: keyRevisions }
 }

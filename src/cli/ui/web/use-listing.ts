@@ -15,7 +15,14 @@ import {
   withCount,
   withPage,
 } from '../model/listing.js'
-import type { LiveUpdate, Row, RowPage, RowsParams, SessionInfo } from '../model/protocol.js'
+import type {
+  LiveUpdate,
+  Row,
+  RowPage,
+  RowsParams,
+  SearchBatch,
+  SessionInfo,
+} from '../model/protocol.js'
 import { callMethod, callStream, isRetryable, retryDelayMs } from './api-client.js'
 import type { Route } from './route.js'
 
@@ -26,7 +33,7 @@ interface ListingState {
   /** The rows reflect every change up to this revision. */
   readonly revision: number
   /** The progress of a search: how many keys it has scanned, and whether it has finished. */
-  readonly search: { scannedCount: number; isDone: boolean } | undefined
+  readonly search: Omit<SearchBatch, 'rows'> | undefined
   readonly error: Error | undefined
 }
 
@@ -118,6 +125,7 @@ class ListingLoader {
   #targetKey: string | undefined
   #isLoading = false
   #isCounted = false
+  #restoreCount: number | undefined
   #isReloadScheduled = false
   /** The earliest time at which a change may trigger the next reload. */
   #nextReloadAtMs = 0
@@ -184,6 +192,11 @@ class ListingLoader {
   applyLiveUpdate(liveUpdate: LiveUpdate): void {
     if (this.#isLoading) this.#updatesDuringLoad.push(liveUpdate)
     if (this.#state.listing === emptyListing) return
+    if (liveUpdate.restoreCount !== this.#restoreCount) {
+      // The revision of the rows belongs to the history before the restore.
+      this.#restoreCount = liveUpdate.restoreCount
+      this.#state = { ...this.#state, revision: 0 }
+    }
     const { in: prefix, at, find } = this.#query
     const { revision, rows = revision > this.#state.revision ? undefined : [] } = liveUpdate
     this.#state = { ...this.#state, revision: Math.max(this.#state.revision, revision) }
@@ -303,8 +316,8 @@ class ListingLoader {
     )) {
       rows = [...rows, ...batch.rows]
       const listing = withPage(emptyListing, 0, { ...pageDefaults, rows: [...rows] })
-      const { scannedCount, isDone } = batch
-      this.#updateState({ listing, search: { scannedCount, isDone }, error: undefined })
+      const { rows: _, ...search } = batch
+      this.#updateState({ listing, search, error: undefined })
     }
   }
 

@@ -1,7 +1,7 @@
 // These tests check that the changes in a large directory are reported incrementally, and that the
 // scan stops when the consumer does.
 import { expect, test } from 'vitest'
-import { streamChangedRows } from '../../../../src/cli/ui/model/rows.js'
+import { searchRows, streamChangedRows } from '../../../../src/cli/ui/model/rows.js'
 import { createKeyValue } from '../../../../src/data/keyspace/key-values.js'
 import type { Source } from '../../../../src/data/keyspace/source.js'
 import type { KeyValueView } from '../../../../src/protocol/etcd/key-value-view.js'
@@ -54,4 +54,12 @@ test('stops reading when the consumer stops iterating', async () => {
     if (scannedCount >= 300) break
   }
   expect(now.seen.batches).toBeLessThan(5)
+})
+
+test('a search that reports no progress still returns 500 matches', async () => {
+  const { source } = slowSource(() => 'match')
+  const query = { prefix: '/a/', text: 'match' }
+  const counts: number[] = []
+  for await (const { rows } of searchRows(source, query, { now: () => 0 })) counts.push(rows.length)
+  expect(counts).toEqual([500])
 })

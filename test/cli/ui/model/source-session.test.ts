@@ -188,7 +188,7 @@ describe('past revisions', () => {
 
   test('rejects a future revision and an invalid moment', async () => {
     await expect(rowsAt('', '999999')).rejects.toThrow('999999')
-    await expect(rowsAt('', 'x')).rejects.toThrow('x is neither a revision nor a time')
+    await expect(rowsAt('', 'x')).rejects.toThrow('"x" is not a moment')
   })
 })
 
@@ -234,7 +234,7 @@ describe('a change', () => {
     await run('put', '/app/a', '9')
     await run('del', '/app/b')
     await run('put', '/app/c', '3')
-    const done = await written({ what: 'putBack', key: undefined, prefix: '/app/', at })
+    const done = await written({ what: 'restore', key: undefined, prefix: '/app/', at })
     expect(done).toMatchObject({ writtenCount: 2, deletedCount: 0 })
     expect(await run('get', '/app/', '--prefix')).toBe('/app/a\n1\n/app/b\n2\n/app/c\n3\n')
     await written({ what: 'undo', write: done.id })
@@ -259,7 +259,7 @@ describe('a change', () => {
     await runEquivalentCommand({ what: 'put', key: 'k', value: '-1', revision: at })
     const [kv] = JSON.parse(await run('get', 'k', '-w', 'json')).kvs
     expect(kv).toMatchObject({ value: btoa('-1'), lease: expect.any(Number) })
-    await runEquivalentCommand({ what: 'putBack', key: 'k', prefix: '', at: String(at - 1) })
+    await runEquivalentCommand({ what: 'restore', key: 'k', prefix: '', at: String(at - 1) })
     expect(await run('get', 'k')).toBe('')
     // This key has other keys below it, and its name looks like a flag.
     for (const name of ['-it/s "me"', '-it/s "me"/below', '/all/a'])
@@ -267,10 +267,10 @@ describe('a change', () => {
     const then = String(await revision())
     for (const name of ['-it/s "me"', '-it/s "me"/below', '/all/a'])
       await run('put', '--', name, '2')
-    await runEquivalentCommand({ what: 'putBack', key: '-it/s "me"', prefix: '', at: then })
+    await runEquivalentCommand({ what: 'restore', key: '-it/s "me"', prefix: '', at: then })
     expect(await run('get', '--prefix', '--', '-')).toBe('-it/s "me"\n1\n-it/s "me"/below\n2\n')
     await runEquivalentCommand({ what: 'deleteLevel', prefix: '-it/' })
-    await runEquivalentCommand({ what: 'putBack', key: undefined, prefix: '', at: then })
+    await runEquivalentCommand({ what: 'restore', key: undefined, prefix: '', at: then })
     expect(await run('get', '', '--prefix', '--print-value-only')).toBe('1\n1\n1\n')
     await runEquivalentCommand({ what: 'delete', key: '-it/s "me"' })
     expect(await run('get', '', '--prefix', '--count-only', '-w', 'fields')).toContain(

@@ -1,7 +1,7 @@
 // These tests run the terminal UI (`tsctl browse`) on an in-memory terminal against a running
 // server.
 import { existsSync } from 'node:fs'
-import { mkdtemp, rm } from 'node:fs/promises'
+import { mkdtemp, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest'
@@ -104,6 +104,41 @@ test('edits a value without changing its formatting, and creates a key', async (
   screen.type('y')
   await screen.waitForScreen(/New key \/x: done/)
   expect(await run('get', '/x', '--print-value-only')).toBe('y z\n')
+})
+
+test('keeps an edit that conflicts with another client, and resumes it', async () => {
+  await run('put', 'k', 'base')
+  const screen = startBrowse([], defaultSize, { EDITOR: 'sed -i s/base/mine/' })
+  await screen.waitForScreen(/▸ k[\s\S]*text {2}4 B/)
+  screen.type('e')
+  await screen.waitForScreen(/base → mine[\s\S]*Write 1 key/)
+  await run('put', 'k', 'theirs')
+  screen.type('y')
+  await screen.waitForScreen(/text {2}6 B[\s\S]*Nothing was written, e resumes your edit/)
+  screen.type('e')
+  await screen.waitForScreen(/theirs → mine[\s\S]*Write 1 key/)
+  screen.type('\r')
+  await screen.waitForScreen(/Nothing was changed; e resumes/)
+  screen.type('q')
+  await screen.ended
+  const [, file = ''] = /it is kept in (\S+)/.exec(screen.normalScreenText()) ?? []
+  expect(await readFile(file, 'utf8')).toBe('mine')
+  await rm(path.dirname(file), { recursive: true })
+})
+
+test('compares a prefix with the past, and finds a deleted key by its value', async () => {
+  for (const name of ['gone', 'same']) await run('put', `/cmp/${name}`, `was-${name}`)
+  await run('del', '/cmp/gone')
+  const screen = startBrowse()
+  await screen.waitForScreen(/▸ \/cmp\//)
+  screen.type('D\r')
+  const comparison = await screen.waitForScreen(/- +gone +was-gone +\(deleted\)/)
+  expect(comparison).toMatch(/diff \/cmp --from \d+/)
+  expect(comparison).not.toContain('was-same')
+  screen.type('x/was-gone\r')
+  await screen.waitForScreen(/▸ \/cmp\/gone +\(deleted\) was-gone/)
+  screen.type('b')
+  await screen.waitForScreen(/Restore \/cmp\/gone[\s\S]*Write 1 key/)
 })
 
 test('writes nothing without confirmation, and ignores pasted text as commands', async () => {

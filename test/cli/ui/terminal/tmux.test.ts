@@ -10,6 +10,7 @@ import { eventually } from '../../../support/cluster.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
 import { programArgv } from '../../../support/program.js'
 import { allowSlowTests } from '../../../support/timeouts.js'
+import { contentsAfterRestore, startClusterWithLostKeys } from '../lost-keys.js'
 
 allowSlowTests()
 
@@ -98,10 +99,28 @@ describeWithTmux('in a real terminal', () => {
     press('fg', 'Enter')
     await waitForScreen(/▸ \/app\/mode/)
     press('q')
-    await waitForScreen(/undo: tsctl .* rollback \/app\/mode --changes \d+/)
-    await waitForPrompt()
+    expect(await waitForPrompt()).not.toContain('undo:')
     press('clear; echo typed $((6 * 7))', 'Enter')
     await waitForScreen(/^typed 42$/m)
+  })
+
+  test('restores deleted keys with three key presses, after a compaction', async () => {
+    await using cluster = await startClusterWithLostKeys()
+    const variables = Object.entries(cluster.env)
+      .map((entry) => entry.join('='))
+      .join(' ')
+    press(`env -u ETCDCTL_ENDPOINTS ${variables} $TSCTL --context prod browse /app/`, 'Enter')
+    await waitForScreen(/x shows 3 deleted keys, last \/app\/db\/host/)
+    press('x')
+    await waitForScreen(/\[x\] db\/host.*\n.*\[x\] db\/port.*\n.*\[ \] old/)
+    press('b')
+    await waitForScreen(/Write 2 keys\?/)
+    press('y')
+    await waitForScreen(/u undoes it/)
+    expect(await cluster.contents()).toEqual(contentsAfterRestore)
+    press('q')
+    await waitForScreen(/Restore 2 deleted keys\n {2}undo: tsctl .* rollback \/app\/db\/ --changes/)
+    await waitForPrompt()
   })
 
   test('ignores Ctrl-Z if there is no parent shell', async () => {

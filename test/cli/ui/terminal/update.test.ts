@@ -35,6 +35,7 @@ const deletion: Plan = {
   items: [],
   lines: [],
   writtenCount: 0,
+  addedCount: 0,
   deletedCount: 1,
   notes: [],
   refusal: undefined,
@@ -179,6 +180,6 @@ test('the b key restores the revision that the value is compared with', () => {
   const typed = ['D', '7', 'enter'].map((key): Event => ({ what: 'key', key }))
   expect(update(stateAfter([listed, ...typed]), { what: 'key', key: 'b' })).toMatchObject([
     {},
-    { do: 'plan', intent: { what: 'putBack', key: '/k', at: '17' } },
+    { do: 'plan', intent: { what: 'restore', key: '/k', at: '17' } },
   ])
 })

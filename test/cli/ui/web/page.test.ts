@@ -15,6 +15,7 @@ import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js
 import { startSyntheticBackup } from '../../../support/synthetic-backup.js'
 import { allowSlowTests } from '../../../support/timeouts.js'
 import { startWebUiServer, type WebUiServer } from '../../../support/web-ui-server.js'
+import { contentsAfterRestore, startClusterWithLostKeys } from '../lost-keys.js'
 
 allowSlowTests()
 
@@ -143,10 +144,9 @@ describeWithBrowser('the web UI', () => {
       await page.getByTitle('Another moment (@)').click()
       await page.getByRole('button', { name: /^Midnight/ }).click()
       await page.getByText(': 1 changed').waitFor()
-      await page.getByRole('checkbox', { name: 'only those' }).check()
       await row(/cart/).first().waitFor({ state: 'detached' })
       await row(/checkout\/ ?limits/).waitFor()
-      await page.getByRole('button', { name: 'Put back…' }).first().click()
+      await page.getByRole('button', { name: 'Restore…' }).first().click()
       await expectStatus('1 key written', () =>
         page.getByRole('button', { name: 'Write 1 key' }).click(),
       )
@@ -245,15 +245,36 @@ describeWithBrowser('the web UI', () => {
     browserErrors.length = 0
   })
 
-  test('asks before overwriting a key that another client changed during editing', async () => {
+  test('asks before it discards an edit or overwrites the change of another client', async () => {
     await row(/cart\/ ?mode/).click()
     await page.getByRole('button', { name: 'Edit' }).click()
     await page.getByRole('textbox', { name: 'Value' }).fill('mine')
-    await run('put', '/app/cart/mode', 'theirs')
+    await page.keyboard.press('Escape')
+    await page.getByRole('button', { name: 'Keep editing' }).click()
+    await run('put', '/app/cart/mode', 'from elsewhere')
+    await page.getByRole('region', { name: 'Their value' }).getByText('from elsewhere').waitFor()
     await page.getByRole('alert').getByText('Another client has changed this key').waitFor()
     await page.getByRole('button', { name: 'Write over it' }).click()
     await page.getByRole('button', { name: 'Write 1 key' }).click()
     await expect.poll(() => value('/app/cart/mode')).toBe('mine')
+  })
+
+  test('restores deleted keys in three clicks, after a compaction', async () => {
+    await using cluster = await startClusterWithLostKeys()
+    await using ui = await startWebUiServer(
+      ['--context', 'prod', 'ui', '/app/', '--write'],
+      cluster.env,
+    )
+    await page.goto(ui.address)
+    await page.getByRole('button', { name: /db\/host deleted/ }).waitFor()
+    await page.getByRole('button', { name: 'Deleted', exact: true }).click()
+    await page.getByRole('button', { name: 'Restore 2 selected…' }).click()
+    await expectStatus('2 keys written', () =>
+      page.getByRole('button', { name: 'Write 2 keys' }).click(),
+    )
+    expect(await cluster.contents()).toEqual(contentsAfterRestore)
+    await page.getByRole('button', { name: 'Restore all 1…' }).waitFor()
+    await page.goto('about:blank')
   })
 
   test('renders markup in keys and values as text', async () => {

@@ -1,0 +1,156 @@
+// This module implements the two views of the terminal UI from which keys are restored: the deleted
+// keys of a directory, and the keys that differ between a past moment and now.
+import { textWidth } from '../../output/text-width.js'
+import {
+  describeDeletedList,
+  formatDeletionMoment,
+  selectedDeletedKeys,
+  toggleKey,
+} from '../model/deleted-view.js'
+import { formatCount } from '../model/format.js'
+import type { ChangeIntent, Preview } from '../model/protocol.js'
+import { formatMoment } from '../model/timeline-scale.js'
+import { computeLayout } from './layout.js'
+import { formatPreview } from './list-pane.js'
+import { renderBackupLosses, renderResult } from './other-views.js'
+import { escapeToOneLine, fitToWidth, type StyledLine } from './spans.js'
+import { cachedResult, type State } from './state.js'
+
+export const changeSymbols = {
+  added: ['good', '+'],
+  changed: ['changed', '~'],
+  deleted: ['bad', '-'],
+} as const
+
+export const isRestoreView = ({ view }: State): boolean => view === 'deleted' || view === 'changes'
+
+const deletedList = (state: State) =>
+  cachedResult(state, 'deleted', { prefix: state.prefix, isRecent: false })
+
+const changedRows = (state: State) =>
+  cachedResult(state, 'changedRows', { prefix: state.prefix, at: state.at ?? '' })
+
+const listedRows = (state: State): readonly { key: string }[] =>
+  (state.view === 'deleted' ? deletedList(state) : changedRows(state)).result?.rows ?? []
+
+/** Limits an index to the listed rows, which become fewer when keys are restored. */
+const clampRowIndex = (state: State, index: number): number =>
+  Math.max(0, Math.min(listedRows(state).length - 1, index))
+
+const cursorIndex = (state: State): number => clampRowIndex(state, state.rowIndex)
+
+export const keyUnderCursor = (state: State): string | undefined =>
+  listedRows(state)[cursorIndex(state)]?.key
+
+export const moveRowCursor = (state: State, step: number): State => ({
+  ...state,
+  rowIndex: clampRowIndex(state, cursorIndex(state) + step),
+})
+
+const selectedKeys = (state: State): string[] =>
+  selectedDeletedKeys(deletedList(state).result?.rows ?? [], state.deletedChoice)
+
+export function toggleDeletedKey(state: State): State {
+  const key = keyUnderCursor(state)
+  if (key === undefined) return state
+  return { ...state, deletedChoice: toggleKey(selectedKeys(state), key) }
+}
+
+/** Returns the intent that restores the selection or all listed keys, if there are any. */
+export function restoreIntent(state: State, scope: 'selection' | 'all'): ChangeIntent | undefined {
+  const { prefix, at } = state
+  const key = keyUnderCursor(state)
+  if (key === undefined) return undefined
+  if (at !== undefined)
+    return { what: 'restore', key: scope === 'all' ? undefined : key, prefix, at }
+  const keys = scope === 'all' ? undefined : selectedKeys(state)
+  return keys?.length === 0 ? undefined : { what: 'undelete', prefix, keys }
+}
+
+export function renderRestoreView(state: State): StyledLine[] {
+  return state.view === 'deleted' ? renderDeletedKeys(state) : renderChangedKeys(state)
+}
+
+function renderDeletedKeys(state: State): StyledLine[] {
+  return renderResult(deletedList(state), (list) => {
+    const [summary, ...warnings] = describeDeletedList(list)
+    const selected = new Set(selectedKeys(state))
+    return renderTable(state, {
+      heading: [
+        [' ', ['heading', `${state.prefix || 'All keys'}  ${summary}`]],
+        ...warnings.map((warning): StyledLine => [' ', ['changed', warning]]),
+      ],
+      titles: ['Deleted', 'Last value'],
+      rows: list.rows.map((row) => ({
+        mark: selected.has(row.key) ? '[x]' : '[ ]',
+        key: row.key,
+        cells: [formatDeletionMoment(row, state.now), formatPreview(row.value)],
+      })),
+    })
+  })
+}
+
+function renderChangedKeys(state: State): StyledLine[] {
+  const { prefix, at = '', now } = state
+  const { result: timeline = { observations: [] } } = cachedResult(state, 'timeline', {})
+  const describe = (value: Preview | undefined, absence: string): string =>
+    value === undefined ? absence : formatPreview(value)
+  return renderResult(changedRows(state), ({ rows, hasMore }) => {
+    const count = `${hasMore ? 'more than ' : ''}${formatCount(rows.length, 'key')}`
+    const summary = `${count} changed since ${formatMoment(at, timeline, now)}`
+    return renderTable(state, {
+      heading: [
+        [' ', ['heading', `${prefix || 'All keys'}  ${summary}`]],
+        ...renderBackupLosses(state),
+      ],
+      titles: ['Then', 'Now'],
+      rows: rows.map(({ key, mark = 'changed', oldValue, value }) => ({
+        mark: ` ${changeSymbols[mark][1]} `,
+        key,
+        cells: [describe(oldValue, '(not there yet)'), describe(value, '(deleted)')],
+      })),
+    })
+  })
+}
+
+interface Table {
+  readonly heading: readonly StyledLine[]
+  readonly titles: readonly [string, string]
+  /** Each mark is three columns wide. */
+  readonly rows: readonly { mark: string; key: string; cells: readonly [string, string] }[]
+}
+
+/** Renders the heading and the page of rows that contains the cursor. */
+function renderTable(state: State, { heading, titles, rows }: Table): StyledLine[] {
+  if (rows.length === 0) return [...heading]
+  const { columns } = state.size
+  const pageRows = Math.max(1, computeLayout(state.size).height - heading.length - 1)
+  const index = cursorIndex(state)
+  const top = index - (index % pageRows)
+  const page = rows.slice(top, top + pageRows)
+  const nameOf = (key: string): string => key.slice(state.prefix.length)
+  const columnWidth = (texts: readonly string[], share: number): number =>
+    Math.min(
+      Math.floor(columns * share),
+      Math.max(...texts.map((text) => textWidth(escapeToOneLine(text)))),
+    )
+  const nameWidth = columnWidth(['Key', ...page.map(({ key }) => nameOf(key))], 0.4)
+  const cellWidth = columnWidth([titles[0], ...page.map(({ cells }) => cells[0])], 0.25)
+  const format = (name: string, [first, second]: Table['titles']): string =>
+    `${fitToWidth(name, nameWidth)}  ${fitToWidth(first, cellWidth)}  ${second}`
+  const lines = page.map(({ mark, key, cells }, offset): StyledLine => {
+    const text = `${mark} ${format(nameOf(key), cells)}`
+    return [top + offset === index ? ['chosen', fitToWidth(`▸ ${text}`, columns)] : `  ${text}`]
+  })
+  return [...heading, [['faint', `      ${format('Key', titles)}`]], ...lines]
+}
+
+/** Returns a note about the keys that were recently deleted below the directory, if any were. */
+export function recentDeletionsNote(state: State): string | undefined {
+  if (state.at !== undefined) return undefined
+  const { result } = cachedResult(state, 'deleted', { prefix: state.prefix, isRecent: true })
+  const newest = result?.rows[0]
+  if (result === undefined || newest === undefined) return undefined
+  const last = `${newest.key} (${formatDeletionMoment(newest, state.now)})`
+  return `x shows ${formatCount(result.count, 'deleted key')}, last ${last}`
+}

@@ -1,0 +1,101 @@
+// This module renders the web UI's list of the deleted keys below a directory, from which the user
+// selects keys and restores them.
+import type { JSX } from 'preact'
+import { useState } from 'preact/hooks'
+import {
+  describeDeletedList,
+  formatDeletionMoment,
+  selectedDeletedKeys,
+  toggleKey,
+} from '../model/deleted-view.js'
+import { escapeInvisible, formatNumber } from '../model/format.js'
+import { ErrorMessage } from './components.js'
+import { useApp } from './hooks.js'
+
+export function DeletedKeyList(): JSX.Element {
+  const { route, navigate, deleted } = useApp()
+  const [choice, setChoice] = useState<ReadonlySet<string>>()
+  const { result: list, error } = deleted
+  if (error !== undefined) return <ErrorMessage error={error} />
+  if (list === undefined) return <p class="blank dim">Searching the history…</p>
+  const selected = selectedDeletedKeys(list.rows, choice)
+  const selectedSet = new Set(selected)
+  const [summary, ...warnings] = describeDeletedList(list)
+  const now = Date.now()
+  return (
+    <>
+      {list.count > 0 && <RestoreBar selected={selected} count={list.count} />}
+      {warnings.map((warning) => (
+        <p class="notice warning" key={warning}>
+          {escapeInvisible(warning)}
+        </p>
+      ))}
+      {list.count === 0 ? (
+        <div class="blank">
+          <h2>No deleted keys</h2>
+          <p>A cluster forgets them at a compaction, unless its context names a backup.</p>
+        </div>
+      ) : (
+        <ul class="deleted-keys" aria-label="Deleted keys">
+          {list.rows.map((row) => (
+            <li key={row.key} aria-current={row.key === route.key}>
+              <input
+                type="checkbox"
+                aria-label={`Select ${escapeInvisible(row.key)}`}
+                checked={selectedSet.has(row.key)}
+                onChange={() => setChoice(toggleKey(selected, row.key))}
+              />
+              <button
+                type="button"
+                class="recent"
+                title={escapeInvisible(row.key)}
+                onClick={() => navigate({ key: row.key, from: undefined, to: undefined })}
+              >
+                <span class="mono">{escapeInvisible(row.key.slice(route.in.length))}</span>
+                <span class="mono dim">{escapeInvisible(row.value.text)}</span>
+                <span class="dim figure">{formatDeletionMoment(row, now)}</span>
+              </button>
+            </li>
+          ))}
+        </ul>
+      )}
+      <div class="tail">{summary}</div>
+    </>
+  )
+}
+
+function RestoreBar({ selected, count }: { selected: string[]; count: number }): JSX.Element {
+  const { route, sessionInfo, setIntent } = useApp()
+  const restore = (keys: string[] | undefined) => (): void =>
+    setIntent({ what: 'undelete', prefix: route.in, keys })
+  if (!sessionInfo.canWrite) {
+    const reason = sessionInfo.refusal ?? 'Restoring needs tsctl ui --write on the cluster'
+    return (
+      <div class="bar past">
+        <span>{escapeInvisible(reason)}</span>
+      </div>
+    )
+  }
+  return (
+    <div class="bar past">
+      <span>Deleted keys, newest first</span>
+      <button
+        type="button"
+        data-does="undelete"
+        title="Restore the selected keys (b)"
+        disabled={selected.length === 0}
+        onClick={restore(selected)}
+      >
+        Restore {formatNumber(selected.length)} selected…
+      </button>
+      <button
+        type="button"
+        data-does="undelete-all"
+        title="Restore all deleted keys (B)"
+        onClick={restore(undefined)}
+      >
+        Restore all {formatNumber(count)}…
+      </button>
+    </div>
+  )
+}

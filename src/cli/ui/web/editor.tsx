@@ -1,0 +1,214 @@
+// This module renders the web UI's value editor. Text that the user has typed is never discarded
+// without a question, and a concurrent change is shown before the user decides what to keep.
+import type { JSX } from 'preact'
+import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
+import { escapeInvisible, splitKey } from '../model/format.js'
+import { indentForEditing, isJsonContainer } from '../model/json-layout.js'
+import { normalizeLineEndings, restoreLineEndings } from '../model/line-endings.js'
+import type { ChangeIntent, ValueDetails } from '../model/protocol.js'
+import { focusRows, Icon } from './components.js'
+import { useApp, useQuery } from './hooks.js'
+import { PlanActions, PlanItems, RejectionNotice } from './plan.js'
+
+/** The delay between the last keystroke and the request for a plan. */
+const planDebounceMs = 250
+
+/**
+ * Returns the text to edit, and the function that converts it back. Single-line JSON is indented,
+ * and line endings are converted, only for editing.
+ */
+const layOutForEditing = (stored: string) =>
+  indentForEditing(stored) ?? {
+    text: normalizeLineEndings(stored),
+    toStored: (text: string): string => restoreLineEndings(text, stored),
+  }
+
+/** A value and its mod revision, which is 0 if the key does not exist. */
+type Version = Pick<ValueDetails, 'revision' | 'stored' | 'isText'>
+
+const missingVersion: Version = { revision: 0, stored: '', isText: false }
+
+interface EditorProps {
+  /** The latest known value, or undefined for a new key. */
+  value: ValueDetails | undefined
+  /** Whether another client has deleted the key since editing began. */
+  isDeleted: boolean
+}
+
+/**
+ * Holds the editor's state: the current text, the version that it is based on, and the plan for
+ * writing it.
+ */
+function useDraft({ value, isDeleted }: EditorProps) {
+  const { route, liveUpdate } = useApp()
+  const [initialName] = useState(value?.key ?? route.in)
+  const [name, setName] = useState(initialName)
+  const latest = isDeleted ? missingVersion : (value ?? missingVersion)
+  const [layout, setLayout] = useState(() => layOutForEditing(latest.stored))
+  const [text, setText] = useState(layout.text)
+  const [base, setBase] = useState(latest)
+  const [intent, setIntent] = useState<ChangeIntent>()
+  const isNew = value === undefined
+  const stored = layout.toStored(text)
+  useEffect(() => {
+    const hasNothingToWrite = isNew
+      ? name === '' || name.endsWith('/')
+      : stored === base.stored && base.revision > 0
+    if (hasNothingToWrite) {
+      setIntent(undefined)
+      return undefined
+    }
+    const { revision } = base
+    const putIntent = { what: 'put', key: name, value: stored, revision } as const
+    const timer = setTimeout(() => setIntent(putIntent), planDebounceMs)
+    return () => clearTimeout(timer)
+  }, [name, stored, base, isNew])
+  const { result, params, error } = useQuery('plan', intent, liveUpdate?.revision)
+  const isCurrent = params?.what === 'put' && params.value === stored && params.key === name
+  return {
+    name,
+    setName,
+    text,
+    setText,
+    /** Replaces the text with the value of another client. */
+    takeOver(version: Version): void {
+      const theirLayout = layOutForEditing(version.stored)
+      setLayout(theirLayout)
+      setText(theirLayout.text)
+      setBase(version)
+    },
+    setBase,
+    isNew,
+    isChanged: stored !== base.stored || (isNew && name !== initialName),
+    breaksJson: isJsonContainer(base.stored) && !isJsonContainer(stored),
+    /** The current value, if another client has changed the key since editing began. */
+    conflictingValue: latest.revision === base.revision ? undefined : latest,
+    displayedPlan: intent === undefined ? undefined : result,
+    plan: isCurrent && error === undefined ? result : undefined,
+    refusal: intent === undefined ? undefined : error?.message,
+  }
+}
+
+/**
+ * Renders the editor for `value`, with the plan below it. If `value` is undefined, it creates a new
+ * key.
+ */
+export function Editor(props: EditorProps): JSX.Element {
+  const { setEditing } = useApp()
+  const draft = useDraft(props)
+  const { name, text, conflictingValue, isNew } = draft
+  const valueField = useRef<HTMLTextAreaElement>(null)
+  const nameField = useRef<HTMLInputElement>(null)
+  // Focus before the next paint, because the user may keep typing.
+  useLayoutEffect(() => (isNew ? nameField : valueField).current?.focus(), [isNew])
+  const [isAskingToDiscard, setAskingToDiscard] = useState(false)
+  useEffect(() => {
+    if (!draft.isChanged) return undefined
+    // This makes the browser ask before it closes or reloads the page.
+    const askBeforeUnload = (event: Event): void => event.preventDefault()
+    addEventListener('beforeunload', askBeforeUnload)
+    return () => removeEventListener('beforeunload', askBeforeUnload)
+  }, [draft.isChanged])
+  const close = (): void => {
+    setEditing(undefined)
+    focusRows()
+  }
+  // A second Esc withdraws the question, so that a repeated key press discards nothing.
+  const cancel = (): void => (draft.isChanged ? setAskingToDiscard(!isAskingToDiscard) : close())
+  return (
+    <section class="detail editor" aria-label={isNew ? 'New key' : 'Edit'}>
+      <header>
+        {isNew ? (
+          <input
+            class="mono"
+            ref={nameField}
+            value={name}
+            aria-label="Name of the new key"
+            spellcheck={false}
+            onInput={({ currentTarget }) => draft.setName(currentTarget.value)}
+          />
+        ) : (
+          <h1>
+            <span class="dim">{escapeInvisible(splitKey(name)[0])}</span>
+            {escapeInvisible(splitKey(name)[1])}
+          </h1>
+        )}
+      </header>
+      {conflictingValue !== undefined && (
+        <ConflictNotice
+          theirs={conflictingValue}
+          onAcceptTheirs={() => draft.takeOver(conflictingValue)}
+          onOverwrite={() => draft.setBase(conflictingValue)}
+        />
+      )}
+      {isAskingToDiscard && (
+        <p class="notice warning" role="alert">
+          Discard your edit? It has not been written.
+          <span class="grow" />
+          <button type="button" onClick={close}>
+            Discard
+          </button>
+          <button type="button" onClick={cancel}>
+            Keep editing
+          </button>
+        </p>
+      )}
+      <textarea
+        ref={valueField}
+        value={text}
+        aria-label="Value"
+        spellcheck={false}
+        onInput={({ currentTarget }) => draft.setText(currentTarget.value)}
+      />
+      <div class="shown">
+        {draft.breaksJson && (
+          <p class="notice warning">
+            <Icon name="warning" /> The value is no longer valid JSON.
+          </p>
+        )}
+        {draft.refusal === undefined || conflictingValue !== undefined ? (
+          <PlanItems plan={draft.displayedPlan} />
+        ) : (
+          <RejectionNotice reason={draft.refusal} />
+        )}
+      </div>
+      <PlanActions
+        plan={conflictingValue === undefined ? draft.plan : undefined}
+        onCancel={cancel}
+      />
+    </section>
+  )
+}
+
+interface ConflictProps {
+  theirs: Version
+  onAcceptTheirs(): void
+  onOverwrite(): void
+}
+
+function ConflictNotice({ theirs, onAcceptTheirs, onOverwrite }: ConflictProps): JSX.Element {
+  const exists = theirs.revision > 0
+  return (
+    <>
+      <p class="notice warning" role="alert">
+        Another client has {exists ? 'changed' : 'deleted'} this key since you started editing.
+        <span class="grow" />
+        {theirs.isText && (
+          <button type="button" onClick={onAcceptTheirs}>
+            Take theirs
+          </button>
+        )}
+        <button type="button" onClick={onOverwrite}>
+          {exists ? 'Write over it' : 'Create it again'}
+        </button>
+      </p>
+      {exists && (
+        // biome-ignore lint/a11y/noNoninteractiveTabindex: keyboard scrolling needs focus.
+        <section class="theirs" aria-label="Their value" tabIndex={0}>
+          <h2>Their value, revision {theirs.revision}</h2>
+          <pre>{escapeInvisible(layOutForEditing(theirs.stored).text)}</pre>
+        </section>
+      )}
+    </>
+  )
+}
