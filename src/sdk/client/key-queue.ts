@@ -1,5 +1,6 @@
 // `KeyQueue` lets the conditional writes of one client to the same key take turns. If n of them ran
 // at once, only one would succeed in each round, and they would need n²/2 attempts.
+import { AsyncLocalStorage } from 'node:async_hooks'
 import type { CallOptions } from '../../connection/calls.js'
 import { ContextError } from '../../connection/errors.js'
 import { waitAtMost } from '../../connection/retry.js'
@@ -22,9 +23,30 @@ interface Queue {
 
 export class KeyQueue {
   readonly #queues = new Map<string, Queue>()
+  /** Identifies the callback of the program, if any, from which a call was made. */
+  readonly #currentCallback = new AsyncLocalStorage<symbol>()
+  readonly #pendingCallbacks = new Set<symbol>()
+
+  /**
+   * Runs a callback of the program during a turn. The calls that it makes skip the queues, because
+   * they could otherwise wait for the turn that is waiting for them.
+   */
+  async runCallback<T>(callback: () => T | Promise<T>): Promise<T> {
+    const id = Symbol()
+    this.#pendingCallbacks.add(id)
+    try {
+      return await this.#currentCallback.run(id, callback)
+    } finally {
+      this.#pendingCallbacks.delete(id)
+      // Before Node 24, an enabled AsyncLocalStorage slows down every promise of the process.
+      if (this.#pendingCallbacks.size === 0) this.#currentCallback.disable()
+    }
+  }
 
   /** Runs `work` after all earlier calls for the key. Throws a ContextError if the wait ends. */
   async run<T>(key: Buffer, call: CallDeadline, work: () => Promise<T>): Promise<T> {
+    const caller = this.#currentCallback.getStore()
+    if (caller !== undefined && this.#pendingCallbacks.has(caller)) return work()
     const name = key.toString('latin1')
     const existing = this.#queues.get(name)
     const queue = existing ?? { tail: Promise.resolve(true), succeededAtMs: -Infinity }

@@ -25,7 +25,7 @@ export interface Transacting {
   getJson<T = unknown>(key: Data): Promise<T | undefined>
   /**
    * Buffers a write, which is committed with all others when the function returns. The key keeps
-   * its lease unless `lease` is given.
+   * its lease unless `lease` is given or the user may not read the key.
    */
   put(key: Data, value: Data, options?: { lease?: Lease | string }): void
   /** Buffers a write of the value as JSON. */
@@ -53,7 +53,10 @@ export async function transact<T>(
     const runAttempt = async (start: AttemptStart): Promise<{ result: T } | AttemptStart> => {
       const attempt = new TransactionAttempt(deps, start)
       try {
-        const result = await work(attempt)
+        // Only a retry can have a turn in the write queue.
+        const result = await (start.isRetry
+          ? link.writeQueue.runCallback(() => work(attempt))
+          : work(attempt))
         const response = await attempt.commit({ retry, isRetry: start.isRetry })
         if (response !== undefined) link.recordHeader(response.header, settings)
         return response?.succeeded === false ? await attempt.restartFrom(response) : { result }
@@ -203,17 +206,25 @@ class TransactionAttempt implements Transacting {
     )
   }
 
-  /** Reads the keys that are put without having been read, because they keep their leases. */
+  /**
+   * Reads the keys that are put without having been read, because they keep their leases. A key
+   * that the user may only write is left out, so it is written without a lease, as by `Etcd.put()`.
+   */
   async #fetchUnreadPuts(): Promise<Map<string, ReadResult>> {
     const { connection, options } = this.#deps
     const fetches = [...this.#writes]
       .filter(([, { value, lease }]) => value !== undefined && lease === undefined)
       .filter(([mapKey]) => !this.#reads.has(mapKey))
       .map(async ([mapKey]) => {
-        const response = await connection.kv.range({ key: toKeyBytes(mapKey) }, options)
-        return [mapKey, firstKeyOf(response)] as const
+        try {
+          const response = await connection.kv.range({ key: toKeyBytes(mapKey) }, options)
+          return [[mapKey, firstKeyOf(response)] as const]
+        } catch (error) {
+          if (error instanceof EtcdError && error.code === 'permissionDenied') return []
+          throw error
+        }
       })
-    return new Map(await Promise.all(fetches))
+    return new Map((await Promise.all(fetches)).flat())
   }
 
   /** Prepares the next attempt with the current values, which the failed commit has returned. */

@@ -129,7 +129,7 @@ export async function updateKey(
   const computeValue: CompareAndSwapParams['computeValue'] = async (stored) => {
     hasRead = true
     const text = stored?.value.toString()
-    const next = await change(text)
+    const next = await link.writeQueue.runCallback(() => change(text))
     result = next ?? text
     return next === undefined ? undefined : { value: toBuffer(next), lease: stored?.lease ?? '0' }
   }

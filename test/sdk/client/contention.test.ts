@@ -1,6 +1,7 @@
 // These tests check that the concurrent conditional writes of one client take turns, so that their
 // number of RPCs is linear, and that a call which waits keeps its timeout and its signal.
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { systemClock } from '../../../src/platform/clock.js'
 import { Etcd, TimeoutError } from '../../../src/sdk/client/client.js'
 import { type CallDeadline, KeyQueue } from '../../../src/sdk/client/key-queue.js'
 import { startEmbedded } from '../../support/embedded.js'
@@ -59,4 +60,50 @@ test('a call that never returns blocks its key only until its deadline', async (
   const within = (deadlineMs: number): CallDeadline => ({ deadlineMs, extendFrom() {} })
   void queue.run(key, within(1), () => new Promise(() => {}))
   expect(await queue.run(key, within(60_000), async () => 'next')).toBe('next')
+})
+
+test('the default timeout starts again when an earlier call succeeds; a call’s own does not', async () => {
+  await using server = await startEmbedded({ storage: 'memory' })
+  await using etcd = new Etcd({ endpoints: server.endpoint, timeout: '10m' })
+  const realNow = systemClock.now
+  let skippedMs = 0
+  const now = vi.spyOn(systemClock, 'now').mockImplementation(() => realNow() + skippedMs)
+  onTestFinished(() => now.mockRestore())
+  const takeSixMinutes = (count?: string): string => {
+    skippedMs += 6 * 60_000
+    return increment(count)
+  }
+  const results = await Promise.allSettled([
+    etcd.update('k', takeSixMinutes),
+    etcd.update('k', takeSixMinutes),
+    etcd.update('k', increment, { timeout: '10m' }),
+    etcd.update('k', increment),
+  ])
+  expect(results).toMatchObject([
+    { value: '1' },
+    { value: '2' },
+    { reason: { code: 'timeout' } },
+    { value: '3' },
+  ])
+})
+
+test('a function of update() can write its own key', async () => {
+  await using server = await startEmbedded({ storage: 'memory' })
+  await using etcd = new Etcd({ endpoints: server.endpoint, timeout: '20s' })
+  const result = await etcd.update('k', async (count) => {
+    if ((await etcd.get('k')) === undefined) await etcd.put('k', '10', { retry: true })
+    return increment(count)
+  })
+  expect(result).toBe('11')
+})
+
+test('a repeated function of transact() can write the key of its conflict', async () => {
+  await using server = await startEmbedded({ storage: 'memory' })
+  await using etcd = new Etcd({ endpoints: server.endpoint, timeout: '20s' })
+  await etcd.transact(async (t) => {
+    const count = await t.get('k')
+    if (count !== '2') await etcd.update('k', increment)
+    t.put('k', increment(count))
+  })
+  expect(await etcd.get('k')).toBe('3')
 })

@@ -24,6 +24,36 @@ onBothServers((on) => {
     },
   )
 
+  test('transact() writes a key that the user may not read', async () => {
+    await using server = await on.start()
+    await using admin = new Etcd({ endpoints: server.endpoint, timeout: '60s' })
+    const { auth } = await admin.services()
+    for (const name of ['root', 'writer']) {
+      await auth.userAdd({ name, password: name })
+      await auth.roleAdd({ name })
+      await auth.userGrantRole({ user: name, role: name })
+    }
+    // `permType` 1 is WRITE, and 2 is READWRITE.
+    for (const [key, permType] of [['inbox', 1] as const, ['own', 2] as const])
+      await auth.roleGrantPermission({ name: 'writer', perm: { key: Buffer.from(key), permType } })
+    await auth.authEnable({})
+    const connectAs = (user: string) =>
+      new Etcd({ endpoints: server.endpoint, user, password: user, timeout: '60s' })
+    await using writer = connectAs('writer')
+    await using lease = await writer.lease('10m')
+    await writer.put('own', 'a', { lease })
+    await writer.transact((t) => {
+      t.put('inbox', 'b')
+      t.put('own', 'b')
+    })
+    await expect(writer.transact((t) => t.put('other', 'b'))).rejects.toMatchObject({
+      code: 'permissionDenied',
+    })
+    await using reader = connectAs('root')
+    expect(await reader.get('inbox')).toBe('b')
+    expect(await reader.entry('own')).toMatchObject({ value: 'b', lease: lease.id })
+  })
+
   test('a descending list after a key beyond its prefix stays within the prefix', async () => {
     for (const key of ['down/a', 'down/b', 'downhill']) await on.etcd.put(key, '')
     const keysAfter = async (after: string) => [
