@@ -85,12 +85,7 @@ export function equivalentCommand(
   if (isComparison)
     return formatCommand(commandArgs(['diff'], key === undefined ? directoryArgs : [key], fromFlag))
   if (key === undefined) return formatCommand(commandArgs(['ls', '-l'], directoryArgs, fromFlag))
-  // `get --rev` accepts only a revision. A time can be resolved only in a backup, so it is passed
-  // as `--snapshot BACKUP@TIME`.
-  const isRevision = at !== undefined && /^\d+$/.test(at)
-  const file = isRevision || from === undefined ? from : sourceFor(at)
-  const revisionFlag = isRevision ? ['--rev', at] : []
-  return formatCommand(commandArgs(['get'], [key], [...flag('--snapshot', file), ...revisionFlag]))
+  return formatCommand(commandArgs(['get'], [key], fromFlag))
 }
 
 /**

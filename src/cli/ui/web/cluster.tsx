@@ -51,7 +51,7 @@ const columnTitles = [
   'Address',
   'Role',
   'Version',
-  'Size',
+  'DB size',
   'In use',
   'Of quota',
   'Raft lag',
@@ -167,7 +167,7 @@ function buildPlots({ samples, members }: ClusterResult): readonly Plot[] {
       lines: seriesPerMember(({ raftLag }) => raftLag),
     },
     {
-      title: 'Database size',
+      title: 'DB size',
       unit: ' MB',
       fractionDigits: 1,
       lines: seriesPerMember((metrics) => metrics.size / 1e6),

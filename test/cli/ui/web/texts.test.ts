@@ -51,7 +51,7 @@ describe('the equivalent CLI command', () => {
     const file = { command: 'tsctl', from: 'backup.db' }
     expect(equivalentCommand({ ...keys, at: '9' }, file)).toBe('tsctl ls -l --from backup.db@9')
     const key = { ...keys, key: 'a', at: '9' }
-    expect(equivalentCommand(key, file)).toBe('tsctl get a --snapshot backup.db --rev 9')
+    expect(equivalentCommand(key, file)).toBe('tsctl get a --from backup.db@9')
   })
 })
 
