@@ -113,6 +113,8 @@ for (const [name, colorScheme, fragment, readySelector] of pictures) {
   const viewport = { width: 1200, height: 640 }
   const page = await browser.newPage({ viewport, colorScheme, timezoneId: 'UTC' })
   await page.clock.setFixedTime(now)
+  // The sample backup ends at `now`, so by the server's real clock it would count as stopped.
+  await page.route('**/ask/backup', (route) => route.fulfill({ json: { summary: '' } }))
   await page.goto(webUi.address)
   // The tab keeps the token from the first URL.
   await page.goto(`${webUi.origin}/${fragment}`)
