@@ -8,12 +8,7 @@
 import { type Change, KeyValueView } from '../../protocol/etcd/key-value-view.js'
 import { keyValueTag, locateField } from '../../protocol/etcd/wire.js'
 import { CorruptionError } from '../../storage/errors.js'
-import {
-  decodeRevision,
-  encodeRevision,
-  revisionKeySize,
-  tombstoneKeySize,
-} from '../../storage/schema.js'
+import { encodeRevision, revisionKeySize, tombstoneKeySize } from '../../storage/schema.js'
 import type { RecordBlock } from '../snapshot/key-bucket.js'
 import { type Frame, type FrameChunk, frameKind, readFrameChunks } from './frames.js'
 import type { Store } from './store.js'
@@ -83,8 +78,7 @@ export class ChangeBlock implements RecordBlock {
       const start = offset + sizeFieldBytes
       offset = start + (sizeField & ~deletionBit)
       const isDeletion = sizeField >= deletionBit
-      const revision = decodeRevision(this.bytes, start, start + recordKeySize(isDeletion))
-      if (revision === undefined || offset > frame.to) {
+      if (start + recordKeySize(isDeletion) > offset || offset > frame.to) {
         const expected = 'a record with its revision'
         throw new CorruptionError('backup', {
           file,
@@ -93,7 +87,7 @@ export class ChangeBlock implements RecordBlock {
           found: 'something else',
         })
       }
-      if (revision.main <= after) continue
+      if (readRevision(this.bytes, start) <= after) continue
       this.#starts.push(start)
       this.#ends.push(offset)
       this.#deletions.push(isDeletion)
@@ -122,7 +116,11 @@ export class ChangeBlock implements RecordBlock {
 }
 
 export const revisionAt = (block: RecordBlock, index: number): number =>
-  Number(block.bytes.readBigUInt64BE(block.keyStart(index)))
+  readRevision(block.bytes, block.keyStart(index))
+
+/** Reads the main revision of a record's key. Unlike `decodeRevision`, it allocates nothing. */
+const readRevision = (bytes: Buffer, offset: number): number =>
+  bytes.readUInt32BE(offset) * 2 ** 32 + bytes.readUInt32BE(offset + 4)
 
 export const isDeletionAt = (block: RecordBlock, index: number): boolean =>
   block.valueStart(index) - block.keyStart(index) === tombstoneKeySize
@@ -176,5 +174,5 @@ export function lastRevisionIn({ bytes }: FrameChunk, { from, to }: Frame): numb
     lastStart = offset + sizeFieldBytes
     offset = lastStart + (bytes.readUInt32LE(offset) & ~deletionBit)
   }
-  return decodeRevision(bytes, lastStart, lastStart + revisionKeySize)?.main ?? 0
+  return readRevision(bytes, lastStart)
 }
