@@ -82,11 +82,17 @@ export class ChainWriter {
    * Starts a new segment and returns the extent of the previous one, if there is any. If writing
    * the header fails, the new file is removed again.
    */
-  async startSegment(header: Omit<SegmentHeader, 'previous'>): Promise<SegmentExtent | undefined> {
+  async startSegment(
+    header: Omit<SegmentHeader, 'file' | 'previous'>,
+  ): Promise<SegmentExtent | undefined> {
     const previous = await this.#finishSegment()
     const file = await this.createFile('changes')
     try {
-      const content = encodeSegmentHeader(previous === undefined ? header : { ...header, previous })
+      const content = encodeSegmentHeader({
+        ...header,
+        file: file.name,
+        ...(previous && { previous }),
+      })
       await file.append(encodeFrame(frameKind.header, this.#wall(), [content]))
       await file.sync()
     } catch (error) {

@@ -13,6 +13,7 @@ import { fileKindOf, type StoredFile } from './file-names.js'
 import { type InspectOptions, type Inventory, inspectFiles, readInventory } from './inventory.js'
 import { findHistories, type History, segmentsOf } from './ranges.js'
 import { linkFiles, type Run, type Segment } from './runs.js'
+import type { SnapshotInfo } from './segment-header.js'
 import type { Store } from './store.js'
 
 export interface Chain {
@@ -113,13 +114,21 @@ export interface FinishedFile {
   readonly name: string
   /** The number of valid bytes. */
   readonly size: number
+  /** What the backup has recorded about the file, if it is a snapshot. */
+  readonly snapshot?: SnapshotInfo
 }
+
+export const toFinishedFile = (snapshot: SnapshotInfo): FinishedFile => ({
+  name: snapshot.file,
+  size: snapshot.size,
+  snapshot,
+})
 
 /** Returns all snapshots, and all segments except the last one. */
 export const finishedFiles = (
   runs: readonly Pick<Run, 'snapshots' | 'segments'>[],
 ): FinishedFile[] => [
-  ...runs.flatMap(({ snapshots }) => snapshots.map(({ file: name, size }) => ({ name, size }))),
+  ...runs.flatMap(({ snapshots }) => snapshots.map(toFinishedFile)),
   ...runs
     .flatMap(({ segments }) => segments.map(({ name, validSize: size }) => ({ name, size })))
     .slice(0, -1),

@@ -3,12 +3,16 @@
 // changes), and the few segments whose end no later header records. `inspectFiles` reads further
 // files completely.
 import { CorruptionError } from '../../storage/errors.js'
-import { readDigest } from '../snapshot/digest.js'
-import { SnapshotError } from '../snapshot/errors.js'
 import { fileKindOf, type StoredFile } from './file-names.js'
 import { frameKind, readFrameChunksUntilInvalid } from './frames.js'
-import { decodeSegmentHeader, type SegmentExtent, type SegmentHeader } from './segment-header.js'
+import {
+  decodeSegmentHeader,
+  type SegmentExtent,
+  type SegmentHeader,
+  type SnapshotInfo,
+} from './segment-header.js'
 import { type SegmentScan, scanSegment, withoutOrderedSamples } from './segment-scan.js'
+import { findSnapshotDamage } from './snapshot-checks.js'
 import { isUnreadableError, type Store } from './store.js'
 
 export interface SegmentStart {
@@ -23,8 +27,10 @@ export interface Inventory {
   readonly location: string
   /** All files that are named like backup files. */
   readonly files: ReadonlyMap<string, StoredFile>
-  /** The segments whose header is intact. */
+  /** The segments whose header is intact and their own. */
   readonly starts: ReadonlyMap<string, SegmentStart>
+  /** The segments that have the content of another one, each with a description of that. */
+  readonly misplaced: ReadonlyMap<string, string>
   /** The segments that were read completely. */
   readonly scans: ReadonlyMap<string, SegmentScan>
   /** The snapshots that were read completely, each with descriptions of its damage. */
@@ -39,6 +45,8 @@ export async function readInventory(
   const backupFiles = listing.filter(({ name }) => fileKindOf(name) !== undefined)
   const segmentFiles = backupFiles.filter(({ name }) => fileKindOf(name) === 'changes')
   const starts = await readSegmentStarts(store, segmentFiles)
+  const misplaced = findMisplacedSegments(starts)
+  for (const name of misplaced.keys()) starts.delete(name)
   const extents = recordedExtents(starts)
   const needsScan = ({ name, size }: StoredFile, index: number): boolean => {
     const history = starts.get(name)?.header.history
@@ -51,6 +59,7 @@ export async function readInventory(
     location: store.name,
     files: new Map(backupFiles.map((file) => [file.name, file])),
     starts,
+    misplaced,
     scans: new Map(),
     snapshotDamage: new Map(),
   }
@@ -68,10 +77,10 @@ export function recordedExtents(starts: Inventory['starts']): Map<string, Segmen
 }
 
 export interface InspectOptions {
-  /** The snapshots and segments to read. Those that were read before are skipped. */
+  /** The segments and recorded snapshots to read. Those that were read before are skipped. */
   readonly names: readonly string[]
   /** Describes the damage of a snapshot. By default, only its digest is checked. */
-  readonly findSnapshotDamage?: (store: Store, name: string) => Promise<readonly string[]>
+  readonly findDamage?: (store: Store, snapshot: SnapshotInfo) => Promise<readonly string[]>
   /**
    * Keeps only the samples that the ranges depend on, because a year has millions. Times cannot be
    * looked up in the result.
@@ -85,16 +94,18 @@ export interface InspectOptions {
 export async function inspectFiles(
   store: Store,
   inventory: Inventory,
-  { names, findSnapshotDamage = findDigestDamage, dropsSamples, onFile }: InspectOptions,
+  { names, findDamage = findSnapshotDamage, dropsSamples, onFile }: InspectOptions,
 ): Promise<Inventory> {
   const extents = recordedExtents(inventory.starts)
   const scans = new Map(inventory.scans)
   const snapshotDamage = new Map(inventory.snapshotDamage)
+  const snapshots = [...inventory.starts.values()].flatMap(({ header }) => header.snapshot ?? [])
   for (const name of names) {
     if (scans.has(name) || snapshotDamage.has(name)) continue
     onFile?.(name)
-    if (fileKindOf(name) === 'db') {
-      snapshotDamage.set(name, await findSnapshotDamage(store, name))
+    const snapshot = snapshots.find(({ file }) => file === name)
+    if (snapshot !== undefined) {
+      snapshotDamage.set(name, await findDamage(store, snapshot))
       continue
     }
     const scan = await scanSegment(store, name, extents.get(name)?.size)
@@ -103,21 +114,23 @@ export async function inspectFiles(
   return { ...inventory, scans, snapshotDamage }
 }
 
-/** Throws SnapshotError if a snapshot does not match its digest. */
-export async function checkDigest(store: Store, name: string): Promise<void> {
-  const [damage] = await findDigestDamage(store, name)
-  if (damage !== undefined) throw new SnapshotError(`${store.name}/${damage}`)
-}
-
-async function findDigestDamage(store: Store, name: string): Promise<string[]> {
-  await using handle = await store.open(name)
-  try {
-    const { stored, computed } = await readDigest(handle)
-    return stored?.equals(computed) ? [] : [`${name} is damaged: its SHA-256 digest is wrong`]
-  } catch (error) {
-    if (!isUnreadableError(error)) throw error
-    return [`${name} is damaged: the disk cannot read it`]
+/**
+ * Finds the segments whose content was written under another name, and describes each. A header
+ * without a name, as the first releases wrote it, is recognized if it repeats an earlier header or
+ * continues a file that does not precede it.
+ */
+function findMisplacedSegments(starts: Inventory['starts']): Map<string, string> {
+  const misplaced = new Map<string, string>()
+  const namesByStart = new Map<string, string>()
+  for (const [name, start] of starts) {
+    const { file, previous } = start.header
+    const key = JSON.stringify(start)
+    const original = file ?? namesByStart.get(key) ?? name
+    if (original !== name) misplaced.set(name, `is a copy of ${original}`)
+    else if (previous && previous.file >= name) misplaced.set(name, 'is a copy of a later file')
+    else namesByStart.set(key, name)
   }
+  return misplaced
 }
 
 /**

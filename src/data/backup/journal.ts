@@ -19,6 +19,7 @@ import {
   highestRevisionOf,
   lastSegment,
   readChain,
+  toFinishedFile,
 } from './chain.js'
 import { ChainWriter, LostWritesError } from './chain-writer.js'
 import { maxClockStepMs } from './clock-jumps.js'
@@ -346,8 +347,7 @@ export class Journal {
     this.#progress = this.#pendingProgress.splice(0).at(-1)?.progress ?? this.#progress
     if (previous !== undefined)
       this.unindexedFiles.push({ name: previous.file, size: previous.size })
-    if (snapshot !== undefined)
-      this.unindexedFiles.push({ name: snapshot.file, size: snapshot.size })
+    if (snapshot !== undefined) this.unindexedFiles.push(toFinishedFile(snapshot))
     this.#checksums = position.checksums
     this.#hasOpenSegment = true
     this.#isRevisionComplete = true

@@ -12,7 +12,7 @@
 //
 // The directory frame holds the first key of each frame, and the end frame, which is written last,
 // holds the offset of the directory. If the index is missing, incomplete or made for a different
-// file size, readers fall back to the file itself and get the same result.
+// file, readers fall back to the file itself and get the same result.
 import type { FileHandle } from '../../platform/files.js'
 import { revisionKeySize } from '../../storage/schema.js'
 import type { Interval } from '../snapshot/interval.js'
@@ -23,10 +23,10 @@ import { KeyWindow } from '../snapshot/key-window.js'
 import { BrokenListError, type KeyList } from '../snapshot/merge-key-lists.js'
 import { openRecords } from '../snapshot/records.js'
 import type { FinishedFile } from './chain.js'
-import { fileKindOf, indexFileName } from './file-names.js'
+import { indexFileName } from './file-names.js'
 import { encodeFrame, frameHeaderSize, frameKind, readFrame } from './frames.js'
-import { checkDigest } from './inventory.js'
 import { readChangeBlocks } from './records.js'
+import { checkSnapshot } from './snapshot-checks.js'
 import type { AppendOnlyFile, Store } from './store.js'
 
 /**
@@ -52,6 +52,8 @@ interface StoredIndexDirectory {
   readonly format: number
   /** The size of the indexed file. */
   readonly size: number
+  /** The name of the indexed file. The first releases did not record it. */
+  readonly file?: string
   readonly tableRecords: number
   /** For each table, the offset and the first key (as latin1) of each of its frames. */
   readonly tables: readonly (readonly (readonly [from: number, first: string])[])[]
@@ -164,7 +166,7 @@ export async function openIndex(
   const file = `${store.name}/${indexFileName(name)}`
   const handle = await store.open(indexFileName(name)).catch(() => undefined)
   if (handle === undefined) return undefined
-  const directory = await readDirectory(handle, { file, size }).catch(() => undefined)
+  const directory = await readDirectory(handle, { file, name, size }).catch(() => undefined)
   if (directory !== undefined) return new KeyIndex(file, handle, directory)
   await handle.close()
   return undefined
@@ -172,7 +174,7 @@ export async function openIndex(
 
 async function readDirectory(
   handle: FileHandle,
-  { file, size }: { file: string; size: number },
+  { file, name, size }: FinishedFile & { file: string },
 ): Promise<IndexDirectory | undefined> {
   const to = (await handle.size()) - endFrameSize
   const end = await readFrame(handle, {
@@ -184,7 +186,9 @@ async function readDirectory(
   const from = Number(end.readBigInt64LE())
   const content = await readFrame(handle, { file, from, to, kind: frameKind.directory })
   const directory: StoredIndexDirectory = JSON.parse(content.toString())
-  if (directory.format !== format || directory.size !== size) return undefined
+  // Successive snapshots usually have the same size, so the size alone does not identify one.
+  const isOwn = directory.size === size && (directory.file ?? name) === name
+  if (directory.format !== format || !isOwn) return undefined
   const starts = [...directory.tables.flat().map(([start]) => start), from]
   let next = 1
   const tables = directory.tables.map((table) =>
@@ -245,7 +249,8 @@ async function writeIndexFrames(
     tables.at(-1)?.push([file.size, firstKey.toString('latin1')])
     await file.append(encodeFrame(frameKind.keys, 0, [content]))
   }
-  const directory: StoredIndexDirectory = { format, size: finished.size, tableRecords, tables }
+  const { name, size } = finished
+  const directory: StoredIndexDirectory = { format, size, file: name, tableRecords, tables }
   const end = Buffer.alloc(8)
   end.writeBigInt64LE(BigInt(file.size))
   await file.append([
@@ -306,14 +311,14 @@ function* encodeTable(window: KeyWindow): Generator<EncodedKeyFrame, void, undef
 
 async function* readRecordBlocks(
   store: Store,
-  { name, size }: FinishedFile,
+  { name, size, snapshot }: FinishedFile,
 ): AsyncGenerator<RecordBlock, void, undefined> {
-  if (fileKindOf(name) !== 'db') {
+  if (snapshot === undefined) {
     yield* readChangeBlocks(store, { name, validSize: size }, { after: 0, baseOffset: 0 })
     return
   }
   // Readers trust the CRCs in the index, so they must not be computed from damaged records.
-  await checkDigest(store, name)
+  await checkSnapshot(store, snapshot)
   const files = { open: () => store.open(name) }
   await using records = await openRecords(`${store.name}/${name}`, { files })
   yield* records.blocks()

@@ -2,11 +2,11 @@
 // the newest snapshot before the revision and the segments (files of changes) since then. A
 // snapshot at or after the revision also works, unless it has been compacted past the revision.
 import type { FileHandle } from '../../platform/files.js'
+import { SnapshotError } from '../snapshot/errors.js'
 import type { RecordBlock } from '../snapshot/key-bucket.js'
 import { openRecords, type Records } from '../snapshot/records.js'
 import type { Chain } from './chain.js'
 import { frameKind, readFrameChunks } from './frames.js'
-import { checkDigest } from './inventory.js'
 import { type KeyIndex, openIndex } from './key-index.js'
 import { decodeLeasesInto } from './leases.js'
 import { type Coverage, isRestorable } from './ranges.js'
@@ -14,6 +14,7 @@ import { readChangeBlocks } from './records.js'
 import type { Segment } from './runs.js'
 import { decodeSample } from './samples.js'
 import type { SnapshotInfo } from './segment-header.js'
+import { checkSnapshot, hasRecordedRevisions, replacedText } from './snapshot-checks.js'
 import type { Store } from './store.js'
 import type { Position } from './timeline.js'
 
@@ -78,9 +79,14 @@ export async function openMomentRecords(
   const { snapshot, segments, revision } = moment
   const files = { open: () => store.open(snapshot.file) }
   const records = await openRecords(`${store.name}/${snapshot.file}`, { files })
+  // An index of the first releases may have been replaced together with its snapshot.
+  if (!hasRecordedRevisions(records, snapshot)) {
+    await records.close()
+    throw new SnapshotError(`${store.name}/${replacedText(snapshot)}`)
+  }
   let digestCheck = isVerified ? Promise.resolve() : undefined
   const checkDigestOnce = (): Promise<void> => {
-    digestCheck ??= checkDigest(store, snapshot.file)
+    digestCheck ??= checkSnapshot(store, snapshot)
     return digestCheck
   }
   const locations = assignBaseOffsets(snapshot.size, segments)

@@ -165,6 +165,8 @@ function findLossIn(name: string, inventory: Inventory, extents: Extents): LostC
     cause: `${name} ${text}`,
     ...end,
   })
+  const misplacement = inventory.misplaced.get(name)
+  if (misplacement !== undefined) return damaged(misplacement)
   if (scan?.damage) return damaged(`is damaged at byte ${scan.damage.offset}`)
   if (missingPartName !== undefined && size < (extent?.size ?? Number.POSITIVE_INFINITY)) {
     const cause = `${missingPartName} ${missingFileText(inventory.location)}`

@@ -8,6 +8,8 @@ import { CorruptionError } from '../../storage/errors.js'
 
 /** The first frame of a segment, which links the segment to the earlier files of the backup. */
 export interface SegmentHeader {
+  /** The name under which the segment was written. The first releases did not record it. */
+  readonly file?: string
   /**
    * The ID of the history (one unbroken sequence of revisions; restoring a cluster starts a new
    * one). The backup agent generates it at random when it first encounters the history.
@@ -68,6 +70,8 @@ export interface SnapshotInfo {
   /** The time at which the snapshot was completed, in milliseconds since the Unix epoch. */
   readonly time: number
   readonly auth: AuthState
+  /** The SHA-256 at the end of the file, in hexadecimal. The first releases did not record it. */
+  readonly digest?: string
 }
 
 /**
@@ -110,6 +114,7 @@ interface StoredSegmentHeader {
   readonly earlierRevision?: number | undefined
   readonly clockJumpMs?: number | undefined
   readonly uploadIntervalMs?: number | undefined
+  readonly file?: string | undefined
 }
 
 /** Persisted format: the field `heard` of StoredSegmentHeader. */
@@ -127,6 +132,7 @@ interface StoredSnapshotInfo {
   readonly revision: number
   readonly compacted: number
   readonly auth: StoredAuthState
+  readonly digest?: string | undefined
 }
 
 /** Persisted format: the field `auth` of StoredSnapshotInfo. */
@@ -166,6 +172,7 @@ function toStored(header: SegmentHeader): StoredSegmentHeader {
       revision: snapshot.revision,
       compacted: snapshot.compactRevision,
       auth: { isEnabled: snapshot.auth.isEnabled, revision: snapshot.auth.revision },
+      digest: snapshot.digest,
     },
     previous: previous && {
       file: previous.file,
@@ -177,6 +184,7 @@ function toStored(header: SegmentHeader): StoredSegmentHeader {
     earlierRevision: header.earlierRevision,
     clockJumpMs: header.clockJumpMs,
     uploadIntervalMs: header.uploadIntervalMs,
+    file: header.file,
   }
 }
 
@@ -200,6 +208,7 @@ function fromStored(stored: StoredSegmentHeader): SegmentHeader {
       revision: snapshot.revision,
       compactRevision: snapshot.compacted,
       auth: { isEnabled: snapshot.auth.isEnabled, revision: snapshot.auth.revision },
+      ...(snapshot.digest !== undefined && { digest: snapshot.digest }),
     }
   }
   if (previous) {
@@ -211,6 +220,7 @@ function fromStored(stored: StoredSegmentHeader): SegmentHeader {
   if (stored.earlierRevision !== undefined) header.earlierRevision = stored.earlierRevision
   if (stored.clockJumpMs !== undefined) header.clockJumpMs = stored.clockJumpMs
   if (stored.uploadIntervalMs !== undefined) header.uploadIntervalMs = stored.uploadIntervalMs
+  if (stored.file !== undefined) header.file = stored.file
   return header
 }
 

@@ -8,6 +8,7 @@ import { openRecords } from '../snapshot/records.js'
 import { receiveSnapshot } from '../snapshot/save.js'
 import type { BackupConnection } from './cluster-queries.js'
 import type { SnapshotInfo } from './segment-header.js'
+import { readStoredDigest } from './snapshot-checks.js'
 import { type AppendOnlyFile, removeIfAllowed, type Store } from './store.js'
 
 interface TakeSnapshotDeps {
@@ -67,7 +68,7 @@ class BufferedWriter {
 async function readSnapshotMetadata(
   store: Store,
   name: string,
-): Promise<Pick<SnapshotInfo, 'revision' | 'compactRevision' | 'auth'>> {
+): Promise<Pick<SnapshotInfo, 'revision' | 'compactRevision' | 'auth' | 'digest'>> {
   const files = { open: () => store.open(name) }
   const file = `${store.name}/${name}`
   const records = await openRecords(file, { files })
@@ -80,5 +81,6 @@ async function readSnapshotMetadata(
     isEnabled: enabled !== undefined && decodeFlag(enabled) === true,
     revision: (authRevision && decodeUint64(authRevision)) ?? 0,
   }
-  return { revision, compactRevision: compacted, auth }
+  await using handle = await store.open(name)
+  return { revision, compactRevision: compacted, auth, digest: await readStoredDigest(handle) }
 }

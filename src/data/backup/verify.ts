@@ -22,6 +22,7 @@ import { openIndex } from './key-index.js'
 import { filesOf, type Moment, momentAt, momentFrom, openMomentRecords } from './moment.js'
 import { segmentsOf } from './ranges.js'
 import type { SnapshotInfo } from './segment-header.js'
+import { findReplacement } from './snapshot-checks.js'
 import { findAllProblems } from './status.js'
 import type { Store } from './store.js'
 import type { Verification } from './verification-record.js'
@@ -54,7 +55,7 @@ export function verifyBackup({
     const segments = segmentsOf(unverified.runs)
     const chain = await verifyFiles(store, unverified, {
       names: [...allSnapshots.map(({ file }) => file), ...segments.map(({ name }) => name)],
-      findSnapshotDamage: findSnapshotProblems,
+      findDamage: findSnapshotProblems,
       dropsSamples: true,
       onFile: onStep,
     })
@@ -73,13 +74,18 @@ export function verifyBackup({
   })
 }
 
-async function findSnapshotProblems(store: Store, name: string): Promise<string[]> {
+async function findSnapshotProblems(store: Store, snapshot: SnapshotInfo): Promise<string[]> {
+  const { file: name } = snapshot
   const file = `${store.name}/${name}`
   // `verifySnapshot` calls `stat` only to report progress.
   const files = { open: () => store.open(name), stat: async () => undefined }
   const { digest, findings } = await verifySnapshot(file, { files })
   const missing = digest === 'missing' ? [`${file} has no digest`] : []
-  return [...missing, ...findings.map(({ offset, what }) => `${file} at ${offset}: ${what}`)]
+  const damage = [
+    ...missing,
+    ...findings.map(({ offset, what }) => `${file} at ${offset}: ${what}`),
+  ]
+  return damage.length > 0 ? damage : findReplacement(store, snapshot)
 }
 
 async function findIndexProblems(store: Store, finished: FinishedFile): Promise<string[]> {

@@ -3,9 +3,9 @@
 // stopped member.
 import path from 'node:path'
 import type { Files } from '../../platform/files.js'
-import { checkDigest } from '../backup/inventory.js'
 import { compactRevisionAt, openMomentRecords } from '../backup/moment.js'
 import { saveRecords } from '../backup/save-records.js'
+import { checkSnapshot } from '../backup/snapshot-checks.js'
 import { findDigestProblem } from '../snapshot/digest.js'
 import { openSnapshot } from '../snapshot/key-bucket.js'
 import { openMemberRecords } from '../snapshot/member-records.js'
@@ -86,7 +86,7 @@ export function saveMomentAsSnapshot(
     const open = () => store.open(moment.snapshot.file)
     await using settingsDatabase = await openSnapshot(records.file, { files: { open } })
     const { revision } = moment
-    const checkSource = () => checkDigest(store, moment.snapshot.file)
+    const checkSource = () => checkSnapshot(store, moment.snapshot)
     const contents = { records, settingsDatabase, revision, compactRevision, checkSource }
     await saveRecords(target, contents, deps)
     return resolved
