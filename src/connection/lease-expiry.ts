@@ -47,8 +47,13 @@ export class LeaseExpiry {
    * other callbacks can run before the timer after the process was suspended.
    */
   get isOver(): boolean {
-    if (this.#remainingMs() <= 0) this.end()
+    if (this.hasTtlElapsed) this.end()
     return this.#expiredController.signal.aborted
+  }
+
+  /** Whether a full TTL has passed without a renewal. A lease can be over before that. */
+  get hasTtlElapsed(): boolean {
+    return this.#remainingMs() <= 0
   }
 
   /**

@@ -39,7 +39,7 @@ export async function openSession(
   const closeController = new AbortController()
   const checkExpiry = (): void => {
     if (expiry.isOver && !closeController.signal.aborted)
-      lostController.abort(leaseLostError(leaseId))
+      lostController.abort(leaseLostError(leaseId, expiry))
   }
   expiry.signal.addEventListener('abort', checkExpiry)
   const runKeepAlive = async (): Promise<void> => {
@@ -85,7 +85,10 @@ export async function revokeLease(
   }
 }
 
-const leaseLostError = (id: string): EtcdError => {
+const leaseLostError = (id: string, { hasTtlElapsed }: LeaseExpiry): EtcdError => {
   const hexId = BigInt.asUintN(64, BigInt(id)).toString(16)
-  return new EtcdError('leaseNotFound', { message: `lease ${hexId} is lost: not renewed in time` })
+  const reason = hasTtlElapsed
+    ? 'not renewed in time'
+    : 'it was revoked, the cluster was restored without it, or the client was closed'
+  return new EtcdError('leaseNotFound', { message: `lease ${hexId} is lost: ${reason}` })
 }

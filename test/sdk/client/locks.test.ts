@@ -68,6 +68,13 @@ onBothServers((on) => {
     expect(released.lost.aborted).toBe(false)
   })
 
+  test('a lease that ends before its TTL does not blame late renewals', async () => {
+    const closing = new Etcd({ endpoints: on.server.endpoint, timeout: '60s' })
+    const { lost } = await closing.lock('ended early', { ttl: '10m' })
+    await closing.close()
+    expect(lost.reason.message).toMatch(/is lost: it was revoked, .* or the client was closed$/)
+  })
+
   test('a lock waits with a timeout that is longer than a timer allows', async () => {
     const first = await on.etcd.lock('month')
     const second = on.etcd.lock('month', { timeout: '720h' })
