@@ -8,7 +8,15 @@ import type { CallOptions } from '../calls.js'
 import type { Connection } from '../connection.js'
 import { prefixRange } from '../key-range.js'
 import { eventsAfter } from './key-events.js'
-import { joinAndWait, leaveQueue, oldestKeyRequest, queueKey, queuePrefix } from './lease-queue.js'
+import {
+  abandonWhenKeyIsGone,
+  type HolderConnection,
+  joinAndWait,
+  leaveQueue,
+  oldestKeyRequest,
+  queueKey,
+  queuePrefix,
+} from './lease-queue.js'
 import type { Session } from './session.js'
 
 type ElectionConnection = Pick<Connection, 'kv' | 'watch'>
@@ -18,7 +26,7 @@ export interface Candidacy {
   readonly key: Buffer
   /**
    * Resolves when this session is the leader. Throws an EtcdError if its key is deleted, and a
-   * ContextError if the signal is aborted.
+   * ContextError if the signal is aborted. If a leader's key disappears, its session is lost.
    */
   campaign(proposal: Buffer, signal: AbortSignal): Promise<void>
   /** Gives up the leadership or the candidacy. Does nothing if there is neither. */
@@ -26,18 +34,24 @@ export interface Candidacy {
 }
 
 export function createCandidacy(
-  connection: ElectionConnection,
+  connection: HolderConnection,
   session: Session,
   name: Buffer,
 ): Candidacy {
   const key = queueKey(name, session)
+  let leading: AbortController | undefined
   return {
     key,
     async campaign(value, signal) {
       const entry = await joinAndWait(connection, { name, session, value }, signal)
       if (entry === undefined) throw new EtcdError('leaseNotFound', { message: keyDeletedMessage })
+      leading = new AbortController()
+      void abandonWhenKeyIsGone(connection, { entry, session, label: 'election' }, leading.signal)
     },
-    resign: (options) => leaveQueue(connection, key, options),
+    resign(options) {
+      leading?.abort()
+      return leaveQueue(connection, key, options)
+    },
   }
 }
 

@@ -11,10 +11,12 @@
 // client instead of all.
 import { Event_EventType, type KeyValue } from '../../protocol/etcd/gen/kv.js'
 import type { RangeRequest, ResponseHeader } from '../../protocol/etcd/gen/rpc.js'
+import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import type { CallOptions } from '../calls.js'
 import type { Connection } from '../connection.js'
 import { prefixRange } from '../key-range.js'
 import { LinkedAbortController } from '../linked-abort.js'
+import { pause } from '../retry.js'
 import { eventsAfter } from './key-events.js'
 import type { Session } from './session.js'
 
@@ -130,12 +132,48 @@ export async function waitUntilFirst(
   }
 }
 
+export type HolderConnection = Pick<Connection, 'kv' | 'watch' | 'clock'>
+
+interface Holder {
+  readonly entry: QueueEntry
+  readonly session: Session
+  /** Names the lock or election in the reason of `session.lost`. */
+  readonly label: string
+  /** Receives each failure to check the key. The check is retried until the session is lost. */
+  onError?(error: unknown): void
+}
+
+const recheckDelayMs = 500
+
+/**
+ * Abandons a holder's session when its key is gone, since the next waiter then has the lock. Abort
+ * the signal before releasing the lock.
+ */
+export async function abandonWhenKeyIsGone(
+  connection: HolderConnection,
+  { entry, session, label, onError }: Holder,
+  releaseSignal: AbortSignal,
+): Promise<void> {
+  const { signal } = new LinkedAbortController(releaseSignal, session.lost)
+  while (!signal.aborted) {
+    try {
+      await waitUntilRemoved(connection, entry, signal)
+      const message = `${label}: its key no longer exists`
+      if (!signal.aborted) session.abandon(new EtcdError('keyNotFound', { message }))
+      return
+    } catch (error) {
+      if (!signal.aborted) onError?.(error)
+      await pause(connection, recheckDelayMs, { signal }).catch(() => {})
+    }
+  }
+}
+
 /**
  * Resolves when the key of an entry that is first no longer exists, because it was deleted or the
  * cluster was restored to a state without it. Throws if the user may no longer read the key, and a
  * ContextError if the signal is aborted.
  */
-export async function waitUntilRemoved(
+async function waitUntilRemoved(
   connection: QueueConnection,
   entry: QueueEntry,
   signal: AbortSignal,
@@ -181,18 +219,16 @@ export interface Mutex {
   /**
    * Resolves when the lock is held, with the header of the response that confirmed it. Throws
    * SessionLost if the session ends first, and a ContextError if the signal is aborted. The key may
-   * remain after a failure; `unlock()` removes it.
+   * remain after a failure; `unlock()` removes it. If the key disappears before `unlock()`, the
+   * session is lost.
    */
   lock(signal: AbortSignal): Promise<ResponseHeader | undefined>
   unlock(options?: CallOptions): Promise<void>
 }
 
-export function createMutex(
-  connection: Pick<Connection, 'kv' | 'watch'>,
-  session: Session,
-  name: Buffer,
-): Mutex {
+export function createMutex(connection: HolderConnection, session: Session, name: Buffer): Mutex {
   const key = queueKey(name, session)
+  let holding: AbortController | undefined
   return {
     key,
     async lock(signal) {
@@ -204,9 +240,14 @@ export function createMutex(
         })
         .finally(() => stop.abort())
       if (entry === undefined) throw sessionLostError()
+      holding = new AbortController()
+      void abandonWhenKeyIsGone(connection, { entry, session, label: 'mutex' }, holding.signal)
       return entry.header
     },
-    unlock: (options) => leaveQueue(connection, key, options),
+    unlock(options) {
+      holding?.abort()
+      return leaveQueue(connection, key, options)
+    },
   }
 }
 

@@ -5,12 +5,12 @@
 
 import { compareAndSwap } from '../../connection/compare-and-swap.js'
 import {
+  abandonWhenKeyIsGone,
   joinAndWait,
   joinQueue,
   oldestKeyRequest,
   type QueueEntry,
   queuePrefix,
-  waitUntilRemoved,
 } from '../../connection/concurrency/lease-queue.js'
 import { LinkedAbortController } from '../../connection/linked-abort.js'
 import { pause } from '../../connection/retry.js'
@@ -265,25 +265,20 @@ const leadershipLostError = ({ session }: HeldSession): unknown =>
   session.lost.reason ??
   new EtcdError('leaseNotFound', { message: 'proclaim: another client is now the leader' })
 
-/** Abandons a holder's session when its key is gone, since the next waiter then has the lock. */
-async function abandonWhenKeyIsGone(
+/** Aborts `lost` when the holder's key is gone, or when the user may no longer read it. */
+async function monitorKey(
   link: ClientLink,
-  { label, entry, session }: AcquiredClaim,
+  acquired: AcquiredClaim,
   signal: AbortSignal,
 ): Promise<void> {
-  while (!signal.aborted) {
-    try {
-      await waitUntilRemoved(await link.connection(), entry, signal)
-      const message = `${label}: its key no longer exists`
-      if (!signal.aborted) session.abandon(new EtcdError('keyNotFound', { message }))
-      return
-    } catch (error) {
-      if (signal.aborted) return
-      const converted = link.convertError(error, { label })
-      if (!isTransient(converted)) return session.abandon(converted)
-    }
-    await pause({ clock: systemClock }, retryDelayMs, { signal }).catch(() => {})
+  const onError = (error: unknown): void => {
+    const converted = link.convertError(error, { label: acquired.label })
+    if (!isTransient(converted)) acquired.session.abandon(converted)
   }
+  // Only a client that has been closed has no connection here, and closing releases the lock.
+  const connection = await link.connection().catch(() => undefined)
+  if (connection !== undefined)
+    await abandonWhenKeyIsGone(connection, { ...acquired, onError }, signal)
 }
 
 function createLock(link: ClientLink, acquired: AcquiredClaim): Lock {
@@ -291,7 +286,7 @@ function createLock(link: ClientLink, acquired: AcquiredClaim): Lock {
   const key = entry.key.toString()
   link.lockKeys.add(key)
   const holding = new LinkedAbortController(link.closeSignal, session.lost)
-  void abandonWhenKeyIsGone(link, acquired, holding.signal)
+  void monitorKey(link, acquired, holding.signal)
   const release = (): Promise<void> => {
     holding.abort()
     link.lockKeys.delete(key)

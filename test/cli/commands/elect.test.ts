@@ -75,6 +75,13 @@ function electionTests(startServer: () => Promise<RunningServer>): void {
     expect(await keys()).toEqual([])
   })
 
+  test('a leader exits when its key is deleted', async () => {
+    const leader = liveRun(['elect', name, 'p1'], env)
+    await leader.waitForOutput(/p1\n/)
+    await tsctl('del', '--prefix', `${name}/`)
+    expect([await leader.code, leader.stderr()]).toEqual([1, 'Error: elect: session expired\n'])
+  })
+
   test('a signal while waiting deletes the key of the candidate', async () => {
     const leader = liveRun(['elect', name, 'p1'], env)
     await leader.waitForOutput(/p1\n/)

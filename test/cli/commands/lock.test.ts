@@ -293,6 +293,14 @@ function lockTests(startServer: () => Promise<RunningServer>): void {
     expect(lock.stderr()).toBe('Error: session expired\n')
   })
 
+  test.each([[[]], [['sleep', '600']]])('exits when its key is deleted: %j', async (command) => {
+    const lock = liveRun(['lock', name, '--ttl=600', ...command], env)
+    if (command.length === 0) await lock.waitForOutput(/\n\n/)
+    await waitForKeyCount(1)
+    await tsctl('del', '--prefix', `${name}/`)
+    expect([await lock.code, lock.stderr()]).toEqual([1, 'Error: session expired\n'])
+  })
+
   test('a waiter stops waiting when its lease is lost', async () => {
     const holder = liveRun(['lock', name], env)
     await holder.waitForOutput(/\n\n/)
