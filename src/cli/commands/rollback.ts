@@ -29,6 +29,8 @@ import {
   openCommandSource,
   parseSeparator,
   parseSourceFlag,
+  resolveSourceSpec,
+  warnIfBackupMismatches,
   withSource,
 } from '../framework/sources.js'
 import { parseRevisionRanges, type RevisionRange, undoLocation } from '../framework/undo.js'
@@ -104,6 +106,8 @@ export const rollbackCommand = defineCommand({
           options,
         )
       }
+      const fromSpec = await resolveSourceSpec(ctx, to.from)
+      if (fromSpec?.time !== undefined) await warnIfBackupMismatches(ctx, fromSpec)
       await withSource(ctx, to.from, async (source) => {
         const restorableDirectory = coveredDirectory(source, directory)
         // Pruning against an empty source would delete every key, so reject that if the source is a

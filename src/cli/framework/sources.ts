@@ -116,7 +116,25 @@ export async function openCommandSource(
   if (path === undefined || revision === undefined || !(await isRevisionCompacted(cluster)))
     return cluster
   await cluster.close()
+  await warnIfBackupMismatches(ctx, resolvedSpec)
   return openSpec(ctx, { kind: 'path', path, revision })
+}
+
+/**
+ * Warns if the backup of the source's context belongs to another cluster, or to this one before a
+ * restore. Reading it is not refused, because that is how keys are recovered after a restore.
+ */
+export async function warnIfBackupMismatches(ctx: CommandContext, spec: SourceSpec): Promise<void> {
+  const path = await contextBackupPath(ctx, spec)
+  if (path === undefined) return
+  const { findBackupMismatch } = await import('../../data/keyspace/backup-health.js')
+  const { clock, files, openBucket } = ctx
+  // The cluster may be down, and an unreadable backup is reported by the code that reads it.
+  const mismatch = await connectToSource(ctx, spec)
+    .then((connection) => findBackupMismatch({ clock, files, openBucket, connection }, path))
+    .catch(() => undefined)
+  if (mismatch === undefined) return
+  ctx.warn(`the keys are read from ${path}, which belongs to another history: ${mismatch}\n`)
 }
 
 /** Returns whether the cluster has compacted the revision of `source`. */

@@ -83,6 +83,12 @@ export async function readBackupHealth(
   return { state, summary, reach: { fromTime, toTime, revision } }
 }
 
+/** Returns why the backup at `path` is not that of the cluster's history, if it is not. */
+export const findBackupMismatch = async (
+  deps: BackupHealthDeps,
+  path: string,
+): Promise<string | undefined> => findMismatch(deps, await readChain(await openStore(path, deps)))
+
 interface Observations {
   readonly now: number
   readonly compactRevision: number | undefined

@@ -50,10 +50,10 @@ export interface ClusterSourceOptions {
   backup?: BackupReader | undefined
 }
 
-/** Reads a cluster's backup up to a revision. The results are undefined if it is unusable. */
+/** Reads a cluster's backup up to a revision. The results are empty if it is unusable. */
 export interface BackupReader {
   readChanges(range: KeyRange, revision: number): Promise<OlderChanges | undefined>
-  readHistory(revision: number): Promise<RecordedHistory | undefined>
+  readHistory(revision: number): Promise<RecordedHistory>
 }
 
 /** The maximum number of calls in flight when many single keys are requested. */

@@ -68,7 +68,11 @@ async function openMatchingBackup(
   const { store, chain } = backup
   const newest = lastSegment(chain)
   const history = chain.histories.at(-1)
-  if (newest === undefined || history === undefined) return undefined
+  if (newest === undefined || history === undefined) {
+    const [problem = 'it has no changes yet'] = chain.problems
+    warn(`${path} cannot be read, because ${problem}: ${consequence}`)
+    return undefined
+  }
   const recorded = recordedPositionOf(newest)
   const mismatch = findHistoryMismatch(
     recorded,
@@ -83,13 +87,21 @@ async function openMatchingBackup(
   return undefined
 }
 
-/** Returns all that the backup has recorded up to `revision`, or undefined if it is unusable. */
+/**
+ * Returns all that the backup has recorded up to `revision`. If it is unusable, the result has no
+ * spans, and a warning names the cause.
+ */
 export async function readOlderHistory(
   deps: OlderChangesDeps,
   revision: number,
-): Promise<RecordedHistory | undefined> {
-  const backup = await openMatchingBackup(deps, revision)
-  return backup && readBackupHistory(backup, { revision, now: deps.clock.wall() })
+): Promise<RecordedHistory> {
+  const warnings: string[] = []
+  const backup = await openMatchingBackup(
+    { ...deps, warn: (text) => warnings.push(text) },
+    revision,
+  )
+  if (backup === undefined) return { spans: [], warnings }
+  return readBackupHistory(backup, { revision, now: deps.clock.wall() })
 }
 
 /** Returns the backup's recent changes up to `revision`, or undefined if it is unusable. */

@@ -224,6 +224,11 @@ export interface RecordedHistory {
   readonly firstTime?: number | undefined
   /** Looks up a time. It is absent if no times are recorded. Throws SourceError. */
   readonly revisionAt?: ((time: number) => Promise<RevisionAtTime>) | undefined
+  /**
+   * Returns this history without the damaged part of a backup that made a read fail with `error`.
+   * Returns undefined if the error has another cause.
+   */
+  withoutDamage?(error: Error): Promise<RecordedHistory | undefined>
 }
 
 /** The source does not exist, is invalid, or does not have the requested revision. */

@@ -1,5 +1,5 @@
 // This module presents the restorable ranges of one history of a backup as a `RecordedHistory`.
-import type { Chain } from '../../backup/chain.js'
+import { type Chain, finishedFiles, verifyFiles } from '../../backup/chain.js'
 import { readKeyHistory, selectExtending } from '../../backup/key-history.js'
 import { momentAt, momentFrom, openMomentRecords } from '../../backup/moment.js'
 import { type Coverage, type History, segmentsOf } from '../../backup/ranges.js'
@@ -28,7 +28,7 @@ export function readBackupHistory(
   backup: BackupHistoryRef,
   { revision, now }: { revision: number; now: number },
 ): RecordedHistory {
-  const { store, history } = backup
+  const { path, store, chain, history } = backup
   const coverages = selectExtending(history.coverages, revision)
   const spans = coverages.map((coverage, index): RecordedSpan => {
     const to = Math.min(coverage.to, revision)
@@ -52,10 +52,35 @@ export function readBackupHistory(
   })
   return {
     spans,
-    warnings: describeEarlierHistory(backup.chain, backup),
+    warnings: [
+      ...describeEarlierHistory(chain, backup),
+      ...chain.problems.map((problem) => `the result may be incomplete: in ${path}, ${problem}`),
+    ],
     firstTime: history.ranges[0]?.fromTime,
     revisionAt: (time) => findRevisionAt(backup, { time, now }),
+    async withoutDamage(error) {
+      const verified = await verifyFailedFiles(backup, error)
+      return verified && readBackupHistory(verified, { revision, now })
+    },
   }
+}
+
+/**
+ * Verifies the files that `error` names, because verifying all would read the whole backup. Returns
+ * the backup with their damage accounted for, or undefined if they have no new damage.
+ */
+async function verifyFailedFiles(
+  backup: BackupHistoryRef,
+  error: Error,
+): Promise<BackupHistoryRef | undefined> {
+  const { runs, problems } = backup.chain
+  const names = finishedFiles(runs)
+    .map(({ name }) => name)
+    .filter((name) => error.message.includes(name))
+  const chain = await verifyFiles(backup.store, backup.chain, { names })
+  const history = chain.histories.find(({ id }) => id === backup.history.id)
+  const hasNewDamage = chain.problems.some((problem) => !problems.includes(problem))
+  return history !== undefined && hasNewDamage ? { ...backup, chain, history } : undefined
 }
 
 /** Opens a revision from the nearest snapshot, which may be later than that of `coverage`. */

@@ -6,7 +6,13 @@
 import type { KeyRange } from '../../../connection/key-range.js'
 import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { directoryRanges, type KeyDirectory } from '../key-directory.js'
-import { type RecordedHistory, type RevisionAtTime, type Source, SourceError } from '../source.js'
+import {
+  futureRevisionMessage,
+  type RecordedHistory,
+  type RevisionAtTime,
+  type Source,
+  SourceError,
+} from '../source.js'
 import type { MomentSuffix } from '../source-spec.js'
 import { formatLocalTime, parseTime } from '../time-spec.js'
 import { type DeletedKey, DeletionWindow, type WindowOptions } from './deletion-window.js'
@@ -45,14 +51,32 @@ export interface DeletedKeys {
 /** This is enough for about 750,000 keys without their values. */
 const windowBytesDefault = 40 * 1024 * 1024
 
-/** Prepares the search. The changes are read by `read`. Throws SourceError. */
+/**
+ * Makes the first pass over the changes; `read` makes any further ones. If that pass finds a file
+ * of a backup damaged, it is repeated without the lost revisions. Throws SourceError.
+ */
 export async function findDeletedKeys(
   source: Source,
   query: DeletedKeysQuery,
 ): Promise<DeletedKeys> {
+  for (let history = await readHistory(source, query); ; ) {
+    try {
+      return await searchHistory(source, history, query)
+    } catch (error) {
+      const rest = error instanceof Error ? await history.withoutDamage?.(error) : undefined
+      if (rest === undefined || rest.spans.length === 0) throw error
+      history = rest
+    }
+  }
+}
+
+async function searchHistory(
+  source: Source,
+  history: RecordedHistory,
+  query: DeletedKeysQuery,
+): Promise<DeletedKeys> {
   const { directory, target, withValues, windowBytesMax = windowBytesDefault } = query
   const ranges = directoryRanges(directory)
-  const history = await readHistory(source, ranges, query)
   const since = await resolveSince(source, history, query)
   const { spans } = history
   const periods: Period[] = []
@@ -82,7 +106,7 @@ export async function findDeletedKeys(
     afterRevision: Math.max(oldestRevision, since.revision),
     fromTime: query.since === undefined ? history.firstTime : since.time,
     warnings,
-    read: createReader(periods, ranges, { bytesMax: windowBytesMax, withValues }),
+    read: await createReader(periods, ranges, { bytesMax: windowBytesMax, withValues }),
     async ttlOf(lease) {
       for (const span of spans.toReversed()) {
         const ttl = await span.ttlOf(lease)
@@ -95,10 +119,9 @@ export async function findDeletedKeys(
 
 async function readHistory(
   source: Source,
-  ranges: readonly KeyRange[],
-  { target }: DeletedKeysQuery,
+  { directory, target }: DeletedKeysQuery,
 ): Promise<RecordedHistory> {
-  const history = await source.recordedHistory?.(ranges)
+  const history = await source.recordedHistory?.(directoryRanges(directory))
   if (history !== undefined) return history
   if (target === undefined) throw new SourceError(`${source.name} is an export: it has no history`)
   const revision = await source.revision()
@@ -114,19 +137,25 @@ async function readHistory(
 
 /** Returns the revision after which the search begins, and its time if that is known. */
 async function resolveSince(
-  { name }: Source,
-  { firstTime, revisionAt }: RecordedHistory,
+  source: Source,
+  { firstTime, revisionAt, warnings = [] }: RecordedHistory,
   { since, now }: DeletedKeysQuery,
 ): Promise<RevisionAtTime & { time: number | undefined }> {
-  if (since?.revision !== undefined) return { revision: since.revision - 1, time: undefined }
+  const { name } = source
+  if (since?.revision !== undefined) {
+    const newest = await source.revision()
+    // The next revision is accepted, so that a script can continue after its last search.
+    if (since.revision <= newest + 1) return { revision: since.revision - 1, time: undefined }
+    throw new SourceError(futureRevisionMessage(name, since.revision, newest))
+  }
   if (since?.time === undefined) return { revision: 0, time: undefined }
   const time = parseTime(since.time, now)
   if (time > now) {
     throw new SourceError(`${since.time} is in the future: it is ${formatLocalTime(now)}`)
   }
   if (revisionAt === undefined) {
-    const problem = `${name} has no record of times, which only a backup keeps`
-    throw new SourceError(`${problem}: name a revision instead of ${since.time}, or no moment`)
+    const [problem = `${name} has no record of times, which only a backup keeps`] = warnings
+    throw new SourceError(`${problem}; name a revision instead of ${since.time}, or no moment`)
   }
   return { ...(await revisionAt(time)), time: Math.max(time, firstTime ?? time) }
 }
@@ -138,20 +167,25 @@ function describeGap(from: number, to: number): string {
 }
 
 /**
- * Returns `DeletedKeys.read`. A range that fits in one window is searched only once, because a plan
- * reads its keys several times.
+ * Fills the first window of each range, and returns `DeletedKeys.read`. A range that fits in one
+ * window is searched only once, because a plan reads its keys several times.
  */
-function createReader(
+async function createReader(
   periods: readonly Period[],
   ranges: readonly KeyRange[],
   options: WindowOptions,
-): DeletedKeys['read'] {
-  const completeWindows = new Map<KeyRange, DeletionWindow>()
+): Promise<DeletedKeys['read']> {
+  const readFirstWindow = async (range: KeyRange): Promise<DeletionWindow> => {
+    const window = new DeletionWindow(options)
+    await fillWindow(window, range, periods)
+    return window
+  }
+  const firstWindows = new Map<KeyRange, DeletionWindow>()
+  for (const range of ranges) firstWindows.set(range, await readFirstWindow(range))
   return async function* () {
     for (const whole of ranges) {
-      const window = completeWindows.get(whole) ?? new DeletionWindow(options)
-      if (!completeWindows.has(whole)) await fillWindow(window, whole, periods)
-      if (window.rest === undefined) completeWindows.set(whole, window)
+      const window = firstWindows.get(whole) ?? (await readFirstWindow(whole))
+      if (window.rest !== undefined) firstWindows.delete(whole)
       yield* window.batches()
       while (window.rest !== undefined) {
         await fillWindow(window, window.rest, periods)

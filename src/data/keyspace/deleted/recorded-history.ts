@@ -21,5 +21,12 @@ export function joinHistories(backup: RecordedHistory, cluster: RecordedSpan): R
     if (after < span.after) spans.push({ ...cluster, after, to: span.after })
     spans.push(span)
   }
-  return { ...backup, spans }
+  return {
+    ...backup,
+    spans,
+    async withoutDamage(error) {
+      const rest = await backup.withoutDamage?.(error)
+      return rest && joinHistories(rest, cluster)
+    },
+  }
 }

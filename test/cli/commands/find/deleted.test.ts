@@ -65,5 +65,7 @@ test('--since takes a revision or a time', async () => {
   expect(stderr).toContain('B has no data for TIME: it begins at TIME')
   expect((await cli('find --deleted --since soon')).stderr).toContain('"soon" is not a moment')
   expect((await cli('find --deleted --since 2999-01-01')).stderr).toContain('is in the future')
+  expect((await cli('find --deleted --since 11')).code).toBe(0)
+  expect((await cli('find --deleted --since 12')).stderr).toContain('12 does not exist yet')
   expect((await cli('find --since 9')).stderr).toContain('--since needs --deleted')
 })

@@ -1,0 +1,78 @@
+// Tests the search for deleted keys, and reads of the past, when the backup of the context is
+// damaged or belongs to another cluster.
+import { readdir, readFile, rm, writeFile } from 'node:fs/promises'
+import path from 'node:path'
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
+import { systemClock } from '../../../../src/platform/clock.js'
+import {
+  type BackedUpCluster,
+  startBackedUpCluster,
+} from '../../../data/keyspace/deleted/backed-up-cluster.js'
+import { type ContextCli, createContextCli } from './context-cli.js'
+
+let cluster: BackedUpCluster
+let cli: ContextCli
+/** A time at which the agent was running. */
+let recordedTime = 0
+
+beforeAll(async () => {
+  cluster = await startBackedUpCluster()
+  cli = await createContextCli(cluster)
+  await cluster.put('/app/old', 'in-snapshot') // revision 2
+  await cluster.record(async () => {
+    recordedTime = systemClock.wall()
+    await cluster.put('/app/old', 'in-changes')
+    await cluster.delete('/app/old')
+  })
+  await cluster.put('/other', '1')
+  await cluster.put('/other', '2')
+  await cluster.compact()
+  await cluster.record(async () => {
+    await cluster.put('/app/new', 'x')
+    await cluster.delete('/app/new')
+  })
+})
+
+afterAll(() => cluster[Symbol.asyncDispose]())
+
+/** Returns the backup's file that contains `text`, and restores that file after the test. */
+async function findFile(extension: string, text: string) {
+  for (const name of await readdir(cluster.folder)) {
+    const file = path.join(cluster.folder, name)
+    const bytes = await readFile(file)
+    if (!name.endsWith(extension) || !bytes.includes(text)) continue
+    onTestFinished(() => writeFile(file, bytes))
+    return { name, file, bytes }
+  }
+  throw new Error(`no file contains ${text}`)
+}
+
+test('a damaged file is named, and the rest of the history is searched', async () => {
+  const { name, file, bytes } = await findFile('.changes', 'in-changes')
+  await writeFile(file, bytes.toString('latin1').replace('in-changes', 'in-chXnges'), 'latin1')
+  const { code, stdout, stderr } = await cli('find /app --deleted --decode')
+  expect(stderr).toContain(`the result may be incomplete: in B, ${name} is damaged`)
+  expect({ code, stdout }).toEqual({ code: 0, stdout: '/app/new\nx\n/app/old\nin-snapshot\n' })
+})
+
+test('a missing file is named', async () => {
+  const { name, file } = await findFile('.changes', 'in-changes')
+  await rm(file)
+  const { stdout, stderr } = await cli('find /app --deleted')
+  expect(stderr).toContain(`the result may be incomplete: in B, ${name}`)
+  expect(stdout).toContain('/app/new\n')
+})
+
+test('a backup of another history is not read without a warning', async () => {
+  await using other = await startBackedUpCluster()
+  for (const value of ['1', '2']) await other.put('/app/old', value)
+  await other.compact()
+  const otherCli = await createContextCli({ ...other, folder: cluster.folder })
+  const rollback = `rollback /app --dry-run --from ${new Date(recordedTime).toISOString()}`
+  for (const line of ['get /app/old --from 2', rollback]) {
+    expect((await otherCli(line)).stderr).toContain('from B, which belongs to another history')
+    expect((await cli(line)).stderr).not.toContain('another history')
+  }
+  const { stderr } = await otherCli('find /app --deleted --since 1h')
+  expect(stderr).toContain('Error: the backup in B belongs to another history')
+})
