@@ -23,6 +23,8 @@ export interface RunningCommand {
   /** Resolves when the combined standard output and standard error match the pattern. */
   waitForOutput(pattern: RegExp): Promise<void>
   stdout(): string
+  /** Returns the combined standard output and standard error. */
+  output(): string
   /** Stops the command and resolves when it has exited. */
   end(): Promise<void>
 }
@@ -136,6 +138,7 @@ function createOutputCollector() {
       }),
     asCommand: (ended: Promise<void>) => ({
       stdout: () => stdout,
+      output: () => all,
       async waitForOutput(pattern: RegExp) {
         const end = ended.then(() => {
           if (!pattern.test(all)) throw new Error(`the command exited after printing only: ${all}`)

@@ -1,9 +1,9 @@
 // This module starts `tsctl ui` for a test and calls the API of the web UI without a browser.
 
 import type { Methods } from '../../src/cli/ui/model/protocol.js'
-import { tsctl } from '../conformance/tools.js'
+import { type RunningCommand, tsctl } from '../conformance/tools.js'
 
-export interface WebUiServer {
+export interface WebUiServer extends Pick<RunningCommand, 'waitForOutput' | 'output'> {
   /** The URL as the command prints it, including the token. */
   readonly address: string
   readonly origin: string
@@ -29,6 +29,8 @@ export async function startWebUiServer(
     address,
     origin,
     token,
+    waitForOutput: running.waitForOutput,
+    output: running.output,
     async call(name, params, source) {
       const headers = { 'x-tsctl-token': token, 'content-type': 'application/json' }
       const request = { method: 'POST', headers, body: JSON.stringify(params) }

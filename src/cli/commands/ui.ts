@@ -1,7 +1,7 @@
 // `tsctl ui [key|prefix]` serves a web UI on localhost. The UI browses keys and their history at
 // any known point in time, and shows space usage, member health and permissions. It is read-only
 // unless --write is given.
-import { defineCommand, UsageError } from '../framework/command.js'
+import { type CommandContext, defineCommand, UsageError } from '../framework/command.js'
 import { parseSafeInt, ValueError } from '../framework/flag-values.js'
 import { fromFlagHelp, parseSourceFlag } from '../framework/sources.js'
 import { openBrowser } from './ui/browser.js'
@@ -31,7 +31,11 @@ export const uiCommand = defineCommand({
   async run(ctx, options) {
     const { path, write: canWrite } = options
     ctx.catchInterrupts()
-    const sessions = await openSessions(ctx, { from: options.from, path, canWrite })
+    const sessions = await openSessions(withoutRepeatedWarnings(ctx), {
+      from: options.from,
+      path,
+      canWrite,
+    })
     const { page } = await import('../ui/web/assets.js')
     const server = await serveWebUi(ctx, { sessions, page, port: options.port })
     try {
@@ -52,6 +56,16 @@ export const uiCommand = defineCommand({
     }
   },
 })
+
+/** Each request of the page opens its source again, which would repeat that source's warnings. */
+function withoutRepeatedWarnings(ctx: CommandContext): CommandContext {
+  const printed = new Set<string>()
+  const warn = (text: string): void => {
+    if (!printed.has(text)) ctx.warn(text)
+    printed.add(text)
+  }
+  return Object.create(ctx, { warn: { value: warn } })
+}
 
 function parsePort(text: string): number {
   const value = parseSafeInt(text)

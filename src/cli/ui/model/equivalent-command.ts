@@ -2,6 +2,7 @@
 // into a terminal, a script or a message, and learn the CLI that way. The module is pure and uses
 // no Node APIs, because the web UI also runs it in the browser.
 import { type Shell, shellQuote } from '../../framework/shell-quote.js'
+import type { Row } from './protocol.js'
 
 /** A description of what a UI currently shows. */
 export interface ViewLocation {
@@ -26,6 +27,8 @@ export interface ViewLocation {
   readonly to?: string | undefined
   /** The text that is being searched for, if any. */
   readonly find?: string | undefined
+  /** The results of that search so far. */
+  readonly matches?: readonly Pick<Row, 'mark'>[] | undefined
   /** Whether the list shows only the keys that have changed since `at`. */
   readonly isOnlyChanged?: boolean | undefined
   /** Whether the list shows the deleted keys instead of the existing ones. */
@@ -80,12 +83,26 @@ export function equivalentCommand(
   }
   if (location.showsDeleted)
     return formatCommand(commandArgs(['find'], directoryArgs, ['--deleted', '-l', ...fromFlag]))
-  if (find !== undefined)
-    return formatCommand(commandArgs(['find'], directoryArgs, ['--text', find, ...fromFlag]))
+  if (find !== undefined) {
+    return searchVariants(location)
+      .map((flags) => commandArgs(['find'], directoryArgs, ['--text', find, ...flags, ...fromFlag]))
+      .map((args) => formatCommand(args))
+      .join(' && ')
+  }
   if (isComparison)
     return formatCommand(commandArgs(['diff'], key === undefined ? directoryArgs : [key], fromFlag))
   if (key === undefined) return formatCommand(commandArgs(['ls', '-l'], directoryArgs, fromFlag))
   return formatCommand(commandArgs(['get'], [key], fromFlag))
+}
+
+/**
+ * Returns the extra flags of each `find` that a search needs, because one `find` lists either
+ * existing or deleted keys. At a past moment, a key that is marked as deleted still existed.
+ */
+function searchVariants({ at, matches = [] }: ViewLocation): string[][] {
+  const deletedCount = matches.filter(({ mark }) => mark === 'deleted').length
+  if (at !== undefined || deletedCount === 0) return [[]]
+  return deletedCount === matches.length ? [['--deleted']] : [[], ['--deleted']]
 }
 
 /**

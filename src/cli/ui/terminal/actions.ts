@@ -16,8 +16,10 @@ import {
 import { withCursor, withFailuresRetried } from './results.js'
 import {
   cachedResult,
+  draftOfPlan,
   draftsWithout,
   type Prompt,
+  resumeHint,
   type State,
   selectedEntry,
   selectedKey,
@@ -39,6 +41,8 @@ export type Effect =
       readonly draft: string | undefined
       readonly revision: number
     }
+  /** Plans a new key, and keeps its value as a draft until it is written. */
+  | { readonly do: 'create'; readonly key: string; readonly value: string }
   /** Resolves a time to its revision, for the prompt in which it was typed. */
   | { readonly do: 'resolve'; readonly time: string; readonly prompt: MomentPrompt }
   | { readonly do: 'copy'; readonly text: string }
@@ -102,8 +106,8 @@ function handlePlanKey(state: State, planId: number, keyName: string): Transitio
   if (!isRejected && !/^(n|q|escape|enter)$/.test(keyName)) return state
   // Only an explicit no discards an edit.
   const drafts = keyName === 'n' && !isRejected ? draftsWithout(state, planId) : state.drafts
-  const isKept = [...drafts.values()].some((draft) => draft.planId === planId)
-  const message = isKept ? 'Nothing was changed; e resumes your edit' : 'Nothing was changed'
+  const kept = draftOfPlan({ ...state, drafts }, planId)
+  const message = `Nothing was changed${kept === undefined ? '' : `; ${resumeHint(kept)}`}`
   return { ...closedState, drafts, message }
 }
 
@@ -260,7 +264,10 @@ const actions: Readonly<Record<string, (state: State) => Transition>> = {
   },
   s: (state) => ({ ...state, revealedKey: selectedKey(state) }),
   e: ifWritable(editSelection),
-  n: ifWritable((state) => withPrompt(state, createPrompt('newKey', state.prefix))),
+  n: ifWritable((state) => {
+    const [draftKey] = [...state.drafts].find(([, { isNew }]) => isNew) ?? []
+    return withPrompt(state, createPrompt('newKey', draftKey ?? state.prefix, draftKey))
+  }),
   d: ifWritable((state) => {
     const entry = selectedEntry(state)
     if (entry === undefined) return state
@@ -456,14 +463,24 @@ function submitPrompt(state: State, { what, text, key }: Prompt): Transition {
       return [state, { do: 'resolve', time: moment, prompt: what }]
     }
     case 'newKey':
-      if (text === '') return withMessage(state, 'A key needs a name')
-      return { ...state, input: createPrompt('newValue', '', text) }
+      return submitNewKey(state, { name: text, draftKey: key })
     case 'newValue':
-      return [
-        state,
-        { do: 'plan', intent: { what: 'put', key: key ?? '', value: text, revision: 0 } },
-      ]
+      return [state, { do: 'create', key: key ?? '', value: text }]
   }
+}
+
+/** Asks for the value of a new key. A resumed draft moves to the name that was typed. */
+function submitNewKey(
+  state: State,
+  { name, draftKey = '' }: { name: string; draftKey: string | undefined },
+): State {
+  if (name === '') return withMessage(state, 'A key needs a name')
+  const drafts = new Map(state.drafts)
+  const draft = drafts.get(draftKey)
+  drafts.delete(draftKey)
+  if (drafts.has(name)) return withMessage(state, 'You have an unwritten edit of this key')
+  if (draft !== undefined) drafts.set(name, draft)
+  return { ...state, drafts, input: createPrompt('newValue', draft?.value, name) }
 }
 
 /** Applies the revision from a prompt. `compare` on a directory compares all keys below it. */

@@ -2,9 +2,6 @@
 // search, a moment (a revision or time), or a new key and its value.
 import type { Prompt, State } from './state.js'
 
-/** The maximum length of the input. Longer values must be entered in the editor. */
-const maxInputLength = 4096
-
 export const createPrompt = (what: Prompt['what'], text = '', key?: string): Prompt => ({
   what,
   text,
@@ -15,7 +12,7 @@ export const createPrompt = (what: Prompt['what'], text = '', key?: string): Pro
 /** Inserts text at the caret. Line breaks become spaces, because the prompt is a single line. */
 export function insertText(state: State, input: Prompt, insertion: string): State {
   const { text, caret } = input
-  const added = insertion.replace(/[\r\n]+/g, ' ').slice(0, maxInputLength - text.length)
+  const added = insertion.replace(/[\r\n]+/g, ' ')
   const next = {
     ...input,
     text: text.slice(0, caret) + added + text.slice(caret),

@@ -69,6 +69,8 @@ export interface Draft {
   readonly value: string
   /** The plan that would write the value, or undefined if there is none because of a conflict. */
   readonly planId: number | undefined
+  /** Whether it was typed for a new key, so that `n` resumes it instead of `e`. */
+  readonly isNew: boolean
 }
 
 /** The entries of the current directory that have been loaded so far. */
@@ -114,7 +116,7 @@ export interface Prompt {
   readonly text: string
   /** The offset of the caret in `text`. */
   readonly caret: number
-  /** The key that a new value is being entered for. */
+  /** The key that a new value is being entered for, or whose draft `newKey` resumes. */
   readonly key?: string
 }
 
@@ -214,6 +216,11 @@ const searchEntries = ({ rows }: Search): readonly DirectoryEntry[] => {
   return names
 }
 const entriesByRows = new WeakMap<readonly Row[], readonly DirectoryEntry[]>()
+
+export const resumeHint = ({ isNew }: Draft): string => `${isNew ? 'n' : 'e'} resumes your edit`
+
+export const draftOfPlan = ({ drafts }: State, planId: number): Draft | undefined =>
+  [...drafts.values()].find((draft) => draft.planId === planId)
 
 /** Returns the drafts without the one that the plan `planId` would write. */
 export const draftsWithout = ({ drafts }: State, planId: number): State['drafts'] =>

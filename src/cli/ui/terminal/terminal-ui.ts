@@ -249,7 +249,7 @@ class TerminalUi {
     const completion = this.#runEffect(effect)
       .catch((error): Event => ({ what: 'said', message: errorMessage(error) }))
       .then((event) => event && this.dispatch(event))
-    if (effect.do === 'write' || this.#isTerminalLent)
+    if (effect.do === 'write' || effect.do === 'create' || this.#isTerminalLent)
       this.#pendingWork = Promise.all([this.#pendingWork, completion])
   }
 
@@ -267,6 +267,8 @@ class TerminalUi {
       }
       case 'edit':
         return this.#edit(effect)
+      case 'create':
+        return this.#planPut({ key: effect.key, value: effect.value, revision: 0 })
       case 'open':
         return this.#openSource(effect.source)
       case 'suspend':
@@ -287,13 +289,17 @@ class TerminalUi {
   #edit({ key, value, draft = value, revision }: Effect & { do: 'edit' }): Promise<Event> {
     const planEdit = async (edited: string): Promise<Event> => {
       if (edited === value) return { what: 'reverted', key }
-      const intent = { what: 'put', key, value: edited, revision } as const
-      const outcome = await this.#session.methods
-        .plan(intent)
-        .catch((error) => ({ problem: errorMessage(error) }))
-      return { what: 'edited', key, value: edited, outcome }
+      return this.#planPut({ key, value: edited, revision })
     }
     return this.#lendTerminal(() => this.#deps.edit({ key, value: draft }, planEdit))
+  }
+
+  /** Plans the write of a typed value. The `revision` of a new key is 0. */
+  async #planPut(put: { key: string; value: string; revision: number }): Promise<Event> {
+    const outcome = await this.#session.methods
+      .plan({ what: 'put', ...put })
+      .catch((error) => ({ problem: errorMessage(error) }))
+    return { what: 'edited', key: put.key, value: put.value, isNew: put.revision === 0, outcome }
   }
 
   async #openSource(source: string | undefined): Promise<Event> {

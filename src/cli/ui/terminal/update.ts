@@ -15,7 +15,15 @@ import {
   withSlowQueriesReloaded,
   withTick,
 } from './results.js'
-import { draftsWithout, initialState, type Query, type State, type TerminalSize } from './state.js'
+import {
+  draftOfPlan,
+  draftsWithout,
+  initialState,
+  type Query,
+  resumeHint,
+  type State,
+  type TerminalSize,
+} from './state.js'
 
 /**
  * An input to `update()`. Besides user input and the timer, there are these events:
@@ -56,6 +64,7 @@ export type Event =
       readonly what: 'edited'
       readonly key: string
       readonly value: string
+      readonly isNew: boolean
       readonly outcome: Plan | { readonly problem: string }
     }
   | { readonly what: 'reverted'; readonly key: string }
@@ -151,11 +160,12 @@ function withSearchBatch(
 }
 
 /** Keeps an edited value as a draft until it is written or the user declines to write it. */
-function withEdit(state: State, { key, value, outcome }: Event & { what: 'edited' }): Transition {
-  const planId = 'problem' in outcome ? undefined : outcome.id
-  const next = { ...state, drafts: new Map(state.drafts).set(key, { value, planId }) }
+function withEdit(state: State, event: Event & { what: 'edited' }): Transition {
+  const { key, value, isNew, outcome } = event
+  const draft = { value, isNew, planId: 'problem' in outcome ? undefined : outcome.id }
+  const next = { ...state, drafts: new Map(state.drafts).set(key, draft) }
   if (!('problem' in outcome)) return update(next, { what: 'planned', plan: outcome })
-  return { ...next, message: `Not written, e resumes your edit: ${outcome.problem}` }
+  return { ...next, message: `Not written, ${resumeHint(draft)}: ${outcome.problem}` }
 }
 
 function withWriteResult(
@@ -165,7 +175,8 @@ function withWriteResult(
   const { skippedKeys, revision, title } = result
   const count = result.writtenCount + result.deletedCount
   const drafts = draftsWithout(state, planId)
-  const draftNote = drafts.size < state.drafts.size ? ', e resumes your edit' : ''
+  const draft = draftOfPlan(state, planId)
+  const draftNote = draft === undefined ? '' : `, ${resumeHint(draft)}`
   const outcome =
     count === 0
       ? `Nothing was written${draftNote}`

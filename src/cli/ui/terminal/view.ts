@@ -186,6 +186,7 @@ export function currentCommand(state: State): string {
     at,
     isPointInTime: true,
     find: search?.text,
+    matches: search?.rows,
     ...(isSearchFocused ? {} : { key, ...(key === undefined ? {} : diffBounds) }),
   }
   return equivalentCommand(location, sessionInfo)

@@ -5,6 +5,7 @@ import { type JSX, render } from 'preact'
 import { useCallback, useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks'
 import { equivalentCommand } from '../model/equivalent-command.js'
 import { escapeInvisible, formatCount } from '../model/format.js'
+import { loadedRows } from '../model/listing.js'
 import type {
   ChangeIntent,
   LiveUpdate,
@@ -327,9 +328,20 @@ function ColumnResizer({
 }
 
 function Footer(): JSX.Element {
-  const { sessionInfo, route, showToast, intent, editing, command: changeCommand } = useApp()
+  const {
+    sessionInfo,
+    route,
+    rowList,
+    showToast,
+    intent,
+    editing,
+    command: changeCommand,
+  } = useApp()
+  const matches = rowList.search && loadedRows(rowList.listing)
   const isChanging = intent !== undefined || editing !== undefined
-  const command = (isChanging ? changeCommand : undefined) ?? equivalentCommand(route, sessionInfo)
+  const command =
+    (isChanging ? changeCommand : undefined) ??
+    equivalentCommand({ ...route, matches }, sessionInfo)
   const hints = isChanging
     ? [
         ['Ctrl Enter', 'write'],

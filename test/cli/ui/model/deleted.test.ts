@@ -1,5 +1,6 @@
 // These tests check what both UIs learn about deleted keys and about the backup, on a cluster whose
 // history has been compacted.
+import { rm } from 'node:fs/promises'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { allowSlowTests } from '../../../support/timeouts.js'
 import { startWebUiServer, type WebUiServer } from '../../../support/web-ui-server.js'
@@ -74,4 +75,16 @@ test('counts all additions of a plan whose preview is shortened', async () => {
   await cluster.delete('/many/', '/many0')
   const plan = await ui.call('plan', { what: 'undelete', prefix: '/many/', keys: undefined })
   expect([plan.items.length, plan.addedCount]).toEqual([500, 501])
+})
+
+test('a lost backup is reported in the list, and only once on the terminal', async () => {
+  await rm(cluster.folder, { recursive: true })
+  const { warnings } = await ui.call('deleted', { prefix: '/app/', isRecent: false })
+  expect(warnings).toEqual([expect.stringContaining('there is no backup')])
+  for (const key of ['/app/mode', '/app/old']) await ui.call('history', { key })
+  // The undo hint of this write follows all warnings on standard error.
+  const { id } = await ui.call('plan', { what: 'put', key: '/last', value: '', revision: 0 })
+  const { revision } = await ui.call('write', { plan: id })
+  await ui.waitForOutput(new RegExp(`--changes ${revision}`))
+  expect(ui.output().match(/there is no backup/g)).toHaveLength(1)
 })

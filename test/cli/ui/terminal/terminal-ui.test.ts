@@ -126,6 +126,23 @@ test('keeps an edit that conflicts with another client, and resumes it', async (
   await rm(path.dirname(file), { recursive: true })
 })
 
+test('keeps the whole value of a new key whose name is taken, for another name', async () => {
+  await run('put', 'k', 'theirs')
+  const screen = startBrowse()
+  await screen.waitForScreen(/▸ k/)
+  const value = 'mine'.repeat(2000)
+  screen.type(`nk\r\x1b[200~${value}\x1b[201~\r`)
+  await screen.waitForScreen(/Not written, n resumes your edit: this key already exists/)
+  screen.type('n2\r\r')
+  await screen.waitForScreen(/\+ k2 {2}mine[\s\S]*Write 1 key/)
+  screen.type('y')
+  await screen.waitForScreen(/New key k2: done/)
+  screen.type('q')
+  await screen.ended
+  expect(screen.normalScreenText()).not.toContain('was not written')
+  expect(await run('get', 'k', '--prefix')).toBe(`k\ntheirs\nk2\n${value}\n`)
+})
+
 test('compares a prefix with the past, and finds a deleted key by its value', async () => {
   for (const name of ['gone', 'same']) await run('put', `/cmp/${name}`, `was-${name}`)
   await run('del', '/cmp/gone')
@@ -136,7 +153,8 @@ test('compares a prefix with the past, and finds a deleted key by its value', as
   expect(comparison).toMatch(/diff \/cmp --from \d+/)
   expect(comparison).not.toContain('was-same')
   screen.type('x/was-gone\r')
-  await screen.waitForScreen(/▸ \/cmp\/gone +\(deleted\) was-gone/)
+  const found = await screen.waitForScreen(/▸ \/cmp\/gone +\(deleted\) was-gone/)
+  expect(found).toMatch(/^ tsctl [^&]*find \/cmp --text was-gone --deleted/m)
   screen.type('b')
   await screen.waitForScreen(/Restore \/cmp\/gone[\s\S]*Write 1 key/)
 })

@@ -40,6 +40,11 @@ describe('the equivalent CLI command', () => {
     ['diff /app/mode --from 12', { ...keys, key: '/app/mode', at: '12' }],
     ['diff a --from 3 --to 7', { ...keys, key: 'a', from: '3', to: '7' }],
     ["find /app --text 'a b'", { ...keys, in: '/app/', find: 'a b' }],
+    ['find --text a --deleted', { ...keys, in: '', find: 'a', matches: [{ mark: 'deleted' }] }],
+    [
+      'find --text a && tsctl --context prod find --text a --deleted',
+      { ...keys, in: '', find: 'a', matches: [{}, { mark: 'deleted' }] },
+    ],
     ['find /app --deleted -l', { ...keys, in: '/app/', showsDeleted: true }],
     ['du /app', { ...keys, view: 'space', in: '/app/' }],
     ['auth who-can write /a', { ...keys, view: 'access', who: '/a', may: 'write' }],
