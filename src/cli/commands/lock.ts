@@ -60,9 +60,10 @@ export const lockCommand = defineCommand({
     const mutex = createMutex(connection, session, argToBytes(name))
     const lockState = { connection, session, mutex, interrupts }
     const cancelWaitingNotice = scheduleWaitingNotice(ctx, `waiting for the lock ${goQuote(name)}`)
+    const onKeyGone = command.length > 0 ? () => void handleMissingKey(ctx, lockState) : undefined
     try {
       const header = await unlockOnFailure(ctx, lockState, () =>
-        mutex.lock(interrupts.signal),
+        mutex.lock(interrupts.signal, onKeyGone),
       ).finally(cancelWaitingNotice)
       const revision = header?.revision ?? '0'
       if (command.length > 0) await runLocked(ctx, lockState, { command, revision })
@@ -105,6 +106,22 @@ async function unlockOnFailure<T>(
       await mutex.unlock(ctx.startCommandTimeout()()).catch(() => undefined)
     throw error
   }
+}
+
+/**
+ * A command may delete $ETCD_LOCK_KEY to release the lock early, so a missing key ends the command
+ * only if the lease is gone too. If that cannot be determined, the next renewal decides.
+ */
+async function handleMissingKey(
+  ctx: CommandContext,
+  { connection, session }: LockState,
+): Promise<void> {
+  const lease = await connection.lease
+    .leaseTimeToLive({ ID: session.leaseId }, { signal: session.lost })
+    .catch(() => undefined)
+  if (lease?.TTL === '-1') session.abandon(sessionExpiredError())
+  if (!session.lost.aborted)
+    ctx.warn("Warning: the lock's key is gone, so another client can take the lock\n")
 }
 
 async function holdLock(ctx: CommandContext, lockState: LockState): Promise<void> {

@@ -9,10 +9,10 @@ import type { Connection } from '../connection.js'
 import { prefixRange } from '../key-range.js'
 import { eventsAfter } from './key-events.js'
 import {
-  abandonWhenKeyIsGone,
   type HolderConnection,
   joinAndWait,
   leaveQueue,
+  monitorHolderKey,
   oldestKeyRequest,
   queueKey,
   queuePrefix,
@@ -46,7 +46,7 @@ export function createCandidacy(
       const entry = await joinAndWait(connection, { name, session, value }, signal)
       if (entry === undefined) throw new EtcdError('leaseNotFound', { message: keyDeletedMessage })
       leading = new AbortController()
-      void abandonWhenKeyIsGone(connection, { entry, session, label: 'election' }, leading.signal)
+      void monitorHolderKey(connection, { entry, session, label: 'election' }, leading.signal)
     },
     resign(options) {
       leading?.abort()

@@ -141,26 +141,29 @@ interface Holder {
   readonly label: string
   /** Receives each failure to check the key. The check is retried until the session is lost. */
   onError?(error: unknown): void
+  /** If given, it is called when the key is gone, and the session is kept. */
+  readonly onKeyGone?: (() => void) | undefined
 }
 
 const recheckDelayMs = 500
 
 /**
- * Abandons a holder's session when its key is gone, since the next waiter then has the lock. Abort
- * the signal before releasing the lock.
+ * Abandons a holder's session, or calls `onKeyGone`, when its key is gone, since the next waiter
+ * then has the lock. Abort the signal before releasing the lock.
  */
-export async function abandonWhenKeyIsGone(
+export async function monitorHolderKey(
   connection: HolderConnection,
-  { entry, session, label, onError }: Holder,
+  { entry, session, label, onError, onKeyGone }: Holder,
   releaseSignal: AbortSignal,
 ): Promise<void> {
   const { signal } = new LinkedAbortController(releaseSignal, session.lost)
   while (!signal.aborted) {
     try {
       await waitUntilRemoved(connection, entry, signal)
+      if (signal.aborted) return
+      if (onKeyGone !== undefined) return onKeyGone()
       const message = `${label}: its key no longer exists`
-      if (!signal.aborted) session.abandon(new EtcdError('keyNotFound', { message }))
-      return
+      return session.abandon(new EtcdError('keyNotFound', { message }))
     } catch (error) {
       if (!signal.aborted) onError?.(error)
       await pause(connection, recheckDelayMs, { signal }).catch(() => {})
@@ -220,9 +223,9 @@ export interface Mutex {
    * Resolves when the lock is held, with the header of the response that confirmed it. Throws
    * SessionLost if the session ends first, and a ContextError if the signal is aborted. The key may
    * remain after a failure; `unlock()` removes it. If the key disappears before `unlock()`, the
-   * session is lost.
+   * session is lost, or `onKeyGone` is called if it is given.
    */
-  lock(signal: AbortSignal): Promise<ResponseHeader | undefined>
+  lock(signal: AbortSignal, onKeyGone?: () => void): Promise<ResponseHeader | undefined>
   unlock(options?: CallOptions): Promise<void>
 }
 
@@ -231,7 +234,7 @@ export function createMutex(connection: HolderConnection, session: Session, name
   let holding: AbortController | undefined
   return {
     key,
-    async lock(signal) {
+    async lock(signal, onKeyGone) {
       const stop = new LinkedAbortController(signal, session.lost)
       const candidate = { name, session, value: Buffer.alloc(0) }
       const entry = await joinAndWait(connection, candidate, stop.signal)
@@ -241,7 +244,8 @@ export function createMutex(connection: HolderConnection, session: Session, name
         .finally(() => stop.abort())
       if (entry === undefined) throw sessionLostError()
       holding = new AbortController()
-      void abandonWhenKeyIsGone(connection, { entry, session, label: 'mutex' }, holding.signal)
+      const holder = { entry, session, label: 'mutex', onKeyGone }
+      void monitorHolderKey(connection, holder, holding.signal)
       return entry.header
     },
     unlock(options) {

@@ -5,9 +5,9 @@
 
 import { compareAndSwap } from '../../connection/compare-and-swap.js'
 import {
-  abandonWhenKeyIsGone,
   joinAndWait,
   joinQueue,
+  monitorHolderKey,
   oldestKeyRequest,
   type QueueEntry,
   queuePrefix,
@@ -277,8 +277,7 @@ async function monitorKey(
   }
   // Only a client that has been closed has no connection here, and closing releases the lock.
   const connection = await link.connection().catch(() => undefined)
-  if (connection !== undefined)
-    await abandonWhenKeyIsGone(connection, { ...acquired, onError }, signal)
+  if (connection !== undefined) await monitorHolderKey(connection, { ...acquired, onError }, signal)
 }
 
 function createLock(link: ClientLink, acquired: AcquiredClaim): Lock {

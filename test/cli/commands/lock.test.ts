@@ -293,10 +293,23 @@ function lockTests(startServer: () => Promise<RunningServer>): void {
     expect(lock.stderr()).toBe('Error: session expired\n')
   })
 
-  test.each([[[]], [['sleep', '600']]])('exits when its key is deleted: %j', async (command) => {
-    const lock = liveRun(['lock', name, '--ttl=600', ...command], env)
-    if (command.length === 0) await lock.waitForOutput(/\n\n/)
+  test('a command continues with a warning when the key is deleted', async () => {
+    const flag = path.join(await mkdtemp(path.join(tmpdir(), 'lock-')), 'finish')
+    const script = 'until [ -e "$0" ]; do sleep 0.05; done; rm -r "$(dirname "$0")"'
+    const lock = liveRun(['lock', name, '--ttl=600', '--', 'sh', '-c', script, flag], env)
     await waitForKeyCount(1)
+    await tsctl('del', '--prefix', `${name}/`)
+    await eventually('the warning', async () => lock.stderr() || undefined)
+    await writeFile(flag, '')
+    expect([await lock.code, lock.stderr()]).toEqual([
+      0,
+      expect.stringMatching(/^Warning: .* gone/),
+    ])
+  })
+
+  test('exits when its key is deleted', async () => {
+    const lock = liveRun(['lock', name, '--ttl=600'], env)
+    await lock.waitForOutput(/\n\n/)
     await tsctl('del', '--prefix', `${name}/`)
     expect([await lock.code, lock.stderr()]).toEqual([1, 'Error: session expired\n'])
   })

@@ -131,8 +131,10 @@ The lock has a lease of --ttl seconds, so it is released after that time if this
 $ tsctl lock nightly -- echo working
 * tsctl exits with the command's exit code.
 * The command receives the lock's key in ETCD_LOCK_KEY and its revision in ETCD_LOCK_REV.
-* If the lease is lost or the lock's key is deleted, the command and the processes that it started
-receive SIGTERM, and SIGKILL two seconds later. On Windows they are killed immediately.
+* If the lease is lost, the command and the processes that it started receive SIGTERM, and SIGKILL
+two seconds later. On Windows they are killed immediately.
+* If only the lock's key is deleted, tsctl prints a warning and the command continues without the
+lock.
 
 # elect
 Campaigns in the election NAME with a proposal, usually the host name. Once elected, it prints the
