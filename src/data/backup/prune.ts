@@ -6,6 +6,7 @@ import { type Chain, verifyFiles } from './chain.js'
 import { fileKindOf, indexedFileName, type StoredFile } from './file-names.js'
 import { type Coverage, type History, segmentsOf } from './ranges.js'
 import { findExpiredSnapshots, type Retention } from './retention.js'
+import { findMixedBackups } from './runs.js'
 import type { SnapshotInfo } from './segment-header.js'
 import type { Store } from './store.js'
 
@@ -21,6 +22,9 @@ export async function planPrune(
   chain: Chain,
   retention: Retention,
 ): Promise<PrunePlan> {
+  // The order of the names does not show which files of two mixed backups are the older ones.
+  const [mixture] = findMixedBackups(chain.inventory)
+  if (mixture !== undefined) return { files: [], reasons: [`keeps all files: ${mixture}`] }
   const reasons: string[] = []
   for (const snapshot of findExpiredSnapshots(chain, retention).toReversed()) {
     const { file } = snapshot

@@ -7,7 +7,7 @@
 //     segment 1 ──► segment 3 ──► segment 4       segment 5 ──► segment 7
 //                   snapshot 2                                  snapshot 6
 import { missingFileText } from './bucket-layout.js'
-import { fileKindOf } from './file-names.js'
+import { fileKindOf, sequenceNumberOf } from './file-names.js'
 import { type Inventory, recordedExtents, type SegmentStart } from './inventory.js'
 import type { RevisionSample, SegmentExtent, SnapshotInfo } from './segment-header.js'
 import type { SegmentScan } from './segment-scan.js'
@@ -75,6 +75,7 @@ export function linkFiles(inventory: Inventory): LinkedFiles {
   }
   const problems = [
     ...findSegmentProblems(inventory, extents),
+    ...findMixedBackups(inventory),
     ...[...lostSnapshots.values()].flatMap(
       ({ snapshot, cause }) => inventory.snapshotDamage.get(snapshot.file) ?? cause,
     ),
@@ -220,6 +221,25 @@ function findSegmentProblems(inventory: Inventory, extents: Extents): string[] {
     const missing = index === 0 ? undefined : findMissingPredecessor(name, inventory)
     return [missing, findLossIn(name, inventory, extents)].flatMap((loss) => loss?.cause ?? [])
   })
+}
+
+/**
+ * Describes the problem if the files of two backups were copied into one place, so that a header
+ * skips a segment which another header continues. An agent that loses the race with another one
+ * leaves a harmless segment, which nothing continues and which may share the winner's number.
+ */
+export function findMixedBackups({ starts }: Inventory): string[] {
+  const extents = recordedExtents(starts)
+  let lastContinued = ''
+  for (const [name, { header }] of starts) {
+    const previous = header.previous?.file
+    const isRace = sequenceNumberOf(name) === sequenceNumberOf(lastContinued)
+    if (previous !== undefined && previous < lastContinued && !isRace) {
+      return [`${lastContinued} and ${name} belong to different backups, whose files are mixed`]
+    }
+    if (extents.has(name)) lastContinued = name
+  }
+  return []
 }
 
 function findLostSnapshots(

@@ -1,4 +1,5 @@
-// Tests backups in which a file was overwritten with another intact file of the same size.
+// Tests backups in which a file was overwritten with another intact file, or that were mixed
+// with the files of another backup.
 import { describe, expect, test } from 'vitest'
 import { finishedFiles, readChain } from '../../../src/data/backup/chain.js'
 import { ChainWriter } from '../../../src/data/backup/chain-writer.js'
@@ -41,17 +42,17 @@ function withoutSegmentNames(store: Store): Store {
 }
 
 /** Writes the keys a to d at revisions 2 to 5, with snapshots at revisions 2 and 4. */
-async function createBackup({ isOldFormat }: { isOldFormat: boolean }) {
+async function createBackup({ isOldFormat = false, history = 'h', time = 0 } = {}) {
   const files = new FakeFiles({ random: seededRandom(1) })
   await files.makeDir('/b')
   const store = createFolderStore('/b', files)
   const target = isOldFormat ? withoutSegmentNames(store) : store
-  const writer = new ChainWriter(target, await readChain(store), () => 0)
+  const writer = new ChainWriter(target, await readChain(store), () => time)
   const record = async (texts: Record<number, string>, ...changes: string[]) => {
     const info = await addSnapshot(writer, texts)
     await using handle = await store.open(info.file)
     const snapshot = isOldFormat ? info : { ...info, digest: await readStoredDigest(handle) }
-    await writer.startSegment({ history: 'h', clusterId: 'c', after: info.revision, snapshot })
+    await writer.startSegment({ history, clusterId: 'c', after: info.revision, snapshot })
     await writer.append(changesFrom(info.revision + 1, ...changes), { isComplete: true })
   }
   await record({ 2: 'a=2' }, 'b=3', 'c=4')
@@ -64,12 +65,12 @@ async function createBackup({ isOldFormat }: { isOldFormat: boolean }) {
   return {
     store,
     writer,
-    async copy(from: string, to: string): Promise<void> {
+    async copy(from: string, to: string, destination = store): Promise<void> {
       await using handle = await store.open(from)
       const content = Buffer.alloc(await handle.size())
       await handle.read(content, 0)
-      await store.remove(to)
-      const file = await store.create(to)
+      await destination.remove(to)
+      const file = await destination.create(to)
       await file.append([content])
       await file.close()
     },
@@ -122,14 +123,25 @@ describe.each([{ isOldFormat: false }, { isOldFormat: true }])('%o', (format) =>
 })
 
 test('the digest identifies a snapshot of another cluster with the same revision', async () => {
-  const { writer, copy, findProblems } = await createBackup({ isOldFormat: false })
+  const { writer, copy, findProblems } = await createBackup()
   const other = await addSnapshot(writer, { 2: 'x=2', 3: 'y=3', 4: 'z=4' })
   await copy(other.file, newSnapshot)
   expect(await findProblems()).toEqual([replaced])
 })
 
 test('the index of another snapshot is ignored', async () => {
-  const { copy, readKeys } = await createBackup({ isOldFormat: false })
+  const { copy, readKeys } = await createBackup()
   await copy(indexFileName(oldSnapshot), indexFileName(newSnapshot))
   expect(await readKeys()).toBe('abcd')
+})
+
+test('the mixed files of two backups are reported and are not pruned', async () => {
+  const { store, findProblems } = await createBackup()
+  const other = await createBackup({ history: 'other', time: 1000 })
+  for (const { name } of await other.store.list()) await other.copy(name, name, store)
+  expect(await findProblems()).toContainEqual(expect.stringContaining('different backups'))
+  expect(await planPrune(store, await readChain(store), { keepForMs: 1, now })).toEqual({
+    files: [],
+    reasons: [expect.stringContaining('different backups')],
+  })
 })
