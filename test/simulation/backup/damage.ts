@@ -1,7 +1,7 @@
 // This module damages one file or object of a simulated backup, and says what a reader can know of
 // that.
 import { groupObjectsByFile } from '../../../src/data/backup/bucket-layout.js'
-import type { Chain } from '../../../src/data/backup/chain.js'
+import { type Chain, finishedFiles } from '../../../src/data/backup/chain.js'
 import { fileKindOf } from '../../../src/data/backup/file-names.js'
 import { segmentsOf } from '../../../src/data/backup/ranges.js'
 import type { Contents, Storage } from './storage.js'
@@ -22,7 +22,10 @@ interface DamageDeps {
   random(limit: number): number
 }
 
-/** Flips a bit in a file, truncates it or removes it. Returns undefined if there is no file. */
+/**
+ * Flips a bit in a file, truncates it, removes it, or replaces it with a finished file of the same
+ * kind. Returns undefined if there is no such file.
+ */
 export async function injectDamage(deps: DamageDeps): Promise<Damage | undefined> {
   const { storage, contents, chain, random } = deps
   const listing = [...contents].map(([name, { length }]) => ({ name, size: length }))
@@ -34,23 +37,31 @@ export async function injectDamage(deps: DamageDeps): Promise<Damage | undefined
   const object = file?.objects[random(file.objects.length)]
   const content = object && contents.get(object.objectName)
   if (file === undefined || object === undefined || !content?.length) return undefined
-  const kind = (['flip', 'flip', 'cut', 'remove'] as const)[random(4)] ?? 'flip'
-  const offset = kind === 'remove' ? 0 : random(content.length)
+  const kind = (['flip', 'flip', 'cut', 'remove', 'replace'] as const)[random(5)] ?? 'flip'
+  const offset = kind === 'flip' || kind === 'cut' ? random(content.length) : 0
   const flipped = Buffer.from(content)
   flipped.writeUInt8(content.readUInt8(offset) ^ (1 << random(8)), offset)
-  const damaged = { flip: flipped, cut: content.subarray(0, offset), remove: undefined }
-  await storage.write(object.objectName, damaged[kind])
-
   const segments = segmentsOf(chain.runs)
   const snapshots = chain.runs.flatMap((run) => run.snapshots)
   const validSize =
     segments.find(({ name }) => name === file.name)?.validSize ??
     snapshots.find((snapshot) => snapshot.file === file.name)?.size ??
     0
+  const replacements = finishedFiles(chain.runs)
+    .filter(({ name }) => fileKindOf(name) === fileKindOf(file.name))
+    .flatMap(({ name }) => contents.get(name) ?? [])
+    .filter((other) => !other.equals(content))
+  const replace = replacements[random(replacements.length)]
+  // An unfinished or lost snapshot would look like a new one after a replacement.
+  const isReplaceable = replace !== undefined && validSize > 0 && file.objects.length === 1
+  if (kind === 'replace' && !isReplaceable) return undefined
+  const damaged = { flip: flipped, cut: content.subarray(0, offset), remove: undefined, replace }
+  await storage.write(object.objectName, damaged[kind])
+
   // During a merge, two objects have the same bytes.
   const isOnlyCopy = file.parts.reduce((sum, { size }) => sum + size, 0) === file.size
   const isNewest = fileKindOf(file.name) === 'changes' && file.name >= (segments.at(-1)?.name ?? '')
-  const cutsOffEnd = kind !== 'flip' && isNewest
+  const cutsOffEnd = (kind === 'cut' || kind === 'remove') && isNewest
   // Without its oldest file of a kind, a backup looks pruned.
   const isOldest = files.find(({ name }) => fileKindOf(name) === fileKindOf(file.name)) === file
   const looksPruned = kind === 'remove' && isOldest
