@@ -3,8 +3,8 @@
 // lives as long as the program, and may be combined millions of times.
 
 /**
- * The controllers that follow each signal. They share one listener, because adding a listener takes
- * time in proportion to the number of listeners, and Node warns about more than ten.
+ * The controllers that are linked to each source signal. They share one listener, because adding a
+ * listener takes time in proportion to the number of listeners, and Node warns about more than ten.
  */
 const linksBySource = new WeakMap<AbortSignal, Set<AbortController>>()
 

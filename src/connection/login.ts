@@ -27,7 +27,10 @@ export interface User {
   password: string
 }
 
-/** The result of one login. Tokens are compared by identity, since two logins may give one text. */
+/**
+ * The result of one login. Tokens are compared by identity, since two logins may return the same
+ * text.
+ */
 export interface Token {
   /** Undefined if authentication is not enabled; calls are then sent without a token. */
   readonly text: string | undefined

@@ -1,5 +1,5 @@
-// `SeenRevision` tracks the newest revision that a client has seen in a response. It normally only
-// grows, but follows the cluster back to a lower revision after a restore.
+// `SeenRevision` tracks the newest revision that a client has seen in a response. The value
+// normally only increases, but it drops to the cluster's lower revision after a restore.
 
 export class SeenRevision {
   #value = 0

@@ -3,13 +3,14 @@
 // silently miss changes. Locks, elections, caches and plain watches all rely on this check.
 //
 // etcd does not report a restore, and the restored cluster often has the same ID. The check
-// therefore compares the cluster with what the watch has seen. Each of these proves a change:
+// therefore compares the cluster with what the watch has seen. Each of these shows that the history
+// has changed:
 //
 // - The cluster ID differs, or a linearizable read reports a lower revision or Raft term.
 // - The last put or deletion that the consumer has seen is not in the cluster's history.
 // - The cluster's history has changes in revisions for which the watch has received none.
 //
-// The last two find a restored cluster that has already passed the revision of the watch.
+// The last two checks detect a restored cluster that has already passed the revision of the watch.
 import { type Event, Event_EventType, type KeyValue } from '../protocol/etcd/gen/kv.js'
 import type {
   RangeRequest,
@@ -66,8 +67,9 @@ export class BaselineBuilder {
 export type ReadRange = (request: Partial<RangeRequest>) => Promise<RangeResponse>
 
 /**
- * The largest range that is searched for keys that were modified unnoticed. etcd loads all keys of
- * the range for that, and all clients reconnect at the same time. Larger ranges are only counted.
+ * The maximum number of keys in a range that is searched for modifications that the watch did not
+ * receive. etcd loads all keys of the range for the search, and all clients reconnect at the same
+ * time. Larger ranges are only counted.
  */
 const maxSearchedKeys = 10_000
 
@@ -105,7 +107,7 @@ export class WatchHistory {
 
   /**
    * Returns whether a header contradicts what has been seen. Only the header of a linearizable read
-   * proves a change, because any other may come from a member that lags behind.
+   * is conclusive, because any other header may come from a member that lags behind.
    */
   contradicts(header: ResponseHeader | undefined): boolean {
     if (header === undefined) return false
@@ -121,8 +123,9 @@ export class WatchHistory {
     if (this.#revision === 0n) return false
     const current = await unlessRejected(read({ key: this.#create.key, count_only: true }))
     if (this.contradicts(current?.header)) return true
-    // A watch with filters has not received all changes, and one that starts in the future or at
-    // the first revision has not passed any.
+    // The remaining checks do not apply to a watch with filters, which has not received all
+    // changes, or to a watch that starts in the future or at the first revision, which has no
+    // earlier revisions to compare.
     if (this.#create.filters?.length || revision < 1n || revision > this.#revision) return false
     if (await this.#isLastChangeMissing(revision, read)) return true
     if (await this.#hasUnseenChanges(revision, read)) return true
@@ -171,14 +174,15 @@ export class WatchHistory {
     if (count > maxSearchedKeys) return false
     const lastChangedAt = BigInt(this.#lastChanged?.mod_revision ?? idleSince)
     const search = { min_mod_revision: String(lastChangedAt + 1n), keys_only: true, limit: '1' }
-    // The revision is compared again, because a substitute of etcd may ignore the filter.
+    // The revision is compared again, because another implementation of the etcd API may ignore
+    // `min_mod_revision`.
     const found = (await readAt(revision, search))?.kvs[0]
     return found !== undefined && BigInt(found.mod_revision) > lastChangedAt
   }
 }
 
 /**
- * Returns undefined if the server rejects a read, which proves nothing: the revision may have been
+ * Returns undefined if the server rejects a read, which is inconclusive: the revision may have been
  * compacted, or the user may have lost a permission.
  */
 async function unlessRejected<T>(read: Promise<T>): Promise<T | undefined> {

@@ -15,7 +15,7 @@ export interface FileLocks {
 
 export type OpenWithFlags = (file: string, flags: number) => Promise<{ close(): Promise<void> }>
 
-/** O_SHLOCK and O_EXLOCK of <fcntl.h>. They take the locks of flock(2), which etcd uses there. */
+/** O_SHLOCK and O_EXLOCK of <fcntl.h>. They take flock(2) locks, as etcd does on macOS and BSD. */
 const bsdFlags = { shared: 0x10 | constants.O_NONBLOCK, exclusive: 0x20 | constants.O_NONBLOCK }
 
 /** libuv's UV_FS_O_EXLOCK opens a file without sharing, which fails if it is open elsewhere. */
@@ -57,7 +57,7 @@ export function createFileLocks(platform: string, open: OpenWithFlags): FileLock
       const lock = await tryLock(file, 'exclusive')
       if (typeof lock === 'string') return lock === 'busy' ? true : undefined
       try {
-        // A file system may grant every lock. It enforces them only if a second one fails.
+        // Some file systems grant every lock. Locks are enforced only if a second attempt fails.
         const second = await tryLock(file, 'exclusive')
         if (typeof second !== 'string') await second.close()
         return second === 'busy' ? false : undefined

@@ -34,7 +34,8 @@ export function startGroupSignalDetector(): GroupSignalDetector {
 
 /**
  * Starts a shell that exits with 0 at the end of its input, unless a signal arrives first. Returns
- * a function that ends the input and reports whether one did. The trap prevents a core dump.
+ * a function that ends the input and reports whether a signal arrived. The trap prevents a core
+ * dump.
  */
 function startShell(): () => Promise<boolean> {
   const script = 'trap "exit 1" HUP INT QUIT; read line; exit 0'

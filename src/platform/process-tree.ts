@@ -73,7 +73,8 @@ export const systemProcesses: ProcessControl = {
     try {
       process.kill(pid, signal)
     } catch {
-      // The process has exited, or belongs to another user (sudo), whose parent forwards signals.
+      // The process has exited, or belongs to another user, as under sudo, which forwards signals
+      // to its child.
     }
   },
   runTool: (file, args) =>

@@ -1,4 +1,4 @@
-// This module follows a key after a read, for the loops of locks, elections and registrations. They
+// This module watches a key after a read, for the loops of locks, elections and registrations. They
 // all read a key, wait for it to change, and read again if the watch cannot deliver every change.
 import type { KeyValue } from '../../protocol/etcd/gen/kv.js'
 import type { ResponseHeader, WatchResponse } from '../../protocol/etcd/gen/rpc.js'

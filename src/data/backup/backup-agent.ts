@@ -452,7 +452,8 @@ class BackupSession {
     const { snapshot, changedBytes } = this.#position
     if (snapshot === undefined) return 'there is no usable one'
     if (this.#hasAuthChanged) return 'users or roles have changed'
-    // The snapshot's time is in the future if the clock was ahead, and would delay the next one.
+    // Use the absolute difference: if the clock was ahead when the snapshot was taken, the
+    // snapshot's time is in the future, which would delay the next snapshot.
     if (Math.abs(clock.wall() - snapshot.time) >= snapshotEveryMs) return 'the last one is old'
     const isOutgrown = changedBytes > Math.max(snapshot.size, minChangedBytes)
     return isOutgrown ? 'there are many changes' : undefined

@@ -55,10 +55,10 @@ export const partName = (file: string, start: number): string =>
     ? file
     : `${file}.${String(start).padStart(12, '0')}`
 
-/** Returns the name that the end marker of `segment` has, or must have. */
+/** Returns the object name of the end marker of `segment`, whether or not the marker exists yet. */
 export function endMarkerName(segment: BucketFile | undefined): string {
   if (segment === undefined) return partName(placeholderSegmentName, 0)
-  // This is the segment's size unless a part is missing or truncated.
+  // The highest of these offsets is the segment's size, unless a part is missing or truncated.
   const ends = segment.objects.map(
     (part) => part.offset + (isEndMarker(part, segment.name) ? 0 : part.size),
   )

@@ -164,7 +164,7 @@ export class BucketStore implements Store {
     const object = `${this.#keyPrefix}${marker}`
     if (await this.#createIfAbsent(object, nextName)) {
       if (!this.#isConditionalWriteVerified && (await this.#createIfAbsent(object, ''))) {
-        // The marker is now empty, which would keep out the next agent. Remove or restore it.
+        // The marker is now empty, which would block the next agent. Remove or restore it.
         await this.#bucket
           .remove([object])
           .catch(() => this.#bucket.write(object, Buffer.from(nextName)))
@@ -177,8 +177,8 @@ export class BucketStore implements Store {
     }
     const content = await this.#bucket.read(object, 0, endMarkerSize + 1)
     if (content.length !== endMarkerSize) throw new SecondWriterError(this.name)
-    // The marker has no checksum. A damaged one must not keep the agent from continuing, or lead it
-    // to a number that a file already has.
+    // The marker has no checksum. A damaged marker must not stop the agent, or make it reuse the
+    // sequence number of an existing file.
     const recordedName = content.toString()
     const number = sequenceNumberOf(recordedName)
     const isPlausible =

@@ -193,7 +193,7 @@ export class ChainWriter {
       this.#completeExtent = this.#syncedExtent
       this.#file = undefined
       await file.close()
-      // A bucket has already retried, so its error is final.
+      // `SegmentUploader` has already retried the upload, so an error from a bucket is final.
       if (this.#store.uploadIntervalMs !== undefined) throw error
       throw new LostWritesError(`cannot sync ${file.name}`, { cause: error })
     }

@@ -1,5 +1,5 @@
-// `readChain` is the one function that says what a backup can restore. Every command, the metrics
-// and the backup agent use its result:
+// `readChain` is the only function that determines what a backup can restore. Every command, the
+// metrics and the backup agent use its result:
 //
 //     store ──► Inventory ──► runs ──► histories and their ranges
 //               inventory.ts  runs.ts  ranges.ts
@@ -43,7 +43,8 @@ export const verifyFiles = async (
 export function toChain(inventory: Inventory): Chain {
   const { runs, problems } = linkFiles(inventory)
   const histories = findHistories(runs, inventory)
-  // Some files matter only if a range depends on them, such as the predecessor of the oldest one.
+  // Some lost files, such as the predecessor of the oldest segment, are a problem only if a range
+  // depends on them.
   const causes = histories
     .flatMap(({ ranges }) => ranges)
     .flatMap(({ state, cause }) =>
@@ -59,13 +60,16 @@ export function toChain(inventory: Inventory): Chain {
   }
 }
 
-/** Pruning removes one file after another, and each removal can make an attempt fail. */
+/**
+ * The limit is high because pruning removes files one by one, and each removal can make an attempt
+ * fail.
+ */
 const maxReadAttempts = 100
 
 /**
  * Reads the chain and passes it to `examine`. Another process may prune or merge files meanwhile,
- * which looks like damage. So if there are problems or errors and files have changed, this starts
- * again.
+ * which looks like damage. The function therefore retries if an attempt finds problems or throws,
+ * and the files have changed since they were listed.
  */
 export async function readConsistently<Result extends Pick<Chain, 'problems'>>(
   store: Store,

@@ -1,14 +1,15 @@
 // This module finds the points at which the clock of the backup agent was set, without I/O.
-// Revisions order a backup, and times are only labels: after the clock was set back, a time can
-// label two states, and after it was set forward, a span of time labels none.
+// Revisions order a backup, and times are only labels: after the clock was set back, one time can
+// correspond to two states, and after it was set forward, the skipped times correspond to no state.
 import type { Segment } from './runs.js'
 
 /** A smaller step of the clock is ignored, because samples are only that precise. */
 export const maxClockStepMs = 1000
 
 /**
- * A pause in the recording cannot be told from a jump of the clock while no agent ran. Only a pause
- * up to this long is taken for elapsed time, which limits what a wrong clock can cost.
+ * A pause in the recording is indistinguishable from a clock jump while no agent was running. Only
+ * a pause up to this length counts as elapsed time, which limits the error that a wrong clock can
+ * cause in retention and in time lookups.
  */
 export const maxTrustedPauseMs = 24 * 60 * 60 * 1000
 
@@ -23,8 +24,9 @@ export interface ClockJump {
 }
 
 /**
- * A running agent starts a new segment at a jump and records it in the header. A jump while no
- * agent ran, or under an agent of the first releases, shows only if the times go backward.
+ * A running agent starts a new segment at a jump and records it in the header. A jump is not
+ * recorded if no agent was running or the agent was an early tsctl release, and is then detected
+ * only if the times go backward.
  */
 export function findClockJumps(segments: readonly Segment[]): ClockJump[] {
   const jumps: ClockJump[] = []

@@ -3,9 +3,10 @@
 //
 //     size:u32  crc:u32  kind:u8  time:u48  content          size counts everything after crc
 //
-// A frame is valid entirely or not at all. A killed process can leave the beginning of a frame at
-// the end of a file, which is ignored; any other invalid bytes are damage. Integers are
-// little-endian. Times are milliseconds since the Unix epoch on the backup agent's clock.
+// A frame is valid entirely or not at all. An interrupted write can leave the beginning of a frame,
+// or zeros, at the end of a file. Those bytes are ignored; any other invalid bytes are damage.
+// Integers are little-endian. Times are milliseconds since the Unix epoch on the backup agent's
+// clock.
 import assert from 'node:assert'
 import type { FileHandle } from '../../platform/files.js'
 import { crc32c } from '../../storage/crc32c.js'
@@ -141,9 +142,10 @@ const segmentFrameKinds: ReadonlySet<number | undefined> = new Set([
 ])
 
 /**
- * Examines the rest of a segment from its first invalid frame on, and returns the valid frames
- * after that one. The rest is not damaged if an interrupted write explains it: it is the beginning
- * of one frame, or the zeros that some file systems leave after a power failure.
+ * Examines `rest`, the bytes of a segment from its first invalid frame on, and returns the valid
+ * frames after the invalid one. The bytes do not count as damage if an interrupted write explains
+ * them: they are the beginning of one frame, or the zeros that some file systems leave after a
+ * power failure.
  */
 export function inspectInvalidBytes(rest: Buffer): {
   isDamaged: boolean

@@ -1,7 +1,8 @@
 // This module reads the files of a backup and records what it finds, without drawing conclusions.
 // `readInventory` reads little: the names and sizes, the header of each segment (a file of
-// changes), and the few segments whose end no later header records. `inspectFiles` reads further
-// files completely.
+// changes), and the whole of a few segments: the last of each history, and those whose valid size
+// no later header records or that are shorter than that size. `inspectFiles` reads further files
+// completely.
 import { CorruptionError } from '../../storage/errors.js'
 import { fileKindOf, type StoredFile } from './file-names.js'
 import { frameKind, readFrameChunksUntilInvalid } from './frames.js'
@@ -27,9 +28,9 @@ export interface Inventory {
   readonly location: string
   /** All files that are named like backup files. */
   readonly files: ReadonlyMap<string, StoredFile>
-  /** The segments whose header is intact and their own. */
+  /** The segments whose header is intact and was not copied from another segment. */
   readonly starts: ReadonlyMap<string, SegmentStart>
-  /** The segments that have the content of another one, each with a description of that. */
+  /** The segments that are copies of another segment, each with a description of the problem. */
   readonly misplaced: ReadonlyMap<string, string>
   /** The segments that were read completely. */
   readonly scans: ReadonlyMap<string, SegmentScan>
@@ -51,7 +52,8 @@ export async function readInventory(
   const needsScan = ({ name, size }: StoredFile, index: number): boolean => {
     const history = starts.get(name)?.header.history
     const nextHistory = starts.get(segmentFiles[index + 1]?.name ?? '')?.header.history
-    // Only a header of the same history repeats the last sample of its predecessor.
+    // A header repeats the last sample of the previous segment only within one history, so the last
+    // segment of a history has to be scanned for that sample.
     const isLastOfHistory = history === undefined || history !== nextHistory
     return isLastOfHistory || size < (extents.get(name)?.size ?? Number.POSITIVE_INFINITY)
   }
@@ -82,8 +84,8 @@ export interface InspectOptions {
   /** Describes the damage of a snapshot. By default, only its digest is checked. */
   readonly findDamage?: (store: Store, snapshot: SnapshotInfo) => Promise<readonly string[]>
   /**
-   * Keeps only the samples that the ranges depend on, because a year has millions. Times cannot be
-   * looked up in the result.
+   * Keeps only the samples that the ranges depend on, because a year of backup has millions of
+   * samples. Times cannot be looked up in the result.
    */
   readonly dropsSamples?: boolean
   /** Reports each file before it is read. */
@@ -115,9 +117,9 @@ export async function inspectFiles(
 }
 
 /**
- * Finds the segments whose content was written under another name, and describes each. A header
- * without a name, as the first releases wrote it, is recognized if it repeats an earlier header or
- * continues a file that does not precede it.
+ * Finds the segments whose content was written under another name, and describes each. Early tsctl
+ * releases did not record the file name in the header. Such a segment is recognized as a copy if
+ * its header equals an earlier one, or if its `previous` file does not sort before it.
  */
 function findMisplacedSegments(starts: Inventory['starts']): Map<string, string> {
   const misplaced = new Map<string, string>()

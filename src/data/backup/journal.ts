@@ -110,7 +110,7 @@ export class Journal {
   #highestRevision: number
   /** The wall clock minus the monotonic clock at the last write. */
   #clockOffsetMs: number
-  /** The amount by which the wall clock was set since the open segment was started. */
+  /** The sum of the wall clock's jumps since the open segment was started. */
   #clockJumpMs = 0
   #queue: Promise<unknown> = Promise.resolve()
   #progress: BackupProgress | undefined
@@ -186,7 +186,7 @@ export class Journal {
           sample: continued?.sample ?? { time: clock.wall(), revision, compactRevision: -1 },
         }
       : { ...position, appliedIndexOffset }
-    // A snapshot that is still unrecorded may belong to another history.
+    // A snapshot that no header names yet may belong to another history.
     if (isNewRun) this.#pendingSnapshot = undefined
     await this.#enqueue(() => this.#startSegment(next))
   }
@@ -271,8 +271,8 @@ export class Journal {
   }
 
   /**
-   * Gives up on `snapshot`, because it or the changes after it are damaged, so that the agent takes
-   * a new one. It does nothing if there already is a newer one.
+   * Stops using `snapshot`, because it or the changes after it are damaged, so that the agent takes
+   * a new snapshot. Does nothing if there already is a newer snapshot.
    */
   discardSnapshot(snapshot: SnapshotInfo): void {
     const { position } = this
@@ -311,8 +311,9 @@ export class Journal {
   }
 
   /**
-   * Notices when the wall clock is set. The next header records that, so that the times within each
-   * segment are in order, and readers need only the headers to find a time.
+   * Detects a jump of the wall clock. The jump starts a new segment and is recorded in its header,
+   * so that the times within each segment are in order, and readers need only the headers to find a
+   * time.
    */
   #observeClock(): void {
     const { clock, log } = this.#deps
@@ -409,8 +410,8 @@ function checkConsecutive(previousRevision: number, changes: readonly Change[]):
 
 /**
  * Removes the snapshots that an agent was writing when it was killed. No header names them, and
- * they lack the digest that ends a whole snapshot. Any other file is left for `prune`, because the
- * header that names it may have been lost.
+ * they lack the digest at the end of a complete snapshot. Any other file is left for `prune`,
+ * because the header that names it may have been lost.
  */
 async function removeUnfinishedSnapshots(store: Store, chain: Chain): Promise<void> {
   const segments = segmentsOf(chain.runs)

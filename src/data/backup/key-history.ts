@@ -30,11 +30,17 @@ export interface KeyHistoryOptions {
   after?: number
   /** The last revision to include. */
   revision: number
-  /** Selects among the changes in segments. It also sees some outside the revisions above. */
+  /**
+   * Filters the changes that come from segments. It may also be called for changes outside the
+   * range that `after` and `revision` define.
+   */
   isWanted?: ChangeFilter | undefined
 }
 
-/** Returns the coverages that reach further than all before them. Only those add any changes. */
+/**
+ * Returns the coverages (revision ranges that are restorable from one snapshot) that end at a later
+ * revision than all earlier coverages. The others add no changes up to `revision`.
+ */
 export function selectExtending(coverages: readonly Coverage[], revision: number): Coverage[] {
   const selected: Coverage[] = []
   for (const coverage of coverages) {
@@ -178,8 +184,8 @@ async function mayContain(store: Store, { name, validSize }: Segment, interval: 
 }
 
 /**
- * Returns the newest coverages that can be read within `maxBytes`, but at least the last one. The
- * segments before their snapshots are left out.
+ * Returns the newest coverages whose files total at most `maxBytes`, but at least the last
+ * coverage. Unless all coverages fit, the segments that precede each snapshot are omitted.
  */
 export function selectRecentCoverages(
   coverages: readonly Coverage[],
@@ -253,7 +259,7 @@ class ChangeTimeEstimator {
     this.#samples.push(sample)
   }
 
-  /** Forgets the samples that no change from `revision` on needs. */
+  /** Discards the samples that are not needed for changes at or after `revision`. */
   advanceTo(revision: number): void {
     while ((this.#samples[1]?.revision ?? revision) < revision) this.#samples.shift()
   }

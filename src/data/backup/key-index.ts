@@ -52,7 +52,7 @@ interface StoredIndexDirectory {
   readonly format: number
   /** The size of the indexed file. */
   readonly size: number
-  /** The name of the indexed file. The first releases did not record it. */
+  /** The name of the indexed file. Early tsctl releases did not record it. */
   readonly file?: string
   readonly tableRecords: number
   /** For each table, the offset and the first key (as latin1) of each of its frames. */
@@ -187,8 +187,8 @@ async function readDirectory(
   const content = await readFrame(handle, { file, from, to, kind: frameKind.directory })
   const directory: StoredIndexDirectory = JSON.parse(content.toString())
   // Successive snapshots usually have the same size, so the size alone does not identify one.
-  const isOwn = directory.size === size && (directory.file ?? name) === name
-  if (directory.format !== format || !isOwn) return undefined
+  const isForThisFile = directory.size === size && (directory.file ?? name) === name
+  if (directory.format !== format || !isForThisFile) return undefined
   const starts = [...directory.tables.flat().map(([start]) => start), from]
   let next = 1
   const tables = directory.tables.map((table) =>

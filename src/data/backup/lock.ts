@@ -2,10 +2,12 @@
 //
 // In a directory, a lock file names the owning process. That process may run on another machine or
 // in another container, where its ID means nothing. So before an agent takes over a lock, it checks
-// that the backup has stopped growing. An S3 bucket has no lock, and only that check.
+// that the backup has stopped growing. An S3 bucket has no lock file, so that check is the only one
+// there.
 //
-// An agent that was suspended or had no cluster does not write, and can be replaced by mistake. It
-// then stops when it sees a file of its successor, or when a conditional write to the bucket fails.
+// An agent that is suspended or cannot reach its cluster does not write, so another agent may take
+// over by mistake. The first agent then stops when it sees a file of its successor, or when a
+// conditional write to the bucket fails.
 import path from 'node:path'
 import { pause } from '../../connection/retry.js'
 import type { Files } from '../../platform/files.js'
@@ -46,7 +48,10 @@ export async function lockStore(
 
 type WaitDeps = Pick<UploadOptions, 'clock' | 'signal' | 'log'>
 
-/** A running agent writes a sample every second. This allows for one slow poll. */
+/**
+ * How long to observe a folder for growth. A running agent writes a sample every second, and the
+ * remainder allows for one slow poll.
+ */
 const folderWaitMs = 2500
 
 /** Locks a backup directory, creating it if necessary. */

@@ -28,8 +28,8 @@ export interface Moment {
 
 /**
  * Returns the moment for a position, or undefined if it is not restorable. Users and roles come
- * from the snapshot and change without a new revision, so with `time`, a snapshot that was taken by
- * then is preferred.
+ * from the snapshot and change without a new revision, so if `time` is given, a snapshot that was
+ * taken at or before that time is preferred.
  */
 export function momentAt(
   { histories }: Pick<Chain, 'histories'>,
@@ -68,8 +68,8 @@ export const filesOf = ({ snapshot, segments }: Moment): string[] => [
 
 /**
  * Opens the records of a moment. Every read is checked: frames and indexed records by their CRCs,
- * and everything else in the snapshot by its digest, unless `isVerified` says that the caller
- * checks that. Throws SnapshotError or CorruptionError if a file is damaged.
+ * and everything else in the snapshot by its digest, unless `isVerified` is set, which means that
+ * the caller verifies the digest. Throws SnapshotError or CorruptionError if a file is damaged.
  */
 export async function openMomentRecords(
   store: Store,
@@ -79,7 +79,8 @@ export async function openMomentRecords(
   const { snapshot, segments, revision } = moment
   const files = { open: () => store.open(snapshot.file) }
   const records = await openRecords(`${store.name}/${snapshot.file}`, { files })
-  // An index of the first releases may have been replaced together with its snapshot.
+  // Indexes from early tsctl releases do not record the name of their file. If a snapshot and such
+  // an index were both overwritten with another pair, indexed reads would not notice.
   if (!hasRecordedRevisions(records, snapshot)) {
     await records.close()
     throw new SnapshotError(`${store.name}/${replacedText(snapshot)}`)

@@ -52,14 +52,14 @@ function explainNoExpiredSnapshot({ histories }: Chain, { keepForMs, now }: Rete
 }
 
 /**
- * Returns the files that only states before `snapshot` need. Returns undefined if the snapshot is
- * lost, or if an older one reaches a revision that it does not.
+ * Returns the files that are needed only to restore states before `snapshot`. Returns undefined if
+ * `snapshot` is lost, or if an older snapshot can restore a later revision than `snapshot` can.
  */
 function filesBefore(chain: Chain, snapshot: SnapshotInfo): StoredFile[] | undefined {
-  const isOwn = (coverage: Coverage): boolean => coverage.snapshot.file === snapshot.file
-  const history = chain.histories.find(({ coverages }) => coverages.some(isOwn))
+  const isOfSnapshot = (coverage: Coverage): boolean => coverage.snapshot.file === snapshot.file
+  const history = chain.histories.find(({ coverages }) => coverages.some(isOfSnapshot))
   if (history === undefined) return undefined
-  const index = history.coverages.findIndex(isOwn)
+  const index = history.coverages.findIndex(isOfSnapshot)
   const [older, kept] = [history.coverages.slice(0, index), history.coverages.slice(index)]
   if (older.some(({ to }) => to > (kept[0]?.to ?? 0))) return undefined
   const firstSegment = firstNeededSegment(history, kept)

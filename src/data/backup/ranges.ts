@@ -20,7 +20,9 @@ export interface RevisionRange {
 /** The revisions that can be restored from one snapshot. */
 export interface Coverage extends RevisionRange {
   readonly snapshot: SnapshotInfo
-  /** The run that holds the changes after the snapshot. It is empty if they are lost. */
+  /**
+   * The segments of the run that holds the changes after the snapshot, or none if that run is lost.
+   */
   readonly segments: readonly Segment[]
 }
 
@@ -39,7 +41,7 @@ export interface BackupRange {
   /** Why the range cannot be restored. It is undefined if it can. */
   readonly cause: string | undefined
   readonly from: number
-  /** It is undefined if the end of the history was lost, so that its last revision is not known. */
+  /** The last revision, or undefined if it is unknown because the end of the history was lost. */
   readonly to: number | undefined
   /** The times on the agent's clock, in milliseconds since the Unix epoch. */
   readonly fromTime: number
@@ -56,7 +58,7 @@ export interface History {
   readonly runs: readonly Run[]
   /** One entry for each intact snapshot, oldest first. */
   readonly coverages: readonly Coverage[]
-  /** All ranges in order. The history's end is restorable if the last of them is. */
+  /** All ranges in order. The end of the history is restorable if the last range is. */
   readonly ranges: readonly BackupRange[]
   /** The highest revision that the cluster is known to have reached in this history. */
   readonly highestRevision: number
@@ -84,8 +86,8 @@ export const segmentsOf = (runs: readonly Run[]): Segment[] => runs.flatMap((run
 const highest = (values: readonly number[]): number => values.reduce((a, b) => Math.max(a, b), 0)
 
 /**
- * Returns the number of each history. The first releases recorded none, so their histories are
- * counted back from the first one that has a number.
+ * Returns the number of each history. Early tsctl releases recorded no numbers, so their histories
+ * are numbered backward from the first history that has one.
  */
 function numberHistories(histories: readonly (readonly Run[])[]): number[] {
   const recorded = histories.map((runs) => segmentsOf(runs).at(-1)?.header.historyNumber)

@@ -2,9 +2,10 @@
 // trust the time of one snapshot, because the agent's clock may have been wrong when it was taken,
 // or may be wrong now. A snapshot is old enough only if both of these hold:
 //
-// 1. The backup has recorded the retention period since then. A jump of the clock does not count,
-//    and neither does a long pause, which cannot be told from a jump while no agent ran.
-// 2. Nothing that was written before it has a time within the retention period.
+// 1. The elapsed time that the backup has recorded since the snapshot is at least the retention
+//    period. Clock jumps do not count. Long pauses do not count either, because they are
+//    indistinguishable from a clock jump while no agent was running.
+// 2. No data that was written before the snapshot has a timestamp within the retention period.
 import type { Chain } from './chain.js'
 import { maxTrustedPauseMs } from './clock-jumps.js'
 import { segmentsOf } from './ranges.js'

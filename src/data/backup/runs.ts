@@ -136,7 +136,7 @@ function linkSegments(inventory: Inventory, extents: Extents): Segment[] {
 const segmentNames = ({ files }: Inventory): string[] =>
   [...files.keys()].filter((name) => fileKindOf(name) === 'changes')
 
-/** Returns one loss that stands for several consecutive ones, with the cause of the first. */
+/** Merges consecutive losses into one, which has the cause of the first. */
 function mergeLosses(candidates: readonly (LostChanges | undefined)[]): LostChanges | undefined {
   const losses = candidates.filter((loss) => loss !== undefined)
   const [first] = losses
@@ -182,8 +182,8 @@ function findLossIn(name: string, inventory: Inventory, extents: Extents): LostC
 }
 
 /**
- * Returns the damage that an agent found at the end of a segment when it continued the backup. It
- * is a problem only if the cluster could not send those revisions again.
+ * Returns the damage that an agent found at the end of a segment when it resumed the backup. The
+ * damage is a problem only if the cluster could not send those revisions again.
  */
 function lossSeenByAgent(extent: SegmentExtent | undefined): LostChanges | undefined {
   if (extent?.lostRevision === undefined) return undefined
@@ -191,7 +191,7 @@ function lossSeenByAgent(extent: SegmentExtent | undefined): LostChanges | undef
   return { state: 'damaged', cause, lastRevision: extent.lostRevision, isOpenEnded: true }
 }
 
-/** Returns why the predecessor of a segment cannot be read, if that is so. */
+/** Returns why the predecessor of a segment cannot be read, or undefined if it is not lost. */
 export function findLossBefore({ name, header }: Segment, inventory: Inventory): Loss | undefined {
   const { previous } = header
   if (previous === undefined || inventory.starts.has(previous.file)) return undefined
@@ -214,7 +214,8 @@ function findMissingPredecessor(
 function findSegmentProblems(inventory: Inventory, extents: Extents): string[] {
   const names = segmentNames(inventory)
   // An agent that was replaced while suspended may upload a part of a segment that was pruned
-  // meanwhile. Such a file has no beginning and precedes all others.
+  // meanwhile. Such a file lacks its first part, so its size is 0, and it sorts before all other
+  // segments.
   const oldest = names.findIndex((name) => inventory.files.get(name)?.size !== 0)
   return names.slice(Math.max(oldest, 0)).flatMap((name, index) => {
     // The predecessor of the oldest segment was removed by pruning.
@@ -224,9 +225,10 @@ function findSegmentProblems(inventory: Inventory, extents: Extents): string[] {
 }
 
 /**
- * Describes the problem if the files of two backups were copied into one place, so that a header
- * skips a segment which another header continues. An agent that loses the race with another one
- * leaves a harmless segment, which nothing continues and which may share the winner's number.
+ * Describes the problem if the files of two backups were copied into one location. In that case,
+ * the `previous` link of one header skips a segment that another header links to. An agent that
+ * loses a race with another agent also leaves a skipped segment, but that one is harmless: no
+ * header links to it, and it may have the same sequence number as the winner's segment.
  */
 export function findMixedBackups({ starts }: Inventory): string[] {
   const extents = recordedExtents(starts)

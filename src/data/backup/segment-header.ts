@@ -8,7 +8,7 @@ import { CorruptionError } from '../../storage/errors.js'
 
 /** The first frame of a segment, which links the segment to the earlier files of the backup. */
 export interface SegmentHeader {
-  /** The name under which the segment was written. The first releases did not record it. */
+  /** The name under which the segment was written. Early tsctl releases did not record it. */
   readonly file?: string
   /**
    * The ID of the history (one unbroken sequence of revisions; restoring a cluster starts a new
@@ -30,11 +30,14 @@ export interface SegmentHeader {
    * restored from a snapshot.
    */
   readonly appliedIndexOffset?: number
-  /** The number of the history, counted from 1. The first releases did not record it. */
+  /** The number of the history, counted from 1. Early tsctl releases did not record it. */
   readonly historyNumber?: number
   /** The highest revision of all earlier histories, including pruned ones. */
   readonly earlierRevision?: number
-  /** The amount by which the agent's clock was set just before this segment was started. */
+  /**
+   * The jump of the agent's clock just before this segment was started. It is negative if the clock
+   * was set back.
+   */
   readonly clockJumpMs?: number
   /** The agent's interval between uploads, if it writes to a bucket. */
   readonly uploadIntervalMs?: number
@@ -51,8 +54,8 @@ export interface SegmentExtent {
    */
   readonly lastRevision: number
   /**
-   * It is set if the data after the valid bytes is damaged, and is the highest revision that the
-   * data is known to have had.
+   * The highest revision known to have been in the data after the valid bytes, or 0 if none is
+   * known. The field is present only if that data is damaged.
    */
   readonly lostRevision?: number
 }
@@ -70,7 +73,7 @@ export interface SnapshotInfo {
   /** The time at which the snapshot was completed, in milliseconds since the Unix epoch. */
   readonly time: number
   readonly auth: AuthState
-  /** The SHA-256 at the end of the file, in hexadecimal. The first releases did not record it. */
+  /** The SHA-256 at the end of the file, in hexadecimal. Early tsctl releases did not record it. */
   readonly digest?: string
 }
 
@@ -249,7 +252,7 @@ type Fields = Readonly<Record<string, unknown>>
 const isObject = (value: unknown): value is Fields => typeof value === 'object' && value !== null
 
 /**
- * The frame's checksum already proves that the JSON is intact, so this only checks that it is a
+ * The frame's checksum already verifies that the JSON is intact, so this only checks that it is a
  * segment header.
  */
 const isStoredHeader = (fields: Fields): fields is Fields & StoredSegmentHeader =>

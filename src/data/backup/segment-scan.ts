@@ -17,13 +17,15 @@ export interface StoredSample extends RevisionSample {
 }
 
 export interface SegmentScan {
-  /** The number of intact bytes up to the end of the last complete revision or sample. */
+  /** The number of intact bytes, excluding the frames of an incomplete revision at the end. */
   readonly validSize: number
   /** The last complete revision in those bytes, or 0 if they have no changes. */
   readonly lastRevision: number
   readonly samples: readonly StoredSample[]
   readonly seekPoints: readonly SeekPoint[]
-  /** It is absent if the segment is intact, or only ends in the middle of a frame. */
+  /**
+   * The damage found. It is absent if the segment is intact or only ends with an interrupted write.
+   */
   readonly damage?: SegmentDamage
 }
 

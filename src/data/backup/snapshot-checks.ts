@@ -14,7 +14,7 @@ export async function checkSnapshot(store: Store, snapshot: SnapshotInfo): Promi
   if (damage !== undefined) throw new SnapshotError(`${store.name}/${damage}`)
 }
 
-/** Reads the whole snapshot, and describes why it cannot be used, if that is so. */
+/** Reads the whole snapshot, and returns the reason why it is unusable, or an empty array. */
 export async function findSnapshotDamage(store: Store, snapshot: SnapshotInfo): Promise<string[]> {
   const { file } = snapshot
   await using handle = await store.open(file)
@@ -28,14 +28,17 @@ export async function findSnapshotDamage(store: Store, snapshot: SnapshotInfo): 
   }
 }
 
-/** Describes the problem if an intact snapshot file is not the recorded one. It reads little. */
+/**
+ * Describes the problem if an intact snapshot file is not the one that the segment header records.
+ * Only a small part of the file is read.
+ */
 export async function findReplacement(store: Store, snapshot: SnapshotInfo): Promise<string[]> {
   const { file, digest } = snapshot
   if (digest !== undefined) {
     await using handle = await store.open(file)
     return (await readStoredDigest(handle)) === digest ? [] : [replacedText(snapshot)]
   }
-  // The first releases recorded no digest.
+  // Early tsctl releases recorded no digest.
   const files = { open: () => store.open(file) }
   await using records = await openRecords(`${store.name}/${file}`, { files })
   return hasRecordedRevisions(records, snapshot) ? [] : [replacedText(snapshot)]

@@ -68,7 +68,10 @@ export class FolderError extends Error {
 export const isUnreadableError = (error: unknown): boolean =>
   error instanceof Error && 'code' in error && error.code === 'EIO'
 
-/** Removes a file that does no harm if it stays, as it does in a bucket that refuses deletions. */
+/**
+ * Removes a file, and ignores a bucket's refusal to delete it. Use it only for files that are
+ * harmless if they remain.
+ */
 export async function removeIfAllowed(store: Store, name: string): Promise<void> {
   try {
     await store.remove(name)
@@ -120,7 +123,10 @@ export function createFolderStore(folder: string, files: Files): Store {
     lastListing = new Map(listing.map((file) => [file.name, file]))
     return listing
   }
-  /** Returns the file if it has parts. Only a copy creates parts, so an old listing will do. */
+  /**
+   * Returns the file if it consists of parts. A folder has parts only if it was copied from a
+   * bucket, so the cached listing is sufficient.
+   */
   async function findWithParts(name: string): Promise<BucketFile | undefined> {
     if (lastListing === undefined) await list()
     const file = lastListing?.get(name)

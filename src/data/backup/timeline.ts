@@ -10,8 +10,10 @@
 //     14:05            unknown: the revision changed while no agent was running
 //
 // The agent's clock may have been set, so the samples are in order of revision but not always in
-// order of time. A sample just before the requested time decides. Only if there is none, equal
-// revisions on both sides of a pause do, unless it is long or other samples contradict its times.
+// order of time. The result comes from a sample just before the requested time. If there is no such
+// sample, the time lies in a pause between two samples. The revision is then known only if both
+// samples have the same revision, the pause is at most `maxTrustedPauseMs`, and no other sample
+// contradicts their times.
 import { type Chain, verifyFiles } from './chain.js'
 import { maxTrustedPauseMs } from './clock-jumps.js'
 import { frameKind, readFrameChunks } from './frames.js'
@@ -20,7 +22,7 @@ import { lastRevisionIn } from './records.js'
 import { endTimeOf, type Segment } from './runs.js'
 import type { Store } from './store.js'
 
-/** A sample stands for the times up to this much later. It allows for one slow poll. */
+/** A sample is used for requested times up to this much later, which allows for one slow poll. */
 export const maxSampleAgeMs = 2000
 /** The clocks of the agent and of a reader on another machine may differ by this much. */
 export const maxClockSkewMs = 60_000
@@ -91,13 +93,17 @@ export async function revisionAtTime(
 /** Returns whether the samples around `time` may be inside the segment. */
 function mayContain(segment: Segment, time: number): boolean {
   const [start, end] = [segment.time, endTimeOf(segment)]
-  // If the clock was set back within the segment, its first and last time are no bounds.
+  // If the clock was set back within the segment, its times need not lie between the first and the
+  // last one.
   if (start - end > maxSampleAgeMs) return true
   const times = [start, end, segment.header.sample?.time ?? start]
   return Math.min(...times) <= time && time <= Math.max(...times) + maxSampleAgeMs
 }
 
-/** Lists the samples in the order of writing. An unscanned segment has only its first and last. */
+/**
+ * Lists the samples in the order of writing. An unscanned segment contributes only its first and
+ * last sample.
+ */
 function observationsIn(segments: readonly Segment[]): Observation[] {
   const observations: Observation[] = []
   let interruption: Observation['interruption']
@@ -110,7 +116,7 @@ function observationsIn(segments: readonly Segment[]): Observation[] {
       observations.push({ history, time, revision, segmentIndex, offset, interruption })
       interruption = undefined
     }
-    // The first releases started a history without a sample, at the cluster's current revision.
+    // Early tsctl releases started a history without a sample, at the cluster's current revision.
     const isFirst = segments[segmentIndex - 1]?.header.history !== history
     const start = header.sample ?? (isFirst ? { time, revision: header.after } : undefined)
     if (start !== undefined) add(start, 0)
@@ -145,7 +151,10 @@ async function revisionAfterSample(
   return revision
 }
 
-/** Yields the time of each frame after offset `start`, and the revision that it ends, or 0. */
+/**
+ * Yields the time of each frame from offset `start` on, with the last revision that the frame
+ * completes, or 0 if it is not a `changes` frame.
+ */
 async function* readArrivals(
   store: Store,
   { name, validSize: end }: Segment,
@@ -164,7 +173,7 @@ async function* readArrivals(
   }
 }
 
-/** Looks up a time that no sample stands for. */
+/** Looks up a time that has no sample in the `maxSampleAgeMs` before it. */
 function lookUpBetweenSamples(
   observations: readonly Observation[],
   { time, now }: { time: number; now: number },

@@ -33,7 +33,9 @@ export interface VerifyResult {
   readonly snapshotCount: number
   /** The number of snapshots that were rebuilt from changes and matched. */
   readonly comparedCount: number
-  /** It is empty if nothing is damaged and the newest state is restorable. */
+  /**
+   * The problems found. There are none if nothing is damaged and the newest state is restorable.
+   */
   readonly problems: readonly string[]
 }
 
@@ -163,7 +165,10 @@ async function hashAt(
 export type LiveComparison =
   | { readonly kind: 'same'; readonly revision: number; readonly verification: Verification }
   | { readonly kind: 'different'; readonly revision: number; readonly problem: string }
-  /** The backup agent is not running, or has not caught up. */
+  /**
+   * The backup cannot restore the hashed revision, usually because the agent is not running or has
+   * not caught up.
+   */
   | { readonly kind: 'behind'; readonly revision: number; readonly last: number }
 
 interface CompareDeps {

@@ -1,6 +1,6 @@
-// `CacheProgress` knows how current a `Cache` is: its revision, whether its watch is connected, and
-// when etcd last confirmed it. A watch is silent while its keys do not change, so this class also
-// asks the server how far the cache has come.
+// `CacheProgress` tracks how current a `Cache` is: its revision, whether its watch is connected,
+// and when etcd last confirmed it. A watch receives no responses while its keys do not change, so
+// this class also sends progress requests to the server.
 import type { CallOptions } from '../../connection/calls.js'
 import type { Connection, Watch } from '../../connection/connection.js'
 import { isTransientFailure } from '../../connection/errors.js'
@@ -45,7 +45,10 @@ export class CacheProgress {
     return this.#state !== 'disconnected'
   }
 
-  /** Whether the watch runs, and has therefore found the history that the cache has. */
+  /**
+   * Whether the watch is running, which implies that the cluster still has the history from which
+   * the cache was loaded.
+   */
   get isWatching(): boolean {
     return this.#state === 'watching'
   }
@@ -66,7 +69,7 @@ export class CacheProgress {
     for (const wake of this.#waiters) wake()
   }
 
-  /** Records a response that shows that the cache follows the cluster. */
+  /** Records a response that shows that the cache is still in sync with the cluster. */
   confirm(): void {
     this.#state = 'watching'
     this.#confirmedAtMs = systemClock.now()
@@ -77,7 +80,7 @@ export class CacheProgress {
     this.#state = 'disconnected'
   }
 
-  /** Asks the server for progress, and waits for any response, but at most for `ms`. */
+  /** Sends a progress request, and waits up to `ms` for any response. */
   async poll(ms: number, signal: AbortSignal | undefined): Promise<void> {
     let wake = (): void => {}
     const woken = new Promise<void>((resolve) => {
@@ -115,7 +118,8 @@ export class CacheProgress {
   async #requestProgress(): Promise<void> {
     this.#isProgressOrdered ??= await this.#fetchIsProgressOrdered()
     if (this.#isProgressOrdered) return this.watch?.requestProgress()
-    // The progress notifications of an older server can overtake events, so its keys are compared.
+    // The progress notifications of an older server can arrive before earlier events, so the cached
+    // keys are compared with the server's instead.
     const startRevision = this.#revision
     const revision = await this.#deps.fetchMatchingRevision()
     if (revision !== undefined && this.isWatching && this.#revision === startRevision)

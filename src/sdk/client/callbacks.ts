@@ -1,4 +1,4 @@
-// This module calls the callbacks of a program from the client's background work, where an error
+// This module calls the application's callbacks from the client's background work, where an error
 // would be an unhandled rejection that ends the process.
 
 export const emitWarning = (error: unknown): void => {

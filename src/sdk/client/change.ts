@@ -77,7 +77,10 @@ class WatchChange extends Entry implements Change {
   readonly #handledRevision: number
   readonly #extraEvents: number
 
-  /** The last two arguments are those of a `Checkpoint`; an initial key has no `extraEvents`. */
+  /**
+   * `handledRevision` and `extraEvents` are the fields of a `Checkpoint`. `extraEvents` is
+   * undefined for an initial key.
+   */
   constructor(
     { isDeletion, pair, previous }: Omit<StoredChange, 'revision'>,
     prefixLength: number,

@@ -1,5 +1,5 @@
-// `KeyQueue` lets the conditional writes of one client to the same key take turns. If n of them ran
-// at once, only one would succeed in each round, and they would need n²/2 attempts.
+// `KeyQueue` serializes the conditional writes of one client to the same key. If n of them ran at
+// once, only one would succeed in each round, and they would need n²/2 attempts.
 import { AsyncLocalStorage } from 'node:async_hooks'
 import type { CallOptions } from '../../connection/calls.js'
 import { ContextError } from '../../connection/errors.js'
@@ -10,12 +10,17 @@ import { systemClock } from '../../platform/clock.js'
 export interface CallDeadline extends CallOptions {
   /** The time that remains. */
   readonly deadlineMs: number
-  /** Reports that the call has waited for others that made progress at `atMs`. */
+  /**
+   * Extends the deadline, because the call has waited for other calls that made progress at `atMs`.
+   */
   extendFrom(atMs: number): void
 }
 
 interface Queue {
-  /** Resolves when the last call in the queue, and with it every earlier one, has had its turn. */
+  /**
+   * Resolves when the last call in the queue, and with it every earlier one, has finished or
+   * exceeded its time limit.
+   */
   tail: Promise<true>
   /** The time at which a call of this queue last succeeded. */
   succeededAtMs: number
@@ -23,13 +28,14 @@ interface Queue {
 
 export class KeyQueue {
   readonly #queues = new Map<string, Queue>()
-  /** Identifies the callback of the program, if any, from which a call was made. */
+  /** Identifies the application callback, if any, from which a call was made. */
   readonly #currentCallback = new AsyncLocalStorage<symbol>()
   readonly #pendingCallbacks = new Set<symbol>()
 
   /**
-   * Runs a callback of the program during a turn. The calls that it makes skip the queues, because
-   * they could otherwise wait for the turn that is waiting for them.
+   * Runs an application callback on behalf of a queued call. The calls that the callback makes
+   * bypass the queues, because they could otherwise deadlock with the call that is waiting for the
+   * callback.
    */
   async runCallback<T>(callback: () => T | Promise<T>): Promise<T> {
     const id = Symbol()
@@ -43,7 +49,10 @@ export class KeyQueue {
     }
   }
 
-  /** Runs `work` after all earlier calls for the key. Throws a ContextError if the wait ends. */
+  /**
+   * Runs `work` after all earlier calls for the key. Throws a ContextError if the call times out or
+   * is aborted while it waits.
+   */
   async run<T>(key: Buffer, call: CallDeadline, work: () => Promise<T>): Promise<T> {
     const caller = this.#currentCallback.getStore()
     if (caller !== undefined && this.#pendingCallbacks.has(caller)) return work()
@@ -62,7 +71,7 @@ export class KeyQueue {
     })
     try {
       if (existing !== undefined) await waitForTurn(predecessor, queue, call)
-      // A callback of the program that never returns must not block the key forever.
+      // An application callback that never returns must not block the key forever.
       const timer = systemClock.after(call.deadlineMs, endTurn)
       const result = await work().finally(() => timer.cancel())
       queue.succeededAtMs = systemClock.now()
@@ -80,8 +89,8 @@ async function waitForTurn(turn: Promise<true>, queue: Queue, call: CallDeadline
     call.extendFrom(queue.succeededAtMs)
     if (hasTurn) return
     if (call.deadlineMs === 0)
-      throw new ContextError('deadlineExceeded', { cause: new Error(blocked) })
+      throw new ContextError('deadlineExceeded', { cause: new Error(blockedMessage) })
   }
 }
 
-const blocked = 'earlier writes of this client to the same key have not finished'
+const blockedMessage = 'earlier writes of this client to the same key have not finished'
