@@ -10,6 +10,7 @@
 
 import { LargeAnswerError } from '../../connection/change-stream.js'
 import { CompactedError } from '../../connection/errors.js'
+import { LinkedAbortController } from '../../connection/linked-abort.js'
 import { pause } from '../../connection/retry.js'
 import { isDiskFullError } from '../../platform/system-error.js'
 import type { Change } from '../../protocol/etcd/key-value-view.js'
@@ -60,8 +61,8 @@ const maxRetryMs = 5000
  * fix.
  */
 export async function runBackupAgent(agentDeps: BackupAgentDeps): Promise<void> {
-  const abortController = new AbortController()
-  const deps = { ...agentDeps, signal: AbortSignal.any([agentDeps.signal, abortController.signal]) }
+  const abortController = new LinkedAbortController(agentDeps.signal)
+  const deps = { ...agentDeps, signal: abortController.signal }
   const journal = await Journal.open(deps)
   const monitor = new BackupMonitor(journal, deps)
   deps.onOpen?.(monitor)
@@ -156,7 +157,7 @@ class BackupSession {
    * exceeded `maxResponseBytes`, until the backup has caught up.
    */
   readonly #isFragmented: boolean
-  readonly #abortController = new AbortController()
+  readonly #abortController: AbortController
   readonly #signal: AbortSignal
   /**
    * The checksums of the backup's last revision. The watch receives that revision again, and if its
@@ -183,11 +184,15 @@ class BackupSession {
     this.#deps = deps
     this.#journal = journal
     this.#isFragmented = isFragmented
-    this.#signal = AbortSignal.any([deps.signal, this.#abortController.signal])
+    this.#abortController = new LinkedAbortController(deps.signal)
+    this.#signal = this.#abortController.signal
   }
 
   async run(): Promise<void> {
-    await this.#resume()
+    await this.#resume().catch((error: unknown) => {
+      this.#abortController.abort()
+      throw error
+    })
     const tasks = [
       this.#receiveChanges(),
       this.#pollRevision(),

@@ -165,11 +165,10 @@ async function hashAt(
 export type LiveComparison =
   | { readonly kind: 'same'; readonly revision: number; readonly verification: Verification }
   | { readonly kind: 'different'; readonly revision: number; readonly problem: string }
-  /**
-   * The backup cannot restore the hashed revision, usually because the agent is not running or has
-   * not caught up.
-   */
+  /** The backup ends before the hashed revision, usually because the agent is not running. */
   | { readonly kind: 'behind'; readonly revision: number; readonly last: number }
+  /** The backup has reached the hashed revision, but cannot restore it. */
+  | { readonly kind: 'unrestorable'; readonly revision: number }
 
 interface CompareDeps {
   store: Store
@@ -198,7 +197,7 @@ export async function compareWithCluster(deps: CompareDeps): Promise<LiveCompari
   }
   const history = lastSegment(chain)?.header.history ?? ''
   const moment = momentAt(chain, { history, revision })
-  if (moment === undefined) return { kind: 'behind', revision, last: lastBackupRevision(chain) }
+  if (moment === undefined) return { kind: 'unrestorable', revision }
   const rebuiltHash = await hashAt(store, moment, {
     compactRevision: Number(compact_revision),
     isVerified: false,

@@ -44,7 +44,7 @@ export const verifyCommand = defineCommand({
 /** The interval at which --live checks whether the backup has caught up with the cluster. */
 const pollIntervalMs = 200
 
-/** Throws if the hashes of the backup and the cluster differ, or if the backup stays behind. */
+/** Throws unless the backup can restore the cluster's revision with the same hash. */
 async function compareWithLiveCluster(ctx: CommandContext, store: Store): Promise<void> {
   const comparison = await compareWithCluster({
     store,
@@ -57,6 +57,10 @@ async function compareWithLiveCluster(ctx: CommandContext, store: Store): Promis
   if (comparison.kind === 'behind') {
     const lagText = `the backup ends at revision ${comparison.last}, the cluster is at ${revision}`
     throw new CommandError(`${lagText}: is \`backup follow\` running?`, { exitCode: 1 })
+  }
+  if (comparison.kind === 'unrestorable') {
+    const problem = `the backup cannot restore the cluster's revision ${revision}`
+    throw new CommandError(`${problem}: \`backup status --ranges\` shows why`, { exitCode: 1 })
   }
   await ctx.write(`the cluster has the same hash at revision ${revision}\n`)
   // A monitor may be allowed only to read the backup, and the comparison holds without a record.

@@ -1,5 +1,5 @@
 // Tests the `backup` commands through the command line, on a continuous backup of a running server.
-import { mkdtemp, readdir, rm } from 'node:fs/promises'
+import { cp, mkdtemp, readdir, rm } from 'node:fs/promises'
 import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
@@ -102,6 +102,14 @@ test('verify --live passes if it may not record its result', async () => {
   const options = { env, clock, files: readOnly, connection: 'real' } as const
   const { code, stderr } = await run(['backup', 'verify', folder, '--live'], options)
   expect([code, stderr]).toEqual([0, expect.stringContaining('is not recorded')])
+})
+
+test('verify --live does not report missing snapshots as lag', async () => {
+  const copy = `${folder}-copy`
+  await cp(folder, copy, { recursive: true, filter: (file) => !file.endsWith('.db') })
+  const { code, stderr } = await cli('backup', 'verify', copy, '--live')
+  await rm(copy, { recursive: true })
+  expect([code, stderr]).toEqual([1, expect.stringContaining("restore the cluster's revision 3")])
 })
 
 test('doctor --from recognizes a backup folder', async () => {
