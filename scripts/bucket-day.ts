@@ -1,5 +1,6 @@
 // This script estimates what a day of `backup follow` costs in S3: requests, bytes uploaded and
-// objects stored. It uses an in-memory bucket and a simulated clock.
+// objects stored. It uses an in-memory bucket and a simulated clock. It includes the checks of the
+// monitor, but neither snapshots nor key indexes.
 //
 //     npx tsx scripts/bucket-day.ts --changes 2 --value-bytes 1000 --upload-every 5
 import '../test/support/aws-isolation.mjs'
@@ -8,6 +9,7 @@ import { BucketStore } from '../src/data/backup/bucket-store.js'
 import { readChain } from '../src/data/backup/chain.js'
 import { ChainWriter } from '../src/data/backup/chain-writer.js'
 import { maxSegmentBytes } from '../src/data/backup/journal.js'
+import { BackupMonitor } from '../src/data/backup/monitor.js'
 import type { Bucket } from '../src/data/s3/bucket.js'
 import { changesFrom } from '../test/data/backup/changes.js'
 import { FakeBucket } from '../test/support/fake-bucket.js'
@@ -26,7 +28,7 @@ const random = seededRandom(Number(values.seed))
 const value = 'x'.repeat(Number(values['value-bytes']))
 const partSizeBytes = 8 * 1024 * 1024
 
-const counts = { PUT: 0, LIST: 0, DELETE: 0, sentBytes: 0 }
+const counts = { PUT: 0, LIST: 0, GET: 0, DELETE: 0, sentBytes: 0 }
 let inFlightCount = 0
 const fake = new FakeBucket({ random })
 const inMemory = fake.newClient()
@@ -39,6 +41,10 @@ const bucket: Bucket = {
   list(prefix) {
     counts.LIST++
     return trackInFlight(inMemory.list(prefix))
+  },
+  read(...args) {
+    counts.GET++
+    return trackInFlight(inMemory.read(...args))
   },
   write(name, content, options) {
     // A multipart upload costs one request per part, plus two to start and complete it.
@@ -70,6 +76,13 @@ const store = new BucketStore(bucket, 'day', {
 const writer = new ChainWriter(store, await readChain(store), clock.wall)
 const startSegment = (after: number) => writer.startSegment({ history: 'h', clusterId: 'c', after })
 await startSegment(1)
+const journal = {
+  position: undefined,
+  progress: undefined,
+  checkIsOnlyWriter: async () => {},
+  discardSnapshot() {},
+}
+new BackupMonitor(journal, { store, clock, signal, log() {} }).start()
 let revision = 1
 for (let second = 0; second < 86_400; second++) {
   for (let remaining = random(2 * Number(values.changes) + 1); remaining > 0; remaining--) {

@@ -30,6 +30,11 @@ export interface MonitorDeps {
   log(text: string): void
 }
 
+type MonitoredJournal = Pick<
+  Journal,
+  'position' | 'progress' | 'checkIsOnlyWriter' | 'discardSnapshot'
+>
+
 const secondMs = 1000
 const minuteMs = 60 * secondMs
 const hourMs = 60 * minuteMs
@@ -44,16 +49,17 @@ interface CheckIntervals {
   readonly verifyMs: number
 }
 
-const uploadsPerListing = 12
+/** A second agent in a bucket fails at its first upload anyway, so listings can be rare. */
+const uploadsPerListing = 120
 
 const intervalsFor = ({ uploadIntervalMs }: Store): CheckIntervals =>
   uploadIntervalMs === undefined
     ? { listMs: 5 * secondMs, readMs: minuteMs, verifyMs: hourMs }
-    : { listMs: uploadsPerListing * uploadIntervalMs, readMs: hourMs, verifyMs: 24 * hourMs }
+    : { listMs: uploadsPerListing * uploadIntervalMs, readMs: 6 * hourMs, verifyMs: 24 * hourMs }
 
 export class BackupMonitor {
   readonly #deps: MonitorDeps
-  readonly #journal: Journal
+  readonly #journal: MonitoredJournal
   readonly #store: Store
   readonly #intervals: CheckIntervals
   #status: BackupStatus | undefined
@@ -69,7 +75,7 @@ export class BackupMonitor {
   /** The results of failed comparisons, by the name of the snapshot. */
   readonly #mismatches = new Map<string, string>()
 
-  constructor(journal: Journal, deps: MonitorDeps) {
+  constructor(journal: MonitoredJournal, deps: MonitorDeps) {
     this.#deps = deps
     this.#journal = journal
     this.#store = abortableStore(deps.readStore ?? deps.store, deps.signal)

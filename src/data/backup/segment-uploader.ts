@@ -1,7 +1,7 @@
 // `SegmentUploader` writes a segment (a backup's file of changes) to an S3 bucket. Appended bytes
-// are uploaded after a few seconds as a separate part object. Every 16 parts are merged into one,
-// every 16 of those into a larger one, and all of them when the segment is closed. A day of uploads
-// thus needs a few dozen objects, and each byte is sent three or four times.
+// are uploaded after a few seconds as a separate part object. Every 32 parts are merged into one,
+// every 32 of those into a larger one, and all of them when the segment is closed. A day of uploads
+// thus needs a few dozen objects, and each byte is sent about three times.
 //
 // The whole segment stays in memory until it is closed. Merging therefore needs no downloads, and
 // no changes are lost if the bucket is unreachable for an hour.
@@ -31,7 +31,7 @@ interface UploadedPart {
   readonly mergeCount: number
 }
 
-const partsPerMerge = 16
+const partsPerMerge = 32
 /** The size limit of one upload, which matters when a backlog has built up. */
 const maxUploadBytes = 8 * 1024 * 1024
 const retryDelayMs = 2000

@@ -1,5 +1,5 @@
 // Tests what a running backup agent does without an operator, on simulated time.
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { type BackupAgentDeps, runBackupAgent } from '../../../src/data/backup/backup-agent.js'
 import { readChain } from '../../../src/data/backup/chain.js'
 import { lockStore } from '../../../src/data/backup/lock.js'
@@ -105,6 +105,25 @@ test.each([
   await run(25)
   const endings = logLines.filter((line) => line.startsWith('ends'))
   expect(endings).toEqual([expect.stringContaining('is written by another follower already')])
+})
+
+test('merges and checks in a bucket add at most one request to 16 uploads', async () => {
+  const storage = await createBucket()
+  const { files, openBucket } = storage.access()
+  const bucket = await openBucket('fake')
+  const { start, run } = setUp({ ...storage, access: () => ({ files, openBucket }) })
+  start()
+  // The second listing finds the first snapshot, which causes one read of the chain.
+  await run(125)
+  const uploads = vi.spyOn(bucket, 'write')
+  const others = (['createUpload', 'list', 'read', 'stat'] as const).map((method) =>
+    vi.spyOn(bucket, method),
+  )
+  await run(130)
+  const uploadCount = uploads.mock.calls.filter(([, , options]) => options?.ifAbsent).length
+  expect(uploadCount).toBeGreaterThan(100)
+  const otherCount = others.reduce((sum, spy) => sum + spy.mock.calls.length, 0)
+  expect(otherCount).toBeLessThanOrEqual(uploadCount / 16)
 })
 
 test('the agent ends when its folder is removed', async () => {
