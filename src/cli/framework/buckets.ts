@@ -18,12 +18,15 @@ interface BucketFlags {
 export function createBucketOpener(
   deps: HostDeps,
   flags: BucketFlags,
+  stopSignal?: AbortSignal,
 ): CommandContext['openBucket'] {
   const buckets = new Map<string, Bucket>()
   return async (name, endpoint) => {
     const options = bucketOptions(flags, endpoint)
     const key = JSON.stringify([name, options])
-    const bucket = buckets.get(key) ?? openBucket(name, await loadBucketSettings(deps, options))
+    const bucket =
+      buckets.get(key) ??
+      openBucket(name, { ...(await loadBucketSettings(deps, options)), stopSignal })
     buckets.set(key, bucket)
     return bucket
   }

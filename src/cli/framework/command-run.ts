@@ -127,7 +127,8 @@ export function createCommandRun(
   const globals = (): GlobalOptions => resolvedSettings().options
   const loadBucketOpener = once(async () => {
     const { createBucketOpener } = await import('./buckets.js')
-    return createBucketOpener(io, { globals: globals(), explicitFlags: parsed.explicitFlags })
+    const flags = { globals: globals(), explicitFlags: parsed.explicitFlags }
+    return createBucketOpener(io, flags, abortController.signal)
   })
   const bucket = async (name: string, endpoint?: string): Promise<Bucket> =>
     (await loadBucketOpener())(name, endpoint)

@@ -25,7 +25,7 @@ export class CredentialCache {
     return this.#source.kind !== 'fixed'
   }
 
-  /** @throws BucketError, which is transient if the source has worked before */
+  /** @throws BucketError, which is always transient if the source has worked before */
   async get(): Promise<Credentials> {
     if (this.#current !== undefined && this.#clock.wall() < this.#renewAtMs) return this.#current
     this.#renewal ??= this.#renew().finally(() => {

@@ -6,7 +6,7 @@ import { fromHttp } from '@aws-sdk/credential-provider-http'
 import { fromIni } from '@aws-sdk/credential-provider-ini'
 import { fromTokenFile } from '@aws-sdk/credential-provider-web-identity'
 import { fromInstanceMetadataSource } from '@smithy/credential-provider-imds'
-import { BucketError } from './errors.js'
+import { BucketError, isRetryable } from './errors.js'
 import { type Env, type Profile, type ProfileDeps, readProfile } from './profile.js'
 import type { RequestHandler } from './stall-timeout.js'
 
@@ -38,9 +38,12 @@ const serviceFieldPattern = /^(role_arn|credential_process|login_session|sso_\w+
 
 export function chooseCredentialSource(profile: Profile, deps: SourceDeps): CredentialSource {
   const { env, region, requestHandler } = deps
-  const { AWS_ACCESS_KEY_ID: accessKeyId, AWS_SECRET_ACCESS_KEY: secretAccessKey } = env
+  // A Kubernetes Secret that was created from a file ends with a line break.
+  const accessKeyId = env.AWS_ACCESS_KEY_ID?.trim()
+  const secretAccessKey = env.AWS_SECRET_ACCESS_KEY?.trim()
+  const sessionToken = env.AWS_SESSION_TOKEN?.trim()
   if (accessKeyId && secretAccessKey) {
-    const session = env.AWS_SESSION_TOKEN ? { sessionToken: env.AWS_SESSION_TOKEN } : {}
+    const session = sessionToken ? { sessionToken } : {}
     return { kind: 'fixed', fetch: async () => ({ accessKeyId, secretAccessKey, ...session }) }
   }
   if (accessKeyId) throw noCredentials('AWS_ACCESS_KEY_ID is set, but AWS_SECRET_ACCESS_KEY is not')
@@ -95,8 +98,33 @@ async function fetchInstanceRole({ name, sdkOptions }: Profile, env: Env): Promi
 const explainingFailure =
   (sourceName: string, fetch: () => Promise<Credentials>) => (): Promise<Credentials> =>
     fetch().catch((cause: unknown) => {
-      throw noCredentials(`${sourceName} failed: ${messageOf(cause)}`, cause)
+      const failure = serviceFailureOf(cause)
+      throw noCredentials(`${sourceName} failed: ${failure.reason}`, { ...failure, cause })
     })
+
+/** The fields that the SDK adds to the error for a response from a service. */
+interface ServiceError {
+  readonly Code?: string
+  readonly Message?: string
+  readonly $metadata?: { httpStatusCode?: number }
+}
+
+/** The providers wrap the errors of a connection, so that only the message identifies them. */
+const connectionFailurePattern =
+  /\b(ECONN\w+|E(HOST|NET)UNREACH|ETIMEDOUT|EAI_AGAIN|ENOTFOUND|TimeoutError)\b|hang up|stalled/
+
+/** Returns the service's own reason, and whether it is unreachable or overloaded. */
+function serviceFailureOf(error: unknown): { reason: string; isOutage: boolean } {
+  const message = messageOf(error)
+  const { Code: code = '', Message = '', $metadata }: ServiceError = Object(error)
+  const details = [code, Message].filter((detail) => !message.includes(detail))
+  // The provider for containers has the status only in its message.
+  const status = $metadata?.httpStatusCode ?? Number(/with status: (\d+)/.exec(message)?.[1])
+  return {
+    reason: details.length === 0 ? message : `${message} (${details.join(': ')})`,
+    isOutage: isRetryable({ status, code }) || connectionFailurePattern.test(message),
+  }
+}
 
 /** Returns the message as one line, because it may contain the output of a program. */
 const messageOf = (error: unknown): string =>
@@ -104,5 +132,10 @@ const messageOf = (error: unknown): string =>
     .trim()
     .replaceAll(/\s*\n\s*/g, ' ')
 
-const noCredentials = (reason: string, cause?: unknown): BucketError =>
-  new BucketError(`no credentials for S3: ${reason}`, { code: 'EACCES', cause })
+function noCredentials(
+  reason: string,
+  { isOutage = false, cause }: { isOutage?: boolean; cause?: unknown } = {},
+): BucketError {
+  const options = { code: isOutage ? 'EAGAIN' : 'EACCES', isTransient: isOutage, cause }
+  return new BucketError(`no credentials for S3: ${reason}`, options)
+}

@@ -39,12 +39,9 @@ export const isRefusal = (error: unknown): error is BucketError =>
   !error.isTransient &&
   !/Token|AccessKeyId|Signature|Skewed/.test(error.code)
 
-/**
- * Returns whether the server kept asking for a retry. An unreachable server does not count, because
- * its address may be wrong.
- */
-export const isServerBusy = (error: unknown): error is BucketError =>
-  error instanceof BucketError && error.code === 'EAGAIN' && error.status !== noResponseStatus
+/** Returns whether S3 or the service that issues its credentials is unreachable or overloaded. */
+export const isOutage = (error: unknown): error is BucketError =>
+  error instanceof BucketError && error.code === 'EAGAIN'
 
 /** Hides the user and password in a URL that a message quotes. */
 export const redactUrl = (url: string): string => url.replace(/\/\/.*@/, '//…@')
@@ -92,12 +89,16 @@ const isOutOfSpace = ({ status, code }: S3Failure): boolean =>
 const isUntrustedCertificate = ({ status, code }: S3Failure): boolean =>
   status === noResponseStatus && /CERT|UNABLE_TO_VERIFY/.test(code)
 
+/** OpenSSL reports this when a server responds to the TLS handshake in plain text. */
+const lacksTls = ({ status, message }: S3Failure): boolean =>
+  status === noResponseStatus && /wrong version number|packet length too long/.test(message)
+
 const retryableStatuses = new Set([noResponseStatus, 408, 409, 425, 429])
 
 /** S3 sends these with the status 400, although the request was only slow or damaged in transit. */
 const retryableCodes = /^(RequestTimeout|IncompleteBody|BadDigest|SlowDown|.*Throttl.*)$/
 
-const isRetryable = ({ status, code }: S3Failure): boolean =>
+export const isRetryable = ({ status, code }: Pick<S3Response, 'status' | 'code'>): boolean =>
   retryableStatuses.has(status) || (status >= 500 && status !== 501) || retryableCodes.test(code)
 
 /** Builds the `BucketError` for a failed request. The code EAGAIN calls for an immediate retry. */
@@ -110,7 +111,7 @@ export function toBucketError(failure: S3Failure): BucketError {
   const create = (text: string, options?: Partial<BucketErrorOptions>): BucketError =>
     new BucketError(text, { code: code || String(status), status, ...options })
   if (isOutOfSpace(failure)) return create(`${bucket} is full (${reason})`, { code: 'ENOSPC' })
-  // The next two are transient, because a proxy or a gateway may intervene only for a while.
+  // The next three are transient, because a proxy or a gateway may intervene only for a while.
   if (code === notS3Code) {
     const problem = `${host} does not respond like an S3 server (${message})`
     return create(`${problem}: check --s3-endpoint and HTTPS_PROXY`, { isTransient: true })
@@ -118,6 +119,10 @@ export function toBucketError(failure: S3Failure): BucketError {
   if (isUntrustedCertificate(failure)) {
     const problem = `the certificate of ${host} is not trusted (${reason})`
     return create(`${problem}: check AWS_CA_BUNDLE and --s3-endpoint`, { isTransient: true })
+  }
+  if (lacksTls(failure)) {
+    const advice = 'check the scheme and the port in --s3-endpoint and HTTPS_PROXY'
+    return create(`${host} does not respond with TLS: ${advice}`, { isTransient: true })
   }
   if (isRetryable(failure)) {
     const text = `${host} does not serve ${bucket}: ${reason}`

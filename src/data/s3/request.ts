@@ -13,7 +13,7 @@ import {
   toBucketError,
 } from './errors.js'
 import type { BucketSettings } from './settings.js'
-import type { RequestHandler } from './stall-timeout.js'
+import { type RequestHandler, stallCode } from './stall-timeout.js'
 
 /** With backoffs of 0.1 s, 0.3 s and so on, the server has about 12 s to recover. */
 const attemptsMax = 6
@@ -37,7 +37,7 @@ export class S3Requester {
    * @throws BucketError
    */
   async send<T>(permission: string, request: (client: S3Client) => Promise<T>): Promise<T> {
-    const { endpoint, region, credentials, random } = this.#settings
+    const { endpoint, region, credentials, random, stopSignal } = this.#settings
     let backoffMs = initialBackoffMs
     for (let attempt = 1; ; attempt++) {
       const { accessKeyId, sessionToken } = await credentials.get()
@@ -60,7 +60,10 @@ export class S3Requester {
         // If the source has no new session yet, it may take long to get one. Only `backup follow`
         // waits for that.
         const shouldRetry = shouldRenew ? attempt === 1 : error.code === 'EAGAIN'
-        if (!shouldRetry || attempt === attemptsMax) throw error
+        // A command that is stopping still retries its last uploads, but not for minutes.
+        const isLast =
+          attempt === attemptsMax || (stopSignal?.aborted && failure.code === stallCode)
+        if (!shouldRetry || isLast) throw error
       }
       await pause(this.#settings, withJitter(backoffMs, random))
       backoffMs *= backoffFactor

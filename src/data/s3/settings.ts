@@ -36,6 +36,8 @@ export interface BucketSettings {
   readonly requestHandler: RequestHandler
   readonly clock: Clock
   readonly random: Random
+  /** Aborted when the command is asked to stop. Stalled requests are then not retried. */
+  readonly stopSignal?: AbortSignal | undefined
 }
 
 interface SettingsDeps extends ProfileDeps {

@@ -15,6 +15,11 @@ const sliceBytes = 64 * 1024
  */
 const drainBytesPerMs = 50
 
+export const stallCode = 'Stalled'
+
+const stallError = (): Error =>
+  Object.assign(new Error('the connection stalled'), { code: stallCode })
+
 /**
  * Wraps a handler so that a request fails if it neither sends nor receives anything for
  * `timeoutMs`. It resolves when the whole response has arrived, with the body as a Buffer.
@@ -51,7 +56,7 @@ export function withStallTimeout(
         }
         return { response: Object.assign(response, { body: Buffer.concat(chunks) }) }
       } catch (error) {
-        throw abortController.signal.aborted ? new Error('the connection stalled') : error
+        throw abortController.signal.aborted ? stallError() : error
       } finally {
         timer?.cancel()
       }

@@ -8,16 +8,18 @@ import http from 'node:http'
 import net, { type AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
-import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
+import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
+import { openBucket } from '../../../src/data/s3/bucket.js'
 import { programArgv } from '../../support/program.js'
 import {
   type ReceivedRequest,
   type ScriptedResponse,
   type ScriptedS3,
+  s3Error,
   startScriptedS3,
 } from '../../support/scripted-s3.js'
 import { tlsFixture } from '../../support/tls-fixture.js'
-import { madeUpKeys } from './test-settings.js'
+import { madeUpKeys, testSettings } from './test-settings.js'
 
 const expiry = new Date(Date.now() + 24 * 3_600_000)
 const roleArn = 'arn:aws:iam::123456789012:role/backup'
@@ -168,4 +170,47 @@ describe('the built program', () => {
     expect(await lookUp({ ...direct, AWS_CA_BUNDLE: '' })).toMatch(/not trusted.*AWS_CA_BUNDLE/)
     expect(tunnelCount).toBe(0)
   })
+})
+
+test('line breaks after the keys in variables are ignored', async () => {
+  const env = { AWS_ACCESS_KEY_ID: 'k\n', AWS_SECRET_ACCESS_KEY: 's\r\n', AWS_SESSION_TOKEN: 't\n' }
+  const credentials = await (await testSettings({ env })).credentials.get()
+  expect(credentials).toEqual({ accessKeyId: 'k', secretAccessKey: 's', sessionToken: 't' })
+})
+
+const container = (url: string) => ({ AWS_CONTAINER_CREDENTIALS_FULL_URI: url })
+const webIdentity = (url: string) => ({
+  AWS_ENDPOINT_URL_STS: url,
+  AWS_WEB_IDENTITY_TOKEN_FILE: tlsFixture('ca.crt'),
+  AWS_ROLE_ARN: roleArn,
+})
+const stsError = (status: number, code: string): ScriptedResponse => ({
+  status,
+  body: `<ErrorResponse>${s3Error(status, code, 'why').body}</ErrorResponse>`.replace(
+    /<\?.*\?>/,
+    '',
+  ),
+})
+
+test.each([
+  ['EAGAIN', 'status: 503', container, { status: 503 }],
+  ['EAGAIN', 'ECONNREFUSED', () => container('http://127.0.0.1:9'), {}],
+  [
+    'EACCES',
+    '(Denied: why)',
+    container,
+    { status: 403, body: '{"Code":"Denied","Message":"why"}' },
+  ],
+  ['EAGAIN', 'why (Unavailable)', webIdentity, stsError(503, 'Unavailable')],
+  ['EACCES', 'why (AccessDenied)', webIdentity, stsError(403, 'AccessDenied')],
+])('a failing service gives %s and the reason %s', async (code, reason, variablesFor, response) => {
+  await using service = await startScriptedS3()
+  service.script = () => response
+  const env: Record<string, string> = variablesFor(service.endpoint)
+  // The SDK's providers read the process's variables.
+  for (const [name, value] of Object.entries(env)) vi.stubEnv(name, value)
+  onTestFinished(() => void vi.unstubAllEnvs())
+  const settings = await testSettings({ env }, { endpoint: service.endpoint })
+  const fetching = openBucket('backups', settings).list('')
+  await expect(fetching).rejects.toMatchObject({ code, message: expect.stringContaining(reason) })
 })

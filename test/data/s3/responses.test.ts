@@ -1,8 +1,9 @@
 // Tests what a bucket sends, and how it handles the responses of unusual or failing servers.
 import { createHash } from 'node:crypto'
-import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { type Bucket, openBucket } from '../../../src/data/s3/bucket.js'
 import type { BucketOptions } from '../../../src/data/s3/settings.js'
+import { stallCode } from '../../../src/data/s3/stall-timeout.js'
 import {
   listing,
   type ScriptedResponse,
@@ -115,6 +116,16 @@ describe('a transient error', () => {
     expect(await (await open()).read('a', 0, 99)).toEqual(text)
   })
 
+  test('is retried while the command stops, unless it is a stall', async () => {
+    const settings = { ...(await settingsWith()), stopSignal: AbortSignal.abort() }
+    respondWith(s3Error(503, 'SlowDown'))
+    await openBucket('backups', settings).write('a', content)
+    const handle = vi.fn(() => Promise.reject(Object.assign(new Error(), { code: stallCode })))
+    const stalling = openBucket('backups', { ...settings, requestHandler: { handle } })
+    await expect(stalling.list('')).rejects.toThrow(stallCode)
+    expect(handle).toHaveBeenCalledOnce()
+  })
+
   test('includes a download that stalls', async () => {
     server.script = () => ({ headers: { 'content-length': 9 }, body: 'half' })
     const reading = (await open({ stallTimeoutMs: 20 })).read('a', 0, 9)
@@ -133,6 +144,11 @@ test.each([
 ])('a refusal is not retried and keeps its reason: $1', async (response, message) => {
   respondWith(response)
   await expect((await open()).write('a', content, { ifAbsent: true })).rejects.toThrow(message)
+})
+
+test('an https endpoint without TLS is named as the cause', async () => {
+  const bucket = await open({ endpoint: server.endpoint.replace('http:', 'https:') })
+  await expect(bucket.list('')).rejects.toThrow('does not respond with TLS: check the scheme')
 })
 
 test('a refused HEAD request is explained by a GET', async () => {

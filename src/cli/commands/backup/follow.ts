@@ -1,11 +1,12 @@
 // `backup follow <folder>` runs the backup agent, which takes a snapshot and then records every
 // change until it is stopped.
 import type { Server } from 'node:http'
+import { pause } from '../../../connection/retry.js'
 import { runBackupAgent } from '../../../data/backup/backup-agent.js'
 import { lockStore } from '../../../data/backup/lock.js'
 import type { BackupMonitor } from '../../../data/backup/monitor.js'
 import { openStore } from '../../../data/backup/open-store.js'
-import { isServerBusy } from '../../../data/s3/errors.js'
+import { isOutage } from '../../../data/s3/errors.js'
 import { forSingleWriter } from '../../../data/s3/single-writer.js'
 import { type CommandContext, defineCommand, UsageError } from '../../framework/command.js'
 import { parseLongDurationMs } from '../../framework/flag-values.js'
@@ -32,6 +33,8 @@ export interface FollowOptions {
   /** The address on which to serve Prometheus metrics. */
   metrics?: { host: string; port: number }
 }
+
+const reopenDelayMs = 2000
 
 export const followCommand = defineCommand({
   declareArgs: (command) =>
@@ -67,8 +70,9 @@ export const followCommand = defineCommand({
       try {
         return await follow(ctx, options, log)
       } catch (error) {
-        if (signal.aborted || !isServerBusy(error)) throw error
+        if (signal.aborted || !isOutage(error)) throw error
         log(`${error.message}: tries again`)
+        await pause(ctx, reopenDelayMs, { signal }).catch(() => {})
       }
     }
   },

@@ -131,6 +131,12 @@ describe('on a scripted server', () => {
     await agent.stopAfterPut('1')
   })
 
+  test('follow waits for a bucket that is unreachable at its start', async () => {
+    env.AWS_ENDPOINT_URL = 'http://127.0.0.1:9'
+    const agent = startFollowing()
+    await agent.waitForOutput(/ECONNREFUSED.*tries again/)
+  })
+
   test('follow renews an expired session, and waits while that is impossible', async () => {
     let validKey = 'first'
     let issuedKey = 'first'
