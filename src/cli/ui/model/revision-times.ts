@@ -7,6 +7,7 @@
 //     observed  23:40 ── 23:44      23:44 ── 23:58       48299 was written at 23:44
 //
 // The module is pure and uses no Node APIs, because the web UI also runs it in the browser.
+import { formatAge } from './format.js'
 
 /**
  * The first and last time at which the cluster was observed at `revision`, in milliseconds since
@@ -78,6 +79,19 @@ export function revisionTime(
   const index = lowerBound(observations, revision)
   const [before, after] = [observations[index - 1], observations[index]]
   return before && after && { from: before.to, to: after.from }
+}
+
+/**
+ * Formats the age of `revision`. Returns undefined if its time is unknown or approximate, as it is
+ * for the changes between the end of a stopped backup and the start of the UI.
+ */
+export function formatRevisionAge(
+  observations: readonly RevisionObservation[],
+  revision: number,
+  now: number,
+): string | undefined {
+  const time = revisionTime(observations, revision)
+  return time === undefined || isApproximate(time) ? undefined : formatAge(time.to, now)
 }
 
 /**

@@ -5,16 +5,9 @@ import type { JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import { shellQuote } from '../../framework/shell-quote.js'
 import { toDiffLines } from '../model/diff-lines.js'
-import {
-  escapeInvisible,
-  formatAge,
-  formatCount,
-  formatSize,
-  formatTime,
-  splitKey,
-} from '../model/format.js'
+import { escapeInvisible, formatCount, formatSize, formatTime, splitKey } from '../model/format.js'
 import type { KeyChange, KeyHistory, ValueDetails } from '../model/protocol.js'
-import { revisionTime } from '../model/revision-times.js'
+import { formatRevisionAge } from '../model/revision-times.js'
 import { formatMoment } from '../model/timeline-scale.js'
 import { CopyButton, copyText, ErrorMessage } from './components.js'
 import { DiffView, UnifiedDiff } from './diff-view.js'
@@ -78,12 +71,11 @@ function KeyHeader({
 }): JSX.Element {
   const { sessionInfo, navigate, timeline } = useApp()
   const [directory, baseName] = splitKey(name)
-  const time = value && timeline && revisionTime(timeline.observations, value.revision)
   const facts = value && [
     value.kind,
     formatSize(value.size),
     `revision ${value.revision}`,
-    time && formatAge(time.to, Date.now()),
+    timeline && formatRevisionAge(timeline.observations, value.revision, Date.now()),
     value.lease && `lease ${value.lease.id}`,
   ]
   return (

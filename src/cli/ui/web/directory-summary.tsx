@@ -2,24 +2,28 @@
 // current directory (a key prefix) has, and which were changed or deleted most recently.
 import type { JSX } from 'preact'
 import { useRef } from 'preact/hooks'
-import { escapeInvisible, formatAge } from '../model/format.js'
+import { escapeInvisible } from '../model/format.js'
 import type { DeletedRow, Row } from '../model/protocol.js'
-import { revisionTime } from '../model/revision-times.js'
+import { formatRevisionAge } from '../model/revision-times.js'
 import { formatKeyCount, Icon } from './components.js'
 import { useApp, useQuery } from './hooks.js'
 
 const maxLastChanges = 12
 
-type LastChange = Pick<Row, 'key' | 'revision' | 'value'>
+type LastChange = Pick<Row, 'key' | 'revision' | 'value'> & {
+  /** Whether the key disappeared in a gap, at an unknown revision after `revision`. */
+  readonly isInGap?: boolean
+}
 
 /** Merges the changed and the deleted keys, newest first. A deleted key has no value. */
 function mergeLastChanges(changed: readonly Row[], deleted: readonly DeletedRow[]): LastChange[] {
   const changedKeys = new Set(changed.map(({ key }) => key))
   const deletions = deleted
     .filter(({ key }) => !changedKeys.has(key))
-    .map(({ key, revisionBefore, revision = revisionBefore }) => ({
+    .map(({ key, revisionBefore, revision }) => ({
       key,
-      revision,
+      revision: revision ?? revisionBefore,
+      isInGap: revision === undefined,
       value: undefined,
     }))
   return [...changed, ...deletions].sort((a, b) => b.revision - a.revision).slice(0, maxLastChanges)
@@ -46,9 +50,12 @@ export function DirectorySummary(): JSX.Element {
     (protectedPrefix) => prefix !== '' && prefix.startsWith(protectedPrefix),
   )
   const lastChanges = mergeLastChanges(result.rows, deletedRows)
-  const formatChangeTime = (modRevision: number): string => {
-    const time = timeline && revisionTime(timeline.observations, modRevision)
-    return time ? formatAge(time.to, Date.now()) : String(modRevision)
+  const formatChangeTime = ({
+    revision: changed,
+    isInGap,
+  }: Pick<LastChange, 'revision' | 'isInGap'>): string => {
+    if (isInGap) return `after ${changed}`
+    return formatRevisionAge(timeline?.observations ?? [], changed, Date.now()) ?? String(changed)
   }
   return (
     <section class="detail" aria-label="Level">
@@ -64,9 +71,9 @@ export function DirectorySummary(): JSX.Element {
         )}
       </p>
       {lastChanges.length > 0 && <h2 class="recents">Last changes</h2>}
-      {lastChanges.map(({ key, revision: modRevision, value }) => (
+      {lastChanges.map(({ key, value, ...change }) => (
         <button type="button" class="recent" key={key} onClick={() => navigate({ key })}>
-          <span class="dim">{formatChangeTime(modRevision)}</span>
+          <span class="dim">{formatChangeTime(change)}</span>
           <span class="mono">{escapeInvisible(key.slice(prefix.length))}</span>
           {value === undefined ? (
             <span class="bad">deleted</span>

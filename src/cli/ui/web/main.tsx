@@ -112,7 +112,11 @@ function useTimeline({
   const version = [Math.floor(revision / 1000), restoreCount, backup.result?.warning].join()
   const { result } = useQuery('timeline', isReady ? {} : undefined, version)
   const observed = useMemo<{ revision: number; time: number }[]>(() => [], [restoreCount])
-  useMemo(() => observed.push({ revision, time: Date.now() }), [revision])
+  useMemo(() => {
+    const time = Date.now()
+    // The previous revision was current until now.
+    observed.push({ revision: observed.at(-1)?.revision ?? revision, time }, { revision, time })
+  }, [revision])
   return useMemo(() => {
     if (result === undefined) return undefined
     const observations = result.observations.map((observation) => ({ ...observation }))

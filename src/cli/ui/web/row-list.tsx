@@ -3,16 +3,10 @@
 // DOM.
 import type { JSX } from 'preact'
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
-import {
-  escapeInvisible,
-  formatAge,
-  formatSize,
-  parentDirectory,
-  splitKey,
-} from '../model/format.js'
+import { escapeInvisible, formatSize, parentDirectory, splitKey } from '../model/format.js'
 import { indexOfKey, rowCount, rowsBetween } from '../model/listing.js'
 import type { ChangeKind, Preview, Row, Timeline } from '../model/protocol.js'
-import { revisionTime } from '../model/revision-times.js'
+import { formatRevisionAge } from '../model/revision-times.js'
 import { formatMoment } from '../model/timeline-scale.js'
 import { useApp } from './hooks.js'
 import type { Route } from './route.js'
@@ -185,9 +179,8 @@ const pastColumnTitle = (at: string, timeline: Timeline | undefined): string =>
  * the time is unknown and the change is not newer than the oldest viewable revision.
  */
 function formatLastChange({ revision }: Row, { oldest, observations }: Timeline): string {
-  const time = revisionTime(observations, revision)
-  if (time !== undefined) return formatAge(time.to, Date.now())
-  return revision > oldest ? String(revision) : ''
+  const age = formatRevisionAge(observations, revision, Date.now())
+  return age ?? (revision > oldest ? String(revision) : '')
 }
 
 interface ListNavigation {

@@ -8,6 +8,7 @@ import {
 } from '../../../../src/cli/ui/model/equivalent-command.js'
 import { escapeInvisible, formatSize } from '../../../../src/cli/ui/model/format.js'
 import { indentForEditing } from '../../../../src/cli/ui/model/json-layout.js'
+import { formatRevisionAge } from '../../../../src/cli/ui/model/revision-times.js'
 import { formatRoute, parseRoute, type Route } from '../../../../src/cli/ui/web/route.js'
 import { layOutTreemap } from '../../../../src/cli/ui/web/treemap.js'
 
@@ -146,4 +147,15 @@ test('pairs replaced lines with their replacements and highlights the difference
   expect(toDiffLines(lines.slice(0, 5)).map((line) => line?.text)).toEqual([
     ...['{', ' a', ' b', ' c', ' d'],
   ])
+})
+
+test('a change has no age if it may be from any time since the backup stopped', () => {
+  const now = 600_000
+  const observations = [
+    { revision: 1, from: 0, to: 0 },
+    { revision: 2, from: 1000, to: 1000 },
+    { revision: 9, from: now, to: now },
+  ]
+  expect(formatRevisionAge(observations, 2, now)).toBe('10 min ago')
+  expect(formatRevisionAge(observations, 5, now)).toBeUndefined()
 })
