@@ -294,9 +294,23 @@ function listenForSignals(
   signals: readonly NodeJS.Signals[],
   listener: (signal: NodeJS.Signals) => void,
 ): () => void {
-  for (const signal of signals) process.on(signal, listener)
+  for (const signal of signals) process.on(signal, listener).off(signal, raiseAgain)
   return () => {
     for (const signal of signals) process.off(signal, listener)
+  }
+}
+
+/** Runs as the last listener of `signal` and is removed first, so the default action follows. */
+const raiseAgain = (signal: NodeJS.Signals): void => void process.kill(process.pid, signal)
+
+/**
+ * Call this before a listener of `signals` is removed. With the last listener, Node discards a
+ * signal that has arrived but is not dispatched yet, such as one sent just as a child exits.
+ */
+function keepPendingSignals(signals: readonly NodeJS.Signals[]): void {
+  if (process.platform === 'win32') return
+  for (const signal of signals) {
+    if (process.listenerCount(signal) === 1) process.once(signal, raiseAgain)
   }
 }
 
@@ -319,6 +333,9 @@ function onInterrupt(
   return () => {
     if (isRecent())
       setTimeout(listenForSignals(interruptSignals, ignore), duplicateSignalMs).unref()
+    // Only for the signals that are forwarded to a child. Other commands may continue with long
+    // synchronous work, which only the default action can interrupt.
+    if (signals !== interruptSignals) keepPendingSignals(signals)
     stop()
   }
 }

@@ -65,6 +65,20 @@ test('a signal at the very start of the command reaches it', async () => {
   expect([await tsctl.code, tsctl.received()]).toEqual([9, ['TERM']])
 })
 
+test.each(['SIGINT', 'SIGTERM'])('watch ends on a %s just as its command exits', async (signal) => {
+  const preload = `import { ChildProcess } from 'node:child_process'
+    const { emit } = ChildProcess.prototype
+    ChildProcess.prototype.emit = function (name, ...args) {
+      if (name === 'exit') process.kill(process.pid, '${signal}')
+      return emit.call(this, name, ...args)
+    }`
+  const option = `NODE_OPTIONS=--import=data:text/javascript,${encodeURIComponent(preload)}`
+  const watch = ['watch', 'app/a', '--rev', '1', '--', 'true']
+  const tsctl = start(['env', option, ...programArgv(), ...watch])
+  await tsctl.code
+  expect(tsctl.child.signalCode).toBe(signal)
+})
+
 test('on a terminal, a signal from kill is forwarded and one from the keyboard is not', async () => {
   // In a session of its own, the service receives only the signals that are forwarded.
   const argv = [...programArgv(), 'env', 'app', '--', 'setsid', ...service('echo "tsctl $PPID;"')]
