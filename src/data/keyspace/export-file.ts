@@ -269,6 +269,8 @@ export function parseJsonLine(
   }
   if (/^\s*(#|\/\/)/.test(text)) throw lineError(name, line, 'JSON Lines cannot have comments')
   if (/\}\r\{/.test(text)) throw lineError(name, line, carriageReturnMessage)
+  if (text.trim() === '{')
+    throw lineError(name, line, 'the JSON is indented; write one object per line, as `jq -c` does')
   throw lineError(name, line, 'it is not a JSON object')
 }
 

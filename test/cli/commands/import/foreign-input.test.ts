@@ -37,6 +37,8 @@ test.each<[string, string | Buffer, string]>([
   ['no value first', `{"key":"a"}\n${row('b')}\n`, 'line 1: the value is missing'],
   ['no value later', `${row('a')}\n{"key":"b"}\n`, 'line 2: the value is missing'],
   ['--keys-only', '{"key":"a","modRevision":2,"version":1}\n', 'written with --keys-only'],
+  ['-w json --keys-only', '{"header":{},"kvs":[{"key":"YQ=="}]}', 'written with --keys-only'],
+  ['an indented export', '{\n  "tsctlExport": 1\n}\n{\n  "end": 0\n}\n', 'the JSON is indented'],
   ['damaged UTF-16', utf16('{"key":"a","value":"\ud800"}'), 'is not valid UTF-16'],
   ['a duplicate below the prefix', `${row('a')}\n${row('/a')}\n`, '/copy/a appears twice'],
 ])('names the cause for %s', async (_name, input, cause) => {
@@ -48,6 +50,7 @@ test.each([
   [row('/app/a'), '+ /copy/app/a\n'],
   [row('app/a'), '+ /copy/app/a\n'],
   ['{"keyBase64":"L2E=","value":"1"}', '+ /copy/a\n'],
+  ['{"header":{},"kvs":[{"key":"YQ=="},{"key":"Yg==","value":"MQ=="}]}', '+ /copy/a\n+ /copy/b\n'],
   ['{"/app":{"a":1}}', '+ /copy/app/a\n'],
   ['// settings\n{"key":"a"}', '+ /copy/key\n'],
 ])('imports %s below a prefix', async (input, plan) => {
