@@ -140,13 +140,20 @@ function widenPrefix(commonPrefix: CommonPrefix | undefined, key: Buffer): Commo
 }
 
 /**
- * Returns the key or prefix argument for `rollback`. A prefix is cut after its last slash. Returns
- * '' if the argument would be unprintable or look like a flag.
+ * Matches what cannot be printed, looks like a flag, or needs other quoting in PowerShell than in
+ * sh. Outside Windows, we cannot tell which of them the command will be pasted into.
+ */
+const unportablePattern = /^[-@,]|[\p{C}\ufffd'\\\u2018-\u201b]/u
+
+/**
+ * Returns the key or prefix argument for `rollback`. A prefix is cut after its last slash, or
+ * earlier if it is not portable. As much as possible is kept, because the user may have no
+ * permission to read other keys.
  */
 function formatPrefixArg({ prefix, isOneKey }: CommonPrefix): string {
-  const bytes = isOneKey ? prefix : prefix.subarray(0, prefix.lastIndexOf('/') + 1)
-  const text = bytes.toString()
-  return text.startsWith('-') || /[\p{C}\ufffd]/u.test(text) ? '' : text
+  const text = prefix.toString()
+  const [portable = ''] = text.split(unportablePattern, 1)
+  return isOneKey && portable === text ? text : portable.slice(0, portable.lastIndexOf('/') + 1)
 }
 
 /**

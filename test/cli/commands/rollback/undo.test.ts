@@ -84,6 +84,19 @@ test.each<[string, () => string[]]>([
   },
 )
 
+test.each([
+  ['app/a b', ['app/a b/']],
+  ["app/o'brien", ['app/']],
+  ['app/a\\b', ['app/']],
+  ['app/a\x1bb', ['app/']],
+  ['@scope', []],
+])('the undo for %j names a prefix that sh and PowerShell read alike', async (prefix, expected) => {
+  const done = await tsctl(['import', `${folder}/new.json`, '--to-prefix', prefix])
+  const args = shellArgs(undoCommandOf(done))
+  expect(args.slice(3, -2)).toEqual(expected)
+  expect((await tsctl([...args, '--yes'])).text).toContain('0 written, 2 deleted')
+})
+
 test('saved old values are readable only by the owner and are deleted after a week', async () => {
   const old = `undo-${Date.now() - 8 * 24 * 3600 * 1000}-1-2-3.jsonl`
   await writeFile(path.join(undoDir, old), '')
