@@ -77,7 +77,7 @@ export const exportCommand = defineCommand({
         const variables = await readEnvVariables(source, directory, { warn: ctx.warn })
         const text = variables.map(formatAssignment).join('')
         // Unlike the other formats, this one has no escapes for control characters.
-        return ctx.write(ctx.terminalWidth === undefined ? text : escapeForTerminal(text))
+        return ctx.write(ctx.isTerminal ? escapeForTerminal(text) : text)
       }
       const ranges = directoryRanges(directory)
       // Count the keys before reading the revision. The first request to the source fixes the

@@ -298,6 +298,9 @@ export function createCommandRun(
     get isInteractive() {
       return io.stdin.isTTY === true && io.stdout.isTTY === true && io.stderr.isTTY === true
     },
+    get isTerminal() {
+      return io.stdout.isTTY === true
+    },
     get terminalWidth() {
       return terminalWidth(io)
     },

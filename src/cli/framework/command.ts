@@ -110,6 +110,8 @@ export interface CommandContext extends HostDeps {
    * Whether standard input, output and error are all terminals, so that the user can be prompted.
    */
   readonly isInteractive: boolean
+  /** Whether standard output is a terminal, even one that reports no width. */
+  readonly isTerminal: boolean
   /**
    * The terminal width in columns. It is undefined if standard output is not a terminal, or if the
    * output must match etcdctl's regardless of width.

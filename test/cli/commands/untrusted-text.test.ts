@@ -58,6 +58,13 @@ test.each(lines)('%j shows control characters as text', async (line) => {
     expect(shown).not.toContain(sequence)
 })
 
+test('export --format env escapes on a terminal of unknown size, too', async () => {
+  const args = ['--endpoints', server.endpoint, '--no-pager', 'export', '/env', '--format=env']
+  const { shown } = await run(args, { connection: 'real', terminal: { columns: 0 } })
+  expect(shown).toContain('title')
+  expect(shown).not.toContain('\x1b]')
+})
+
 test.each([['constructor'], ['__proto__'], ['get', '--constructor'], ['member', 'constructor']])(
   '%s %s is reported as unknown',
   async (...args) => {
