@@ -185,18 +185,18 @@ class ContextParser {
         return value === undefined ? [] : [[flag.key, value]]
       }),
     )
+    const unknownFields = Object.keys(fields)
+      .filter((field) => !knownFields.has(normalizeFieldName(field)))
+      .map((field) => `${field} (line ${this.#document.lineOf(['contexts', this.#name, field])})`)
     if (values.endpoints === undefined && values.discoverySrv === undefined) {
-      throw this.#fieldError('', `the context ${this.#name} has no endpoints`)
+      const hint = unknownFields.length > 0 ? `; unknown fields: ${unknownFields.join(', ')}` : ''
+      throw this.#fieldError('', `the context ${this.#name} has no endpoints${hint}`)
     }
     const isReadOnly = read('readOnly', parseBooleanField) ?? false
     const prefixes = read('protect', parseStringList) ?? []
     return {
       values: withSplitUser(values),
-      unknownFields: Object.keys(fields)
-        .filter((field) => !knownFields.has(normalizeFieldName(field)))
-        .map(
-          (field) => `${field} (line ${this.#document.lineOf(['contexts', this.#name, field])})`,
-        ),
+      unknownFields,
       passwordCommand: read('passwordCommand', parseString),
       backupLocation: read('backup', (value) => {
         const location = this.#resolvePath(parseString(value))

@@ -56,6 +56,7 @@ test.each([
   ['current: a\ncontexts:\n  a: {}\n  a: {}\n', 4, 'this key appears twice'],
   ['current: a\ncontexts:\n  a: SECRET\n', 3, 'a is not a mapping'],
   ['current: a\ncontexts:\n  a:\n    user: x\n', 3, 'the context a has no endpoints'],
+  ['current: a\ncontexts:\n  a:\n    endpoint: x:1\n', 3, 'unknown fields: endpoint (line 4)'],
   ['current: b\ncontexts:\n  a:\n    endpoints: x:1\n', 1, 'the current context b does not exist'],
   ['current: [a]\ncontexts:\n  a:\n    endpoints: x:1\n', 1, 'current is not the name'],
   [
