@@ -14,7 +14,7 @@ export const envCommand = defineCommand({
       .argument('<prefix>')
       .argument('[-- command…]')
       .option('--from <source>', fromFlagHelp, parseSourceFlag)
-      .option('--only <names>', 'set only these variables, separated by commas')
+      .option('--only <names>', 'set only these variables, separated by commas', appendNames)
       .option('--separator <string>', 'separator between key path segments', '/'),
   options(flags, args) {
     const [prefix, ...command] = args
@@ -49,6 +49,11 @@ export const envCommand = defineCommand({
     throwIfFailed(exit)
   },
 })
+
+/** Joins the values of a repeated --only. */
+function appendNames(text: string, previous: string | undefined): string {
+  return previous === undefined ? text : `${previous},${text}`
+}
 
 /** Parses the value of --only. Keys map to uppercase names, so the case does not matter. */
 function parseNames(text: string): string[] {

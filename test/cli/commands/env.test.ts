@@ -102,6 +102,7 @@ test('--only ignores all other keys, even those that cannot be variables', async
     code: 0,
     stderr: `Warning: no keys for TYPO at or below "only" in ${server.endpoint}\n`,
   })
+  expect((await runEnv(['only', '--only=A', '--only=B'], 'test "$A,$B" = 1,1')).code).toBe(0)
   expect(await tsctl('env', 'only', '--only=TYPO', 'true')).toMatch(/^1 .*no keys for TYPO/)
   expect(await tsctl('env', 'only', '--only=PATH', 'true')).toMatch(/^1 .*controls what code/)
   expect(await tsctl('env', 'only', '--only=', 'true')).toMatch(/^128 .*names of variables/)
