@@ -96,6 +96,13 @@ describeWithEtcd('on etcd', () => {
     expect(JSON.stringify(await ui.call('access', {}))).toContain('reader')
   })
 
+  test('history on a cluster that has never been written to', async () => {
+    await using empty = await startRealEtcd()
+    const args = ['--endpoints', empty.endpoint, 'history', 'a']
+    const { code, stderr } = await run(args, { connection: 'real' })
+    expect(code, stderr).toBe(0)
+  })
+
   test.each(commands)('%s', async (line, output) => {
     const { code, stdout, stderr } = await tsctl(line)
     expect([code, stdout.toString()], stderr).toEqual([0, expect.stringContaining(output)])

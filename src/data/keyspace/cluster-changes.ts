@@ -31,7 +31,8 @@ export async function* readClusterChanges(
 ): AsyncGenerator<readonly Change[], void, undefined> {
   const last = await findWatchEnd(source, range)
   const { to } = last
-  if (to <= after) return
+  // Revision 1 is the empty store. It has no event that could end the watch.
+  if (to <= Math.max(after, 1)) return
   const readChanges: ReadChanges = (span) =>
     readChangesAdaptively(deps.readChanges, span, deps.clock)
   let hasYielded = false
