@@ -161,8 +161,12 @@ async function openInput(ctx: CommandContext, options: ImportOptions): Promise<E
     const problem = '--prune needs a file from `tsctl export`; other files may be incomplete'
     throw new UsageError(`${name}: ${problem}`, 1)
   }
-  const { parseEntries } = await import('./import/entries.js')
+  const { isGetJsonOutput, parseEntries } = await import('./import/entries.js')
   const entries = await parseEntries(text, { file: name, separator: options.separator })
+  // `get -w json` omits an empty value, so it looks the same as one that --keys-only left out.
+  const isAllEmpty = entries.length > 0 && entries.every(({ value }) => value.length === 0)
+  if (isAllEmpty && isGetJsonOutput(text))
+    ctx.warn(`Warning: ${name}: all values are empty; was it written with --keys-only?\n`)
   const directory = destinationDirectory(toPrefix, separator)
   const relocated = entries.map((entry) => ({ ...entry, key: keyBelow(directory, entry.key) }))
   return createInMemoryExport(name, relocated, directory)

@@ -39,9 +39,12 @@ export const isRefusal = (error: unknown): error is BucketError =>
   !error.isTransient &&
   !/Token|AccessKeyId|Signature|Skewed/.test(error.code)
 
-/** Returns whether S3 or the service that issues its credentials is unreachable or overloaded. */
+/**
+ * Returns whether S3 is overloaded, or the service that issues its credentials is down. An S3
+ * server that does not respond at all does not count, because its address may be wrong.
+ */
 export const isOutage = (error: unknown): error is BucketError =>
-  error instanceof BucketError && error.code === 'EAGAIN'
+  error instanceof BucketError && error.code === 'EAGAIN' && error.status !== noResponseStatus
 
 /** Hides the user and password in a URL that a message quotes. */
 export const redactUrl = (url: string): string => url.replace(/\/\/.*@/, '//…@')

@@ -92,7 +92,7 @@ function tryParseJson(text: string): DocumentNode | SyntaxProblem {
  * configuration file may also start with a `header` field, so the object must also begin with
  * `cluster_id` or be empty.
  */
-const isGetJsonOutput = (text: string): boolean =>
+export const isGetJsonOutput = (text: string): boolean =>
   /^\s*\{\s*"header"\s*:\s*\{\s*("cluster_id"|\})/.test(text)
 
 /**
@@ -113,17 +113,11 @@ function parseGetJsonOutput(text: string): ImportEntry[] {
     throw new WrittenProblem(1, `the output of \`get -w json\` is corrupt: ${error}`)
   }
   const { kvs = [] } = response
-  const entries = kvs.map((kv) => ({
+  return kvs.map((kv) => ({
     key: decodeField(kv, 'key'),
     value: decodeField(kv, 'value'),
     line: 1,
   }))
-  // This format omits an empty value, so it looks the same as one that --keys-only left out.
-  if (entries.length > 0 && entries.every(({ value }) => value.length === 0)) {
-    const hint = 'To import only empty values, use `get -w jsonl` or `export`'
-    throw new WrittenProblem(1, `no key has a value; was it written with --keys-only? ${hint}`)
-  }
-  return entries
 }
 
 /**

@@ -59,7 +59,7 @@ Writes the keys from a file, or from standard input if the file is \`-\`. It acc
 \`export\`, a JSON or YAML object (nested names become path segments), a \`.env\` file, the output
 of \`consul kv export\`, and the output of \`get\` with -w json or -w jsonl (one {"key":…,"value":…}
 line per key). Values are stored exactly as written, so 1.10 stays 1.10. An incomplete export
-changes nothing. Output of \`get -w json\` in which all values are empty is refused, because it
+changes nothing. Output of \`get -w json\` in which all values are empty gets a warning, because it
 looks the same as that of --keys-only.
 
 Keys that are modified concurrently are skipped. After an interruption, run the same command again

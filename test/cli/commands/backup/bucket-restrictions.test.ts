@@ -17,6 +17,8 @@ import { lastLine, run } from '../../framework/run.js'
 
 allowSlowTests()
 
+import { freePorts } from '../../../support/free-ports.js'
+
 const url = 's3://backups/prod'
 let cluster: EmbeddedServer
 let env: Record<string, string>
@@ -131,10 +133,10 @@ describe('on a scripted server', () => {
     await agent.stopAfterPut('1')
   })
 
-  test('follow waits for a bucket that is unreachable at its start', async () => {
-    env.AWS_ENDPOINT_URL = 'http://127.0.0.1:9'
+  test('follow exits if it cannot connect to the bucket at its start', async () => {
+    env.AWS_ENDPOINT_URL = `http://127.0.0.1:${(await freePorts(1))[0]}`
     const agent = startFollowing()
-    await agent.waitForOutput(/ECONNREFUSED.*tries again/)
+    expect([await agent.code, agent.stderr()]).toEqual([1, expect.stringContaining('ECONNREFUSED')])
   })
 
   test('follow renews an expired session, and waits while that is impossible', async () => {

@@ -37,7 +37,6 @@ test.each<[string, string | Buffer, string]>([
   ['no value first', `{"key":"a"}\n${row('b')}\n`, 'line 1: the value is missing'],
   ['no value later', `${row('a')}\n{"key":"b"}\n`, 'line 2: the value is missing'],
   ['--keys-only', '{"key":"a","modRevision":2,"version":1}\n', 'written with --keys-only'],
-  ['-w json --keys-only', '{"header":{},"kvs":[{"key":"YQ=="}]}', 'written with --keys-only'],
   ['an indented export', '{\n  "tsctlExport": 1\n}\n{\n  "end": 0\n}\n', 'the JSON is indented'],
   ['damaged UTF-16', utf16('{"key":"a","value":"\ud800"}'), 'is not valid UTF-16'],
   ['a duplicate below the prefix', `${row('a')}\n${row('/a')}\n`, '/copy/a appears twice'],
@@ -56,6 +55,12 @@ test.each([
 ])('imports %s below a prefix', async (input, plan) => {
   const { shown } = await tsctl(['import', '-', '--to-prefix', '/copy', '--dry-run'], input)
   expect(shown).toBe(plan)
+})
+
+test('warns about output of get -w json that may lack its values', async () => {
+  const input = '{"header":{},"kvs":[{"key":"YQ=="}]}'
+  const { code, stderr } = await tsctl(['import', '-', '--to-prefix', '/copy', '--dry-run'], input)
+  expect([code, stderr]).toEqual([0, expect.stringContaining('written with --keys-only?')])
 })
 
 test.each(['\n', '\r\n'])('reads a YAML export with the line end %j', async (lineEnd) => {
