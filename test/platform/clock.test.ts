@@ -2,10 +2,10 @@
 // timers have the same limit as Node's.
 import { afterAll, afterEach, expect, test, vi } from 'vitest'
 
-// The clock captures the timer functions when it is loaded.
+// The clock captures the timer functions when it is loaded. The query loads a separate copy,
+// because later test files share this worker's modules and need real timers.
 vi.useFakeTimers()
-vi.resetModules()
-const { systemClock } = await import('../../src/platform/clock.js')
+const { systemClock } = await import('../../src/platform/clock.ts?fake-timers')
 afterEach(() => void vi.clearAllTimers())
 afterAll(() => void vi.useRealTimers())
 

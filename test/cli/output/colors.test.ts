@@ -34,7 +34,8 @@ test.each<[string[], string[]]>([
     ['history', '/app/mode', '--diff'],
     ['\x1b[31m-live', '\x1b[32m+test'],
   ],
-  [['doctor'], ['\x1b[32mok      \x1b[39m leader']],
+  [['doctor'], ['\x1b[32mNo problems']],
+  [['doctor', '--all'], ['\x1b[32mok      \x1b[39m leader']],
   [['status'], ['\x1b[32mhealthy\x1b[39m ', '\x1b[32m1 of 1 members healthy']],
   [['endpoint', 'health'], ['is \x1b[32mhealthy\x1b[39m: ']],
 ])('%j is colored unless color is disabled', async (args, parts) => {

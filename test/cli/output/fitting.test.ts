@@ -54,7 +54,9 @@ const stripColors = (text: string): string => text.replace(/\x1b\[\d+m/g, '')
 test('history uses the available width', async () => {
   const lineOf = async (columns?: number) => {
     const options = columns === undefined ? {} : { terminal: { columns } }
-    return `${(await tsctl(['history', '/app/name'], options)).stdout}`.trimEnd()
+    const { stdout } = await tsctl(['history', '/app/name'], options)
+    // On a terminal, column titles precede the line.
+    return `${stdout}`.trimEnd().split('\n').at(-1) ?? ''
   }
   expect(textWidth(await lineOf(60))).toBeGreaterThan(56)
   expect(textWidth(await lineOf(60))).toBeLessThanOrEqual(60)

@@ -175,7 +175,9 @@ describe('the diagnosis table', () => {
   test('has a test scenario for nearly every problem', () => {
     const coveredProblems = new Set(scenarios.flatMap(({ get, doctor }) => [get, doctor]))
     // The first two need a real network, and the last is the fallback for unknown errors.
-    expect(signs.filter((sign) => !coveredProblems.has(sign))).toEqual([
+    // The problems of a backup are tested in backup-health.test.ts and context-backup.test.ts.
+    const clusterSigns = signs.filter((sign) => !sign.startsWith('backup'))
+    expect(clusterSigns.filter((sign) => !coveredProblems.has(sign))).toEqual([
       'noRoute',
       'noAnswer',
       'other',
