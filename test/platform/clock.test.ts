@@ -5,7 +5,8 @@ import { afterAll, afterEach, expect, test, vi } from 'vitest'
 // The clock captures the timer functions when it is loaded. The query loads a separate copy,
 // because later test files share this worker's modules and need real timers.
 vi.useFakeTimers()
-const { systemClock } = await import('../../src/platform/clock.ts?fake-timers')
+const separateCopy = '../../src/platform/clock.ts?fake-timers'
+const { systemClock }: typeof import('../../src/platform/clock.js') = await import(separateCopy)
 afterEach(() => void vi.clearAllTimers())
 afterAll(() => void vi.useRealTimers())
 
