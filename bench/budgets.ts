@@ -1,5 +1,5 @@
 // This module defines tsctl's performance goals as ratios to etcd and etcdctl 3.7. The tables in
-// docs/measurements.md list the same goals.
+// docs/reference/measurements.md list the same goals.
 
 export const budgets = {
   /** The total run time of the single executable, for fast-path commands and for all others. */

@@ -1,5 +1,5 @@
-// Tests that docs/commands.md matches the command declarations, and that its examples print what it
-// shows.
+// Tests that docs/reference/commands.md matches the command declarations, and that its examples
+// print what it shows.
 import { readFileSync } from 'node:fs'
 import path from 'node:path'
 import { expect, test } from 'vitest'
@@ -9,7 +9,7 @@ import { commandsPage } from './commands.js'
 allowSlowTests()
 
 test('the command reference is up to date (npm run manual)', async () => {
-  const file = path.join(import.meta.dirname, '../../docs/commands.md')
+  const file = path.join(import.meta.dirname, '../../docs/reference/commands.md')
   const text = readFileSync(file, 'utf8')
   expect(await commandsPage(text)).toBe(text)
 })

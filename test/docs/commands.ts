@@ -1,5 +1,5 @@
-// Generates docs/commands.md from the command declarations, their manual pages, and the output of
-// their examples.
+// Generates docs/reference/commands.md from the command declarations, their manual pages, and the
+// output of their examples.
 import { Command, type Option } from 'commander'
 import { table } from '../../src/cli/commands/table.js'
 import type { CommandNode } from '../../src/cli/framework/command.js'

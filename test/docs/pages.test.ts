@@ -1,8 +1,8 @@
 // Tests that the examples in the manual print what is shown. The `console` blocks of each page run
-// in a shell against an initially empty server. docs/commands.md has its own test. UPDATE_GOLDEN=1
-// writes the actual output into the pages.
+// in a shell against an initially empty server. docs/reference/commands.md has its own test.
+// UPDATE_GOLDEN=1 writes the actual output into the pages.
 
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
@@ -11,12 +11,13 @@ import { run } from '../cli/framework/run.js'
 import { startProcessCluster } from '../support/cluster.js'
 import { startSyntheticBackup } from '../support/synthetic-backup.js'
 import { allowSlowTests } from '../support/timeouts.js'
+import { pages } from './pages.js'
 import { maskVariableParts, recordTranscripts } from './transcript.js'
 
 allowSlowTests()
 
 const root = path.join(import.meta.dirname, '../..')
-const recipes = 'docs/recipes.md'
+const recipes = 'docs/guides/recipes.md'
 
 const blocksOf = (page: string): string[] =>
   [...readFileSync(path.join(root, page), 'utf8').matchAll(/```console\n([\s\S]*?)```/g)].map(
@@ -36,16 +37,13 @@ function inputLinesOf(block: string): string[] {
   return lines
 }
 
-const manual = readdirSync(path.join(root, 'docs')).filter((name) => name.endsWith('.md'))
-const pages = ['README.md', ...manual.map((name) => `docs/${name}`)]
-
 const pagesWithExamples = pages.filter(
-  (page) => page !== 'docs/commands.md' && page !== recipes && blocksOf(page).length > 0,
+  (page) => page !== 'docs/reference/commands.md' && page !== recipes && blocksOf(page).length > 0,
 )
 
 /** Setup commands for pages whose examples need keys that the page does not create. */
 const setupCommands: Readonly<Record<string, readonly string[]>> = {
-  'docs/troubleshooting.md': ['tsctl put old/1 a', 'tsctl put new/1 b'],
+  'docs/guides/troubleshooting.md': ['tsctl put old/1 a', 'tsctl put new/1 b'],
 }
 
 test.each(pagesWithExamples)('the examples in %s print what is shown', async (page) => {

@@ -20,7 +20,10 @@ allowSlowTests()
 let programs: string[]
 
 beforeAll(async () => {
-  const page = await readFile(path.join(import.meta.dirname, '../../docs/programs.md'), 'utf8')
+  const page = await readFile(
+    path.join(import.meta.dirname, '../../docs/guides/client-examples.md'),
+    'utf8',
+  )
   const all = [...page.matchAll(/```ts\n([\s\S]*?)```/g)].map(([, program = '']) => program)
   programs = all.filter((_, at) => at % 2 === 0)
   expect(programs).toHaveLength(4)

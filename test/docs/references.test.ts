@@ -5,10 +5,9 @@ import path from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { table } from '../../src/cli/commands/table.js'
 import { resolveCommand } from '../../src/cli/framework/resolve-command.js'
+import { pages } from './pages.js'
 
 const root = path.join(import.meta.dirname, '../..')
-const manual = readdirSync(path.join(root, 'docs')).filter((name) => name.endsWith('.md'))
-const pages = ['README.md', ...manual.map((name) => `docs/${name}`)]
 const textOf = (page: string): string => readFileSync(path.join(root, page), 'utf8')
 
 /**
@@ -77,7 +76,7 @@ describe.each(pages)('%s', (page) => {
   })
 })
 
-test.each(['README.md', 'docs/architecture.md', 'docs/contributing.md'])(
+test.each(['README.md', 'docs/internals/architecture.md', 'docs/internals/contributing.md'])(
   'the files that %s names exist',
   (page) => {
     const named = [...textOf(page).matchAll(filePattern)].map(([, name = '']) => name)

@@ -14,7 +14,7 @@ import { allowSlowTests } from '../support/timeouts.js'
 allowSlowTests()
 
 const root = path.join(import.meta.dirname, '../..')
-const pages = ['client', 'from-etcd3', 'programs', 'testing']
+const pages = ['client', 'migrate-from-etcd3', 'client-examples', 'testing']
 const testServerDir = path.join(root, 'src/sdk/test-server')
 
 const options = {
@@ -59,7 +59,7 @@ beforeAll(async () => {
     await symlink(path.join(root, 'node_modules', name), path.join(dir, 'node_modules', name))
   }
   for (const page of pages) {
-    const content = await readFile(path.join(root, `docs/${page}.md`), 'utf8')
+    const content = await readFile(path.join(root, `docs/guides/${page}.md`), 'utf8')
     for (const [, written = ''] of content.matchAll(/```ts\n([\s\S]*?)```/g)) {
       const text = written.replaceAll('127.0.0.1:2379', server.endpoint)
       const file = path.join(dir, `${page}-${samples.length}`)

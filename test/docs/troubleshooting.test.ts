@@ -1,5 +1,5 @@
-// Tests that the tables in docs/troubleshooting.md contain exactly the messages of the connection
-// diagnosis. UPDATE_GOLDEN=1 regenerates them.
+// Tests that the tables in docs/guides/troubleshooting.md contain exactly the messages of the
+// connection diagnosis. UPDATE_GOLDEN=1 regenerates them.
 import { readFileSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { expect, test } from 'vitest'
@@ -10,7 +10,7 @@ import {
   type Symptom,
 } from '../../src/connection/diagnosis/diagnosis.js'
 
-const page = path.join(import.meta.dirname, '../../docs/troubleshooting.md')
+const page = path.join(import.meta.dirname, '../../docs/guides/troubleshooting.md')
 
 /**
  * Maps each section title, which is a symptom that the user sees, to the diagnosis steps that it

@@ -1,5 +1,6 @@
-// Checks the import rules that docs/architecture.md describes. Each rule is a function from source
-// files to violations, so that the rules themselves can be tested on files that break them.
+// Checks the import rules that docs/internals/architecture.md describes. Each rule is a function
+// from source files to violations, so that the rules themselves can be tested on files that break
+// them.
 import { describe, expect, test } from 'vitest'
 import { handwrittenTypeScript, importsOf, projectFiles, type SourceFile } from './source-files.js'
 

@@ -18,8 +18,8 @@ import {
 } from '../../support/real-etcd.js'
 
 /**
- * Families of etcd 3.4 that our server does not export, with the reason. docs/server.md lists those
- * of 3.7.
+ * Families of etcd 3.4 that our server does not export, with the reason. docs/guides/server.md
+ * lists those of 3.7.
  */
 const absentFamilies: readonly (readonly [families: RegExp, why: string])[] = [
   [/^go_|^etcd_server_go_version$|^promhttp_/, 'about the runtime and libraries of Go'],

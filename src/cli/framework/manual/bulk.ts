@@ -8,7 +8,7 @@ backup or an older revision. Binary values are base64-encoded, in fields named a
 line marks the export as complete. Other commands can read the file with --from, like a backup.
 
 With --to-dir, it writes one file per key, for up to 100,000 keys, into a directory that \`import\`
-can read. docs/formats.md describes the file names.
+can read. docs/reference/file-formats.md describes the file names.
 
 With --manifest, it writes Kubernetes objects for \`kubectl apply\`: a single object, all objects of
 a kind, or a namespace, without what the server and controllers generate. Objects that cannot be

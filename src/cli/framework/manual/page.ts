@@ -1,6 +1,6 @@
 // This module parses the manual, which describes each command beyond its arguments and flags. Help
-// prints the pages, and `npm run manual` generates docs/commands.md from them with the real output
-// of the examples. Pages are written in this plain-text format:
+// prints the pages, and `npm run manual` generates docs/reference/commands.md from them with the
+// real output of the examples. Pages are written in this plain-text format:
 //
 //     # member add      the name of the command
 //     Paragraphs.       what the command does and what to know before using it

@@ -40,7 +40,7 @@ describe.each(['3.5', '3.6', '3.7'])('the settings of etcd %s', (release) => {
 const allNames = ({ flag, former = [] }: SettingDescription): string[] => [flag, ...former]
 
 test('the settings tables in the manual are up to date', () => {
-  const page = file('docs/server-flags.md')
+  const page = file('docs/reference/server-flags.md')
   const text = pageText()
   if (process.env.UPDATE_GOLDEN === '1') writeFileSync(page, text)
   expect(readFileSync(page, 'utf8')).toBe(text)

@@ -1,5 +1,5 @@
 // This test checks that the manual pages and the commands correspond one to one. The documentation
-// tests check the content of the pages, together with docs/commands.md.
+// tests check the content of the pages, together with docs/reference/commands.md.
 import { expect, test } from 'vitest'
 import { table } from '../../../../src/cli/commands/table.js'
 import { pages } from '../../../../src/cli/framework/manual/pages.js'
