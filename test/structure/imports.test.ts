@@ -135,7 +135,7 @@ const packages: Readonly<Record<string, readonly string[]>> = {
   'string-width': ['cli/output'],
   vitest: ['sdk/test-server'],
   ws: ['server/http'],
-  yaml: ['cli/framework', 'cli/commands', 'data/keyspace'],
+  yaml: ['cli/framework', 'cli/commands', 'data/documents', 'data/keyspace'],
 }
 
 const layerOf = (name: string): string => name.split('/')[0] ?? ''

@@ -18,7 +18,8 @@ import {
   loadValueDecoder,
   parseDecodeOptions,
 } from '../framework/decode-flags.js'
-import { parseSeparator, parseSourceFlag, withSource } from '../framework/sources.js'
+import { withSide } from '../framework/diff-sides.js'
+import { parseSeparator, parseSourceFlag } from '../framework/sources.js'
 import { changeColumns, createChangeWriter } from '../output/change-rows.js'
 import type { Decode } from '../output/value.js'
 import type { ValueChange, ValueDiff } from '../output/value-diff.js'
@@ -32,6 +33,10 @@ export interface DiffOptions extends DecodeOptions {
   from: SourceSpec | undefined
   /** The new side, or undefined for the current state of the cluster. */
   to: SourceSpec | undefined
+  /** The prefix for the keys of a file that is not an export, as `import --to-prefix` sets it. */
+  filePrefix: Buffer | undefined
+  /** Whether an ordinary folder is read as one key for each file (--files). */
+  acceptsPlainFolder: boolean
   keysOnly: boolean
   /** Whether to exit with code 7 if there is a difference. */
   failsOnDifference: boolean
@@ -45,7 +50,7 @@ export const diffCommand = defineCommand({
       .argument('[other-prefix]')
       .option(
         '--from <source>',
-        'old side: a revision, a backup (FILE@REV), an export or a cluster',
+        'old side: a revision, a backup (FILE@REV), a file of keys or a cluster',
         parseSourceFlag,
       )
       .option(
@@ -53,6 +58,8 @@ export const diffCommand = defineCommand({
         'new side, in the same forms; each side defaults to the cluster now',
         parseSourceFlag,
       )
+      .option('--files', 'read an ordinary folder: one key for each file', false)
+      .option('--file-prefix <prefix>', 'prefix for the keys of a file, as in `import --to-prefix`')
       .option('--keys-only', 'print only the keys that differ', false)
       .option('--exit-code', 'exit with code 7 if there are differences', false)
       .option('--separator <string>', 'separator between key path segments', '/')
@@ -79,6 +86,8 @@ export const diffCommand = defineCommand({
       directory,
       from,
       to,
+      filePrefix: flags.filePrefix === undefined ? undefined : argToBytes(flags.filePrefix),
+      acceptsPlainFolder: flags.files,
       keysOnly,
       failsOnDifference,
       ...parseDecodeOptions(flags),
@@ -92,8 +101,11 @@ export const diffCommand = defineCommand({
     const decode = (await loadValueDecoder(ctx.files, options))?.decode
     const valueDiff = keysOnly ? undefined : await loadValueDiff({ decode })
     let count = 0
-    await withSource(ctx, options.from, (before) =>
-      withSource(ctx, options.to, async (after) => {
+    const { directory, filePrefix: toPrefix, acceptsPlainFolder } = options
+    const newSide = { spec: options.to, directory, toPrefix, acceptsPlainFolder }
+    const oldSide = { ...newSide, spec: options.from, directory: options.before ?? directory }
+    await withSide(ctx, oldSide, (before) =>
+      withSide(ctx, newSide, async (after) => {
         async function* rows(): AsyncGenerator<readonly ValueChange[]> {
           const { commonDirectory, ...sides } = alignSources({ before, after }, options)
           for (const range of directoryRanges(commonDirectory)) {

@@ -129,7 +129,7 @@ async function readConfigFileOptions(
   const content = await ctx.files.readFile(configFile).catch((error: unknown) => {
     throw new UsageError(formatSystemError('open', configFile, error), 1)
   })
-  const { decodeTextFile } = await import('../framework/file-text.js')
+  const { decodeTextFile } = await import('../../data/documents/file-text.js')
   const { parseConfigFile } = await import('./server/config-file.js')
   const { flagLookup, unknownKeys } = parseConfigFile(decodeTextFile(content, configFile))
   return parseServerOptions(flagLookup, unknownKeys)

@@ -2,10 +2,10 @@
 // values are encrypted. The module is separate from its caller, `loadValueDecoder`, so that it is
 // loaded only when --encryption-provider-config is given.
 
+import { decodeTextFile } from '../../data/documents/file-text.js'
 import type { Files } from '../../platform/files.js'
 import { type EncryptionKeys, parseEncryptionKeys } from '../output/manifest.js'
 import { UsageError } from './command.js'
-import { decodeTextFile } from './file-text.js'
 
 /**
  * Reads the keys from an EncryptionConfiguration file.

@@ -31,6 +31,8 @@ import { requireSingleCluster } from './single-cluster.js'
 export interface PlanFlags {
   dryRun: boolean
   diff?: boolean
+  /** Whether a dry run exits with code 7 if the plan has changes. */
+  exitCode?: boolean
   yes: boolean
   leases: LeaseRule
 }
@@ -117,12 +119,14 @@ export async function executePlan(
   flags: PlanFlags,
 ): Promise<void> {
   if (flags.diff && !flags.dryRun) throw new UsageError('--diff needs --dry-run')
+  if (flags.exitCode && !flags.dryRun) throw new UsageError('--exit-code needs --dry-run')
   await requireSingleCluster(ctx, plan.otherCluster)
   if (flags.dryRun) await printPlan(ctx, plan, flags)
   const summary = await summarizePlan(ctx, plan)
   reportSkipped(ctx, summary)
-  if (flags.dryRun) return
   const { written, replaced, deleted } = summary
+  if (flags.exitCode && written + deleted > 0) throw new CommandError('', { exitCode: 7 })
+  if (flags.dryRun) return
   if (written + deleted === 0) return ctx.write('nothing to change\n')
   const { overwrites = 'report' } = plan
   const isReported = overwrites === 'report' || (overwrites === 'confirm' && flags.yes)
@@ -173,7 +177,7 @@ async function printPlan(ctx: CommandContext, plan: Plan, { diff }: PlanFlags): 
  * request size limit or the TTL of a lease is unknown.
  */
 async function summarizePlan(ctx: CommandContext, plan: Plan): Promise<PlanSummary> {
-  const omitted = { leased: 0, extra: 0, there: 0, newer: 0 }
+  const omitted = { leased: 0, extra: 0, leasedExtra: 0, there: 0, newer: 0 }
   const counts = { written: 0, replaced: 0, deleted: 0, omitted }
   const summary: PlanSummary = {
     ...counts,
@@ -275,6 +279,10 @@ const skipMessages: Readonly<Record<SkipReason, PluralForms>> = {
     'is not in the source and is kept; --prune deletes it',
     'are not in the source and are kept; --prune deletes them',
   ],
+  leasedExtra: [
+    'is not in the file, but has a lease and is kept',
+    'are not in the file, but have a lease and are kept',
+  ],
   newer: ['has changed since and is kept', 'have changed since and are kept'],
   there: ['already exists and is kept', 'already exist and are kept'],
 }
@@ -290,7 +298,7 @@ const conflictMessage: PluralForms = [
 ]
 
 function reportSkipped(ctx: CommandContext, { omitted }: PlanSummary): void {
-  for (const reason of ['leased', 'extra', 'newer', 'there'] as const) {
+  for (const reason of ['leased', 'extra', 'leasedExtra', 'newer', 'there'] as const) {
     if (omitted[reason] > 0) ctx.warn(`${formatKeyCount(omitted[reason], skipMessages[reason])}\n`)
   }
 }

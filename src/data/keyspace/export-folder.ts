@@ -14,20 +14,10 @@ import {
   rowLease,
   validateHeader,
 } from './export-file.js'
-import {
-  compareToRange,
-  createExportSource,
-  type ExportContents,
-  type ExportSource,
-} from './export-source.js'
-import {
-  fileNamesToKey,
-  folderKeysMax,
-  isIgnoredName,
-  metadataFileName,
-  stagingName,
-} from './file-names.js'
+import { createExportSource, type ExportContents, type ExportSource } from './export-source.js'
+import { fileNamesToKey, metadataFileName } from './file-names.js'
 import { childPrefix, type KeyDirectory } from './key-directory.js'
+import { createKeyFileReader, findKeyFiles, type KeyFile, stripLineEnding } from './key-files.js'
 import { createKeyValue } from './key-values.js'
 import { SourceError } from './source.js'
 import { startOfText, textFromBuffer } from './text-lines.js'
@@ -49,7 +39,7 @@ interface FolderOptions {
 export async function openExportFolder(options: FolderOptions): Promise<ExportSource> {
   const { files, folder, mayLackFiles } = options
   const metadata = await readMetadata(files, folder)
-  const entries = await findKeyFiles(files, folder, metadata.directory)
+  const entries = await findExportedFiles(files, folder, metadata.directory)
   if (entries.length === 0 && metadata.keyCount > 0)
     throw new SourceError(`${folder} contains no key files`)
   if (!mayLackFiles && entries.length < metadata.keyCount) {
@@ -70,26 +60,9 @@ export async function openExportFolder(options: FolderOptions): Promise<ExportSo
     keyCount: entries.length,
     ttls: metadata.ttls,
     close: async () => undefined,
-    async *keyValues(range, { detail = 'keys' } = {}) {
-      const inRange = entries.filter(({ key }) => compareToRange(key, range) === 0)
-      for (let at = 0; at < inRange.length; at += batchMax) {
-        const batch = inRange.slice(at, at + batchMax)
-        if (detail !== 'keys') yield await Promise.all(batch.map(readKeyValue))
-        else yield batch.map(({ key }) => createKeyValue({ key, value: noBytes }))
-      }
-    },
+    keyValues: createKeyFileReader(entries, readKeyValue),
   })
 }
-
-const noBytes = Buffer.alloc(0)
-
-/** Removes the final line ending that editors add: LF, or CRLF on Windows. */
-function stripLineEnding(content: Buffer): Buffer {
-  if (content.at(-1) !== 0x0a) return content
-  return content.subarray(0, content.at(-2) === 0x0d ? -2 : -1)
-}
-
-const batchMax = 64
 
 interface FolderMetadata extends Omit<ExportContents, 'name' | 'keyValues' | 'close'> {
   /**
@@ -103,7 +76,10 @@ async function readMetadata(files: Files, folder: string): Promise<FolderMetadat
   const name = path.join(folder, metadataFileName)
   if (!(await files.exists(name))) {
     const problem = `${folder} was not written by \`tsctl export --to-dir\``
-    throw new SourceError(`${problem}, or that was interrupted: it has no ${metadataFileName}`)
+    const error = new SourceError(
+      `${problem}, or that was interrupted: it has no ${metadataFileName}`,
+    )
+    throw Object.assign(error, { hint: '`import` and `diff` read an ordinary folder with --files' })
   }
   const keys = new Map<string, { lease: bigint; endsLine: boolean }>()
   const ttls = new Map<bigint, number | undefined>()
@@ -139,80 +115,17 @@ async function readMetadata(files: Files, folder: string): Promise<FolderMetadat
   }
 }
 
-interface KeyFile {
-  key: Buffer
-  file: string
-}
-
-/** Finds all key files below `folder` and returns them in key order. */
-async function findKeyFiles(
+/** Finds the key files of an export, whose names are escaped. */
+function findExportedFiles(
   files: Files,
   folder: string,
   directory: KeyDirectory,
 ): Promise<KeyFile[]> {
-  const realRoot = await files.realPath(folder)
   const keyLayout = { keyPrefix: childPrefix(directory), separator: directory.separator }
-  const entries: KeyFile[] = []
-  const toKeyFile = (segments: readonly string[]): KeyFile => {
-    const file = path.join(folder, ...segments)
+  return findKeyFiles(files, folder, (segments) => {
     const key = fileNamesToKey(segments, keyLayout)
-    if (key !== undefined && key.length > 0) return { key, file }
+    if (key !== undefined && key.length > 0) return key
+    const file = path.join(folder, ...segments)
     throw new SourceError(`${file}: a % in a file name must be followed by two hexadecimal digits`)
-  }
-  const walk = async (parents: readonly string[]): Promise<void> => {
-    const isReserved = (name: string): boolean =>
-      parents.length === 0 && (name === metadataFileName || name === stagingName)
-    const allNames = await files.list(path.join(folder, ...parents))
-    const names = allNames.filter((name) => !isReserved(name) && !isIgnoredName(name))
-    if (entries.length + names.length > folderKeysMax) {
-      throw new SourceError(`${folder} has over ${folderKeysMax} files, too many for an export`)
-    }
-    for (let at = 0; at < names.length; at += batchMax) {
-      const batch = names.slice(at, at + batchMax).map((name) => [...parents, name])
-      const kinds = await Promise.all(
-        batch.map((segments) => checkEntry(files, folder, { realRoot, segments })),
-      )
-      for (const [index, segments] of batch.entries()) {
-        if (kinds[index] === 'folder') await walk(segments)
-        else entries.push(toKeyFile(segments))
-      }
-    }
-  }
-  await walk([])
-  entries.sort((one, other) => one.key.compare(other.key))
-  const duplicate = entries.find(({ key }, at) => entries[at + 1]?.key.equals(key))
-  if (duplicate !== undefined)
-    throw new SourceError(`${duplicate.file}: another file has the same key`)
-  return entries
-}
-
-/** The size limit for a key file. It is more than any server accepts for a value. */
-const valueBytesMax = 64 * 1024 * 1024
-
-/**
- * Checks a directory entry and returns its type. Each file is opened once, so that an unreadable
- * one is found early. Symbolic links are accepted only if they lead to a file inside the export.
- */
-async function checkEntry(
-  files: Files,
-  folder: string,
-  { realRoot, segments }: { realRoot: string; segments: readonly string[] },
-): Promise<'folder' | 'file'> {
-  const file = path.join(folder, ...segments)
-  const stats = await files.stat(file)
-  if (stats === undefined) throw new SourceError(`${file} is a broken symbolic link`)
-  const realPath = await files.realPath(file)
-  const isLink = realPath !== path.join(realRoot, ...segments)
-  if (isLink && (stats.isDirectory || !realPath.startsWith(realRoot + path.sep))) {
-    throw new SourceError(
-      `${file} is a link ${stats.isDirectory ? 'to a folder' : `to ${realPath}`}`,
-    )
-  }
-  if (stats.isDirectory) return 'folder'
-  if (!stats.isFile) throw new SourceError(`${file} is not a file`)
-  if (stats.size > valueBytesMax) {
-    throw new SourceError(`${file} has ${stats.size} bytes, too many for a value`)
-  }
-  await (await files.open(file, 'read')).close()
-  return 'file'
+  })
 }

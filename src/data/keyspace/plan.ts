@@ -25,6 +25,8 @@ export type LeaseRule = (typeof leaseRules)[number]
 export interface PlanRules {
   /** Whether keys that exist only in the target are deleted. */
   prune: boolean
+  /** Whether `prune` spares keys that have a lease. */
+  keepsLeased?: boolean
   /** Whether keys that already exist are left unchanged. */
   onlyNew: boolean
   leases: LeaseRule
@@ -44,10 +46,10 @@ export interface PlannedChange {
 
 /**
  * Why a difference is not turned into a change: the key has a lease ('leased'), exists only in the
- * target ('extra'), already exists ('there'), or was modified after the changes that are being
- * reverted ('newer').
+ * target ('extra') and has a lease there ('leasedExtra'), already exists ('there'), or was modified
+ * after the changes that are being reverted ('newer').
  */
-export type SkipReason = 'leased' | 'extra' | 'there' | 'newer'
+export type SkipReason = 'leased' | 'extra' | 'leasedExtra' | 'there' | 'newer'
 
 export type PlanItem = PlannedChange | SkipReason
 
@@ -55,6 +57,7 @@ export type PlanItem = PlannedChange | SkipReason
 export function planChange({ key, before, after }: Difference, rules: PlanRules): PlanItem {
   const expectedModRevision = before?.modRevision ?? 0
   if (after === undefined) {
+    if (rules.keepsLeased && before?.lease !== 0n) return 'leasedExtra'
     return rules.prune ? { key, before, expectedModRevision, value: undefined, lease: 0n } : 'extra'
   }
   if (before !== undefined && rules.onlyNew) return 'there'

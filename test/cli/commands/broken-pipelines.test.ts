@@ -71,7 +71,11 @@ describe('import of a broken input', () => {
   test.each<[string, () => string | Buffer | Promise<Buffer>, RegExp]>([
     ['an export that failed and wrote nothing', () => '', /is empty|complete/],
     ['the error of an export', () => 'Error: context deadline exceeded\n', /complete/],
-    ['an error page from a proxy', () => '<html><body>502 Bad Gateway</body></html>\n', /complete/],
+    [
+      'an error page from a proxy',
+      () => '<html><body>502 Bad Gateway</body></html>\n',
+      /expected an object/,
+    ],
     [
       'an export that ended after its first line',
       () => `${lines(fullExport)[0]}\n`,
@@ -80,12 +84,21 @@ describe('import of a broken input', () => {
     ['an export that ended between two keys', () => withoutLine(4), /not complete/],
     ['an export that ended in a key', () => fullExport.slice(0, -30), /not a JSON object/],
     ['a filter that dropped a key', () => withoutLine(2), /not complete/],
-    ['a filter that dropped the first line', () => withoutLine(0), /complete/],
-    ['a sort that mixed the lines', () => lines(fullExport).toSorted().join('\n'), /complete/],
+    ['a filter that dropped the first line', () => withoutLine(0), /the key is missing/],
+    [
+      'a filter that kept only one key',
+      () => `${lines(fullExport)[1]}\n`,
+      /complete|already start with app\//,
+    ],
+    ['a sort that mixed the lines', () => lines(fullExport).toSorted().join('\n'), /invalid JSON/],
     ['two exports in one', () => fullExport + fullExport, /nothing may follow the end/],
     ['a compressed export', () => gzipSync(fullExport), /is compressed: unpack it first/],
     ['a backup instead of an export', () => readFile(tempPath('other.db')), /not UTF-8/],
-    ['the JSON output of get', () => '{"header":{"revision":3},"kvs":[]}\n', /complete/],
+    [
+      'the JSON output of get',
+      () => '{"header":{"revision":3},"kvs":[]}\n',
+      /complete|has no keys/,
+    ],
     ['an export of a prefix without keys', () => emptyExport, /has no keys below "?nothing/],
     [
       'a value that is over the request limit',

@@ -16,11 +16,11 @@
 // an error, because they may come from a newer version, but a command that writes warns about them.
 import { readFile } from 'node:fs/promises'
 import path from 'node:path'
+import { decodeTextFile, InputError } from '../../../data/documents/file-text.js'
 import { directoryRanges } from '../../../data/keyspace/key-directory.js'
 import { formatServerQuery, parseS3Location } from '../../../data/s3/location.js'
 import { systemErrorText } from '../../../platform/system-error.js'
 import { argToBytes, UsageError } from '../command.js'
-import { decodeTextFile } from '../file-text.js'
 import { parseBool, ValueError } from '../flag-values.js'
 import { type ClusterContext, type GlobalFlag, globalFlags } from '../global-flags.js'
 import { formatSuggestedCommand } from '../suggested-command.js'
@@ -87,7 +87,7 @@ export async function readContextsText(file: string | undefined): Promise<string
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException
     if (code === 'ENOENT' || code === 'ENOTDIR') return undefined
-    if (error instanceof UsageError) throw error
+    if (error instanceof InputError) throw new UsageError(error.message, 1)
     throw new UsageError(`${file} cannot be read: ${systemErrorText(error) ?? error}`, 1)
   }
 }

@@ -122,6 +122,10 @@ changed value. --from is the old side and --to is the new side; each defaults to
 of the cluster. Only values are compared, not when or how often they were written.
 
 With two prefixes, it compares the keys under them, and prints key names under the second prefix.
+
+A side can also be any input of \`import\`. The names in a JSON, YAML or \`.env\` file, or in a
+folder (--files), are placed under PREFIX. Files that list whole keys, such as the output of
+\`get\`, keep them. --file-prefix chooses another prefix for either kind.
 - compare with an older revision
 < tsctl put /app/mode live
 < tsctl put /app/port 80
@@ -135,6 +139,9 @@ $ tsctl diff --from backup.db --keys-only
 < tsctl export /app > before.jsonl
 < tsctl put /app/mode debug
 $ tsctl diff --from before.jsonl
+- compare with a hand-written file
+< printf 'mode: live\\n' > app.yaml
+$ tsctl diff /app --to app.yaml
 - compare two prefixes
 < tsctl put /test/mode debug
 < tsctl put /test/port 81

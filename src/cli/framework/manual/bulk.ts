@@ -62,6 +62,13 @@ line per key). Values are stored exactly as written, so 1.10 stays 1.10. An inco
 changes nothing. Output of \`get -w json\` in which all values are empty gets a warning, because it
 looks the same as that of --keys-only.
 
+With --files, it reads an ordinary folder: the path of each file is a key, and its content is the
+value. A single line of text loses its line ending; any other file is stored byte for byte. Names
+that start with a dot or end with ~ are ignored.
+
+Only an export can show that it is complete. With any other input, --prune needs --to-prefix and
+never deletes a key that has a lease. A plan shows values only with --diff.
+
 Keys that are modified concurrently are skipped. After an interruption, run the same command again
 to finish.
 - import an existing settings file
@@ -72,8 +79,10 @@ $ tsctl get shop --prefix
 < tsctl export shop > shop.jsonl
 < tsctl del shop/db/port
 $ tsctl import shop.jsonl --dry-run
-* The exit codes are the same as for \`rollback\`. \`--prune\` accepts only files written by
-\`export\`.
+- check in a pipeline whether a prefix still matches its file
+$ tsctl import settings.json --to-prefix shop --prune --dry-run --exit-code
+* The exit codes are the same as for \`rollback\`. With --dry-run --exit-code, the exit code is 7
+if the plan has changes.
 
 # rollback
 Restores changed or deleted keys.

@@ -1,4 +1,4 @@
-// This module defines the tree that `tsctl import` parses JSON and YAML into, and flattens that
+// This module defines the tree that JSON and YAML files are parsed into, and flattens that
 // tree into keys. Scalars are never converted to numbers, so `1.10`, `0644` and a 20-digit ID are
 // stored exactly as they appear in the file.
 
@@ -31,6 +31,8 @@ export interface ListNode extends SourcePosition {
 export interface MappingNode extends SourcePosition {
   readonly kind: 'names'
   readonly values: ReadonlyMap<string, DocumentNode>
+  /** The line of each field's name. A nested value starts on a later line. */
+  readonly nameLines: ReadonlyMap<string, number>
 }
 
 /** A parse error and its line number. The caller adds the file name when it reports the error. */

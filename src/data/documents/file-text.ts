@@ -2,7 +2,11 @@
 // encodings other than UTF-8. As in etcd, UTF-16 is accepted if it has a byte-order mark. Legacy
 // code pages cannot be distinguished from one another, so such files are rejected rather than
 // misread.
-import { UsageError } from './command.js'
+
+/** A file cannot be used. The message names the file, the cause and, if it is known, the line. */
+export class InputError extends Error {
+  override readonly name = 'InputError'
+}
 
 const byteOrderMarks = [
   { encoding: 'utf-16le', bytes: [0xff, 0xfe] },
@@ -11,7 +15,7 @@ const byteOrderMarks = [
 
 /**
  * Decodes the content of a text file.
- * @throws UsageError that names the file and its likely encoding
+ * @throws InputError that names the file and its likely encoding
  */
 export function decodeTextFile(content: Buffer, file: string): string {
   const encoding = byteOrderMarks.find(({ bytes }) =>
@@ -19,17 +23,17 @@ export function decodeTextFile(content: Buffer, file: string): string {
   )
   if (encoding === undefined && content.includes(0)) {
     const reason = 'it seems to be UTF-16 without a byte-order mark'
-    throw new UsageError(`${file} is not UTF-8 text: ${reason}; save it as UTF-8`, 1)
+    throw new InputError(`${file} is not UTF-8 text: ${reason}; save it as UTF-8`)
   }
   try {
     // TextDecoder strips a leading byte-order mark.
     return new TextDecoder(encoding?.encoding ?? 'utf-8', { fatal: true }).decode(content)
   } catch {
     if (encoding !== undefined)
-      throw new UsageError(`${file} is not valid UTF-16: it is truncated or damaged`, 1)
+      throw new InputError(`${file} is not valid UTF-16: it is truncated or damaged`)
     const line = firstInvalidLine(content)
     const reason = `it seems to use a legacy code page (see line ${line})`
-    throw new UsageError(`${file} is not UTF-8 text: ${reason}; save it as UTF-8`, 1)
+    throw new InputError(`${file} is not UTF-8 text: ${reason}; save it as UTF-8`)
   }
 }
 

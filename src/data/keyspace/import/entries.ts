@@ -3,7 +3,6 @@
 // the path segments of a key:
 //
 //     { "db": { "host": "a", "port": 5432 } }     db/host = a, db/port = 5432
-import { UsageError } from '../../framework/command.js'
 import {
   type DocumentNode,
   decodeBase64,
@@ -12,80 +11,40 @@ import {
   type ImportEntry,
   type ListNode,
   notAMappingMessage,
-  SyntaxProblem,
   WrittenProblem,
-} from './document.js'
-import { looksLikeJson, parseJson } from './json.js'
+} from '../../documents/document.js'
+import {
+  hasEnvFileName,
+  nestedCharactersMax,
+  parseDocument,
+  parseFileText,
+  tooLargeMessage,
+} from '../../documents/parse-document.js'
+
+export interface ParsedEntries {
+  /** The entries in file order. */
+  readonly entries: ImportEntry[]
+  /** Whether the file lists the keys of a store, as opposed to the names of settings. */
+  readonly hasFullKeys: boolean
+}
 
 /**
- * The size limit for JSON objects and YAML documents, in characters. The YAML parser needs about
- * 200 bytes of memory per byte of input.
+ * Detects the format of a file and returns its key-value entries.
+ * @throws InputError naming the file, the line and the problem
  */
-const nestedCharactersMax = 4 * 1024 * 1024
-
-/**
- * Detects the format of `text` and returns its key-value entries in file order.
- * @throws UsageError naming the file, the line and the problem
- */
-export async function parseEntries(
-  text: string,
+export const parseEntries = (
+  fileText: string,
   { file, separator }: { file: string; separator: string },
-): Promise<ImportEntry[]> {
-  if (text.trim() === '') throw new UsageError(`${file}: the input is empty`, 1)
-  // Classic Mac OS files end their lines with CR alone.
-  const normalizedText = text.includes('\n') ? text : text.replaceAll('\r', '\n')
-  try {
-    if (/^\s*```/.test(normalizedText))
-      throw new WrittenProblem(1, 'remove the Markdown code fence (```)')
-    if (isEnvFile(normalizedText, file)) return parseEnvFile(normalizedText)
-    if (isGetJsonOutput(normalizedText)) return parseGetJsonOutput(normalizedText)
-    const root = await parseDocument(normalizedText)
-    if (root.kind === 'list') return parseConsulExport(root)
+): Promise<ParsedEntries> =>
+  parseFileText(fileText, { file, formats: 'JSON, YAML or .env' }, async (text) => {
+    if (isEnvFile(text, file)) return { entries: parseEnvFile(text), hasFullKeys: false }
+    if (isGetJsonOutput(text)) return { entries: parseGetJsonOutput(text), hasFullKeys: true }
+    const root = await parseDocument(text)
+    if (root.kind === 'list') return { entries: parseConsulExport(root), hasFullKeys: true }
     if (root.kind === 'text') throw new WrittenProblem(root.line, notAMappingMessage)
-    if (normalizedText.length > nestedCharactersMax) throw new WrittenProblem(1, tooLargeMessage)
-    return [...flattenMapping(root, separator)]
-  } catch (error) {
-    if (!(error instanceof WrittenProblem)) throw error
-    if (!hasEnvFileName(file) && looksLikeToml(normalizedText, file))
-      throw new UsageError(`${file}: TOML and INI are not supported; use JSON, YAML or .env`, 1)
-    throw new UsageError(`${file}, line ${error.line}: ${error.message}`, 1)
-  }
-}
-
-/** Detects TOML or INI by the file name, or by a `[section]` line and a `name = value` line. */
-const looksLikeToml = (text: string, file: string): boolean =>
-  /\.(toml|ini)$/i.test(file) ||
-  (/^\[\[?[A-Za-z_][\w."' -]*\]\]?[ \t]*(#.*)?$/m.test(text) && /^[\w.-]+[ \t]*=/m.test(text))
-
-const tooLargeMessage =
-  'a nested document cannot exceed 4 MB; write one {"key":…,"value":…} line per key'
-
-/**
- * Parses `text` as JSON or YAML. JSON is almost a subset of YAML, but is tried first because it
- * parses 20 times faster.
- */
-async function parseDocument(text: string): Promise<DocumentNode> {
-  const jsonResult = looksLikeJson(text) ? tryParseJson(text) : undefined
-  if (jsonResult !== undefined && !(jsonResult instanceof SyntaxProblem)) return jsonResult
-  if (text.length > nestedCharactersMax) throw jsonResult ?? new WrittenProblem(1, tooLargeMessage)
-  const { parseYaml } = await import('./yaml.js')
-  try {
-    return parseYaml(text)
-  } catch (error) {
-    // If the text looks like JSON, report the JSON error: a YAML error would only confuse its
-    // author.
-    throw jsonResult ?? error
-  }
-}
-
-function tryParseJson(text: string): DocumentNode | SyntaxProblem {
-  try {
-    return parseJson(text)
-  } catch (error) {
-    if (error instanceof SyntaxProblem) return error
-    throw error
-  }
-}
+    if (text.length > nestedCharactersMax) throw new WrittenProblem(1, tooLargeMessage)
+    return { entries: [...flattenMapping(root, separator)], hasFullKeys: false }
+  })
 
 /**
  * Returns whether `text` is the output of `get -w json`, which starts with a `header` object. A
@@ -150,8 +109,6 @@ function consulField(item: DocumentNode, name: string) {
   const field = item.values.get(name) ?? item.values.get(capitalizedName)
   return field?.kind === 'text' ? field : undefined
 }
-
-const hasEnvFileName = (file: string): boolean => /(^|[/\\])\.env[^/\\]*$|\.env$/.test(file)
 
 const assignmentPattern = /^\s*(?:export\s+)?([A-Za-z_][\w.-]*)\s*=(.*)$/
 

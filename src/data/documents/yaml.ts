@@ -1,4 +1,4 @@
-// This module is the YAML parser of `tsctl import`. It keeps every scalar as text instead of
+// This module parses hand-written YAML files. It keeps every scalar as text instead of
 // converting it to a number, a date or null. Quoting, block scalars, anchors and merge keys follow
 // the YAML specification. Anything that cannot be represented as keys and values, such as an
 // application-specific tag, is rejected.
@@ -132,6 +132,7 @@ class YamlConverter {
   #convertMapping(map: yaml.YAMLMap, line: number): MappingNode {
     this.#checkTag(map, line, [coreTag('map')])
     const values = new Map<string, DocumentNode>()
+    const nameLines = new Map<string, number>()
     const mergeSources: DocumentNode[] = []
     const isFlow = map.flow === true
     for (const { key, value } of map.items as yaml.Pair<yaml.Node, yaml.Node | null>[]) {
@@ -141,7 +142,10 @@ class YamlConverter {
       else if (name.kind !== 'text') throw new WrittenProblem(name.line, 'a name must be text')
       else if (values.has(name.text))
         throw new WrittenProblem(name.line, duplicateNameMessage(name.text))
-      else values.set(name.text, valueNode)
+      else {
+        values.set(name.text, valueNode)
+        nameLines.set(name.text, name.line)
+      }
     }
     // The mapping's own keys take precedence over merged keys, and earlier merges over later ones.
     for (const item of mergeSources.flatMap((mergeSource) =>
@@ -149,9 +153,13 @@ class YamlConverter {
     )) {
       if (item.kind !== 'names')
         throw new WrittenProblem(item.line, 'the value of << must be a mapping')
-      for (const [name, value] of item.values) if (!values.has(name)) values.set(name, value)
+      for (const [name, value] of item.values) {
+        if (values.has(name)) continue
+        values.set(name, value)
+        nameLines.set(name, item.nameLines.get(name) ?? value.line)
+      }
     }
-    return { kind: 'names', line, values }
+    return { kind: 'names', line, values, nameLines }
   }
 
   #convertScalar(

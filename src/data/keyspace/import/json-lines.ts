@@ -6,22 +6,19 @@
 //
 // Unlike an export, such a file has no marker that shows it is complete, and its keys can be in any
 // order. It may have millions of lines, so every pass reads the file again instead of keeping it in
-// memory.
+// memory. Only a file that is not sorted, and has to be read in key order, is loaded in full.
 
-import { parseJsonLine, rowBytes } from '../../../data/keyspace/export-file.js'
-import {
-  compareToRange,
-  createExportSource,
-  type ExportSource,
-} from '../../../data/keyspace/export-source.js'
-import type { KeyDirectory } from '../../../data/keyspace/key-directory.js'
-import { batchKeysMax, createKeyValue } from '../../../data/keyspace/key-values.js'
-import type { ClosableText } from '../../../data/keyspace/open-export.js'
-import { readLines, type TextInput } from '../../../data/keyspace/text-lines.js'
-import { UsageError } from '../../framework/command.js'
+import type { ImportEntry } from '../../documents/document.js'
+import { InputError } from '../../documents/file-text.js'
+import { parseJson } from '../../documents/json.js'
+import { parseJsonLine, rowBytes } from '../export-file.js'
+import { compareToRange, createExportSource, type ExportSource } from '../export-source.js'
+import type { KeyDirectory } from '../key-directory.js'
+import { batchKeysMax, createKeyValue } from '../key-values.js'
+import type { ClosableText } from '../open-export.js'
+import { readLines, type TextInput } from '../text-lines.js'
 import { destinationDirectory, keyBelow } from './destination.js'
-import type { ImportEntry } from './document.js'
-import { parseJson } from './json.js'
+import { createEntrySource } from './entry-source.js'
 import { KeyBloomFilter } from './key-bloom-filter.js'
 
 /** A JSON Lines file, with the directory that its keys are imported into. */
@@ -30,17 +27,23 @@ type JsonLinesInput = TextInput & { readonly directory: KeyDirectory }
 /**
  * Validates a JSON Lines file and opens it for import. Returns undefined if the file has another
  * format.
- * @throws SourceError, or a UsageError naming the line
+ * @throws SourceError, or an InputError naming the line
  */
 export async function openJsonLines(
   file: ClosableText,
-  toPrefix: Buffer,
+  { toPrefix, needsKeyOrder }: { toPrefix: Buffer; needsKeyOrder: boolean },
 ): Promise<ExportSource | undefined> {
   if (!(await isJsonLines(file))) return undefined
   const directory = destinationDirectory(toPrefix, Buffer.from('/'))
   const text = { ...file, directory }
   const { name } = text
-  const count = await validateAndCount(text)
+  const { count, isSorted } = await validateAndCount(text)
+  if (needsKeyOrder && !isSorted) {
+    const entries: ImportEntry[] = []
+    for await (const batch of readEntryBatches(text)) entries.push(...batch)
+    await text.close()
+    return createEntrySource(name, entries, directory)
+  }
   return createExportSource({
     name,
     directory,
@@ -101,7 +104,7 @@ async function* readEntryBatches(
       if (lineText.trim() === '') continue
       const line = firstLine + index
       const row = parseJsonLine(lineText, { name, line })
-      const lineError = (reason: string) => new UsageError(`${name}, line ${line}: ${reason}`, 1)
+      const lineError = (reason: string) => new InputError(`${name}, line ${line}: ${reason}`)
       const key = rowBytes(row, 'key') ?? unquotedField(lineText, 'key')
       const value = rowBytes(row, 'value') ?? unquotedField(lineText, 'value')
       if (key === undefined || key.length === 0) throw lineError('the key is missing or empty')
@@ -131,19 +134,27 @@ function unquotedField(line: string, field: string): Buffer | undefined {
  * before anything is written. A Bloom filter finds suspected duplicates, which `rejectDuplicates`
  * then checks exactly in another pass.
  */
-async function validateAndCount(text: JsonLinesInput): Promise<number> {
+async function validateAndCount(
+  text: JsonLinesInput,
+): Promise<{ count: number; isSorted: boolean }> {
   const seenKeys = new KeyBloomFilter()
   const suspects = new Set<string>()
   let count = 0
+  let isSorted = true
+  let previousKey: Buffer = Buffer.alloc(0)
   for await (const entries of readEntryBatches(text)) {
-    for (const { key } of entries) if (seenKeys.add(key)) suspects.add(key.toString('latin1'))
+    for (const { key } of entries) {
+      if (seenKeys.add(key)) suspects.add(key.toString('latin1'))
+      isSorted &&= previousKey.compare(key) < 0
+      previousKey = key
+    }
     count += entries.length
     if (suspects.size < suspectsMax) continue
     await rejectDuplicates(text, suspects)
     suspects.clear()
   }
   if (suspects.size > 0) await rejectDuplicates(text, suspects)
-  return count
+  return { count, isSorted }
 }
 
 /** The maximum number of suspected duplicates that are held in memory at a time. */
@@ -161,7 +172,7 @@ async function rejectDuplicates(
       const firstLine = firstLineByKey.get(name)
       if (firstLine !== undefined) {
         const problem = `${key} appears twice, first on line ${firstLine}`
-        throw new UsageError(`${text.name}, line ${line}: ${problem}`, 1)
+        throw new InputError(`${text.name}, line ${line}: ${problem}`)
       }
       firstLineByKey.set(name, line)
     }

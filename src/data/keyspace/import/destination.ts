@@ -1,5 +1,5 @@
 // This module applies --to-prefix to a file that is not an export, and so has no prefix of its own.
-import { childPrefix, type KeyDirectory, startsWith } from '../../../data/keyspace/key-directory.js'
+import { childPrefix, type KeyDirectory, startsWith } from '../key-directory.js'
 
 /** Returns the directory that the keys are imported into. An empty `toPrefix` means the root. */
 export const destinationDirectory = (toPrefix: Buffer, separator: Buffer): KeyDirectory => ({

@@ -1,6 +1,6 @@
 // Tests that the Bloom filter detects every duplicate key and has few false positives.
 import { expect, test } from 'vitest'
-import { KeyBloomFilter } from '../../../../src/cli/commands/import/key-bloom-filter.js'
+import { KeyBloomFilter } from '../../../../src/data/keyspace/import/key-bloom-filter.js'
 
 test.each([undefined, 30_000])(
   'recognizes every repeated key and no new key, with a table size of %s',

@@ -1,6 +1,6 @@
 // Tests that the error for an undecodable text file names its encoding correctly.
 import { expect, test } from 'vitest'
-import { decodeTextFile } from '../../../src/cli/framework/file-text.js'
+import { decodeTextFile } from '../../../src/data/documents/file-text.js'
 
 test.each([
   [Buffer.of(0xff, 0xfe, 0x61, 0x00, 0x62), 'is not valid UTF-16'],

@@ -1,4 +1,4 @@
-// This module is the JSON parser of `tsctl import`. Unlike `JSON.parse`, it keeps numbers as text
+// This module parses hand-written JSON files. Unlike `JSON.parse`, it keeps numbers as text
 // (JavaScript would round a 20-digit ID) and rejects duplicate field names instead of keeping the
 // last one. It also accepts comments and trailing commas, which are common in the configuration
 // files of editors and compilers.
@@ -7,6 +7,7 @@ import {
   type DocumentNode,
   depthMax,
   duplicateNameMessage,
+  type MappingNode,
   SyntaxProblem,
   tooDeepMessage,
   WrittenProblem,
@@ -56,7 +57,7 @@ class JsonParser {
     const line = this.#currentLine()
     if (depth > depthMax) throw new WrittenProblem(line, tooDeepMessage)
     const nextChar = this.#text[this.#offset]
-    if (nextChar === '{') return { kind: 'names', line, values: this.#parseObject(depth) }
+    if (nextChar === '{') return { kind: 'names', line, ...this.#parseObject(depth) }
     if (nextChar === '[') return { kind: 'list', line, items: this.#parseArray(depth) }
     const token = nextChar === '"' ? undefined : this.#consume(literalPattern)
     if (token !== undefined) return { kind: 'text', line, text: token, literal: token }
@@ -68,18 +69,20 @@ class JsonParser {
     if (this.#offset < this.#text.length) throw this.#syntaxError('the end of the input')
   }
 
-  #parseObject(depth: number): Map<string, DocumentNode> {
+  #parseObject(depth: number): Pick<MappingNode, 'values' | 'nameLines'> {
+    const nameLines = new Map<string, number>()
     const values = new Map<string, DocumentNode>()
     for (const _item of this.#itemsUntil('}')) {
       const name = this.#parseString('a quoted field name')
       if (values.has(name))
         throw new WrittenProblem(this.#currentLine(), duplicateNameMessage(name))
+      nameLines.set(name, this.#currentLine())
       this.#consume(whitespacePattern)
       if (this.#text[this.#offset] !== ':') throw this.#syntaxError('a colon')
       this.#offset++
       values.set(name, this.parseValue(depth + 1))
     }
-    return values
+    return { values, nameLines }
   }
 
   #parseArray(depth: number): DocumentNode[] {

@@ -1,10 +1,10 @@
 // Tests how `import` turns a file into keys. Values are stored as written, so `1.10` stays `1.10`.
 // Anything that cannot be stored that way is rejected with its line number.
 import { describe, expect, test } from 'vitest'
-import { parseEntries } from '../../../../src/cli/commands/import/entries.js'
+import { parseEntries } from '../../../../src/data/keyspace/import/entries.js'
 
 async function importedEntries(text: string, file = 'a.yaml'): Promise<string[]> {
-  const entries = await parseEntries(text, { file, separator: '/' })
+  const { entries } = await parseEntries(text, { file, separator: '/' })
   return entries.map(({ key, value }) => `${key}=${value}`)
 }
 

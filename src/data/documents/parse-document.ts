@@ -1,0 +1,71 @@
+// This module parses a hand-written file as JSON or YAML, and words the errors of such files.
+import { type DocumentNode, SyntaxProblem, WrittenProblem } from './document.js'
+import { InputError } from './file-text.js'
+import { looksLikeJson, parseJson } from './json.js'
+
+/**
+ * The size limit for JSON objects and YAML documents, in characters. The YAML parser needs about
+ * 200 bytes of memory per byte of input.
+ */
+export const nestedCharactersMax = 4 * 1024 * 1024
+
+/**
+ * Calls `parse` with the text of a file, after the checks that all formats share.
+ * @throws InputError naming the file, the line and the problem
+ */
+export async function parseFileText<Parsed>(
+  text: string,
+  { file, formats }: { file: string; formats: string },
+  parse: (text: string) => Promise<Parsed>,
+): Promise<Parsed> {
+  if (text.trim() === '') throw new InputError(`${file}: the input is empty`)
+  // Classic Mac OS files end their lines with CR alone.
+  const normalizedText = text.includes('\n') ? text : text.replaceAll('\r', '\n')
+  try {
+    if (/^\s*```/.test(normalizedText))
+      throw new WrittenProblem(1, 'remove the Markdown code fence (```)')
+    return await parse(normalizedText)
+  } catch (error) {
+    if (!(error instanceof WrittenProblem)) throw error
+    if (!hasEnvFileName(file) && looksLikeToml(normalizedText, file))
+      throw new InputError(`${file}: TOML and INI are not supported; use ${formats}`)
+    throw new InputError(`${file}, line ${error.line}: ${error.message}`)
+  }
+}
+
+export const hasEnvFileName = (file: string): boolean => /(^|[/\\])\.env[^/\\]*$|\.env$/.test(file)
+
+/** Detects TOML or INI by the file name, or by a `[section]` line and a `name = value` line. */
+const looksLikeToml = (text: string, file: string): boolean =>
+  /\.(toml|ini)$/i.test(file) ||
+  (/^\[\[?[A-Za-z_][\w."' -]*\]\]?[ \t]*(#.*)?$/m.test(text) && /^[\w.-]+[ \t]*=/m.test(text))
+
+export const tooLargeMessage =
+  'a nested document cannot exceed 4 MB; write one {"key":…,"value":…} line per key'
+
+/**
+ * Parses `text` as JSON or YAML. JSON is almost a subset of YAML, but is tried first because it
+ * parses 20 times faster.
+ */
+export async function parseDocument(text: string): Promise<DocumentNode> {
+  const jsonResult = looksLikeJson(text) ? tryParseJson(text) : undefined
+  if (jsonResult !== undefined && !(jsonResult instanceof SyntaxProblem)) return jsonResult
+  if (text.length > nestedCharactersMax) throw jsonResult ?? new WrittenProblem(1, tooLargeMessage)
+  const { parseYaml } = await import('./yaml.js')
+  try {
+    return parseYaml(text)
+  } catch (error) {
+    // If the text looks like JSON, report the JSON error: a YAML error would only confuse its
+    // author.
+    throw jsonResult ?? error
+  }
+}
+
+function tryParseJson(text: string): DocumentNode | SyntaxProblem {
+  try {
+    return parseJson(text)
+  } catch (error) {
+    if (error instanceof SyntaxProblem) return error
+    throw error
+  }
+}

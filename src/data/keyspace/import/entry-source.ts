@@ -1,0 +1,48 @@
+// This module implements `Source` for keys that were parsed from a file and are held in memory.
+
+import { encodeRangeResponse } from '../../../protocol/etcd/key-value-view.js'
+import type { ImportEntry } from '../../documents/document.js'
+import { InputError } from '../../documents/file-text.js'
+import { compareToRange, createExportSource, type ExportSource } from '../export-source.js'
+import type { KeyDirectory } from '../key-directory.js'
+import { batchKeysMax, createKeyValue, decodeKeyValues } from '../key-values.js'
+
+/**
+ * Presents parsed entries as an export. They are held as encoded bytes, because objects would use
+ * ten times as much memory.
+ */
+export function createEntrySource(
+  name: string,
+  entries: ImportEntry[],
+  directory: KeyDirectory,
+): ExportSource {
+  const messages = encodeSortedBatches(entries, name)
+  return createExportSource({
+    name,
+    directory,
+    revision: 0,
+    keyCount: entries.length,
+    ttls: new Map(),
+    close: async () => undefined,
+    async *keyValues(range) {
+      for (const message of messages)
+        yield* decodeKeyValues(message, ({ key }) => compareToRange(key, range) === 0)
+    },
+  })
+}
+
+/** Sorts the entries by key, rejects duplicates, and encodes the entries in batches. */
+function encodeSortedBatches(entries: ImportEntry[], name: string): Buffer[] {
+  entries.sort((a, b) => a.key.compare(b.key) || a.line - b.line)
+  const duplicate = entries.find(({ key }, index) => entries[index - 1]?.key.equals(key))
+  if (duplicate !== undefined) {
+    throw new InputError(`${name}, line ${duplicate.line}: ${duplicate.key} appears twice`)
+  }
+  const messages: Buffer[] = []
+  for (let index = 0; index < entries.length; index += batchKeysMax) {
+    messages.push(
+      encodeRangeResponse(entries.slice(index, index + batchKeysMax).map(createKeyValue)),
+    )
+  }
+  return messages
+}

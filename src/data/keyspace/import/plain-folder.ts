@@ -1,0 +1,85 @@
+// This module reads an ordinary folder as a `Source`, for --files. The path of each file is a key,
+// without any escaping, and its content is the value:
+//
+//     file       content        value
+//     db/port    "5432\n"       "5432": one line of text loses its line ending and byte-order mark
+//     tls.pem    many lines     the same bytes, as for a binary file
+import { isUtf8 } from 'node:buffer'
+import path from 'node:path'
+import type { Files } from '../../../platform/files.js'
+import { createExportSource, type ExportSource } from '../export-source.js'
+import { stagingName } from '../file-names.js'
+import type { KeyDirectory } from '../key-directory.js'
+import { createKeyFileReader, findKeyFiles, type KeyFile, stripLineEnding } from '../key-files.js'
+import { createKeyValue } from '../key-values.js'
+import { SourceError } from '../source.js'
+
+/**
+ * Opens `folder` with its keys below `directory`, whose prefix is empty or ends with the separator.
+ * @throws SourceError
+ */
+export async function openPlainFolder(
+  files: Files,
+  { folder, directory }: { folder: string; directory: KeyDirectory },
+): Promise<ExportSource> {
+  if (await files.exists(path.join(folder, stagingName)))
+    throw new SourceError(`${folder} is an interrupted export: it contains ${stagingName}`)
+  const { prefix, separator } = directory
+  // A file system may return accented letters in decomposed form.
+  const entries = await findKeyFiles(files, folder, (segments) =>
+    Buffer.concat([prefix, Buffer.from(segments.join(separator.toString()).normalize('NFC'))]),
+  )
+  if (entries.length === 0) throw new SourceError(`${folder} contains no files`)
+  const readValue = async (file: string): Promise<Buffer> => toValue(await files.readFile(file))
+  const source = createExportSource({
+    name: folder,
+    directory,
+    revision: 0,
+    keyCount: entries.length,
+    ttls: new Map(),
+    close: async () => undefined,
+    keyValues: createKeyFileReader(entries, async ({ key, file }) =>
+      createKeyValue({ key, value: await readValue(file) }),
+    ),
+  })
+  return { ...source, notices: await describeEncodings(entries, readValue) }
+}
+
+const byteOrderMark = Buffer.from('\ufeff')
+
+const hasByteOrderMark = (content: Buffer): boolean =>
+  content.subarray(0, byteOrderMark.length).equals(byteOrderMark)
+
+const isText = (content: Buffer): boolean => isUtf8(content) && !content.includes(0)
+
+function toValue(content: Buffer): Buffer {
+  const line = stripLineEnding(content)
+  if (line.includes('\n') || !isText(line)) return content
+  return hasByteOrderMark(line) ? line.subarray(byteOrderMark.length) : line
+}
+
+/** Returns what an editor or git may have added to a value without the user seeing it. */
+function findInvisibleEncoding(value: Buffer): string | undefined {
+  if (['fffe', 'feff'].includes(value.toString('hex', 0, 2))) return 'UTF-16'
+  if (!isText(value)) return undefined
+  if (hasByteOrderMark(value)) return 'a byte-order mark'
+  return value.includes('\r\n') ? 'CRLF line endings' : undefined
+}
+
+/** Returns one warning for each kind of invisible encoding that becomes part of a value. */
+async function describeEncodings(
+  entries: readonly KeyFile[],
+  readValue: (file: string) => Promise<Buffer>,
+): Promise<string[]> {
+  const found = new Map<string, { first: string; count: number }>()
+  for (const { file } of entries) {
+    const encoding = findInvisibleEncoding(await readValue(file))
+    if (encoding === undefined) continue
+    const { first, count } = found.get(encoding) ?? { first: file, count: 0 }
+    found.set(encoding, { first, count: count + 1 })
+  }
+  return Array.from(found, ([encoding, { first, count }]) => {
+    const subject = count === 1 ? `${first} is` : `${first} and ${count - 1} more are`
+    return `Warning: ${subject} saved with ${encoding}, and stored byte for byte`
+  })
+}
