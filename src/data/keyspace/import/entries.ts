@@ -49,10 +49,10 @@ export const parseEntries = (
 /**
  * Returns whether `text` is the output of `get -w json`, which starts with a `header` object. A
  * configuration file may also start with a `header` field, so the object must also begin with
- * `cluster_id` or be empty.
+ * `cluster_id`, be empty, or be followed by the list `kvs`.
  */
 export const isGetJsonOutput = (text: string): boolean =>
-  /^\s*\{\s*"header"\s*:\s*\{\s*("cluster_id"|\})/.test(text)
+  /^\s*\{\s*"header"\s*:\s*\{\s*("cluster_id"|\}|[^{}]*\}\s*,\s*"kvs"\s*:\s*\[)/.test(text)
 
 /**
  * Parses the output of `get -w json`.
