@@ -36,9 +36,9 @@ export async function connect(options: ConnectOptions, deps: ConnectDeps): Promi
     createLogin,
   })
   const { guard, calls } = await applyGuard(unguardedCalls, options)
-  const { dialTimeoutMs } = options
+  const { dialTimeoutMs, tls } = options
   const { seenRevision } = deps
-  const connection = createConnection(calls, channel, { dialTimeoutMs, guard, seenRevision })
+  const connection = createConnection(calls, channel, { dialTimeoutMs, tls, guard, seenRevision })
   if (deps.logsInLazily) return connection
   try {
     await connection.login({ deadlineMs: dialTimeoutMs > 0 ? dialTimeoutMs : undefined })
@@ -71,6 +71,7 @@ async function applyGuard(
 
 interface ConnectionSettings {
   dialTimeoutMs: number
+  tls: ConnectOptions['tls']
   guard: Guard | undefined
   seenRevision: SeenRevision | undefined
 }
@@ -78,13 +79,14 @@ interface ConnectionSettings {
 function createConnection(
   calls: Calls,
   { channel, endpointCount }: OpenedChannel,
-  { dialTimeoutMs, guard, seenRevision }: ConnectionSettings,
+  { dialTimeoutMs, tls, guard, seenRevision }: ConnectionSettings,
 ): Connection {
   const callable = createCallable(calls, seenRevision)
   // Service clients are created on access, because a command uses few of them. The cast is needed
   // because `Connection` declares them with tsctl's message types instead of etcd3's.
   const client = (Client: new (on: ICallable<never>) => unknown) => new Client(callable) as never
   return {
+    tls,
     guard,
     get kv() {
       return client(KVClient)

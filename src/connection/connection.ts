@@ -209,6 +209,8 @@ export interface Connection {
   keepAlive(leaseId: string, options?: KeepAliveOptions): AsyncIterable<LeaseKeepAliveResponse>
   snapshot(options?: StreamedOptions): AsyncIterable<SnapshotResponse>
   readonly clock: Clock
+  /** The TLS settings, for HTTP requests to the same members. */
+  readonly tls: TlsSettings
   /** The error of the last failed attempt to reach an endpoint, if any, for use in messages. */
   readonly lastConnectError: Error | undefined
   /**

@@ -22,6 +22,7 @@ const sections: Readonly<Record<string, readonly DiagnosisStep[]>> = {
   'Something else answers': ['http2', 'version'],
   'Users and permissions': ['login', 'permissions'],
   'The cluster does not answer': ['quorum', 'leader', 'read', 'write'],
+  'The cluster is slow': ['disk', 'peers', 'elections', 'watchers'],
   'The database and the clock': ['quota', 'fragmentation', 'alarms', 'clock', 'history'],
   'The backup': ['backup'],
 }

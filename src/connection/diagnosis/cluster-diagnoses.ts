@@ -79,8 +79,40 @@ export const clusterDiagnoses = {
   ...atStep('write', {
     slowWrite: warning(
       'a write takes {ms} ms at {where}',
-      'give etcd its own, faster disk; this writes for a minute to measure it: ' +
-        '{tsctl} check perf',
+      'find out whether a disk is slow or a client writes too much: {tsctl} top',
+    ),
+  }),
+  ...atStep('disk', {
+    slowDisk: warning(
+      'member {member} has a slow disk: {percentile} of {count} syncs is above {ms} ms ' +
+        '(limit: {limit} ms)',
+      'move its data directory to an SSD that no other program writes to',
+    ),
+    slowCommit: warning(
+      'member {member} is slow to save its database: {percentile} of {count} commits is above ' +
+        '{ms} ms (limit: {limit} ms)',
+      'give it a faster disk and enough processor time, or write fewer bytes',
+    ),
+  }),
+  ...atStep('peers', {
+    slowPeer: warning(
+      'member {member} has a slow connection to {peer}: since its start, {percentile} of {count} ' +
+        'round trips is above {ms} ms (limit: {limit} ms)',
+      'check the network and the load of both machines; if they are far apart, raise ' +
+        '--heartbeat-interval to the round trip and --election-timeout to ten times that',
+    ),
+  }),
+  ...atStep('elections', {
+    frequentElections: warning(
+      'member {member} has seen {count} leader changes in {duration} (limit: {limit} an hour)',
+      'unless members were restarted, look for a slow disk, a slow network or a lack of ' +
+        'processor time, and only then raise --election-timeout',
+    ),
+  }),
+  ...atStep('watchers', {
+    slowWatchers: warning(
+      'member {member} has watchers that stay behind the writes: {count} (limit: 0)',
+      'find the clients that read their events too slowly, and let them watch fewer keys',
     ),
   }),
   ...atStep('quota', {

@@ -19,6 +19,9 @@ interface HttpGetOptions {
   clock: Clock
   /** How long the server may be idle before the request fails. */
   idleTimeoutMs: number
+  /** The request fails if the response is larger. */
+  bytesMax?: number
+  signal?: AbortSignal
 }
 
 /**
@@ -28,13 +31,13 @@ interface HttpGetOptions {
 export async function httpGet(
   endpoint: string,
   path: string,
-  { tls, env, clock, idleTimeoutMs }: HttpGetOptions,
+  { tls, env, clock, idleTimeoutMs, bytesMax = Number.POSITIVE_INFINITY, signal }: HttpGetOptions,
 ): Promise<{ status: number; text: string }> {
   const { addresses, secure, problems } = parseEndpoints([endpoint], tls)
   const [address] = addresses
   if (address === undefined) throw new Error(problems.join('; '))
   const target = 'path' in address ? { socketPath: address.path } : address
-  const options = { ...target, path, timeout: idleTimeoutMs, agent: false }
+  const options = { ...target, path, timeout: idleTimeoutMs, agent: false, signal }
   const tlsOptions = secure ? await withAuthorities(await readTlsOptions(tls), env) : undefined
   const explainFailure = async (error: NodeJS.ErrnoException): Promise<Error> => {
     // In tsctl's standalone executable, which runs on Bun, this error code means that the server
@@ -55,7 +58,14 @@ export async function httpGet(
     const get = secure ? https.get : http.get
     const request = get({ ...options, ...tlsRequestOptions(tlsOptions) }, (response) => {
       const chunks: Buffer[] = []
-      response.on('data', (chunk: Buffer) => chunks.push(chunk))
+      let sizeBytes = 0
+      response.on('data', (chunk: Buffer) => {
+        chunks.push(chunk)
+        sizeBytes += chunk.length
+        if (sizeBytes <= bytesMax) return
+        reject(new Error(`${endpoint}${path} sends more than ${bytesMax} bytes`))
+        request.destroy()
+      })
       response.on('end', () => {
         resolve({ status: response.statusCode ?? 0, text: Buffer.concat(chunks).toString() })
       })
@@ -63,7 +73,10 @@ export async function httpGet(
     })
     const timeoutFault = { fault: 'silent', reason: 'no answer', usesTls: secure } as const
     request.on('timeout', () => request.destroy(new DialError(address, timeoutFault)))
-    request.on('error', (error) => void explainFailure(error).then(reject, reject))
+    request.on('error', (error) => {
+      if (signal?.aborted) reject(error)
+      else explainFailure(error).then(reject, reject)
+    })
   })
 }
 

@@ -1,0 +1,118 @@
+// This module compares the members' metrics with thresholds for `top` and `doctor`, without I/O.
+//
+// etcd's guidance is a 99th percentile below 10 ms for a sync of the log, and below 25 ms for a
+// commit of the database. The limits here are bucket bounds well above that, so that a finding is
+// certain and a busy but healthy cluster has none.
+import type { Observation } from '../diagnosis/diagnosis.js'
+import { type Histogram, observationCount, observationsAbove, quantileBounds } from './histogram.js'
+import type { MemberPeriod } from './member-period.js'
+
+export interface LatencyLimits {
+  readonly medianMs: number
+  readonly p99Ms: number
+}
+
+export const latencyLimits = {
+  fsync: { medianMs: 16, p99Ms: 32 },
+  commit: { medianMs: 64, p99Ms: 128 },
+  /** The default interval between heartbeats is 100 ms. */
+  roundTrip: { medianMs: 102.4, p99Ms: 204.8 },
+} as const satisfies Record<string, LatencyLimits>
+
+/** Fewer slow operations may be chance, unless they took `slowTotalMsMin` together. */
+const slowCountMin = 5
+const slowTotalMsMin = 1000
+
+/** Starting a cluster and restarting each of three members takes up to this many elections. */
+export const electionsPerHourMax = 4
+
+/** An operator has time to act before writes are rejected if the warning comes at this usage. */
+export const quotaWarningPercent = 80
+
+const hourMs = 3_600_000
+
+/** Returns the problems in a period. `now` is in milliseconds since the Unix epoch. */
+export const assessMetrics = (periods: readonly MemberPeriod[], now: number): Observation[] => [
+  ...periods.flatMap(assessDisk),
+  ...periods.flatMap((period) => assessPeers(period, periods)),
+  ...assessElections(periods, now),
+  ...periods.flatMap(assessWatchers),
+]
+
+/** Returns the facts for a finding if a quantile is above its limit. */
+function describeExcess(
+  histogram: Histogram,
+  { medianMs, p99Ms }: LatencyLimits,
+): Observation['facts'] | undefined {
+  const rules = [
+    { quantile: 0.99, percentile: 'the 99th percentile', limitMs: p99Ms },
+    { quantile: 0.5, percentile: 'the median', limitMs: medianMs },
+  ]
+  for (const { quantile, percentile, limitMs } of rules) {
+    const { aboveMs = 0 } = quantileBounds(histogram, quantile) ?? {}
+    const slow = observationsAbove(histogram, limitMs)
+    if (aboveMs < limitMs || (slow.count < slowCountMin && slow.totalMs < slowTotalMsMin)) continue
+    const [ms, limit] = [String(Math.floor(aboveMs)), String(Math.floor(limitMs))]
+    return { percentile, ms, limit, count: String(observationCount(histogram)) }
+  }
+  return undefined
+}
+
+function assessDisk({ name: member, counts, sample }: MemberPeriod): Observation[] {
+  if (counts === undefined) return []
+  const fsync = describeExcess(counts.fsync, latencyLimits.fsync)
+  if (fsync !== undefined) return [{ symptom: 'slowDisk', facts: { member, ...fsync } }]
+  // In tsctl's server, a commit is a checkpoint in the background, for which no request waits.
+  const commit = sample?.metrics.isEtcd && describeExcess(counts.commit, latencyLimits.commit)
+  return commit ? [{ symptom: 'slowCommit', facts: { member, ...commit } }] : []
+}
+
+/** A member probes a peer only every few seconds, so all round trips since its start are used. */
+function assessPeers(
+  { name: member, sample }: MemberPeriod,
+  members: readonly MemberPeriod[],
+): Observation[] {
+  return members.flatMap(({ id, name: peer }) => {
+    const facts = describeExcess(sample?.metrics.roundTrips.get(id) ?? [], latencyLimits.roundTrip)
+    return facts === undefined ? [] : [{ symptom: 'slowPeer', facts: { member, peer, ...facts } }]
+  })
+}
+
+/** All members see the same elections, so only the one with the highest rate is reported. */
+function assessElections(periods: readonly MemberPeriod[], now: number): Observation[] {
+  const rates = periods.map(({ name, sample, counts, measuredMs }) => {
+    const { startTime, counts: totals } = sample?.metrics ?? {}
+    const total = startTime === undefined ? 0 : (totals?.leaderChanges ?? 0)
+    const candidates = [
+      { name, count: total, ms: now - (startTime ?? now) },
+      { name, count: counts?.leaderChanges ?? 0, ms: measuredMs },
+    ]
+    return candidates.map((it) => ({ ...it, perHour: it.count / Math.max(1, it.ms / hourMs) }))
+  })
+  const [worst] = rates.flat().sort((a, b) => b.perHour - a.perHour)
+  if (worst === undefined || worst.perHour <= electionsPerHourMax) return []
+  const facts = {
+    member: worst.name,
+    count: String(worst.count),
+    duration: formatRoughDuration(worst.ms),
+    limit: String(electionsPerHourMax),
+  }
+  return [{ symptom: 'frequentElections', facts }]
+}
+
+const assessWatchers = ({ name: member, slowWatchersMin }: MemberPeriod): Observation[] =>
+  slowWatchersMin === 0
+    ? []
+    : [{ symptom: 'slowWatchers', facts: { member, count: String(slowWatchersMin) } }]
+
+/** Formats a duration in its largest unit that gives at least 2, such as `40 minutes`. */
+export function formatRoughDuration(ms: number): string {
+  const units = [
+    ['days', 24 * hourMs],
+    ['hours', hourMs],
+    ['minutes', 60_000],
+  ] as const
+  const [unit, unitMs] = units.find(([, size]) => ms >= 2 * size) ?? ['seconds', 1000]
+  const count = Math.max(1, Math.round(ms / unitMs))
+  return count === 1 ? '1 second' : `${count} ${unit}`
+}

@@ -1,0 +1,144 @@
+// This module reads the figures that `top` and `doctor` need from a member's /metrics, and computes
+// what the member did between two such samples. It does no I/O.
+import {
+  addHistograms,
+  type Histogram,
+  observationCount,
+  subtractHistogram,
+  toHistogram,
+} from './histogram.js'
+import { parseMetrics } from './text-format.js'
+
+/** Totals since the member's start, or their increase in a period. */
+export interface MemberCounts {
+  readonly reads: number | undefined
+  /** Puts and deletions. */
+  readonly writes: number | undefined
+  readonly leaderChanges: number | undefined
+  readonly failedProposals: number | undefined
+  readonly fsync: Histogram
+  readonly commit: Histogram
+}
+
+/** One sample of a member's metrics. A figure is undefined if the member does not report it. */
+export interface MemberMetrics {
+  /** The member's ID in hexadecimal. */
+  readonly id: string
+  /** Whether the process is etcd itself, and not tsctl's server. */
+  readonly isEtcd: boolean
+  readonly isLeader: boolean
+  /** When the process started, in milliseconds since the Unix epoch by the member's clock. */
+  readonly startTime: number | undefined
+  readonly revision: number | undefined
+  readonly compactRevision: number | undefined
+  readonly watchers: number | undefined
+  readonly slowWatchers: number | undefined
+  readonly sizeBytes: number | undefined
+  readonly inUseBytes: number | undefined
+  readonly quotaBytes: number | undefined
+  readonly counts: MemberCounts
+  /** The round trips to each peer since the member's start, by the peer's ID in hexadecimal. */
+  readonly roundTrips: ReadonlyMap<string, Histogram>
+}
+
+const metricNames = {
+  id: 'etcd_server_id',
+  goroutines: 'go_goroutines',
+  isLeader: 'etcd_server_is_leader',
+  startSeconds: 'process_start_time_seconds',
+  revision: 'etcd_debugging_mvcc_current_revision',
+  compactRevision: 'etcd_debugging_mvcc_compact_revision',
+  watchers: 'etcd_debugging_mvcc_watcher_total',
+  slowWatchers: 'etcd_debugging_mvcc_slow_watcher_total',
+  sizeBytes: 'etcd_mvcc_db_total_size_in_bytes',
+  inUseBytes: 'etcd_mvcc_db_total_size_in_use_in_bytes',
+  quotaBytes: 'etcd_server_quota_backend_bytes',
+  reads: 'etcd_mvcc_range_total',
+  puts: 'etcd_mvcc_put_total',
+  deletions: 'etcd_mvcc_delete_total',
+  leaderChanges: 'etcd_server_leader_changes_seen_total',
+  failedProposals: 'etcd_server_proposals_failed_total',
+  fsync: 'etcd_disk_wal_fsync_duration_seconds_bucket',
+  commit: 'etcd_disk_backend_commit_duration_seconds_bucket',
+  roundTrips: 'etcd_network_peer_round_trip_time_seconds_bucket',
+} as const
+
+const wantedNames: ReadonlySet<string> = new Set(Object.values(metricNames))
+
+/** Returns undefined if `text` does not have the metrics of an etcd member, as on kine. */
+export function parseMemberMetrics(text: string): MemberMetrics | undefined {
+  const parsed = parseMetrics(text, wantedNames)
+  const samples = (name: keyof typeof metricNames) => parsed.get(metricNames[name]) ?? []
+  const value = (name: keyof typeof metricNames): number | undefined => samples(name)[0]?.value
+  const id = samples('id')[0]?.labels.get('server_id')
+  if (id === undefined) return undefined
+  const roundTrips = (peer: string): Histogram =>
+    toHistogram(samples('roundTrips').filter(({ labels }) => labels.get('To') === peer))
+  const peers = new Set(samples('roundTrips').flatMap(({ labels }) => labels.get('To') ?? []))
+  const [startSeconds, quotaBytes] = [value('startSeconds'), value('quotaBytes')]
+  return {
+    id,
+    isEtcd: value('goroutines') !== undefined,
+    isLeader: value('isLeader') === 1,
+    startTime: startSeconds === undefined ? undefined : startSeconds * 1000,
+    revision: value('revision'),
+    compactRevision: value('compactRevision'),
+    watchers: value('watchers'),
+    slowWatchers: value('slowWatchers'),
+    sizeBytes: value('sizeBytes'),
+    inUseBytes: value('inUseBytes'),
+    // A negative quota means that there is none.
+    quotaBytes: quotaBytes !== undefined && quotaBytes > 0 ? quotaBytes : undefined,
+    counts: {
+      reads: value('reads'),
+      writes: add(value('puts'), value('deletions')),
+      leaderChanges: value('leaderChanges'),
+      failedProposals: value('failedProposals'),
+      fsync: toHistogram(samples('fsync')),
+      commit: toHistogram(samples('commit')),
+    },
+    roundTrips: new Map([...peers].map((peer) => [peer, roundTrips(peer)])),
+  }
+}
+
+/** The start time that Linux reports can move by a second while the process runs. */
+const startTimeJitterMs = 1500
+
+/**
+ * Returns what a member did between two samples, or undefined if it was restarted in between. A
+ * restart resets the counters, and a starting member counts the writes that it replays.
+ */
+export function countsBetween(
+  earlier: MemberMetrics,
+  later: MemberMetrics,
+): MemberCounts | undefined {
+  if (Math.abs(subtract(later.startTime, earlier.startTime) ?? 0) > startTimeJitterMs) {
+    return undefined
+  }
+  const counts = combineCounts(later.counts, earlier.counts, subtract, subtractHistogram)
+  const { fsync, commit, ...counters } = counts
+  const increases = [...Object.values(counters), observationCount(fsync), observationCount(commit)]
+  return increases.some((increase) => increase !== undefined && increase < 0) ? undefined : counts
+}
+
+export const addCounts = (a: MemberCounts, b: MemberCounts): MemberCounts =>
+  combineCounts(a, b, add, addHistograms)
+
+type Operation = (a: number | undefined, b: number | undefined) => number | undefined
+
+const add: Operation = (a, b) => (a === undefined || b === undefined ? undefined : a + b)
+const subtract: Operation = (a, b) => (a === undefined || b === undefined ? undefined : a - b)
+
+const combineCounts = (
+  a: MemberCounts,
+  b: MemberCounts,
+  combine: Operation,
+  combineHistograms: (a: Histogram, b: Histogram) => Histogram,
+): MemberCounts => ({
+  reads: combine(a.reads, b.reads),
+  writes: combine(a.writes, b.writes),
+  leaderChanges: combine(a.leaderChanges, b.leaderChanges),
+  failedProposals: combine(a.failedProposals, b.failedProposals),
+  fsync: combineHistograms(a.fsync, b.fsync),
+  commit: combineHistograms(a.commit, b.commit),
+})

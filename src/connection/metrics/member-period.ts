@@ -1,0 +1,84 @@
+// This module sums up what each member did in a period, from consecutive readings of its metrics.
+// The time in which a member did not respond or was restarting counts for no rate.
+import { addCounts, countsBetween, type MemberCounts } from './member-metrics.js'
+import type { MemberReading, MetricsSample } from './metrics-reader.js'
+
+export interface MemberPeriod extends MemberReading {
+  /** It is undefined if there are no two consecutive samples of the same process. */
+  readonly counts: MemberCounts | undefined
+  /** The part of the period that `counts` and `growthBytes` cover. */
+  readonly measuredMs: number
+  /** The change of the database's size in use. */
+  readonly growthBytes: number
+  readonly hasCompacted: boolean
+  readonly hasRestarted: boolean
+  /** Whether the metrics were missing at some time. `problem` is only about the period's end. */
+  readonly hasGap: boolean
+  /** The lowest number of slow watchers. Every watcher that starts in the past is briefly slow. */
+  readonly slowWatchersMin: number
+}
+
+/** Converts each round of readings to the members' periods since the previous round. */
+export class PeriodTracker {
+  /** The last sample of each member, and whether it is from the previous round. */
+  #previous = new Map<string, { sample: MetricsSample; isCurrent: boolean }>()
+
+  advance(readings: readonly MemberReading[]): MemberPeriod[] {
+    const periods = readings.map((reading) => this.#periodOf(reading))
+    const entries = readings.flatMap(({ id, sample: current }) => {
+      const sample = current ?? this.#previous.get(id)?.sample
+      return sample === undefined ? [] : [[id, { sample, isCurrent: sample === current }] as const]
+    })
+    this.#previous = new Map(entries)
+    return periods
+  }
+
+  #periodOf(reading: MemberReading): MemberPeriod {
+    const unmeasured = {
+      ...reading,
+      counts: undefined,
+      measuredMs: 0,
+      growthBytes: 0,
+      hasCompacted: false,
+      hasRestarted: false,
+      hasGap: true,
+      slowWatchersMin: 0,
+    }
+    const previous = this.#previous.get(reading.id)
+    if (reading.sample === undefined || previous === undefined) return unmeasured
+    const [earlier, later] = [previous.sample.metrics, reading.sample.metrics]
+    const counts = countsBetween(earlier, later)
+    if (counts === undefined) return { ...unmeasured, hasRestarted: true }
+    if (!previous.isCurrent) return unmeasured
+    return {
+      ...unmeasured,
+      counts,
+      measuredMs: reading.sample.atMs - previous.sample.atMs,
+      growthBytes: (later.inUseBytes ?? 0) - (earlier.inUseBytes ?? 0),
+      hasCompacted: later.compactRevision !== earlier.compactRevision,
+      hasGap: false,
+      slowWatchersMin: Math.min(earlier.slowWatchers ?? 0, later.slowWatchers ?? 0),
+    }
+  }
+}
+
+/** Joins two consecutive periods of all members. The result has the members of the later one. */
+export const joinPeriods = (
+  earlierPeriods: readonly MemberPeriod[],
+  laterPeriods: readonly MemberPeriod[],
+): MemberPeriod[] =>
+  laterPeriods.map((later) => {
+    const earlier = earlierPeriods.find(({ id }) => id === later.id)
+    if (earlier === undefined) return later
+    const [a, b] = [earlier.counts, later.counts]
+    return {
+      ...later,
+      counts: a && b ? addCounts(a, b) : (a ?? b),
+      measuredMs: earlier.measuredMs + later.measuredMs,
+      growthBytes: earlier.growthBytes + later.growthBytes,
+      hasCompacted: earlier.hasCompacted || later.hasCompacted,
+      hasRestarted: earlier.hasRestarted || later.hasRestarted,
+      hasGap: earlier.hasGap || later.hasGap,
+      slowWatchersMin: Math.min(earlier.slowWatchersMin, later.slowWatchersMin),
+    }
+  })

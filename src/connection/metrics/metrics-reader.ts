@@ -1,0 +1,161 @@
+// `MetricsReader` fetches the metrics of all members of a cluster. The metrics contain the ID of
+// their member, so they are attributed correctly behind a tunnel or load balancer, and whatever the
+// order of the endpoints is.
+import type { Clock } from '../../platform/clock.js'
+import type { Member } from '../../protocol/etcd/gen/rpc.js'
+import type { TlsSettings } from '../connection.js'
+import { hasNoId } from '../diagnosis/cluster-view.js'
+import { httpGet } from '../diagnosis/http-get.js'
+import { waitAtMost } from '../retry.js'
+import type { Environment } from '../system-authorities.js'
+import { type MemberMetrics, parseMemberMetrics } from './member-metrics.js'
+
+export interface MetricsReaderOptions {
+  /** The endpoints of the command. They are preferred to the URLs that the members advertise. */
+  readonly endpoints: readonly string[]
+  /** If there are any, only these are asked, as for etcd's --listen-metrics-urls. */
+  readonly metricsEndpoints: readonly string[]
+  readonly tls: TlsSettings
+  readonly env: Environment
+  readonly clock: Clock
+  /** The time limit of each request. */
+  readonly timeoutMs: number
+}
+
+export interface MetricsSample {
+  readonly metrics: MemberMetrics
+  /** When it was requested, by `Clock.now()`. */
+  readonly atMs: number
+  readonly endpoint: string
+}
+
+/** The metrics of one member, or the reason why there are none. */
+export interface MemberReading {
+  /** The member's ID in hexadecimal. */
+  readonly id: string
+  readonly name: string
+  readonly sample: MetricsSample | undefined
+  readonly problem: string | undefined
+}
+
+type Scrape = MetricsSample | { readonly problem: string }
+
+/** A member with --metrics=extensive sends about 1 MB. */
+const responseBytesMax = 16_000_000
+
+export class MetricsReader {
+  readonly #options: MetricsReaderOptions
+  /** The endpoint at which each member was found, by its ID. */
+  readonly #locations = new Map<string, string>()
+
+  constructor(options: MetricsReaderOptions) {
+    this.#options = options
+  }
+
+  /** Returns one reading for each member, sorted by name. It never rejects. */
+  async read(members: readonly Member[], signal?: AbortSignal): Promise<MemberReading[]> {
+    const scrapes = new Map<string, Promise<Scrape>>()
+    const scrapeOnce = (endpoint: string): Promise<Scrape> => {
+      const address = endpoint.replace(/^https?:\/\//, '')
+      const scrape = scrapes.get(address) ?? this.#scrape(endpoint, signal)
+      scrapes.set(address, scrape)
+      return scrape
+    }
+    const readings = await (members.every(hasNoId)
+      ? this.#readUnlisted(scrapeOnce)
+      : Promise.all(members.map((member) => this.#readMember(member, scrapeOnce))))
+    return readings.sort((a, b) => (a.name < b.name ? -1 : 1))
+  }
+
+  async #readMember(
+    member: Member,
+    scrape: (endpoint: string) => Promise<Scrape>,
+  ): Promise<MemberReading> {
+    const id = BigInt(member.ID).toString(16)
+    const name = member.name || id
+    const { endpoints, metricsEndpoints } = this.#options
+    const hasMetricsEndpoints = metricsEndpoints.length > 0
+    const location = this.#locations.get(id)
+    const candidateGroups = [
+      location === undefined ? [] : [location],
+      hasMetricsEndpoints ? metricsEndpoints : endpoints,
+      hasMetricsEndpoints ? [] : member.clientURLs,
+    ]
+    for (const candidates of candidateGroups) {
+      const sample = await findSample(candidates.map(scrape), id)
+      if (sample === undefined) continue
+      this.#locations.set(id, sample.endpoint)
+      return { id, name, sample, problem: undefined }
+    }
+    const [expected] = [candidateGroups[0] ?? [], candidateGroups[2] ?? []].flat()
+    if (expected === undefined && !hasMetricsEndpoints) {
+      return { id, name, sample: undefined, problem: 'it has not started yet' }
+    }
+    const results = await Promise.all((expected ? [expected] : metricsEndpoints).map(scrape))
+    const problem =
+      results.find((result) => 'problem' in result)?.problem ??
+      `another member responds at ${expected ?? metricsEndpoints.join(', ')}`
+    return { id, name, sample: undefined, problem }
+  }
+
+  /** A proxy and kine list no members, so each endpoint stands for the member that responds. */
+  async #readUnlisted(scrape: (endpoint: string) => Promise<Scrape>): Promise<MemberReading[]> {
+    const { endpoints, metricsEndpoints } = this.#options
+    const readings = new Map<string, MemberReading>()
+    const candidates = metricsEndpoints.length > 0 ? metricsEndpoints : endpoints
+    for (const [name, pending] of candidates.map((it) => [it, scrape(it)] as const)) {
+      const result = await pending
+      const reading =
+        'problem' in result
+          ? { id: name, name, sample: undefined, problem: result.problem }
+          : { id: result.metrics.id, name: result.metrics.id, sample: result, problem: undefined }
+      readings.set(reading.id, reading)
+    }
+    return [...readings.values()]
+  }
+
+  async #scrape(endpoint: string, signal: AbortSignal | undefined): Promise<Scrape> {
+    const { env, clock, timeoutMs } = this.#options
+    const url = endpoint.replace(/\/(metrics\/?)?$/, '')
+    const controller = new AbortController()
+    const atMs = clock.now()
+    try {
+      const pending = httpGet(url, '/metrics', {
+        tls: this.#options.tls,
+        env,
+        clock,
+        // The time limit below covers the whole request.
+        idleTimeoutMs: 0,
+        bytesMax: responseBytesMax,
+        signal: controller.signal,
+      })
+      const response = await waitAtMost(pending, { clock, ms: timeoutMs, signal })
+      if (response === undefined) {
+        return { problem: `${url} does not respond within ${timeoutMs / 1000} s` }
+      }
+      if (response.status !== 200) {
+        return { problem: `${url}/metrics responds with status ${response.status}` }
+      }
+      const metrics = parseMemberMetrics(response.text)
+      if (metrics === undefined) return { problem: `${url}/metrics has no metrics of etcd` }
+      return { metrics, atMs, endpoint }
+    } catch (error) {
+      return { problem: error instanceof Error ? error.message : String(error) }
+    } finally {
+      controller.abort()
+    }
+  }
+}
+
+/** Returns the first sample of the member `id`, without waiting for slower endpoints. */
+function findSample(
+  scrapes: readonly Promise<Scrape>[],
+  id: string,
+): Promise<MetricsSample | undefined> {
+  const matches = scrapes.map(async (pending) => {
+    const result = await pending
+    if ('metrics' in result && result.metrics.id === id) return result
+    throw new Error('the endpoint did not respond as this member')
+  })
+  return Promise.any(matches).catch(() => undefined)
+}

@@ -1,0 +1,97 @@
+// Tests the parsing of a member's metrics, the periods between samples, and the thresholds.
+import { describe, expect, test } from 'vitest'
+import { diagnose } from '../../../src/connection/diagnosis/diagnosis.js'
+import { assessMetrics } from '../../../src/connection/metrics/assess-metrics.js'
+import { formatLatencyBounds, quantileBounds } from '../../../src/connection/metrics/histogram.js'
+import { parseMemberMetrics } from '../../../src/connection/metrics/member-metrics.js'
+import { parseMetrics } from '../../../src/connection/metrics/text-format.js'
+import { histogramText, periodsOf } from './sample-metrics.js'
+
+describe('the text format', () => {
+  test.each([
+    ['m 2.147483648e+09', 2 ** 31, {}],
+    ['m 1 1700000000000\r', 1, {}],
+    ['  m{a="x",b="y",}\t+Inf', Number.POSITIVE_INFINITY, { a: 'x', b: 'y' }],
+    ['m{a="q\\"} 5\\\\\\n"} -3', -3, { a: 'q"} 5\\\n' }],
+  ])('parses %j', (line, value, labels) => {
+    const samples = parseMetrics(`# HELP m 7\nm_total 9\n${line}\n`, new Set(['m'])).get('m')
+    expect(samples).toEqual([{ value, labels: new Map(Object.entries(labels)) }])
+  })
+
+  test.each(['m', 'm NaN', 'm{a="x"', 'm{a="x"}', 'm one', '<html>m 1'])('skips %j', (line) => {
+    expect(parseMetrics(line, new Set(['m'])).size).toBe(0)
+  })
+
+  test('of another program is not taken for a member', () => {
+    expect(parseMemberMetrics('go_goroutines 12\n')).toBeUndefined()
+  })
+})
+
+const fsync = 'etcd_disk_wal_fsync_duration_seconds'
+const commit = 'etcd_disk_backend_commit_duration_seconds'
+
+describe('a period', () => {
+  test('has only the observations between its samples', () => {
+    const [period] = periodsOf([
+      histogramText(fsync, { 512: 1000 }),
+      histogramText(fsync, { 8: 99, 512: 1001 }),
+    ])
+    const bounds = quantileBounds(period?.counts?.fsync ?? [], 0.99)
+    expect(bounds && formatLatencyBounds(bounds)).toBe('< 8 ms')
+  })
+
+  const reads = (count: number, start = 100): string =>
+    `etcd_mvcc_range_total ${count}\nprocess_start_time_seconds ${start}`
+
+  test.each([
+    ['a counter that falls', [reads(50), reads(60), reads(5), reads(15)], true],
+    ['a new start time', [reads(50), reads(60), reads(900, 200), reads(910, 200)], true],
+    ['a missing sample', [reads(50), reads(60), undefined, reads(500), reads(510)], false],
+  ])('leaves out the time around %s', (_, texts, hasRestarted) => {
+    expect(periodsOf(texts)).toMatchObject([
+      { counts: { reads: 20 }, measuredMs: 2000, hasRestarted, hasGap: true },
+    ])
+  })
+})
+
+describe('the thresholds', () => {
+  const hourMs = 3_600_000
+  const causes = (texts: string[], now = 0): string[] =>
+    assessMetrics(periodsOf(texts), now).map((observation) => diagnose(observation).cause)
+
+  test.each([
+    [{ 4: 5000, 32: 400 }, undefined],
+    [{ 4: 1000, 256: 9 }, undefined],
+    [{ 4: 10, 256: 4 }, undefined],
+    [{ 4: 400, 256: 5 }, 'the 99th percentile of 405 syncs is above 128 ms (limit: 32 ms)'],
+    [{ 2048: 1 }, 'the 99th percentile of 1 syncs is above 1024 ms (limit: 32 ms)'],
+    [{ 4: 10, 32: 30 }, 'the median of 40 syncs is above 16 ms (limit: 16 ms)'],
+  ])('for syncs of %j ms', (counts, figure) => {
+    const expected = figure === undefined ? [] : [`member a has a slow disk: ${figure}`]
+    expect(causes([histogramText(fsync, {}), histogramText(fsync, counts)])).toEqual(expected)
+  })
+
+  test('for commits apply to etcd, but not to the checkpoints of the bundled server', () => {
+    const texts = [histogramText(commit, {}), histogramText(commit, { 512: 9 })]
+    expect(causes(texts)).toEqual([])
+    expect(causes(texts.map((text) => `${text}\ngo_goroutines 9`))).toEqual([
+      expect.stringContaining('of 9 commits is above 256 ms (limit: 128 ms)'),
+    ])
+  })
+
+  test.each([
+    [4, 0.1, 0],
+    [5, 0.1, 1],
+    [50, 24, 0],
+    [100, 24, 1],
+  ])('for %i elections in %f hours', (count, hours, findingCount) => {
+    const text = `etcd_server_leader_changes_seen_total ${count}\nprocess_start_time_seconds 0`
+    expect(causes([text, text], hours * hourMs)).toHaveLength(findingCount)
+  })
+
+  test('ignore a watcher that catches up', () => {
+    const slow = (...counts: number[]): string[] =>
+      causes(counts.map((count) => `etcd_debugging_mvcc_slow_watcher_total ${count}`))
+    expect([slow(3, 0, 3).length, slow(3, 2, 3).length]).toEqual([0, 1])
+  })
+})
