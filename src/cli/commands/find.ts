@@ -67,7 +67,8 @@ export const findCommand = defineCommand({
       .option('-l, --long', 'also print the size of the value and the last revision')
       .option(
         '--sort-by <order>',
-        'size (largest first) or revision (newest first); reads all keys before it prints',
+        'size (largest first), revision (newest first) or version (most often written first); ' +
+          'reads all keys before it prints',
         parseSortOrder,
       )
       .option('-0, --null', 'end each key with a NUL byte, for xargs -0', false)
@@ -132,6 +133,9 @@ export const findCommand = defineCommand({
       if (source.directory !== undefined && search.newerThan !== undefined) {
         throw new UsageError(`${source.name} is an export: it has no revisions for --newer-than`, 1)
       }
+      if (source.directory !== undefined && order === 'version') {
+        throw new UsageError(`${source.name} is an export: it has no versions to sort by`, 1)
+      }
       if (options.deleted === undefined) {
         return printKeys(ctx, source, { ...listing, detail, keepsValues: decoding !== undefined })
       }
@@ -167,8 +171,10 @@ async function printKeys(
     order === undefined
       ? matchingKeys()
       : [await sortResults(matchingKeys(), { order, withValues: keepsValues })]
-  const header = isLong ? '    SIZE   REVISION  KEY' : undefined
+  const showsVersion = isLong && order === 'version'
+  const header = isLong ? `${showsVersion ? ' VERSION ' : ''}    SIZE   REVISION  KEY` : undefined
   await printRowsWithHeader(ctx, { columns: listing.columns, header }, rows, (out, kv) => {
+    if (showsVersion) out.text(`${String(kv.version).padStart(8)} `)
     if (isLong) out.text(formatSizeAndRevision(kv))
     writeKey(out, kv)
   })

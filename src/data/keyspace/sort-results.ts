@@ -1,9 +1,9 @@
-// This module sorts search results by value size or by mod revision. All results must be held until
-// the last one arrives, so only the fields that are printed are kept.
+// This module sorts search results by value size, mod revision or version. All results must be held
+// until the last one arrives, so only the fields that are printed are kept.
 import type { KeyValueView } from '../../protocol/etcd/key-value-view.js'
 import { SourceError } from './source.js'
 
-export const sortOrders = ['size', 'revision'] as const
+export const sortOrders = ['size', 'revision', 'version'] as const
 export type SortOrder = (typeof sortOrders)[number]
 
 /** The fields of a key-value that are printed. */
@@ -16,7 +16,9 @@ export type FoundKey = Pick<
 const memoryBytesMax = 256 * 1024 * 1024
 const rowOverheadBytes = 200
 
-/** Returns the results with the largest or the newest first. Ties keep their original order. */
+const sortFields = { size: 'valueSize', revision: 'modRevision', version: 'version' } as const
+
+/** Returns the results with the highest value first. Ties keep their original order. */
 export const sortResults = (
   batches: AsyncIterable<Iterable<KeyValueView>>,
   { order, withValues }: { order: SortOrder; withValues: boolean },
@@ -28,7 +30,7 @@ export const sortResults = (
       return { key: Buffer.from(kv.key), value, valueSize, createRevision, modRevision, version }
     },
     sizeOf: ({ key, value }) => key.length + value.length,
-    rankOf: (row) => (order === 'size' ? row.valueSize : row.modRevision),
+    rankOf: (row) => row[sortFields[order]],
   })
 
 interface RowOrder<Item, Row> {

@@ -57,12 +57,13 @@ export async function printDeletedKeys(
   reportSearch(ctx, deleted, { prefix: directory.prefix, keyCount })
 }
 
-/** Sorts by size, or by the revision of the deletion. */
+/** Sorts by size, by version, or by the revision of the deletion. */
 const sortKeys = (batches: AsyncIterable<readonly DeletedKey[]>, order: SortOrder) =>
   sortRows<DeletedKey, DeletedKey>(batches, {
     keep: (row) => row,
     sizeOf: ({ kv }) => kv.to - kv.from,
-    rankOf: ({ kv, deletion }) => (order === 'size' ? kv.valueSize : deletion.revisionBefore),
+    rankOf: ({ kv, deletion }) =>
+      ({ size: kv.valueSize, version: kv.version, revision: deletion.revisionBefore })[order],
   })
 
 const timeWidth = '2026-12-25 14:05:01'.length

@@ -37,6 +37,8 @@ $ tsctl find --text db
 - show the largest values
 < tsctl put /app/log "$(seq 500)"
 $ tsctl find -l --sort-by size | head -2
+- list the keys that were written most often
+$ tsctl find -l --sort-by version | head -2
 - find keys modified after revision 2
 $ tsctl find --newer-than 2
 - delete the matching keys
