@@ -12,6 +12,7 @@ import {
   UsageError,
 } from '../framework/command.js'
 import { parseShortDurationMs } from '../framework/flag-values.js'
+import { metricsEndpointsFlag } from '../framework/metrics-flag.js'
 import { parseSourceFlag, resolveSourceSpec, withSource } from '../framework/sources.js'
 import type { Column } from '../output/column.js'
 import { checkBackup } from './doctor/backup.js'
@@ -20,10 +21,11 @@ import { checkEndpoint } from './doctor/endpoint.js'
 import { checkFiles } from './doctor/files.js'
 import { type Finding, okFileFinding, problemFinding, withRemedy } from './doctor/finding.js'
 import { checkMember, getUpgradeAdvice } from './doctor/member.js'
+import { type MetricsOptions, metricSteps } from './doctor/metrics.js'
 import { checkStoredTypes } from './doctor/stored-types.js'
 
 /** The fields that `Finding` and `FileFinding` have in common, as they are printed. */
-type FindingRow = Pick<Finding, 'result' | 'seen'> & {
+type FindingRow = Pick<Finding, 'result' | 'seen' | 'isIncomplete'> & {
   readonly step: string
   readonly endpoint?: string
   readonly problem?: string
@@ -37,8 +39,14 @@ export const doctorCommand = defineCommand({
         '--from <source>',
         'check a data directory, snapshot, backup, or Kubernetes objects in a cluster',
       )
-      .option('--all', 'on a terminal, also print the checks that passed', false)
+      .option('--all', 'also print the checks that passed', false)
       .option('--strict', 'also exit with code 1 on warnings', false)
+      .option(
+        '--for <duration>',
+        'measure the disks for this long; --strict then also counts warnings from metrics',
+        parseShortDurationMs,
+      )
+      .option(...metricsEndpointsFlag)
       .addOption<{ timeout: number }>(
         command
           .createOption('--timeout <duration>', 'timeout for each request to a member')
@@ -49,19 +57,35 @@ export const doctorCommand = defineCommand({
     if (args.length > 0) throw new UsageError('doctor takes no arguments')
     if (flags.from === '') throw new UsageError('--from needs a directory, a file or a cluster')
     const { strict, all: printsAll, from, timeout: timeoutMs } = flags
-    return { strict, printsAll, timeoutMs, from }
+    const { for: durationMs, metricsEndpoints } = flags
+    if (durationMs !== undefined && durationMs <= 0) throw new UsageError('--for must be positive')
+    if (from !== undefined && (durationMs ?? metricsEndpoints) !== undefined) {
+      throw new UsageError(
+        '--for and --metrics-endpoints are for a running cluster, not for --from',
+      )
+    }
+    const checks = { timeoutMs, durationMs, metricsEndpoints: metricsEndpoints ?? [] }
+    return { strict, printsAll, checks, from }
   },
   async run(ctx, options) {
-    const { strict, printsAll, from, timeoutMs } = options
+    const { strict, printsAll, from, checks } = options
     const findings: readonly FindingRow[] = await (from === undefined
-      ? runAllChecks(ctx, timeoutMs)
+      ? runAllChecks(ctx, checks)
       : checkSource(ctx, from))
     const paint = await ctx.loadPaint()
     const isForReader = ctx.terminalWidth !== undefined && ctx.globals.writeOut === 'simple'
     // The checks of files describe them, so they are of interest even if they pass.
     const isBrief = isForReader && !printsAll && from === undefined
-    const rows = findings.filter(
-      ({ step, result }) => !isBrief || result !== 'ok' || step === 'backup',
+    // Scripts from before the metrics were read get no new lines and no new exit code from a
+    // cluster that works, unless they ask for them.
+    const isMeasured = checks.durationMs !== undefined
+    const rows = findings.filter((row) => {
+      if (row.result !== 'ok' || row.step === 'backup' || printsAll) return true
+      if (row.isIncomplete && (isForReader || checks.metricsEndpoints.length > 0)) return true
+      return !isBrief && (isMeasured || !isFromMetrics(row))
+    })
+    const failsStrictly = findings.some(
+      (row) => strict && row.result === 'warning' && (isMeasured || !isFromMetrics(row)),
     )
     await ctx.printRows(columns, [rows], (out, row) => {
       const { step, endpoint = '', result, seen, remedy } = row
@@ -74,7 +98,7 @@ export const doctorCommand = defineCommand({
     const count = (result: Finding['result']): number =>
       findings.filter((finding) => finding.result === result).length
     const [failureCount, warningCount] = [count('failure'), count('warning')]
-    if (failureCount === 0 && (!strict || warningCount === 0)) {
+    if (failureCount === 0 && !failsStrictly) {
       if (!isForReader) return
       const verdict = warningCount === 0 ? 'No problems' : formatCount(warningCount, 'warning')
       const passed = `${formatCount(count('ok'), 'check') || 'no check'} passed`
@@ -91,6 +115,8 @@ export const doctorCommand = defineCommand({
  * most this delay.
  */
 const defaultTimeoutMs = 1000
+
+const isFromMetrics = ({ step }: FindingRow): boolean => metricSteps.some((it) => it === step)
 
 /**
  * Runs the checks of --from: on the Kubernetes objects if `from` names a cluster, and otherwise on
@@ -112,9 +138,13 @@ const formatCount = (count: number, noun: string): string =>
 /** Runs the checks of endpoints, cluster, members and backup. The findings are in step order. */
 export async function runAllChecks(
   ctx: CommandContext,
-  timeoutMs = defaultTimeoutMs,
+  options: MetricsOptions = {
+    timeoutMs: defaultTimeoutMs,
+    metricsEndpoints: [],
+    durationMs: undefined,
+  },
 ): Promise<readonly Finding[]> {
-  const findings = await collectFindings(ctx, timeoutMs)
+  const findings = await collectFindings(ctx, options)
   const isClusterUp = findings.some(({ step, result }) => step === 'quorum' && result !== 'failure')
   const backupFindings = await checkBackup(ctx, { isClusterUp })
   return [...findings, ...backupFindings].map((finding) => withRemedy(finding, ctx))
@@ -122,9 +152,9 @@ export async function runAllChecks(
 
 async function collectFindings(
   ctx: CommandContext,
-  timeoutMs: number,
+  options: MetricsOptions,
 ): Promise<readonly Finding[]> {
-  const probeDeps = { open: ctx.connect, clock: ctx.clock, timeoutMs }
+  const probeDeps = { open: ctx.connect, clock: ctx.clock, timeoutMs: options.timeoutMs }
   const endpoints = await ctx.endpoints()
   const reports = await Promise.all(
     endpoints.map((endpoint) => checkEndpoint(ctx, endpoint, probeDeps)),
@@ -141,15 +171,15 @@ async function collectFindings(
   const downgradedFindings = endpointFindings.map((finding) =>
     finding.result === 'failure' ? { ...finding, result: 'warning' as const } : finding,
   )
-  const cluster = await checkCluster(ctx, reachedReports, probeDeps)
+  const cluster = await checkCluster(ctx, reachedReports, { probeDeps, metrics: options })
   const upgrades = reachedReports.flatMap(({ endpoint, view }) =>
     getUpgradeAdvice(endpoint, view.result?.status.version ?? ''),
   )
   return sortByStep([
     ...downgradedFindings,
     ...upgrades,
-    ...cluster,
-    ...reachedReports.flatMap(checkMember),
+    ...cluster.findings,
+    ...reachedReports.flatMap((report) => checkMember(report, cluster.quotas)),
   ])
 }
 

@@ -3,6 +3,7 @@
 // remedy is then applied as printed, after which the command must succeed and `doctor` must no
 // longer report the problem.
 import { describe, expect, test } from 'vitest'
+import { metricSteps } from '../../../src/cli/commands/doctor/metrics.js'
 import { quoteForLocalShell } from '../../../src/cli/framework/suggested-command.js'
 import {
   diagnose,
@@ -161,7 +162,6 @@ describe('the diagnosis table', () => {
       [/ alarm disarm/, /switch the alarm off|allow writes again|make room|add it again/],
       [/ auth enable/, /locks out every client without a user/],
       [/ passwd /, /set a new one/],
-      [/ check /, /writes for a minute/],
     ]
     for (const [command, args] of announced) {
       const remedies = signs
@@ -176,7 +176,9 @@ describe('the diagnosis table', () => {
     const coveredProblems = new Set(scenarios.flatMap(({ get, doctor }) => [get, doctor]))
     // The first two need a real network, and the last is the fallback for unknown errors.
     // The problems of a backup are tested in backup-health.test.ts and context-backup.test.ts.
-    const clusterSigns = signs.filter((sign) => !sign.startsWith('backup'))
+    // Those that come from metrics are tested in doctor/metrics.test.ts.
+    const otherSteps: readonly string[] = ['backup', ...metricSteps]
+    const clusterSigns = signs.filter((sign) => !otherSteps.includes(diagnosisTable[sign].step))
     expect(clusterSigns.filter((sign) => !coveredProblems.has(sign))).toEqual([
       'noRoute',
       'noAnswer',

@@ -25,15 +25,16 @@ import type { CommandContext } from '../../framework/command.js'
 import { isAuthEnabled } from '../auth/is-enabled.js'
 import type { EndpointReport } from './endpoint.js'
 import { type Finding, okFinding, problemFinding } from './finding.js'
+import { type MetricsOptions, type MetricsResult, startMetricsCheck } from './metrics.js'
 
 /** Runs the cluster-wide checks. `reports` are those of the endpoints that were reached. */
 export async function checkCluster(
   ctx: CommandContext,
   reports: readonly EndpointReport[],
-  probeDeps: StatusQueryDeps,
-): Promise<readonly Finding[]> {
+  { probeDeps, metrics }: { probeDeps: StatusQueryDeps; metrics: MetricsOptions },
+): Promise<{ findings: readonly Finding[]; quotas?: MetricsResult['quotas'] }> {
   const [rejection] = reports.flatMap(({ rejections }) => rejections)
-  if (rejection !== undefined) return [problemFinding(rejection)]
+  if (rejection !== undefined) return { findings: [problemFinding(rejection)] }
   const views = reports.map(({ view }) => view)
   const members = await queryKnownMembers(indexEndpointViews(views), probeDeps)
   const { voterCount, respondingCount, toleratedFailureCount, leaderName, ...quorum } =
@@ -53,10 +54,17 @@ export async function checkCluster(
   const facts = { where: reports.map(({ endpoint }) => endpoint).join(', '), user }
   findings.push(...symptoms.map((symptom) => problemFinding(withDefaultFacts(symptom, facts))))
   // Without a quorum or a leader, the remaining checks cannot succeed.
-  if (findings.some(({ result }) => result === 'failure')) return findings
+  if (findings.some(({ result }) => result === 'failure')) return { findings }
   try {
     const connection = await ctx.connect()
     const deps = { ctx, connection, facts, members }
+    const metricsDeps = {
+      connection,
+      // A member that is down is a finding already, and would only cost another timeout.
+      members: members.filter(({ isResponding }) => isResponding).map(({ member }) => member),
+      sendTestWrite: () => probeRequests.write(connection, { deadlineMs: requestTimeoutMs }),
+    }
+    const finishMetricsCheck = await startMetricsCheck(ctx, metricsDeps, metrics)
     const findingGroups = await Promise.all([
       checkLogin(deps),
       checkAlarms(deps),
@@ -72,17 +80,12 @@ export async function checkCluster(
       ...(await checkLatency(deps, 'read')),
       ...(await checkLatency(deps, 'write')),
     ]
-    return await recheckAfterTimeout(
-      [...findings, ...findingGroups.flat(), ...latencyFindings],
-      reports,
-      probeDeps,
-    )
+    const { findings: metricFindings, quotas } = await finishMetricsCheck()
+    const all = [...findings, ...findingGroups.flat(), ...latencyFindings, ...metricFindings]
+    return { findings: await recheckAfterTimeout(all, reports, probeDeps), quotas }
   } catch (error) {
-    return await recheckAfterTimeout(
-      mergeErrorFindings(findings, findingsForError(error, facts)),
-      reports,
-      probeDeps,
-    )
+    const all = mergeErrorFindings(findings, findingsForError(error, facts))
+    return { findings: await recheckAfterTimeout(all, reports, probeDeps) }
   }
 }
 

@@ -21,6 +21,8 @@ export interface Finding {
   /** A description of what the check observed. */
   readonly seen: string
   readonly remedy?: string
+  /** Whether the check has passed only because something could not be examined. */
+  readonly isIncomplete?: boolean
   /** The problem, from which `withRemedy` derives the remedy. */
   readonly observation?: Observation
 }

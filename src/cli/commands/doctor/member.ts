@@ -1,11 +1,10 @@
 // This module has the `doctor` checks for one member's quota, fragmentation, clock and upgrade
 // path.
-import { humanSize } from '../../output/numbers.js'
+import { quotaWarningPercent } from '../../../connection/metrics/assess-metrics.js'
+import { hexId, humanSize } from '../../output/numbers.js'
 import type { EndpointReport } from './endpoint.js'
 import { type Finding, okFinding, problemFinding } from './finding.js'
-
-/** Warn at this quota usage, so that an operator can act before writes are rejected. */
-const quotaWarningPercent = 80
+import type { MetricsResult } from './metrics.js'
 
 /** Fragmentation is not reported for databases smaller than this. */
 const fragmentedBytesMin = 100_000_000
@@ -19,7 +18,10 @@ const fragmentedPercent = 50
  */
 const clockSkewMsMax = 5000
 
-export function checkMember({ endpoint, view, port }: EndpointReport): readonly Finding[] {
+export function checkMember(
+  { endpoint, view, port }: EndpointReport,
+  quotas: MetricsResult['quotas'] | undefined,
+): readonly Finding[] {
   if (view.result === undefined) return []
   const { status } = view.result
   const [sizeBytes, inUseBytes, quotaBytes] = [
@@ -27,8 +29,9 @@ export function checkMember({ endpoint, view, port }: EndpointReport): readonly 
     status.dbSizeInUse,
     status.dbSizeQuota,
   ].map(Number)
+  const quotaInMetrics = quotas?.get(hexId(status.header?.member_id ?? '0'))
   return [
-    checkQuota(endpoint, sizeBytes ?? 0, quotaBytes ?? 0),
+    checkQuota(endpoint, sizeBytes ?? 0, quotaBytes || (quotaInMetrics ?? 0)),
     checkFragmentation(endpoint, sizeBytes ?? 0, inUseBytes ?? 0),
     checkClock(endpoint, port?.clock),
   ]

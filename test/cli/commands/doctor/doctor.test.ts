@@ -20,7 +20,7 @@ describe('doctor on a healthy cluster', () => {
   test('reports every step in order', async () => {
     await using server = await startServer({ auth: { rootPassword: 'pw' } })
     const flags = [`--endpoints=${server.endpoint}`, '--user=root:pw']
-    const { code, stdout, stderr } = await run(['doctor', '-w', 'json', ...flags], {
+    const { code, stdout, stderr } = await run(['doctor', '--all', '-w', 'json', ...flags], {
       connection: 'real',
     })
     expect({ code, stderr }).toEqual({ code: 0, stderr: '' })

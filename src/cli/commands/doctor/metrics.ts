@@ -1,0 +1,150 @@
+// This module has the `doctor` checks that read the members' metrics: disks, peers, elections and
+// watchers.
+//
+// Totals since a member's start would hide a disk that became slow today, and keep accusing one
+// that has recovered. So the metrics are read before and after the test write, which makes every
+// member sync once. Only if that looks slow does `doctor` take the time to measure more syncs.
+
+import type { Connection } from '../../../connection/connect.js'
+import {
+  assessMetrics,
+  formatRoughDuration,
+  latencyLimits,
+} from '../../../connection/metrics/assess-metrics.js'
+import {
+  addHistograms,
+  formatLatencyBounds,
+  type Histogram,
+  observationCount,
+  observationsAbove,
+  quantileBounds,
+} from '../../../connection/metrics/histogram.js'
+import {
+  joinPeriods,
+  type MemberPeriod,
+  PeriodTracker,
+} from '../../../connection/metrics/member-period.js'
+import { MetricsReader } from '../../../connection/metrics/metrics-reader.js'
+import { pause } from '../../../connection/retry.js'
+import type { Member } from '../../../protocol/etcd/gen/rpc.js'
+import type { CommandContext } from '../../framework/command.js'
+import { hexId } from '../../output/numbers.js'
+import { type Finding, okFinding, problemFinding } from './finding.js'
+
+export interface MetricsOptions {
+  readonly timeoutMs: number
+  readonly metricsEndpoints: readonly string[]
+  /** The value of --for. */
+  readonly durationMs: number | undefined
+}
+
+export interface MetricsResult {
+  readonly findings: readonly Finding[]
+  /** The quota of each member by its ID in hexadecimal. Before 3.6, only the metrics have it. */
+  readonly quotas: ReadonlyMap<string, number | undefined>
+}
+
+/** The steps whose findings come from metrics. */
+export const metricSteps = ['disk', 'peers', 'elections', 'watchers'] as const
+
+/** How long a suspicion is checked. */
+const confirmationMs = 1500
+const testWriteIntervalMs = 50
+
+interface MetricsCheckDeps {
+  readonly connection: Connection
+  readonly members: readonly Member[]
+  /** Sends the write that changes nothing. */
+  sendTestWrite(): Promise<unknown>
+}
+
+/** Takes the first sample, and returns the function that completes the check. */
+export async function startMetricsCheck(
+  ctx: CommandContext,
+  { connection, members, sendTestWrite }: MetricsCheckDeps,
+  { durationMs, ...options }: MetricsOptions,
+): Promise<() => Promise<MetricsResult>> {
+  const { env, clock } = ctx
+  const endpoints = await ctx.endpoints()
+  const reader = new MetricsReader({ ...options, endpoints, tls: connection.tls, env, clock })
+  const tracker = new PeriodTracker()
+  const first = tracker.advance(await reader.read(members))
+  // A member that did not respond is not asked again, so that its timeout passes only once.
+  const silent = first.filter(({ sample }) => sample === undefined)
+  const responding = members.filter(({ ID }) => !silent.some(({ id }) => id === hexId(ID)))
+  const sample = async (): Promise<MemberPeriod[]> => tracker.advance(await reader.read(responding))
+  return async () => {
+    if (silent.length === first.length) return summarize(first, clock.wall())
+    let periods = await sample()
+    const measure = async (ms: number): Promise<void> => {
+      for (const deadline = clock.now() + ms; clock.now() < deadline; ) {
+        // A failure of this write is already a finding of the step `write`.
+        await sendTestWrite().catch(() => {})
+        await pause(ctx, testWriteIntervalMs)
+      }
+      periods = joinPeriods(periods, await sample())
+    }
+    if (durationMs !== undefined) await measure(durationMs)
+    else if (isSuspicious(periods)) await measure(confirmationMs)
+    if (isAnyStillSyncing(periods)) await measure(2 * confirmationMs)
+    const others = silent.filter(({ id }) => !periods.some((period) => period.id === id))
+    return summarize([...periods, ...others], clock.wall())
+  }
+}
+
+/** A write returns when a majority has synced it, so a slow member may still be busy with it. */
+function isAnyStillSyncing(periods: readonly MemberPeriod[]): boolean {
+  const syncCounts = periods.flatMap(({ counts, sample }) =>
+    counts && observationCount(sample?.metrics.counts.fsync ?? []) > 0
+      ? [observationCount(counts.fsync)]
+      : [],
+  )
+  return syncCounts.includes(0) && syncCounts.some((count) => count > 0)
+}
+
+const isSuspicious = (periods: readonly MemberPeriod[]): boolean =>
+  isAnyStillSyncing(periods) ||
+  periods.some(
+    ({ counts, slowWatchersMin }) =>
+      slowWatchersMin > 0 ||
+      observationsAbove(counts?.fsync ?? [], latencyLimits.fsync.medianMs).count > 0 ||
+      observationsAbove(counts?.commit ?? [], latencyLimits.commit.medianMs).count > 0,
+  )
+
+function summarize(periods: readonly MemberPeriod[], now: number): MetricsResult {
+  const problems = assessMetrics(periods, now).map((observation) => problemFinding(observation))
+  const passed = metricSteps
+    .filter((step) => !problems.some((finding) => finding.step === step))
+    .map((step) => ({
+      ...okFinding(step, describeStep(step, periods, now)),
+      isIncomplete: step === 'disk' && periods.some(({ sample }) => sample === undefined),
+    }))
+  const quotas = new Map(periods.map(({ id, sample }) => [id, sample?.metrics.quotaBytes]))
+  return { findings: [...problems, ...passed], quotas }
+}
+
+/** Describes the figures of a step that has passed, and names the members that were not checked. */
+function describeStep(
+  step: (typeof metricSteps)[number],
+  periods: readonly MemberPeriod[],
+  now: number,
+): string {
+  const p99 = (histogram: Histogram): string => {
+    const bounds = quantileBounds(histogram, 0.99)
+    return bounds === undefined ? 'none yet' : `p99 ${formatLatencyBounds(bounds)}`
+  }
+  const descriptions = periods.map(({ name, sample, problem }) => {
+    if (sample === undefined) return `${name}: no metrics${step === 'disk' ? ` (${problem})` : ''}`
+    const { counts, roundTrips, startTime = now, watchers = 0 } = sample.metrics
+    const roundTripsToAll = [...roundTrips.values()].reduce(addHistograms, [])
+    const uptime = formatRoughDuration(now - startTime)
+    const figures = {
+      disk: `syncs since its start ${p99(counts.fsync)}`,
+      peers: periods.length === 1 ? 'no peers' : `round trips ${p99(roundTripsToAll)}`,
+      elections: `${counts.leaderChanges ?? 0} in ${uptime}`,
+      watchers: `${watchers}, none stays behind`,
+    }
+    return `${name}: ${figures[step]}`
+  })
+  return descriptions.join('; ')
+}
