@@ -29,6 +29,7 @@ const commands: readonly [line: string, output: string][] = [
   ['env app -- true', ''],
   ['status', 'healthy'],
   ['doctor', 'ok'],
+  ['top --for 100ms', 'default leader'],
   ['auth can-i read app/a', 'yes'],
   ['auth who-can read app/a', 'role reader'],
   ['backup status FOLDER', ''],

@@ -1,7 +1,6 @@
 // `browse [key|prefix]` opens the terminal UI for viewing, editing and restoring keys and their
 // history. Every change is previewed first and can be undone.
 
-import { pause } from '../../connection/retry.js'
 import {
   argToBytes,
   type CommandContext,
@@ -11,6 +10,7 @@ import {
 } from '../framework/command.js'
 import { fromFlagHelp, parseSourceFlag } from '../framework/sources.js'
 import { UndoSummary } from '../ui/model/undo-summary.js'
+import { screenDeps } from '../ui/terminal/screen-deps.js'
 import { type FromFlag, openSessions } from './ui/sessions.js'
 
 export const browseCommand = defineCommand({
@@ -48,24 +48,12 @@ export const browseCommand = defineCommand({
     })
     try {
       const { runTerminalUi } = await import('../ui/terminal/terminal-ui.js')
-      const { stderr, stdin, clock, signal } = ctx
-      const paint = await ctx.loadPaint()
       await runTerminalUi({
+        ...(await screenDeps(ctx)),
         sessions,
-        clock,
-        signal,
-        paint,
-        keyboard: stdin,
-        write: (text) => stderr.write(text),
-        size: () => ({ columns: stderr.columns || 80, rows: stderr.rows || 24 }),
-        onResize(callback) {
-          stderr.on('resize', callback)
-          return () => stderr.off('resize', callback)
-        },
         registerLender(withTerminalReleased) {
           ctx.withTerminalReleased = withTerminalReleased
         },
-        suspend: () => suspendProcess(clock),
         async edit({ key, value }, save) {
           const text = { key: argToBytes(key), value: Buffer.from(value), isDecoded: true }
           const { editValue } = await import('./edit.js')
@@ -84,17 +72,3 @@ export const browseCommand = defineCommand({
     }
   },
 })
-
-/** A delay that is longer than the system needs to suspend the process. */
-const suspendDelayMs = 100
-
-/**
- * Suspends the foreground process group with SIGTSTP, as Ctrl-Z does outside raw mode. If no shell
- * could resume the group, as in `ssh -t HOST tsctl browse`, the system ignores the signal.
- * Windows cannot suspend a process.
- */
-async function suspendProcess(clock: CommandContext['clock']): Promise<void> {
-  if (process.platform === 'win32') return
-  process.kill(0, 'SIGTSTP')
-  await pause({ clock }, suspendDelayMs)
-}

@@ -256,6 +256,13 @@ export const table: readonly CommandEntry[] = [
     load: async () => (await import('./status.js')).statusCommand,
   },
   {
+    name: 'top',
+    summary: 'Shows which prefixes are written most, and why the cluster is slow',
+    helpSection: maintenance,
+    isTsctlOnly: true,
+    load: async () => (await import('./top.js')).topCommand,
+  },
+  {
     name: 'browse',
     summary: 'Browses and edits keys and their history in a terminal UI',
     helpSection: browsing,

@@ -68,7 +68,8 @@ export const flagChoicesByCommand: Readonly<
   Record<string, Readonly<Record<string, readonly string[]>>>
 > = {
   export: { format: ['env', 'jsonl', 'yaml'] },
-  find: { 'sort-by': ['revision', 'size'] },
+  find: { 'sort-by': ['revision', 'size', 'version'] },
+  top: { 'sort-by': ['bytes', 'writes'] },
 }
 
 /**

@@ -19,10 +19,11 @@ export type Since = NonNullable<DeletedKeysQuery['since']>
 export const sinceFlag = [
   '--since <moment>',
   'with --deleted: only deletions from this revision or time on (1800, 2h, 14:05, yesterday)',
-  parseSince,
+  parsePeriodBound,
 ] as const
 
-function parseSince(text: string): Since {
+/** Parses a revision or a time. */
+export function parsePeriodBound(text: string): Since {
   try {
     const moment = parseMoment(text.replace(/^@/, ''))
     if (moment !== undefined && moment.history === undefined) return moment

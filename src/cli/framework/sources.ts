@@ -61,7 +61,7 @@ export async function resolveSourceSpec(
 }
 
 /** Returns the backup directory that the source's context configures, if any. */
-async function contextBackupPath(
+export async function contextBackupPath(
   ctx: CommandContext,
   spec: SourceSpec,
 ): Promise<string | undefined> {

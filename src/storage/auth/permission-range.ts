@@ -40,6 +40,18 @@ export class PermittedKeys {
     return candidate !== undefined && range.end <= candidate.end
   }
 
+  /** Returns the permitted parts of a range, in the notation of `covers`. They do not overlap. */
+  partsOf(key: Buffer, end: Buffer): { key: Buffer; range_end: Buffer }[] {
+    const range = toInterval(key, end)
+    return this.#union.flatMap((granted) => {
+      const [, partBegin = ''] = [granted.begin, range.begin].sort()
+      const [partEnd = ''] = [granted.end, range.end].sort()
+      if (partBegin >= partEnd) return []
+      const rangeEnd = Buffer.from(partEnd === openEnd ? '\0' : partEnd, 'latin1')
+      return [{ key: Buffer.from(partBegin, 'latin1'), range_end: rangeEnd }]
+    })
+  }
+
   /**
    * Checks a range that contains no keys because its end is not after its start. etcd requires a
    * single granted interval to contain both bounds.

@@ -36,12 +36,40 @@ afterwards; to reclaim their space, run \`compaction\` and \`defrag\`.
 $ tsctl check datascale --load s
 ! takes a minute
 
+# top
+Shows what is written so much, and why the cluster is slow. For each member, it shows reads and
+writes per second, disk latency, watchers and the size of the database. For each prefix, it shows
+writes and bytes per second, the number of keys written, and the share of writes that left the value
+as it was. Findings follow in sentences, and so does whatever could not be measured.
+
+On a terminal, it shows the last 10 seconds and redraws every second. With --for, with another
+format or in a pipe, it measures once (10 seconds by default) and prints a report. With --from or
+--since, it reports on the prefixes in a past period of a continuous backup.
+
+It only reads: the members' /metrics, and a watch of the prefix. etcd's API shows neither which keys
+are read nor which client writes.
+- watch the cluster live
+$ tsctl top
+! runs until you press q
+- put a report into a job summary
+$ tsctl top /registry --for 30s -w markdown
+! prints rates that vary
+- find out what was written last night
+$ tsctl top --from /backup/prod --since 02:00 --until 03:00
+! needs a backup
+* Findings do not change the exit code. It is 1 if nothing could be measured.
+* json and yaml print one object. jsonl, csv and --columns print rows with a kind.
+
 # doctor
 Diagnoses connection and cluster problems. It checks each step of a request: name, address, TCP,
 TLS, HTTP/2, version, login, permissions, quorum, leader, a read, a write, quota, fragmentation,
 alarms, clock, history, and the backup that the context names. For a problem, it prints the command
 or flag that fixes it. On a terminal, it leaves out the checks that passed and ends with a verdict.
 All endpoints are checked in parallel.
+
+From the members' metrics, it finds slow disks, slow peers, frequent elections and slow watchers. If
+a disk looks slow, it repeats its test write for 1.5 seconds to be sure. These four checks are
+listed only with --all or --for if they pass, and --strict counts them only with --for.
 
 It changes nothing. The test write is a transaction whose condition is always false. It is committed
 to the log of a majority of the members, but uses no quota, creates no key or revision, and works

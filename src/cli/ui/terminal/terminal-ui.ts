@@ -3,8 +3,6 @@
 // `SourceSession` that reads the cluster or file, runs effects, and draws. Key presses are handled
 // immediately, even while requests are in flight.
 
-import type { Clock } from '../../../platform/clock.js'
-import type { Paint } from '../../output/colors.js'
 import type { SessionInfo } from '../model/protocol.js'
 import { ScreenError } from '../model/screen-error.js'
 import type { SessionPool } from '../model/session-pool.js'
@@ -12,22 +10,14 @@ import type { SourceSession } from '../model/source-session.js'
 import type { Effect } from './actions.js'
 import { createInputDecoder } from './input-decoder.js'
 import { pendingQueries } from './queries.js'
+import type { ScreenDeps } from './screen-deps.js'
 import { initialState, type Query, type State, type TerminalSize } from './state.js'
-import { type KeyboardStream, Terminal } from './terminal.js'
+import { Terminal } from './terminal.js'
 import { type Event, update } from './update.js'
 import { renderFrame } from './view.js'
 
-export interface TerminalUiDeps {
+export interface TerminalUiDeps extends ScreenDeps {
   readonly sessions: SessionPool
-  readonly clock: Clock
-  readonly paint: Paint
-  readonly keyboard: KeyboardStream
-  write(text: string): void
-  size(): TerminalSize
-  /** Calls `callback` on every resize, and returns a function that unsubscribes it. */
-  onResize(callback: () => void): () => void
-  /** Suspends the process, as Ctrl-Z does, and resolves when it resumes. */
-  suspend(): Promise<void>
   /**
    * Registers the function `lend`. Code outside the UI calls `lend` when it needs the terminal for
    * a prompt of its own, and `lend` suspends the UI while that `prompt` runs.
@@ -40,8 +30,6 @@ export interface TerminalUiDeps {
   ): Promise<T>
   /** Saves an edited value that was not written when the UI ends. */
   keepEdit(edit: { readonly key: string; readonly value: string }): Promise<void>
-  /** A signal that is aborted when the process should exit. */
-  readonly signal: AbortSignal
 }
 
 /** The interval at which the members are polled and transient failures are retried. */

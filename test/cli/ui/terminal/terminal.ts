@@ -1,9 +1,9 @@
-// This helper runs `tsctl browse` on an in-memory terminal. Tests send it keystrokes and read the
-// screen as text.
+// This helper runs `tsctl browse` or `tsctl top` on an in-memory terminal. Tests send it keystrokes
+// and read the screen as text.
 import { PassThrough, Writable } from 'node:stream'
 import { main } from '../../../../src/cli/main.js'
 import { textWidth } from '../../../../src/cli/output/text-width.js'
-import { systemClock } from '../../../../src/platform/clock.js'
+import { type Clock, systemClock } from '../../../../src/platform/clock.js'
 import { systemFiles } from '../../../../src/platform/files.js'
 import { systemRandom } from '../../../../src/platform/random.js'
 import { eventually } from '../../../support/cluster.js'
@@ -103,9 +103,18 @@ export interface BrowseSession {
   readonly ended: Promise<number>
 }
 
-export function browse(
-  args: readonly string[],
-  { size, env }: { size: Size; env: Record<string, string> },
+interface TerminalOptions {
+  readonly size: Size
+  readonly env: Record<string, string>
+  readonly clock?: Clock
+}
+
+export const browse = (args: readonly string[], options: TerminalOptions): BrowseSession =>
+  runOnTerminal(['browse', ...args], options)
+
+export function runOnTerminal(
+  argv: readonly string[],
+  { size, env, clock = systemClock }: TerminalOptions,
 ): BrowseSession {
   const terminal = new TerminalEmulator(size)
   let bytesWritten = 0
@@ -131,12 +140,12 @@ export function browse(
   stdout.resume()
   const callbacks = new Set<(signal: 'SIGTERM') => void>()
   let isSignalPending = false
-  const ended = main(['browse', ...args], {
+  const ended = main(argv, {
     stdin: keyboard,
     stdout,
     stderr,
     env: { ...longTimeoutEnv, ...env },
-    clock: systemClock,
+    clock,
     random: systemRandom,
     files: systemFiles,
     onInterrupt(callback) {

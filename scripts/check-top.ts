@@ -1,0 +1,206 @@
+// This script checks `tsctl top` and `tsctl doctor` against real processes under a known load, on
+// Linux and after a build. It uses the etcd on PATH, and exits with 1 if a check fails.
+//
+//     npx tsx scripts/check-top.ts CHECK [etcd|tsctl]
+//
+//     rates    the rates are within 5%, and a healthy cluster gets no finding about its members
+//     disk     a member whose fdatasync is delayed by strace is named by both commands
+//     flood    top stays below 150 MiB at 20,000 writes a second over a million keys
+//     cost     prints the processor time that top costs the members
+import '../test/support/aws-isolation.mjs'
+import assert from 'node:assert/strict'
+import { execFile } from 'node:child_process'
+import { readdirSync, readFileSync } from 'node:fs'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { promisify } from 'node:util'
+import { type ProcessCluster, startProcessCluster, withMember } from '../test/support/cluster.js'
+import { freePorts } from '../test/support/free-ports.js'
+import { knownWriters, startLoad, type Writer } from '../test/support/known-load.js'
+import { programArgv } from '../test/support/program.js'
+
+interface Report {
+  members: { member: string; writesPerSecond: number; fsyncP99Ms: number }[]
+  prefixes: {
+    prefix: string
+    writes: number
+    writesPerSecond: number
+    bytesPerSecond: number
+    keys: number
+  }[]
+  findings: { problem: string; message: string }[]
+}
+
+interface DoctorRow {
+  step: string
+  problem?: string
+  seen: string
+}
+
+const [checkName = '', programName = 'etcd'] = process.argv.slice(2)
+const program = programName === 'tsctl' ? 'tsctl' : 'etcd'
+const threeMembers = [program, program, program] as const
+
+const warmUpMs = 3000
+
+const readProcess = (pid: number | string | undefined, name: string): string => {
+  try {
+    return readFileSync(`/proc/${pid}/${name}`, 'utf8')
+  } catch {
+    return ''
+  }
+}
+
+/** Runs a command, and returns its JSON output, its duration and its peak memory. */
+async function tsctl<Output>({ endpoints }: ProcessCluster, ...args: string[]) {
+  const [file = '', ...launchArgs] = programArgv()
+  const argv = [...launchArgs, `--endpoints=${endpoints.join()}`, '-w', 'json', ...args]
+  const startMs = performance.now()
+  const running = promisify(execFile)(file, argv, { env: {} })
+  let peakMiB = 0
+  const timer = setInterval(() => {
+    const [, kib = 0] = /VmHWM:\s*(\d+)/.exec(readProcess(running.child.pid, 'status')) ?? []
+    peakMiB = Math.max(peakMiB, Math.round(Number(kib) / 1024))
+  }, 100)
+  const { stdout } = await running.finally(() => clearInterval(timer))
+  const output: Output = JSON.parse(stdout)
+  return { output, peakMiB, tookMs: Math.round(performance.now() - startMs) }
+}
+
+const underLoad = (
+  cluster: ProcessCluster,
+  writers: readonly Writer[],
+  work: () => Promise<void>,
+) =>
+  withMember({ endpoint: cluster.endpoints[0] ?? '' }, async (connection) => {
+    await using _load = startLoad(connection, writers)
+    // The first writes queue up until the cluster has a leader, and then arrive in a burst.
+    await sleep(warmUpMs)
+    await work()
+  })
+
+async function doctorProblems(cluster: ProcessCluster): Promise<string[]> {
+  const { output, tookMs } = await tsctl<DoctorRow[]>(cluster, 'doctor')
+  const problems = output
+    .filter(({ step, problem }) => problem !== undefined && step !== 'version')
+    .map(({ seen }) => seen)
+  console.log(`doctor took ${tookMs} ms:`, problems)
+  return problems
+}
+
+function assertNear(what: string, actual: number | undefined, expected: number): void {
+  const percent = (100 * ((actual ?? 0) - expected)) / expected
+  console.log(`${what}: ${actual}, expected ${expected} (${percent.toFixed(1)}%)`)
+  assert(Math.abs(percent) <= 5, `${what} is not within 5%`)
+}
+
+async function checkRates(): Promise<void> {
+  await using cluster = await startProcessCluster({ programs: threeMembers })
+  await underLoad(cluster, Object.values(knownWriters), async () => {
+    const { output: report } = await tsctl<Report>(cluster, 'top', '--for=10s')
+    console.log(report.findings.map(({ message }) => message))
+    for (const { perSecond, put } of [knownWriters.unchanged, knownWriters.large]) {
+      const [key, value] = put(0)
+      const row = report.prefixes.find(({ prefix }) => key.startsWith(prefix))
+      assertNear(`${row?.prefix} writes/s`, row?.writesPerSecond, perSecond)
+      assertNear(`${row?.prefix} bytes/s`, row?.bytesPerSecond, perSecond * (key + value).length)
+    }
+    const total = Object.values(knownWriters).reduce((sum, { perSecond }) => sum + perSecond, 0)
+    for (const row of report.members)
+      assertNear(`${row.member} writes/s`, row.writesPerSecond, total)
+    const problems = report.findings.map(({ problem }) => problem)
+    const withoutForecast = problems.filter((problem) => problem !== 'quotaForecast')
+    assert.deepEqual(withoutForecast, ['unchangedWrites', 'largeValues'])
+    assert.deepEqual(await doctorProblems(cluster), [])
+  })
+}
+
+async function checkDisk(): Promise<void> {
+  const ports = await freePorts(6)
+  // With -D the member stays the direct child, so that stopping it also ends strace.
+  const strace = ['strace', '-D', '-f', '--seccomp-bpf', '-o', '/dev/null', '-e', 'trace=fdatasync']
+  const delayedSync = [...strace, '-e', 'inject=fdatasync:delay_enter=80ms']
+  await using cluster = await startProcessCluster({
+    programs: threeMembers,
+    locationOf: (at) => ({
+      endpoint: `127.0.0.1:${ports[at]}`,
+      clientUrl: `http://127.0.0.1:${ports[at]}`,
+      peerUrl: `http://127.0.0.1:${ports[at + 3]}`,
+      within: at === 1 ? delayedSync : [],
+    }),
+  })
+  const assertNamesMember = (messages: readonly string[]): void => {
+    const names = messages.flatMap((text) => /^member (\w+) has a slow disk/.exec(text)?.[1] ?? [])
+    assert.deepEqual(names, ['m2'])
+  }
+  assertNamesMember(await doctorProblems(cluster))
+  await underLoad(cluster, [knownWriters.noise], async () => {
+    const { findings } = (await tsctl<Report>(cluster, 'top', '--for=5s')).output
+    const messages = findings.map(({ message }) => message)
+    console.log('top:', messages)
+    assertNamesMember(messages)
+    assertNamesMember(await doctorProblems(cluster))
+  })
+}
+
+async function checkFlood(): Promise<void> {
+  await using cluster = await startProcessCluster({
+    programs: [program],
+    flags: ['--unsafe-no-fsync'],
+  })
+  const flood: Writer = {
+    perSecond: 20_000,
+    batchSize: 100,
+    put: (index) => [`/flood/keys/${index % 1_000_000}`, String(index).padEnd(100, '.')],
+  }
+  await underLoad(cluster, [flood], async () => {
+    // In the second run, every key is a row of its own.
+    const runs = ['', '/flood/keys/'].map((prefix) =>
+      tsctl<Report>(cluster, 'top', prefix, '--for=51s'),
+    )
+    for (const { output: report, peakMiB } of await Promise.all(runs)) {
+      const sum = (name: 'writes' | 'writesPerSecond' | 'keys'): number =>
+        Math.round(report.prefixes.reduce((total, row) => total + row[name], 0))
+      console.log(`${peakMiB} MiB for ${sum('writes')} writes to about ${sum('keys')} keys`)
+      console.log(report.findings.map(({ message }) => message))
+      assert(peakMiB < 150, 'top needs too much memory')
+      if (report.findings.some(({ problem }) => problem === 'behind')) continue
+      assertNear('writes/s', sum('writesPerSecond'), flood.perSecond)
+    }
+  })
+}
+
+async function printCost(): Promise<void> {
+  await using cluster = await startProcessCluster({ programs: threeMembers })
+  const pids = cluster.members.map(({ dataDir }) =>
+    readdirSync('/proc').find((pid) => readProcess(pid, 'cmdline').includes(dataDir)),
+  )
+  /** Fields 14 and 15 of the file are the user and system time, in hundredths of a second. */
+  const ticks = (): number[] =>
+    pids.map((pid) => {
+      const [user, system] = readProcess(pid, 'stat').split(' ').slice(13, 15)
+      return Number(user) + Number(system)
+    })
+  const measure = async (label: string, work: () => Promise<unknown>): Promise<void> => {
+    const [before, startMs] = [ticks(), performance.now()]
+    await work()
+    const seconds = (performance.now() - startMs) / 1000
+    const percents = ticks().map((after, at) => ((after - (before[at] ?? 0)) / seconds).toFixed(1))
+    console.log(`${label}: ${percents.join(', ')} % of a core`)
+  }
+  const compare = async (label: string): Promise<void> => {
+    await measure(`${label}, without top`, () => sleep(10_000))
+    await measure(`${label}, with top`, () => tsctl(cluster, 'top', '--for=10s'))
+  }
+  await compare('idle')
+  await underLoad(cluster, Object.values(knownWriters), () => compare('234 writes/s'))
+}
+
+const checks = new Map([
+  ['rates', checkRates],
+  ['disk', checkDisk],
+  ['flood', checkFlood],
+  ['cost', printCost],
+])
+const check = checks.get(checkName)
+assert(check !== undefined, `name a check: ${[...checks.keys()].join(', ')}`)
+await check()

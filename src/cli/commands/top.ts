@@ -1,0 +1,79 @@
+// `top [prefix]` shows what is written so much and why the cluster is slow: as a live screen, as a
+// report on the next seconds, or as a report on a past period of a backup.
+
+import type { WriteGrouping } from '../../data/keyspace/writes/write-counter.js'
+import { type WriteOrder, writeOrders } from '../../data/keyspace/writes/write-tally.js'
+import { argToBytes, defineCommand, UsageError } from '../framework/command.js'
+import { parsePeriodBound } from '../framework/deleted-flags.js'
+import { parseSafeInt, parseShortDurationMs, ValueError } from '../framework/flag-values.js'
+import { metricsEndpointsFlag } from '../framework/metrics-flag.js'
+import { parseSeparator, parseSourceFlag } from '../framework/sources.js'
+import { checkReportFormat, printReport } from './top/print.js'
+
+export const topCommand = defineCommand({
+  declareArgs: (command) =>
+    command
+      .argument('[prefix]')
+      .option('--for <duration>', 'measure for this long and print one report', parseDurationMs)
+      .option('--depth <int>', 'number of path segments in a prefix', parseSafeInt, 2)
+      .option('--sort-by <order>', 'bytes (the default) or writes', parseOrder)
+      .option('--limit <int>', 'number of prefixes in a report', parseSafeInt, 20)
+      .option('--separator <string>', 'separator between key path segments', '/')
+      .option(...metricsEndpointsFlag)
+      .option('--from <backup>', 'report on a continuous backup instead', parseSourceFlag)
+      .option(
+        '--since <moment>',
+        'start of the period in the backup (2h, 14:00, 1800)',
+        parsePeriodBound,
+      )
+      .option('--until <moment>', 'end of the period in the backup', parsePeriodBound),
+  options(flags, args) {
+    const [prefix = '', ...rest] = args
+    if (rest.length > 0) throw new UsageError('top takes one prefix')
+    const { depth, limit, from, since, until, for: durationMs, metricsEndpoints } = flags
+    if (depth < 1) throw new UsageError(`--depth must be at least 1, not ${depth}`)
+    if (limit < 1) throw new UsageError(`--limit must be at least 1, not ${limit}`)
+    const isPast = (from ?? since ?? until) !== undefined
+    if (isPast && (durationMs ?? metricsEndpoints) !== undefined) {
+      const flag = durationMs === undefined ? '--metrics-endpoints' : '--for'
+      throw new UsageError(`${flag} is for a running cluster, not for --from, --since or --until`)
+    }
+    const directory = { prefix: argToBytes(prefix), separator: parseSeparator(flags.separator) }
+    const grouping: WriteGrouping = { directory, depth }
+    return {
+      grouping,
+      ranking: { order: flags.sortBy ?? 'bytes', limit },
+      metricsEndpoints: metricsEndpoints ?? [],
+      durationMs,
+      past: isPast ? { from, since, until } : undefined,
+    }
+  },
+  async run(ctx, { past, durationMs, ...options }) {
+    await checkReportFormat(ctx)
+    if (past !== undefined) {
+      const { reportOnBackup } = await import('./top/past.js')
+      return printReport(ctx, await reportOnBackup(ctx, { ...options, ...past }))
+    }
+    const hasScreen = ctx.isInteractive && ctx.env.TERM !== 'dumb'
+    if (hasScreen && durationMs === undefined && ctx.globals.writeOut === 'simple') {
+      return (await import('./top/screen.js')).runTopScreen(ctx, options)
+    }
+    const { measureOnce } = await import('./top/measure.js')
+    const report = await measureOnce(ctx, { ...options, durationMs: durationMs ?? defaultMs })
+    if (report !== undefined) await printReport(ctx, report)
+  },
+})
+
+const defaultMs = 10_000
+
+function parseDurationMs(text: string): number {
+  const ms = parseShortDurationMs(text)
+  if (ms > 0) return ms
+  throw new ValueError('must be more than 0')
+}
+
+function parseOrder(text: string): WriteOrder {
+  const order = writeOrders.find((candidate) => candidate === text)
+  if (order !== undefined) return order
+  throw new ValueError(`must be one of ${writeOrders.join(', ')}`)
+}

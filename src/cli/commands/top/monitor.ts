@@ -1,0 +1,207 @@
+// `ClusterMonitor` collects what `top` and the web UI show of a running cluster: the members'
+// metrics and the writes below a prefix. Whatever it cannot get is part of its result.
+
+import type { Connection } from '../../../connection/connect.js'
+import type { KeyRange } from '../../../connection/key-range.js'
+import {
+  joinPeriods,
+  type MemberPeriod,
+  PeriodTracker,
+} from '../../../connection/metrics/member-period.js'
+import { type MemberReading, MetricsReader } from '../../../connection/metrics/metrics-reader.js'
+import { waitAtMost } from '../../../connection/retry.js'
+import { directoryRanges } from '../../../data/keyspace/key-directory.js'
+import type { WriteGrouping } from '../../../data/keyspace/writes/write-counter.js'
+import { WriteTally } from '../../../data/keyspace/writes/write-tally.js'
+import {
+  extendWritePeriod,
+  type WritePeriod,
+  WriteWatch,
+} from '../../../data/keyspace/writes/write-watch.js'
+import type { Member } from '../../../protocol/etcd/gen/rpc.js'
+import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
+import type { CommandContext } from '../../framework/command.js'
+import { findReadableRanges } from './readable-ranges.js'
+
+export interface MonitorOptions {
+  readonly grouping: WriteGrouping
+  readonly metricsEndpoints: readonly string[]
+}
+
+/** What happened in a period. */
+export interface Activity {
+  readonly members: readonly MemberPeriod[]
+  readonly writes: WritePeriod
+  /** The ranges that were watched, if the user may not read all requested keys. */
+  readonly readableRanges: readonly KeyRange[] | undefined
+}
+
+export const sampleIntervalMs = 1000
+
+/** The live views show the sum of this many samples. */
+export const liveSampleCount = 10
+
+/** A member that takes longer is reported as missing, so that it does not hold up the others. */
+const timeoutMs = 2000
+
+const samplesPerMemberList = 10
+
+export class ClusterMonitor {
+  readonly #ctx: CommandContext
+  readonly #connection: Connection
+  readonly #reader: MetricsReader
+  readonly #tracker = new PeriodTracker()
+  readonly #closing = new AbortController()
+  /** Aborted when the monitor is closed or the command is interrupted. */
+  readonly #signal: AbortSignal
+  #members: readonly Member[]
+  #sampleCount = 0
+  /** The connection for the watch, and the follower that it prefers. */
+  #follower: { id: string; connection: Connection } | undefined
+  #keys: { watch: WriteWatch; probeKey: Buffer; readable: Activity['readableRanges'] } | undefined
+
+  private constructor(
+    ctx: CommandContext,
+    deps: { connection: Connection; reader: MetricsReader; members: readonly Member[] },
+  ) {
+    this.#ctx = ctx
+    this.#signal = AbortSignal.any([this.#closing.signal, ctx.signal])
+    this.#connection = deps.connection
+    this.#reader = deps.reader
+    this.#members = deps.members
+  }
+
+  /** Starts the first period. Throws if the cluster cannot be reached. */
+  static async start(ctx: CommandContext, options: MonitorOptions): Promise<ClusterMonitor> {
+    const { env, clock } = ctx
+    const callOptions = ctx.startCommandTimeout()
+    const connection = await ctx.connect()
+    const { members } = await connection.cluster.memberList({ linearizable: false }, callOptions())
+    const reader = new MetricsReader({
+      endpoints: await ctx.endpoints(),
+      metricsEndpoints: options.metricsEndpoints,
+      tls: connection.tls,
+      env,
+      clock,
+      timeoutMs,
+    })
+    const monitor = new ClusterMonitor(ctx, { connection, reader, members })
+    const readings = await reader.read(members, ctx.signal)
+    monitor.#tracker.advance(readings)
+    await monitor.#chooseFollower(readings)
+    await monitor.observe(options.grouping)
+    return monitor
+  }
+
+  /** Counts the writes of another directory from now on. */
+  async observe(grouping: WriteGrouping): Promise<void> {
+    const ranges = directoryRanges(grouping.directory)
+    const error = await this.#startWatch(grouping, { ranges, readable: undefined })
+    if (!(error instanceof EtcdError && error.code === 'permissionDenied')) return
+    const readable = await findReadableRanges(this.#ctx, grouping.directory)
+    if (readable.ranges.length === 0) return
+    const shown = readable.isComplete ? undefined : readable.ranges
+    await this.#startWatch(grouping, { ranges: readable.ranges, readable: shown })
+  }
+
+  /** Ends the current period and starts the next. It must not be called concurrently. */
+  async sample(): Promise<Activity> {
+    if (this.#keys === undefined) throw new Error('the monitor has not been started')
+    const { watch, readable, probeKey } = this.#keys
+    const writes = watch.take()
+    if (++this.#sampleCount % samplesPerMemberList === 0) void this.#refreshMembers()
+    const signal = this.#signal
+    const readings = await this.#reader.read(this.#members, signal)
+    const revisions = readings.flatMap(({ sample }) => sample?.metrics.revision ?? [])
+    if (revisions.length > 0) watch.recordRevision(Math.max(...revisions))
+    else void this.#readRevision(watch, probeKey)
+    // A member that hangs keeps its connections open, so the watch would not notice for a while.
+    const isFollowerLost = readings.some(({ id, sample }) => id === this.#follower?.id && !sample)
+    if (isFollowerLost && !signal.aborted && (await this.#chooseFollower(readings))) {
+      void watch.watchOn(this.#follower?.connection ?? this.#connection)
+    }
+    return { members: this.#tracker.advance(readings), writes, readableRanges: readable }
+  }
+
+  async close(): Promise<void> {
+    this.#closing.abort()
+    this.#keys?.watch.close()
+    await this.#follower?.connection.close()
+  }
+
+  /** Returns the error if the server rejects the watch. */
+  async #startWatch(
+    grouping: WriteGrouping,
+    { ranges, readable }: { ranges: readonly KeyRange[]; readable: Activity['readableRanges'] },
+  ): Promise<Error | undefined> {
+    const { clock } = this.#ctx
+    this.#keys?.watch.close()
+    const watch = new WriteWatch(grouping, ranges, clock)
+    this.#keys = { watch, readable, probeKey: ranges[0]?.key ?? grouping.directory.prefix }
+    if (this.#closing.signal.aborted) return undefined
+    // Without a leader no watch is created, but the members' metrics are still of use.
+    const created = watch.watchOn(this.#follower?.connection ?? this.#connection)
+    await waitAtMost(created, { clock, ms: this.#ctx.globals.commandTimeoutMs })
+    return watch.take().error
+  }
+
+  /**
+   * Directs watches to a follower, which spares the leader from sending every value once more.
+   * Returns false, and changes nothing, if no member is known to respond on a client URL.
+   */
+  async #chooseFollower(readings: readonly MemberReading[]): Promise<boolean> {
+    const endpoints = await this.#ctx.endpoints()
+    const clientUrls = [...endpoints, ...this.#members.flatMap(({ clientURLs }) => clientURLs)]
+    const [best] = readings
+      .flatMap(({ id, sample }) => (sample ? [{ id, ...sample }] : []))
+      .filter(({ id, endpoint }) => clientUrls.includes(endpoint) && !this.#isLearner(id))
+      .sort((a, b) => Number(a.metrics.isLeader) - Number(b.metrics.isLeader))
+    if (best === undefined || readings.length < 2) return false
+    const previous = this.#follower
+    // The command's own endpoints follow, so that the watch resumes there if the follower dies.
+    const preferred = { endpoints: [...new Set([best.endpoint, ...endpoints])] }
+    const connection = await this.#ctx.connect(preferred).catch(() => undefined)
+    if (connection === undefined) return false
+    this.#follower = { id: best.id, connection }
+    this.#keys?.watch.close()
+    await previous?.connection.close()
+    if (this.#closing.signal.aborted) await connection.close()
+    return !this.#closing.signal.aborted
+  }
+
+  /** A learner serves no watches. */
+  #isLearner(id: string): boolean {
+    return this.#members.some(({ ID, isLearner }) => isLearner && BigInt(ID).toString(16) === id)
+  }
+
+  /** If the request fails, the known members remain, and their metrics show what is wrong. */
+  async #refreshMembers(): Promise<void> {
+    const response = await this.#connection.cluster
+      .memberList({ linearizable: false }, { deadlineMs: timeoutMs })
+      .catch(() => undefined)
+    this.#members = response?.members ?? this.#members
+  }
+
+  /** Without metrics, a read supplies the revision against which the watch's delay is measured. */
+  async #readRevision(watch: WriteWatch, key: Buffer): Promise<void> {
+    const response = await this.#connection.kv
+      .range({ key, serializable: true, keys_only: true }, { deadlineMs: timeoutMs })
+      .catch(() => undefined)
+    if (response?.header) watch.recordRevision(Number(response.header.revision))
+  }
+}
+
+/** Adds a later period to `total`, whose tally is modified. */
+export const extendActivity = (total: Activity, later: Activity): Activity => ({
+  ...later,
+  members: joinPeriods(total.members, later.members),
+  writes: extendWritePeriod(total.writes, later.writes),
+})
+
+/** Returns the sum of consecutive periods without modifying them. */
+export function sumActivities([first, ...rest]: readonly Activity[]): Activity | undefined {
+  if (first === undefined) return undefined
+  const tally = new WriteTally()
+  tally.addAll(first.writes.tally)
+  return rest.reduce(extendActivity, { ...first, writes: { ...first.writes, tally } })
+}

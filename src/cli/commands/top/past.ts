@@ -1,0 +1,47 @@
+// `top --from` reports on the prefixes that were written in a past period of a continuous backup.
+
+import { isBackup } from '../../../data/keyspace/backup-source.js'
+import type { SourceSpec } from '../../../data/keyspace/source-spec.js'
+import { countPastWrites, type PastWritesQuery } from '../../../data/keyspace/writes/past-writes.js'
+import type { WriteGrouping } from '../../../data/keyspace/writes/write-counter.js'
+import { parseS3Location } from '../../../data/s3/location.js'
+import { type CommandContext, UsageError } from '../../framework/command.js'
+import { contextBackupPath, resolveStoredSpec } from '../../framework/sources.js'
+import { missingFinding, tallyFindings } from './findings.js'
+import { buildPrefixRows, type Ranking, type Report } from './report.js'
+
+interface PastOptions extends Pick<PastWritesQuery, 'since' | 'until'> {
+  /** The default is the backup of the current context. */
+  readonly from: SourceSpec | undefined
+  readonly grouping: WriteGrouping
+  readonly ranking: Ranking
+}
+
+export async function reportOnBackup(ctx: CommandContext, options: PastOptions): Promise<Report> {
+  const { from = { kind: 'cluster' }, since, until, grouping, ranking } = options
+  const spec = await resolveStoredSpec(ctx, from)
+  const path = spec.kind === 'path' ? spec.path : await contextBackupPath(ctx, spec)
+  if (path === undefined) {
+    throw new UsageError('only a continuous backup knows past writes; name one with --from FOLDER')
+  }
+  if (parseS3Location(path) === undefined && !(await isBackup(path, ctx.files))) {
+    const problem = (await ctx.files.exists(path)) ? 'is no continuous backup' : 'does not exist'
+    throw new UsageError(`${path} ${problem}; top needs a folder of \`tsctl backup follow\``, 1)
+  }
+  const { tally, fromTime, toTime, notices } = await countPastWrites(
+    ctx,
+    { ...spec, path },
+    { ...grouping, since, until },
+  )
+  const durationMs = toTime - fromTime
+  return {
+    endTime: toTime,
+    durationMs,
+    members: [],
+    prefixes: buildPrefixRows({ tally, durationMs }, ranking),
+    findings: [
+      ...tallyFindings({ tally, durationMs }),
+      ...notices.map((notice) => missingFinding('backupIncomplete', notice)),
+    ],
+  }
+}

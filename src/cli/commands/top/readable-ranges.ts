@@ -1,0 +1,42 @@
+// This module finds the keys of a directory that a user with limited permissions may watch.
+
+import { type KeyRange, prefixRange } from '../../../connection/key-range.js'
+import {
+  childPrefix,
+  directoryRanges,
+  type KeyDirectory,
+} from '../../../data/keyspace/key-directory.js'
+import { buildPermittedKeys } from '../../../storage/auth/permission-range.js'
+import type { CommandContext } from '../../framework/command.js'
+
+export interface ReadableRanges {
+  readonly ranges: readonly KeyRange[]
+  /** Whether they include all keys below the directory. */
+  readonly isComplete: boolean
+}
+
+/** Every user may read their own roles, and the permissions of those roles. */
+export async function findReadableRanges(
+  ctx: CommandContext,
+  directory: KeyDirectory,
+): Promise<ReadableRanges> {
+  const below = prefixRange(childPrefix(directory))
+  try {
+    const { auth } = await ctx.connect()
+    const callOptions = ctx.startCommandTimeout()
+    const [name = ''] = ctx.globals.user.split(':')
+    const { roles } = await auth.userGet({ name }, callOptions())
+    const grants = await Promise.all(roles.map((role) => auth.roleGet({ role }, callOptions())))
+    const { read } = buildPermittedKeys(grants.flatMap(({ perm }) => perm))
+    return {
+      ranges: directoryRanges(directory).flatMap(({ key, range_end }) =>
+        read.partsOf(key, range_end),
+      ),
+      isComplete: read.covers(below.key, below.range_end),
+    }
+  } catch {
+    // The name of a user with a certificate or a token is not known. A grant of `/app/` lacks only
+    // the key `/app`, so the keys below the directory are worth a try.
+    return { ranges: [below], isComplete: true }
+  }
+}

@@ -1,0 +1,225 @@
+// This module runs the live screen of `top`: it samples the cluster every second, handles keys, and
+// draws. The terminal is restored however it ends.
+
+import { pause } from '../../../connection/retry.js'
+import type { WriteOrder } from '../../../data/keyspace/writes/write-tally.js'
+import { WriteTally } from '../../../data/keyspace/writes/write-tally.js'
+import type { CommandContext } from '../../framework/command.js'
+import { createInputDecoder } from '../../ui/terminal/input-decoder.js'
+import { type ScreenDeps, screenDeps } from '../../ui/terminal/screen-deps.js'
+import { Terminal } from '../../ui/terminal/terminal.js'
+import type { Event } from '../../ui/terminal/update.js'
+import {
+  type Activity,
+  ClusterMonitor,
+  liveSampleCount,
+  type MonitorOptions,
+  sampleIntervalMs,
+  sumActivities,
+} from './monitor.js'
+import { buildReport, type Ranking, type Report } from './report.js'
+import { renderScreen } from './screen-view.js'
+
+interface ScreenOptions extends MonitorOptions {
+  readonly ranking: Ranking
+}
+
+/** The number of prefixes through which the user can scroll. */
+const prefixCountMax = 200
+
+export async function runTopScreen(ctx: CommandContext, options: ScreenOptions): Promise<void> {
+  // Connecting comes first, so that a password prompt or an error appears on the normal screen.
+  const monitor = await ClusterMonitor.start(ctx, options)
+  ctx.catchInterrupts()
+  try {
+    await new TopScreen(ctx, { ...options, monitor, deps: await screenDeps(ctx) }).run()
+  } finally {
+    await monitor.close()
+  }
+}
+
+class TopScreen {
+  readonly #ctx: CommandContext
+  readonly #deps: ScreenDeps
+  readonly #monitor: ClusterMonitor
+  readonly #grouping: ScreenOptions['grouping']
+  readonly #terminal: Terminal
+  readonly #stop = new AbortController()
+  /** The prefixes that the user has opened, after the one that `top` was started with. */
+  readonly #openedPrefixes: Buffer[] = []
+  #order: WriteOrder
+  #activities: Activity[] = []
+  #report: Report | undefined
+  /** The cursor stays on this prefix when the rows change their order. */
+  #selectedPrefix: Buffer | undefined
+  #showsFindings = false
+  #isSuspended = false
+
+  constructor(
+    ctx: CommandContext,
+    options: ScreenOptions & { monitor: ClusterMonitor; deps: ScreenDeps },
+  ) {
+    this.#ctx = ctx
+    this.#deps = options.deps
+    this.#monitor = options.monitor
+    this.#grouping = options.grouping
+    this.#order = options.ranking.order
+    this.#terminal = new Terminal(options.deps.keyboard, options.deps.write)
+  }
+
+  get #prefix(): Buffer {
+    return this.#openedPrefixes.at(-1) ?? this.#grouping.directory.prefix
+  }
+
+  get #cursor(): number {
+    const rows = this.#report?.prefixes ?? []
+    const selected = this.#selectedPrefix
+    return Math.max(0, selected ? rows.findIndex(({ prefix }) => prefix?.equals(selected)) : 0)
+  }
+
+  async run(): Promise<void> {
+    const { keyboard, signal, onResize } = this.#deps
+    const { promise: finished, finish, guarded } = createCompletion()
+    const onData = createInputDecoder((event) => guarded(() => this.#handle(event, finish)))
+    const stopResizing = onResize(() => guarded(() => this.#redraw()))
+    signal.addEventListener('abort', finish)
+    // Input ends when the terminal is closed.
+    keyboard.once('end', finish)
+    keyboard.on('data', onData)
+    this.#terminal.acquire()
+    try {
+      this.#draw()
+      await Promise.race([finished, this.#sampleUntilStopped()])
+    } finally {
+      this.#stop.abort()
+      this.#terminal.release()
+      keyboard.off('data', onData)
+      signal.removeEventListener('abort', finish)
+      stopResizing()
+    }
+  }
+
+  async #sampleUntilStopped(): Promise<void> {
+    const { clock } = this.#deps
+    const { signal } = this.#stop
+    let observedPrefix = this.#prefix
+    for (let startMs = clock.now(); !signal.aborted; ) {
+      await pause({ clock }, startMs + sampleIntervalMs - clock.now(), { signal }).catch(() => {})
+      if (signal.aborted) return
+      startMs = clock.now()
+      const activity = await this.#monitor.sample()
+      const isCurrent = observedPrefix === this.#prefix
+      this.#activities.push(isCurrent ? activity : withoutWrites(activity))
+      this.#activities = this.#activities.slice(-liveSampleCount)
+      this.#updateReport()
+      this.#draw()
+      if (isCurrent) continue
+      observedPrefix = this.#prefix
+      const directory = { ...this.#grouping.directory, prefix: observedPrefix }
+      await this.#monitor.observe({ ...this.#grouping, directory })
+    }
+  }
+
+  async #handle(event: Event, quit: () => void): Promise<void> {
+    if (event.what === 'wheel') this.#moveCursor(event.by)
+    const key = event.what === 'key' ? event.key : ''
+    if (key === 'q' || key === 'ctrl-c') return quit()
+    if (key === 'down' || key === 'j') this.#moveCursor(1)
+    else if (key === 'up' || key === 'k') this.#moveCursor(-1)
+    else if (['enter', 'right', 'l'].includes(key)) this.#open()
+    else if (['left', 'h', 'backspace', 'escape'].includes(key)) this.#goBack()
+    else if (key === 'f') this.#showsFindings = !this.#showsFindings
+    else if (key === 's') {
+      this.#order = this.#order === 'bytes' ? 'writes' : 'bytes'
+      this.#updateReport()
+    } else if (key === 'ctrl-l') this.#redraw()
+    else if (key === 'ctrl-z') await this.#suspend()
+    this.#draw()
+  }
+
+  #moveCursor(distance: number): void {
+    const row = this.#report?.prefixes[Math.max(0, this.#cursor + distance)]
+    this.#selectedPrefix = row?.prefix ?? this.#selectedPrefix
+  }
+
+  #open(): void {
+    const prefix = this.#report?.prefixes[this.#cursor]?.prefix
+    if (this.#showsFindings || prefix === undefined || prefix.equals(this.#prefix)) return
+    this.#openedPrefixes.push(prefix)
+    this.#discardWrites()
+  }
+
+  #goBack(): void {
+    if (this.#showsFindings) this.#showsFindings = false
+    else if (this.#openedPrefixes.length > 0) {
+      this.#selectedPrefix = this.#openedPrefixes.pop()
+      this.#discardWrites()
+    }
+  }
+
+  /** The members' figures do not depend on the prefix, so they stay. */
+  #discardWrites(): void {
+    this.#activities = this.#activities.map(withoutWrites)
+    this.#updateReport()
+  }
+
+  #updateReport(): void {
+    const total = sumActivities(this.#activities)
+    const ranking = { order: this.#order, limit: prefixCountMax }
+    this.#report = total && buildReport(this.#ctx, total, ranking)
+  }
+
+  async #suspend(): Promise<void> {
+    this.#isSuspended = true
+    this.#terminal.release()
+    await this.#deps.suspend()
+    this.#isSuspended = false
+    if (!this.#stop.signal.aborted) this.#terminal.acquire()
+  }
+
+  #redraw(): void {
+    if (!this.#isSuspended) this.#terminal.clear()
+    this.#draw()
+  }
+
+  #draw(): void {
+    if (this.#isSuspended || this.#stop.signal.aborted) return
+    const state = {
+      size: this.#deps.size(),
+      prefix: this.#prefix,
+      order: this.#order,
+      hex: this.#ctx.globals.hex,
+      activities: this.#activities,
+      report: this.#report,
+      cursor: this.#cursor,
+      showsFindings: this.#showsFindings,
+    }
+    this.#terminal.draw(renderScreen(state, this.#deps.paint))
+  }
+}
+
+/** Returns the period as if no keys had been watched in it. */
+const withoutWrites = ({ members }: Activity): Activity => ({
+  members,
+  readableRanges: undefined,
+  writes: {
+    tally: new WriteTally(),
+    durationMs: 0,
+    delayMs: 0,
+    hasSkipped: false,
+    isInterrupted: false,
+    error: undefined,
+  },
+})
+
+/** Returns a promise that `finish` resolves, and that an error in a `guarded` handler rejects. */
+function createCompletion() {
+  let finish = (): void => {}
+  let fail = (_error: unknown): void => {}
+  const promise = new Promise<void>((resolve, reject) => {
+    finish = () => resolve()
+    fail = reject
+  })
+  const guarded = (handler: () => unknown): void => void (async () => handler())().catch(fail)
+  return { promise, finish, guarded }
+}

@@ -1,0 +1,53 @@
+// This module gives a command that takes over the terminal, such as `browse` or `top`, its keyboard
+// and screen.
+import { pause } from '../../../connection/retry.js'
+import type { Clock } from '../../../platform/clock.js'
+import type { CommandContext } from '../../framework/command.js'
+import type { Paint } from '../../output/colors.js'
+import type { TerminalSize } from './state.js'
+import type { KeyboardStream } from './terminal.js'
+
+export interface ScreenDeps {
+  readonly clock: Clock
+  readonly paint: Paint
+  readonly keyboard: KeyboardStream
+  write(text: string): void
+  size(): TerminalSize
+  /** Calls `callback` on every resize, and returns a function that unsubscribes it. */
+  onResize(callback: () => void): () => void
+  /** Suspends the process, as Ctrl-Z does, and resolves when it resumes. */
+  suspend(): Promise<void>
+  /** A signal that is aborted when the process should exit. */
+  readonly signal: AbortSignal
+}
+
+export async function screenDeps(ctx: CommandContext): Promise<ScreenDeps> {
+  const { stderr, stdin, clock, signal } = ctx
+  return {
+    clock,
+    signal,
+    paint: await ctx.loadPaint(),
+    keyboard: stdin,
+    write: (text) => stderr.write(text),
+    size: () => ({ columns: stderr.columns || 80, rows: stderr.rows || 24 }),
+    onResize(callback) {
+      stderr.on('resize', callback)
+      return () => stderr.off('resize', callback)
+    },
+    suspend: () => suspendProcess(clock),
+  }
+}
+
+/** A delay that is longer than the system needs to suspend the process. */
+const suspendDelayMs = 100
+
+/**
+ * Suspends the foreground process group with SIGTSTP, as Ctrl-Z does outside raw mode. If no shell
+ * could resume the group, as in `ssh -t HOST tsctl browse`, the system ignores the signal.
+ * Windows cannot suspend a process.
+ */
+async function suspendProcess(clock: Clock): Promise<void> {
+  if (process.platform === 'win32') return
+  process.kill(0, 'SIGTSTP')
+  await pause({ clock }, suspendDelayMs)
+}

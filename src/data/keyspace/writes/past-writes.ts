@@ -1,0 +1,150 @@
+// This module counts the writes in a past period from the changes in a continuous backup. A period
+// that reaches beyond what the backup knows is shortened, so that the rates stay correct.
+import { type History, segmentsOf } from '../../backup/ranges.js'
+import { revisionAtTime, type TimedPosition, timeOfRevision } from '../../backup/timeline.js'
+import {
+  explainMissingTime,
+  type MomentDeps,
+  type MomentSpec,
+  type ResolvedMoment,
+  readMomentTime,
+  withMoment,
+} from '../backup-moment.js'
+import { readBackupHistory } from '../deleted/backup-history.js'
+import { directoryRanges } from '../key-directory.js'
+import { futureRevisionMessage, SourceError } from '../source.js'
+import type { MomentSuffix } from '../source-spec.js'
+import { formatLocalTime, parseTime } from '../time-spec.js'
+import { WriteCounter, type WriteGrouping } from './write-counter.js'
+import type { WriteTally } from './write-tally.js'
+
+export interface PastWritesQuery extends WriteGrouping {
+  /** The first revision or time. The default is the beginning of the backup. */
+  readonly since: MomentSuffix | undefined
+  /** The last revision or time. The default is the moment that the backup was opened at. */
+  readonly until: MomentSuffix | undefined
+}
+
+export interface PastWrites {
+  readonly tally: WriteTally
+  /** The period that was counted, in milliseconds since the Unix epoch. */
+  readonly fromTime: number
+  readonly toTime: number
+  /** Sentences that say where the result differs from what was requested. */
+  readonly notices: readonly string[]
+}
+
+interface Backup extends ResolvedMoment {
+  readonly path: string
+  readonly now: number
+}
+
+/** One end of the period. Its revision is the one that the cluster had at its time. */
+interface Bound extends TimedPosition {
+  readonly notice?: string
+}
+
+/** Throws SourceError if the backup has nothing of the period. */
+export const countPastWrites = (
+  deps: MomentDeps,
+  spec: MomentSpec,
+  query: PastWritesQuery,
+): Promise<PastWrites> =>
+  withMoment(deps, spec, (resolved) =>
+    countInBackup({ ...resolved, path: spec.path, now: deps.clock.wall() }, query),
+  )
+
+async function countInBackup(opened: Backup, query: PastWritesQuery): Promise<PastWrites> {
+  const end = await findEnd(opened, query.until)
+  const history = opened.chain.histories.find(({ id }) => id === end.history) ?? opened.history
+  const backup = { ...opened, history }
+  const start = await findStart(backup, query.since)
+  const notices = [...opened.warnings, ...[start, end].flatMap(({ notice }) => notice ?? [])]
+  if (start.time >= end.time || start.revision > end.revision) {
+    const [from, to] = [start, end].map(({ time }) => formatLocalTime(time))
+    const reason = notices.at(-1) ?? `it would begin at ${from} and end at ${to}`
+    throw new SourceError(`the period is empty: ${reason}`)
+  }
+  const counter = new WriteCounter(query)
+  const { spans } = readBackupHistory(backup, { revision: end.revision, now: backup.now })
+  let countedRevision = start.revision
+  const skipTo = (revision: number): void => {
+    if (revision <= countedRevision) return
+    const revisions = `revisions ${countedRevision + 1} to ${revision}`
+    notices.push(`the backup lacks the changes of ${revisions}, so the rates are too low`)
+    countedRevision = revision
+  }
+  for (const span of spans.filter(({ to }) => to > start.revision)) {
+    skipTo(span.after)
+    const part = { after: countedRevision, to: span.to }
+    for (const range of part.after < part.to ? directoryRanges(query.directory) : []) {
+      for await (const changes of span.changes(range, part, () => true)) {
+        for (const change of changes) counter.add(change)
+      }
+    }
+    countedRevision = span.to
+  }
+  skipTo(end.revision)
+  return { tally: counter.take(), fromTime: start.time, toTime: end.time, notices }
+}
+
+async function findEnd(backup: Backup, until: MomentSuffix | undefined): Promise<Bound> {
+  if (until?.time !== undefined) return findTime(backup, until.time, 'end')
+  const { history, moment } = backup
+  if (until?.revision !== undefined) {
+    return { history: history.id, revision: until.revision, time: await timeOf(backup, until) }
+  }
+  const time = (await readMomentTime(backup)) ?? (await timeOf(backup, moment))
+  return { history: history.id, revision: moment.revision, time }
+}
+
+async function findStart(backup: Backup, since: MomentSuffix | undefined): Promise<Bound> {
+  const beginning = beginningOf(backup.history)
+  if (since?.time !== undefined) {
+    const start = await findTime(backup, since.time, 'start')
+    if (start.history === beginning.history || start.time > beginning.time) return start
+    const time = formatLocalTime(beginning.time)
+    const notice = `the cluster was restored or replaced; only the writes since ${time} are counted`
+    return { ...beginning, notice }
+  }
+  if (since?.revision === undefined || since.revision === beginning.revision + 1) return beginning
+  if (since.revision <= beginning.revision) {
+    const notice = `${backup.path} has the changes after revision ${beginning.revision} only`
+    return { ...beginning, notice }
+  }
+  return { ...beginning, revision: since.revision - 1, time: await timeOf(backup, since) }
+}
+
+function beginningOf({ id, runs, ranges }: History): Bound {
+  const [first] = segmentsOf(runs)
+  const time = first?.time ?? ranges[0]?.fromTime ?? 0
+  return { history: id, revision: first?.header.after ?? ranges[0]?.from ?? 0, time }
+}
+
+async function timeOf(backup: Backup, { revision = 0 }: MomentSuffix): Promise<number> {
+  const { path, store, history } = backup
+  if (revision > history.highestRevision) {
+    throw new SourceError(futureRevisionMessage(path, revision, history.highestRevision))
+  }
+  const time = await timeOfRevision(store, history, revision)
+  if (time !== undefined) return time
+  throw new SourceError(`${path} has no time for revision ${revision}, so it can compute no rates`)
+}
+
+/** If the revision at a time is not known, returns the nearest known one inside the period. */
+async function findTime(backup: Backup, text: string, side: 'start' | 'end'): Promise<Bound> {
+  const { path, store, chain, now } = backup
+  const time = parseTime(text, now)
+  const lookup = await revisionAtTime(store, chain, { time, now })
+  if (lookup.kind === 'found') return { ...lookup, time }
+  const reason = explainMissingTime(chain, lookup)
+  const notice = `${path} has no data for ${formatLocalTime(time)}: ${reason}`
+  if (lookup.kind === 'unknown') {
+    return { ...(side === 'start' ? lookup.after : lookup.before), notice }
+  }
+  if (lookup.kind === 'tooLate' && side === 'end') return { ...lookup.last, notice }
+  if (lookup.kind === 'tooEarly' && side === 'start') {
+    return { ...beginningOf(chain.histories[0] ?? backup.history), notice }
+  }
+  throw new SourceError(notice)
+}

@@ -1,0 +1,87 @@
+// `WriteCounter` assigns each change to a prefix, and finds out whether it changed the value.
+//
+// A key counts for the directory that is up to `depth` levels below the observed one. A key that
+// lies directly in the observed directory counts for itself:
+//
+//     observed   key                    prefix at depth 2
+//     (root)     /registry/pods/shop/a  /registry/pods/
+//     (root)     /jobs/17               /jobs/
+//     /jobs/     /jobs/17               /jobs/17
+//
+// Asking the server for previous values would double the traffic and cost it a read for each event.
+// Instead, a table of fixed size holds a hash of each key's last value. Keys that share a slot
+// replace each other, so with millions of keys only a sample of the writes is compared.
+import type { Change } from '../../../protocol/etcd/key-value-view.js'
+import { KeyHash } from '../../snapshot/key-table.js'
+import { childPrefix, type KeyDirectory, segmentEnd } from '../key-directory.js'
+import { WriteTally } from './write-tally.js'
+
+export interface WriteGrouping {
+  readonly directory: KeyDirectory
+  readonly depth: number
+}
+
+/** The table takes 12 MiB when all slots are used. */
+const slotCount = 2 ** 20
+/** A slot has the key's hash, the value's hash and the key's version. */
+const slotLength = 3
+
+/** Longer prefixes are cut, which bounds the memory of a tally. */
+const prefixBytesMax = 512
+
+export class WriteCounter {
+  readonly #grouping: WriteGrouping
+  readonly #directoryLength: number
+  readonly #slots = new Uint32Array(slotCount * slotLength)
+  readonly #hash = new KeyHash()
+  #tally = new WriteTally()
+
+  constructor(grouping: WriteGrouping) {
+    this.#grouping = grouping
+    this.#directoryLength = childPrefix(grouping.directory).length
+  }
+
+  add({ pair, isDeletion }: Change): void {
+    const counts = this.#tally.countsOf(this.#prefixOf(pair.key))
+    const [hash, slots] = [this.#hash, this.#slots]
+    hash.compute(pair.bytes, pair.keyFrom, pair.keyTo)
+    const [keyHash, slot] = [hash.high, (hash.low % slotCount) * slotLength]
+    counts.writes++
+    counts.bytes += pair.sizeBytes
+    counts.keys.add(keyHash)
+    if (isDeletion) {
+      counts.deletions++
+      counts.compared++
+      if (slots[slot] === keyHash) slots.fill(0, slot, slot + slotLength)
+      return
+    }
+    hash.compute(pair.bytes, pair.valueFrom, pair.valueTo)
+    const { version } = pair
+    // The version shows that the slot has the value just before this one, even if events were lost.
+    const hasPrevious = slots[slot] === keyHash && slots[slot + 2] === (version - 1) >>> 0
+    if (hasPrevious || version === 1) counts.compared++
+    if (hasPrevious && slots[slot + 1] === hash.high) counts.unchanged++
+    slots[slot] = keyHash
+    slots[slot + 1] = hash.high
+    slots[slot + 2] = version
+  }
+
+  /** Returns the writes since the last call. */
+  take(): WriteTally {
+    const tally = this.#tally
+    this.#tally = new WriteTally()
+    return tally
+  }
+
+  #prefixOf(key: Buffer): string {
+    const { directory, depth } = this.#grouping
+    let end: number | undefined
+    for (let level = 0; level < depth; level++) {
+      const next = segmentEnd(key, end ?? this.#directoryLength, directory.separator)
+      if (next === undefined) break
+      end = next
+    }
+    const length = Math.min(end ?? key.length, this.#directoryLength + prefixBytesMax)
+    return key.toString('latin1', 0, length)
+  }
+}

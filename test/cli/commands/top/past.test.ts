@@ -1,0 +1,69 @@
+// Tests `tsctl top --from` on a backup whose changes have known times.
+import { mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { withMember } from '../../../support/cluster.js'
+import { startEmbedded } from '../../../support/embedded.js'
+import { startSyntheticBackup } from '../../../support/synthetic-backup.js'
+import { run } from '../../framework/run.js'
+
+let folder: string
+const at = (second: number): string => new Date(Date.UTC(2020, 0, 1, 2, 0, second)).toISOString()
+
+/** There is one write a second: for 30 s below /day/, and then for 30 s the same below /night/. */
+beforeAll(async () => {
+  folder = await mkdtemp(path.join(tmpdir(), 'top-'))
+  await using server = await startEmbedded({ storage: 'memory' })
+  const backup = await startSyntheticBackup(folder, server.endpoint)
+  await withMember(server, async ({ kv }) => {
+    for (let second = 1; second <= 60; second++) {
+      const key = Buffer.from(second <= 30 ? `/day/${second}` : '/night/job')
+      await kv.put({ key, value: Buffer.from('value') })
+    }
+  })
+  await backup.follow((revision) => Date.parse(at(revision - 1)))
+})
+afterAll(() => rm(folder, { recursive: true }))
+
+const top = (...args: string[]) => run(['top', '-w', 'json', `--from=${folder}`, ...args])
+
+const day = (writes: number) => ({ prefix: '/day/', writes, keys: writes, unchangedPercent: 0 })
+const night = (writes: number) => ({ prefix: '/night/', writes, keys: 1 })
+
+test.each([
+  [[], { seconds: 60, prefixes: [night(30), day(30)], findings: [] }],
+  [
+    [`--since=${at(20)}`, `--until=${at(40)}`],
+    { from: at(20), to: at(40), prefixes: [{ ...night(10), writesPerSecond: 0.5 }, day(10)] },
+  ],
+  [['--since=2', '--until=11'], { seconds: 10, prefixes: [day(10)], findings: [] }],
+  [
+    ['/night', `--since=${at(50)}`],
+    { prefixes: [{ prefix: '/night/job', unchangedPercent: 100 }] },
+  ],
+  [
+    ['/day', `--since=${at(-600)}`, `--until=${at(600)}`, '--limit=1'],
+    {
+      seconds: 60,
+      findings: [
+        { kind: 'missing', message: expect.stringContaining('it begins at') },
+        { kind: 'missing', message: expect.stringContaining('it ends at') },
+      ],
+    },
+  ],
+])('%j', async (args, expected) => {
+  const { stdout, stderr } = await top(...args)
+  expect(stderr).toBe('')
+  expect(JSON.parse(`${stdout}`)).toMatchObject({ members: [], ...expected })
+})
+
+test.each([
+  [[`--since=${at(40)}`, `--until=${at(20)}`], 'the period is empty'],
+  [[`--since=${at(600)}`], 'it ends at'],
+  [[`--until=${at(-600)}`], 'it begins at'],
+  [['--until=900'], 'revision 900 does not exist yet'],
+  [[`--from=${import.meta.filename}`], 'is no continuous backup'],
+])('%j is refused', async (args, message) => {
+  expect(await top(...args)).toMatchObject({ code: 1, stderr: expect.stringContaining(message) })
+})

@@ -1,0 +1,254 @@
+// Tests the report of `tsctl top` on running servers. scripts/check-top.ts does the same in real
+// time with separate processes.
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { parse as parseYaml } from 'yaml'
+import { activityFindings } from '../../../../src/cli/commands/top/findings.js'
+import type { CommandContext } from '../../../../src/cli/framework/command.js'
+import { WriteTally } from '../../../../src/data/keyspace/writes/write-tally.js'
+import { systemClock } from '../../../../src/platform/clock.js'
+import { startCluster } from '../../../../src/sdk/test-server/cluster.js'
+import { startServer } from '../../../../src/sdk/test-server/library.js'
+import { periodsOf } from '../../../connection/metrics/sample-metrics.js'
+import { withMember } from '../../../support/cluster.js'
+import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
+import { knownWriters, type Writer } from '../../../support/known-load.js'
+import { describeWithEtcd, startRealEtcd } from '../../../support/real-etcd.js'
+import { startServerWithDisk } from '../../../support/slow-disk.js'
+import { tlsFixture } from '../../../support/tls-fixture.js'
+import { run } from '../../framework/run.js'
+import { idle, runSteppedTop } from './stepped-top.js'
+
+type Server = { readonly endpoint: string }
+
+/** Writes one second of each writer, and waits until a watch has seen all of it. */
+const writeSecond = (server: Server, writers: readonly Writer[]) => (): Promise<void> =>
+  withMember(server, async ({ kv, watch }) => {
+    const responses = watch({ key: Buffer.of(0), range_end: Buffer.of(0) })[Symbol.asyncIterator]()
+    await responses.next()
+    let count = 0
+    for (const { perSecond, put } of writers) {
+      for (let index = 0; index < perSecond; index++, count++) {
+        const [key, value] = put(index)
+        await kv.put({ key: Buffer.from(key), value: Buffer.from(value) })
+      }
+    }
+    while (count > 0) count -= (await responses.next()).value.events.length
+    await responses.return?.()
+  })
+
+const topJson = async (...args: Parameters<typeof runSteppedTop>) =>
+  JSON.parse(await runSteppedTop([...args[0], '-w', 'json'], args[1]))
+
+const problemsOf = (report: { findings: { problem: string }[] }): string[] =>
+  report.findings.map(({ problem }) => problem)
+
+const endpointFlag = ({ endpoint }: Server): string => `--endpoints=${endpoint}`
+
+/** The second, idle second lets the last events arrive. It halves the rates. */
+async function expectKnownLoad(server: Server): Promise<void> {
+  const load = writeSecond(server, Object.values(knownWriters))
+  const report = await topJson([endpointFlag(server)], [load, idle])
+  expect(report.members).toMatchObject([{ isLeader: true, writesPerSecond: 117, watchers: 1 }])
+  expect(report.prefixes.slice(0, 2)).toMatchObject([
+    { prefix: '/reports/daily/', writesPerSecond: 2, bytesPerSecond: 240_032, keys: 2 },
+    { prefix: '/apisix/routes/', writesPerSecond: 100, keys: 40, unchangedPercent: 80 },
+  ])
+  // Whether the machine's disk is slow is not the subject here.
+  const problems = problemsOf(report).filter((problem) => !problem.startsWith('slow'))
+  expect(problems).toEqual(['unchangedWrites', 'largeValues'])
+}
+
+test('a known load on the bundled server', async () => {
+  await using server = await startEmbedded({ storage: 'memory' })
+  await expectKnownLoad(server)
+})
+
+describeWithEtcd('etcd', () => {
+  test('a known load', async () => {
+    await using etcd = await startRealEtcd()
+    await expectKnownLoad(etcd)
+  })
+})
+
+test('a slow disk is named', async () => {
+  const disk = { syncMs: 0 }
+  await using server = await startServerWithDisk(disk)
+  disk.syncMs = 40
+  const load = writeSecond(server, [{ ...knownWriters.noise, perSecond: 6 }])
+  const text = await runSteppedTop([endpointFlag(server)], [load])
+  disk.syncMs = 0
+  expect(text).toMatch(
+    /^Member a has a slow disk: the 99th percentile of \d syncs is above \d+ ms/m,
+  )
+})
+
+describe('the formats', () => {
+  let server: EmbeddedServer
+  beforeAll(async () => {
+    server = await startEmbedded({ storage: 'memory' })
+  })
+  afterAll(() => server[Symbol.asyncDispose]())
+
+  const hostile: Writer = { perSecond: 30, put: () => ['=a|<b>\x1b/k', 'v'] }
+  const other: Writer = { perSecond: 1, put: () => ['/b/k', ''] }
+  const report = (...flags: string[]): Promise<string> =>
+    runSteppedTop([endpointFlag(server), ...flags], [writeSecond(server, [hostile, other]), idle])
+
+  test.each([
+    [['--limit=1'], /^"=a\|<b>\\x1b\/" +15 +150 B +1 +96%\n\(others\) +0\.5 +2 B +1 /m],
+    [['-w', 'table'], /^\| default leader \| +0 \| +16 \|/m],
+    [['-w', 'markdown'], /^\| unchangedWrites \| `"=a\\\|<b>\\x1b\/" is rewritten .*` \|/m],
+    [['-w', 'jsonl'], /^\{"kind":"prefix","writesPerSecond":0.5,"prefix":"\/b\/",/m],
+    [['-w', 'csv', '--columns=kind,writes'], /^kind,writes\n"member",\n"prefix",30\n"prefix",1\n/],
+  ])('%j', async (flags, pattern) => {
+    const text = await report(...flags)
+    expect(text).toMatch(pattern)
+    expect(text).not.toContain('\x1b')
+  })
+
+  test('yaml is one document', async () => {
+    expect(parseYaml(await report('-w', 'yaml'))).toMatchObject({
+      seconds: 2,
+      prefixes: [{ prefix: '=a|<b>\x1b/' }, { prefix: '/b/' }],
+    })
+  })
+})
+
+test.each([
+  [['a', 'b'], 128, 'top takes one prefix'],
+  [['--depth=0'], 128, '--depth must be at least 1'],
+  [['--for=0'], 1, 'must be more than 0'],
+  [['--sort-by=keys'], 1, 'must be one of bytes, writes'],
+  [['--for=1s', '--since=1h'], 128, '--for is for a running cluster'],
+  [['--since=1h'], 128, 'name one with --from'],
+  [['-w', 'fields'], 4, 'fields not supported'],
+  [['-w', 'csv', '--columns=nope'], 4, 'unknown column "nope"'],
+])('%j is rejected without connecting', async (args, code, message) => {
+  const result = await run(['top', ...args])
+  expect(result).toMatchObject({ code, stderr: expect.stringContaining(message), dialled: [] })
+})
+
+describe('a partial report says what is missing', () => {
+  test('when the watched follower dies', async () => {
+    await using cluster = await startCluster()
+    const leader = await cluster.leader()
+    const [follower] = cluster.members.filter((member) => member !== leader)
+    const load = writeSecond(leader, [knownWriters.noise])
+    const kill = async () => follower?.kill()
+    const report = await topJson([endpointFlag(leader)], [load, kill, load, idle, idle, idle])
+    const missing = report.findings.filter(({ kind }: { kind: string }) => kind === 'missing')
+    expect(missing).toMatchObject([
+      { message: expect.stringMatching(`member ${follower?.name} are missing: .*cover 1 s$`) },
+    ])
+    const writes = report.prefixes.map((row: { writes: number }) => row.writes)
+    expect(writes).toEqual([20, 20, 20])
+    // The leader is spared the watch, which has moved to the other follower.
+    expect(report.members).toContainEqual(expect.objectContaining({ isLeader: true, watchers: 0 }))
+  })
+
+  test('when the member restarts', async () => {
+    await using server = await startServerWithDisk({ syncMs: 0 })
+    const load = writeSecond(server, [knownWriters.noise])
+    const report = await topJson([endpointFlag(server)], [load, () => server.restart(), idle])
+    expect(report.findings).toContainEqual(
+      expect.objectContaining({ message: 'member a was restarted; its rates cover 2 s' }),
+    )
+    expect(report.members).toMatchObject([{ writesPerSecond: 15 }])
+  })
+
+  test('when there are no metrics', async () => {
+    await using server = await startEmbedded({ storage: 'memory' })
+    const flags = [endpointFlag(server), '--metrics-endpoints=http://127.0.0.1:1/metrics']
+    const report = await topJson(flags, [writeSecond(server, [knownWriters.noise]), idle])
+    expect([problemsOf(report), report.prefixes.length]).toEqual([['noMetrics'], 3])
+    expect(report.members).toEqual([{ member: 'default', id: expect.any(String) }])
+  })
+
+  test('when the user may read one prefix', async () => {
+    await using server = await startServer({ auth: { rootPassword: 'pw' } })
+    const asRoot = async (line: string): Promise<void> => {
+      const argv = [...line.split(' '), endpointFlag(server), '--user=root:pw']
+      expect((await run(argv, { connection: 'real' })).code).toBe(0)
+    }
+    await asRoot('user add shop:pw')
+    await asRoot('role add shop')
+    await asRoot('role grant-permission shop read /shop/ --prefix')
+    await asRoot('role grant-permission shop read /shop/cart/ --prefix')
+    await asRoot('user grant-role shop shop')
+    const write = async () => [await asRoot('put /shop/cart/a 1'), await asRoot('put /hr/a 1')]
+    const top = (prefix: string) =>
+      topJson([prefix, endpointFlag(server), '--user=shop:pw'], [write, idle])
+    const prefixes = [{ prefix: '/shop/cart/', writes: 1 }]
+    expect(await top('/shop')).toMatchObject({ prefixes, findings: [] })
+    expect(await top('')).toMatchObject({
+      prefixes,
+      members: [{ writesPerSecond: 1 }],
+      findings: [{ problem: 'partlyReadable', message: expect.stringMatching(/: \/shop\/$/) }],
+    })
+    expect(await top('/hr')).toMatchObject({ prefixes: [], findings: [{ problem: 'noWatch' }] })
+  })
+})
+
+test('the metrics are read with the TLS settings of the connection', async () => {
+  const config = {
+    listenClientUrls: ['https://127.0.0.1:0'],
+    certFile: tlsFixture('server.crt'),
+    keyFile: tlsFixture('server.key'),
+    trustedCaFile: tlsFixture('ca.crt'),
+    clientCertAuth: true,
+  }
+  await using server = await startEmbedded({ storage: 'memory', config })
+  const files = { cacert: 'ca.crt', cert: 'client.crt', key: 'client.key' }
+  const flags = Object.entries(files).map(([flag, name]) => `--${flag}=${tlsFixture(name)}`)
+  expect(await topJson([endpointFlag(server), ...flags], [idle])).toMatchObject({
+    members: [{ writesPerSecond: 0 }],
+    findings: [],
+  })
+})
+
+describe('the findings', () => {
+  const writes = {
+    tally: new WriteTally(),
+    durationMs: 5000,
+    delayMs: 0,
+    hasSkipped: false,
+    isInterrupted: false,
+    error: undefined,
+  }
+  // These findings suggest no command, so they need only the clock.
+  const ctx = { clock: systemClock } as CommandContext
+  const messages = (activity: Partial<Parameters<typeof activityFindings>[1]>): string[] =>
+    activityFindings(ctx, { members: [], writes, readableRanges: undefined, ...activity }).map(
+      ({ message }) => message,
+    )
+
+  test.each([
+    [{ delayMs: 2500 }, 'top is at least 2.5 s behind the writes'],
+    [{ hasSkipped: true }, 'top fell behind and skipped writes'],
+    [{ isInterrupted: true }, 'no member with a leader serves the watch'],
+  ])('say that the counts are incomplete: %j', (fields, start) => {
+    expect(messages({ writes: { ...writes, ...fields } })).toEqual([
+      `${start}, so the rates of the prefixes are too low`,
+    ])
+  })
+
+  test.each([
+    ['never', 0, ['without a compaction, the quota is reached in about 33 minutes']],
+    ['three hours ago', 1, ['without a compaction, the quota is reached in about 33 minutes']],
+    ['five minutes ago', 1_000_000 - 30_000, []],
+  ])('forecast the quota of a database that was compacted %s', (_, compactRevision, expected) => {
+    const texts = [0, 1, 2, 3, 4, 5].map((second) =>
+      Object.entries({
+        etcd_server_quota_backend_bytes: 2e9,
+        etcd_mvcc_db_total_size_in_use_in_bytes: second * 1e6,
+        etcd_mvcc_put_total: second * 100,
+        etcd_mvcc_delete_total: 0,
+        etcd_debugging_mvcc_current_revision: 1_000_000 + second * 100,
+        etcd_debugging_mvcc_compact_revision: compactRevision,
+      })
+        .map((entry) => entry.join(' '))
+        .join('\n'),
+    )
+    expect(messages({ members: periodsOf(texts) })).toEqual(expected)
+  })
+})

@@ -1,0 +1,77 @@
+// Tests the live screen of `tsctl top` on an emulated terminal, which throws if a line is too wide.
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { eventually, withMember } from '../../../support/cluster.js'
+import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
+import { runOnTerminal } from '../../ui/terminal/terminal.js'
+import { createSteppedClock } from './stepped-top.js'
+
+let server: EmbeddedServer
+beforeAll(async () => {
+  server = await startEmbedded({ storage: 'memory' })
+})
+afterAll(() => server[Symbol.asyncDispose]())
+
+function startTop() {
+  const clock = createSteppedClock()
+  const env = { ETCDCTL_ENDPOINTS: server.endpoint }
+  const session = runOnTerminal(['top'], { size: { columns: 80, rows: 24 }, env, clock })
+  /** Writes the pairs in every second, until the screen matches. */
+  const writeUntil = (pattern: RegExp, pairs: readonly (readonly [string, string])[]) =>
+    eventually(String(pattern), async () => {
+      await clock.untilWaiting()
+      const success = pairs.map(([key, value]) => ({
+        request_put: { key: Buffer.from(key), value: Buffer.from(value) },
+      }))
+      await withMember(server, ({ kv }) => kv.txn({ success }))
+      await clock.step()
+      await clock.untilWaiting()
+      return pattern.test(session.text()) ? session.text() : undefined
+    })
+  return { ...session, writeUntil }
+}
+
+test('it sorts, opens a prefix, shows findings, and fits any size', async () => {
+  const top = startTop()
+  const pairs = [
+    ...Array.from({ length: 30 }, (_, index) => [`/often/keys/${index}`, 'same'] as const),
+    ...Array.from(
+      { length: 30 },
+      (_, index) => [`/界${index}\x1b[2J${'x'.repeat(90)}/k`, ''] as const,
+    ),
+    ['/large/a', 'x'.repeat(5000)] as const,
+  ]
+  const screen = await top.writeUntil(/\/often\/keys\/ is rewritten with the same values/, pairs)
+  expect(screen).toMatch(/^default leader .* [▁-█]+$/m)
+  expect(screen).toMatch(/^> \/large\/ .* [▁-█]+$/m)
+  top.type('s')
+  await top.waitForScreen(/^> \/often\/keys\/ /m)
+  top.type('f')
+  await top.waitForScreen(/^ {2}Let its client write only when a value changes/m)
+  top.type('f\r')
+  await top.writeUntil(/^tsctl top {2}\/often\/keys\/ [\s\S]*^> \/often\/keys\/0 /m, pairs)
+  top.type('j'.repeat(29))
+  await top.waitForScreen(/^> \/often\/keys\/9 /m)
+  top.type('h')
+  await top.writeUntil(/all keys[\s\S]*^> \/often\/keys\/ /m, pairs)
+  for (const columns of [1, 20, 45, 200])
+    for (const rows of [1, 3, 9]) top.resize({ columns, rows })
+  top.resize({ columns: 80, rows: 24 })
+  await top.waitForScreen(/q quit$/)
+  top.type('q')
+  expect(await top.ended).toBe(0)
+})
+
+test.each(['q', '\x03', 'SIGTERM'])('%j leaves the terminal as it was', async (input) => {
+  const top = startTop()
+  await top.waitForScreen(/Measuring/)
+  expect(top.isRaw()).toBe(true)
+  if (input === 'SIGTERM') top.interrupt()
+  else top.type(input)
+  await top.ended
+  // Mode 25 is the visible cursor.
+  expect([top.isRaw(), [...top.terminal.modes], top.normalScreenText()]).toEqual([
+    false,
+    ['25'],
+    '',
+  ])
+})
