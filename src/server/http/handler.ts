@@ -36,9 +36,13 @@ export interface HttpDeps {
   noteHealth(isHealthy: boolean): void
 }
 
-/** Handles an HTTP request on the client port. */
-export function handleHttp(deps: HttpDeps, request: IncomingMessage, response: ServerResponse) {
-  withErrorHandling(deps, request, response, async (url) => {
+/** Handles an HTTP request on the client port. Resolves when it is done, and never rejects. */
+export function handleHttp(
+  deps: HttpDeps,
+  request: IncomingMessage,
+  response: ServerResponse,
+): Promise<void> {
+  return withErrorHandling(deps, request, response, async (url) => {
     const { rejection, headers } = checkRequestAccess(deps.service, request, url)
     for (const [name, value] of Object.entries(headers)) response.setHeader(name, value)
     const { config } = deps.service
@@ -81,18 +85,18 @@ export function tryHandleUpgrade(
  * Parses the URL and runs `handle`, making sure that the client gets an error response or a closed
  * connection if either fails.
  */
-function withErrorHandling(
+async function withErrorHandling(
   { service }: HttpDeps,
   request: IncomingMessage,
   response: ServerResponse,
   handle: (url: URL) => Promise<void>,
-): void {
+): Promise<void> {
   const url = parseRequestUrl(request)
   if (url === undefined) {
     sendReply(response, textError(400, 'malformed request target'))
     return
   }
-  handle(url).catch((error: Error) => {
+  await handle(url).catch((error: Error) => {
     service.log.warn('http request failed', { path: url.pathname, error: error.message })
     if (response.headersSent) response.destroy()
     else sendReply(response, textError(500, error.message))
@@ -140,7 +144,7 @@ export function handleMetrics(
   request: IncomingMessage,
   response: ServerResponse,
 ): void {
-  withErrorHandling(deps, request, response, async (url) => {
+  void withErrorHandling(deps, request, response, async (url) => {
     const isKnownPath = isProbePath(url.pathname) || metricsPaths.has(url.pathname)
     sendReply(
       response,

@@ -258,7 +258,7 @@ export class ClientConnection implements Http2Endpoint, StreamPolicy {
 
   onLocalReset(): void {}
 
-  onPeerReset(): void {}
+  onStreamError(): void {}
 
   onStreamClosed(): void {
     if (this.#phase === 'draining' && this.streamCount === 0) this.#close()

@@ -9,9 +9,13 @@ import type { HeaderFields, Stream } from './stream.js'
 
 /**
  * Creates the request and response objects for a stream. `wallMs` is the Unix time in milliseconds,
- * for the Date header.
+ * for the Date header. `onClose` is called when the stream closes.
  */
-export function adaptToHttp1(stream: Stream, socket: Socket, wallMs: number) {
+export function adaptToHttp1(
+  stream: Stream,
+  socket: Socket,
+  { wallMs, onClose }: { wallMs: number; onClose(): void },
+) {
   const request = new RequestAdapter(stream, socket)
   const response = new ResponseAdapter(stream, wallMs)
   stream.reader = {
@@ -22,6 +26,7 @@ export function adaptToHttp1(stream: Stream, socket: Socket, wallMs: number) {
   stream.owner = {
     onSent: ignore,
     onClose: () => {
+      onClose()
       request.destroy()
       response.destroy()
     },

@@ -80,11 +80,8 @@ export class ServerConnection implements Http2Endpoint, StreamPolicy {
   readonly #settingsLimiter: TokenBucket
   /** Limits the rate of empty DATA frames. */
   readonly #emptyFrameLimiter: TokenBucket
-  /**
-   * Limits the rate of streams that the client resets, or makes the server reset by causing a
-   * stream error.
-   */
-  readonly #resetLimiter: TokenBucket
+  /** Limits the rate of stream errors that the client causes. */
+  readonly #streamErrorLimiter: TokenBucket
   /** The highest stream ID that was accepted. */
   #lastStreamId = 0
   /** The IDs of the streams that the server reset most recently, oldest first. */
@@ -99,7 +96,7 @@ export class ServerConnection implements Http2Endpoint, StreamPolicy {
     const { clock } = options
     this.#settingsLimiter = new TokenBucket(clock)
     this.#emptyFrameLimiter = new TokenBucket(clock)
-    this.#resetLimiter = new TokenBucket(clock)
+    this.#streamErrorLimiter = new TokenBucket(clock)
     this.#streams = new StreamTable(transport, this, options)
     this.#scheduler = this.#streams.scheduler
     this.#dispatcher = new FrameDispatcher(this.#streams, this, { ...options, side: 'server' })
@@ -278,14 +275,12 @@ export class ServerConnection implements Http2Endpoint, StreamPolicy {
   }
 
   /**
-   * Rate-limits the client's resets. A stream error that the client causes counts as one too.
-   * Otherwise the client could start and abandon handlers without limit by making the server reset
-   * their streams.
+   * Rate-limits stream errors, which a correct client never causes. The client's own resets are
+   * ordinary cancellations, so they are not counted: `HandlerLimiter` bounds what they cost.
    */
-  onPeerReset(): void {
-    // Shut down gracefully, so that calls in progress can finish and a legitimate client with that
-    // many resets can reconnect.
-    if (!this.#resetLimiter.tryConsume()) this.#sendFinalGoaway(errorCode.enhanceYourCalm)
+  onStreamError(): void {
+    // Shut down gracefully, so that calls in progress can finish.
+    if (!this.#streamErrorLimiter.tryConsume()) this.#sendFinalGoaway(errorCode.enhanceYourCalm)
   }
 
   onStreamClosed(): void {
@@ -349,9 +344,8 @@ const goawayPingPayload = Buffer.from('goodbye!', 'latin1')
 
 /**
  * `burstTokens` is the capacity of a `TokenBucket`, and `tokensPerSecond` is its refill rate. The
- * buckets limit actions that are cheap for the client but costly for the server: stream resets,
- * empty DATA frames and SETTINGS frames. Both numbers are nghttp2's limits for resets, introduced
- * after the Rapid Reset attacks of 2023.
+ * buckets limit actions that are cheap for the client but costly for the server: stream errors,
+ * empty DATA frames and SETTINGS frames. Both numbers are those of nghttp2's limit on resets.
  */
 const burstTokens = 1000
 const tokensPerSecond = 33

@@ -41,8 +41,8 @@ export interface StreamPolicy {
   /** Called when data has been passed to a stream that the peer has not yet ended. */
   onDataDelivered(stream: Stream): void
   onLocalReset(id: number): void
-  /** Called when the peer resets a stream, or causes a stream error that makes us reset it. */
-  onPeerReset(): void
+  /** Called when the peer causes a stream error that makes us reset the stream. */
+  onStreamError(): void
   /** Called when a stream has closed. */
   onStreamClosed(): void
 }
@@ -158,7 +158,7 @@ export class StreamTable implements StreamHost {
   /** Resets a stream because the peer caused a stream error. */
   resetForError(stream: Stream, code: ErrorCode): void {
     stream.reset(code)
-    this.#policy.onPeerReset()
+    this.#policy.onStreamError()
   }
 
   onData(
@@ -212,9 +212,7 @@ export class StreamTable implements StreamHost {
   onReset(id: number, bytes: Buffer, from: number, end: number): void {
     if (end - from !== 4) throw frameSizeError('RST_STREAM', end - from)
     const stream = this.#findOpenStream(id)
-    if (stream === undefined) return
-    this.#close(stream, bytes.readUInt32BE(from))
-    this.#policy.onPeerReset()
+    if (stream !== undefined) this.#close(stream, bytes.readUInt32BE(from))
   }
 
   onWindowUpdate(id: number, increment: number): void {

@@ -18,6 +18,8 @@ export interface ServerCall {
    * stops.
    */
   readonly signal: AbortSignal
+  /** The value of `signal.aborted`, on calls that create their signal lazily. */
+  readonly isAborted?: boolean
   readonly peer: Peer
   /**
    * Reserves `bytes` for a response before the handler builds it. Each connection has a memory
@@ -28,6 +30,16 @@ export interface ServerCall {
    */
   reserveResponse?(bytes: number): Promise<void> | undefined
 }
+
+/** The part of a call that shows whether its client still waits for the response. */
+export type Caller = Pick<ServerCall, 'signal' | 'isAborted'>
+
+/** Returns whether the call is aborted, if possible without the cost of creating its signal. */
+export const isAborted = (caller: Caller): boolean => caller.isAborted ?? caller.signal.aborted
+
+// All calls share these two errors, because capturing a stack trace costs more than a small call.
+export const canceledError = new RpcError(Status.canceled, 'context canceled')
+const deadlineError = new RpcError(Status.deadlineExceeded, 'context deadline exceeded')
 
 /** The exports of the gzip module, which is loaded lazily. */
 export type GzipModule = typeof import('../gzip.js')
@@ -54,6 +66,8 @@ export class IncomingCall implements ServerCall {
   /** The callbacks to run when the stream closes. */
   #closeCallbacks: (() => void)[] | undefined
   #isDone = false
+  /** Whether the handler is running. If the call is also done, the handler is abandoned. */
+  #isHandlerRunning = false
   /** The gzip functions for requests and responses, set if the client uses compression. */
   gzip: GzipModule | undefined
 
@@ -83,6 +97,10 @@ export class IncomingCall implements ServerCall {
     return this.#controller.signal
   }
 
+  get isAborted(): boolean {
+    return this.#abortReason !== undefined
+  }
+
   get encoding(): string | undefined {
     return this.metadata['grpc-encoding']
   }
@@ -96,9 +114,38 @@ export class IncomingCall implements ServerCall {
     if (this.#abortReason !== undefined) listener(this.#abortReason)
   }
 
+  /**
+   * Ends the call when its handler settles: with the response of a unary call, with status OK if
+   * there is none, or with the error.
+   */
+  awaitHandler(result: Promise<Uint8Array> | Promise<void>): void {
+    this.#onHandlerStart()
+    result.then(
+      (response) => {
+        this.#onHandlerEnd()
+        if (response instanceof Uint8Array) this.reply(response)
+        else this.end(undefined)
+      },
+      (thrown: unknown) => {
+        this.#onHandlerEnd()
+        this.fail(thrown)
+      },
+    )
+  }
+
+  #onHandlerStart(): void {
+    this.#isHandlerRunning = true
+    if (this.#isDone) this.#session.handlerLimiter.onAbandoned()
+  }
+
+  #onHandlerEnd(): void {
+    this.#isHandlerRunning = false
+    if (this.#isDone) this.#session.handlerLimiter.onAbandonedEnd()
+  }
+
   /** Sends the response message of a unary call, followed by status OK. */
   reply(message: Uint8Array): void {
-    if (this.gzip !== undefined) {
+    if (this.gzip !== undefined && !this.#isDone) {
       void this.#replyCompressed(this.gzip, message)
       return
     }
@@ -110,11 +157,15 @@ export class IncomingCall implements ServerCall {
 
   async #replyCompressed({ compressMessage }: GzipModule, message: Uint8Array): Promise<void> {
     let framed: Buffer
+    // Compression continues after a cancellation, so it counts as part of the handler.
+    this.#onHandlerStart()
     try {
       framed = await compressMessage(message)
     } catch (error) {
       this.fail(error)
       return
+    } finally {
+      this.#onHandlerEnd()
     }
     if (!this.#markDone()) return
     this.#countUnread(framed.length)
@@ -135,7 +186,7 @@ export class IncomingCall implements ServerCall {
         this.#unreadBytes = bytes
         resolve()
       }
-      const cancel = () => reject(new RpcError(Status.canceled, 'context canceled'))
+      const cancel = () => reject(canceledError)
       if (this.stream.isClosed) {
         cancel()
         return
@@ -206,6 +257,7 @@ export class IncomingCall implements ServerCall {
     if (this.#isDone) return false
     this.#isDone = true
     this.#timer?.cancel()
+    if (this.#isHandlerRunning) this.#session.handlerLimiter.onAbandoned()
     return !this.stream.isClosed
   }
 
@@ -216,21 +268,20 @@ export class IncomingCall implements ServerCall {
       return
     }
     this.#timer = this.#deps.clock.after(timeoutMs, () => {
-      const error = new RpcError(Status.deadlineExceeded, 'context deadline exceeded')
-      this.end(error)
-      this.abort(error)
+      this.end(deadlineError)
+      this.abort(deadlineError)
     })
   }
 
   /** Called when the stream closes, for whatever reason. */
   onClose(): void {
     this.#session.onCallEnd()
+    this.#session.handlerLimiter.onStreamClosed(this.stream)
     this.#releaseUnread()
-    for (const callback of this.#closeCallbacks ?? []) callback()
+    if (this.#closeCallbacks !== undefined) for (const callback of this.#closeCallbacks) callback()
     if (this.#isDone) return
-    this.#isDone = true
-    this.#timer?.cancel()
-    this.abort(new RpcError(Status.canceled, 'context canceled'))
+    this.#markDone()
+    this.abort(canceledError)
   }
 
   /** Notifies the handler that its response is no longer needed. */

@@ -13,6 +13,7 @@ import { unlimited } from '../h2/settings.js'
 import { attachToSocket } from '../h2/socket.js'
 import type { Stream } from '../h2/stream.js'
 import { KeepAlive } from '../keepalive.js'
+import { HandlerLimiter } from './handler-limiter.js'
 
 const maxPingStrikes = 2
 
@@ -115,6 +116,7 @@ interface ResponseReservation {
 export class ServerSession {
   readonly peer: Peer
   readonly socket: net.Socket
+  readonly handlerLimiter: HandlerLimiter
   readonly #connection: ServerConnection
   readonly #options: ServerSessionOptions
   readonly #keepAlive: KeepAlive
@@ -139,8 +141,10 @@ export class ServerSession {
     this.#bytesWritten = () => socket.bytesWritten - socket.writableLength
     this.peer = identifyPeer(socket)
     this.#prefaceTimer = options.clock.after(prefaceTimeoutMs, () => this.destroy())
+    const { maxConcurrentStreams = unlimited } = options
+    this.handlerLimiter = new HandlerLimiter(maxConcurrentStreams)
     const connectionOptions = {
-      maxConcurrentStreams: options.maxConcurrentStreams ?? unlimited,
+      maxConcurrentStreams,
       streamWindowBytes,
       connectionWindowBytes: sessionWindowBytes,
       maxHeaderListBytes,

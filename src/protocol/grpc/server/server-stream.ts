@@ -11,7 +11,7 @@ import {
 } from '../message-framing.js'
 import { MessageQueue } from '../message-queue.js'
 import { RpcError, Status } from '../status.js'
-import type { GzipModule, IncomingCall, ServerCall } from './server-call.js'
+import { canceledError, type GzipModule, type IncomingCall, type ServerCall } from './server-call.js'
 import type { Peer } from './server-session.js'
 
 /** The number of queued outgoing bytes above which `write()` makes the handler wait. */
@@ -45,14 +45,11 @@ export type StreamHandler = (stream: ServerStream) => Promise<void>
 
 /** Runs a streaming handler for `call`. `maxBytes` limits the size of each request message. */
 export function serveStream(call: IncomingCall, handle: StreamHandler, maxBytes: number): void {
-  const stream = new IncomingStream(call, maxBytes)
-  // Call the handler inside the promise chain, so that a synchronous throw is also caught.
-  Promise.resolve(stream)
-    .then(handle)
-    .then(
-      () => stream.finish(),
-      (error: unknown) => stream.fail(error),
-    )
+  try {
+    call.awaitHandler(handle(new IncomingStream(call, maxBytes)))
+  } catch (error) {
+    call.fail(error)
+  }
 }
 
 interface BlockedWriter {
@@ -115,6 +112,10 @@ class IncomingStream implements ServerStream {
     return this.#call.signal
   }
 
+  get isAborted(): boolean {
+    return this.#call.isAborted
+  }
+
   get peer(): Peer {
     return this.#call.peer
   }
@@ -158,21 +159,11 @@ class IncomingStream implements ServerStream {
   /** Returns undefined if more can be written immediately, and otherwise a promise to wait for. */
   #send(framed: Buffer): Promise<void> | undefined {
     const { stream, isDone } = this.#call
-    if (isDone || stream.isClosed) {
-      return Promise.reject(new RpcError(Status.canceled, 'context canceled'))
-    }
+    if (isDone || stream.isClosed) return Promise.reject(canceledError)
     if (this.#call.send(framed) || stream.queuedBytes <= highWaterMarkBytes) return undefined
     return new Promise((resolve, reject) => {
       this.#blockedWriters.push({ resolve, reject })
     })
-  }
-
-  finish(): void {
-    this.#call.end(undefined)
-  }
-
-  fail(thrown: unknown): void {
-    this.#call.fail(thrown)
   }
 
   /** Ends the call because of an invalid message, regardless of what the handler is doing. */

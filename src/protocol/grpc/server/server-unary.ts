@@ -84,14 +84,8 @@ class UnaryRequestReader implements StreamReader {
 function runHandler(call: IncomingCall, handle: UnaryHandler, request: Buffer): void {
   try {
     const response = handle(request, call)
-    if (response instanceof Uint8Array) {
-      call.reply(response)
-      return
-    }
-    response.then(
-      (message) => call.reply(message),
-      (error: unknown) => call.fail(error),
-    )
+    if (response instanceof Uint8Array) call.reply(response)
+    else call.awaitHandler(response)
   } catch (error) {
     call.fail(error)
   }

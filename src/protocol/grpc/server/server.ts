@@ -3,6 +3,7 @@
 // first bytes or, with TLS, by ALPN.
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
+import type { Clock } from '../../../platform/clock.js'
 import { adaptToHttp1 } from '../h2/http1-adapter.js'
 import type { Stream } from '../h2/stream.js'
 import { isGrpcContentType } from '../header-fields.js'
@@ -17,7 +18,7 @@ import { serveUnary, type UnaryHandler } from './server-unary.js'
 export type { ServerTls, TlsClient, TlsProtocol } from '../address.js'
 export type { UpgradeHandler } from './http1.js'
 export type { ListenTarget } from './listener.js'
-export { type ServerCall, toRpcError } from './server-call.js'
+export { type Caller, isAborted, type ServerCall, toRpcError } from './server-call.js'
 export { identifyPeer, type Peer, type ServerKeepalive } from './server-session.js'
 export type { ServerStream, StreamHandler } from './server-stream.js'
 export type { UnaryHandler } from './server-unary.js'
@@ -26,6 +27,12 @@ export type Handler =
   | { readonly kind: 'unary'; readonly handle: UnaryHandler }
   | { readonly kind: 'stream'; readonly handle: StreamHandler }
 
+/**
+ * Handles a request that is not gRPC. If its work continues after it has returned, it returns a
+ * promise that resolves at the end of that work and never rejects.
+ */
+type HttpHandler = (request: IncomingMessage, response: ServerResponse) => unknown
+
 export interface GrpcServerOptions extends ServerSessionOptions {
   /** The handlers by full method path: /package.Service/Method. */
   readonly handlers: ReadonlyMap<string, Handler>
@@ -33,7 +40,7 @@ export interface GrpcServerOptions extends ServerSessionOptions {
    * Handles every request that is not gRPC. HTTP/2 requests are adapted to Node's HTTP/1.1 types.
    * Without this handler, such requests are rejected.
    */
-  readonly http1?: (request: IncomingMessage, response: ServerResponse) => void
+  readonly http1?: HttpHandler
   /**
    * Handles an HTTP/1.1 request with an Upgrade header, and returns whether it took over the
    * connection.
@@ -161,9 +168,10 @@ class Server implements GrpcServer {
     const handler = this.#options.handlers.get(call.path)
     if (call.isDone) stream.resume()
     else if (handler === undefined) call.end(this.#unimplementedError(call.path))
-    else if (call.encoding === undefined || call.encoding === 'identity') this.#serve(call, handler)
-    else if (call.encoding === 'gzip') void this.#serveCompressed(call, handler)
-    else call.end(unsupportedEncodingError(call))
+    else if (!isSupportedEncoding(call.encoding)) call.end(unsupportedEncodingError(call))
+    else if (call.encoding === 'gzip' || session.handlerLimiter.isFull) {
+      void this.#serveLater(call, handler, session)
+    } else this.#serve(call, handler)
   }
 
   #serve(call: IncomingCall, handler: Handler): void {
@@ -172,11 +180,15 @@ class Server implements GrpcServer {
     else serveStream(call, handler.handle, receiveMaxBytes)
   }
 
-  /** Serves a call that uses gzip. The stream is paused until the gzip module has been loaded. */
-  async #serveCompressed(call: IncomingCall, handler: Handler): Promise<void> {
+  /**
+   * Serves a call that must wait for the gzip module or for the `HandlerLimiter`. Its stream is
+   * paused until then.
+   */
+  async #serveLater(call: IncomingCall, handler: Handler, session: ServerSession): Promise<void> {
     call.stream.pause()
     try {
-      call.gzip = await import('../gzip.js')
+      if (call.encoding === 'gzip') call.gzip = await import('../gzip.js')
+      await session.handlerLimiter.waitForCapacity(call.stream)
       if (!call.isDone) this.#serve(call, handler)
     } catch (error) {
       call.fail(error)
@@ -206,11 +218,30 @@ class Server implements GrpcServer {
       stream.end(undefined)
       return
     }
-    const { request, response } = adaptToHttp1(stream, session.socket, clock.wall())
-    // The adapters implement only the parts of Node's types that our handlers use, so they must be
-    // cast.
-    http1(request as unknown as IncomingMessage, response as unknown as ServerResponse)
+    void serveHttpRequest(http1, stream, { session, clock })
   }
+}
+
+/** Runs the HTTP handler for an HTTP/2 stream, under the same `HandlerLimiter` as gRPC calls. */
+async function serveHttpRequest(
+  handle: HttpHandler,
+  stream: Stream,
+  { session, clock }: { session: ServerSession; clock: Clock },
+): Promise<void> {
+  const limiter = session.handlerLimiter
+  let isRunning = false
+  const { request, response } = adaptToHttp1(stream, session.socket, {
+    wallMs: clock.wall(),
+    onClose: () => (isRunning ? limiter.onAbandoned() : limiter.onStreamClosed(stream)),
+  })
+  if (limiter.isFull) await limiter.waitForCapacity(stream)
+  if (stream.isClosed) return
+  isRunning = true
+  // The adapters implement only the parts of Node's types that our handlers use, so they must be
+  // cast.
+  await handle(request as unknown as IncomingMessage, response as unknown as ServerResponse)
+  isRunning = false
+  if (stream.isClosed) limiter.onAbandonedEnd()
 }
 
 /** Splits /package.Service/Method into its service and method. */
@@ -219,6 +250,9 @@ function splitPath(path: string): { service: string | undefined; method: string 
   if (!path.startsWith('/') || slashIndex < 1) return { service: undefined, method: '' }
   return { service: path.slice(1, slashIndex), method: path.slice(slashIndex + 1) }
 }
+
+const isSupportedEncoding = (encoding: string | undefined): boolean =>
+  encoding === undefined || encoding === 'identity' || encoding === 'gzip'
 
 /** As in grpc-go, an unknown encoding fails the call even if none of its messages is compressed. */
 function unsupportedEncodingError({ encoding }: IncomingCall): RpcError {

@@ -369,20 +369,14 @@ describe('floods', () => {
     },
   )
 
-  test('after a rapid reset flood, new streams are refused and open ones continue', async () => {
+  test('tolerates any number of cancellations', async () => {
     const server = await connectedServer()
-    await server.exchange(requestHeaders(1, { flags: 5 }))
-    const framePairs = Array.from({ length: 1001 }, (_, i) => [
-      requestHeaders(3 + 2 * i),
-      uint32Frame(reset, 3 + 2 * i, 8),
+    const framePairs = Array.from({ length: 3000 }, (_, i) => [
+      requestHeaders(1 + 2 * i),
+      uint32Frame(reset, 1 + 2 * i, 8),
     ])
-    const replies = await server.exchange(...framePairs.flat())
-    expect(replies.at(-1)?.payload.readUInt32BE(4)).toBe(code.enhanceYourCalm)
-    const [refused] = await server.exchange(requestHeaders(9999))
-    expect([refused?.type, refused?.payload.readUInt32BE(0)]).toEqual([reset, code.refused])
-    server.streams[0]?.reply(Buffer.from('x'))
-    expect(await server.takeFrames()).toHaveLength(3)
-    expect(server.isEnded).toBe(true)
+    expect(await server.exchange(...framePairs.flat())).toEqual([])
+    expect(server.streams).toHaveLength(3000)
   })
 
   test.each([
@@ -394,7 +388,7 @@ describe('floods', () => {
       (id: number) => requestHeaders(id, { flags: 5, fields: [['x-a', '1']] }),
     ],
     ['a priority that is too short', (id: number) => frameBytes(priority, { stream: id })],
-  ])('streams that the server resets for %s count toward the reset limit', async (_, fault) => {
+  ])('after a flood of streams with %s, only open streams continue', async (_, fault) => {
     const server = await connectedServer()
     await server.exchange(requestHeaders(1, { flags: 5 }))
     const framePairs = Array.from({ length: 1001 }, (_, i) => [
@@ -404,14 +398,18 @@ describe('floods', () => {
     const replies = await server.exchange(...framePairs.flat())
     expect(replies.at(-1)?.type).toBe(goaway)
     expect(replies.at(-1)?.payload.readUInt32BE(4)).toBe(code.enhanceYourCalm)
-    expect(server.streams[0]?.isClosed).toBe(false)
+    const [refused] = await server.exchange(requestHeaders(9999))
+    expect([refused?.type, refused?.payload.readUInt32BE(0)]).toEqual([reset, code.refused])
+    server.streams[0]?.reply(Buffer.from('x'))
+    expect(await server.takeFrames()).toHaveLength(3)
+    expect(server.isEnded).toBe(true)
   })
 
-  test('tolerates any number of resets at a moderate rate', async () => {
+  test('tolerates any number of stream errors at a moderate rate', async () => {
     const server = await connectedServer()
     for (let i = 0; i < 3000; i++) {
       await server.connection.receive(
-        Buffer.concat([requestHeaders(1 + 2 * i), uint32Frame(reset, 1 + 2 * i, 8)]),
+        Buffer.concat([requestHeaders(1 + 2 * i), uint32Frame(windowUpdate, 1 + 2 * i, 0)]),
       )
       server.clock.advance(31)
     }
