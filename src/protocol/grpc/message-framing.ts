@@ -11,8 +11,11 @@ import { RpcError, Status } from './status.js'
 
 export const messagePrefixBytes = 5
 
-/** The most that a server allocates for a message before its content has arrived. */
-const initialBodyBytes = 16 * 1024
+/**
+ * A server's buffer for an incomplete message is at most this many times as large as the part that
+ * has arrived. The first full frame therefore gets a message of up to 128 kB its final buffer.
+ */
+const bodyGrowthFactor = 8
 
 /** Consecutive messages in wire format, each with its prefix. */
 export interface FramedMessages {
@@ -156,7 +159,7 @@ export class MessageReader {
         // declared length. Otherwise ten thousand calls that each declare two megabytes and send
         // nothing would use 20 GB.
         try {
-          const size = isClient ? length : Math.min(length, initialBodyBytes)
+          const size = isClient ? length : Math.min(length, bodyGrowthFactor * (chunk.length - offset))
           this.#body = this.#takeSpareBuffer(size) ?? Buffer.allocUnsafeSlow(size)
         } catch (cause) {
           // If `maxBytes` is in the gigabytes, a peer can declare more than can be allocated.
@@ -217,9 +220,9 @@ export class MessageReader {
     return copiedBytes
   }
 
-  /** Doubles the message buffer, so that each byte is copied only a few times in total. */
+  /** Replaces the message buffer by one with capacity for at least `minBytes`. */
   #growBody(buffer: Buffer, minBytes: number): Buffer {
-    const size = Math.min(this.#bodyBytes, Math.max(2 * buffer.length, minBytes))
+    const size = Math.min(this.#bodyBytes, bodyGrowthFactor * minBytes)
     const body = Buffer.allocUnsafeSlow(size)
     buffer.copy(body, 0, 0, this.#bodyFilledBytes)
     this.#body = body

@@ -311,9 +311,10 @@ class ChunkAllocator {
   }
 
   reuse(chunk: Buffer): void {
-    // Only chunks of the standard size are reused, not partial ones or those allocated for one
-    // large block.
-    if (chunk.length === chunkSizeBytes) this.#freeChunks.push(chunk)
+    // A chunk is the filled part of its buffer. Buffers of the standard size are reused, but not
+    // those that were allocated for one large block.
+    const { buffer } = chunk
+    if (buffer.byteLength === chunkSizeBytes) this.#freeChunks.push(Buffer.from(buffer))
   }
 
   allocateBlock(pageCount: number): Buffer {

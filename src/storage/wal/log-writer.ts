@@ -95,6 +95,12 @@ const zeroFillBytes = 512 * 1024
 const zeros = Buffer.alloc(zeroFillBytes)
 
 /**
+ * No zeros follow a batch of this size or more. Further such batches would use them up after a few
+ * syncs, so writing everything twice would cost more than it saves.
+ */
+const largeBatchBytes = zeroFillBytes / 4
+
+/**
  * The number of segments to keep, like etcd's --max-wals. Older segments are deleted once they are
  * no longer needed.
  */
@@ -240,8 +246,8 @@ export class LogWriter implements Wal {
     const sync = batch.some((save) => save.sync)
     try {
       await this.#handle.write([frames.bytes], this.#endOffset)
-      if (this.#endOffset + frames.length > this.#zeroFilledEnd)
-        await this.#zeroFill(this.#endOffset + frames.length)
+      const end = this.#endOffset + frames.length
+      if (end > this.#zeroFilledEnd && frames.length < largeBatchBytes) await this.#zeroFill(end)
     } catch (error) {
       frames.clear(crcBefore)
       return this.#handleWriteError(error, batch)

@@ -159,7 +159,7 @@ export class RecordWriter {
 }
 
 /** A buffer that has grown beyond this size is released after the write that needed it. */
-const retainedBufferBytesMax = 4 * 1024 * 1024
+const retainedBufferBytesMax = 8 * 1024 * 1024
 
 const emptyBuffer = Buffer.alloc(0)
 
