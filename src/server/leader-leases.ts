@@ -9,6 +9,7 @@
 
 import type { Clock } from '../platform/clock.js'
 import { EtcdError } from '../protocol/etcd/rpc-errors.js'
+import { type Caller, isAborted } from '../protocol/grpc/server/server.js'
 import type { LeaseCheckpoint, Lessor } from '../storage/lease/lessor.js'
 import type { Store } from '../storage/mvcc/store.js'
 import type { Membership } from './membership/membership.js'
@@ -50,23 +51,23 @@ export class LeaderLeases {
 
   /**
    * Renews a lease on the leader and returns its new TTL in seconds. Returns undefined if the lease
-   * does not exist or `signal` was aborted.
+   * does not exist or the caller has canceled.
    * @throws EtcdError noLeader, timeout
    */
-  renew(id: bigint, signal: AbortSignal): Promise<number | undefined> {
+  renew(id: bigint, caller: Caller): Promise<number | undefined> {
     const remote = (url: string) => renewLease(url, id, this.#forwardOptions())
-    return this.#callLeader(signal, () => this.renewAsLeader(id), remote)
+    return this.#callLeader(caller, () => this.renewAsLeader(id), remote)
   }
 
   /**
    * Reads the remaining TTL of a lease from the leader. Returns undefined if the lease does not
-   * exist or `signal` was aborted.
+   * exist or the caller has canceled.
    * @throws EtcdError noLeader, timeout
    */
-  timeToLive(id: bigint, includeKeys: boolean, signal: AbortSignal): Promise<LeaseTtl | undefined> {
+  timeToLive(id: bigint, includeKeys: boolean, caller: Caller): Promise<LeaseTtl | undefined> {
     const remote = (url: string) =>
       fetchLeaseTimeToLive(url, id, includeKeys, this.#forwardOptions())
-    return this.#callLeader(signal, () => this.timeToLiveAsLeader(id), remote)
+    return this.#callLeader(caller, () => this.timeToLiveAsLeader(id), remote)
   }
 
   /**
@@ -82,7 +83,7 @@ export class LeaderLeases {
     const clearingCheckpoint =
       writeCheckpoint === undefined ? undefined : lessor.prepareCheckpointReset(id)
     if (clearingCheckpoint !== undefined) await writeCheckpoint?.(clearingCheckpoint)
-    return lessor.renew(id)
+    return await lessor.renew(id)
   }
 
   /**
@@ -120,14 +121,14 @@ export class LeaderLeases {
    * Retries until a call succeeds or the request times out.
    */
   async #callLeader<T>(
-    signal: AbortSignal,
+    caller: Caller,
     local: () => Promise<T | undefined>,
     remote: (url: string) => Promise<T | undefined>,
   ): Promise<T | undefined> {
     const { node, memberId, membership, clock, requestTimeoutMs } = this.#deps
     const deadlineMs = clock.now() + requestTimeoutMs
-    let lastError = new EtcdError('noLeader')
-    while (!signal.aborted) {
+    let lastError: EtcdError | undefined
+    while (!isAborted(caller)) {
       const isLeader = node.leader === memberId
       const urls = isLeader ? [''] : (membership.member(node.leader)?.peerUrls ?? [])
       for (const url of urls) {
@@ -143,7 +144,7 @@ export class LeaderLeases {
       // Report `noLeader` rather than a timeout if the leader that did not respond has gone away in
       // the meantime.
       if (clock.now() >= deadlineMs)
-        throw node.leader === 0n ? new EtcdError('noLeader') : lastError
+        throw node.leader === 0n || lastError === undefined ? new EtcdError('noLeader') : lastError
       await new Promise<void>((resolve) => clock.after(retryDelayMs, resolve).hold?.())
     }
     return undefined

@@ -29,6 +29,7 @@ import {
   type Snapshot,
 } from '../protocol/etcd/gen/raft.js'
 import { EtcdError } from '../protocol/etcd/rpc-errors.js'
+import { type Caller, isAborted } from '../protocol/grpc/server/server.js'
 import type { Wal } from '../storage/wal/open.js'
 import { LogThrottle } from './log-throttle.js'
 import type { RaftStatus, RawNode, Ready, SoftState } from './raft/raw-node.js'
@@ -83,11 +84,8 @@ const fullDiskRetryMs = 500
 /** The conditions under which a proposal may wait for a leader. */
 export interface ProposalConditions {
   deadlineMs: number
-  /**
-   * The caller that waits for the outcome. Its `signal` is accessed only when needed, because
-   * creating one is expensive.
-   */
-  caller?: { readonly signal: AbortSignal } | undefined
+  /** The caller that waits for the outcome. */
+  caller?: Caller | undefined
   /**
    * If true, the proposal is valid only while this member is the leader. It neither waits for a
    * leader nor is forwarded to one.
@@ -344,7 +342,7 @@ export class Node {
     if (this.#queuedProposals.length === 0) return
     const now = this.#deps.clock.now()
     this.#queuedProposals = this.#queuedProposals.filter(({ tryPropose, deadlineMs, caller }) => {
-      if (deadlineMs <= now || caller?.signal.aborted === true) return false
+      if (deadlineMs <= now || (caller !== undefined && isAborted(caller))) return false
       return this.#leader === 0n || !tryPropose()
     })
   }

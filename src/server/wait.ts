@@ -2,6 +2,7 @@
 // applied index (`IndexWait`), and for the prolonged absence of a leader (`NoLeaderMonitor`).
 import type { InternalRaftRequest } from '../protocol/etcd/gen/raft_internal.js'
 import { EtcdError } from '../protocol/etcd/rpc-errors.js'
+import { type Caller, isAborted } from '../protocol/grpc/server/server.js'
 import { SortedIdMap } from '../protocol/grpc/sorted-id-map.js'
 
 /**
@@ -119,12 +120,12 @@ export class IndexWait {
       if (targetIndex <= index) this.#release(resolve)
   }
 
-  /** Resolves when `index` is applied or `signal` is aborted. */
-  wait(index: number, signal: AbortSignal): Promise<void> {
-    if (index <= this.#appliedIndex || signal.aborted) return Promise.resolve()
+  /** Resolves when `index` is applied or the caller has canceled. */
+  wait(index: number, caller: Caller): Promise<void> {
+    if (index <= this.#appliedIndex || isAborted(caller)) return Promise.resolve()
     return new Promise((resolve) => {
       this.#waiters.set(resolve, index)
-      signal.addEventListener('abort', () => this.#release(resolve), { once: true })
+      caller.signal.addEventListener('abort', () => this.#release(resolve), { once: true })
     })
   }
 

@@ -50,7 +50,7 @@ function memberWith(options: {
   return { leases, node, lessor }
 }
 
-const neverAborted = new AbortController().signal
+const neverAborted = new AbortController()
 
 describe('a leader', () => {
   test('renews a lease after a quorum confirms its leadership', async () => {
@@ -131,7 +131,7 @@ describe('a follower', () => {
     const { leases } = memberWith({ leader: 0n, clock })
     const renewal = leases.renew(lease, neverAborted)
     const client = new AbortController()
-    const canceledRenewal = leases.renew(lease, client.signal)
+    const canceledRenewal = leases.renew(lease, client)
     client.abort()
     for (let waitedMs = 0; waitedMs < 5_000; waitedMs += 50) {
       await new Promise(setImmediate)

@@ -1,10 +1,10 @@
 // This module writes protobuf fields by hand, for cases in which the generated codecs are too slow
 // to run or to load. A tag is the field number times eight, plus 2 for a length-delimited field or
 // 0 for a varint. Each `write` function returns the offset just past the bytes that it wrote.
-import { varintSize, writeVarint } from './varint.js'
+import { varintSize, writeVarint, writeVarint64 } from './varint.js'
 
 /** Up to this many bytes, a loop copies faster than `Uint8Array.set`. */
-const loopCopyBytesMax = 32
+const loopCopyBytesMax = 16
 
 /** Returns the encoded size of a length-delimited field that has `length` bytes of content. */
 export function bytesFieldSize(length: number, tag = 2): number {
@@ -18,15 +18,19 @@ export function writeBytesField(
   tag: number,
   bytes: Uint8Array,
 ): number {
-  const size = bytes.length
   let start = offset + 1
   if (tag < 0x80) target[offset] = tag
   else start = writeVarint(target, offset, tag)
-  start = writeVarint(target, start, size)
-  if (size > loopCopyBytesMax) target.set(bytes, start)
+  return writeRawBytes(target, writeVarint(target, start, bytes.length), bytes)
+}
+
+/** Copies bytes that are already encoded. */
+export function writeRawBytes(target: Uint8Array, offset: number, bytes: Uint8Array): number {
+  const size = bytes.length
+  if (size > loopCopyBytesMax) target.set(bytes, offset)
   // `i < size`, so the byte exists.
-  else for (let i = 0; i < size; i++) target[start + i] = bytes[i] as number
-  return start + size
+  else for (let i = 0; i < size; i++) target[offset + i] = bytes[i] as number
+  return offset + size
 }
 
 /**
@@ -68,6 +72,18 @@ export function writeNumberField(
   if (value === 0) return offset
   target[offset] = tag
   return writeVarint(target, offset + 1, value)
+}
+
+/** Writes a 64-bit varint field that has a one-byte tag, or nothing if `value` is zero. */
+export function writeInt64Field(
+  target: Uint8Array,
+  offset: number,
+  tag: number,
+  value: bigint,
+): number {
+  if (value === 0n) return offset
+  target[offset] = tag
+  return writeVarint64(target, offset + 1, value)
 }
 
 /** Encodes a length-delimited field. It takes the field number, not the tag. */

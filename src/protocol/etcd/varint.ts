@@ -53,12 +53,6 @@ export function writeVarint64(target: Uint8Array, offset: number, value: bigint)
   return next
 }
 
-export function encodeVarint64(value: bigint): Buffer {
-  const bytes = Buffer.alloc(varintSize64(value))
-  writeVarint64(bytes, 0, value)
-  return bytes
-}
-
 /**
  * Returns the offset just past the varint that starts at `offset`, or -1 if it does not terminate
  * before `end` or within ten bytes.

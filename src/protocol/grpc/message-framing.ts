@@ -159,7 +159,9 @@ export class MessageReader {
         // declared length. Otherwise ten thousand calls that each declare two megabytes and send
         // nothing would use 20 GB.
         try {
-          const size = isClient ? length : Math.min(length, bodyGrowthFactor * (chunk.length - offset))
+          const size = isClient
+            ? length
+            : Math.min(length, bodyGrowthFactor * (chunk.length - offset))
           this.#body = this.#takeSpareBuffer(size) ?? Buffer.allocUnsafeSlow(size)
         } catch (cause) {
           // If `maxBytes` is in the gigabytes, a peer can declare more than can be allocated.

@@ -6,7 +6,7 @@ import { methods as schemas } from '../../protocol/etcd/gen/schema.js'
 import { messagePrefixBytes } from '../../protocol/grpc/message-framing.js'
 import { type Handler, type ServerStream, toRpcError } from '../../protocol/grpc/server/server.js'
 import { statusName, statusNames } from '../../protocol/grpc/status.js'
-import { overrideStream, streaming, unary } from '../rpc/handlers.js'
+import { inspectMessages, overrideStream, streaming, unary } from '../rpc/handlers.js'
 import type { ServiceDeps } from '../rpc/service-deps.js'
 import type { SlowRequests } from '../slow-requests.js'
 import { diskBuckets } from './member-stats.js'
@@ -135,27 +135,21 @@ export class CallMetrics {
   }
 
   #instrumentMessages(method: MethodMetrics, stream: ServerStream): ServerStream {
-    const recordReceived = (bytes: number) => this.#recordReceived(method, bytes)
-    const writeFramed = stream.writeFramed?.bind(stream)
     return overrideStream(stream, {
       write: (...messages) => {
         for (const { length } of messages) this.#recordSent(method, length)
         return stream.write(...messages)
       },
-      ...(writeFramed && {
-        writeFramed: (messages) => {
+      writeFramed:
+        stream.writeFramed &&
+        ((messages) => {
           const { bytes, count } = messages
           method.sent += count
           this.#sentBytes += bytes.length - count * messagePrefixBytes
-          return writeFramed(messages)
-        },
-      }),
-      async *[Symbol.asyncIterator]() {
-        for await (const message of stream) {
-          recordReceived(message.length)
-          yield message
-        }
-      },
+          return stream.writeFramed?.(messages)
+        }),
+      [Symbol.asyncIterator]: () =>
+        inspectMessages(stream, ({ length }) => this.#recordReceived(method, length)),
     })
   }
 

@@ -102,7 +102,7 @@ export class Access {
    */
   async #identifyToken(token: string, call: Credentials): Promise<Identity> {
     const { auth, applied } = this.#deps
-    await applied.wait(auth.tokens.requiredIndex(token), call.signal)
+    await applied.wait(auth.tokens.requiredIndex(token), call)
     const identity = auth.tokens.identify(token, auth.revision)
     if (identity === undefined) throw new EtcdError('invalidAuthToken')
     return identity

@@ -1,11 +1,14 @@
 // This module provides the functions with which an RPC service declares its methods and wraps its
 // streams.
+import type { Metadata } from '../../protocol/grpc/header-fields.js'
 import { splitMessages } from '../../protocol/grpc/message-framing.js'
-import type {
-  Handler,
-  ServerStream,
-  StreamHandler,
-  UnaryHandler,
+import {
+  type Handler,
+  isAborted,
+  type Peer,
+  type ServerStream,
+  type StreamHandler,
+  type UnaryHandler,
 } from '../../protocol/grpc/server/server.js'
 import type { Outcome } from '../apply.js'
 
@@ -15,30 +18,84 @@ export const unary = (handle: UnaryHandler): Handler => ({ kind: 'unary', handle
 
 export const streaming = (handle: StreamHandler): Handler => ({ kind: 'stream', handle })
 
+type StreamOverrides = Partial<
+  Pick<ServerStream, 'write' | 'writeFramed' | typeof Symbol.asyncIterator>
+>
+
+/** Returns a view of `stream` with some of its read or write methods replaced. */
+export const overrideStream = (stream: ServerStream, overrides: StreamOverrides): ServerStream =>
+  new StreamView(stream, overrides)
+
+/** This is a class because an object literal with getters is many times slower to create. */
+class StreamView implements ServerStream {
+  readonly #stream: ServerStream
+  readonly #overrides: StreamOverrides
+
+  constructor(stream: ServerStream, overrides: StreamOverrides) {
+    this.#stream = stream
+    this.#overrides = overrides
+  }
+
+  get path(): string {
+    return this.#stream.path
+  }
+
+  get peer(): Peer {
+    return this.#stream.peer
+  }
+
+  get metadata(): Metadata {
+    return this.#stream.metadata
+  }
+
+  get signal(): AbortSignal {
+    return this.#stream.signal
+  }
+
+  get isAborted(): boolean {
+    return isAborted(this.#stream)
+  }
+
+  write(...messages: Uint8Array[]): Promise<void> {
+    return this.#overrides.write?.(...messages) ?? this.#stream.write(...messages)
+  }
+
+  /** If only `write` is overridden, this is undefined, because the original would bypass it. */
+  get writeFramed(): ServerStream['writeFramed'] {
+    const { write, writeFramed } = this.#overrides
+    if (write !== undefined || writeFramed !== undefined) return writeFramed
+    return this.#stream.writeFramed?.bind(this.#stream)
+  }
+
+  [Symbol.asyncIterator](): AsyncIterator<Buffer> {
+    return this.#overrides[Symbol.asyncIterator]?.() ?? this.#stream[Symbol.asyncIterator]()
+  }
+}
+
 /**
- * Returns a view of `stream` with some of its read or write methods replaced. `metadata` and
- * `signal` are still read lazily.
+ * Iterates over the client's messages, and passes each to `onMessage` first, which may throw to
+ * reject it. `onError` observes the error if receiving fails. An async generator would do the same
+ * with several times as many promises.
  */
-export function overrideStream(
+export function inspectMessages(
   stream: ServerStream,
-  overrides: Partial<Pick<ServerStream, 'write' | 'writeFramed' | typeof Symbol.asyncIterator>>,
-): ServerStream {
-  // If `write` is overridden, the original `writeFramed` would bypass it, so it is dropped unless
-  // it is overridden too.
-  const writeFramed = overrides.write === undefined ? stream.writeFramed?.bind(stream) : undefined
+  onMessage: (message: Buffer) => void,
+  onError?: (error: unknown) => void,
+): AsyncIterator<Buffer> {
+  const messages = stream[Symbol.asyncIterator]()
+  const inspect = (result: IteratorResult<Buffer>) => {
+    if (result.done !== true) onMessage(result.value)
+    return result
+  }
+  const rethrow =
+    onError &&
+    ((error: unknown): never => {
+      onError(error)
+      throw error
+    })
   return {
-    ...(writeFramed && { writeFramed }),
-    path: stream.path,
-    peer: stream.peer,
-    get metadata() {
-      return stream.metadata
-    },
-    get signal() {
-      return stream.signal
-    },
-    write: (...messages) => stream.write(...messages),
-    [Symbol.asyncIterator]: () => stream[Symbol.asyncIterator](),
-    ...overrides,
+    next: () => messages.next().then(inspect, rethrow),
+    return: async () => (await messages.return?.()) ?? { value: undefined, done: true },
   }
 }
 

@@ -1,7 +1,14 @@
 // This module implements the Lease service. Grants and revocations go through the Raft log, whereas
 // a renewal only resets the expiry time on the leader.
+import {
+  bytesFieldSize,
+  writeBytesField,
+  writeInt64Field,
+  writeNumberField,
+} from '../../protocol/etcd/field-writer.js'
 import * as rpc from '../../protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
+import { varintBytesMax } from '../../protocol/etcd/varint.js'
 import type { ServerCall, ServerStream } from '../../protocol/grpc/server/server.js'
 import { checkLease } from '../../storage/apply/permission.js'
 import { requestField } from '../proposer.js'
@@ -68,15 +75,21 @@ async function revoke({ proposer, headers, access }: LeaseDeps, data: Buffer, ca
  * state that the response reflects.
  */
 async function keepAlive(deps: LeaseDeps, stream: ServerStream): Promise<void> {
-  const { headers, store } = deps
+  const { headers, store, auth } = deps
   for await (const data of stream) {
-    const { ID } = rpc.LeaseKeepAliveRequest.decode(data)
-    const header = headers.message(store.revision)
-    await checkLeaseKeyAccess(deps, [BigInt(ID)], 'write', stream)
-    const ttlSeconds = await deps.leases.renew(BigInt(ID), stream.signal)
-    const TTL = String(ttlSeconds ?? 0)
-    await stream.write(rpc.LeaseKeepAliveResponse.encode({ header, ID, TTL }).finish())
+    const id = BigInt(rpc.LeaseKeepAliveRequest.decode(data).ID)
+    const header = headers.encoded(store.revision)
+    if (auth.isEnabled) await checkLeaseKeyAccess(deps, [id], 'write', stream)
+    const ttlSeconds = await deps.leases.renew(id, stream)
+    await stream.write(encodeKeepAliveResponse(header, id, ttlSeconds ?? 0))
   }
+}
+
+/** Encodes a LeaseKeepAliveResponse. The tags are 0x0a (`header`), 0x10 (`ID`) and 0x18 (`TTL`). */
+function encodeKeepAliveResponse(header: Buffer, id: bigint, ttlSeconds: number): Buffer {
+  const out = Buffer.allocUnsafe(bytesFieldSize(header.length) + 2 * (1 + varintBytesMax))
+  const offset = writeInt64Field(out, writeBytesField(out, 0, 0x0a, header), 0x10, id)
+  return out.subarray(0, writeNumberField(out, offset, 0x18, ttlSeconds))
 }
 
 async function timeToLive(deps: LeaseDeps, data: Buffer, call: ServerCall): Promise<Uint8Array> {
@@ -84,7 +97,7 @@ async function timeToLive(deps: LeaseDeps, data: Buffer, call: ServerCall): Prom
   const { ID, keys } = rpc.LeaseTimeToLiveRequest.decode(data)
   const atStart = { revision: store.revision, authRevision: auth.revision }
   if (keys) await checkLeaseKeyAccess(deps, [BigInt(ID)], 'read', call)
-  const lease = await deps.leases.timeToLive(BigInt(ID), keys, call.signal)
+  const lease = await deps.leases.timeToLive(BigInt(ID), keys, call)
   // For a missing lease, the response carries this member's revision. Catch up first, so that this
   // revision is not older than the removal of the lease.
   if (lease === undefined) await deps.node.linearizable()

@@ -1,12 +1,7 @@
 // This module builds the table of all RPC methods that a member serves, and wraps their handlers
 // with the checks that they share.
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
-import type {
-  Handler,
-  ServerCall,
-  ServerStream,
-  UnaryHandler,
-} from '../../protocol/grpc/server/server.js'
+import type { Handler, ServerCall, ServerStream } from '../../protocol/grpc/server/server.js'
 import { authService } from './auth.js'
 import { clusterService } from './cluster.js'
 import { electionService } from './election.js'
@@ -75,34 +70,28 @@ const methodsBeforeReady: ReadonlySet<string> = new Set([
  */
 export function withGuards(deps: GuardDeps, path: string, handler: Handler): Handler {
   const { access } = deps
-  const check = (call: ServerCall) => {
+  const waitsUntilReady = !methodsBeforeReady.has(path)
+  const check = (call: ServerCall): Promise<void> | undefined => {
     if (deps.isLearner() && !learnerMethods.has(path)) {
       throw new EtcdError('notSupportedForLearner')
     }
     if (deps.node.leader === 0n && needsLeader(call)) throw new EtcdError('noLeader')
-  }
-  if (handler.kind === 'stream') {
-    return streaming(async (stream) => {
-      await deps.whenReady()
-      check(stream)
-      await access.check(path, stream)
-      await raceLeaderLoss(deps, stream, handler.handle(stream))
-    })
+    return access.check(path, call)
   }
   // Most calls have nothing to wait for, so avoid creating a promise, which adds to the cost of a
   // call.
-  const handle: UnaryHandler = (request, call) => {
-    check(call)
-    const accessCheck = access.check(path, call)
-    return accessCheck === undefined
-      ? handler.handle(request, call)
-      : accessCheck.then(() => handler.handle(request, call))
+  const admit = (call: ServerCall): Promise<void> | undefined => {
+    const ready = waitsUntilReady ? deps.whenReady() : undefined
+    return ready === undefined ? check(call) : ready.then(() => check(call))
   }
-  if (methodsBeforeReady.has(path)) return unary(handle)
-  return unary((request, call) => {
-    const ready = deps.whenReady()
-    return ready === undefined ? handle(request, call) : ready.then(() => handle(request, call))
-  })
+  if (handler.kind === 'stream') {
+    const serve = (stream: ServerStream) => raceLeaderLoss(deps, stream, handler.handle(stream))
+    return streaming((stream) => admit(stream)?.then(() => serve(stream)) ?? serve(stream))
+  }
+  return unary(
+    (request, call) =>
+      admit(call)?.then(() => handler.handle(request, call)) ?? handler.handle(request, call),
+  )
 }
 
 const needsLeader = ({ metadata }: ServerCall): boolean => metadata.hasleader === 'true'

@@ -1,28 +1,32 @@
 // `WatchResponseEncoder` encodes the responses of a Watch call into one buffer, each preceded by
 // its gRPC message prefix. One change to a key may be sent to a thousand watchers, so encoding a
-// response with events creates no message objects. The shared parts (key-values and header) are
+// response creates no message objects. The shared parts (key-values and header) are
 // encoded once and copied, and the ID of the watcher is inserted between them. A response has this
 // layout, with each field's protobuf tag before its name:
 //
-//     | prefix | 0x0a header | 0x10 watch_id | 0x38 fragment | 0x5a event | 0x5a event | ...
+//     | prefix | 0x0a header | 0x10 watch_id | 0x18 created to 0x38 fragment | 0x5a event | ...
 
 import {
   bytesFieldSize,
   writeBytesField,
   writeMessageField,
+  writeRawBytes,
 } from '../../protocol/etcd/field-writer.js'
 import { WatchResponse } from '../../protocol/etcd/gen/rpc.js'
 import type { FramedMessages } from '../../protocol/grpc/message-framing.js'
 import { messagePrefixBytes, writeMessagePrefix } from '../../protocol/grpc/message-framing.js'
-import type { WatchBatch, WatchEvent } from '../../storage/mvcc/watch-event.js'
+import {
+  encodeWatchIdField,
+  noWatchId,
+  type WatchBatch,
+  type WatchEvent,
+} from '../../storage/mvcc/watch-event.js'
 import type { ResponseHeaders } from './header.js'
 
 /** Pending responses are combined into one write to the stream until they reach this size. */
 const writeBatchBytes = 64 * 1024
 
 const headerTag = 0x0a
-const idTag = 0x10
-const fragmentTag = 0x38
 const eventTag = 0x5a
 
 /**
@@ -73,57 +77,31 @@ export class WatchResponseEncoder {
 
   #add(batch: WatchBatch): void {
     const { events, watcher } = batch
-    if (events.length === 0) this.#addMessage(this.#encodeNotice(batch))
-    else if (watcher?.fragment !== true) this.#addEvents(batch, events, false)
-    else {
-      const eventFragments = splitIntoFragments(events, this.#fragmentBytesMax)
-      for (const [index, fragment] of eventFragments.entries()) {
-        this.#addEvents(batch, fragment, index < eventFragments.length - 1)
-      }
+    if (watcher?.fragment !== true) {
+      this.#addResponse(batch, events, noticeFields(batch))
+      return
+    }
+    const eventFragments = splitIntoFragments(events, this.#fragmentBytesMax)
+    for (const [index, fragment] of eventFragments.entries()) {
+      const isLast = index === eventFragments.length - 1
+      this.#addResponse(batch, fragment, isLast ? noticeFields(batch) : fragmentField)
     }
   }
 
-  /** Encodes a response about the watcher itself: created, canceled or progress. */
-  #encodeNotice({ watchId, revision, notice }: WatchBatch): Uint8Array {
-    return WatchResponse.encode({
-      header: this.#headers.message(revision),
-      watch_id: watchId.toString(),
-      created: notice?.created ?? false,
-      canceled: notice?.canceled ?? false,
-      compact_revision: String(notice?.compactRevision ?? 0),
-      cancel_reason: notice?.cancelReason ?? '',
-      fragment: false,
-      events: [],
-    }).finish()
-  }
-
-  #addMessage(message: Uint8Array): void {
-    const offset = this.#reserveMessage(message.length)
-    this.#bytes.set(message, offset)
-  }
-
-  #addEvents(
+  /** Adds one response. `flags` holds its encoded fields between `watch_id` and the events. */
+  #addResponse(
     { watcher, revision }: WatchBatch,
     events: readonly WatchEvent[],
-    isFragment: boolean,
+    flags: Uint8Array,
   ): void {
     const header = this.#headers.encoded(revision)
-    const id = watcher === undefined || watcher.id === 0n ? emptyBytes : watcher.idVarint
-    let size = bytesFieldSize(header.length) + (isFragment ? 2 : 0)
-    if (id.length > 0) size += 1 + id.length
+    const id = watcher === undefined ? noWatchIdField : watcher.idField
+    let size = bytesFieldSize(header.length) + id.length + flags.length
     for (const event of events) size += bytesFieldSize(event.size)
     let offset = this.#reserveMessage(size)
     const bytes = this.#bytes
     offset = writeBytesField(bytes, offset, headerTag, header)
-    if (id.length > 0) {
-      bytes[offset++] = idTag
-      // The cast is safe, because `i` is less than the length.
-      for (let i = 0; i < id.length; i++) bytes[offset++] = id[i] as number
-    }
-    if (isFragment) {
-      bytes[offset++] = fragmentTag
-      bytes[offset++] = 1
-    }
+    offset = writeRawBytes(bytes, writeRawBytes(bytes, offset, id), flags)
     for (const event of events) offset = writeMessageField(bytes, offset, eventTag, event)
   }
 
@@ -146,7 +124,29 @@ export class WatchResponseEncoder {
   }
 }
 
-const emptyBytes = new Uint8Array(0)
+/** Encodes some fields of a response, to be copied into it. */
+const encodeFields = (fields: Partial<WatchResponse>): Buffer =>
+  Buffer.from(WatchResponse.encode(WatchResponse.fromPartial(fields)).finish())
+
+const noFields = Buffer.alloc(0)
+const noWatchIdField = encodeWatchIdField(noWatchId)
+const createdField = Buffer.of(0x18, 1)
+const canceledField = Buffer.of(0x20, 1)
+const fragmentField = Buffer.of(0x38, 1)
+
+/** Returns the encoded fields that report the creation or cancellation of a watcher, if any. */
+function noticeFields({ notice }: WatchBatch): Buffer {
+  if (notice === undefined) return noFields
+  const { created = false, canceled = false, compactRevision = 0, cancelReason = '' } = notice
+  const isPlain = created !== canceled && compactRevision === 0 && cancelReason === ''
+  if (isPlain) return created ? createdField : canceledField
+  return encodeFields({
+    created,
+    canceled,
+    compact_revision: String(compactRevision),
+    cancel_reason: cancelReason,
+  })
+}
 
 /**
  * Splits `events` into fragments, each of which is smaller than `bytesMax` or holds a single event.

@@ -33,6 +33,7 @@ async function serveWatch(
 ): Promise<void> {
   const watchStream = new WatchStream(deps.hub)
   const close = () => watchStream.close()
+  stream.signal.throwIfAborted()
   stream.signal.addEventListener('abort', close, { once: true })
   const ticker = deps.clock.every(deps.config.watchProgressNotifyIntervalMs, () =>
     watchStream.progressTick(),
@@ -51,11 +52,13 @@ async function serveWatch(
 
 async function receiveRequests(deps: WatchDeps, stream: ServerStream, watchStream: WatchStream) {
   for await (const data of stream) {
-    await watchStream.waitForCapacity()
+    if (!watchStream.hasCapacity) await watchStream.waitForCapacity()
     const { create_request, cancel_request, progress_request } = rpc.WatchRequest.decode(data)
     if (create_request) {
-      const rejectionReason = await checkWatchPermission(deps, create_request, stream)
-      if (stream.signal.aborted) return
+      const rejectionReason = deps.auth.isEnabled
+        ? await checkWatchPermission(deps, create_request, stream)
+        : undefined
+      if (watchStream.isClosed) return
       if (rejectionReason !== undefined) {
         watchStream.rejectCreate(rejectionReason)
         continue
@@ -86,7 +89,7 @@ async function checkWatchPermission(
 ) {
   // Skip the check for a negative start revision. `WatchStream` rejects such a request, and that
   // error takes precedence over a permission error.
-  if (!deps.auth.isEnabled || Number(request.start_revision) < 0) return undefined
+  if (Number(request.start_revision) < 0) return undefined
   const key = request.key.length === 0 ? firstKey : request.key
   try {
     checkRead(deps, { key, range_end: request.range_end }, await deps.access.identify(stream))

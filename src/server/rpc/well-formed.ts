@@ -9,7 +9,7 @@ import { readVarint, varintBytesMax, varintEnd } from '../../protocol/etcd/varin
 import type { Handler, ServerStream } from '../../protocol/grpc/server/server.js'
 import { RpcError, Status } from '../../protocol/grpc/status.js'
 import { toGoName } from '../slow-requests.js'
-import { overrideStream, streaming, unary } from './handlers.js'
+import { inspectMessages, overrideStream, streaming, unary } from './handlers.js'
 
 /** Wraps `handler` so that malformed requests are rejected before they reach it. */
 export function withWireValidation(path: string, handler: Handler, log: Log): Handler {
@@ -26,22 +26,21 @@ export function withWireValidation(path: string, handler: Handler, log: Log): Ha
 }
 
 function validatedStream(stream: ServerStream, type: string, log: Log): ServerStream {
+  const logFailure = (error: unknown) => {
+    const warning = receiveFailureWarnings[stream.path]
+    if (warning !== undefined && error instanceof RpcError && !isClientGone(error)) {
+      log.warn(warning, { error: error.message })
+    }
+  }
+  const validate = (message: Buffer) => {
+    const problem = findWireError(type, message)
+    if (problem === undefined) return
+    const error = malformedMessageError(problem)
+    logFailure(error)
+    throw error
+  }
   return overrideStream(stream, {
-    async *[Symbol.asyncIterator]() {
-      try {
-        for await (const message of stream) {
-          const problem = findWireError(type, message)
-          if (problem === undefined) yield message
-          else throw malformedMessageError(problem)
-        }
-      } catch (error) {
-        const warning = receiveFailureWarnings[stream.path]
-        if (warning !== undefined && error instanceof RpcError && !isClientGone(error)) {
-          log.warn(warning, { error: error.message })
-        }
-        throw error
-      }
-    },
+    [Symbol.asyncIterator]: () => inspectMessages(stream, validate, logFailure),
   })
 }
 

@@ -158,9 +158,14 @@ export class BatchQueue {
     else this.#wakeConsumer = wake
   }
 
-  /** Resolves when the queue has capacity for the responses to further requests, or is closed. */
+  /** Whether the queue has capacity for the responses to further requests, or is closed. */
+  get hasCapacity(): boolean {
+    return this.#isClosed || this.#length < batchesMax
+  }
+
+  /** Resolves when `hasCapacity` is true. */
   waitForCapacity(): Promise<void> {
-    if (this.#isClosed || this.#length < batchesMax) return Promise.resolve()
+    if (this.hasCapacity) return Promise.resolve()
     return new Promise((resolve) => {
       this.#capacityWaiters.push(resolve)
     })

@@ -9,10 +9,11 @@ import {
   bytesFieldSize,
   type EncodedMessage,
   numberFieldSize,
+  writeInt64Field,
   writeMessageField,
   writeNumberField,
 } from '../../protocol/etcd/field-writer.js'
-import { writeVarint } from '../../protocol/etcd/varint.js'
+import { varintSize64, writeVarint } from '../../protocol/etcd/varint.js'
 import type { StoredRecord } from './key-index.js'
 import type { Store } from './store.js'
 
@@ -66,11 +67,18 @@ export class WatchEvent implements EncodedMessage {
  */
 export const noWatchId = -1n
 
+/** Encodes the `watch_id` field of a `WatchResponse`, whose tag is 0x10. */
+export function encodeWatchIdField(id: bigint): Buffer {
+  const field = Buffer.alloc(id === 0n ? 0 : 1 + varintSize64(id))
+  writeInt64Field(field, 0, 0x10, id)
+  return field
+}
+
 /** The properties of a watcher that are needed to encode a response to it. */
 export interface WatcherRef {
   readonly id: bigint
-  /** `id`, encoded as a varint in advance. */
-  readonly idVarint: Uint8Array
+  /** `id`, encoded in advance with `encodeWatchIdField`. */
+  readonly idField: Uint8Array
   /** Whether the client accepts a large batch split across several responses. */
   readonly fragment: boolean
 }

@@ -5,11 +5,10 @@
 // A batch contains everything that a `WatchResponse` needs except the cluster and member IDs.
 import assert from 'node:assert'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
-import { encodeVarint64 } from '../../protocol/etcd/varint.js'
 import { BatchQueue } from './batch-queue.js'
 import { endText, keyText } from './range.js'
 import type { Store } from './store.js'
-import { noEvents, noWatchId, WatchBatch } from './watch-event.js'
+import { encodeWatchIdField, noEvents, noWatchId, WatchBatch } from './watch-event.js'
 import type { WatchHub } from './watch-hub.js'
 import {
   type WatchCreateOptions,
@@ -99,10 +98,12 @@ export class WatchStream implements AsyncIterable<WatchBatch> {
     }
   }
 
-  /**
-   * Resolves when the queue has capacity for the responses to further requests. Await it before
-   * reading each request.
-   */
+  /** Whether the queue has capacity for the responses to further requests. */
+  get hasCapacity(): boolean {
+    return this.#queue.hasCapacity
+  }
+
+  /** Resolves when `hasCapacity` is true. No request should be executed before that. */
   waitForCapacity(): Promise<void> {
     return this.#queue.waitForCapacity()
   }
@@ -182,7 +183,7 @@ export class WatchStream implements AsyncIterable<WatchBatch> {
     const id = this.#assignId(request.watchId ?? 0n)
     const options = {
       id,
-      idVarint: encodeVarint64(id),
+      idField: encodeWatchIdField(id),
       fragment: request.fragment ?? false,
       key: keyText(normalizeStartKey(request.key)),
       end: end === undefined || end.length === 0 ? undefined : endText(end),

@@ -1,13 +1,13 @@
 // Tests protobuf varints: their encoding, their size, and finding where one ends.
 import { expect, test } from 'vitest'
 import {
-  encodeVarint64,
   readVarint,
   readVarint64,
   varintEnd,
   varintSize,
   varintSize64,
   writeVarint,
+  writeVarint64,
   writeVarint64,
 } from '../../../src/protocol/etcd/varint.js'
 
@@ -39,7 +39,8 @@ test.each([
   [-(2n ** 63n), '80808080808080808001'],
   [2n ** 63n - 1n, 'ffffffffffffffff7f'],
 ])('%i round-trips as a signed 64-bit varint', (value, hex) => {
-  const bytes = encodeVarint64(value)
+  const buffer = Buffer.alloc(10)
+  const bytes = buffer.subarray(0, writeVarint64(buffer, 0, value))
   expect(bytes.toString('hex')).toBe(hex)
   expect(varintSize64(value)).toBe(bytes.length)
   expect(readVarint64(bytes, 0, bytes.length)).toBe(value)

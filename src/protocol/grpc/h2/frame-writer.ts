@@ -47,12 +47,18 @@ export class FrameWriter {
 
   writeBytes(bytes: Uint8Array): void {
     const { length } = bytes
-    if (length >= minZeroCopyBytes) {
-      this.#finishChunk()
-      this.#chunks.push(Buffer.from(bytes.buffer, bytes.byteOffset, length))
-      this.#chunkBytes += length
+    if (length < minZeroCopyBytes) {
+      this.copyBytes(bytes)
       return
     }
+    this.#finishChunk()
+    this.#chunks.push(Buffer.from(bytes.buffer, bytes.byteOffset, length))
+    this.#chunkBytes += length
+  }
+
+  /** Like `writeBytes()`, but keeps no reference to `bytes`, whatever their size. */
+  copyBytes(bytes: Uint8Array): void {
+    const { length } = bytes
     this.#reserve(length)
     if (length < 32) {
       // For so few bytes, a loop is faster than `set()`.

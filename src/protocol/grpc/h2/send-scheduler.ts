@@ -107,10 +107,7 @@ export class SendScheduler {
    */
   trySendUnaryResponse(stream: Stream, message: Uint8Array): boolean {
     const size = 5 + message.length
-    if (stream.hasSentHeaders || size > maxFramePayloadBytes) return false
-    if (size > stream.sendWindow || size > this.#sendWindow || this.#blockedStreams.size > 0)
-      return false
-    if (this.isFull) return false
+    if (stream.hasSentHeaders || !this.#canSendNow(stream, size)) return false
     stream.hasSentHeaders = true
     stream.isEnding = true
     this.#sendWindow -= size
@@ -123,6 +120,27 @@ export class SendScheduler {
     this.#markEnded(stream)
     this.#scheduleFlush()
     return true
+  }
+
+  /**
+   * Copies `bytes` into one DATA frame, without queuing them in the stream. Returns false, and
+   * sends nothing, if that is not possible now.
+   */
+  trySendCopy(stream: Stream, bytes: Uint8Array): boolean {
+    const size = bytes.length
+    if (stream.queuedBytes > 0 || !this.#canSendNow(stream, size)) return false
+    stream.sendWindow -= size
+    this.#sendWindow -= size
+    this.#writer.writeHeader(frameType.data, 0, stream.id, size)
+    this.#writer.copyBytes(bytes)
+    this.#scheduleFlush()
+    return true
+  }
+
+  /** Returns whether a frame of `size` bytes fits both windows and overtakes no blocked stream. */
+  #canSendNow(stream: Stream, size: number): boolean {
+    const allowedBytes = Math.min(maxFramePayloadBytes, stream.sendWindow, this.#sendWindow)
+    return size <= allowedBytes && this.#blockedStreams.size === 0 && !this.isFull
   }
 
   /** Sends as much of the stream's queued data as flow control allows, and schedules the rest. */

@@ -130,6 +130,10 @@ export class StreamTable implements StreamHost {
     return this.scheduler.trySendUnaryResponse(stream, message)
   }
 
+  trySendCopy(stream: Stream, bytes: Uint8Array): boolean {
+    return this.scheduler.trySendCopy(stream, bytes)
+  }
+
   sendHeaders(stream: Stream, headers: HeaderFields): void {
     this.scheduler.sendHeaders(stream, headers)
   }

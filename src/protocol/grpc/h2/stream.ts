@@ -44,6 +44,8 @@ export interface StreamHost {
    * Sends a whole unary response. Returns false, and sends nothing, if it cannot all be sent now.
    */
   trySendUnaryResponse(stream: Stream, message: Uint8Array): boolean
+  /** Sends a copy of `bytes` in one frame. Returns false, and sends nothing, if it cannot now. */
+  trySendCopy(stream: Stream, bytes: Uint8Array): boolean
   sendHeaders(stream: Stream, headers: HeaderFields): void
   /** Schedules the data or the end of stream that has just been queued. */
   send(stream: Stream): void
@@ -204,6 +206,13 @@ export class Stream {
     this.#host.send(this)
     this.needsDrain = this.queuedBytes > 0
     return !this.needsDrain
+  }
+
+  /** Like `write()`, but the caller may reuse `chunk` afterward. */
+  writeCopy(chunk: Buffer): boolean {
+    if (!this.#isWritable) return true
+    if (!this.hasSentHeaders) this.sendHeaders(grpcResponseHeaders)
+    return this.#host.trySendCopy(this, chunk) || this.write(Buffer.from(chunk))
   }
 
   /** Sends a final chunk with END_STREAM. The headers must already have been sent. */

@@ -222,12 +222,12 @@ export class IncomingCall implements ServerCall {
 
   /**
    * Sends one or more framed messages. Returns false if the caller should wait for `onDrain` before
-   * sending more.
+   * sending more. With `isBorrowed`, the caller may reuse the buffer afterward.
    */
-  send(framed: Buffer): boolean {
+  send(framed: Buffer, { isBorrowed } = ownedBuffer): boolean {
     this.#session.resetPingStrikes()
     if (this.gzip !== undefined) this.stream.sendHeaders(gzipResponseHeaders)
-    return this.stream.write(framed)
+    return isBorrowed ? this.stream.writeCopy(framed) : this.stream.write(framed)
   }
 
   /** Sends the final status. Any further data from the client is discarded. */
@@ -292,6 +292,8 @@ export class IncomingCall implements ServerCall {
     this.#onAbort?.(reason)
   }
 }
+
+const ownedBuffer = { isBorrowed: false }
 
 const gzipResponseHeaders: HeaderFields = [...grpcResponseHeaders, ['grpc-encoding', 'gzip']]
 

@@ -11,7 +11,12 @@ import {
 } from '../message-framing.js'
 import { MessageQueue } from '../message-queue.js'
 import { RpcError, Status } from '../status.js'
-import { canceledError, type GzipModule, type IncomingCall, type ServerCall } from './server-call.js'
+import {
+  canceledError,
+  type GzipModule,
+  type IncomingCall,
+  type ServerCall,
+} from './server-call.js'
 import type { Peer } from './server-session.js'
 
 /** The number of queued outgoing bytes above which `write()` makes the handler wait. */
@@ -33,7 +38,7 @@ export interface ServerStream extends ServerCall, AsyncIterable<Buffer> {
    * caller may reuse the buffer afterward. Implementations that do not send over gRPC omit this
    * method.
    */
-  writeFramed?(messages: FramedMessages): Promise<void> | undefined
+  readonly writeFramed?: ((messages: FramedMessages) => Promise<void> | undefined) | undefined
 }
 
 /**
@@ -153,14 +158,15 @@ class IncomingStream implements ServerStream {
   writeFramed(framed: FramedMessages): Promise<void> | undefined {
     const { gzip } = this.#call
     if (gzip !== undefined) return this.#send(gzip.compressMessages(splitMessages(framed)))
-    return this.#send(Buffer.from(framed.bytes))
+    return this.#send(framed.bytes, { isBorrowed: true })
   }
 
   /** Returns undefined if more can be written immediately, and otherwise a promise to wait for. */
-  #send(framed: Buffer): Promise<void> | undefined {
+  #send(framed: Buffer, options?: { isBorrowed: boolean }): Promise<void> | undefined {
     const { stream, isDone } = this.#call
     if (isDone || stream.isClosed) return Promise.reject(canceledError)
-    if (this.#call.send(framed) || stream.queuedBytes <= highWaterMarkBytes) return undefined
+    if (this.#call.send(framed, options) || stream.queuedBytes <= highWaterMarkBytes)
+      return undefined
     return new Promise((resolve, reject) => {
       this.#blockedWriters.push({ resolve, reject })
     })
