@@ -17,7 +17,7 @@
 // on. As in etcd, it does so only if the previous compaction had finished when this one was
 // requested. A job that is resumed after a restart stores no hash either: some of its records may
 // already be gone, and the hash would falsely indicate that this member is corrupt.
-import { CompactionHashes, RevisionHasher } from './hash.js'
+import { bytesPerStep, CompactionHashes, RevisionHasher } from './hash.js'
 import type { StoredRecord } from './key-index.js'
 import { allocateInBlock } from './slab.js'
 import { bucketItemBytes, type StoreState } from './store-state.js'
@@ -87,9 +87,8 @@ export class Compactor {
 
 /** Compacts `state` synchronously. The state must not have any readers yet. */
 export function compactSync(state: StoreState, revision: number): void {
-  new CompactionJob(state, { revision, previousRevision: -1, storesHash: false }).step(
-    state.records.length,
-  )
+  const job = new CompactionJob(state, { revision, previousRevision: -1, storesHash: false })
+  while (!job.step(state.records.length));
 }
 
 interface JobOptions {
@@ -114,14 +113,21 @@ class CompactionJob {
     this.hasher = new RevisionHasher({ hashRevision: revision, compactRevision: previousRevision })
   }
 
-  /** Processes up to `count` records. Returns true when the job has reached the last record. */
+  /**
+   * Processes up to `count` records, or fewer if they are large. Returns true when the job has
+   * reached the last record.
+   */
   step(count: number): boolean {
     const { records } = this.#state
     const end = Math.min(this.#nextIndex + count, records.length)
-    // The index is less than `records.length`, so the element exists.
-    for (; this.#nextIndex < end; this.#nextIndex++)
-      this.#visit(records[this.#nextIndex] as StoredRecord)
-    if (end < records.length) return false
+    for (let bytes = 0; this.#nextIndex < end && bytes < bytesPerStep; this.#nextIndex++) {
+      // The index is less than `records.length`, so the element exists.
+      const record = records[this.#nextIndex] as StoredRecord
+      // A newer record is not hashed, so its size does not matter.
+      if (record.main <= this.revision) bytes += record.size
+      this.#visit(record)
+    }
+    if (this.#nextIndex < records.length) return false
     this.#state.records = this.#retainedRecords
     return true
   }

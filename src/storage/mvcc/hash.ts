@@ -73,6 +73,12 @@ export class RevisionHasher {
 const recordsPerStep = 10_000
 
 /**
+ * A step of a hash or a compaction also ends after this many bytes, which take a few milliseconds.
+ * Otherwise a step over large values could last longer than an election timeout.
+ */
+export const bytesPerStep = 8 * 1024 * 1024
+
+/**
  * Hashes `records` in one pass, yielding periodically. No compaction may remove any of them until
  * it has finished.
  */
@@ -89,12 +95,16 @@ export function* hashSteps(
   const retentionRevision = (yield* hasLiveKeyAt(records, hashRevision))
     ? hashRevision
     : compactRevision
+  let stepBytes = 0
   for (let i = 0; i < length; i++) {
     const record = records[i] as StoredRecord // `i < length`, so the element exists.
     if (record.main > hashRevision) break
     const isCompacted = record.main <= compactRevision
     hasher.add(record, !isCompacted || record.index.newestAt(retentionRevision) === record)
-    if (i % recordsPerStep === recordsPerStep - 1) yield
+    stepBytes += record.size
+    if (stepBytes < bytesPerStep && i % recordsPerStep < recordsPerStep - 1) continue
+    stepBytes = 0
+    yield
   }
   return hasher.result()
 }

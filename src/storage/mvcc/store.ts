@@ -185,7 +185,7 @@ export class Store {
     this.compactor.schedule(revision, { isResumed })
   }
 
-  /** Runs the scheduled compactions, yielding after every `stepRecords` records. */
+  /** Runs the scheduled compactions, yielding after at most `stepRecords` records. */
   *compactionSteps(stepRecords = recordsPerStep): Generator<void, void, void> {
     while (this.compactor.step(stepRecords)) yield
   }

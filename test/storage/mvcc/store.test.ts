@@ -2,6 +2,7 @@
 // model.
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
+import { bytesPerStep } from '../../../src/storage/mvcc/hash.js'
 import { Store, type StoredRecord } from '../../../src/storage/mvcc/store.js'
 import { encodeRevision } from '../../../src/storage/schema.js'
 import { bytes } from '../../support/bytes.js'
@@ -340,4 +341,16 @@ test('reads, hashes and restarts match the model for any history', () => {
     }),
     { numRuns: 200 },
   )
+})
+
+test('hashing and compacting a few large records takes several steps', () => {
+  const store = new Store()
+  const value = 'v'.repeat(bytesPerStep / 4)
+  for (let i = 0; i < 13; i++) put(store, 'key', value)
+  expect([...store.hashKvSteps(0)]).toHaveLength(3)
+  const { hash } = store.hashKv(0)
+  store.compact(store.revision)
+  expect([...store.compactionSteps()]).toHaveLength(3)
+  expect(store.recordCount).toBe(1)
+  expect(store.compactionHashes()).toMatchObject([{ hash }])
 })
