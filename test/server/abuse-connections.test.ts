@@ -103,7 +103,7 @@ describe('streams', () => {
     await expectServing()
   })
 
-  test('opening and resetting streams in a loop leaks no calls and ends in GOAWAY', async () => {
+  test('opening and resetting streams in a loop leaks no calls and keeps the connection', async () => {
     using client = await connect()
     const payload = Buffer.from([0, 0, 0, 8]) // CANCEL
     const pairs = Array.from({ length: 5_000 }, (_, at) => {
@@ -114,8 +114,9 @@ describe('streams', () => {
       ])
     })
     await client.send(...pairs)
-    expect(await client.frame(({ type }) => type === goaway)).toBeDefined()
-    await eventually('no call is left', async () => openCalls() === 0 || undefined)
+    await client.settled()
+    expect(client.received.filter(({ type }) => type === goaway)).toEqual([])
+    expect(openCalls()).toBe(0)
   })
 })
 

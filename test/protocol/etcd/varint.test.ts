@@ -8,7 +8,6 @@ import {
   varintSize64,
   writeVarint,
   writeVarint64,
-  writeVarint64,
 } from '../../../src/protocol/etcd/varint.js'
 
 const numbers: [number, string][] = [
