@@ -19,5 +19,10 @@ export const budgets = {
   },
   /** The puts per second on three members (`rate`) and their 99th percentile latency (`p99`). */
   cluster: { rate: { atLeast: 1.8 }, p99: { atMost: 0.8 } },
+  /** The operations per second. */
+  keepAlives: { atLeast: 1.5 },
+  watchers: { created: { atLeast: 1.5 }, events: { atLeast: 1.3 } },
+  largePuts: { atLeast: 1.3 },
+  mixedLoad: { rate: { atLeast: 1.5 }, p99: { atMost: 1 } },
   serverStart: { atMost: 0.19 },
 } as const

@@ -9,6 +9,7 @@ import { budgets } from './budgets.js'
 import { compareSamples, type Goal, median, type Print } from './comparison.js'
 import { loadDataset } from './dataset.js'
 import type { LoadKind, LoadResult } from './load.js'
+import type { MixedLoadOptions } from './mixed-load.js'
 import {
   clientEnv,
   cpuSeconds,
@@ -33,6 +34,8 @@ export interface BenchContext {
   server: MeasuredServer
   /** Loads the large data set into `server`, unless that was already done. */
   ensureLargeKeys(): Promise<void>
+  /** The options of the mixed load that the command line sets. */
+  mixedLoad: Partial<MixedLoadOptions>
   print: Print
 }
 

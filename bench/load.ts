@@ -8,13 +8,15 @@ import { performance } from 'node:perf_hooks'
 import {
   Compare_CompareResult,
   Compare_CompareTarget,
+  LeaseKeepAliveRequest,
   PutRequest,
   RangeRequest,
   TxnRequest,
 } from '../src/protocol/etcd/gen/rpc.js'
 import { RawClient } from './raw-client.js'
+import { RpcClients } from './rpc-client.js'
 
-export type LoadKind = 'put' | 'range' | 'txn'
+export type LoadKind = 'put' | 'range' | 'txn' | 'keepalive'
 
 export interface LoadResult {
   calls: number
@@ -30,15 +32,18 @@ export interface LoadResult {
  * production.
  */
 const keyCount = 10_000
+const leaseCount = 1_000
 const value = Buffer.alloc(200, 'v')
 
 const methods: Record<LoadKind, string> = {
   put: '/etcdserverpb.KV/Put',
   range: '/etcdserverpb.KV/Range',
   txn: '/etcdserverpb.KV/Txn',
+  // Like every call of `RawClient`, each keep-alive opens a new stream.
+  keepalive: '/etcdserverpb.Lease/LeaseKeepAlive',
 }
 
-const encoders: Record<LoadKind, (key: Buffer) => Uint8Array> = {
+const encoders: Record<Exclude<LoadKind, 'keepalive'>, (key: Buffer) => Uint8Array> = {
   put: (key) => PutRequest.encode(PutRequest.fromPartial({ key, value })).finish(),
   range: (key) => RangeRequest.encode(RangeRequest.fromPartial({ key })).finish(),
   // A conditional update of about the size that locks use: if the key exists, write it and read it.
@@ -59,12 +64,25 @@ const encoders: Record<LoadKind, (key: Buffer) => Uint8Array> = {
     ).finish(),
 }
 
+async function createRequests(kind: LoadKind, port: number): Promise<Uint8Array[]> {
+  if (kind !== 'keepalive') {
+    return Array.from({ length: keyCount }, (_, i) =>
+      encoders[kind](Buffer.from(`bench/key-${String(i * 7919).padStart(9, '0')}`)),
+    )
+  }
+  await using clients = new RpcClients([port], 1)
+  const requests: Uint8Array[] = []
+  await clients.repeat({ total: leaseCount, inFlight: 100 }, async (client) => {
+    const { ID } = await client.grant({ TTL: '100' })
+    requests.push(LeaseKeepAliveRequest.encode({ ID }).finish())
+  })
+  return requests
+}
+
 async function main([portText, kindText, seconds, inFlight, connections]: readonly string[]) {
   const port = Number(portText)
   const kind = kindText as LoadKind
-  const requests = Array.from({ length: keyCount }, (_, i) =>
-    encoders[kind](Buffer.from(`bench/key-${String(i * 7919).padStart(9, '0')}`)),
-  )
+  const requests = await createRequests(kind, port)
   const clients = Array.from(
     { length: Number(connections) },
     () => new RawClient(port, methods[kind], fail),

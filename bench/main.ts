@@ -1,10 +1,14 @@
 // This script runs the benchmarks that compare tsctl with etcd and etcdctl (`npm run bench`).
 // Arguments select benchmarks: `npm run bench -- get server`. The results never fail a test. If
 // etcd is not installed, the benchmarks that need it are reported as skipped.
+//
+// The mixed loads take minutes and gigabytes, so they run only if they are named. --megabytes,
+// --seconds and --compact-every (in seconds) change their size.
 import '../test/support/aws-isolation.mjs'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { cpus, tmpdir } from 'node:os'
 import path from 'node:path'
+import { parseArgs } from 'node:util'
 import { benchBackup } from './backup.js'
 import { benchBrowse } from './browse.js'
 import { benchClients } from './client.js'
@@ -23,8 +27,11 @@ import {
 import { loadDataset } from './dataset.js'
 import { benchGrowth } from './growth.js'
 import { benchImportExport } from './imports.js'
+import { benchMixedLoad, benchMixedLoadOnCluster } from './mixed.js'
+import type { MixedLoadOptions } from './mixed-load.js'
 import { isInstalled } from './processes.js'
 import { bundledServer, startServer } from './servers.js'
+import { benchKeepAlives, benchLargePuts, benchWatchers } from './service-loads.js'
 import { benchShortCommands } from './short-commands.js'
 import { benchSnapshotFiles } from './snapshot-files.js'
 import { benchTerminalUi } from './terminal-ui.js'
@@ -33,11 +40,17 @@ import { benchWebUi } from './web-ui.js'
 interface Benchmark {
   run(bench: BenchContext): Promise<void>
   needsEtcd: boolean
+  runsOnlyByName?: true
 }
 
 const benchmarks: Readonly<Record<string, Benchmark>> = {
   get: { run: benchShortCommands, needsEtcd: false },
   server: { run: benchServerLoad, needsEtcd: true },
+  keepalives: { run: benchKeepAlives, needsEtcd: true },
+  watchers: { run: benchWatchers, needsEtcd: true },
+  'large-puts': { run: benchLargePuts, needsEtcd: true },
+  mixed: { run: benchMixedLoad, needsEtcd: true, runsOnlyByName: true },
+  'mixed-cluster': { run: benchMixedLoadOnCluster, needsEtcd: false, runsOnlyByName: true },
   client: { run: benchClients, needsEtcd: false },
   cluster: { run: benchCluster, needsEtcd: true },
   start: { run: benchServerStart, needsEtcd: true },
@@ -54,7 +67,31 @@ const benchmarks: Readonly<Record<string, Benchmark>> = {
   backup: { run: benchBackup, needsEtcd: false },
 }
 
-async function main(names: readonly string[]): Promise<void> {
+/** @throws if a flag is unknown or its value is not a positive number */
+function parseCommandLine(args: string[]): {
+  names: string[]
+  mixedLoad: Partial<MixedLoadOptions>
+} {
+  const flag = { type: 'string' } as const
+  const options = { megabytes: flag, seconds: flag, 'compact-every': flag }
+  const { values, positionals } = parseArgs({ args, options, allowPositionals: true })
+  for (const [name, text] of Object.entries(values)) {
+    if (!(Number(text) > 0)) throw new Error(`--${name} must be a positive number, not '${text}'`)
+  }
+  const { megabytes, seconds, 'compact-every': interval } = values
+  const defaultNames = Object.keys(benchmarks).filter((name) => !benchmarks[name]?.runsOnlyByName)
+  return {
+    names: positionals.length > 0 ? positionals : defaultNames,
+    mixedLoad: {
+      ...(megabytes && { megabytes: Number(megabytes) }),
+      ...(seconds && { seconds: Number(seconds) }),
+      ...(interval && { compactionIntervalSeconds: Number(interval) }),
+    },
+  }
+}
+
+async function main(args: string[]): Promise<void> {
+  const { names, mixedLoad } = parseCommandLine(args)
   const unknownName = names.find((arg) => benchmarks[arg] === undefined)
   if (unknownName !== undefined) {
     console.error(
@@ -74,10 +111,10 @@ async function main(names: readonly string[]): Promise<void> {
       largeKeysLoading ??= loadDataset(server.port, largeKeys)
       return largeKeysLoading
     }
-    const bench: BenchContext = { hasEtcd, dir, server, ensureLargeKeys, print }
+    const bench: BenchContext = { hasEtcd, dir, server, ensureLargeKeys, mixedLoad, print }
     print(`Node ${process.version}, ${cpus().length} processors, data in ${tmpdir()}`)
     print('Values are medians (min-max); x is the first divided by the second.')
-    for (const name of names.length > 0 ? names : Object.keys(benchmarks)) {
+    for (const name of names) {
       const benchmark = benchmarks[name]
       if (benchmark === undefined) continue
       if (benchmark.needsEtcd && !hasEtcd)

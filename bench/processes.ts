@@ -99,7 +99,7 @@ function sampleUsage(child: ChildProcess): { stop(): Pick<RunMetrics, 'cpuMs' | 
   let [cpuMs, peakBytes] = [0, 0]
   const sample = () => {
     cpuMs = Math.max(cpuMs, cpuSeconds(child.pid ?? 0) * 1000)
-    peakBytes = Math.max(peakBytes, statusKilobytes(child.pid, 'VmHWM') * 1024)
+    peakBytes = Math.max(peakBytes, peakResidentBytes(child.pid ?? 0))
   }
   const timer = setInterval(sample, 10)
   return {
@@ -122,6 +122,11 @@ function statusKilobytes(pid: number | undefined, field: string): number {
 /** Returns the current resident memory of a process, or 0 if the system does not report it. */
 export function residentBytes(pid: number): number {
   return statusKilobytes(pid, 'VmRSS') * 1024
+}
+
+/** Returns the peak resident memory of a process, or 0 if the system does not report it. */
+export function peakResidentBytes(pid: number): number {
+  return statusKilobytes(pid, 'VmHWM') * 1024
 }
 
 /** Returns the CPU time that a process has used so far, or 0 if the system does not report it. */

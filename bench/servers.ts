@@ -21,7 +21,7 @@ export interface MeasuredServer extends AsyncDisposable {
   readonly startMs: number
 }
 
-interface ServerKind {
+export interface ServerKind {
   readonly program: Program
   args(location: { port: number; peerPort: number; dataDir: string }): string[]
 }
