@@ -143,6 +143,9 @@ async function checkRequest(
       const keys = await keysOfLease(rpc.LeaseRevokeRequest.decode(request).ID)
       return firstRejection(keys, (key) => guard.refusal({ key, range_end: Buffer.alloc(0) }))
     }
+    case '/etcdserverpb.Auth/Authenticate':
+      // A login changes nothing. On etcd 3.4 it is the only way to learn whether one is needed.
+      return undefined
     case '/etcdserverpb.Maintenance/Alarm':
       if (rpc.AlarmRequest.decode(request).action === rpc.AlarmRequest_AlarmAction.GET)
         return undefined

@@ -32,6 +32,7 @@ const commands: readonly [line: string, output: string][] = [
   ['top --for 100ms', 'default leader'],
   ['auth can-i read app/a', 'yes'],
   ['auth who-can read app/a', 'role reader'],
+  ['auth export', '- read: app/'],
   ['backup status FOLDER', ''],
   ['backup verify FOLDER', '0 problems'],
   ['backup prune FOLDER --keep-for 1d', '0 files'],
@@ -40,6 +41,7 @@ const commands: readonly [line: string, output: string][] = [
 /** The commands that the table above omits, with the reason. */
 const omitted: Readonly<Record<string, string>> = {
   'backup follow': 'it runs before the table',
+  'auth import': 'test/cli/commands/auth/import.test.ts runs it on etcd',
   ui: 'it has its own test below',
   browse: 'it needs a terminal, and makes the same calls as ui',
   'member replace': 'test/cli/commands/member/replace.test.ts runs it on an etcd cluster',

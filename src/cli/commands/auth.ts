@@ -1,10 +1,11 @@
-// `auth enable|disable|status|can-i|who-can` controls authentication and queries permissions.
+// `auth` controls authentication, queries permissions, and exports and imports users and roles.
 
 import type { CallOptions } from '../../connection/calls.js'
 import type { Connection } from '../../connection/connect.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
-import { defineGroup, subcommand, UsageError } from '../framework/command.js'
+import { defineCommand, defineGroup, subcommand, UsageError } from '../framework/command.js'
 import { requireSingleCluster } from '../framework/single-cluster.js'
+import { parseSourceFlag } from '../framework/source-flag.js'
 import { canICommand } from './auth/can-i.js'
 import { whoCanCommand } from './auth/who-can.js'
 
@@ -71,6 +72,45 @@ export const authCommand = defineGroup({
       await ctx.write('Authentication Enabled\n')
     },
   }),
+  export: {
+    summary: 'Prints all users, roles and permissions as a file',
+    isTsctlOnly: true,
+    command: defineCommand({
+      declareArgs: (command) =>
+        command.option(
+          '--from <source>',
+          'read from a snapshot, a backup (FOLDER@20m), a data directory, or another cluster',
+          parseSourceFlag,
+        ),
+      options({ from }, args) {
+        createNoArgsParser('export')(undefined, args)
+        return from
+      },
+      run: async (ctx, from) => (await import('./auth/export.js')).exportAccess(ctx, from),
+    }),
+  },
+  import: {
+    summary: 'Makes users, roles and permissions match a file',
+    isTsctlOnly: true,
+    command: defineCommand({
+      declareArgs: (command) =>
+        command
+          .argument('<file>')
+          .option('--prune', 'delete users and roles that are not in the file', false)
+          .option('--reset-passwords', 'also set the passwords of existing users', false)
+          .option('--dry-run', 'print the changes without applying them', false)
+          .option('--exit-code', 'with --dry-run: exit with code 7 if there are changes', false)
+          .option('--yes', 'do not ask for confirmation', false),
+      options(flags, args) {
+        const [file, ...rest] = args
+        if (file === undefined || rest.length > 0)
+          throw new UsageError('auth import needs one file name, or - for standard input')
+        if (flags.exitCode && !flags.dryRun) throw new UsageError('--exit-code needs --dry-run')
+        return { ...flags, file }
+      },
+      run: async (ctx, options) => (await import('./auth/import.js')).importAccess(ctx, options),
+    }),
+  },
   status: subcommand('Prints whether authentication is enabled', {
     options: createNoArgsParser('status'),
     async run(ctx) {

@@ -1,6 +1,7 @@
 // `auth who-can read|write KEY` lists every user and role that has a permission, with the grants
 // that provide it. It reads all roles, which requires the root role.
 
+import { isAuthEnabled } from '../../../connection/auth-status.js'
 import { type KeyRange, openEnd } from '../../../connection/key-range.js'
 import { type Permission, Permission_Type } from '../../../protocol/etcd/gen/auth.js'
 import { type CommandContext, defineCommand } from '../../framework/command.js'
@@ -12,7 +13,6 @@ import {
   declarePermissionArgs,
   type PermissionQuery,
 } from './can-i.js'
-import { isAuthEnabled } from './is-enabled.js'
 
 interface AccessRow {
   /** The user name, which is absent for a role that no user has. */

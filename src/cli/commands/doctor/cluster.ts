@@ -2,6 +2,7 @@
 // permissions, alarms, history, and read and write latency. Each runs once, over the same
 // connection that any other command would use.
 
+import { isAuthEnabled } from '../../../connection/auth-status.js'
 import type { Connection } from '../../../connection/connect.js'
 import {
   assessQuorum,
@@ -22,7 +23,6 @@ import { GuardError } from '../../../connection/guard.js'
 import type { StatusResponse } from '../../../protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import type { CommandContext } from '../../framework/command.js'
-import { isAuthEnabled } from '../auth/is-enabled.js'
 import type { EndpointReport } from './endpoint.js'
 import { type Finding, okFinding, problemFinding } from './finding.js'
 import { type MetricsOptions, type MetricsResult, startMetricsCheck } from './metrics.js'

@@ -18,6 +18,44 @@ Disables authentication, which gives every client full access.
 $ tsctl --user root:secret auth disable
 ! needs users
 
+# auth export
+Prints all users with their roles, all roles with their permissions, and whether authentication is
+enabled, as the YAML file that \`auth import\` reads. With -w json the file is JSON, and the formats
+with columns print one row for each permission and for each role of a user. Passwords cannot be
+read, and are never exported. This command requires the root role.
+
+With --from, it reads a snapshot, a data directory or a backup. A backup has the users and roles of
+its last snapshot before the chosen moment.
+- export users and roles
+< tsctl user add ann:secret
+< tsctl role add app
+< tsctl role grant-permission app readwrite /app/ --prefix
+< tsctl user grant-role ann app
+$ tsctl auth export
+- list them in a table
+$ tsctl auth export -w table
+
+# auth import
+Makes users, roles and permissions match a YAML or JSON file, or standard input if the file is
+\`-\`. A user or role in the file gets exactly what the file lists. Others stay, unless --prune is
+set. The user root and the user who runs the command are never deleted and never lose the role root.
+docs/guides/config-from-git.md describes the file. This command requires the root role.
+
+A password is read from the variable or file that \`passwordFrom\` names, when the user is created.
+Existing users keep their passwords, unless --reset-passwords is set.
+
+The whole file is checked before the first change. Additions come first, and authentication is
+enabled last. After an interruption, run the same command again to finish.
+- preview the changes
+< echo 'roles: { shop: [{ readwrite: /shop/ }] }' > access.yaml
+< echo 'users: { shop: { roles: [shop], certificateOnly: true } }' >> access.yaml
+$ tsctl auth import access.yaml --dry-run
+- apply them, and delete all other users and roles
+$ tsctl auth import access.yaml --prune --yes
+* With --dry-run --exit-code, the exit code is 7 if the plan has changes.
+* In a script, deleting users or roles and disabling authentication need --yes. Without it, nothing
+is changed and the exit code is 7.
+
 # auth status
 Prints whether authentication is enabled.
 - check the status

@@ -1,7 +1,8 @@
 // This module finds out whether a cluster has authentication enabled, on every version of etcd.
-import type { CallOptions } from '../../../connection/calls.js'
-import type { Connection } from '../../../connection/connect.js'
-import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
+
+import { EtcdError } from '../protocol/etcd/rpc-errors.js'
+import type { CallOptions } from './calls.js'
+import type { Connection } from './connection.js'
 
 /**
  * Returns whether authentication is enabled, or undefined if that is unknown. etcd 3.4 has no

@@ -1,0 +1,117 @@
+// This module words permissions and the changes of `auth import`, as rows and as lines:
+//
+//     + role shop: read /shared/
+//     ~ user shop: + role shop
+//     - user old
+import { toRangeNotation } from '../../../data/access/access-document.js'
+import type { AccessChange } from '../../../data/access/access-plan.js'
+import type { Grant } from '../../../data/access/access-state.js'
+import type { CommandContext } from '../../framework/command.js'
+import type { ChangeMark } from '../../output/change-rows.js'
+import { paintDiffLine } from '../../output/colors.js'
+import type { Column } from '../../output/column.js'
+import { selectColumns } from '../../output/column-selection.js'
+import { displayText } from '../../output/display-text.js'
+import { hasColumns } from '../../output/result.js'
+import { loadRowFormat } from '../../output/row-list.js'
+
+/** Public format: a row of `auth export` in the formats that have columns. */
+export interface AccessRow {
+  readonly kind: 'role' | 'user' | 'authentication'
+  readonly name?: string
+  readonly detail?: string
+}
+
+export const accessColumns: readonly Column<AccessRow>[] = [
+  { name: 'kind', isLeftAligned: true, value: ({ kind }) => kind },
+  { name: 'name', isLeftAligned: true, value: ({ name }) => name },
+  { name: 'detail', isLeftAligned: true, value: ({ detail }) => detail },
+]
+
+interface ChangeRow extends AccessRow {
+  readonly mark: ChangeMark
+}
+
+const changeNames = { '+': 'add', '-': 'delete', '~': 'change' }
+
+const changeColumns: readonly Column<ChangeRow>[] = [
+  { name: 'change', isLeftAligned: true, value: ({ mark }) => changeNames[mark] },
+  ...accessColumns,
+]
+
+export const displayName = (name: string): string => displayText(Buffer.from(name))
+
+export function formatGrant(grant: Grant): string {
+  const { access } = grant
+  const range = toRangeNotation(grant)
+  if (typeof range === 'string') return `${access} ${displayName(range)}`
+  if ('key' in range) return `${access} key ${displayText(range.key)}`
+  if ('prefix' in range) {
+    const keys = range.prefix.length === 0 ? 'all keys' : `prefix ${displayText(range.prefix)}`
+    return `${access} ${keys}`
+  }
+  const end = range.to === undefined ? '' : ` to ${displayText(range.to)}`
+  return `${access} from ${displayText(range.from)}${end}`
+}
+
+function toChangeRow(change: AccessChange): ChangeRow {
+  switch (change.kind) {
+    case 'addRole':
+    case 'deleteRole':
+      return { mark: change.kind === 'addRole' ? '+' : '-', kind: 'role', name: change.role }
+    case 'grant':
+    case 'revoke': {
+      const mark = change.kind === 'grant' ? '+' : '-'
+      return { mark, kind: 'role', name: change.role, detail: formatGrant(change.grant) }
+    }
+    case 'changeGrant': {
+      const detail = `${formatGrant(change.grant)} (was ${change.before})`
+      return { mark: '~', kind: 'role', name: change.role, detail }
+    }
+    case 'addUser': {
+      const row = { mark: '+', kind: 'user', name: change.user } as const
+      return change.hasPassword ? row : { ...row, detail: 'certificate only' }
+    }
+    case 'deleteUser':
+      return { mark: '-', kind: 'user', name: change.user }
+    case 'setPassword':
+      return { mark: '~', kind: 'user', name: change.user, detail: 'new password' }
+    case 'grantRole':
+    case 'revokeRole': {
+      const detail = `${change.kind === 'grantRole' ? '+' : '-'} role ${displayName(change.role)}`
+      return { mark: '~', kind: 'user', name: change.user, detail }
+    }
+    case 'enable':
+    case 'disable':
+      return { mark: '~', kind: 'authentication', detail: `${change.kind}d` }
+  }
+}
+
+/** Formats a row on one line, without its mark. */
+export function formatAccessRow({ kind, name, detail }: AccessRow): string {
+  const subject = name === undefined ? kind : `${kind} ${displayName(name)}`
+  return detail === undefined ? subject : `${subject}: ${detail}`
+}
+
+export function formatChange(change: AccessChange): string {
+  const row = toChangeRow(change)
+  return `${row.mark} ${formatAccessRow(row)}`
+}
+
+/** Throws if `printChanges` would fail because of --write-out or --columns. */
+export async function checkChangeFormat({ globals }: CommandContext): Promise<void> {
+  const { writeOut, tableStyle, columns } = globals
+  if (writeOut === 'simple') return
+  await loadRowFormat(writeOut, { hex: false, color: false, tableStyle })
+  if (hasColumns(writeOut)) selectColumns(changeColumns, columns)
+}
+
+export async function printChanges(
+  ctx: CommandContext,
+  changes: readonly AccessChange[],
+): Promise<void> {
+  const paint = await ctx.loadPaint()
+  await ctx.printRows(changeColumns, [changes.map(toChangeRow)], (out, row) =>
+    out.styled(`${paintDiffLine(paint, row.mark)} `).text(`${formatAccessRow(row)}\n`),
+  )
+}

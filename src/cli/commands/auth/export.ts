@@ -1,0 +1,58 @@
+// `auth export` prints the users, roles and permissions of a cluster, a snapshot or a backup as the
+// file that `auth import` reads.
+import { toAccessDocument } from '../../../data/access/access-document.js'
+import {
+  type AccessState,
+  mergeGrants,
+  root,
+  sortedByName,
+} from '../../../data/access/access-state.js'
+import { readClusterAccess } from '../../../data/access/cluster-access.js'
+import { SourceError } from '../../../data/keyspace/source.js'
+import { formatMoment, type SourceSpec } from '../../../data/keyspace/source-spec.js'
+import type { CommandContext } from '../../framework/command.js'
+import { connectToSource, printNotices, resolveStoredSpec } from '../../framework/sources.js'
+import { formatJson } from '../../output/value.js'
+import { formatYaml } from '../../output/yaml.js'
+import { type AccessRow, accessColumns, displayName, formatGrant } from './access-rows.js'
+
+export async function exportAccess(
+  ctx: CommandContext,
+  from: SourceSpec | undefined,
+): Promise<void> {
+  const state = await readAccess(ctx, from)
+  const { writeOut, columns } = ctx.globals
+  const isFile =
+    writeOut === 'simple' || (['yaml', 'json'].includes(writeOut) && columns.length === 0)
+  if (!isFile) return ctx.printRows(accessColumns, [toRows(state)], () => undefined)
+  const document = toAccessDocument(state)
+  await ctx.write(writeOut === 'json' ? `${formatJson(document)}\n` : formatYaml(document))
+}
+
+async function readAccess(ctx: CommandContext, from: SourceSpec | undefined): Promise<AccessState> {
+  const spec = from && (await resolveStoredSpec(ctx, from))
+  if (spec === undefined || (spec.kind === 'cluster' && formatMoment(spec) === undefined)) {
+    const { auth } = await connectToSource(ctx, spec)
+    return readClusterAccess(auth, { deadlineMs: ctx.globals.commandTimeoutMs })
+  }
+  const stored = await import('../../../data/access/stored-access.js')
+  if (spec.kind === 'cluster') throw new SourceError(stored.noAccessHistoryMessage)
+  const { state, notices } = await stored.readStoredAccess(spec, ctx)
+  printNotices(ctx, notices)
+  return state
+}
+
+/** Returns a row for each permission of a role and for each role of a user. */
+function* toRows({ isEnabled, roles, users }: AccessState): Generator<AccessRow> {
+  yield { kind: 'authentication', detail: isEnabled ? 'enabled' : 'disabled' }
+  for (const [name, grants] of sortedByName(roles)) {
+    if (name === root) continue
+    if (grants.length === 0) yield { kind: 'role', name }
+    for (const grant of mergeGrants(grants).values())
+      yield { kind: 'role', name, detail: formatGrant(grant) }
+  }
+  for (const [name, userRoles] of sortedByName(users)) {
+    if (userRoles.length === 0) yield { kind: 'user', name }
+    for (const role of userRoles) yield { kind: 'user', name, detail: `role ${displayName(role)}` }
+  }
+}

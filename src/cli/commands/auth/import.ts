@@ -1,0 +1,156 @@
+// `auth import FILE` makes the users, roles and permissions of a cluster match an access file. It
+// checks the file, the plan and the passwords before the first change, and sends only differences.
+import path from 'node:path'
+import type { Connection } from '../../../connection/connect.js'
+import { parseAccessFile } from '../../../data/access/access-file.js'
+import { type AccessChange, planAccess } from '../../../data/access/access-plan.js'
+import { applyAccessChange, readClusterAccess } from '../../../data/access/cluster-access.js'
+import { readPasswords, usersNeedingPasswords } from '../../../data/access/passwords.js'
+import { type CommandContext, CommandError } from '../../framework/command.js'
+import { confirmAction } from '../../framework/execute-plan.js'
+import { requireSingleCluster } from '../../framework/single-cluster.js'
+import { printNotices } from '../../framework/sources.js'
+import { checkChangeFormat, displayName, formatChange, printChanges } from './access-rows.js'
+
+export interface AuthImportOptions {
+  /** The path of the access file, or `-` for standard input. */
+  file: string
+  dryRun: boolean
+  exitCode: boolean
+  prune: boolean
+  resetPasswords: boolean
+  yes: boolean
+}
+
+export async function importAccess(ctx: CommandContext, options: AuthImportOptions): Promise<void> {
+  const file =
+    options.file === '-'
+      ? await parseAccessFile(await ctx.readStdin(), 'standard input')
+      : await parseAccessFile(await ctx.files.readFile(options.file), options.file)
+  const passwordDeps = { env: ctx.env, files: ctx.files, folder: path.dirname(options.file) }
+  await requireSingleCluster(ctx)
+  const connection = await ctx.connect()
+  const call = { deadlineMs: ctx.globals.commandTimeoutMs }
+  const current = await readClusterAccess(connection.auth, call)
+  const resetUsers = options.resetPasswords ? current.users.keys() : []
+  const resetPasswords = await readPasswords(file, resetUsers, passwordDeps)
+  // A password can be tested only by logging in, which needs authentication to be enabled.
+  const passwordResets = new Set(
+    current.isEnabled ? await findRejectedPasswords(ctx, resetPasswords) : resetPasswords.keys(),
+  )
+  const { changes, notices } = planAccess(current, file, {
+    prune: options.prune,
+    passwordResets,
+    caller: await findCaller(ctx),
+    hasClientCertificate: Boolean(ctx.globals.cert),
+  })
+  if (options.dryRun) {
+    await printChanges(ctx, changes)
+    printNotices(ctx, notices)
+    if (options.exitCode && changes.length > 0) throw new CommandError('', { exitCode: 7 })
+    return
+  }
+  printNotices(ctx, notices)
+  if (changes.length === 0) {
+    return ctx.globals.writeOut === 'simple'
+      ? ctx.write('nothing to change\n')
+      : printChanges(ctx, [])
+  }
+  // A password from a pipe can be read only once, so those that were read above are kept.
+  const newUsers = usersNeedingPasswords(changes).filter((user) => !resetPasswords.has(user))
+  const newPasswords = await readPasswords(file, newUsers, passwordDeps)
+  const guardError = connection.guard?.refusal()
+  if (guardError !== undefined) throw guardError
+  await checkChangeFormat(ctx)
+  if (!options.yes) await confirmLosses(ctx, changes)
+  await applyChanges(ctx, connection, changes, new Map([...resetPasswords, ...newPasswords]))
+  await printChanges(ctx, changes)
+  if (file.enabled?.value ?? current.isEnabled)
+    await verifyPasswords(
+      ctx,
+      [...resetPasswords].filter(([user]) => passwordResets.has(user)),
+    )
+}
+
+/** Returns the name of the user who runs the command, if the global flags show it. */
+async function findCaller({ globals, files }: CommandContext): Promise<string | undefined> {
+  const { authJwtToken, user, password, cert } = globals
+  if (authJwtToken !== '') return undefined
+  if (user !== '') return password === '' ? user.replace(/:.*/s, '') : user
+  if (!cert) return undefined
+  const { X509Certificate } = await import('node:crypto')
+  try {
+    const { CN } = new X509Certificate(await files.readFile(cert)).toLegacyObject().subject
+    return typeof CN === 'string' ? CN : undefined
+  } catch {
+    // An unknown caller is safe: the plan then protects every user who has the role root.
+    return undefined
+  }
+}
+
+/** Returns the users who cannot log in with their passwords. */
+async function findRejectedPasswords(
+  ctx: CommandContext,
+  passwords: Iterable<readonly [user: string, password: string]>,
+): Promise<string[]> {
+  const { auth } = await ctx.connect({ user: undefined, token: undefined })
+  const call = { deadlineMs: ctx.globals.commandTimeoutMs }
+  const rejected: string[] = []
+  for (const [name, password] of passwords) {
+    await auth.authenticate({ name, password }, call).catch((error: Error) => {
+      // The error for a user without a password has no code of its own.
+      if (!error.message.includes('authentication failed')) throw error
+      rejected.push(name)
+    })
+  }
+  return rejected
+}
+
+/** etcd accepts a new password for a certificate-only user, but never lets it log in. */
+async function verifyPasswords(
+  ctx: CommandContext,
+  passwords: readonly (readonly [user: string, password: string])[],
+): Promise<void> {
+  if (passwords.length === 0) return
+  const [user] = await findRejectedPasswords(ctx, passwords)
+  if (user === undefined) return
+  const problem = `user ${displayName(user)} cannot log in with its new password`
+  const advice = 'if it was created for certificates only, delete it and import the file again'
+  throw new CommandError(`${problem}; ${advice}`, { exitCode: 1 })
+}
+
+/** Confirms what importing an older file does not undo, and turning off all checks. */
+async function confirmLosses(ctx: CommandContext, changes: readonly AccessChange[]): Promise<void> {
+  const countOf = (kind: AccessChange['kind']): number =>
+    changes.filter((change) => change.kind === kind).length
+  const deletion = (count: number, noun: string): string[] =>
+    count === 0 ? [] : [`delete ${count} ${noun}${count === 1 ? '' : 's'}`]
+  const actions = [
+    ...deletion(countOf('deleteUser'), 'user'),
+    ...deletion(countOf('deleteRole'), 'role'),
+    ...(countOf('disable') > 0 ? ['disable authentication'] : []),
+  ]
+  if (actions.length === 0) return
+  if (ctx.isInteractive) ctx.warn(changes.map((change) => `  ${formatChange(change)}\n`).join(''))
+  const targetName = ctx.settings.context?.name ?? (await ctx.endpoints()).join(',')
+  await confirmAction(ctx, { action: actions.join(' and '), targetName })
+}
+
+/** Prints nothing meanwhile, so that a reader who closes the pipe cannot interrupt the changes. */
+async function applyChanges(
+  ctx: CommandContext,
+  { auth }: Connection,
+  changes: readonly AccessChange[],
+  passwords: ReadonlyMap<string, string>,
+): Promise<void> {
+  const call = { deadlineMs: ctx.globals.commandTimeoutMs }
+  for (const [index, change] of changes.entries()) {
+    try {
+      await applyAccessChange(auth, change, { call, passwords })
+    } catch (error) {
+      const position = `change ${index + 1} of ${changes.length} (${formatChange(change)})`
+      ctx.warn(`stopped at ${position}; run the command again to finish\n`)
+      throw error
+    }
+  }
+}

@@ -1,0 +1,252 @@
+// This module computes the changes that make a cluster's users and roles match an access file.
+//
+// etcd has no transaction for these, so the order keeps every intermediate state usable: additions
+// come first, then removals, then passwords, and authentication is enabled last. Each change is
+// derived from a difference alone, so a new plan completes one that was interrupted.
+import { isGrantable } from '../../storage/auth/permission-range.js'
+import { InputError } from '../documents/file-text.js'
+import type { AccessFile, DeclaredGrant, DeclaredUser } from './access-file.js'
+import {
+  type AccessState,
+  type AccessType,
+  type Grant,
+  mergeGrants,
+  root,
+  sortedByName,
+} from './access-state.js'
+
+export type AccessChange =
+  | { readonly kind: 'addRole' | 'deleteRole'; readonly role: string }
+  | { readonly kind: 'grant' | 'revoke'; readonly role: string; readonly grant: Grant }
+  | {
+      readonly kind: 'changeGrant'
+      readonly role: string
+      readonly grant: Grant
+      readonly before: AccessType
+      /** Whether the range must be revoked first, because a grant alone would leave `before`. */
+      readonly needsRevoke: boolean
+    }
+  | { readonly kind: 'addUser'; readonly user: string; readonly hasPassword: boolean }
+  | { readonly kind: 'deleteUser' | 'setPassword'; readonly user: string }
+  | { readonly kind: 'grantRole' | 'revokeRole'; readonly user: string; readonly role: string }
+  | { readonly kind: 'enable' | 'disable' }
+
+export interface AccessRules {
+  /** Whether users and roles that are not in the file are deleted. */
+  readonly prune: boolean
+  /** The existing users whose passwords are set again. */
+  readonly passwordResets: ReadonlySet<string>
+  /** The user who applies the plan, or undefined if that is not known. */
+  readonly caller: string | undefined
+  readonly hasClientCertificate: boolean
+}
+
+export interface AccessPlan {
+  /** The changes, in the order in which they must be applied. */
+  readonly changes: readonly AccessChange[]
+  /** Sentences about differences that the plan leaves. */
+  readonly notices: readonly string[]
+}
+
+interface PlanInput {
+  readonly current: AccessState
+  readonly file: AccessFile
+  readonly rules: AccessRules
+}
+
+interface Phases {
+  readonly additions: AccessChange[]
+  readonly removals: AccessChange[]
+}
+
+/**
+ * Returns the plan. The users and roles of the file get exactly what it declares for them.
+ * @throws InputError if the file cannot be applied to this cluster, or would lock the caller out
+ */
+export function planAccess(current: AccessState, file: AccessFile, rules: AccessRules): AccessPlan {
+  const input = { current, file, rules }
+  if (rules.prune) checkPrunable(file)
+  const roles = planRoles(input)
+  const users = planUsers(input)
+  const unlisted = planUnlisted(input)
+  const isEnabled = file.enabled?.value ?? current.isEnabled
+  const isEnabling = isEnabled && !current.isEnabled
+  const rootNotices = isEnabling ? checkRootCanLogIn(input) : []
+  // A new password invalidates the user's token, so the caller's is set when all else is done.
+  const resets = [...rules.passwordResets].map((user) => ({ kind: 'setPassword', user }) as const)
+  const changes: AccessChange[] = [
+    ...roles.additions,
+    ...users.additions,
+    ...users.removals,
+    ...roles.removals,
+    ...unlisted.changes,
+    ...resets.filter(({ user }) => !mayBeCaller(user, input)),
+    ...(current.isEnabled && !isEnabled ? [{ kind: 'disable' } as const] : []),
+    ...resets.filter(({ user }) => mayBeCaller(user, input)),
+    ...(isEnabling ? [{ kind: 'enable' } as const] : []),
+  ]
+  return { changes, notices: [...unlisted.notices, ...rootNotices] }
+}
+
+export const lineError = (file: AccessFile, line: number, problem: string): InputError =>
+  new InputError(`${file.name}, line ${line}: ${problem}`)
+
+/** A missing section may mean that the file was cut off. */
+function checkPrunable({ name, roles, users }: AccessFile): void {
+  if (roles === undefined || users === undefined) {
+    const section = roles === undefined ? 'roles' : 'users'
+    const advice = `write \`${section}: {}\` if there should be none`
+    throw new InputError(`${name}: --prune needs the section ${section}; ${advice}`)
+  }
+  if (roles.size + users.size === 0)
+    throw new InputError(`${name}: --prune needs at least one user or role in the file`)
+}
+
+/** A caller who is not known by name has the role root, or could not have read the state. */
+function mayBeCaller(user: string, { current, rules }: PlanInput): boolean {
+  if (rules.caller !== undefined) return user === rules.caller
+  return current.isEnabled && current.users.get(user)?.includes(root) === true
+}
+
+function planRoles(input: PlanInput): Phases {
+  const { current, file } = input
+  const phases: Phases = { additions: [], removals: [] }
+  // etcd lets users have the role root without its record, but `user get --detail` then fails.
+  const gainsRoot = [...(file.users ?? [])].some(
+    ([name, { roles }]) => roles.has(root) && !current.users.get(name)?.includes(root),
+  )
+  if (gainsRoot && !current.roles.has(root)) phases.additions.push({ kind: 'addRole', role: root })
+  for (const [role, grants] of sortedByName(file.roles ?? new Map<string, DeclaredGrant[]>())) {
+    if (!current.roles.has(role)) phases.additions.push({ kind: 'addRole', role })
+    planGrants({ role, grants }, input, phases)
+  }
+  return phases
+}
+
+function planGrants(
+  { role, grants }: { role: string; grants: readonly DeclaredGrant[] },
+  { current, file }: PlanInput,
+  { additions, removals }: Phases,
+): void {
+  const stored = current.roles.get(role) ?? []
+  const [existing, desired] = [mergeGrants(stored), mergeGrants(grants)]
+  for (const [id, grant] of desired) {
+    const before = existing.get(id)?.access
+    if (before === grant.access) continue
+    // Old versions of etcd store such ranges, so they are an error only if they must be granted.
+    if (!isGrantable(grant.key, grant.range_end)) {
+      const problem =
+        grant.key.length === 0
+          ? 'the key is empty; write { prefix: "" } for all keys'
+          : 'the range has no keys: to must sort after from'
+      throw lineError(file, grant.line, problem)
+    }
+    if (before === undefined) additions.push({ kind: 'grant', role, grant })
+    else if (grant.access === 'readwrite')
+      additions.push({ kind: 'changeGrant', role, grant, before, needsRevoke: false })
+    else {
+      // etcd replaces only the first permission that starts at a key. For any other range with
+      // that start, it stores a second permission beside the old one.
+      const countSameStart = (all: readonly Grant[]): number =>
+        all.filter(({ key }) => key.equals(grant.key)).length
+      const needsRevoke = countSameStart(stored) > 1 || countSameStart(grants) > 1
+      removals.push({ kind: 'changeGrant', role, grant, before, needsRevoke })
+    }
+  }
+  for (const [id, grant] of existing) {
+    if (!desired.has(id)) removals.push({ kind: 'revoke', role, grant })
+  }
+}
+
+function planUsers(input: PlanInput): Phases {
+  const { current, file } = input
+  const { additions, removals }: Phases = { additions: [], removals: [] }
+  for (const [user, declared] of sortedByName(file.users ?? new Map<string, DeclaredUser>())) {
+    checkUser(user, declared, input)
+    const existingRoles = current.users.get(user)
+    if (existingRoles === undefined)
+      additions.push({ kind: 'addUser', user, hasPassword: declared.login !== 'certificateOnly' })
+    for (const [role] of sortedByName(declared.roles)) {
+      if (!existingRoles?.includes(role)) additions.push({ kind: 'grantRole', user, role })
+    }
+    for (const role of existingRoles ?? []) {
+      if (!declared.roles.has(role)) removals.push({ kind: 'revokeRole', user, role })
+    }
+  }
+  return { additions, removals }
+}
+
+function checkUser(user: string, { line, login, roles }: DeclaredUser, input: PlanInput): void {
+  const { current, file, rules } = input
+  const existingRoles = current.users.get(user)
+  if (existingRoles === undefined && login === undefined) {
+    const problem = `user ${user} does not exist yet, so it needs passwordFrom or certificateOnly`
+    throw lineError(file, line, problem)
+  }
+  for (const [role, roleLine] of roles) {
+    if (role === root || file.roles?.has(role)) continue
+    if (current.roles.has(role) && !rules.prune) continue
+    const reason = current.roles.has(role) ? 'so --prune would delete it' : 'nor in the cluster'
+    throw lineError(
+      file,
+      roleLine,
+      `the role ${role} of user ${user} is not in the file, ${reason}`,
+    )
+  }
+  if (roles.has(root) || !existingRoles?.includes(root)) return
+  if (user === root) throw lineError(file, line, 'user root must keep the role root')
+  if (!mayBeCaller(user, input)) return
+  const advice = 'to revoke it, run the command with --user root'
+  throw lineError(file, line, `user ${user} needs the role root to apply this file; ${advice}`)
+}
+
+/** Deletes or reports the users and roles that the file does not list. */
+function planUnlisted(input: PlanInput): AccessPlan {
+  const { current, file, rules } = input
+  const unlistedUsers = [...current.users.keys()].filter((user) => !file.users?.has(user))
+  const isProtected = (user: string): boolean => user === root || mayBeCaller(user, input)
+  const users = unlistedUsers.filter((user) => !isProtected(user))
+  const roles = [...current.roles.keys()].filter((role) => role !== root && !file.roles?.has(role))
+  if (!rules.prune) {
+    const notices = [...describeUnlisted('user', users), ...describeUnlisted('role', roles)]
+    return { changes: [], notices }
+  }
+  const changes: AccessChange[] = [
+    ...users.map((user) => ({ kind: 'deleteUser', user }) as const),
+    ...roles.map((role) => ({ kind: 'deleteRole', role }) as const),
+  ]
+  const reason = '--prune never removes root or the user who runs the command'
+  const notices = unlistedUsers
+    .filter(isProtected)
+    .map((user) => `user ${user} is not in the file and stays: ${reason}`)
+  return { changes, notices }
+}
+
+function describeUnlisted(noun: string, { length }: readonly string[]): string[] {
+  if (length === 0) return []
+  return length === 1
+    ? [`1 ${noun} is not in the file and stays (--prune removes it)`]
+    : [`${length} ${noun}s are not in the file and stay (--prune removes them)`]
+}
+
+/** Throws if enabling authentication would lock root out. Returns what cannot be checked. */
+function checkRootCanLogIn({ current, file, rules }: PlanInput): string[] {
+  const declared = file.users?.get(root)
+  const line = declared?.line ?? file.enabled?.line ?? 1
+  const hasRootRole = declared?.roles.has(root) ?? current.users.get(root)?.includes(root)
+  if (!hasRootRole)
+    throw lineError(file, line, 'enabled: true needs the user root with the role root')
+  if (declared?.login === 'certificateOnly') {
+    const hasOtherAdministrator = [...(file.users?.values() ?? [])].some(
+      ({ roles, login }) => roles.has(root) && typeof login === 'object',
+    )
+    if (rules.hasClientCertificate || hasOtherAdministrator) return []
+    const problem = 'root could log in only with a client certificate, but this connection has none'
+    throw lineError(file, line, `${problem}; connect with one, or give root passwordFrom`)
+  }
+  const keepsPassword =
+    declared?.login && current.users.has(root) && !rules.passwordResets.has(root)
+  return keepsPassword
+    ? ['user root already exists and keeps its password (--reset-passwords sets it)']
+    : []
+}

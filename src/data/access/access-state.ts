@@ -1,0 +1,56 @@
+// This module defines `AccessState`: the users, roles and permissions of a cluster, and whether it
+// checks them. It also puts the permissions of a role into a form that can be compared.
+import type { KeyRange } from '../../connection/key-range.js'
+import { type Permission, Permission_Type } from '../../protocol/etcd/gen/auth.js'
+
+/** The name of the user and of the role that etcd gives full access. */
+export const root = 'root'
+
+export const accessTypes = ['read', 'write', 'readwrite'] as const
+export type AccessType = (typeof accessTypes)[number]
+
+export const permissionTypes: Readonly<Record<AccessType, Permission_Type>> = {
+  read: Permission_Type.READ,
+  write: Permission_Type.WRITE,
+  readwrite: Permission_Type.READWRITE,
+}
+
+export interface Grant extends KeyRange {
+  readonly access: AccessType
+}
+
+export interface AccessState {
+  readonly isEnabled: boolean
+  /** The grants of each role as etcd stores them, so a range may appear more than once. */
+  readonly roles: ReadonlyMap<string, readonly Grant[]>
+  /** The roles of each user. Nothing else about a user can be read from a cluster. */
+  readonly users: ReadonlyMap<string, readonly string[]>
+}
+
+/** Converts stored permissions. One of an unknown type grants nothing, and is left out. */
+export const toGrants = (permissions: readonly Permission[]): Grant[] =>
+  permissions.flatMap(({ permType, key, range_end }) => {
+    const access = accessTypes.find((type) => permissionTypes[type] === permType)
+    return access === undefined ? [] : [{ access, key, range_end }]
+  })
+
+export const rangeId = ({ key, range_end: end }: KeyRange): string =>
+  `${key.toString('hex')}-${end.toString('hex')}`
+
+/** Returns one grant for each range, with all the access given to it, by `rangeId` in key order. */
+export function mergeGrants<G extends Grant>(grants: readonly G[]): ReadonlyMap<string, G> {
+  const merged = new Map<string, G>()
+  const sorted = grants.toSorted((a, b) => a.key.compare(b.key) || a.range_end.compare(b.range_end))
+  for (const grant of sorted) {
+    const other = merged.get(rangeId(grant))
+    const isMixed = other !== undefined && other.access !== grant.access
+    merged.set(rangeId(grant), isMixed ? { ...grant, access: 'readwrite' } : grant)
+  }
+  return merged
+}
+
+/** Compares names by their bytes, as etcd orders them. */
+export const compareNames = (a: string, b: string): number => Buffer.from(a).compare(Buffer.from(b))
+
+export const sortedByName = <T>(byName: ReadonlyMap<string, T>): [string, T][] =>
+  [...byName].sort(([a], [b]) => compareNames(a, b))

@@ -1,0 +1,95 @@
+// This module reads the users and roles of a running cluster, and applies changes to them.
+import { isAuthEnabled } from '../../connection/auth-status.js'
+import type { CallOptions } from '../../connection/calls.js'
+import type { AuthClient } from '../../connection/codecs.js'
+import type { AccessChange } from './access-plan.js'
+import { type AccessState, type Grant, permissionTypes, toGrants } from './access-state.js'
+
+/** The number of concurrent reads. etcd puts each through Raft, where they share a disk sync. */
+const readsInFlightMax = 32
+
+/** Reads the state, which needs the role root if authentication is enabled. */
+export async function readClusterAccess(auth: AuthClient, call: CallOptions): Promise<AccessState> {
+  const roles = await readEach((await auth.roleList(call)).roles, async (role) =>
+    toGrants((await auth.roleGet({ role }, call)).perm),
+  )
+  const users = await readEach(
+    (await auth.userList(call)).users,
+    async (name) => (await auth.userGet({ name }, call)).roles,
+  )
+  const isEnabled = await isAuthEnabled(auth, call)
+  if (isEnabled === undefined)
+    throw new Error('the cluster did not report whether authentication is enabled')
+  return { isEnabled, roles, users }
+}
+
+async function readEach<T>(
+  names: readonly string[],
+  read: (name: string) => Promise<T>,
+): Promise<Map<string, T>> {
+  const entries: [string, T][] = []
+  const readEntry = async (name: string): Promise<[string, T]> => [name, await read(name)]
+  for (let index = 0; index < names.length; index += readsInFlightMax) {
+    const batch = names.slice(index, index + readsInFlightMax)
+    entries.push(...(await Promise.all(batch.map(readEntry))))
+  }
+  return new Map(entries)
+}
+
+interface ApplyAccessOptions {
+  readonly call: CallOptions
+  /** The password of each user in `usersNeedingPasswords`. */
+  readonly passwords: ReadonlyMap<string, string>
+}
+
+/**
+ * Applies one change. Passwords are sent as text and never as hashes, because etcd 3.4 ignores
+ * `hashedPassword` and sets an empty password instead.
+ */
+export function applyAccessChange(
+  auth: AuthClient,
+  change: AccessChange,
+  { call, passwords }: ApplyAccessOptions,
+): Promise<unknown> {
+  const grant = (name: string, { access, key, range_end }: Grant): Promise<unknown> => {
+    const perm = { permType: permissionTypes[access], key, range_end }
+    return auth.roleGrantPermission({ name, perm }, call)
+  }
+  const revoke = (role: string, { key, range_end }: Grant): Promise<unknown> =>
+    auth.roleRevokePermission({ role, key, range_end }, call)
+  const passwordOf = (user: string): string => {
+    const password = passwords.get(user)
+    if (!password) throw new Error(`the password of user ${user} was not read`)
+    return password
+  }
+  switch (change.kind) {
+    case 'addRole':
+      return auth.roleAdd({ name: change.role }, call)
+    case 'deleteRole':
+      return auth.roleDelete({ role: change.role }, call)
+    case 'grant':
+      return grant(change.role, change.grant)
+    case 'revoke':
+      return revoke(change.role, change.grant)
+    case 'changeGrant':
+      if (!change.needsRevoke) return grant(change.role, change.grant)
+      return revoke(change.role, change.grant).then(() => grant(change.role, change.grant))
+    case 'addUser': {
+      const { user: name, hasPassword } = change
+      const password = hasPassword ? passwordOf(name) : ''
+      return auth.userAdd({ name, password, options: { no_password: !hasPassword } }, call)
+    }
+    case 'deleteUser':
+      return auth.userDelete({ name: change.user }, call)
+    case 'setPassword':
+      return auth.userChangePassword({ name: change.user, password: passwordOf(change.user) }, call)
+    case 'grantRole':
+      return auth.userGrantRole({ user: change.user, role: change.role }, call)
+    case 'revokeRole':
+      return auth.userRevokeRole({ name: change.user, role: change.role }, call)
+    case 'enable':
+      return auth.authEnable(call)
+    case 'disable':
+      return auth.authDisable(call)
+  }
+}

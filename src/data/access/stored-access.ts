@@ -1,0 +1,94 @@
+// This module reads the users and roles of a snapshot, a stopped member or a continuous backup.
+import type { Files } from '../../platform/files.js'
+import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
+import { applyRequest } from '../../storage/apply/request.js'
+import type { Database } from '../../storage/bbolt/reader.js'
+import { checkSnapshot } from '../backup/snapshot-checks.js'
+import { type MomentDeps, type MomentSpec, withMoment } from '../keyspace/backup-moment.js'
+import { isBackup } from '../keyspace/backup-source.js'
+import { damagedSnapshotMessage } from '../keyspace/snapshot-source.js'
+import { SourceError } from '../keyspace/source.js'
+import { formatMoment } from '../keyspace/source-spec.js'
+import { formatLocalTime } from '../keyspace/time-spec.js'
+import { findDigestProblem } from '../snapshot/digest.js'
+import { openSnapshot } from '../snapshot/key-bucket.js'
+import { findStoppedDatabase, readUnappliedRequests } from '../snapshot/member-records.js'
+import { openRecords } from '../snapshot/records.js'
+import { type LoggedRequest, loadStateWithoutKeys } from '../snapshot/replay.js'
+import { type AccessState, toGrants } from './access-state.js'
+
+export interface StoredAccess {
+  readonly state: AccessState
+  /** Sentences that tell the user which state was read. */
+  readonly notices: readonly string[]
+}
+
+export const noAccessHistoryMessage =
+  'users and roles have no history: only a backup made by `backup follow` has older ones'
+
+/** Throws SourceError, SnapshotError or CorruptionError. */
+export async function readStoredAccess(spec: MomentSpec, deps: MomentDeps): Promise<StoredAccess> {
+  const { path } = spec
+  const { files } = deps
+  if (await isBackup(path, files)) return readBackupAccess(spec, deps)
+  const stats = await files.stat(path)
+  if (stats === undefined) throw new SourceError(`${path}: no such file or directory`)
+  if (formatMoment(spec) !== undefined) throw new SourceError(noAccessHistoryMessage)
+  const read = stats.isDirectory ? readMemberAccess : readSnapshotAccess
+  return { state: await read(path, files), notices: [] }
+}
+
+/** A backup records users and roles only in its snapshots, because no watch reports them. */
+const readBackupAccess = (spec: MomentSpec, deps: MomentDeps): Promise<StoredAccess> =>
+  withMoment(deps, spec, async ({ store, moment: { snapshot }, warnings }) => {
+    await checkSnapshot(store, snapshot)
+    const files = { open: () => store.open(snapshot.file) }
+    await using database = await openSnapshot(`${store.name}/${snapshot.file}`, { files })
+    const notice = `users and roles are those of the snapshot of ${formatLocalTime(snapshot.time)}`
+    return { state: await readDatabaseAccess(database), notices: [...warnings, notice] }
+  })
+
+async function readSnapshotAccess(file: string, files: Files): Promise<AccessState> {
+  // Opening the records rejects a truncated file, and the database of another program.
+  const records = await openRecords(file, { files }).catch((cause: Error) => {
+    if (cause.name !== 'CorruptionError') throw cause
+    const problem = `${file} is not a snapshot of etcd, or a damaged one: ${cause.message}`
+    throw new SourceError(problem, { cause })
+  })
+  await records.close()
+  const problem = await findDigestProblem(file, { files })
+  if (problem !== undefined) throw new SourceError(damagedSnapshotMessage(file, problem))
+  await using database = await openSnapshot(file, { files })
+  return await readDatabaseAccess(database)
+}
+
+async function readMemberAccess(dataDir: string, files: Files): Promise<AccessState> {
+  await using database = await openSnapshot(await findStoppedDatabase(dataDir, files), { files })
+  const requests = await readUnappliedRequests(`${dataDir}/member/wal`, database, files)
+  return await readDatabaseAccess(database, requests.filter(isAuthRequest))
+}
+
+const isAuthRequest = ({ request }: LoggedRequest): boolean =>
+  Object.entries(request).some(([field, value]) => field.startsWith('auth_') && value !== undefined)
+
+/** Reads the state in a database, after the requests that a killed member has only in its log. */
+async function readDatabaseAccess(
+  database: Database,
+  requests: readonly LoggedRequest[] = [],
+): Promise<AccessState> {
+  const state = await loadStateWithoutKeys(database)
+  for (const { request, index } of requests) {
+    try {
+      applyRequest(state, request, index)
+    } catch (error) {
+      // An `EtcdError` means that the member rejects this request too.
+      if (!(error instanceof EtcdError)) throw error
+    }
+  }
+  const { enabled = false, roles, users } = state.auth.records()
+  return {
+    isEnabled: enabled,
+    roles: new Map(roles.map(({ name, keyPermission }) => [`${name}`, toGrants(keyPermission)])),
+    users: new Map(users.map((user) => [`${user.name}`, user.roles])),
+  }
+}
