@@ -33,6 +33,14 @@ export const entryPoints = {
 const worker = 'src/sdk/test-server/worker.ts'
 
 /**
+ * Modules that an entry point loads lazily. They are built as separate files, because Node would
+ * otherwise parse them at every start.
+ */
+const lazyModules = { 'load-files': { source: 'src/sdk/test-server/load-files.ts' } }
+
+const bundles = { ...entryPoints, ...lazyModules }
+
+/**
  * An esbuild plugin that excludes the packages that the user installs: the etcd3 client and the
  * test runner.
  */
@@ -50,7 +58,7 @@ const otherEntryPointsExternal = (extension) => ({
   setup(context) {
     context.onResolve({ filter: /^\..*\.js$/ }, ({ path: id, resolveDir }) => {
       const source = path.relative(root, path.join(resolveDir, id)).replace(/\.js$/, '.ts')
-      const name = Object.keys(entryPoints).find((key) => entryPoints[key].source === source)
+      const name = Object.keys(bundles).find((key) => bundles[key].source === source)
       return name && { path: `./${name}.${extension}`, external: true }
     })
   },
@@ -69,7 +77,7 @@ export async function buildEntryPoints({ outdir, esm, cjs }) {
       outfile: path.join(outdir, `${name}.${extension}`),
       plugins: [peerDependenciesExternal, otherEntryPointsExternal(extension)],
     })
-  const builds = Object.entries(entryPoints).flatMap(([name, { source, importOnly }]) => [
+  const builds = Object.entries(bundles).flatMap(([name, { source, importOnly }]) => [
     buildOne(name, source, ['js', esm]),
     ...(importOnly ? [] : [buildOne(name, source, ['cjs', cjs])]),
   ])

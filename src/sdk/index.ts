@@ -24,6 +24,8 @@ export {
   type ClusterOptions,
   type Failure,
   type Faults,
+  type KeysInput,
+  type LoadOptions,
   type RunningCluster,
   type RunningServer,
   type StartOptions,

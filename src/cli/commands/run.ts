@@ -4,6 +4,7 @@
 
 import type { LogLevel } from '../../platform/log.js'
 import { startCluster, startServer } from '../../sdk/test-server/library.js'
+import type { KeysInput, LoadOptions } from '../../sdk/test-server/running-server.js'
 import type { ServerConfig } from '../../server/config.js'
 import { portTlsSettings } from '../../server/settings.js'
 import { runInForeground, throwIfFailed } from '../framework/child-process.js'
@@ -14,7 +15,7 @@ import {
   type Environment,
   UsageError,
 } from '../framework/command.js'
-import { parseSafeInt } from '../framework/flag-values.js'
+import { parseSafeInt, ValueError } from '../framework/flag-values.js'
 import { declareServerFlags, parseServerSettings } from './server/flags.js'
 import { createFlagLookup, type SettingDescription, unsupportedSettings } from './server/setting.js'
 
@@ -25,6 +26,36 @@ export interface RunOptions {
   config: Partial<ServerConfig>
   logLevel: LogLevel
   command: readonly string[]
+  /** The files to load before the command starts, if there are any. */
+  load?: LoadOptions
+}
+
+interface LoadFlags {
+  loadKeys?: readonly KeysInput[] | undefined
+  loadFolder?: readonly KeysInput[] | undefined
+  loadAccess?: string | undefined
+  loadPasswordEnv?: string | undefined
+}
+
+/** Adds one `[PREFIX=]PATH` to the earlier values of its flag. */
+function appendKeysInput(text: string, earlier: readonly KeysInput[] = []): readonly KeysInput[] {
+  const index = text.indexOf('=')
+  const path = text.slice(index + 1)
+  if (path === '') throw new ValueError('expected PATH or PREFIX=PATH')
+  return [...earlier, index > 0 ? { path, toPrefix: text.slice(0, index) } : { path }]
+}
+
+function parseLoadFlags(flags: LoadFlags, env: Environment): Pick<RunOptions, 'load'> {
+  const { loadKeys = [], loadFolder = [], loadAccess: access, loadPasswordEnv: variable } = flags
+  const keys = [...loadKeys, ...loadFolder.map((input) => ({ ...input, files: true }))]
+  if (access === undefined) {
+    if (variable !== undefined) throw new UsageError('--load-password-env needs --load-access')
+    return keys.length === 0 ? {} : { load: { keys } }
+  }
+  if (variable === undefined) return { load: { keys, access } }
+  const password = env[variable]
+  if (!password) throw new UsageError('the variable that --load-password-env names is not set')
+  return { load: { keys, access, password } }
 }
 
 const flagName = ({ flag }: SettingDescription): string => flag
@@ -72,7 +103,7 @@ const noSlowRequestWarnings = {
 } as const satisfies Partial<ServerConfig>
 
 export function parseRunOptions(
-  flags: { port: number; members?: number } & Readonly<Record<string, unknown>>,
+  flags: { port: number; members?: number } & LoadFlags & Readonly<Record<string, unknown>>,
   args: readonly string[],
   { env }: Pick<CommandLine, 'env'>,
 ): RunOptions {
@@ -93,6 +124,7 @@ export function parseRunOptions(
     config: { ...noSlowRequestWarnings, ...overrides },
     logLevel: log.level,
     command: args,
+    ...parseLoadFlags(flags, env),
   }
 }
 
@@ -137,12 +169,33 @@ export const runCommand = defineCommand({
           'number of cluster members to start on this machine',
           parseSafeInt,
           1,
+        )
+        .option(
+          '--load-keys <source>',
+          'import [PREFIX=]FILE before the command starts; repeatable',
+          appendKeysInput,
+        )
+        .option(
+          '--load-folder <source>',
+          'likewise for [PREFIX=]FOLDER, with one key for each file',
+          appendKeysInput,
+        )
+        .option('--load-access <file>', 'import users and roles before the command starts')
+        .option(
+          '--load-password-env <name>',
+          'give every loaded user the password in this environment variable',
         ),
       { except: excludedFlags },
     ),
   options: parseRunOptions,
   async run(ctx, options) {
+    const loader =
+      options.load &&
+      (await (await import('../../sdk/test-server/load-files.js')).readFiles(options.load, ctx))
     await using server = await startTemporaryServer(ctx, options)
+    await loader?.loadAll({
+      endpoints: 'endpoints' in server ? server.endpoints : [server.endpoint],
+    })
     const env = { ...withoutConflictingVariables(ctx.env), ...server.env() }
     throwIfFailed(await runInForeground(ctx, options.command, env))
   },

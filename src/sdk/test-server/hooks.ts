@@ -7,7 +7,7 @@ import type { RunningServer, StartOptions } from './running-server.js'
 
 /** The options for `useServer`. */
 export interface HookOptions extends StartOptions {
-  /** Whether each test starts with an empty store. Default: true. */
+  /** Whether each test starts with an empty store, or with the keys of `load`. Default: true. */
   resetBeforeEach?: boolean
 }
 
@@ -53,6 +53,9 @@ export function registerServerHooks(hooks: TestRunnerHooks, options: HookOptions
     },
     get ca() {
       return server().ca
+    },
+    get rootPassword() {
+      return server().rootPassword
     },
     get clock() {
       return server().clock

@@ -12,6 +12,7 @@
 // that was not stopped is reported when the process exits.
 
 import { type Clock, systemClock } from '../../platform/clock.js'
+import { systemEnvironment } from '../../platform/environment.js'
 import { systemFiles } from '../../platform/files.js'
 import { createLineLog, silentLog } from '../../platform/log.js'
 import { systemRandom } from '../../platform/random.js'
@@ -23,6 +24,7 @@ import { createSelfSignedCertificate } from '../../server/tls/self-signed.js'
 import { AdvancingClock } from './clock.js'
 import { enableRootAuth, expireLeases, resetInMemory, resetOnDisk } from './control.js'
 import { FaultInjector } from './faults.js'
+import type { FileLoader } from './load-files.js'
 import { type RunningServer, ServerHandle, type StartOptions } from './running-server.js'
 import { registerRunning, startedBy } from './shutdown.js'
 import { startInThread } from './thread.js'
@@ -34,12 +36,12 @@ export {
   startCluster,
 } from './cluster.js'
 export type { Failure, Faults } from './faults.js'
-export type { RunningServer, StartOptions } from './running-server.js'
+export type { KeysInput, LoadOptions, RunningServer, StartOptions } from './running-server.js'
 export { type ShareOptions, shareServer } from './thread.js'
 
 /**
  * Starts a server and resolves when it is serving.
- * @throws ConfigError, or the error from listening on the port
+ * @throws ConfigError, the error from listening on the port, or the problem with a file of `load`
  */
 export async function startServer(options: StartOptions = {}): Promise<RunningServer> {
   const caller = startedBy()
@@ -49,6 +51,7 @@ export async function startServer(options: StartOptions = {}): Promise<RunningSe
 }
 
 async function startInCurrentThread(options: StartOptions): Promise<RunningServer> {
+  const loader = await openFileLoader(options)
   const clock = new AdvancingClock(options.clock ?? systemClock)
   const faults = new FaultInjector(systemClock)
   const tls = createTls(options)
@@ -60,14 +63,20 @@ async function startInCurrentThread(options: StartOptions): Promise<RunningServe
     ...(tls && { tls }),
   })
   faults.setDropConnections(server.dropConnections)
-  const { auth } = options
-  if (auth !== undefined) await enableRootAuth(server.methods, auth.rootPassword)
+  if (options.auth !== undefined) await enableRootAuth(server.methods, options.auth.rootPassword)
+  const endpoint = server.endpoints[0] ?? ''
+  const target = { endpoints: [endpoint], tls }
+  await loader?.loadAll(target).catch(async (error: unknown) => {
+    await server.close()
+    throw error
+  })
+  const rootPassword = loader?.rootPassword
   const { service } = server
   const initialAuthRecords = service.auth.records()
   return new ServerHandle({
-    endpoint: server.endpoints[0] ?? '',
+    endpoint,
     ca: selfSignedCa(options, tls),
-    auth,
+    auth: rootPassword === undefined ? options.auth : { rootPassword },
     faults,
     clock: {
       now: () => clock.now(),
@@ -82,12 +91,20 @@ async function startInCurrentThread(options: StartOptions): Promise<RunningServe
       await (service.config.dataDir === undefined
         ? resetInMemory(service, initialAuthRecords)
         : resetOnDisk(service))
+      await loader?.loadKeys(target)
     },
     async stopServer() {
       faults.clear()
       await server.close()
     },
   })
+}
+
+async function openFileLoader({ load, auth }: StartOptions): Promise<FileLoader | undefined> {
+  if (load === undefined) return undefined
+  const { readFiles } = await import('./load-files.js')
+  const deps = { env: systemEnvironment, files: systemFiles }
+  return readFiles({ ...load, rootPassword: auth?.rootPassword }, deps)
 }
 
 function createConfig(options: StartOptions): ServerConfig {

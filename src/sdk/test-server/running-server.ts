@@ -10,6 +10,30 @@ import { ClientSet, type ConnectionInfo, serverEnvironment } from './client.js'
 import type { Faults } from './faults.js'
 import { Shutdown } from './shutdown.js'
 
+/** A file or folder of keys, in any format of `tsctl import`. */
+export interface KeysInput {
+  path: string
+  /** The prefix to put the keys under, as with --to-prefix. */
+  toPrefix?: string
+  /** Joins nested field names. Default: a slash. */
+  separator?: string
+  /** Reads an ordinary folder as one key for each file, as with --files. Default: false. */
+  files?: boolean
+}
+
+/** The files that a server loads before it is ready. */
+export interface LoadOptions {
+  /** The keys. If several inputs have the same key, the last one wins. */
+  keys?: readonly (string | KeysInput)[]
+  /** The path of a file of users and roles, as for `tsctl auth import`. */
+  access?: string
+  /**
+   * The password of every user in `access`, instead of its `passwordFrom` or `certificateOnly`. It
+   * lets tests log in without production's secrets.
+   */
+  password?: string
+}
+
 /** The options for `startServer`. All of them have defaults. */
 export interface StartOptions {
   /** The port to listen on. Default: 0, which selects a free port. */
@@ -28,6 +52,8 @@ export interface StartOptions {
   tls?: boolean | ServerTls
   /** Enables authentication and creates the user root with this password. */
   auth?: { rootPassword: string }
+  /** Loads keys, users and roles from files. `reset()` returns to that state. */
+  load?: LoadOptions
   limits?: {
     /** The maximum size of a write request. */
     requestBytes?: number
@@ -57,6 +83,8 @@ export interface RunningServer {
   readonly isRunning: boolean
   /** The certificate to trust, if the server generated a self-signed one. */
   readonly ca: string | undefined
+  /** The password of root, if the option `auth` or `load` gave it one. */
+  readonly rootPassword: string | undefined
   /**
    * Returns the environment variables that point a child process (tsctl, etcdctl or an application)
    * at this server.
@@ -71,7 +99,7 @@ export interface RunningServer {
   client(options?: Partial<IOptions>): Promise<Etcd3>
   /**
    * Empties the store, cancels watches and clears injected faults. An in-memory server also returns
-   * to revision 1.
+   * to revision 1. The keys of the option `load` are then written again.
    */
   reset(): Promise<void>
   readonly clock: {
@@ -107,6 +135,7 @@ export class ServerHandle implements RunningServer {
   readonly hosts: string
   readonly port: number
   readonly ca: string | undefined
+  readonly rootPassword: string | undefined
   readonly faults: Faults
   readonly clock: RunningServer['clock']
   readonly #deps: ServerHandleDeps
@@ -125,6 +154,7 @@ export class ServerHandle implements RunningServer {
     this.hosts = endpoint
     this.port = Number(new URL(endpoint).port)
     this.ca = ca
+    this.rootPassword = deps.auth?.rootPassword
     this.faults = faults
     this.#deps = deps
     this.clock = {
@@ -160,7 +190,7 @@ export class ServerHandle implements RunningServer {
   }
 
   #connectionInfo(): ConnectionInfo {
-    return { hosts: this.hosts, ca: this.ca, rootPassword: this.#deps.auth?.rootPassword }
+    return { hosts: this.hosts, ca: this.ca, rootPassword: this.rootPassword }
   }
 
   #checkRunning(operation: string): void {

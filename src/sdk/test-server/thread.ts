@@ -48,6 +48,7 @@ const syncCallTimeoutMs = 10_000
 export interface WorkerStartResult {
   endpoint: string
   ca: string | undefined
+  auth: StartOptions['auth']
 }
 
 /**
@@ -66,7 +67,7 @@ export async function startInThread(options: StartOptions): Promise<RunningServe
       { ...workerOptions, thread: false },
       level,
     )) as WorkerStartResult
-    return new ServerHandle({ ...startResult, ...createRemoteControl(thread), auth: options.auth })
+    return new ServerHandle({ ...startResult, ...createRemoteControl(thread) })
   } catch (error) {
     await thread.terminate()
     throw error

@@ -51,7 +51,8 @@ async function start(
 ): Promise<WorkerStartResult> {
   const write = (line: string): void => port.postMessage({ line })
   server = await startServer({ ...options, ...(level && { log: { level, write } }) })
-  return { endpoint: server.endpoint, ca: server.ca }
+  const { endpoint, ca, rootPassword } = server
+  return { endpoint, ca, auth: rootPassword === undefined ? undefined : { rootPassword } }
 }
 
 function requireServer(): RunningServer {

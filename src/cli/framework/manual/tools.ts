@@ -143,11 +143,17 @@ standard error. If both streams have the same destination, only log lines are wr
 Starts an in-memory server on a free port, runs a command, and stops the server when the command
 exits. It is intended for tests and CI jobs. The server's address is passed to the command in
 ETCDCTL_ENDPOINTS and TSCTL_SERVER_URL.
+
+The --load flags fill the server first: with keys, as \`import\` does, and with users and roles, as
+\`auth import\` does. If that enables authentication, the command has to log in.
 - run a test suite that needs etcd
 $ tsctl run -- npm test
 ! needs a project
 - run several commands
 $ tsctl run -- sh -c 'tsctl put a 1; tsctl get a'
+- start with the keys of a file
+< echo 'mode: test' > app.yaml
+$ tsctl run --load-keys /app=app.yaml -- tsctl get /app/mode
 * tsctl exits with the command's exit code.
 
 # lock

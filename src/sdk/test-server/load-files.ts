@@ -1,0 +1,185 @@
+// This module fills a test server with the keys, users and roles of files. It reads them once,
+// before the server starts, and writes them as a client does, with the plans of `import` and
+// `auth import`. It is loaded lazily, and is a separate file in the package.
+import path from 'node:path'
+import type { Connection } from '../../connection/connection.js'
+import { type AccessFile, parseAccessFile } from '../../data/access/access-file.js'
+import { planAccess } from '../../data/access/access-plan.js'
+import { root } from '../../data/access/access-state.js'
+import { applyAccessChange, readClusterAccess } from '../../data/access/cluster-access.js'
+import { type PasswordDeps, readPasswords } from '../../data/access/passwords.js'
+import type { ImportEntry } from '../../data/documents/document.js'
+import { InputError } from '../../data/documents/file-text.js'
+import { applyChanges } from '../../data/keyspace/apply.js'
+import { createClusterSource } from '../../data/keyspace/cluster-source.js'
+import { createEntrySource } from '../../data/keyspace/import/entry-source.js'
+import { type ImportInput, openInput } from '../../data/keyspace/import/open-input.js'
+import { planImport, relocateInput } from '../../data/keyspace/import/plan-import.js'
+import { directoryRanges } from '../../data/keyspace/key-directory.js'
+import type { PlannedChange } from '../../data/keyspace/plan.js'
+import type { Files } from '../../platform/files.js'
+import type { ServerTls } from '../../protocol/grpc/server/server.js'
+import { connect } from '../client/connect.js'
+import type { KeysInput, LoadOptions } from './running-server.js'
+
+/** The test server to write to. */
+interface LoadTarget {
+  readonly endpoints: readonly string[]
+  readonly tls?: ServerTls | undefined
+}
+
+export interface FileLoader {
+  readonly rootPassword: string | undefined
+  /** Writes the keys, and then the users and roles. */
+  loadAll(target: LoadTarget): Promise<void>
+  /** Writes only the keys, for a server that was reset. */
+  loadKeys(target: LoadTarget): Promise<void>
+}
+
+interface LoaderOptions extends LoadOptions {
+  /** Set if the server already has the user root, with authentication enabled. */
+  rootPassword?: string | undefined
+}
+
+interface LoaderDeps extends Pick<PasswordDeps, 'env'> {
+  readonly files: Files
+}
+
+interface LoadedAccess {
+  readonly file: AccessFile
+  readonly passwords: ReadonlyMap<string, string>
+}
+
+/** The time limit of each request. It is long, because tests often run on a busy machine. */
+const call = { deadlineMs: 60_000 }
+
+/**
+ * Reads and checks the files.
+ * @throws InputError or SourceError
+ */
+export async function readFiles(options: LoaderOptions, deps: LoaderDeps): Promise<FileLoader> {
+  const keys = await readKeys(options.keys ?? [], deps.files)
+  const access = await readAccess(options, deps)
+  const rootPassword = options.rootPassword ?? access?.passwords.get(root)
+  const load = async (target: LoadTarget, accessToLoad?: LoadedAccess): Promise<void> => {
+    const connection = await connectAsRoot(target, rootPassword)
+    try {
+      await writeKeys(connection, keys)
+      if (accessToLoad !== undefined) await writeAccess(connection, accessToLoad)
+    } finally {
+      await connection.close()
+    }
+  }
+  return {
+    rootPassword,
+    loadAll: (target) => load(target, access),
+    loadKeys: async (target) => (keys.source.keyCount === 0 ? undefined : load(target)),
+  }
+}
+
+/** Merges all inputs in memory. As in `import`, keys that had a lease are left out. */
+async function readKeys(
+  inputs: readonly (string | KeysInput)[],
+  files: Files,
+): Promise<ImportInput> {
+  const entries = new Map<string, ImportEntry>()
+  for (const item of inputs) {
+    const spec: KeysInput = typeof item === 'string' ? { path: item } : item
+    const toPrefix = spec.toPrefix === undefined ? undefined : Buffer.from(spec.toPrefix)
+    const separator = Buffer.from(spec.separator || '/')
+    const acceptsPlainFolder = spec.files === true
+    const options = {
+      file: spec.path,
+      toPrefix,
+      separator,
+      acceptsPlainFolder,
+      isWholeState: false,
+    }
+    const input = await openInput({ files }, options)
+    try {
+      const { desired, directory } = relocateInput(input, toPrefix)
+      for (const range of directoryRanges(directory)) {
+        for await (const kvs of desired.keyValues(range, { detail: 'values' })) {
+          for (const { key, value } of kvs.filter(({ lease }) => lease === 0n))
+            entries.set(key.toString('latin1'), { key, value, line: 0 })
+        }
+      }
+    } finally {
+      await input.source.close()
+    }
+  }
+  const directory = { prefix: Buffer.alloc(0), separator: Buffer.from('/') }
+  return { source: createEntrySource('load', [...entries.values()], directory), kind: 'keyList' }
+}
+
+async function readAccess(
+  { access, password, rootPassword }: LoaderOptions,
+  { env, files }: LoaderDeps,
+): Promise<LoadedAccess | undefined> {
+  if (access === undefined) return undefined
+  if (password === '') throw new TypeError('the password of the loaded users must not be empty')
+  const parsed = await parseAccessFile(await files.readFile(access), access)
+  const hasRoot = rootPassword !== undefined
+  // The option `auth` has enabled authentication, whatever the file says.
+  const file = hasRoot ? { ...parsed, enabled: undefined } : parsed
+  const users = [...(file.users ?? [])]
+  const names = users.map(([name]) => name).filter((name) => !hasRoot || name !== root)
+  if (password !== undefined) {
+    // The plan only needs to know that each user has a password, not where it comes from.
+    const login = { kind: 'env', name: '', line: 0 } as const
+    const withPasswords = new Map(users.map(([name, user]) => [name, { ...user, login }]))
+    const passwords = new Map(names.map((name) => [name, password]))
+    return { file: { ...file, users: withPasswords }, passwords }
+  }
+  const passwords = await readPasswords(file, names, { env, files, folder: path.dirname(access) })
+  if (file.enabled?.value && file.users?.has(root) && !passwords.has(root)) {
+    const advice = 'give it passwordFrom, or set one password for all loaded users'
+    throw new InputError(`${access}: a test server needs a password for user root; ${advice}`)
+  }
+  return { file, passwords }
+}
+
+/**
+ * The server runs in this process, so its certificate is not verified. It doubles as the client's
+ * certificate if the server requires one.
+ */
+function connectAsRoot({ endpoints, tls }: LoadTarget, password: string | undefined) {
+  const certificate = tls?.requireClientCert ? { cert: `${tls.cert}`, key: `${tls.key}` } : {}
+  return connect({
+    endpoints,
+    dialTimeoutMs: call.deadlineMs,
+    givesUp: true,
+    tls: { ...certificate, insecureSkipVerify: tls !== undefined, insecureTransport: !tls },
+    user: password === undefined ? undefined : { name: root, password },
+  })
+}
+
+async function writeKeys(connection: Connection, input: ImportInput): Promise<void> {
+  const { clock } = connection
+  const current = createClusterSource({ connection, call, clock }, { name: 'the test server' })
+  const target = relocateInput(input, undefined)
+  const rules = { prune: false, onlyNew: false, leases: 'skip' } as const
+  const plan = await planImport({ current, input, target }, rules)
+  async function* changes(): AsyncGenerator<readonly PlannedChange[]> {
+    for await (const batch of plan()) yield batch.filter((item) => typeof item !== 'string')
+  }
+  const { conflictingKeys } = await applyChanges(connection, changes(), {
+    call,
+    leaseFor: async (lease) => String(lease),
+    onProgress: () => undefined,
+    onWritten: async () => undefined,
+    onUnconfirmed: () => undefined,
+  })
+  const [key] = conflictingKeys
+  if (key !== undefined) throw new Error(`another client wrote ${key} while it was being loaded`)
+}
+
+async function writeAccess({ auth }: Connection, { file, passwords }: LoadedAccess): Promise<void> {
+  const { changes } = planAccess(await readClusterAccess(auth, call), file, {
+    prune: false,
+    passwordResets: new Set(),
+    caller: root,
+    hasClientCertificate: false,
+  })
+  for (const change of changes) await applyAccessChange(auth, change, { call, passwords })
+}

@@ -1,0 +1,89 @@
+// Tests that `startServer()` and `tsctl run` load keys, users and roles before they are ready.
+import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { pathToFileURL } from 'node:url'
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { type LoadOptions, startServer } from '../../../src/sdk/test-server/library.js'
+import { run } from '../../cli/framework/run.js'
+import { checkout, programArgv } from '../../support/program.js'
+
+let dir = ''
+const file = (name: string): string => path.join(dir, name)
+let load: LoadOptions
+
+const access = `enabled: true
+roles: { shop: [read: /app/] }
+users:
+  root: { roles: [root], passwordFrom: { file: root.txt } }
+  shop: { roles: [shop], certificateOnly: true }
+`
+
+beforeAll(async () => {
+  dir = await mkdtemp(path.join(tmpdir(), 'load-files-'))
+  await mkdir(file('conf'))
+  await writeFile(file('conf/mode'), 'test\n')
+  await writeFile(file('app.yaml'), 'mode: live\nport: 80\n')
+  await writeFile(file('access.yaml'), access)
+  await writeFile(file('root.txt'), 'from-file\n')
+  const keys = [
+    { path: file('app.yaml'), toPrefix: '/app' },
+    { path: file('conf'), toPrefix: '/app', files: true },
+  ]
+  load = { keys, access: file('access.yaml') }
+})
+afterAll(() => rm(dir, { recursive: true }))
+
+test('the server has the keys and permissions, also after a reset', async () => {
+  await using server = await startServer({ load: { ...load, password: 'test' } })
+  const root = await server.etcd()
+  await root.put('/app/mode', 'changed')
+  await root.put('/app/extra', '1')
+  await server.reset()
+  const shop = await server.etcd({ user: 'shop', password: 'test' })
+  expect([await shop.get('/app/mode'), await shop.count('/app/')]).toEqual(['test', 2])
+  await expect(shop.put('/app/mode', 'x')).rejects.toThrow('permission denied')
+})
+
+test('root has the password of the file, or that of the option auth', async () => {
+  await using withTls = await startServer({ load, tls: true })
+  await using withAuth = await startServer({ load, auth: { rootPassword: 'own' } })
+  expect([withTls.rootPassword, withAuth.rootPassword]).toEqual(['from-file', 'own'])
+  for (const server of [withTls, withAuth])
+    expect(await (await server.etcd()).get('/app/port')).toBe('80')
+})
+
+test('a server with a data directory loads the same files again', async () => {
+  const options = { load, storage: { dir: file('data') }, config: { unsafeNoFsync: true } }
+  await (await startServer(options)).stop()
+  await using server = await startServer(options)
+  expect(await (await server.etcd()).get('/app/port')).toBe('80')
+})
+
+test.each([
+  ['users:\n  a: { passwordFrom: { env: TSCTL_UNSET } }', 'line 2: the password of user a'],
+  ['users:\n  a: { certificateOnly: true, roles: [b] }', 'line 2: the role b of user a'],
+])('a problem with %j rejects the start', async (content, cause) => {
+  await writeFile(file('bad.yaml'), content)
+  await expect(startServer({ load: { access: file('bad.yaml') } })).rejects.toThrow(cause)
+})
+
+test('the package keeps the loader in a separate file, which a thread can use too', async () => {
+  const library = path.join(checkout, 'dist/library.js')
+  expect(await readFile(library, 'utf8')).not.toContain('certificateOnly')
+  const built: { startServer: typeof startServer } = await import(`${pathToFileURL(library)}`)
+  await using server = await built.startServer({ load, thread: true })
+  expect(await (await server.etcd()).get('/app/mode')).toBe('test')
+})
+
+test.each(['1', '3'])('`run` loads the files into %s members', async (members) => {
+  const flags = [
+    ...['--members', members, '--load-access', file('access.yaml'), '--load-password-env', 'PW'],
+    ...['--load-keys', `/app=${file('app.yaml')}`, '--load-folder', `/app=${file('conf')}`],
+  ]
+  const script = 'ETCDCTL_USER=shop:$PW "$@" get /app/ --prefix --print-value-only > "$OUT"'
+  const env = { PATH: process.env.PATH ?? '', PW: 'test', OUT: file('out') }
+  const command = ['sh', '-c', script, 'sh', ...programArgv(), '--command-timeout=60s']
+  const { code, stderr } = await run(['run', ...flags, '--', ...command], { env })
+  expect([code, await readFile(file('out'), 'utf8')], stderr).toEqual([0, 'test\n80\n'])
+})
