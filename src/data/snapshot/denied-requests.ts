@@ -3,6 +3,9 @@
 // permissions at the end of the WAL are known. A user who may not write a key at the end could not
 // write it earlier either, unless a permission was revoked in between. Only the requests after the
 // last revocation can therefore be identified as denied.
+//
+// A request may name a user although authentication is disabled, because etcd takes the name from
+// the client's certificate. Such a request is never denied.
 
 import type { Files } from '../../platform/files.js'
 import { Permission_Type } from '../../protocol/etcd/gen/auth.js'
@@ -25,8 +28,26 @@ export async function findDeniedRequests(
 ): Promise<ReadonlySet<LoggedRequest>> {
   const state = await readFinalAuthState(dataDir, files)
   const lastRevocation = requests.findLastIndex(({ request }) => mayRevokePermission(request))
-  const decidable = requests.slice(lastRevocation + 1)
+  const decidable = selectAuthenticated(requests.slice(lastRevocation + 1), state)
+  // Enable authentication in this copy of the state, because it may have been disabled after the
+  // requests were made.
+  state.auth.restore({ ...state.auth.records(), enabled: true })
   return new Set(decidable.filter(({ request }) => isDenied(state, request)))
+}
+
+/** Returns the requests that were made while authentication was enabled, newest first. */
+function selectAuthenticated(
+  requests: readonly LoggedRequest[],
+  { auth: finalAuth }: AppliedState,
+): LoggedRequest[] {
+  // Authentication cannot be enabled without root, so disabling it then changed nothing.
+  const hasRoot = finalAuth.user('root') !== undefined
+  let isEnabled = finalAuth.isEnabled
+  return requests.toReversed().filter(({ request }) => {
+    if (request.auth_enable) isEnabled = false
+    if (request.auth_disable) isEnabled = hasRoot
+    return isEnabled
+  })
 }
 
 async function readFinalAuthState(dataDir: string, files: Files): Promise<AppliedState> {
@@ -38,9 +59,6 @@ async function readFinalAuthState(dataDir: string, files: Files): Promise<Applie
     files,
   ))
     if (isAuthRequest(request)) succeeds(() => applyRequest(state, request, index))
-  // Enable authentication in this copy of the state. Authentication may have been disabled after
-  // the requests were made, in which case no permissions would be checked.
-  state.auth.restore({ ...state.auth.records(), enabled: true })
   return state
 }
 

@@ -1,6 +1,9 @@
 // Tests `history --who`, which reads the user of each change from the WAL of a stopped member. It
 // must include changes written before the database was saved, and must not name a user whose
 // identical request was denied.
+import { X509Certificate } from 'node:crypto'
+import { readFile } from 'node:fs/promises'
+import path from 'node:path'
 import { expect, test } from 'vitest'
 import { startEmbedded } from '../../../support/embedded.js'
 import { describeWithEtcd, startRealEtcd } from '../../../support/real-etcd.js'
@@ -82,6 +85,27 @@ describeWithEtcd('users of a member of etcd', () => {
       expect(await readAuthors(`${etcd.dir}/data`)).toEqual(expected)
     },
   )
+
+  test('are the names of client certificates if authentication was never enabled', async () => {
+    const file = (name: string) => path.join(import.meta.dirname, '../../../../fixtures/tls', name)
+    const flags = [
+      ...['--cert-file', file('server.crt'), '--key-file', file('server.key')],
+      ...['--client-cert-auth', '--trusted-ca-file', file('ca.crt')],
+    ]
+    await using etcd = await startRealEtcd({ scheme: 'https', flags })
+    const env = {
+      ETCDCTL_ENDPOINTS: `https://${etcd.endpoint}`,
+      ETCDCTL_CACERT: file('ca.crt'),
+      ETCDCTL_CERT: file('client.crt'),
+      ETCDCTL_KEY: file('client.key'),
+    }
+    await run(['put', '/a/x', '1'], { env, connection: 'real' })
+    await run(['auth', 'disable'], { env, connection: 'real' })
+    await etcd.stop()
+    const { subject } = new X509Certificate(await readFile(file('client.crt')))
+    const name = /^CN=(.*)$/m.exec(subject)?.[1]
+    expect(await readAuthors(`${etcd.dir}/data`)).toEqual([['PUT', '/a/x', name]])
+  })
 })
 
 test('reports that no user is recorded if authentication was off', async () => {
