@@ -11,7 +11,12 @@ import {
 import { fromFlagHelp, parseSourceFlag } from '../framework/sources.js'
 import { UndoSummary } from '../ui/model/undo-summary.js'
 import { screenDeps } from '../ui/terminal/screen-deps.js'
-import { type FromFlag, openSessions } from './ui/sessions.js'
+import {
+  type FromFlag,
+  openSessions,
+  uiEncryptionConfigFlag,
+  uiManagedFieldsFlag,
+} from './ui/sessions.js'
 
 export const browseCommand = defineCommand({
   declareArgs: (command) =>
@@ -21,13 +26,15 @@ export const browseCommand = defineCommand({
         '--from <source>',
         fromFlagHelp,
         (text): FromFlag => ({ spec: parseSourceFlag(text), text }),
-      ),
+      )
+      .option(...uiEncryptionConfigFlag)
+      .option(...uiManagedFieldsFlag),
   options(flags, args) {
     const [path = '', ...rest] = args
     if (rest.length > 0) throw new UsageError('browse takes one key or prefix')
     return { ...flags, path }
   },
-  async run(ctx, { from, path }) {
+  async run(ctx, options) {
     if (!ctx.isInteractive) {
       const message = 'browse needs a terminal; in scripts use ls, get and find'
       throw new CommandError(message, { exitCode: 1 })
@@ -41,9 +48,8 @@ export const browseCommand = defineCommand({
     })
     const undoSummary = new UndoSummary()
     const sessions = await openSessions(quietCtx, {
-      from,
-      path,
-      canWrite: from === undefined,
+      ...options,
+      canWrite: options.from === undefined,
       onUndoableWrite: (write) => undoSummary.add(write),
     })
     try {

@@ -16,6 +16,7 @@ import {
   type DecodeOptions,
   encryptionConfigFlag,
   loadValueDecoder,
+  managedFieldsFlag,
   parseDecodeOptions,
 } from '../framework/decode-flags.js'
 import { withSide } from '../framework/diff-sides.js'
@@ -64,7 +65,8 @@ export const diffCommand = defineCommand({
       .option('--exit-code', 'exit with code 7 if there are differences', false)
       .option('--separator <string>', 'separator between key path segments', '/')
       .option('--decode', 'decode values, and compare Kubernetes objects and JSON by field', false)
-      .option(...encryptionConfigFlag),
+      .option(...encryptionConfigFlag)
+      .option(...managedFieldsFlag),
   options(flags, args): DiffOptions {
     const [prefix = '', otherPrefix, ...rest] = args
     const { from, to, keysOnly, exitCode: failsOnDifference } = flags
@@ -98,8 +100,8 @@ export const diffCommand = defineCommand({
   },
   async run(ctx, options) {
     const { keysOnly, failsOnDifference } = options
-    const decode = (await loadValueDecoder(ctx.files, options))?.decode
-    const valueDiff = keysOnly ? undefined : await loadValueDiff({ decode })
+    const { decode, decodeForDisplay } = (await loadValueDecoder(ctx, options)) ?? {}
+    const valueDiff = keysOnly ? undefined : await loadValueDiff({ decode: decodeForDisplay })
     let count = 0
     const { directory, filePrefix: toPrefix, acceptsPlainFolder } = options
     const newSide = { spec: options.to, directory, toPrefix, acceptsPlainFolder }

@@ -13,6 +13,7 @@ import { coveredDirectory, directoryRanges } from '../../data/keyspace/key-direc
 import { fetchTtls, type LeaseTtls } from '../../data/keyspace/lease-ttls.js'
 import type { Source } from '../../data/keyspace/source.js'
 import { argToBytes, defineCommand, UsageError } from '../framework/command.js'
+import { checkDeletedFlags, sinceFlag } from '../framework/deleted-flags.js'
 import { parseLocalPath, ValueError } from '../framework/flag-values.js'
 import { fromFlagHelp, parseSeparator, parseSourceFlag, withSource } from '../framework/sources.js'
 import { escapeForTerminal } from '../output/display-text.js'
@@ -29,8 +30,11 @@ export const exportCommand = defineCommand({
         parseExportFormat,
       )
       .option('--to-dir <dir>', 'write one file per key to this directory', parseLocalPath)
-      .option('--manifest', 'write Kubernetes objects for `kubectl apply`', false)
-      .option('--namespace <name>', 'with --manifest: export this namespace and its objects')
+      .option('--manifest', 'write Kubernetes objects for `kubectl apply --server-side`', false)
+      .option('-n, --namespace <name>', 'with --manifest: export this namespace and its objects')
+      .option('--deleted', 'with --manifest: export the last state before a deletion', false)
+      .option(...sinceFlag)
+      .option('--all', 'with --manifest: also export generated objects and finished Jobs', false)
       .option(
         '--encryption-provider-config <file>',
         "with --manifest: the API server's encryption configuration file",
@@ -43,14 +47,26 @@ export const exportCommand = defineCommand({
     const directory = { prefix: argToBytes(prefix), separator: parseSeparator(separator) }
     const { manifest: isManifest, encryptionProviderConfig: encryptionConfig } = flags
     if (folder === '') throw new UsageError('--to-dir needs a directory name')
+    checkDeletedFlags(flags)
     if (isManifest) {
       if (format !== undefined) throw new UsageError('--manifest always writes YAML')
-      return { directory, from, to: { manifest: { namespace, encryptionConfig, folder } } }
+      const deleted = flags.deleted ? { since: flags.since } : undefined
+      if (deleted !== undefined && namespace === undefined && prefix === '') {
+        throw new UsageError('--deleted needs --namespace, a key or a prefix')
+      }
+      if (deleted?.since !== undefined && namespace !== undefined) {
+        throw new UsageError('--since cannot be used with --namespace, whose last deletion is used')
+      }
+      const manifest = { namespace, deleted, keepsAll: flags.all, encryptionConfig, folder }
+      return { directory, from, to: { manifest } }
     }
-    if (namespace !== undefined || encryptionConfig !== undefined) {
-      const flag = namespace === undefined ? '--encryption-provider-config' : '--namespace'
-      throw new UsageError(`${flag} needs --manifest`)
-    }
+    const manifestFlag = [
+      namespace !== undefined && '--namespace',
+      encryptionConfig !== undefined && '--encryption-provider-config',
+      flags.deleted && '--deleted',
+      flags.all && '--all',
+    ].find(Boolean)
+    if (manifestFlag) throw new UsageError(`${manifestFlag} needs --manifest`)
     if (folder === undefined) return { directory, from, to: { format: format ?? 'jsonl' } }
     if (format !== undefined)
       throw new UsageError(

@@ -22,6 +22,7 @@ import {
 import {
   encryptionConfigFlag,
   loadValueDecoder,
+  managedFieldsFlag,
   parseDecodeOptions,
 } from '../framework/decode-flags.js'
 import { checkDeletedFlags, sinceFlag } from '../framework/deleted-flags.js'
@@ -74,6 +75,7 @@ export const findCommand = defineCommand({
       .option('-0, --null', 'end each key with a NUL byte, for xargs -0', false)
       .option('--decode', 'print decoded values, and search them with --value', false)
       .option(...encryptionConfigFlag)
+      .option(...managedFieldsFlag)
       .option('--from <source>', fromFlagHelp, parseSourceFlag)
       .option('--separator <string>', 'separator between key path segments', '/'),
   options(flags, args) {
@@ -108,7 +110,7 @@ export const findCommand = defineCommand({
   },
   async run(ctx, options) {
     const { directory, endsWithNul, isLong, order } = options
-    const decoding = await loadValueDecoder(ctx.files, options)
+    const decoding = await loadValueDecoder(ctx, options)
     let unreadableCount = 0
     const onUnreadable = (): number => unreadableCount++
     const read: Search['decodeValue'] =

@@ -14,7 +14,11 @@ import {
   goQuote,
   UsageError,
 } from '../framework/command.js'
-import { encryptionConfigFlag, parseDecodeOptions } from '../framework/decode-flags.js'
+import {
+  encryptionConfigFlag,
+  managedFieldsFlag,
+  parseDecodeOptions,
+} from '../framework/decode-flags.js'
 import { parseInt64 } from '../framework/flag-values.js'
 import type { ArgsDeclaration, FlagsOf } from '../framework/parse.js'
 import { checkRangeFlags, keyRangeFromArgs } from '../framework/range-flags.js'
@@ -71,6 +75,7 @@ const declareArgs = (command: ArgsDeclaration) =>
     .option('--stream', 'stream the response from the server in chunks', false)
     .option('--decode', decodeFlagHelp, false)
     .option(...encryptionConfigFlag)
+    .option(...managedFieldsFlag)
     .option('--from <source>', fromFlagHelp, parseSourceFlag)
     .option('--snapshot <file>', 'read from this snapshot file or backup instead of a server', '')
 

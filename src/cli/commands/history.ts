@@ -15,6 +15,7 @@ import {
 import {
   encryptionConfigFlag,
   loadValueDecoder,
+  managedFieldsFlag,
   parseDecodeOptions,
 } from '../framework/decode-flags.js'
 import { printRowsWithHeader } from '../framework/header-line.js'
@@ -34,7 +35,7 @@ import { humanSize } from '../output/numbers.js'
 import { loadTerminal, type Terminal } from '../output/terminal.js'
 import type { Decode } from '../output/value.js'
 import type { ValueDiff } from '../output/value-diff.js'
-import { authorColumn, loadAuthorLookup } from './history/authors.js'
+import { type AuthoredRow, authorColumn, loadAuthorLookup } from './history/authors.js'
 
 export const historyCommand = defineCommand({
   isPaged: true,
@@ -44,6 +45,7 @@ export const historyCommand = defineCommand({
       .option('--diff', 'print a diff of the value for each change', false)
       .option('--decode', decodeFlagHelp, false)
       .option(...encryptionConfigFlag)
+      .option(...managedFieldsFlag)
       .option('--from <source>', fromFlagHelp, parseSourceFlag)
       .option('--who', 'print who made each change (user names need --from DIR)')
       .option('--separator <string>', 'separator between key path segments', '/'),
@@ -63,20 +65,21 @@ export const historyCommand = defineCommand({
   async run(ctx, options) {
     const { name, separator, range, withDiff } = options
     const isPrefix = range.range_end.length > 0
-    const decoding = await loadValueDecoder(ctx.files, options)
+    const decoding = await loadValueDecoder(ctx, options)
     const terminal = await loadTerminal(ctx.terminalWidth)
     const paint = await ctx.loadPaint()
     const decode = decoding?.decode
-    const diff = withDiff ? await loadValueDiff({ decode }) : undefined
-    const authorOf = options.withAuthors ? await loadAuthorLookup(ctx, options) : undefined
+    const diff = withDiff ? await loadValueDiff({ decode: decoding?.decodeForDisplay }) : undefined
+    const addAuthors = options.withAuthors ? await loadAuthorLookup(ctx, options) : undefined
     await withSource(ctx, options.from, async (source) => {
       printNotices(ctx, source.describeMissingChanges?.())
       const previousValues = new PreviousValues()
       let isEmpty = true
-      async function* rows(): AsyncGenerator<Iterable<EventRow>> {
+      async function* rows(): AsyncGenerator<Iterable<AuthoredRow>> {
         for await (const changes of source.changes(range)) {
           isEmpty = false
-          yield toEventRows(changes, withDiff ? previousValues : undefined)
+          const eventRows = toEventRows(changes, withDiff ? previousValues : undefined)
+          yield addAuthors?.(eventRows) ?? eventRows
         }
       }
       const columns = eventColumns({
@@ -93,12 +96,12 @@ export const historyCommand = defineCommand({
       await printRowsWithHeader(
         ctx,
         {
-          columns: authorOf === undefined ? columns : [...columns, authorColumn(authorOf)],
+          columns: addAuthors === undefined ? columns : [...columns, authorColumn],
           header: titles.filter(Boolean).join('  '),
         },
         rows(),
-        (out, row) => {
-          const { event, kv, previousKv, time } = row
+        (out, row: AuthoredRow) => {
+          const { event, kv, previousKv, time, author } = row
           if (kv === undefined) return
           const { key, value, modRevision } = kv
           const isPut = event === 'PUT'
@@ -107,7 +110,6 @@ export const historyCommand = defineCommand({
           const revisionText = `${String(modRevision).padStart(10)}${timeSuffix}`
           const summary = `${revisionText} ${event.padEnd(6)} ${size.padStart(7)}`
           const showsValue = isPut && diff === undefined
-          const author = authorOf?.(row)
           const authorSuffix = author === undefined ? '' : `  by ${author}`
           const availableWidth = ({ width, textWidth }: Terminal): number => {
             const keyWidth = isPrefix ? textWidth(displayText(key)) + columnGap : 0

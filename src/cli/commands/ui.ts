@@ -6,7 +6,12 @@ import { parseSafeInt, ValueError } from '../framework/flag-values.js'
 import { fromFlagHelp, parseSourceFlag } from '../framework/sources.js'
 import { openBrowser } from './ui/browser.js'
 import { serveWebUi } from './ui/http.js'
-import { type FromFlag, openSessions } from './ui/sessions.js'
+import {
+  type FromFlag,
+  openSessions,
+  uiEncryptionConfigFlag,
+  uiManagedFieldsFlag,
+} from './ui/sessions.js'
 
 export const uiCommand = defineCommand({
   declareArgs: (command) =>
@@ -19,7 +24,9 @@ export const uiCommand = defineCommand({
       )
       .option('--write', 'allow editing keys in the web UI, always with a preview', false)
       .option('--port <int>', 'port to listen on at 127.0.0.1; 0 picks a free port', parsePort, 0)
-      .option('--no-open', 'print the URL without opening a browser'),
+      .option('--no-open', 'print the URL without opening a browser')
+      .option(...uiEncryptionConfigFlag)
+      .option(...uiManagedFieldsFlag),
   options(flags, args) {
     const [path = '', ...rest] = args
     if (rest.length > 0) throw new UsageError('ui takes one key or prefix')
@@ -29,12 +36,10 @@ export const uiCommand = defineCommand({
     return { ...flags, path }
   },
   async run(ctx, options) {
-    const { path, write: canWrite } = options
     ctx.catchInterrupts()
     const sessions = await openSessions(withoutRepeatedWarnings(ctx), {
-      from: options.from,
-      path,
-      canWrite,
+      ...options,
+      canWrite: options.write,
     })
     const { page } = await import('../ui/web/assets.js')
     const server = await serveWebUi(ctx, { sessions, page, port: options.port })

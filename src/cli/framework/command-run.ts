@@ -387,7 +387,10 @@ async function resolveFormatSettings(
   const settings = { hex, tableStyle, columns, isTerminal, color, width: terminalWidth(io), paint }
   if (values.decode !== true) return settings
   const { parseDecodeOptions, loadValueDecoder } = await import('./decode-flags.js')
-  const decoding = await loadValueDecoder(io.files, parseDecodeOptions(values as DecodeFlags))
+  const decoding = await loadValueDecoder(
+    { files: io.files, isTerminal },
+    parseDecodeOptions(values as DecodeFlags),
+  )
   return {
     ...settings,
     ...(decoding && { decode: decoding.decode, decodedText: decoding.renderText }),

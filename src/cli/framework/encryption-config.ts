@@ -3,8 +3,8 @@
 // loaded only when --encryption-provider-config is given.
 
 import { decodeTextFile } from '../../data/documents/file-text.js'
+import { type EncryptionKeys, parseEncryptionKeys } from '../../data/kubernetes/encryption.js'
 import type { Files } from '../../platform/files.js'
-import { type EncryptionKeys, parseEncryptionKeys } from '../output/manifest.js'
 import { UsageError } from './command.js'
 
 /**

@@ -18,11 +18,13 @@ import {
 } from '../../data/keyspace/plan.js'
 import type { Source } from '../../data/keyspace/source.js'
 import type { OtherCluster } from '../../data/keyspace/source-spec.js'
+import { belongsToKubernetes } from '../../data/kubernetes/recognize.js'
 import { changeColumns, createChangeWriter } from '../output/change-rows.js'
 import { displayText } from '../output/display-text.js'
 import type { ValueChange } from '../output/value-diff.js'
 import { type CommandContext, CommandError, UsageError } from './command.js'
 import { ValueError } from './flag-values.js'
+import { formatKubernetesWarning, type KubernetesKeys } from './kubernetes-warning.js'
 import type { ArgsDeclaration } from './parse.js'
 import { startProgressLine } from './progress-line.js'
 import { requireSingleCluster } from './single-cluster.js'
@@ -96,6 +98,8 @@ interface PlanSummary {
   listedDeletions: Buffer[]
   /** The first `listedKeysMax` keys whose values would be replaced. */
   listedOverwrites: Buffer[]
+  /** The changed keys that only the Kubernetes API server should write, if there are any. */
+  kubernetesKeys?: KubernetesKeys
   /**
    * The error from the guard (the read-only and protected-prefix rules of a context), if the guard
    * forbids the plan.
@@ -124,6 +128,7 @@ export async function executePlan(
   if (flags.dryRun) await printPlan(ctx, plan, flags)
   const summary = await summarizePlan(ctx, plan)
   reportSkipped(ctx, summary)
+  if (summary.kubernetesKeys) ctx.warn(formatKubernetesWarning(summary.kubernetesKeys))
   const { written, replaced, deleted } = summary
   if (flags.exitCode && written + deleted > 0) throw new CommandError('', { exitCode: 7 })
   if (flags.dryRun) return
@@ -193,6 +198,10 @@ async function summarizePlan(ctx: CommandContext, plan: Plan): Promise<PlanSumma
       if (lease !== 0n && !leases.has(lease)) leases.set(lease, key)
       const deletion = value === undefined ? { key, range_end: Buffer.alloc(0) } : undefined
       summary.guardError ??= guard?.refusal(deletion)
+      if (belongsToKubernetes(key, value) || (before && belongsToKubernetes(key, before.value))) {
+        summary.kubernetesKeys ??= { firstKey: Buffer.from(key), count: 0 }
+        summary.kubernetesKeys.count++
+      }
       if (value === undefined) {
         summary.deleted++
         if (summary.listedDeletions.length < listedKeysMax) summary.listedDeletions.push(key)
@@ -303,12 +312,18 @@ function reportSkipped(ctx: CommandContext, { omitted }: PlanSummary): void {
   }
 }
 
-/** Confirms the plan's deletions and, where `Plan.overwrites` says so, its overwrites. */
+/**
+ * Confirms the plan's deletions and, where `Plan.overwrites` says so, its overwrites. On a
+ * terminal, any change of Kubernetes objects needs a confirmation too.
+ */
 async function confirmLosses(ctx: CommandContext, plan: Plan, summary: PlanSummary): Promise<void> {
   const { written, replaced, deleted, listedDeletions, listedOverwrites } = summary
   const overwritten = plan.overwrites === 'confirm' && ctx.isInteractive ? replaced : 0
-  if (deleted + overwritten === 0) return
   const { targetName } = plan
+  if (deleted + overwritten === 0) {
+    if (summary.kubernetesKeys === undefined || !ctx.isInteractive) return
+    return confirmAction(ctx, { action: 'bypass the Kubernetes API server', targetName })
+  }
   const overwriting = `overwrite ${formatValueCount(overwritten)}`
   const deleting = `delete ${deleted} ${deleted === 1 ? 'key' : 'keys'}`
   if (overwritten === 0) {

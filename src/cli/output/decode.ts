@@ -2,8 +2,9 @@
 // text or binary data. The formats that print rows, such as jsonl and yaml, get a structured value,
 // and the simple format gets human-readable text. The module is loaded lazily.
 
-import { decryptValue, type EncryptionKeys, isEncrypted } from '../../data/kubernetes/encryption.js'
-import { type Json, parseExactJson } from '../../data/kubernetes/json.js'
+import { decryptValue, type EncryptionKeys } from '../../data/kubernetes/encryption.js'
+import { isEncrypted } from '../../data/kubernetes/envelope.js'
+import { isJsonObject, type Json, parseExactJson } from '../../data/kubernetes/json.js'
 import {
   decodeKubernetesObject,
   decodeKubernetesType,
@@ -19,18 +20,32 @@ export interface ValueDecoder {
    * Returns the object that the value contains, or a string that describes an encrypted or damaged
    * value. Returns undefined if the value has no decoded form.
    */
-  readonly decode: Decode
+  readonly decode: (value: Uint8Array, key: Uint8Array) => Json | undefined
+  /** Like `decode`, for a comparison that a person reads: `managedFields` may be hidden. */
+  readonly decodeForDisplay: Decode
   /**
-   * Renders the value as lines that each end with a newline. `onUnreadable` is called if the value
-   * is encrypted or damaged.
+   * Renders the value as lines that each end with a newline. Kubernetes objects look as kubectl
+   * prints them. `onUnreadable` is called if the value is encrypted or damaged.
    */
   readonly renderText: (value: Uint8Array, key: Uint8Array, onUnreadable?: () => void) => string
+  /** Returns the plaintext of an encrypted value, or the value itself if there is no key for it. */
+  readonly decrypt: (value: Buffer, key: Buffer) => Buffer
 }
 
-/**
- * Creates a decoder. `keys` are the Kubernetes API server's keys for values that it has encrypted.
- */
-export function createValueDecoder(keys: EncryptionKeys): ValueDecoder {
+export interface DecoderOptions {
+  /** The Kubernetes API server's keys for values that it has encrypted. */
+  readonly keys?: EncryptionKeys
+  /**
+   * Whether text and comparisons include `metadata.managedFields`, which makes up half of most
+   * objects. The default is what scripts depend on: only the YAML of an object omits it.
+   */
+  readonly managedFields?: 'shown' | 'hidden' | undefined
+}
+
+export function createValueDecoder({
+  keys = [],
+  managedFields,
+}: DecoderOptions = {}): ValueDecoder {
   /** Returns the plaintext of a value, or a string that explains why it cannot be decrypted. */
   const tryDecrypt = (value: Uint8Array, key: Uint8Array): Uint8Array | string => {
     if (keys.length === 0 || !isEncrypted(value)) return value
@@ -41,17 +56,26 @@ export function createValueDecoder(keys: EncryptionKeys): ValueDecoder {
       throw error
     }
   }
+  const decode = (value: Uint8Array, key: Uint8Array): Json | undefined => {
+    const plaintextOrError = tryDecrypt(value, key)
+    return typeof plaintextOrError === 'string' ? plaintextOrError : decodeValue(plaintextOrError)
+  }
   return {
-    decode(value, key) {
-      const plaintextOrError = tryDecrypt(value, key)
-      return typeof plaintextOrError === 'string' ? plaintextOrError : decodeValue(plaintextOrError)
+    decode,
+    decodeForDisplay(value, key) {
+      const decoded = decode(value, key)
+      return managedFields === 'hidden' && decoded ? withoutManagedFields(decoded) : decoded
     },
     renderText(value, key, onUnreadable) {
       const plaintextOrError = tryDecrypt(value, key)
       if (typeof plaintextOrError !== 'string')
-        return renderDecodedValue(plaintextOrError, onUnreadable)
+        return renderDecodedValue(plaintextOrError, { managedFields, onUnreadable })
       onUnreadable?.()
       return `${plaintextOrError}\n`
+    },
+    decrypt(value, key) {
+      const plaintextOrError = tryDecrypt(value, key)
+      return typeof plaintextOrError === 'string' ? value : bufferView(plaintextOrError)
     },
   }
 }
@@ -60,27 +84,37 @@ export function createValueDecoder(keys: EncryptionKeys): ValueDecoder {
  * Returns the object that a value contains, or a description of an encrypted or damaged value.
  * Returns undefined for any other value.
  */
-export const decodeValue = (bytes: Uint8Array): Value =>
+export const decodeValue = (bytes: Uint8Array): Json | undefined =>
   parseObject(bytes) ?? describeUnreadable(bytes)
 
-/**
- * Renders a value as lines that each end with a newline. Kubernetes objects look as kubectl prints
- * them. `onUnreadable` is called if the value is encrypted or damaged.
- */
-export function renderDecodedValue(bytes: Uint8Array, onUnreadable?: () => void): string {
+/** Implements `ValueDecoder.renderText` for a value that needs no decryption. */
+export function renderDecodedValue(
+  bytes: Uint8Array,
+  {
+    managedFields,
+    onUnreadable,
+  }: Pick<DecoderOptions, 'managedFields'> & { onUnreadable?: (() => void) | undefined } = {},
+): string {
   const object = parseObject(bytes)
   if (object !== undefined) {
-    return isKubernetesObject(bytes)
-      ? formatYaml(withoutManagedFields(object))
-      : `${formatIndentedJson(object)}\n`
+    const isYaml = isKubernetesObject(bytes)
+    const isHidden = managedFields === undefined ? isYaml : managedFields === 'hidden'
+    const shown = isHidden ? withoutManagedFields(object) : object
+    return isYaml ? formatYaml(shown) : `${formatIndentedJson(shown)}\n`
   }
   const description = describeUnreadable(bytes)
   if (description !== undefined) {
     onUnreadable?.()
     return `${description}\n`
   }
+  return renderBytes(bytes)
+}
+
+/** Renders bytes without interpreting them: as text, or as a hex dump if they are binary. */
+export function renderBytes(bytes: Uint8Array): string {
+  if (!isText(bytes)) return hexDump(bytes)
   const text = bufferView(bytes).toString()
-  return isText(bytes) ? `${text}${text.endsWith('\n') ? '' : '\n'}` : hexDump(bytes)
+  return text.endsWith('\n') ? text : `${text}\n`
 }
 
 /**
@@ -95,15 +129,11 @@ export function kubernetesTypeOf(bytes: Uint8Array): string | undefined {
   return `${apiVersion} ${kind}`
 }
 
-/** Removes `managedFields`, which makes up half of most objects and which kubectl also hides. */
 function withoutManagedFields(object: Json): Json {
-  if (!isObject(object) || !isObject(object.metadata)) return object
+  if (!isJsonObject(object) || !isJsonObject(object.metadata) || !object.apiVersion) return object
   const { managedFields: _, ...metadata } = object.metadata
   return { ...object, metadata }
 }
-
-const isObject = (value: Json | undefined): value is { readonly [name: string]: Json } =>
-  typeof value === 'object' && value !== null && !Array.isArray(value)
 
 function parseObject(bytes: Uint8Array): Json | undefined {
   try {

@@ -20,7 +20,7 @@ export function decodeCbor(value: Uint8Array): Json {
   return decoded
 }
 
-const utf8 = new TextDecoder()
+const utf8 = new TextDecoder('utf-8', { ignoreBOM: true })
 const base64Tag = 22n
 
 class CborReader {

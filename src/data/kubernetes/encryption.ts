@@ -7,6 +7,7 @@
 // The providers aescbc, aesgcm and secretbox are supported. kms is not, because it needs an
 // external service.
 import { createDecipheriv } from 'node:crypto'
+import { encryptedPrefix } from './envelope.js'
 import { openSecretbox } from './secretbox.js'
 
 interface EncryptionKey {
@@ -20,10 +21,6 @@ export type EncryptionKeys = readonly EncryptionKey[]
 /** The valid sizes of an encryption key in bytes, for each supported provider. */
 const keySizes = { aescbc: [16, 24, 32], aesgcm: [16, 24, 32], secretbox: [32] } as const
 type Provider = keyof typeof keySizes
-
-const encryptedPrefix = Buffer.from('k8s:enc:')
-export const isEncrypted = (value: Uint8Array): boolean =>
-  encryptedPrefix.equals(value.subarray(0, encryptedPrefix.length))
 
 /**
  * Extracts the keys from a parsed EncryptionConfiguration. Throws RangeError, with the reason, if

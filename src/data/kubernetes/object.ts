@@ -1,11 +1,6 @@
 // This module decodes a stored Kubernetes object into what `kubectl get -o json` would print. A
-// built-in kind is stored as four magic bytes and a protobuf message called `Unknown`, shown here
-// with its field numbers:
-//
-//     k8s\0  Unknown { 1 typeMeta { 1 apiVersion, 2 kind }, 2 raw }
-//
-// `raw` is the object in protobuf. The bundled schema gives the name and type of each field, and
-// specifies whether it is omitted when empty. Field names are sorted alphabetically, as kubectl
+// built-in kind is stored in protobuf. The bundled schema gives the name and type of each field,
+// and specifies whether it is omitted when empty. Field names are sorted alphabetically, as kubectl
 // prints them. Integers beyond 2^53 are bigints.
 //
 // A field that the schema lacks, because it comes from a newer Kubernetes, is shown by its number
@@ -16,8 +11,18 @@
 import { isUtf8 } from 'node:buffer'
 import { formatGoDuration } from '../../protocol/etcd/duration.js'
 import { readVarint64 } from '../../protocol/etcd/varint.js'
-import { type FieldSpan, locateField } from '../../protocol/etcd/wire.js'
 import { decodeCbor, isCbor } from './cbor.js'
+import {
+  decodeEnvelopeType,
+  decodeString,
+  envelopeContents,
+  isProtobuf,
+  noBytes,
+  type RawField,
+  type RawFields,
+  splitFields,
+  utf8,
+} from './envelope.js'
 import { type Json, parseExactJson } from './json.js'
 import { type Field, findMessageNumber, messageFields } from './schema.js'
 
@@ -27,11 +32,9 @@ interface KubernetesObject {
   readonly object: Json
   /** Whether the object has fields, or is of a kind, that the bundled schema does not know. */
   readonly hasUnknownFields: boolean
+  /** Whether the object is in protobuf and the bundled schema lacks its kind. */
+  readonly isUnknownKind: boolean
 }
-
-const magic = Buffer.from('k8s\0')
-
-const isProtobuf = (value: Uint8Array): boolean => magic.equals(value.subarray(0, magic.length))
 
 /**
  * Returns whether `value` is in an encoding that only Kubernetes uses. Custom resources in JSON
@@ -44,21 +47,24 @@ export const isKubernetesObject = (value: Uint8Array): boolean => isProtobuf(val
  * RangeError if the bytes are malformed.
  */
 export function decodeKubernetesType(value: Uint8Array): { apiVersion: string; kind: string } {
-  if (isCbor(value)) return describeCustomResource(decodeCbor(value))
-  const type = splitFields(
-    splitFields(value.subarray(magic.length)).get(1)?.at(-1)?.bytes ?? noBytes,
-  )
-  return { apiVersion: decodeString(type.get(1)), kind: decodeString(type.get(2)) }
+  return isCbor(value) ? describeCustomResource(decodeCbor(value)) : decodeEnvelopeType(value)
 }
 
-/** Decodes a stored object. Throws RangeError if the bytes are malformed. */
-export function decodeKubernetesObject(value: Uint8Array): KubernetesObject {
-  if (isCbor(value))
-    return { ...describeCustomResource(decodeCbor(value)), hasUnknownFields: false }
-  const envelope = splitFields(value.subarray(magic.length))
-  const { apiVersion, kind } = decodeKubernetesType(value)
-  const raw = envelope.get(2)?.at(-1)?.bytes ?? noBytes
-  const state = { depth: 0, hasUnknownFields: false }
+/**
+ * Decodes a stored object. With `omitsUnknownFields`, fields that the schema lacks are left out
+ * instead of being listed by number. Throws RangeError if the bytes are malformed.
+ */
+export function decodeKubernetesObject(
+  value: Uint8Array,
+  { omitsUnknownFields = false }: { omitsUnknownFields?: boolean } = {},
+): KubernetesObject {
+  if (isCbor(value)) {
+    const resource = describeCustomResource(decodeCbor(value))
+    return { ...resource, hasUnknownFields: false, isUnknownKind: false }
+  }
+  const { apiVersion, kind } = decodeEnvelopeType(value)
+  const raw = envelopeContents(value)
+  const state = { depth: 0, hasUnknownFields: false, omitsUnknownFields }
   const message = findMessageNumber(apiVersion, kind)
   const fields =
     message === undefined ? decodeUnknownKind(raw, state) : decodeMessage(message, raw, state)
@@ -67,17 +73,21 @@ export function decodeKubernetesObject(value: Uint8Array): KubernetesObject {
     ['kind', kind],
     ...Object.entries(fields),
   ])
-  return { apiVersion, kind, object, hasUnknownFields: state.hasUnknownFields }
+  const { hasUnknownFields } = state
+  return { apiVersion, kind, object, hasUnknownFields, isUnknownKind: message === undefined }
 }
 
 /** Reads the apiVersion and kind of a custom resource from its own fields. */
-function describeCustomResource(object: Json): Omit<KubernetesObject, 'hasUnknownFields'> {
+function describeCustomResource(
+  object: Json,
+): Pick<KubernetesObject, 'apiVersion' | 'kind' | 'object'> {
   const { apiVersion, kind } = (object ?? {}) as JsonObject
   return { apiVersion: String(apiVersion ?? ''), kind: String(kind ?? ''), object }
 }
 
 /** The state of decoding one object. */
 interface DecodeState {
+  readonly omitsUnknownFields: boolean
   depth: number
   hasUnknownFields: boolean
 }
@@ -91,7 +101,7 @@ function decodeUnknownKind(raw: Uint8Array, state: DecodeState): JsonObject {
   const metadata = rawFields.get(1)?.at(-1)
   rawFields.delete(1)
   state.hasUnknownFields = true
-  const otherFields = collectUnknownFields(rawFields, [])
+  const otherFields = state.omitsUnknownFields ? {} : collectUnknownFields(rawFields, [])
   const configMapFields = messageFields(findMessageNumber('v1', 'ConfigMap') ?? '')
   const { type = '' } = configMapFields.find(({ name }) => name === 'metadata') ?? {}
   if (metadata === undefined) return otherFields
@@ -120,35 +130,8 @@ function formatRawValue(bytes: Uint8Array): Json {
   return isText ? buffer.toString() : { base64: buffer.toString('base64') }
 }
 
-/** The payload of a protobuf field: a nested message, a string, or the bytes of a number. */
-interface RawField {
-  readonly bytes: Uint8Array
-}
-
-type RawFields = ReadonlyMap<number, readonly RawField[]>
-
-const noBytes = new Uint8Array()
-
 /** Deeper nesting is rejected, so that a crafted value cannot overflow the stack. */
 const depthMax = 100
-
-function splitFields(bytes: Uint8Array): RawFields {
-  const fields = new Map<number, RawField[]>()
-  const field: FieldSpan = { tag: 0, from: 0, to: 0 }
-  for (let offset = 0; offset < bytes.length; offset = field.to) {
-    locateField(bytes, offset, bytes.length, field)
-    const fieldNumber = field.tag >>> 3
-    const rawField = { bytes: bytes.subarray(field.from, field.to) }
-    const existing = fields.get(fieldNumber)
-    if (existing === undefined) fields.set(fieldNumber, [rawField])
-    else existing.push(rawField)
-  }
-  return fields
-}
-
-const decoder = new TextDecoder()
-const decodeString = (rawFields: readonly RawField[] | undefined): string =>
-  decoder.decode(rawFields?.at(-1)?.bytes ?? noBytes)
 
 type JsonObject = Record<string, Json>
 
@@ -161,7 +144,7 @@ function decodeMessage(message: string, bytes: Uint8Array, state: DecodeState): 
   const fields = messageFields(message)
   const unknownEntries = Object.entries(collectUnknownFields(rawFields, fields))
   state.hasUnknownFields ||= unknownEntries.length > 0
-  const entries: [string, Json][] = unknownEntries
+  const entries: [string, Json][] = state.omitsUnknownFields ? [] : unknownEntries
   for (const field of fields) {
     const occurrences = rawFields.get(field.number) ?? []
     if (field.name === '') {
@@ -234,12 +217,12 @@ function decodeValue(type: string, bytes: Uint8Array, state: DecodeState): Json 
  *                                                               R  any object, as JSON
  */
 const decodersByType: Readonly<Record<string, (bytes: Uint8Array) => Json>> = {
-  s: (bytes) => decoder.decode(bytes),
+  s: (bytes) => utf8.decode(bytes),
   b: (bytes) => decodeInteger(bytes) !== 0,
   i: (bytes) => decodeInteger(bytes),
   d: (bytes) => (bytes.length === 8 ? Buffer.from(bytes).readDoubleLE() : 0),
   y: (bytes) => Buffer.from(bytes).toString('base64'),
-  x: (bytes) => (splitFields(bytes).get(1) ?? []).map((rawField) => decoder.decode(rawField.bytes)),
+  x: (bytes) => (splitFields(bytes).get(1) ?? []).map((rawField) => utf8.decode(rawField.bytes)),
   T: (bytes) => decodeTime(bytes, { withMicroseconds: false }),
   M: (bytes) => decodeTime(bytes, { withMicroseconds: true }),
   D: (bytes) =>
@@ -284,5 +267,5 @@ function decodeTime(bytes: Uint8Array, { withMicroseconds }: { withMicroseconds:
 function decodeEmbeddedJson(rawFields: readonly RawField[] | undefined): Json {
   const bytes = rawFields?.at(-1)?.bytes
   if (bytes === undefined) return null
-  return parseExactJson(decoder.decode(bytes)) ?? Buffer.from(bytes).toString('base64')
+  return parseExactJson(utf8.decode(bytes)) ?? Buffer.from(bytes).toString('base64')
 }

@@ -49,12 +49,12 @@ test('escapes unprintable keys only on a terminal and only with --decode', async
   }
   const raw = '/a\x1b[2J\ntext\n'
   const escaped = '"/a\\x1b[2J"\ntext\n'
-  expect(await printed({ decodedText: createValueDecoder([]).renderText })).toEqual([
+  expect(await printed({ decodedText: createValueDecoder().renderText })).toEqual([
     escaped,
     escaped,
   ])
   expect(
-    await printed({ decodedText: createValueDecoder([]).renderText, isTerminal: false }),
+    await printed({ decodedText: createValueDecoder().renderText, isTerminal: false }),
   ).toEqual([raw, raw])
   expect(await printed({})).toEqual([raw, raw])
 })

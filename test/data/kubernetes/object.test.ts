@@ -4,8 +4,8 @@ import { readFileSync } from 'node:fs'
 import path from 'node:path'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { parseExactJson } from '../../../src/data/kubernetes/json.js'
-import { isJsonObject, toManifest } from '../../../src/data/kubernetes/manifest.js'
+import { isJsonObject, parseExactJson } from '../../../src/data/kubernetes/json.js'
+import { toManifest } from '../../../src/data/kubernetes/manifest.js'
 import { decodeKubernetesObject, isKubernetesObject } from '../../../src/data/kubernetes/object.js'
 
 interface Recorded {
@@ -77,6 +77,7 @@ test('an unknown kind shows its metadata, and all other fields by number', () =>
   expect(decodeKubernetesObject(encodeStored('v9', 'Gizmo', raw))).toEqual({
     apiVersion: 'v9',
     kind: 'Gizmo',
+    isUnknownKind: true,
     hasUnknownFields: true,
     object: {
       apiVersion: 'v9',

@@ -1,180 +1,221 @@
 // This module implements `export --manifest`, which writes Kubernetes objects for `kubectl apply`:
 // a single object, all objects of a kind, or a namespace with its contents.
 //
-// A first pass omits the objects that Kubernetes would recreate, such as the Pods of an exported
-// ReplicaSet. It sorts the rest so that dependencies come first. A second pass reads the values
-// again in that order, so only keys and metadata are held in memory.
-import path from 'node:path'
-import { directoryRanges, type KeyDirectory } from '../../../data/keyspace/key-directory.js'
-import type { Source } from '../../../data/keyspace/source.js'
+// A first pass summarizes the objects and selects those to export. A second pass reads the values
+// again, dependencies first, so only keys and summaries are held in memory.
+
+import type { Deletion } from '../../../data/keyspace/deleted/deleted-keys.js'
+import { findDeletedKeys } from '../../../data/keyspace/deleted/deleted-keys.js'
+import { groupByDeletion } from '../../../data/keyspace/deleted/plan-undelete.js'
+import type { KeyDirectory, Source } from '../../../data/keyspace/source.js'
+import { formatChangeTime } from '../../../data/keyspace/time-spec.js'
+import type { EncryptionKeys } from '../../../data/kubernetes/encryption.js'
+import { getApplyRank } from '../../../data/kubernetes/kinds.js'
+import { toManifest } from '../../../data/kubernetes/manifest.js'
+import {
+  type ObjectSummary,
+  selectObjects,
+  summarizeObject,
+} from '../../../data/kubernetes/selection.js'
+import { parseStoredObject } from '../../../data/kubernetes/stored-object.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
+import { openDeletedKeys, type Since } from '../../framework/deleted-flags.js'
 import { readEncryptionKeys } from '../../framework/encryption-config.js'
+import { printNotices } from '../../framework/sources.js'
 import { displayText } from '../../output/display-text.js'
-import { parseStoredObject, type StoredObject } from '../../output/manifest.js'
+import { formatYaml } from '../../output/yaml.js'
+import { deletedVolumeLookup, inspectVolumes, type VolumeLookup } from './claimed-volumes.js'
+import { describeSelection, describeVolumes } from './manifest-notes.js'
+import { createFolderWriter, createStreamWriter, type ManifestWriter } from './manifest-writer.js'
+import {
+  chooseLastCompleteMoment,
+  type ExportScope,
+  findNamespaceDeletion,
+  formatDeletionStart,
+  getIfPermitted,
+  warnIfTerminating,
+} from './namespace-deletion.js'
+import { createDeletedReader, createStateReader, type ObjectReader } from './object-reader.js'
 
 export interface ManifestExportOptions {
+  readonly directory: KeyDirectory
   readonly namespace: string | undefined
+  /** Set with --deleted. */
+  readonly deleted: { readonly since: Since | undefined } | undefined
+  /** Whether objects are exported that would otherwise be left out. */
+  readonly keepsAll: boolean
   /** The path of the API server's encryption configuration, for encrypted values. */
-  encryptionConfig: string | undefined
+  readonly encryptionConfig: string | undefined
   /** The directory for one file per object, or undefined to write one stream to standard output. */
-  folder: string | undefined
+  readonly folder: string | undefined
 }
 
-interface KeyedObject extends Omit<StoredObject, 'formatManifest'> {
-  key: Buffer
+interface Candidate extends ObjectSummary {
+  readonly key: Buffer
+  readonly isIncomplete: boolean
 }
-
-/** The number of values that are read at a time. */
-const batchSize = 64
 
 export async function exportManifests(
   ctx: CommandContext,
   source: Source,
-  { directory, ...options }: ManifestExportOptions & { directory: KeyDirectory },
+  options: ManifestExportOptions,
 ): Promise<void> {
-  const { namespace, folder, encryptionConfig } = options
-  const encryptionKeys =
+  const { directory, namespace, deleted, encryptionConfig } = options
+  const keys =
     encryptionConfig === undefined ? [] : await readEncryptionKeys(ctx.files, encryptionConfig)
-  const problems: string[] = []
-  const candidates: KeyedObject[] = []
-  for await (const { key, value } of readValues(source, directory, namespace)) {
-    try {
-      const { formatManifest: _, ...object } = parseStoredObject(value, {
-        key,
-        keys: encryptionKeys,
-      })
-      const { kind, name, namespace: objectNamespace } = object
-      const isInNamespace =
-        objectNamespace === namespace || (kind === 'Namespace' && name === namespace)
-      if (namespace === undefined || isInNamespace)
-        candidates.push({ ...object, key: Buffer.from(key) })
-    } catch (error) {
-      if (!(error instanceof RangeError)) throw error
-      problems.push(`${displayText(key)}: ${error.message}`)
-    }
+  const scope = { source, directory, keys }
+  if (deleted === undefined) {
+    const reader = createStateReader(source, options)
+    return exportObjects(ctx, { ...scope, reader, earlierVolumes: async () => [] }, options)
   }
-  const selectedObjects = selectObjects(ctx, candidates)
-  const write =
-    folder === undefined ? createStreamWriter(ctx) : await createFolderWriter(ctx, folder)
-  for (let offset = 0; offset < selectedObjects.length; offset += batchSize) {
-    const batch = selectedObjects.slice(offset, offset + batchSize)
-    const kvs = await source.get(batch.map(({ key }) => key))
-    for (const [index, object] of batch.entries()) {
-      const value = kvs[index]?.value
-      if (value === undefined)
-        throw new CommandError(`${displayText(object.key)} is gone`, { exitCode: 1 })
-      await write(
-        object,
-        parseStoredObject(value, { key: object.key, keys: encryptionKeys }).formatManifest(),
+  if (namespace === undefined) {
+    const query = { directory, since: deleted.since, withValues: true }
+    const deletedKeys = await openDeletedKeys(ctx, source, query)
+    const { groups } = await groupByDeletion(deletedKeys, { leases: 'skip' })
+    const [newest] = groups
+    if (newest !== undefined) {
+      const when = formatDeletion(newest.deletion)
+      ctx.warn(
+        groups.length === 1
+          ? `exporting the last state before the deletion ${when}\n`
+          : `exporting several deletions, the last one ${when}; --since limits them\n`,
       )
     }
+    const reader = createDeletedReader(deletedKeys)
+    return exportObjects(
+      ctx,
+      { ...scope, reader, earlierVolumes: deletedVolumeLookup(ctx, source) },
+      options,
+    )
   }
-  if (folder !== undefined) await ctx.write(`${selectedObjects.length} objects in ${folder}\n`)
-  for (const { kind, name, isIncomplete } of selectedObjects) {
+  const state = await (await chooseLastCompleteMoment(ctx, scope, namespace)).open()
+  try {
+    const reader = createStateReader(state, options)
+    const earlierVolumes: VolumeLookup = (volumeKeys) => getIfPermitted(state, volumeKeys)
+    await exportObjects(ctx, { ...scope, reader, earlierVolumes }, options)
+  } finally {
+    await state.close()
+  }
+}
+
+async function exportObjects(
+  ctx: CommandContext,
+  scope: ExportScope & { reader: ObjectReader; earlierVolumes: VolumeLookup },
+  options: ManifestExportOptions,
+): Promise<void> {
+  const { directory, namespace, deleted, keepsAll, folder } = options
+  const { candidates, problems } = await readCandidates(scope, namespace)
+  const fail = (message: string): CommandError => new CommandError(message, { exitCode: 1 })
+  if (deleted === undefined) {
+    const namespaces =
+      namespace === undefined ? candidates.map((object) => object.namespace) : [namespace]
+    await warnIfTerminating(ctx, scope, [...new Set(namespaces)].filter(Boolean))
+  }
+  if (candidates.length + problems.length === 0)
+    throw fail(await explainAbsence(ctx, scope, options))
+  if (deleted !== undefined && problems.length > 0) {
+    // In a pipe, kubectl would apply the rest, and an operator would replace a missing password.
+    printNotices(ctx, problems)
+    const advice = 'to export the others, replace --deleted with --from and a revision'
+    throw fail(`nothing exported, because some objects cannot be read; ${advice}`)
+  }
+  const isNamedByKey = candidates.length === 1 && candidates[0]?.key.equals(directory.prefix)
+  const selection =
+    keepsAll || isNamedByKey
+      ? { exported: candidates, recreated: [], finished: [] }
+      : selectObjects(candidates)
+  const { exported, finished } = selection
+  const volumes = await inspectVolumes(scope, exported)
+  // The notes come first, so that they are seen even if the reader of the manifests fails.
+  printNotices(ctx, describeSelection(selection))
+  printNotices(ctx, describeVolumes(volumes, { areClaimsDeleted: deleted !== undefined }))
+  const write =
+    folder === undefined ? createStreamWriter(ctx) : await createFolderWriter(ctx, folder)
+  await writeInApplyOrder(scope, exported, write)
+  if (folder !== undefined) await ctx.write(`${exported.length} objects in ${folder}\n`)
+  for (const { kind, name, isIncomplete } of exported) {
     if (isIncomplete)
       problems.push(`${kind} ${name}: it has fields that this version does not recognize`)
   }
-  if (problems.length === 0 && selectedObjects.length > 0) return
-  for (const problem of problems) ctx.warn(`${problem}\n`)
-  const countText = problems.length === 1 ? '1 object is' : `${problems.length} objects are`
-  const missing = `${countText} missing or incomplete`
-  const problem =
-    problems.length > 0 ? missing : `there are no Kubernetes objects in ${source.name}`
-  throw new CommandError(problem, { exitCode: 1 })
+  printNotices(ctx, problems)
+  if (problems.length > 0) {
+    const countText = problems.length === 1 ? '1 object is' : `${problems.length} objects are`
+    throw fail(`${countText} missing or incomplete`)
+  }
+  if (exported.length + finished.length === 0) throw fail('all objects are left out')
 }
 
-/**
- * Yields the keys and values under the prefix. With a namespace, it reads only the values of keys
- * that have the namespace as a path segment.
- */
-async function* readValues(
-  source: Source,
-  directory: KeyDirectory,
+async function readCandidates(
+  { reader, keys }: { reader: ObjectReader; keys: EncryptionKeys },
   namespace: string | undefined,
-): AsyncGenerator<{ key: Buffer; value: Uint8Array }, void, undefined> {
-  for (const range of directoryRanges(directory)) {
-    if (namespace === undefined) {
-      for await (const kvs of source.keyValues(range, { detail: 'values' })) yield* kvs
-      continue
+): Promise<{ candidates: Candidate[]; problems: string[] }> {
+  const problems: string[] = []
+  const candidates: Candidate[] = []
+  for await (const kv of reader.scan()) {
+    try {
+      const { object, isIncomplete } = parseStoredObject(kv, keys)
+      const summary = summarizeObject(object)
+      const ownNamespace = summary.groupKind === 'Namespace' ? summary.name : summary.namespace
+      if (namespace !== undefined && ownNamespace !== namespace) continue
+      candidates.push({ ...summary, key: Buffer.from(kv.key), isIncomplete })
+    } catch (error) {
+      if (!(error instanceof RangeError)) throw error
+      problems.push(`${displayText(kv.key)}: ${error.message}`)
     }
-    const [middleSegment, lastSegment] = [
-      Buffer.from(`/${namespace}/`),
-      Buffer.from(`/${namespace}`),
-    ]
-    const isWanted = ({ key }: { key: Buffer }): boolean =>
-      key.includes(middleSegment) || key.subarray(-lastSegment.length).equals(lastSegment)
-    for await (const kvs of source.keyValues(range, { detail: 'keys', isWanted })) {
-      for (let offset = 0; offset < kvs.length; offset += batchSize) {
-        const keys = kvs.slice(offset, offset + batchSize).map(({ key }) => key)
-        for (const kv of await source.get(keys)) if (kv !== undefined) yield kv
-      }
+  }
+  return { candidates, problems }
+}
+
+async function writeInApplyOrder(
+  { reader, keys }: { reader: ObjectReader; keys: EncryptionKeys },
+  objects: readonly Candidate[],
+  write: ManifestWriter,
+): Promise<void> {
+  const ranks = objects.map(({ groupKind }) => getApplyRank(groupKind))
+  for (const rank of [...new Set(ranks)].sort((a, b) => a - b)) {
+    const objectKeys = objects.filter((_, index) => ranks[index] === rank).map(({ key }) => key)
+    for await (const kv of reader.read(objectKeys)) {
+      const { object } = parseStoredObject(kv, keys)
+      await write(summarizeObject(object), formatYaml(toManifest(object)))
     }
   }
 }
 
-/**
- * Omits objects that Kubernetes recreates, and sorts the rest into the order in which they can be
- * applied.
- */
-function selectObjects(
+/** Returns the error message for an export without objects, with their deletion if it is known. */
+async function explainAbsence(
   ctx: CommandContext,
-  candidates: readonly KeyedObject[],
-): readonly KeyedObject[] {
-  const uids = new Set(candidates.map(({ uid }) => uid))
-  const shouldExport = ({ controllerUid, isGenerated }: KeyedObject): boolean =>
-    !isGenerated && (controllerUid === undefined || !uids.has(controllerUid))
-  // A single requested object is always exported.
-  const selectedObjects = candidates.length === 1 ? candidates : candidates.filter(shouldExport)
-  const omittedCount = candidates.length - selectedObjects.length
-  if (omittedCount > 0) {
-    const countText = omittedCount === 1 ? '1 object is' : `${omittedCount} objects are`
-    ctx.warn(`${countText} omitted: Kubernetes recreates them from the other objects\n`)
+  scope: ExportScope,
+  { directory, namespace, deleted }: ManifestExportOptions,
+): Promise<string> {
+  const { source } = scope
+  const noObjects = `there are no ${deleted ? 'deleted ' : ''}Kubernetes objects in ${source.name}`
+  if (deleted !== undefined || source.recordedHistory === undefined) return noObjects
+  if (namespace !== undefined) {
+    const { lastComplete, warnings } = await findNamespaceDeletion(scope, namespace)
+    printNotices(ctx, warnings)
+    if (lastComplete === undefined) return noObjects
+    const deletion = `the namespace ${namespace} was deleted ${formatDeletionStart(lastComplete)}`
+    return `${deletion}; --deleted exports its last complete state`
   }
-  const controlledObjects = selectedObjects.filter(
-    ({ controllerUid }) => controllerUid !== undefined,
-  )
-  for (const { kind, name } of controlledObjects.slice(0, 10)) {
-    ctx.warn(`${kind} ${name} was created by a controller, which may already have recreated it\n`)
+  if (directory.prefix.length === 0) return noObjects
+  const deletedKeys = await findDeletedKeys(source, {
+    directory,
+    now: ctx.clock.wall(),
+    withValues: false,
+  })
+  const { groups, keyCount } = await groupByDeletion(deletedKeys, { leases: 'skip' })
+  const [newest] = groups
+  if (newest === undefined) return noObjects
+  const when = formatDeletion(newest.deletion)
+  if (keyCount === 1) {
+    const key = newest.firstKeys.map(displayText).join()
+    return `${key} was deleted ${when}; --deleted exports its last state`
   }
-  return selectedObjects.toSorted((a, b) => a.applyOrder - b.applyOrder || a.key.compare(b.key))
+  const subject = `${keyCount} objects below ${displayText(directory.prefix)} were deleted`
+  return `${subject}, the last one ${when}; --deleted exports their last states`
 }
 
-type ManifestWriter = (object: KeyedObject, manifest: string) => Promise<void>
-
-const createStreamWriter = (ctx: CommandContext): ManifestWriter => {
-  let isFirst = true
-  return async (_object, manifest) => {
-    await ctx.write(`${isFirst ? '' : '---\n'}${manifest}`)
-    isFirst = false
-  }
-}
-
-/**
- * Returns a writer that creates one file per object. File names start with the apply order, because
- * `kubectl apply -f DIR` processes files by name.
- */
-async function createFolderWriter(
-  { files }: CommandContext,
-  folder: string,
-): Promise<ManifestWriter> {
-  const stat = await files.stat(folder)
-  if (stat !== undefined && !(stat.isDirectory && (await files.list(folder)).length === 0)) {
-    throw new CommandError(`${folder} exists and is not empty: choose another one`, { exitCode: 1 })
-  }
-  await files.makeDir(folder)
-  const usedNames = new Set<string>()
-  return async ({ applyOrder, kind, name, namespace }, manifest) => {
-    const nameParts = [String(applyOrder).padStart(2, '0'), kind, namespace, name].filter(
-      (part) => part !== '',
-    )
-    const baseName = nameParts
-      .join('-')
-      .toLowerCase()
-      .replace(/[^\w.-]/g, '_')
-    let file = baseName
-    for (let copy = 2; usedNames.has(file); copy++) file = `${baseName}-${copy}`
-    usedNames.add(file)
-    await using handle = await files.open(path.join(folder, `${file}.yaml`), 'create')
-    await handle.write([Buffer.from(manifest)], 0)
-  }
+function formatDeletion({ revision, revisionBefore, time }: Deletion): string {
+  if (revision === undefined) return `after revision ${revisionBefore}`
+  return `at revision ${revision}${time === undefined ? '' : ` (${formatChangeTime(time)})`}`
 }

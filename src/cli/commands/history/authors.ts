@@ -1,8 +1,9 @@
 // This module implements `history --who`. The user who made each change comes from the write-ahead
 // log of a stopped member. Kubernetes writes all objects as the same etcd user, so for Kubernetes
-// objects the output also names the field manager that last modified the object.
+// objects the output also names the field manager that made the change, if the object records one.
 
 import type { SourceSpec } from '../../../data/keyspace/source-spec.js'
+import { FieldManagerTracker } from '../../../data/kubernetes/field-managers.js'
 import { readAuthors } from '../../../data/snapshot/authors.js'
 import { openMemberRecords } from '../../../data/snapshot/member-records.js'
 import type { CommandContext } from '../../framework/command.js'
@@ -10,14 +11,19 @@ import { type DecodeOptions, loadValueDecoder } from '../../framework/decode-fla
 import type { Column } from '../../output/column.js'
 import type { EventRow } from '../../output/key-value-columns.js'
 
-/** Returns the author of a change, or undefined if it is unknown. */
-export type AuthorLookup = (row: EventRow) => string | undefined
+export interface AuthoredRow extends EventRow {
+  /** It is undefined if the author is unknown. */
+  readonly author?: string | undefined
+}
 
-export const authorColumn = (authorOf: AuthorLookup): Column<EventRow> => ({
+/** Adds the author to each row. It must receive every change once, oldest first. */
+export type AuthorLookup = (rows: Iterable<EventRow>) => Iterable<AuthoredRow>
+
+export const authorColumn: Column<AuthoredRow> = {
   name: 'who',
   isLeftAligned: true,
-  value: authorOf,
-})
+  value: ({ author }) => author,
+}
 
 /**
  * Loads the authors of changes. It reports on standard error how far back the write-ahead log goes,
@@ -28,13 +34,17 @@ export async function loadAuthorLookup(
   options: DecodeOptions & { from: SourceSpec | undefined },
 ): Promise<AuthorLookup> {
   const userOf = await loadUserLookup(ctx, options.from)
-  const decoding = await loadValueDecoder(ctx.files, { ...options, shouldDecode: true })
-  return ({ kv }) => {
+  const decoder = await loadValueDecoder(ctx, { ...options, shouldDecode: true })
+  const managers = new FieldManagerTracker()
+  const authorOf = ({ kv }: EventRow): string | undefined => {
     if (kv === undefined) return undefined
     const user = userOf?.(Number(kv.modRevision))
-    const manager = latestFieldManager(decoding?.decode(kv.value, kv.key))
+    const manager = managers.attribute(kv.key, decoder?.decode(kv.value, kv.key))
     if (user === undefined || manager === undefined) return user ?? manager
     return `${user}, ${manager}`
+  }
+  return function* (rows) {
+    for (const row of rows) yield { ...row, author: authorOf(row) }
   }
 }
 
@@ -62,16 +72,3 @@ async function loadUserLookup(
       ?.map((user) => user || 'nobody')
       .join(' or ')
 }
-
-/** Returns the manager and time of the newest entry in a Kubernetes object's `managedFields`. */
-function latestFieldManager(object: unknown): string | undefined {
-  const entries = getField(getField(object, 'metadata'), 'managedFields')
-  if (!Array.isArray(entries)) return undefined
-  const times = entries.map((entry) => String(getField(entry, 'time') ?? ''))
-  const newestTime = times.toSorted().at(-1)
-  const manager = getField(entries[times.indexOf(newestTime ?? '')], 'manager')
-  return manager === undefined ? undefined : `${manager} ${newestTime}`
-}
-
-const getField = (object: unknown, name: string): unknown =>
-  typeof object === 'object' && object !== null ? Reflect.get(object, name) : undefined

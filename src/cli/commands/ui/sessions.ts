@@ -10,8 +10,10 @@ import {
 } from '../../../data/keyspace/source-spec.js'
 import { tsctlVersion as version } from '../../../protocol/etcd/version.js'
 import { type CommandContext, UsageError } from '../../framework/command.js'
+import type { DecodeFlags } from '../../framework/decode-flags.js'
 import { surveyMembers } from '../../framework/endpoints.js'
 import { openCommandSource, resolveSourceSpec } from '../../framework/sources.js'
+import type { ValueDecoder } from '../../output/decode.js'
 import { contextForCluster } from '../../ui/model/cluster-context.js'
 import type { HealthPoll } from '../../ui/model/health-monitor.js'
 import type { MemberHealth } from '../../ui/model/protocol.js'
@@ -26,8 +28,18 @@ export interface FromFlag {
   readonly text: string
 }
 
-export interface SessionOptions {
-  readonly from: FromFlag | undefined
+/** The arguments of `option()` for the flags that change how both UIs decode values. */
+export const uiEncryptionConfigFlag = [
+  '--encryption-provider-config <file>',
+  "decrypt values with the Kubernetes API server's encryption configuration file",
+] as const
+export const uiManagedFieldsFlag = [
+  '--show-managed-fields',
+  'show the managedFields of Kubernetes objects',
+] as const
+
+export interface SessionOptions extends Omit<DecodeFlags, 'decode'> {
+  readonly from?: FromFlag | undefined
   /** The key or prefix to show first. Empty for all keys. */
   readonly path: string
   readonly canWrite: boolean
@@ -46,6 +58,7 @@ export async function openSessions(
     path,
     canWrite,
     version,
+    loadDecoder: await prepareDecoder(ctx, options),
     onUndoableWrite: options.onUndoableWrite ?? ((write) => ctx.warn(formatUndoHint(write))),
     createHealthPoller,
     async runDoctorChecks(sourceCtx) {
@@ -54,6 +67,20 @@ export async function openSessions(
       return findings.map(({ step, result, seen, remedy }) => ({ step, result, seen, remedy }))
     },
   })
+}
+
+/** Reads the encryption keys at once, so that a wrong file is reported before the UI starts. */
+async function prepareDecoder(
+  { files }: CommandContext,
+  { encryptionProviderConfig: file, showManagedFields }: SessionOptions,
+): Promise<() => Promise<ValueDecoder>> {
+  const keys =
+    file === undefined
+      ? []
+      : await (await import('../../framework/encryption-config.js')).readEncryptionKeys(files, file)
+  const managedFields = showManagedFields ? 'shown' : 'hidden'
+  return async () =>
+    (await import('../../output/decode.js')).createValueDecoder({ keys, managedFields })
 }
 
 /** Resolves --from to a cluster or a file, and to a revision or time within it. */

@@ -14,7 +14,11 @@ import {
   goQuote,
   UsageError,
 } from '../../framework/command.js'
-import { encryptionConfigFlag, parseDecodeOptions } from '../../framework/decode-flags.js'
+import {
+  encryptionConfigFlag,
+  managedFieldsFlag,
+  parseDecodeOptions,
+} from '../../framework/decode-flags.js'
 import {
   parseInt64,
   parseSafeInt,
@@ -56,6 +60,7 @@ export const declareWatchFlags = (command: ArgsDeclaration) =>
     .option('--progress-notify', 'request periodic progress notifications from the server', false)
     .option('--decode', decodeFlagHelp, false)
     .option(...encryptionConfigFlag)
+    .option(...managedFieldsFlag)
     .option('--time', 'print the time at which each change was received')
     .option('--initial', 'start with the existing keys, each as a put', false)
     .option('--state <file>', 'save the last revision to this file and resume from it next time')

@@ -10,9 +10,12 @@ line marks the export as complete. Other commands can read the file with --from,
 With --to-dir, it writes one file per key, for up to 100,000 keys, into a directory that \`import\`
 can read. docs/reference/file-formats.md describes the file names.
 
-With --manifest, it writes Kubernetes objects for \`kubectl apply\`: a single object, all objects of
-a kind, or a namespace, without what the server and controllers generate. Objects that cannot be
-read are listed, and the exit code is then 1.
+With --manifest, it writes Kubernetes objects for \`kubectl apply --server-side\`: a single object,
+all objects of a kind, or a namespace. It leaves out finished Jobs and what Kubernetes creates
+again, but keeps Secrets, ConfigMaps and claims. Standard error lists what is left out, and the
+commands that free the claims' volumes. Objects that cannot be read are listed, and the exit code is
+then 1. With --deleted, it exports the last state before the deletion began, and writes nothing
+unless every object can be read.
 
 With --format env, keys become environment variables, named as for \`env\`.
 - export everything under app
@@ -27,8 +30,11 @@ $ echo 8080 > conf/port
 $ tsctl import conf
 - export for a shell or a \`.env\` file
 $ tsctl export app --format env
+- restore a deleted Kubernetes namespace
+$ tsctl export --manifest -n shop --deleted | kubectl apply --server-side -f -
+! needs another cluster
 - restore a Kubernetes namespace from a snapshot
-$ tsctl export --manifest --namespace shop --from backup.db | kubectl apply -f -
+$ tsctl export --manifest -n shop --from backup.db | kubectl apply --server-side -f -
 ! needs another cluster
 
 # env

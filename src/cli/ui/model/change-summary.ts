@@ -5,10 +5,12 @@
 //     5m → 30s                                     a text in which one line changed
 //     +3 −1 lines                                  any other text
 import { isKubernetesObject } from '../../../data/kubernetes/object.js'
+import { isSecret } from '../../../data/kubernetes/recognize.js'
+import type { ValueDecoder } from '../../output/decode.js'
 import type { ValueDiff } from '../../output/value-diff.js'
 import { describeBinary } from './preview.js'
 
-interface ValueVersions {
+export interface ValueVersions {
   readonly key: Buffer
   readonly before: Buffer | undefined
   readonly after: Buffer | undefined
@@ -26,18 +28,27 @@ const maxSummaryLength = 300
  */
 const maxComparedBytes = 256 * 1024
 
-/**
- * Loads the modules that decode and compare values, and returns a `ChangeSummarizer` that uses
- * them.
- */
-export async function createChangeSummarizer(): Promise<ChangeSummarizer> {
-  const [{ createValueDiff }, { decodeValue }] = await Promise.all([
-    import('../../output/value-diff.js'),
-    import('../../output/decode.js'),
-  ])
-  const pendingDiff = createValueDiff({ decode: decodeValue })
-  const valueDiff = await pendingDiff
-  return (versions) => summarizeChange(versions, valueDiff).slice(0, maxSummaryLength)
+/** Returns the versions in plaintext, or undefined if either is a Secret and must not be shown. */
+export function decryptUnlessSecret(
+  { key, before, after }: ValueVersions,
+  { decrypt }: ValueDecoder,
+): ValueVersions | undefined {
+  const versions = {
+    key,
+    before: before && decrypt(before, key),
+    after: after && decrypt(after, key),
+  }
+  return isSecret(key, versions.before) || isSecret(key, versions.after) ? undefined : versions
+}
+
+/** Loads the module that compares values, and returns a `ChangeSummarizer` that uses it. */
+export async function createChangeSummarizer(decoder: ValueDecoder): Promise<ChangeSummarizer> {
+  const { createValueDiff } = await import('../../output/value-diff.js')
+  const valueDiff = await createValueDiff({ decode: decoder.decodeForDisplay })
+  return (storedVersions) => {
+    const versions = decryptUnlessSecret(storedVersions, decoder)
+    return versions ? summarizeChange(versions, valueDiff).slice(0, maxSummaryLength) : 'secret'
+  }
 }
 
 function summarizeChange({ key, before, after }: ValueVersions, diff: ValueDiff): string {
@@ -57,7 +68,8 @@ function summarizeChange({ key, before, after }: ValueVersions, diff: ValueDiff)
   const [older, newer] = [removed?.[0]?.slice(1), added?.[0]?.slice(1)]
   const isOneLine = removed?.length === 1 && added?.length === 1
   if (isOneLine) return `${older} → ${newer}`
-  return lines.length === 0 ? 'the same value again' : `+${added?.length} −${removed?.length} lines`
+  if (lines.length > 0) return `+${added?.length} −${removed?.length} lines`
+  return before.equals(after) ? 'the same value again' : 'no change in the fields shown'
 }
 
 /**

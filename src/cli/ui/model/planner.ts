@@ -12,7 +12,7 @@ import { type PlannedChange, planSync } from '../../../data/keyspace/plan.js'
 import type { Source } from '../../../data/keyspace/source.js'
 import { argToBytes, bytesToArg } from '../../framework/argument.js'
 import { formatRevisionRanges, type UndoRecorder } from '../../framework/undo.js'
-import { kubectlEditHint } from '../../output/decode.js'
+import { kubectlEditHint, type ValueDecoder } from '../../output/decode.js'
 import { type ChangeSummarizer, createChangeSummarizer } from './change-summary.js'
 import { commandArgs } from './equivalent-command.js'
 import { formatCount } from './format.js'
@@ -23,6 +23,7 @@ import type { UndoableWrite } from './undo-summary.js'
 import { diffValues } from './value.js'
 
 interface PlannerDeps {
+  readonly decoder: ValueDecoder
   connect(): Promise<Connection>
   /** Opens the latest state of the cluster. It is never served from a cache. */
   openLatest(): Promise<Source>
@@ -82,7 +83,8 @@ export class Planner {
     const id = ++this.#lastId
     storeBounded(this.#plans, id, prepared)
     const rejection = await this.#findRejection(steps)
-    const summarize = await createChangeSummarizer()
+    const { decoder } = this.#deps
+    const summarize = await createChangeSummarizer(decoder)
     const [firstStep, ...others] = steps
     const isSingleKey = firstStep !== undefined && others.length === 0
     const deleted = steps.filter(({ value }) => value === undefined).length
@@ -91,7 +93,10 @@ export class Planner {
       title,
       items: steps.slice(0, maxPreviewItems).map((step) => toPlanItem(step, summarize)),
       lines: isSingleKey
-        ? await diffValues(firstStep.key, firstStep.before?.value, firstStep.value)
+        ? await diffValues(
+            { key: firstStep.key, before: firstStep.before?.value, after: firstStep.value },
+            decoder,
+          )
         : [],
       writtenCount: steps.length - deleted,
       addedCount: steps.filter(({ before }) => before === undefined).length,

@@ -3,6 +3,7 @@
 // examined.
 
 import { decodeKubernetesObject, isKubernetesObject } from '../../../data/kubernetes/object.js'
+import { isSecret } from '../../../data/kubernetes/recognize.js'
 import { bufferView, isPrintable } from '../../../protocol/etcd/quote.js'
 import type { Preview } from './protocol.js'
 
@@ -30,12 +31,8 @@ export function detectImageFormat(
   return isWebp ? ['image/webp', 'WebP image'] : undefined
 }
 
-/** Returns whether `key` is the key of a Kubernetes secret, whose value the UI masks. */
-export const isSecret = (key: Buffer): boolean =>
-  /^\/registry\/(secrets|.*\/secrets)\//.test(key.toString('latin1'))
-
 export function previewValue(key: Buffer, value: Buffer): Preview {
-  if (isSecret(key)) return { text: 'secret', isDescription: true }
+  if (isSecret(key, value)) return { text: 'secret', isDescription: true }
   const binaryKind = describeBinary(value)
   if (binaryKind !== undefined) return { text: binaryKind, isDescription: true }
   let end = Math.min(previewBytes, value.length)

@@ -323,7 +323,7 @@ export interface ValueDetails {
   stored: string
   /** Whether writing `stored` back produces the same bytes, so that the value can be edited. */
   isText: boolean
-  /** Whether only the start of the value is included. */
+  /** Whether `stored` has only the start of the value. `decoded` is always complete. */
   isTruncated: boolean
   /**
    * Whether the value is withheld because it is a secret. A request with `isRevealed` returns the

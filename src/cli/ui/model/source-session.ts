@@ -13,6 +13,7 @@ import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { argToBytes } from '../../framework/argument.js'
 import type { CommandContext } from '../../framework/command.js'
 import { formatSuggestedCommand, localShell } from '../../framework/suggested-command.js'
+import type { ValueDecoder } from '../../output/decode.js'
 import { loadAccessOverview } from './access.js'
 import { createBackupMonitor } from './backup-monitor.js'
 import { countChangesBelow } from './change-counts.js'
@@ -57,6 +58,8 @@ export interface SessionDeps {
   readonly at: Moment
   readonly version: string
   readonly canWrite: boolean
+  /** Returns the decoder for values, which is loaded when the first value is shown. */
+  loadDecoder(): Promise<ValueDecoder>
   /** Receives each write, with the command that undoes it. */
   onUndoableWrite(write: UndoableWrite): void
   /** Creates a function that polls the status of the members each time it is called. */
@@ -129,7 +132,7 @@ export function createSourceSession(deps: SessionDeps): SourceSession {
     const revision = isFirst ? info.revision : await (await cache.at(undefined)).revision()
     return { ...info, revision, writes: (await planner)?.undoableWrites() ?? [] }
   }
-  const keyMethods = withReopenRetry(cache, keyHandlers(cache, timeline, ctx.clock))
+  const keyMethods = withReopenRetry(cache, keyHandlers(cache, timeline, deps))
   const keyStreams = keyStreamHandlers(ctx, cache, keyMethods)
   return {
     methods: withDiagnosis(ctx, {
@@ -205,7 +208,7 @@ type HandlersFor<Q extends keyof Methods> = Pick<MethodHandlers, Q>
 function keyHandlers(
   cache: SourceCache,
   timeline: TimelineLoader,
-  clock: Clock,
+  { ctx: { clock }, loadDecoder }: SessionDeps,
 ): Omit<
   MethodHandlers,
   | 'start'
@@ -260,20 +263,24 @@ function keyHandlers(
     async value({ key, at, isRevealed = false }) {
       const source = await cache.at(at)
       const [kv] = await source.get([argToBytes(key)])
-      return kv && loadValueDetails(kv, { source, isRevealed })
+      return kv && loadValueDetails(kv, { source, decoder: await loadDecoder(), isRevealed })
     },
     async history({ key }) {
       const source = await openLatest()
       const { oldest } = await timeline.load(source)
       const timeOf = (revision: number) => timeline.timeOfRevision(revision)
-      return loadKeyHistory(argToBytes(key), source, { oldest, timeOf })
+      return loadKeyHistory(argToBytes(key), source, {
+        oldest,
+        decoder: await loadDecoder(),
+        timeOf,
+      })
     },
     async difference({ key, from, to }) {
       const lookupKeys = [argToBytes(key)]
       const [[older], [newer]] = (await Promise.all(
         [from, to].map(async (at) => (await cache.at(at)).get(lookupKeys)),
       )) as [(KeyValueView | undefined)[], (KeyValueView | undefined)[]]
-      return compareVersions(argToBytes(key), older, newer)
+      return compareVersions(argToBytes(key), { before: older, after: newer }, await loadDecoder())
     },
   }
 }
@@ -399,7 +406,7 @@ const readOnlyHandlers = {
  * first change, so that it does not delay showing the first keys.
  */
 async function loadPlanner(
-  { ctx, onUndoableWrite }: SessionDeps,
+  { ctx, onUndoableWrite, loadDecoder }: SessionDeps,
   cache: SourceCache,
 ): Promise<Planner> {
   const [{ Planner: PlannerClass }, { createUndoRecorder }] = await Promise.all([
@@ -407,6 +414,7 @@ async function loadPlanner(
     import('../../framework/undo.js'),
   ])
   return new PlannerClass({
+    decoder: await loadDecoder(),
     connect: () => ctx.connect(),
     openLatest: () => cache.reopenLatest(),
     openAt: (at) => cache.at(at),

@@ -2,17 +2,23 @@
 // metadata, its history, and the diff between two of its versions.
 
 import type { Source } from '../../../data/keyspace/source.js'
+import { isSecret } from '../../../data/kubernetes/recognize.js'
 import type { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
 import { bytesToArg } from '../../framework/argument.js'
+import type { ValueDecoder } from '../../output/decode.js'
 import { hexId } from '../../output/numbers.js'
-import { createChangeSummarizer } from './change-summary.js'
-import { describeBinary, detectImageFormat, isSecret, isText } from './preview.js'
+import {
+  createChangeSummarizer,
+  decryptUnlessSecret,
+  type ValueVersions,
+} from './change-summary.js'
+import { describeBinary, detectImageFormat, isText } from './preview.js'
 import type { KeyChange, KeyHistory, ValueComparison, ValueDetails } from './protocol.js'
 import { type Interval, isApproximate } from './revision-times.js'
 
 /**
- * The maximum number of bytes of a value that are decoded, dumped or compared for display. Text of
- * up to `maxCompleteBytes` is still sent in full.
+ * The maximum number of bytes of a value that are dumped or compared as bytes. An object is always
+ * decoded in full, because a part of it would look damaged.
  */
 const maxDisplayedBytes = 256 * 1024
 
@@ -24,13 +30,12 @@ const maxCompleteBytes = 1.5 * 1024 * 1024
 
 export async function loadValueDetails(
   kv: KeyValueView,
-  { source, isRevealed }: { source: Source; isRevealed: boolean },
+  { source, decoder, isRevealed }: { source: Source; decoder: ValueDecoder; isRevealed: boolean },
 ): Promise<ValueDetails> {
-  const { renderDecodedValue, decodeValue, kubectlEditHint } = await import(
-    '../../output/decode.js'
-  )
+  const { renderBytes, kubectlEditHint } = await import('../../output/decode.js')
   const { key, value } = kv
-  const isMasked = isSecret(key) && !isRevealed
+  const plaintext = decoder.decrypt(value, key)
+  const isMasked = isSecret(key, plaintext) && !isRevealed
   const metadata = {
     key: bytesToArg(key),
     size: value.length,
@@ -38,29 +43,28 @@ export async function loadValueDetails(
     revision: kv.modRevision,
     version: kv.version,
     lease: await loadLease(kv, source),
-    kubectlHint: kubectlEditHint({ key, value }),
+    kubectlHint: kubectlEditHint({ key, value: plaintext }),
     isMasked,
   }
-  const kind = describeBinary(value)
+  const kind = describeBinary(plaintext)
   if (isMasked) {
     const noContent = { decoded: undefined, stored: '', imageUrl: undefined }
     return { ...metadata, ...noContent, kind: kind ?? 'text', isText: false, isTruncated: false }
   }
-  const isTruncated = value.length > maxDisplayedBytes
-  const displayedBytes = value.subarray(0, maxDisplayedBytes)
   const isCompleteText = isText(value) && value.length <= maxCompleteBytes
-  const stored = isCompleteText ? value.toString() : renderDecodedValue(Buffer.from(displayedBytes))
-  // A truncated value cannot be parsed as an object.
-  const object = isTruncated ? undefined : decodeValue(value)
+  const stored = isCompleteText
+    ? value.toString()
+    : renderBytes(value.subarray(0, maxDisplayedBytes))
+  const object = decoder.decode(value, key)
   const isObject = typeof object === 'object' && object !== null
   const imageFormat = value.length <= maxCompleteBytes ? detectImageFormat(value) : undefined
   return {
     ...metadata,
     kind: kind ?? (isObject ? 'JSON' : 'text'),
-    decoded: isObject ? renderDecodedValue(value) : undefined,
+    decoded: object === undefined ? undefined : decoder.renderText(value, key),
     stored,
     isText: isCompleteText,
-    isTruncated: isTruncated && !isCompleteText,
+    isTruncated: value.length > maxDisplayedBytes && !isCompleteText,
     imageUrl: imageFormat && `data:${imageFormat[0]};base64,${value.toString('base64')}`,
   }
 }
@@ -81,9 +85,17 @@ const maxChanges = 200
 export async function loadKeyHistory(
   key: Buffer,
   source: Source,
-  { oldest, timeOf }: { oldest: number; timeOf(revision: number): Promise<Interval | undefined> },
+  {
+    oldest,
+    decoder,
+    timeOf,
+  }: {
+    oldest: number
+    decoder: ValueDecoder
+    timeOf(revision: number): Promise<Interval | undefined>
+  },
 ): Promise<KeyHistory> {
-  const summarize = await createChangeSummarizer()
+  const summarize = await createChangeSummarizer(decoder)
   const changes: Omit<KeyChange, 'from' | 'to'>[] = []
   let before: Buffer | undefined
   let count = 0
@@ -92,7 +104,7 @@ export async function loadKeyHistory(
     for (const { revision, isDeletion, pair: kv, time } of batch) {
       const after = isDeletion ? undefined : Buffer.from(kv.value)
       if (count++ === 0) isCompacted = !isDeletion && kv.version > 1
-      const summary = isSecret(key) ? 'secret' : summarize({ key, before, after })
+      const summary = summarize({ key, before, after })
       changes.push({ revision, ...timeFields(time), isDeletion, summary })
       if (changes.length > 2 * maxChanges) changes.splice(0, maxChanges)
       before = after
@@ -122,27 +134,28 @@ const timeFields = (interval: Interval | undefined): Pick<KeyChange, 'time' | 'i
  * Returns the line diff of two values, decoding structured values first. It is empty for a secret.
  */
 export async function diffValues(
-  key: Buffer,
-  before: Buffer | undefined,
-  after: Buffer | undefined,
+  storedVersions: ValueVersions,
+  decoder: ValueDecoder,
 ): Promise<ValueComparison['lines']> {
-  if (isSecret(key)) return []
-  const [{ diffLines }, { renderDecodedValue }] = await Promise.all([
-    import('../../output/changed-lines.js'),
-    import('../../output/decode.js'),
-  ])
-  const toText = (value: Buffer | undefined): string =>
-    value === undefined ? '' : renderDecodedValue(Buffer.from(value.subarray(0, maxDisplayedBytes)))
+  const versions = decryptUnlessSecret(storedVersions, decoder)
+  if (versions === undefined) return []
+  const { key, before, after } = versions
+  const { diffLines } = await import('../../output/changed-lines.js')
+  const toText = (value: Buffer | undefined): string => {
+    if (value === undefined) return ''
+    const isCut = value.length > maxDisplayedBytes && decoder.decode(value, key) === undefined
+    return decoder.renderText(isCut ? value.subarray(0, maxDisplayedBytes) : value, key)
+  }
   return [...diffLines(toText(before), toText(after))]
 }
 
 export async function compareVersions(
   key: Buffer,
-  before: KeyValueView | undefined,
-  after: KeyValueView | undefined,
+  { before, after }: Record<'before' | 'after', KeyValueView | undefined>,
+  decoder: ValueDecoder,
 ): Promise<ValueComparison> {
   return {
-    lines: await diffValues(key, before?.value, after?.value),
+    lines: await diffValues({ key, before: before?.value, after: after?.value }, decoder),
     from: before?.modRevision ?? 0,
     to: after?.modRevision ?? 0,
   }

@@ -103,7 +103,8 @@ function renderValue(value: ValueDetails | undefined, columns: number): readonly
     .split('\n')
     .flatMap((line) => wrapText(escapeToOneLine(line), columns))
     .map((line) => [line])
-  if (isTruncated) lines.push([['faint', 'The rest is not shown: the command below prints it']])
+  if (isTruncated && decoded === undefined)
+    lines.push([['faint', 'The rest is not shown: the command below prints it']])
   wrappedLinesCache.set(value, { columns, lines })
   return lines
 }

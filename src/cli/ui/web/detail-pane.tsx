@@ -313,7 +313,7 @@ function ValueText({
           </button>
         </p>
       )}
-      {value.isTruncated && (
+      {value.isTruncated && !isObject && (
         <p class="cut">The rest is not shown: get the key with the command below.</p>
       )}
     </>

@@ -17,7 +17,7 @@ import type { MomentSuffix } from '../source-spec.js'
 import { formatLocalTime, parseTime } from '../time-spec.js'
 import { type DeletedKey, DeletionWindow, type WindowOptions } from './deletion-window.js'
 import { gapPeriod, type Period, recordedPeriod } from './periods.js'
-import { borrowState } from './recorded-history.js'
+import { borrowState, searchAroundDamage } from './recorded-history.js'
 
 export type { DeletedKey, Deletion } from './deletion-window.js'
 
@@ -59,15 +59,8 @@ export async function findDeletedKeys(
   source: Source,
   query: DeletedKeysQuery,
 ): Promise<DeletedKeys> {
-  for (let history = await readHistory(source, query); ; ) {
-    try {
-      return await searchHistory(source, history, query)
-    } catch (error) {
-      const rest = error instanceof Error ? await history.withoutDamage?.(error) : undefined
-      if (rest === undefined || rest.spans.length === 0) throw error
-      history = rest
-    }
-  }
+  const history = await readHistory(source, query)
+  return searchAroundDamage(history, (intact) => searchHistory(source, intact, query))
 }
 
 async function searchHistory(

@@ -1,4 +1,5 @@
-// This module has the functions with which sources build their `RecordedHistory`.
+// This module has the functions with which sources build their `RecordedHistory`, and with which
+// it is searched.
 import type { PastState, RecordedHistory, RecordedSpan } from '../source.js'
 
 /** Returns a view of `source` that leaves it open, for a span that does not own it. */
@@ -28,5 +29,22 @@ export function joinHistories(backup: RecordedHistory, cluster: RecordedSpan): R
       const rest = await backup.withoutDamage?.(error)
       return rest && joinHistories(rest, cluster)
     },
+  }
+}
+
+/**
+ * Calls `search` with `history`. If the search finds a file of a backup damaged, it is repeated
+ * without the lost revisions.
+ */
+export async function searchAroundDamage<Result>(
+  history: RecordedHistory,
+  search: (history: RecordedHistory) => Promise<Result>,
+): Promise<Result> {
+  try {
+    return await search(history)
+  } catch (error) {
+    const rest = error instanceof Error ? await history.withoutDamage?.(error) : undefined
+    if (rest === undefined || rest.spans.length === 0) throw error
+    return searchAroundDamage(rest, search)
   }
 }

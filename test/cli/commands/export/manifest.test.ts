@@ -89,7 +89,8 @@ test('exports a namespace in apply order, without the objects that controllers c
   const { code, stderr, documents } = await exportManifest('--namespace', 'shop')
   expect([code, stderr]).toEqual([
     0,
-    '3 objects are omitted: Kubernetes recreates them from the other objects\n',
+    'left out, because Kubernetes creates them as needed (--all keeps them):\n' +
+      '  Event: e\n  Pod: web-1\n  ReplicaSet.apps: web\n',
   ])
   expect(documents.map(({ kind, metadata: { name } }) => `${kind} ${name}`)).toEqual([
     ...['Namespace shop', 'ConfigMap c', 'Deployment web', 'Gizmo one', 'Gizmo one'],

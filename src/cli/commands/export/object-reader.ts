@@ -1,0 +1,67 @@
+// An `ObjectReader` supplies the stored values for `export --manifest`, either from one moment or
+// from the last states of deleted keys. The export reads them twice, so that it never has to hold
+// all values in memory.
+import type { DeletedKeys } from '../../../data/keyspace/deleted/deleted-keys.js'
+import { directoryRanges, type KeyDirectory } from '../../../data/keyspace/key-directory.js'
+import type { PastState } from '../../../data/keyspace/source.js'
+import type { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
+import { CommandError } from '../../framework/command.js'
+import { displayText } from '../../output/display-text.js'
+
+export interface ObjectReader {
+  /** Yields every key-value that may belong to the export, in key order. */
+  scan(): AsyncIterable<KeyValueView>
+  /** Yields the key-values of `keys`, which `scan` has yielded and which are in key order. */
+  read(keys: readonly Buffer[]): AsyncIterable<KeyValueView>
+}
+
+/** The number of values that are read at a time. */
+const batchSize = 64
+
+/** With a namespace, `scan` reads only the values of keys that have it as a path segment. */
+export function createStateReader(
+  state: PastState,
+  { directory, namespace }: { directory: KeyDirectory; namespace: string | undefined },
+): ObjectReader {
+  async function* read(keys: readonly Buffer[]): AsyncGenerator<KeyValueView> {
+    for (let offset = 0; offset < keys.length; offset += batchSize) {
+      const batch = keys.slice(offset, offset + batchSize)
+      const kvs = await state.get(batch)
+      for (const [index, key] of batch.entries()) {
+        const kv = kvs[index]
+        if (kv === undefined) throw new CommandError(`${displayText(key)} is gone`, { exitCode: 1 })
+        yield kv
+      }
+    }
+  }
+  const middleSegment = Buffer.from(`/${namespace}/`)
+  const lastSegment = Buffer.from(`/${namespace}`)
+  const isWanted = ({ key }: { key: Buffer }): boolean =>
+    key.includes(middleSegment) || key.subarray(-lastSegment.length).equals(lastSegment)
+  async function* scan(): AsyncGenerator<KeyValueView> {
+    for (const range of directoryRanges(directory)) {
+      if (namespace === undefined) {
+        for await (const kvs of state.keyValues(range, { detail: 'values' })) yield* kvs
+        continue
+      }
+      for await (const kvs of state.keyValues(range, { detail: 'keys', isWanted })) {
+        yield* read(kvs.map(({ key }) => key))
+      }
+    }
+  }
+  return { scan, read }
+}
+
+/** Keys with a lease are skipped: they are Events and the like, which expire by design. */
+export function createDeletedReader(deleted: DeletedKeys): ObjectReader {
+  async function* scan(): AsyncGenerator<KeyValueView> {
+    for await (const batch of deleted.read()) {
+      for (const { kv } of batch) if (kv.lease === 0n) yield kv
+    }
+  }
+  async function* read(keys: readonly Buffer[]): AsyncGenerator<KeyValueView> {
+    const wanted = new Set(keys.map((key) => key.toString('latin1')))
+    for await (const kv of scan()) if (wanted.has(kv.key.toString('latin1'))) yield kv
+  }
+  return { scan, read }
+}

@@ -1,0 +1,17 @@
+// This module formats the warning for a plan that writes Kubernetes objects directly to etcd.
+import { displayText } from '../output/display-text.js'
+
+export interface KubernetesKeys {
+  readonly firstKey: Buffer
+  count: number
+}
+
+export function formatKubernetesWarning({ firstKey, count }: KubernetesKeys): string {
+  const others = count === 2 ? '1 other key' : `${count - 1} other keys`
+  const subject = `${displayText(firstKey)} ${count === 1 ? 'belongs' : `and ${others} belong`}`
+  return (
+    `${subject} to Kubernetes. Writing to etcd bypasses the API server's checks, so that two ` +
+    'Services can get the same port, for example. To restore objects safely, pipe ' +
+    '`export --manifest` into `kubectl apply --server-side -f -`.\n'
+  )
+}

@@ -1,0 +1,48 @@
+// This module reads a stored value as a Kubernetes object, in any encoding and with or without
+// encryption.
+import { bufferView } from '../../protocol/etcd/quote.js'
+import { decryptValue, type EncryptionKeys } from './encryption.js'
+import { isEncrypted } from './envelope.js'
+import { isJsonObject, type JsonObject, parseExactJson } from './json.js'
+import { decodeKubernetesObject, isKubernetesObject } from './object.js'
+
+export interface StoredObject {
+  readonly object: JsonObject
+  /** Whether `object` lacks fields, because this version of tsctl does not know them. */
+  readonly isIncomplete: boolean
+}
+
+/** Throws a RangeError that explains why if the value cannot be read. */
+export function parseStoredObject(
+  { key, value: storedValue }: { key: Buffer; value: Uint8Array },
+  keys: EncryptionKeys,
+): StoredObject {
+  const value = isEncrypted(storedValue)
+    ? decryptValue(bufferView(storedValue), key, keys)
+    : storedValue
+  const decoded = isKubernetesObject(value)
+    ? decodeKubernetesObject(value, { omitsUnknownFields: true })
+    : undefined
+  const object = decoded?.object ?? parseExactJson(bufferView(value).toString())
+  if (!isJsonObject(object) || !object.apiVersion || !object.kind) {
+    throw new RangeError('it is not a Kubernetes object')
+  }
+  if (decoded?.isUnknownKind) {
+    const kind = `${object.apiVersion} ${object.kind}`
+    throw new RangeError(`its kind is not known to this version of tsctl: ${kind}`)
+  }
+  return { object, isIncomplete: decoded?.hasUnknownFields ?? false }
+}
+
+/** Like `parseStoredObject`, but returns undefined for a missing or unreadable value. */
+export function tryParseObject(
+  kv: { key: Buffer; value: Uint8Array } | undefined,
+  keys: EncryptionKeys,
+): JsonObject | undefined {
+  try {
+    return kv && parseStoredObject(kv, keys).object
+  } catch (error) {
+    if (error instanceof RangeError) return undefined
+    throw error
+  }
+}

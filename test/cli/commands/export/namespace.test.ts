@@ -1,0 +1,308 @@
+// Tests how `export --manifest` brings back a namespace with state: what it keeps and leaves out,
+// what it says about volumes, and which moment --deleted chooses.
+import { mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { parseAllDocuments } from 'yaml'
+import { Etcd } from '../../../../src/sdk/client/client.js'
+import {
+  encodeDataObject,
+  jsonObject,
+  type ObjectFields,
+  protobufField,
+} from '../../../data/kubernetes/objects.js'
+import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
+import { startSyntheticBackup } from '../../../support/synthetic-backup.js'
+import { run } from '../../framework/run.js'
+
+let dir = ''
+let server: EmbeddedServer
+let etcd: Etcd
+beforeAll(async () => {
+  dir = await mkdtemp(path.join(tmpdir(), 'namespace-'))
+  server = await startEmbedded({ storage: 'memory' })
+  etcd = new Etcd(server.endpoint)
+})
+afterAll(async () => {
+  await etcd.close()
+  await server[Symbol.asyncDispose]()
+  await rm(dir, { recursive: true, force: true })
+})
+
+const tsctl = (...args: string[]) =>
+  run(args, { connection: 'real', env: { ETCDCTL_ENDPOINTS: server.endpoint } })
+
+async function exportManifest(...args: string[]) {
+  const { code, stdout, stderr } = await tsctl('export', '--manifest', ...args)
+  const documents = [parseAllDocuments(`${stdout}`)].flat().map((document) => document.toJS())
+  const names = documents.map(({ kind, metadata }) => `${kind} ${metadata.name}`)
+  return { code, stderr, documents, names }
+}
+
+const currentRevision = async (): Promise<number> =>
+  JSON.parse(`${(await tsctl('get', 'x', '-w', 'json')).stdout}`).header.revision
+
+/** Stores an object under `RESOURCE/NAMESPACE/NAME` or `RESOURCE/NAME`. */
+async function put(location: string, type: string, fields: ObjectFields = {}): Promise<void> {
+  const [name = '', namespace] = location.split('/').slice(1).reverse()
+  const metadata = { namespace, ...fields.metadata }
+  await etcd.put(`/registry/${location}`, jsonObject(type, name, { ...fields, metadata }))
+}
+
+const remove = (...locations: string[]) =>
+  Promise.all(locations.map((location) => tsctl('del', `/registry/${location}`)))
+
+const ownedBy = (name: string, type = {}) => ({
+  metadata: { ownerReferences: [{ ...type, uid: `uid-${name}`, controller: true }] },
+})
+const terminating = { metadata: { deletionTimestamp: '2026-12-23T14:05:00Z' } }
+const condition = (type: string, status = 'True') => ({
+  status: { conditions: [{ type, status }] },
+})
+
+describe('the selection', () => {
+  beforeAll(async () => {
+    await put('databases/a/db', 'example.com/v1 Database')
+    await put('secrets/a/password', 'v1 Secret', ownedBy('db'))
+    await put('configmaps/a/tuning', 'v1 ConfigMap', ownedBy('db'))
+    await put('persistentvolumeclaims/a/data', 'v1 PersistentVolumeClaim', ownedBy('db'))
+    await put('pods/a/db-0', 'v1 Pod', ownedBy('db'))
+    const pod = { apiVersion: 'v1', kind: 'Pod' }
+    await put('persistentvolumeclaims/a/db-0-tmp', 'v1 PersistentVolumeClaim', ownedBy('db-0', pod))
+    await put('jobs/a/done', 'batch/v1 Job', condition('Complete'))
+    await put('jobs/a/failed', 'batch/v1 Job', condition('Failed'))
+    await put('jobs/a/running', 'batch/v1 Job', condition('Complete', 'False'))
+    await put('pods/a/once', 'v1 Pod', { status: { phase: 'Succeeded' } })
+    await put('meetings/a/sale', 'example.com/v1 Event')
+    await put('vacancies/a/cook', 'example.com/v1 Job', condition('Complete'))
+  })
+
+  test('keeps data that has an owner, and names what it leaves out', async () => {
+    const { code, names, stderr } = await exportManifest('-n', 'a')
+    expect([code, names]).toEqual([
+      0,
+      [
+        'Secret password',
+        'ConfigMap tuning',
+        'PersistentVolumeClaim data',
+        'Job running',
+        'Database db',
+        'Event sale',
+        'Job cook',
+      ],
+    ])
+    expect(stderr).toContain(
+      '(--all keeps them):\n  PersistentVolumeClaim: db-0-tmp\n  Pod: db-0\n',
+    )
+    expect(stderr).toContain(
+      'run again (--all keeps them):\n  Job.batch: done, failed\n  Pod: once\n',
+    )
+    expect(stderr).toContain('when applied:\n  Job.batch: running\n')
+  })
+
+  test('has a finished Job only with --all or by its key, and then with a warning', async () => {
+    const all = await exportManifest('-n', 'a', '--all')
+    expect(all.names).toHaveLength(12)
+    expect(all.stderr).toContain('when applied:\n  Job.batch: done, failed, running\n')
+    const one = await exportManifest('/registry/jobs/a/done')
+    expect([one.names, one.stderr]).toEqual([['Job done'], expect.stringContaining('will run')])
+  })
+})
+
+test('changes no contents, and removes only the fields that the schema lacks', async () => {
+  const data = { bom: '\ufefffirst\nsecond\n', unknownFields: 'keep' }
+  const extra = [protobufField(99, 'new')]
+  await etcd.put(
+    '/registry/configmaps/shop/c',
+    encodeDataObject('ConfigMap', { name: 'c', data, extra }),
+  )
+  await put('gizmos/shop/g', 'example.com/v1 Gizmo', { spec: { unknownFields: 'keep' } })
+  const { code, stderr, documents } = await exportManifest('-n', 'shop')
+  expect([documents[0].data, documents[1].spec]).toEqual([data, { unknownFields: 'keep' }])
+  expect(documents[0]).not.toHaveProperty('unknownFields')
+  expect([code, stderr]).toEqual([1, expect.stringContaining('ConfigMap c: it has fields')])
+})
+
+describe('the volumes of a deleted namespace', () => {
+  const putVolume = (name: string, policy: string, claimRef: object | undefined) =>
+    put(`persistentvolumes/pv-${name}`, 'v1 PersistentVolume', {
+      spec: { persistentVolumeReclaimPolicy: policy, claimRef },
+    })
+  const policies = {
+    kept: 'Retain',
+    gone: 'Delete',
+    doomed: 'Delete',
+    erased: 'Recycle',
+    taken: 'Retain',
+    freed: 'Retain',
+    removed: 'Retain',
+  }
+  beforeAll(async () => {
+    await put('namespaces/v', 'v1 Namespace')
+    const annotations = {
+      'pv.kubernetes.io/bind-completed': 'yes',
+      'pv.kubernetes.io/bound-by-controller': 'yes',
+      own: 'x',
+    }
+    for (const [name, policy] of Object.entries(policies)) {
+      const fields = { metadata: { annotations }, spec: { volumeName: `pv-${name}` } }
+      await put(`persistentvolumeclaims/v/${name}`, 'v1 PersistentVolumeClaim', fields)
+      await putVolume(name, policy, { namespace: 'v', name, uid: `uid-${name}` })
+    }
+    await put('namespaces/v', 'v1 Namespace', terminating)
+    await tsctl('del', '/registry/persistentvolumeclaims/v/', '--prefix')
+    await remove('namespaces/v', 'persistentvolumes/pv-gone', 'persistentvolumes/pv-removed')
+    await putVolume('erased', 'Recycle', undefined)
+    await putVolume('taken', 'Retain', { namespace: 'other', name: 'c', uid: 'new' })
+    await putVolume('freed', 'Retain', { namespace: 'v', name: 'freed' })
+  })
+
+  test('are each described by their present state', async () => {
+    const { code, stderr, documents } = await exportManifest('-n', 'v', '--deleted')
+    expect([code, documents[1].metadata.annotations]).toEqual([0, { own: 'x' }])
+    const path = '"path":"/spec/claimRef/uid"'
+    expect(stderr).toContain(
+      `  kubectl patch pv pv-kept --type json -p '[{"op":"test",${path},"value":"uid-kept"},{"op":"remove",${path}}]'\n`,
+    )
+    expect(stderr).toContain('policy Delete has destroyed the volume pv-gone')
+    expect(stderr).toContain('policy Recycle has destroyed the volume pv-erased')
+    expect(stderr).toMatch(
+      /pv-doomed .* about to be destroyed.*\n {2}kubectl patch pv pv-doomed .*Retain/,
+    )
+    expect(stderr).toContain('v/taken now belongs to another claim, other/c')
+    expect(stderr).toContain('v/removed was deleted, but its storage may remain')
+    expect(stderr).not.toMatch(/pv-freed|patch pv pv-(gone|erased|taken|removed)/)
+  })
+
+  test('are found for a single deleted claim too', async () => {
+    const { stderr } = await exportManifest('/registry/persistentvolumeclaims/v/gone', '--deleted')
+    expect(stderr).toContain('policy Delete has destroyed the volume pv-gone')
+  })
+})
+
+describe('--deleted', () => {
+  /** The last revision before the deletion of the namespace `d`. */
+  let complete = 0
+  beforeAll(async () => {
+    const backup = await startSyntheticBackup(dir, server.endpoint)
+    await put('namespaces/d', 'v1 Namespace')
+    await put('configmaps/d/obsolete', 'v1 ConfigMap')
+    await remove('configmaps/d/obsolete')
+    await put('configmaps/d/c', 'v1 ConfigMap')
+    await put('secrets/d/s', 'v1 Secret', { data: { a: 'b2xk' } })
+    await put('secrets/d/s', 'v1 Secret', { data: { a: 'bmV3' } })
+    complete = await currentRevision()
+    await put('namespaces/d', 'v1 Namespace', terminating)
+    await remove('secrets/d/s')
+    await put('namespaces/d', 'v1 Namespace', { ...terminating, status: {} })
+    await remove('configmaps/d/c')
+    await remove('namespaces/d')
+    await backup.follow((revision) =>
+      new Date(2026, 0, 2, 14, 5, 10 * (revision - complete)).getTime(),
+    )
+  })
+  const wholeNamespace = ['Namespace d', 'Secret s', 'ConfigMap c']
+
+  test('chooses the last moment before the deletion began, and says which', async () => {
+    const { code, names, documents, stderr } = await exportManifest('-n', 'd', '--deleted')
+    expect([code, names, documents[1].data]).toEqual([0, wholeNamespace, { a: 'bmV3' }])
+    expect(stderr).toBe(
+      `the deletion of the namespace d began at revision ${complete + 1}; exporting revision ${complete}\n`,
+    )
+  })
+
+  test('is suggested for a moment during the deletion, where it still works', async () => {
+    const from = ['--from', String(complete + 3)]
+    for (const selector of [['-n', 'd'], ['/registry/configmaps/d/']]) {
+      const { code, stderr } = await exportManifest(...selector, ...from)
+      expect([code, stderr]).toEqual([
+        0,
+        expect.stringContaining(
+          `may be missing; its last complete moment is revision ${complete},`,
+        ),
+      ])
+    }
+    const { names, stderr } = await exportManifest('-n', 'd', '--deleted', ...from)
+    expect([names, stderr]).toEqual([wholeNamespace, expect.stringContaining('still Terminating')])
+  })
+
+  test('is suggested, with the deletion, for what no longer exists', async () => {
+    for (const [selector, message] of [
+      ['-n=d', `the namespace d was deleted at revision ${complete + 1}; --deleted`],
+      [
+        '/registry/secrets/d/s',
+        `/registry/secrets/d/s was deleted at revision ${complete + 2}; --deleted`,
+      ],
+      [
+        '/registry/configmaps/d',
+        `were deleted, the last one at revision ${complete + 4}; --deleted`,
+      ],
+    ] as const) {
+      const { code, stderr } = await exportManifest(selector)
+      expect([code, stderr]).toEqual([1, expect.stringContaining(message)])
+    }
+  })
+
+  test('exports the last states below a prefix, and --since limits them', async () => {
+    const all = await exportManifest('/registry/configmaps/d', '--deleted')
+    expect([all.names, all.stderr]).toEqual([
+      ['ConfigMap c', 'ConfigMap obsolete'],
+      expect.stringContaining('several deletions'),
+    ])
+    const recent = await exportManifest(
+      '/registry/configmaps/d',
+      '--deleted',
+      '--since',
+      `${complete}`,
+    )
+    expect(recent.names).toEqual(['ConfigMap c'])
+  })
+
+  test('writes nothing if an object cannot be read', async () => {
+    await put('namespaces/e', 'v1 Namespace')
+    await etcd.put('/registry/secrets/e/s', 'k8s:enc:aescbc:v1:key1:x')
+    await put('namespaces/e', 'v1 Namespace', terminating)
+    const { code, names, stderr } = await exportManifest('-n', 'e', '--deleted')
+    expect([code, names, stderr]).toEqual([
+      1,
+      [],
+      expect.stringContaining('/secrets/e/s: it is encrypted'),
+    ])
+  })
+
+  test('refuses a namespace that exists again', async () => {
+    await put('namespaces/d', 'v1 Namespace')
+    const { code, names, stderr } = await exportManifest('-n', 'd', '--deleted')
+    await remove('namespaces/d')
+    expect([code, names, stderr]).toEqual([
+      1,
+      [],
+      expect.stringContaining(`--from and revision ${complete}\n`),
+    ])
+  })
+
+  test('needs a backup after a compaction', async () => {
+    await tsctl('compaction', String(await currentRevision()))
+    const refused = await exportManifest('-n', 'd', '--deleted')
+    expect([refused.code, refused.stderr]).toEqual([
+      1,
+      expect.stringContaining('no complete state'),
+    ])
+    const { names, stderr } = await exportManifest('-n', 'd', '--deleted', '--from', dir)
+    expect([names, stderr]).toEqual([
+      wholeNamespace,
+      expect.stringContaining('(2026-01-02 14:05:10)'),
+    ])
+  })
+
+  test.each([
+    [['--deleted'], '--deleted needs --manifest'],
+    [['--all'], '--all needs --manifest'],
+    [['--manifest', '--deleted'], 'needs --namespace, a key or a prefix'],
+    [['--manifest', '--deleted', '-n', 'd', '--since', '5'], '--since cannot be used'],
+  ])('rejects %j', async (args, message) => {
+    const { code, stderr } = await run(['export', ...args])
+    expect([code, stderr]).toEqual([128, expect.stringContaining(message)])
+  })
+})

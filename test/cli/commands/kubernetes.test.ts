@@ -1,0 +1,102 @@
+// Tests how commands treat Kubernetes objects: the warning before a plan writes them, the field
+// manager in `history --who`, and `managedFields` on a terminal.
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { jsonObject } from '../../data/kubernetes/objects.js'
+import { type EmbeddedServer, startEmbedded } from '../../support/embedded.js'
+import { type RunOptions, run } from '../framework/run.js'
+
+let server: EmbeddedServer
+beforeAll(async () => {
+  server = await startEmbedded({ storage: 'memory' })
+})
+afterAll(() => server[Symbol.asyncDispose]())
+
+const tsctl = (args: string[], options: RunOptions = {}) =>
+  run(args, {
+    connection: 'real',
+    env: { ETCDCTL_ENDPOINTS: server.endpoint, NO_COLOR: '1' },
+    ...options,
+  })
+const stdoutOf = async (args: string[], options?: RunOptions) =>
+  `${(await tsctl(args, options)).stdout}`
+const terminal = { columns: 200 }
+
+describe('a plan that writes Kubernetes objects', () => {
+  const warning = /belongs? to Kubernetes.*export --manifest.*--server-side/
+
+  test.each([
+    ['rollback', (key: string) => ['rollback', key, '--deleted']],
+    ['copy', (key: string) => ['copy', '/template', key]],
+  ])('%s asks on a terminal, and warns in a script', async (name, commandFor) => {
+    const key = `/registry/services/${name}`
+    await tsctl(['put', '/template', 'v'])
+    await tsctl(['put', key, 'v'])
+    await tsctl(['del', key])
+    const refused = await tsctl(commandFor(key), { terminal, stdin: 'n\n' })
+    expect([refused.code, refused.stderr]).toEqual([7, expect.stringMatching(warning)])
+    expect(await stdoutOf(['get', key])).toBe('')
+    for (const [flags, options] of [
+      [[], { terminal, stdin: 'y\n' }],
+      [['--yes'], { terminal }],
+      [[], {}],
+    ] as const) {
+      const { code, stderr } = await tsctl([...commandFor(key), ...flags], options)
+      expect([code, stderr]).toEqual([0, expect.stringMatching(warning)])
+      expect(await stdoutOf(['del', key])).toBe('1\n')
+    }
+  })
+
+  test('is recognized in an import, by its values under any prefix', async () => {
+    await tsctl(['put', '/custom/pods/n/a', jsonObject('v1 Pod', 'a')])
+    const stdin = await stdoutOf(['export', '/custom'])
+    await tsctl(['del', '/custom/pods/n/a'])
+    const { code, stderr } = await tsctl(['import', '-'], { stdin })
+    expect([code, stderr]).toEqual([0, expect.stringMatching(warning)])
+  })
+})
+
+describe('managedFields', () => {
+  const key = '/registry/gizmos/g'
+  const entry = (manager: string, second: number, ...fields: string[]) => ({
+    manager,
+    operation: 'Update',
+    time: `2026-01-01T00:00:0${second}Z`,
+    fieldsV1: Object.fromEntries(fields.map((field) => [`f:${field}`, {}])),
+  })
+  let firstRevision = ''
+  beforeAll(async () => {
+    const deletionTimestamp = '2026-01-02T00:00:00Z'
+    for (const [size, metadata] of [
+      { managedFields: [entry('argo', 1, 'a', 'b')] },
+      { managedFields: [entry('argo', 1, 'a', 'b'), entry('edit', 1, 'c')] },
+      { managedFields: [entry('argo', 1, 'a', 'b'), entry('edit', 1, 'c', 'd')] },
+      { managedFields: [entry('argo', 2, 'a', 'b'), entry('edit', 1, 'c', 'd')] },
+      {
+        managedFields: [entry('argo', 2, 'a', 'b'), entry('edit', 1, 'c', 'd')],
+        deletionTimestamp,
+      },
+      { managedFields: [entry('argo', 2, 'a'), entry('edit', 1, 'c', 'd')], deletionTimestamp },
+    ].entries()) {
+      const value = jsonObject('example.com/v1 Gizmo', 'g', { metadata, size })
+      const { header } = JSON.parse(await stdoutOf(['put', key, value, '-w', 'json']))
+      firstRevision ||= String(header.revision)
+    }
+  })
+
+  test('name the author only of the changes that they record', async () => {
+    const lines = (await stdoutOf(['history', key, '--who', '-w', 'jsonl'])).trimEnd().split('\n')
+    const managers = lines.map((line) => JSON.parse(line).who?.split(' ')[0])
+    expect(managers).toEqual(['argo', 'edit', 'edit', 'argo', undefined, undefined])
+  })
+
+  test.each(['history', 'diff', 'get'])('are hidden by %s on a terminal only', async (command) => {
+    const flags = { history: ['--diff'], diff: ['--from', firstRevision] }[command] ?? []
+    const args = [command, key, '--decode', ...flags]
+    const hidden = await stdoutOf(args, { terminal })
+    expect([hidden.includes('size'), hidden.includes('managedFields')]).toEqual([true, false])
+    expect(await stdoutOf([...args, '--show-managed-fields'], { terminal })).toContain(
+      'managedFields',
+    )
+    expect(await stdoutOf(args)).toContain('managedFields')
+  })
+})
