@@ -2,7 +2,7 @@
 // fields that the API server and the controllers write, which would be rejected or would tie the
 // new object to objects that no longer exist.
 import { ownValue } from '../../platform/own-value.js'
-import { isJsonObject, type JsonObject, objectAt } from './json.js'
+import { isJsonObject, type Json, type JsonObject, objectAt } from './json.js'
 import { groupKindOf } from './kinds.js'
 
 /**
@@ -71,6 +71,24 @@ const cleanersByKind: Readonly<Record<string, (object: JsonObject) => JsonObject
     const { data: _, ...rest } = secret
     return updateAt(rest, ['metadata', 'annotations'], (fields) => omit(fields, [uid]))
   },
+}
+
+/**
+ * Returns what server-side apply does to a manifest that it cannot store faithfully. kubectl sends
+ * some control characters unescaped, however the manifest spells them, and the API server parses
+ * the request as YAML. YAML forbids most of them, and turns U+0085 into a space.
+ */
+export function findApplyDefect(manifest: JsonObject): 'rejected' | 'changed' | undefined {
+  if (containsText(manifest, /[\x7f-\x84\x86-\x9f\ufffe\uffff]/)) return 'rejected'
+  return containsText(manifest, /\x85/) ? 'changed' : undefined
+}
+
+function containsText(value: Json, pattern: RegExp): boolean {
+  if (typeof value === 'string') return pattern.test(value)
+  if (typeof value !== 'object' || value === null) return false
+  return Object.entries(value).some(
+    ([name, child]) => pattern.test(name) || containsText(child, pattern),
+  )
 }
 
 const omit = (object: JsonObject, names: readonly string[]): JsonObject =>

@@ -2,6 +2,7 @@
 // only if Kubernetes creates it again with the same effect, or if applying it would repeat work.
 import { type JsonObject, objectAt, objectsAt, stringAt } from './json.js'
 import { groupKindOf } from './kinds.js'
+import { findApplyDefect, toManifest } from './manifest.js'
 import { type BoundClaim, toBoundClaim } from './volumes.js'
 
 /** What an export keeps of each object between reading and writing it. */
@@ -20,6 +21,7 @@ export interface ObjectSummary {
   readonly isGenerated: boolean
   /** Whether it is a Job or Pod that has ended. Applied without its status, it would run again. */
   readonly isFinished: boolean
+  readonly applyDefect: ReturnType<typeof findApplyDefect>
   readonly boundClaim: BoundClaim | undefined
 }
 
@@ -43,6 +45,7 @@ export function summarizeObject(object: JsonObject): ObjectSummary {
     holdsData: dataKinds.includes(groupKind) && !isEphemeral,
     isGenerated: isGenerated(object, groupKind),
     isFinished: isFinished(object, groupKind),
+    applyDefect: findApplyDefect(toManifest(object)),
     boundClaim: groupKind === 'PersistentVolumeClaim' ? toBoundClaim(object) : undefined,
   }
 }
@@ -115,7 +118,9 @@ export function selectObjects<Summary extends ObjectSummary>(
     const hasOwner = controllerUid !== undefined && uids.has(controllerUid)
     // A prefix that selects a single object asks for that object.
     const isRecreated = candidates.length > 1 && (isGenerated || (hasOwner && !holdsData))
-    selection[isFinished ? 'finished' : isRecreated ? 'recreated' : 'exported'].push(candidate)
+    // The Pods of a Job or another controller are of no interest by themselves.
+    const isNamed = isFinished && !(isRecreated && candidate.groupKind === 'Pod')
+    selection[isNamed ? 'finished' : isRecreated ? 'recreated' : 'exported'].push(candidate)
   }
   return selection
 }

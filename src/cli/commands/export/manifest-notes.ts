@@ -57,6 +57,14 @@ export function describeSelection({
       listedNamesMax,
     ),
     ...section('exported, and will run from the beginning when applied', running),
+    ...section(
+      'server-side apply rejects control characters in these; use `kubectl create` for them',
+      exported.filter(({ applyDefect }) => applyDefect === 'rejected'),
+    ),
+    ...section(
+      'server-side apply turns U+0085 into a space in these; correct them with `kubectl replace`',
+      exported.filter(({ applyDefect }) => applyDefect === 'changed'),
+    ),
   ]
 }
 

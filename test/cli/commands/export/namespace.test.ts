@@ -124,6 +124,16 @@ test('changes no contents, and removes only the fields that the schema lacks', a
   expect([code, stderr]).toEqual([1, expect.stringContaining('ConfigMap c: it has fields')])
 })
 
+test('names the objects that server-side apply rejects or changes', async () => {
+  for (const [name, text] of Object.entries({ del: '\x7f', nel: '\x85', escape: '\x1b\u2028' })) {
+    await put(`configmaps/text/${name}`, 'v1 ConfigMap', { data: { text } })
+  }
+  const { stderr } = await exportManifest('-n', 'text')
+  expect(stderr).toMatch(
+    /^.*kubectl create.*\n {2}ConfigMap: del\n.*kubectl replace.*\n {2}ConfigMap: nel\n$/,
+  )
+})
+
 describe('the volumes of a deleted namespace', () => {
   const putVolume = (name: string, policy: string, claimRef: object | undefined) =>
     put(`persistentvolumes/pv-${name}`, 'v1 PersistentVolume', {
