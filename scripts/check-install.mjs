@@ -1,8 +1,8 @@
 // This script tests the installation of this checkout. It installs from a git URL, as users do
-// before a release, both into a project and globally, and runs a command with each. It then
-// compiles a program with the legacy `moduleResolution: node10`, runs tests with jest, validates
-// docker-compose.yml against the Compose schema, and finally tests the single executable
-// (`checkBinary`). It takes a few minutes and needs a package registry.
+// before a release, both into a project and globally, and runs a command with each. It then checks
+// the package with publint, compiles a program with the legacy `moduleResolution: node10`, runs
+// tests with jest, validates docker-compose.yml against the Compose schema, and finally tests the
+// single executable (`checkBinary`). It takes a few minutes and needs a package registry.
 //
 // With `-- --runtimes`, it also runs a client program on newer Node versions, bun and deno, which
 // downloads about 400 MB.
@@ -160,6 +160,11 @@ try {
   install('--global', `--prefix=${globalPrefix}`, url)
   smokeTest(path.join(globalPrefix, 'bin/tsctl'))
   console.log('installed from a git URL globally: works')
+
+  install('publint@0.3')
+  // The installed folder has exactly the files of the tarball.
+  const publintArgs = ['run', 'node_modules/tsctl', '--strict', '--pack', 'false']
+  run('npx', ['publint', ...publintArgs], { cwd: project, stdio: 'inherit' })
 
   install('typescript@5')
   fs.writeFileSync(path.join(project, 'program.ts'), program)

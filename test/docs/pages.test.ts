@@ -17,7 +17,13 @@ import { maskVariableParts, recordTranscripts } from './transcript.js'
 allowSlowTests()
 
 const root = path.join(import.meta.dirname, '../..')
-const recipes = 'docs/guides/recipes.md'
+
+/** The pages whose examples also use a second cluster, `prod`, in the order in which they run. */
+const pagesWithProd = [
+  'docs/guides/restore-keys.md',
+  'docs/guides/recipes.md',
+  'docs/guides/cluster-maintenance.md',
+]
 
 const blocksOf = (page: string): string[] =>
   [...readFileSync(path.join(root, page), 'utf8').matchAll(/```console\n([\s\S]*?)```/g)].map(
@@ -38,18 +44,15 @@ function inputLinesOf(block: string): string[] {
 }
 
 const pagesWithExamples = pages.filter(
-  (page) => page !== 'docs/reference/commands.md' && page !== recipes && blocksOf(page).length > 0,
+  (page) =>
+    page !== 'docs/reference/commands.md' &&
+    !pagesWithProd.includes(page) &&
+    blocksOf(page).length > 0,
 )
-
-/** Setup commands for pages whose examples need keys that the page does not create. */
-const setupCommands: Readonly<Record<string, readonly string[]>> = {
-  'docs/guides/troubleshooting.md': ['tsctl put old/1 a', 'tsctl put new/1 b'],
-}
 
 test.each(pagesWithExamples)('the examples in %s print what is shown', async (page) => {
   const examples = blocksOf(page).map(inputLinesOf)
-  const [, ...printed] = await recordTranscripts([setupCommands[page] ?? [], ...examples])
-  compareOrUpdate(page, printed)
+  compareOrUpdate(page, await recordTranscripts(examples))
 })
 
 function compareOrUpdate(page: string, printed: readonly string[]): void {
@@ -64,12 +67,12 @@ function compareOrUpdate(page: string, printed: readonly string[]): void {
       readFileSync(file, 'utf8'),
     )
     writeFileSync(file, text)
-  } else expect(printed.map(maskVariableParts)).toEqual(blocks.map(maskVariableParts))
+  } else expect(printed.map(maskVariableParts), page).toEqual(blocks.map(maskVariableParts))
 }
 
-// The recipes use two clusters. `prod` has three members, of which m3 is dead, and a backup that
-// recorded the deletion of its orders at 14:05.
-test(recipes, async () => {
+// `prod` has three members, of which m3 is dead, and a backup that recorded the deletion of its
+// orders at 14:05.
+test('the examples that use two clusters print what is shown', async () => {
   const flags = ['--strict-reconfig-check=false', '--heartbeat-interval=50']
   await using prod = await startProcessCluster({ programs: ['tsctl', 'tsctl', 'tsctl'], flags })
   const folder = await mkdtemp(path.join(tmpdir(), 'backup-'))
@@ -103,9 +106,11 @@ test(recipes, async () => {
       `tsctl context set prod --endpoints ${endpoints}`,
       'tsctl context use staging',
     ]
-    const examples = blocksOf(recipes).map((block) => inputLinesOf(block).map(toActualInput))
-    const [, ...printed] = await recordTranscripts([setupCommands, ...examples])
-    compareOrUpdate(recipes, printed.map(toDocumentedOutput))
+    for (const page of pagesWithProd) {
+      const examples = blocksOf(page).map((block) => inputLinesOf(block).map(toActualInput))
+      const [, ...printed] = await recordTranscripts([setupCommands, ...examples])
+      compareOrUpdate(page, printed.map(toDocumentedOutput))
+    }
   } finally {
     await rm(folder, { recursive: true, force: true })
   }

@@ -7,6 +7,8 @@ const docsDir = path.join(import.meta.dirname, '../../docs')
 
 export const pages: readonly string[] = [
   'README.md',
+  'SECURITY.md',
+  'CHANGELOG.md',
   ...readdirSync(docsDir, { recursive: true, encoding: 'utf8' })
     .filter((name) => name.endsWith('.md'))
     .map((name) => `docs/${name.replaceAll(path.sep, '/')}`)

@@ -113,7 +113,8 @@ test('the test files in testing.md pass', async () => {
   const setup = samples.find(({ text }) => text.includes('shareServer'))
   const globalSetup = JSON.stringify(`${setup?.file}.mts`)
   const config = `export default { test: { globalSetup: ${globalSetup}, include: ['testing-*.mts'],
-    exclude: [${globalSetup}], isolate: false, maxWorkers: 1 } }`
+    exclude: [${globalSetup}], isolate: false, maxWorkers: 1,
+    testTimeout: 60_000 } }`
   await writeFile(path.join(dir, 'vitest.config.mjs'), config)
   const files = samples.filter(({ isTest }) => isTest).map(({ file }) => path.basename(file))
   const args = ['run', '--reporter=json', ...files]

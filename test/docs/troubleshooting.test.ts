@@ -17,11 +17,11 @@ const page = path.join(import.meta.dirname, '../../docs/guides/troubleshooting.m
  * covers.
  */
 const sections: Readonly<Record<string, readonly DiagnosisStep[]>> = {
-  'The endpoint is not reached': ['name', 'address', 'tcp'],
+  'The endpoint is unreachable': ['name', 'address', 'tcp'],
   'TLS and certificates': ['tls'],
-  'Something else answers': ['http2', 'version'],
+  'The endpoint is not a working etcd': ['http2', 'version'],
   'Users and permissions': ['login', 'permissions'],
-  'The cluster does not answer': ['quorum', 'leader', 'read', 'write'],
+  'The cluster is unavailable': ['quorum', 'leader', 'read', 'write'],
   'The cluster is slow': ['disk', 'peers', 'elections', 'watchers'],
   'The database and the clock': ['quota', 'fragmentation', 'alarms', 'clock', 'history'],
   'The backup': ['backup'],
@@ -53,10 +53,10 @@ function tableOf(steps: readonly DiagnosisStep[]): string {
       symptom: sign,
       facts: placeholders,
     })
-    const when = isWarning ? 'by `doctor`' : isPermanent ? 'at once' : 'at the time limit'
+    const when = isWarning ? 'by `doctor`' : isPermanent ? 'immediately' : 'at the timeout'
     return `| ${cause} | ${remedy} | ${when} |`
   })
-  return ['| what is wrong | what helps | told |', '| --- | --- | --- |', ...rows, ''].join('\n')
+  return ['| problem | remedy | reported |', '| --- | --- | --- |', ...rows, ''].join('\n')
 }
 
 test.each(Object.entries(sections))('the table under "%s" is up to date', (title, steps) => {

@@ -17,8 +17,9 @@ const readRepoFile = (file: string): string => readFileSync(path.join(root, file
  */
 function documentedExceptions(): RegExp[] {
   const [, section = ''] =
-    /\n## Metrics\n(.*?)\nThese mean something else/s.exec(readRepoFile('docs/guides/server.md')) ??
-    []
+    /\n## Metrics\n(.*?)\nThese families have a different meaning/s.exec(
+      readRepoFile('docs/guides/server.md'),
+    ) ?? []
   const firstCells = [...section.matchAll(/^\| (`.*?) \|/gm)].map(([, cell = '']) => cell)
   const names = firstCells.flatMap((cell) => [...cell.matchAll(/`(\w+\*?)`/g)])
   return names.map(([, name = '']) => new RegExp(`^${name.replace('*', '.*')}$`))
