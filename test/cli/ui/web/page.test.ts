@@ -474,6 +474,18 @@ describeWithBrowser('the web UI', () => {
     await page.getByRole('option').first().waitFor()
   })
 
+  test('has space for the ten-digit revisions of a restored Kubernetes cluster', async () => {
+    await row(/checkout\/ ?limits/).click()
+    await page.locator('.change .number').first().waitFor()
+    const cutCells =
+      await page.evaluate(`['.change .number', '.row > :last-child'].filter((name) => {
+      const cell = document.querySelector(name)
+      cell.textContent = '1000000412'
+      return cell.scrollWidth > cell.clientWidth
+    })`)
+    expect(cutCells).toEqual([])
+  })
+
   test.each([
     ['light', 1280],
     ['dark', 400],
