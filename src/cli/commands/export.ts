@@ -31,7 +31,12 @@ export const exportCommand = defineCommand({
       )
       .option('--to-dir <dir>', 'write one file per key to this directory', parseLocalPath)
       .option('--manifest', 'write Kubernetes objects for `kubectl apply --server-side`', false)
-      .option('-n, --namespace <name>', 'with --manifest: export this namespace and its objects')
+      .option(
+        '--namespace <name>',
+        'with --manifest: export this namespace and its objects (or -n)',
+      )
+      // The short form is declared apart, because the declaration of a released flag is frozen.
+      .addOption<{ n?: string }>(command.createOption('-n <name>', '').hideHelp())
       .option('--deleted', 'with --manifest: export the last state before a deletion', false)
       .option(...sinceFlag)
       .option('--all', 'with --manifest: also export generated objects and finished Jobs', false)
@@ -43,7 +48,7 @@ export const exportCommand = defineCommand({
   options(flags, args) {
     const [prefix = '', ...rest] = args
     if (rest.length > 0) throw new UsageError('export takes one key or prefix')
-    const { from, format, toDir: folder, separator, namespace } = flags
+    const { from, format, toDir: folder, separator, n, namespace = n } = flags
     const directory = { prefix: argToBytes(prefix), separator: parseSeparator(separator) }
     const { manifest: isManifest, encryptionProviderConfig: encryptionConfig } = flags
     if (folder === '') throw new UsageError('--to-dir needs a directory name')
