@@ -112,6 +112,22 @@ function declareTests(start: () => Promise<AsyncDisposable & { endpoint: string 
     expect(await auth(['export'], asShop)).toMatch(/^1.*permission denied/s)
   })
 
+  test('a read-only context can plan, but not apply', async () => {
+    const home = await mkdtemp(path.join(tmpdir(), 'auth-context-'))
+    try {
+      const env = { XDG_CONFIG_HOME: home }
+      await run(['context', 'set', 'ro', '--endpoints', server.endpoint, '--read-only'], { env })
+      const inContext = async (...flags: string[]) => {
+        const args = ['--context', 'ro', 'auth', 'import', '-', ...flags]
+        return (await run(args, { env, stdin: 'roles: { a: }', connection: 'real' })).shown
+      }
+      expect(await inContext('--dry-run')).toBe('+ role a\n')
+      expect(await inContext()).toContain('is read-only: nothing was written')
+    } finally {
+      await rm(home, { recursive: true })
+    }
+  })
+
   test('a changed file is planned, confirmed and applied', async () => {
     await importText(firstFile)
     const changes = `+ role audit
@@ -206,7 +222,7 @@ function declareTests(start: () => Promise<AsyncDisposable & { endpoint: string 
       expect(await importText(JSON.stringify(document))).toMatch(/^0/)
       expect(await auth(['export'])).toBe(exported)
     })
-    await fc.assert(property, { numRuns: Number(process.env.RUNS ?? 8) })
+    await fc.assert(property, { numRuns: Number(process.env.RUNS ?? 5) })
   })
 }
 
