@@ -14,9 +14,9 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import { type ProcessCluster, startProcessCluster, withMember } from '../test/support/cluster.js'
-import { freePorts } from '../test/support/free-ports.js'
 import { knownWriters, startLoad, type Writer } from '../test/support/known-load.js'
 import { programArgv } from '../test/support/program.js'
+import { startClusterWithSlowMember } from '../test/support/slow-disk.js'
 
 interface Report {
   members: { member: string; writesPerSecond: number; fsyncP99Ms: number }[]
@@ -115,19 +115,7 @@ async function checkRates(): Promise<void> {
 }
 
 async function checkDisk(): Promise<void> {
-  const ports = await freePorts(6)
-  // With -D the member stays the direct child, so that stopping it also ends strace.
-  const strace = ['strace', '-D', '-f', '--seccomp-bpf', '-o', '/dev/null', '-e', 'trace=fdatasync']
-  const delayedSync = [...strace, '-e', 'inject=fdatasync:delay_enter=80ms']
-  await using cluster = await startProcessCluster({
-    programs: threeMembers,
-    locationOf: (at) => ({
-      endpoint: `127.0.0.1:${ports[at]}`,
-      clientUrl: `http://127.0.0.1:${ports[at]}`,
-      peerUrl: `http://127.0.0.1:${ports[at + 3]}`,
-      within: at === 1 ? delayedSync : [],
-    }),
-  })
+  await using cluster = await startClusterWithSlowMember(program)
   const assertNamesMember = (messages: readonly string[]): void => {
     const names = messages.flatMap((text) => /^member (\w+) has a slow disk/.exec(text)?.[1] ?? [])
     assert.deepEqual(names, ['m2'])

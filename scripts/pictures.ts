@@ -1,6 +1,6 @@
-// This script regenerates the manual's screenshots of `tsctl ui` in headless Chromium (`npx tsx
-// scripts/pictures.ts`, after a build). The screenshots show deterministic sample data that is
-// defined here.
+// This script regenerates the manual's screenshots in headless Chromium (`npx tsx
+// scripts/pictures.ts`, after a build). Those of the keys in `tsctl ui` show deterministic sample
+// data that is defined here.
 import '../test/support/aws-isolation.mjs'
 import { mkdir, mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -11,6 +11,7 @@ import { startBrowser } from '../test/support/browser.js'
 import { startEmbedded } from '../test/support/embedded.js'
 import { startSyntheticBackup } from '../test/support/synthetic-backup.js'
 import { startWebUiServer } from '../test/support/web-ui-server.js'
+import { takeMonitoringPictures } from './monitoring-pictures.js'
 
 const folder = path.join(import.meta.dirname, '../docs/pictures')
 
@@ -125,5 +126,6 @@ for (const [name, colorScheme, fragment, readySelector] of pictures) {
   await page.screenshot({ path: path.join(folder, `${name}.png`) })
   await page.close()
 }
+await takeMonitoringPictures(browser, folder)
 await browser.close()
 await rm(home, { recursive: true })

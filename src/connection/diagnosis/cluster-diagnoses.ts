@@ -84,20 +84,21 @@ export const clusterDiagnoses = {
   }),
   ...atStep('disk', {
     slowDisk: warning(
-      'member {member} has a slow disk: {percentile} of {count} syncs is above {ms} ms ' +
-        '(limit: {limit} ms)',
-      'move its data directory to an SSD that no other program writes to',
+      'member {member} has a slow disk: {percentile} of its syncs is above {ms} ms ' +
+        '(limit: {limit} ms; {count} measured)',
+      'unless its machine lacks processor time, move its data directory to an SSD that no other ' +
+        'program writes to',
     ),
     slowCommit: warning(
-      'member {member} is slow to save its database: {percentile} of {count} commits is above ' +
-        '{ms} ms (limit: {limit} ms)',
+      'member {member} is slow to save its database: {percentile} of its commits is above ' +
+        '{ms} ms (limit: {limit} ms; {count} measured)',
       'give it a faster disk and enough processor time, or write fewer bytes',
     ),
   }),
   ...atStep('peers', {
     slowPeer: warning(
-      'member {member} has a slow connection to {peer}: since its start, {percentile} of {count} ' +
-        'round trips is above {ms} ms (limit: {limit} ms)',
+      'member {member} has a slow connection to {peer}: since its start, {percentile} of the ' +
+        'round trips is above {ms} ms (limit: {limit} ms; {count} measured)',
       'check the network and the load of both machines; if they are far apart, raise ' +
         '--heartbeat-interval to the round trip and --election-timeout to ten times that',
     ),

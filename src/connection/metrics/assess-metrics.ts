@@ -10,18 +10,19 @@ import type { MemberPeriod } from './member-period.js'
 export interface LatencyLimits {
   readonly medianMs: number
   readonly p99Ms: number
+  /** Slow operations that took this long together are enough for a finding, however few. */
+  readonly stallMs: number
 }
 
 export const latencyLimits = {
-  fsync: { medianMs: 16, p99Ms: 32 },
-  commit: { medianMs: 64, p99Ms: 128 },
-  /** The default interval between heartbeats is 100 ms. */
-  roundTrip: { medianMs: 102.4, p99Ms: 204.8 },
+  fsync: { medianMs: 16, p99Ms: 32, stallMs: 1000 },
+  commit: { medianMs: 64, p99Ms: 128, stallMs: 1000 },
+  /** Heartbeats are 100 ms apart by default. One probe may be slow because its peer restarted. */
+  roundTrip: { medianMs: 102.4, p99Ms: 204.8, stallMs: Number.POSITIVE_INFINITY },
 } as const satisfies Record<string, LatencyLimits>
 
-/** Fewer slow operations may be chance, unless they took `slowTotalMsMin` together. */
+/** Fewer slow operations may be chance. */
 const slowCountMin = 5
-const slowTotalMsMin = 1000
 
 /** Starting a cluster and restarting each of three members takes up to this many elections. */
 export const electionsPerHourMax = 4
@@ -42,7 +43,7 @@ export const assessMetrics = (periods: readonly MemberPeriod[], now: number): Ob
 /** Returns the facts for a finding if a quantile is above its limit. */
 function describeExcess(
   histogram: Histogram,
-  { medianMs, p99Ms }: LatencyLimits,
+  { medianMs, p99Ms, stallMs }: LatencyLimits,
 ): Observation['facts'] | undefined {
   const rules = [
     { quantile: 0.99, percentile: 'the 99th percentile', limitMs: p99Ms },
@@ -51,7 +52,7 @@ function describeExcess(
   for (const { quantile, percentile, limitMs } of rules) {
     const { aboveMs = 0 } = quantileBounds(histogram, quantile) ?? {}
     const slow = observationsAbove(histogram, limitMs)
-    if (aboveMs < limitMs || (slow.count < slowCountMin && slow.totalMs < slowTotalMsMin)) continue
+    if (aboveMs < limitMs || (slow.count < slowCountMin && slow.totalMs < stallMs)) continue
     const [ms, limit] = [String(Math.floor(aboveMs)), String(Math.floor(limitMs))]
     return { percentile, ms, limit, count: String(observationCount(histogram)) }
   }
@@ -67,15 +68,19 @@ function assessDisk({ name: member, counts, sample }: MemberPeriod): Observation
   return commit ? [{ symptom: 'slowCommit', facts: { member, ...commit } }] : []
 }
 
-/** A member probes a peer only every few seconds, so all round trips since its start are used. */
+/**
+ * Reports a member's slowest peer. It probes a peer only every few seconds, so all round trips
+ * since its start are used.
+ */
 function assessPeers(
   { name: member, sample }: MemberPeriod,
   members: readonly MemberPeriod[],
 ): Observation[] {
-  return members.flatMap(({ id, name: peer }) => {
+  const observations = members.flatMap(({ id, name: peer }): Observation[] => {
     const facts = describeExcess(sample?.metrics.roundTrips.get(id) ?? [], latencyLimits.roundTrip)
     return facts === undefined ? [] : [{ symptom: 'slowPeer', facts: { member, peer, ...facts } }]
   })
+  return observations.sort((a, b) => Number(b.facts.ms) - Number(a.facts.ms)).slice(0, 1)
 }
 
 /** All members see the same elections, so only the one with the highest rate is reported. */

@@ -74,3 +74,7 @@ export function observationsAbove(
 /** Formats bounds as `< 8 ms`, or as `> 8192 ms` for the last bucket. */
 export const formatLatencyBounds = ({ aboveMs, atMostMs }: LatencyBounds): string =>
   Number.isFinite(atMostMs) ? `< ${Math.ceil(atMostMs)} ms` : `> ${Math.floor(aboveMs)} ms`
+
+/** Returns the upper bound, or the lower bound of the last bucket, which has no upper one. */
+export const finiteBoundMs = ({ aboveMs, atMostMs }: LatencyBounds): number =>
+  Number.isFinite(atMostMs) ? atMostMs : aboveMs

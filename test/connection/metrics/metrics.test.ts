@@ -63,9 +63,12 @@ describe('the thresholds', () => {
     [{ 4: 5000, 32: 400 }, undefined],
     [{ 4: 1000, 256: 9 }, undefined],
     [{ 4: 10, 256: 4 }, undefined],
-    [{ 4: 400, 256: 5 }, 'the 99th percentile of 405 syncs is above 128 ms (limit: 32 ms)'],
-    [{ 2048: 1 }, 'the 99th percentile of 1 syncs is above 1024 ms (limit: 32 ms)'],
-    [{ 4: 10, 32: 30 }, 'the median of 40 syncs is above 16 ms (limit: 16 ms)'],
+    [
+      { 4: 400, 256: 5 },
+      'the 99th percentile of its syncs is above 128 ms (limit: 32 ms; 405 measured)',
+    ],
+    [{ 2048: 1 }, 'the 99th percentile of its syncs is above 1024 ms (limit: 32 ms; 1 measured)'],
+    [{ 4: 10, 32: 30 }, 'the median of its syncs is above 16 ms (limit: 16 ms; 40 measured)'],
   ])('for syncs of %j ms', (counts, figure) => {
     const expected = figure === undefined ? [] : [`member a has a slow disk: ${figure}`]
     expect(causes([histogramText(fsync, {}), histogramText(fsync, counts)])).toEqual(expected)
@@ -75,7 +78,7 @@ describe('the thresholds', () => {
     const texts = [histogramText(commit, {}), histogramText(commit, { 512: 9 })]
     expect(causes(texts)).toEqual([])
     expect(causes(texts.map((text) => `${text}\ngo_goroutines 9`))).toEqual([
-      expect.stringContaining('of 9 commits is above 256 ms (limit: 128 ms)'),
+      expect.stringContaining('of its commits is above 256 ms (limit: 128 ms; 9 measured)'),
     ])
   })
 

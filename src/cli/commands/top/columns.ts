@@ -1,18 +1,15 @@
 // This module defines the columns of `top` for every output format and for the live screen.
 
-import { formatLatencyBounds, type LatencyBounds } from '../../../connection/metrics/histogram.js'
+import {
+  finiteBoundMs,
+  formatLatencyBounds,
+  type LatencyBounds,
+} from '../../../connection/metrics/histogram.js'
 import type { Column } from '../../output/column.js'
 import { humanSize } from '../../output/numbers.js'
-import { formatNumber } from '../../ui/model/format.js'
+import { formatKeyCount, formatNumber, formatRate } from '../../ui/model/format.js'
 import type { TopFinding } from './findings.js'
 import type { MemberRow, PrefixRow } from './report.js'
-
-/** Formats a rate without hiding a small one as 0. */
-function formatRate(rate: number | undefined): string | undefined {
-  if (rate === undefined) return undefined
-  if (rate >= 10 || rate === 0) return formatNumber(Math.round(rate))
-  return rate >= 0.1 ? rate.toFixed(1) : rate.toPrecision(1)
-}
 
 const rateColumn = <Name extends string>(
   name: Name,
@@ -21,10 +18,12 @@ const rateColumn = <Name extends string>(
   name,
   title,
   value: (row) => row[name],
-  cell: (row) => formatRate(row[name]),
+  cell(row) {
+    const rate = row[name]
+    return rate === undefined ? undefined : formatRate(rate)
+  },
 })
 
-/** The value is the bucket's upper bound, or the lower bound of the last bucket, which has none. */
 function latencyColumn(
   name: string,
   title: string,
@@ -35,7 +34,7 @@ function latencyColumn(
     title,
     value(row) {
       const bounds = boundsOf(row)
-      return bounds && (Number.isFinite(bounds.atMostMs) ? bounds.atMostMs : bounds.aboveMs)
+      return bounds && finiteBoundMs(bounds)
     },
     cell(row) {
       const bounds = boundsOf(row)
@@ -98,8 +97,7 @@ export const prefixColumns: readonly Column<PrefixRow>[] = [
   {
     name: 'keys',
     value: ({ keys }) => keys,
-    cell: ({ keys, isKeyCountExact }) =>
-      isKeyCountExact ? formatNumber(keys) : `~${formatNumber(Number(keys.toPrecision(2)))}`,
+    cell: formatKeyCount,
   },
   {
     name: 'unchangedPercent',

@@ -74,8 +74,10 @@ function renderBody(state: ScreenState, height: number): StyledLine[] {
   })
   if (state.showsFindings) return [[], ...findings]
   const members = renderMembers(state, report.members)
-  // The findings get up to half of the remaining lines, and the prefixes the rest.
-  const findingsHeight = Math.max(1, Math.floor((height - members.length - 3) / 2))
+  // The findings get half of the remaining lines, and those that the prefixes do not need.
+  const freeHeight = height - members.length - 3
+  const unusedHeight = freeHeight - report.prefixes.length - 1
+  const findingsHeight = Math.max(1, Math.floor(freeHeight / 2), unusedHeight)
   const shownFindings: StyledLine[] =
     findings.length <= findingsHeight
       ? findings
@@ -143,7 +145,8 @@ function renderPrefixes(
   ]
 }
 
-const bars = '▁▂▃▄▅▆▇█'
+/** The full block is left out, so that the bars of two rows do not touch. */
+const bars = '▁▂▃▄▅▆▇'
 
 /** Appends one bar for each of the newest values that fit, scaled to the highest. */
 function withSparkline(
@@ -155,7 +158,9 @@ function withSparkline(
   const shown = values.slice(Math.max(0, values.length - (size.columns - textWidth(text) - 2)))
   const highest = Math.max(0, ...shown.map((value) => value ?? 0))
   const bar = (value: number | undefined): string =>
-    value === undefined ? ' ' : bars.charAt(value && Math.ceil((value / highest) * 7))
+    value === undefined
+      ? ' '
+      : bars.charAt(value && Math.ceil((value / highest) * (bars.length - 1)))
   return [...line, '  ', ['changed', shown.map(bar).join('')]]
 }
 

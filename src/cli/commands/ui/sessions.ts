@@ -1,5 +1,6 @@
 // This module opens the sessions that serve data to the terminal UI and the web UI. It supplies the
-// parts that depend on commands: member health from `status` and diagnostics from `doctor`.
+// parts that depend on commands: member health from `status`, activity from `top` and diagnostics
+// from `doctor`.
 
 import { assessHealth } from '../../../connection/diagnosis/cluster-health.js'
 import type { MemberView } from '../../../connection/diagnosis/cluster-view.js'
@@ -61,6 +62,10 @@ export async function openSessions(
     loadDecoder: await prepareDecoder(ctx, options),
     onUndoableWrite: options.onUndoableWrite ?? ((write) => ctx.warn(formatUndoHint(write))),
     createHealthPoller,
+    async createActivityFeed(sourceCtx) {
+      const { ActivityFeed } = await import('./activity-feed.js')
+      return new ActivityFeed(sourceCtx)
+    },
     async runDoctorChecks(sourceCtx) {
       const { runAllChecks } = await import('../doctor.js')
       const findings = await runAllChecks(sourceCtx)

@@ -24,6 +24,18 @@ export const formatNumber = (value: number): string =>
 export const formatCount = (count: number, singular: string, plural = `${singular}s`): string =>
   `${formatNumber(count)} ${count === 1 ? singular : plural}`
 
+/** Formats a rate without hiding a small one as 0. */
+export function formatRate(rate: number): string {
+  if (rate >= 10 || rate === 0) return formatNumber(Math.round(rate))
+  return rate >= 0.1 ? rate.toFixed(1) : rate.toPrecision(1)
+}
+
+/** Formats a number of keys, as `~52,000` if it is an estimate. */
+export const formatKeyCount = (count: { keys: number; isKeyCountExact: boolean }): string =>
+  count.isKeyCountExact
+    ? formatNumber(count.keys)
+    : `~${formatNumber(Number(count.keys.toPrecision(2)))}`
+
 const twoDigits = (value: number): string => String(value).padStart(2, '0')
 
 /** Formats a time as `14:05`, or as `22 Dec 14:05` if it is not on the same day as `now`. */

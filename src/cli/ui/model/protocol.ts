@@ -70,6 +70,8 @@ export interface Methods {
    */
   oldRevisions: { params: object; result: { revision: number } }
   cluster: { params: object; result: ClusterHealth }
+  /** Returns the figures of `tsctl top`. They are collected only while this is called regularly. */
+  activity: { params: object; result: ClusterActivity }
   /** Reports on the backup of the cluster's context. The result is undefined if there is none. */
   backup: { params: object; result: BackupReport | undefined }
   findings: { params: object; result: { findings: Finding[] } }
@@ -453,6 +455,38 @@ export interface HealthSample {
   time: number
   revision: number | null
   members: Record<string, { roundTripMs: number; raftLag: number; size: number } | null>
+}
+
+export interface ClusterActivity {
+  samples: ActivitySample[]
+  /** The length of the period that `prefixes` and `findings` describe. It is 0 at first. */
+  seconds: number
+  prefixes: PrefixActivity[]
+  findings: { message: string; remedy?: string | undefined }[]
+}
+
+/** One second of the members' metrics. A figure is undefined if it could not be measured. */
+export interface ActivitySample {
+  time: number
+  members: {
+    name: string
+    readsPerSecond: number | undefined
+    fsyncP99Ms: number | undefined
+    commitP99Ms: number | undefined
+    watchers: number | undefined
+  }[]
+}
+
+export interface PrefixActivity {
+  /** It is undefined in the row that sums up all other prefixes. */
+  prefix: string | undefined
+  writesPerSecond: number
+  bytesPerSecond: number
+  keys: number
+  isKeyCountExact: boolean
+  unchangedPercent: number | undefined
+  /** One rate for each second of the period. */
+  recentBytesPerSecond: number[]
 }
 
 /** The result of one check of `tsctl doctor`. */

@@ -24,6 +24,7 @@ import { LiveFeed } from './live-feed.js'
 import { OldRevisionReader } from './old-revision-reader.js'
 import type { Planner } from './planner.js'
 import type {
+  ClusterActivity,
   Finding,
   Methods,
   Moment,
@@ -64,10 +65,17 @@ export interface SessionDeps {
   onUndoableWrite(write: UndoableWrite): void
   /** Creates a function that polls the status of the members each time it is called. */
   createHealthPoller(ctx: CommandContext): () => Promise<HealthPoll>
+  /** Creates the source of the figures of `tsctl top`. */
+  createActivityFeed(ctx: CommandContext): Promise<ActivitySource>
   /** Runs the checks of `tsctl doctor`. */
   runDoctorChecks(ctx: CommandContext): Promise<readonly Finding[]>
   /** Lists the other sources that the UI can switch to. */
   listSources(): Promise<SourceList>
+}
+
+interface ActivitySource {
+  read(): Promise<ClusterActivity>
+  close(): void
 }
 
 /** One handler for each request/response method of the UI protocol. */
@@ -115,6 +123,8 @@ export function createSourceSession(deps: SessionDeps): SourceSession {
   const oldRevisionReader =
     health && new OldRevisionReader(ctx, async () => (await health.getHealth()).members)
   let planner: Promise<Planner> | undefined
+  let activityFeed: Promise<ActivitySource> | undefined
+  const openActivityFeed = () => (activityFeed ??= deps.createActivityFeed(ctx))
   let initialInfo: Promise<InitialInfo> | undefined
   const start = async (): Promise<SessionInfo> => {
     const isFirst = initialInfo === undefined
@@ -163,7 +173,7 @@ export function createSourceSession(deps: SessionDeps): SourceSession {
         return loadSpaceUsage(copy ?? (await cache.at(at)), prefix)
       },
       ...(health && oldRevisionReader
-        ? clusterHandlers(deps, { health, oldRevisionReader })
+        ? clusterHandlers(deps, { health, oldRevisionReader, openActivityFeed })
         : fileHandlers),
       ...(deps.canWrite && isCluster
         ? writeHandlers(() => (planner ??= loadPlanner(deps, cache)), { start, cache })
@@ -175,6 +185,7 @@ export function createSourceSession(deps: SessionDeps): SourceSession {
     },
     async close() {
       health?.close()
+      await activityFeed?.then((feed) => feed.close())
       live.close()
       await oldRevisionReader?.close()
       await cache.close()
@@ -358,13 +369,20 @@ function wrapHandlers<A extends Partial<MethodHandlers>>(
   return Object.fromEntries(entries) as A
 }
 
+interface ClusterReaders {
+  readonly health: HealthMonitor
+  readonly oldRevisionReader: OldRevisionReader
+  openActivityFeed(): Promise<ActivitySource>
+}
+
 function clusterHandlers(
   { ctx, runDoctorChecks }: SessionDeps,
-  { health, oldRevisionReader }: { health: HealthMonitor; oldRevisionReader: OldRevisionReader },
+  { health, oldRevisionReader, openActivityFeed }: ClusterReaders,
 ): HandlersFor<keyof typeof fileHandlers> {
   const callOptions = { deadlineMs: ctx.globals.commandTimeoutMs }
   return {
     cluster: () => health.getHealth(),
+    activity: async () => (await openActivityFeed()).read(),
     backup: createBackupMonitor(ctx),
     findings: async () => ({ findings: [...(await runDoctorChecks(ctx))] }),
     access: async () => loadAccessOverview(await ctx.connect(), callOptions),
@@ -388,6 +406,7 @@ function clusterHandlers(
 
 const fileHandlers = {
   cluster: async () => rejectRequest('a file has no members'),
+  activity: async () => rejectRequest('only a cluster has metrics'),
   backup: async () => undefined,
   findings: async () => ({ findings: [] }),
   access: async () => rejectRequest('only a cluster has users and permissions'),

@@ -1,29 +1,29 @@
 // This module renders the cluster view of the web UI: the status of the members, charts of their
-// metrics since the UI started, and the findings of `tsctl doctor`.
+// metrics, the busiest prefixes, and the findings of `tsctl doctor`.
 import type { JSX } from 'preact'
-import { useState } from 'preact/hooks'
-import {
-  escapeInvisible,
-  formatCount,
-  formatNumber,
-  formatSize,
-  formatTime,
-} from '../model/format.js'
+import { useEffect, useState } from 'preact/hooks'
+import { escapeInvisible, formatCount, formatSize } from '../model/format.js'
 import type {
+  ActivitySample,
+  ClusterActivity,
   ClusterHealth as ClusterResult,
   Finding,
   HealthSample,
   MemberHealth,
 } from '../model/protocol.js'
 import { BackupSummary } from './backup-status.js'
+import { BusiestPrefixes } from './busiest-prefixes.js'
 import { CopyableCommand, ErrorMessage, Icon, ScrollArea } from './components.js'
 import { useApp, useQuery } from './hooks.js'
+import { type Plot, Plots } from './plots.js'
 
 export function ClusterView(): JSX.Element {
   const { result: health, error } = useApp().cluster
+  const { activity, error: activityError } = useActivity()
   if (health === undefined) {
     return <main class="cluster">{error !== undefined && <ErrorMessage error={error} />}</main>
   }
+  const names = health.members.map(({ name }) => name)
   return (
     <main class="cluster">
       <section class="whole">
@@ -33,7 +33,16 @@ export function ClusterView(): JSX.Element {
         <MemberTable members={health.members} />
         <BackupSummary />
       </section>
-      <Plots health={health} />
+      <div class="activity">
+        <BusiestPrefixes activity={activity} error={activityError} />
+        <Plots
+          title="Activity"
+          plots={activity === undefined ? [] : buildActivityPlots(activity, names)}
+          samples={activity?.samples ?? []}
+          names={names}
+        />
+        <Plots title="Status" plots={buildPlots(health)} samples={health.samples} names={names} />
+      </div>
       <Findings key={healthFingerprint(health)} />
     </main>
   )
@@ -126,14 +135,6 @@ function MemberRow({ member }: { member: MemberHealth }): JSX.Element {
   )
 }
 
-interface Plot {
-  readonly title: string
-  readonly unit: string
-  /** The series, one for each line. A value is null where there was no response. */
-  readonly lines: readonly { name: string; values: readonly (number | null)[] }[]
-  readonly fractionDigits: number
-}
-
 function buildPlots({ samples, members }: ClusterResult): readonly Plot[] {
   const names = members.map(({ name }) => name)
   const seriesPerMember = (
@@ -183,136 +184,49 @@ function writesPerSecond(
   return Math.max(0, ((revision - before.revision) * 1000) / Math.max(1, time - before.time))
 }
 
-function Plots({ health }: { health: ClusterResult }): JSX.Element {
-  /** The index of the sample under the pointer, which is marked in all charts. */
-  const [hoveredIndex, setHoveredIndex] = useState<number>()
-  const { samples, members } = health
-  const firstTime = samples[0]?.time
-  return (
-    <section class="plots">
-      <h2>
-        Since {firstTime === undefined ? 'now' : formatTime(firstTime, Date.now())}
-        <span class="grow" />
-        {members.map(({ name }, index) => (
-          <span key={name} class={`line${index % 3}`}>
-            {escapeInvisible(name)}
-          </span>
-        ))}
-      </h2>
-      <div class="grid">
-        {buildPlots(health).map((plot) => (
-          <PlotView
-            key={plot.title}
-            plot={plot}
-            samples={samples}
-            hoveredIndex={hoveredIndex}
-            onHover={setHoveredIndex}
-          />
-        ))}
-      </div>
-    </section>
-  )
+function buildActivityPlots(
+  { samples }: ClusterActivity,
+  names: readonly string[],
+): readonly Plot[] {
+  const plot = (
+    title: string,
+    unit: string,
+    figure: Exclude<keyof ActivitySample['members'][number], 'name'>,
+  ): Plot => ({
+    title,
+    unit,
+    fractionDigits: 0,
+    lines: names.map((name) => ({
+      name,
+      values: samples.map(
+        ({ members }) => members.find((it) => it.name === name)?.[figure] ?? null,
+      ),
+    })),
+  })
+  return [
+    plot('Reads', '/s', 'readsPerSecond'),
+    plot('Watchers', '', 'watchers'),
+    plot('Fsync p99, at most', ' ms', 'fsyncP99Ms'),
+    plot('Commit p99, at most', ' ms', 'commitP99Ms'),
+  ]
 }
 
-const [plotWidth, plotHeight, plotLeft] = [400, 120, 34]
+const activityPollIntervalMs = 1000
 
-interface PlotProps {
-  plot: Plot
-  samples: readonly HealthSample[]
-  hoveredIndex: number | undefined
-  onHover(index: number | undefined): void
-}
-
-function PlotView({ plot, samples, hoveredIndex, onHover }: PlotProps): JSX.Element {
-  const { lines, fractionDigits, unit } = plot
-  const values = lines.flatMap((line) => line.values.filter((value) => value !== null))
-  const axisMax = roundAxisMax(Math.max(0, ...values))
-  const lastIndex = Math.max(1, samples.length - 1)
-  const x = (index: number): number => plotLeft + (index / lastIndex) * (plotWidth - plotLeft - 4)
-  const y = (value: number): number => plotHeight - 18 - (value / axisMax) * (plotHeight - 26)
-  const displayedIndex = hoveredIndex ?? samples.length - 1
-  const onPointerMove = (event: PointerEvent): void => {
-    const bounds = (event.currentTarget as Element).getBoundingClientRect()
-    const pointerX = ((event.clientX - bounds.left) / bounds.width) * plotWidth
-    const index = Math.round(((pointerX - plotLeft) / (plotWidth - plotLeft - 4)) * lastIndex)
-    onHover(Math.max(0, Math.min(samples.length - 1, index)))
-  }
-  const time = samples[displayedIndex]?.time
-  return (
-    <figure>
-      <figcaption>
-        {plot.title}
-        <span>
-          {hoveredIndex !== undefined && time !== undefined && (
-            <span class="dim">{formatTime(time, Date.now())} </span>
-          )}
-          {lines.map(({ name, values: series }, index) => (
-            <b key={name} class={`line${index % 3}`}>
-              {series[displayedIndex]?.toFixed(fractionDigits) ?? '–'}{' '}
-            </b>
-          ))}
-          {unit}
-        </span>
-      </figcaption>
-      <svg
-        viewBox={`0 0 ${plotWidth} ${plotHeight}`}
-        aria-hidden="true"
-        onPointerMove={onPointerMove}
-        onPointerLeave={() => onHover(undefined)}
-      >
-        {[0, axisMax / 2, axisMax].map((value) => (
-          <g key={value}>
-            <path class="rule" d={`M${plotLeft} ${y(value)}H${plotWidth - 4}`} />
-            <text x={plotLeft - 5} y={y(value) + 3} text-anchor="end">
-              {formatNumber(value)}
-            </text>
-          </g>
-        ))}
-        {lines.map(({ name, values: series }, index) => (
-          <path key={name} class={`plotted line${index % 3}`} d={seriesPath(series, x, y)} />
-        ))}
-        {hoveredIndex !== undefined && (
-          <path class="pointed" d={`M${x(hoveredIndex)} 4V${plotHeight - 18}`} />
-        )}
-        {samples.length > 1 && (
-          <>
-            <text x={plotLeft} y={plotHeight - 4}>
-              {formatTime(samples[0]?.time ?? 0, Date.now())}
-            </text>
-            <text x={plotWidth - 4} y={plotHeight - 4} text-anchor="end">
-              {formatTime(samples.at(-1)?.time ?? 0, Date.now())}
-            </text>
-          </>
-        )}
-      </svg>
-    </figure>
-  )
-}
-
-/**
- * Returns the SVG path of a series. A missing value leaves a gap instead of being drawn as zero.
- */
-function seriesPath(
-  values: readonly (number | null)[],
-  x: (index: number) => number,
-  y: (value: number) => number,
-): string {
-  let isDrawing = false
-  return values
-    .map((value, index) => {
-      const step =
-        value === null
-          ? ''
-          : `${isDrawing ? 'L' : 'M'}${x(index).toFixed(1)} ${y(value).toFixed(1)}`
-      isDrawing = value !== null
-      return step
-    })
-    .join('')
-}
-
-function roundAxisMax(value: number): number {
-  const unit = 10 ** Math.floor(Math.log10(Math.max(value, 1)))
-  return ([1, 2, 5, 10].find((factor) => factor * unit >= value) ?? 10) * unit
+/** Polls while the tab is visible. A slow response is awaited before the next request. */
+function useActivity(): { activity: ClusterActivity | undefined; error: Error | undefined } {
+  const [pollCount, setPollCount] = useState(0)
+  const { result: activity, error } = useQuery('activity', {}, pollCount)
+  useEffect(() => {
+    if (activity === undefined && error === undefined) return undefined
+    const timer = setInterval(() => {
+      if (document.hidden) return
+      clearInterval(timer)
+      setPollCount((count) => count + 1)
+    }, activityPollIntervalMs)
+    return () => clearInterval(timer)
+  }, [activity, error])
+  return { activity, error }
 }
 
 function Findings(): JSX.Element {

@@ -78,7 +78,7 @@ test('a slow disk is named', async () => {
   const text = await runSteppedTop([endpointFlag(server)], [load])
   disk.syncMs = 0
   expect(text).toMatch(
-    /^Member a has a slow disk: the 99th percentile of \d syncs is above \d+ ms/m,
+    /^Member a has a slow disk: the 99th percentile of its syncs is above \d+ ms/m,
   )
 })
 

@@ -3,6 +3,7 @@ import type { Browser } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { type RunningCluster, startCluster } from '../../../../src/sdk/test-server/cluster.js'
 import { describeWithBrowser, startBrowser } from '../../../support/browser.js'
+import { eventually } from '../../../support/cluster.js'
 import { allowSlowTests } from '../../../support/timeouts.js'
 import { startWebUiServer, type WebUiServer } from '../../../support/web-ui-server.js'
 
@@ -37,6 +38,15 @@ describeWithBrowser('a cluster', () => {
     const steps = await page.locator('.finding b').allTextContents()
     expect(steps.filter((step) => step !== 'read' && step !== 'write')).toEqual([])
     expect(await page.getByText('Nothing to do').isVisible()).toBe(steps.length === 0)
+    const etcd = await cluster.etcd()
+    const busiest = page.getByRole('link', { name: '/busy/<b>/' })
+    await eventually('the prefix', async () => {
+      await etcd.put('/busy/<b>/k', 'v')
+      return (await busiest.isVisible()) || undefined
+    })
+    expect(await busiest.getAttribute('href')).toBe('#keys?in=/busy/%3Cb%3E/')
+    await etcd.delete('/busy/<b>/k')
+    await page.locator('figure', { hasText: /Watchers\s*\d+ \d+ \d+/ }).waitFor()
     const leader = await cluster.leader()
     const followers = cluster.members.filter((member) => member !== leader)
     await followers[0]?.kill()

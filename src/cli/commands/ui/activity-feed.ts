@@ -1,0 +1,111 @@
+// `ActivityFeed` supplies the figures of `top` to the cluster view of the web UI. It observes the
+// cluster only while a browser asks for them, because that costs the members processor time.
+
+import { diagnosisTable } from '../../../connection/diagnosis/diagnosis.js'
+import { finiteBoundMs } from '../../../connection/metrics/histogram.js'
+import { pause } from '../../../connection/retry.js'
+import { bytesToArg, type CommandContext } from '../../framework/command.js'
+import type { ActivitySample, ClusterActivity } from '../../ui/model/protocol.js'
+import { toSentence } from '../top/findings.js'
+import {
+  type Activity,
+  ClusterMonitor,
+  liveSampleCount,
+  sampleIntervalMs,
+  sumActivities,
+} from '../top/monitor.js'
+import { buildMemberRow, buildReport, perSecond } from '../top/report.js'
+
+/** The observation ends when no browser has asked for this long. */
+const idleTimeoutMs = 10_000
+
+/** The charts show five minutes. */
+const sampleCountMax = 300
+
+const ranking = { order: 'bytes', limit: 8 } as const
+
+const allKeys = { directory: { prefix: Buffer.alloc(0), separator: Buffer.from('/') }, depth: 2 }
+
+export class ActivityFeed {
+  readonly #ctx: CommandContext
+  readonly #closing = new AbortController()
+  #samples: ActivitySample[] = []
+  #activities: Activity[] = []
+  #requestedAtMs = 0
+  /** It is set while the cluster is observed, and resolves when that has started. */
+  #started: Promise<void> | undefined
+
+  constructor(ctx: CommandContext) {
+    this.#ctx = ctx
+  }
+
+  /** Returns what has been observed so far. Rejects if the cluster cannot be reached. */
+  async read(): Promise<ClusterActivity> {
+    this.#requestedAtMs = this.#ctx.clock.now()
+    this.#started ??= this.#start()
+    await this.#started
+    const total = sumActivities(this.#activities)
+    if (total === undefined) return { samples: [], seconds: 0, prefixes: [], findings: [] }
+    const { prefixes, findings, durationMs } = buildReport(this.#ctx, total, ranking)
+    return {
+      samples: this.#samples,
+      seconds: Math.round(durationMs / 1000),
+      prefixes: prefixes.map(({ prefix, ...figures }) => ({
+        ...figures,
+        prefix: prefix && bytesToArg(prefix),
+        recentBytesPerSecond: prefix === undefined ? [] : this.#recentRates(prefix),
+      })),
+      // The view already shows the findings that `top` shares with `doctor`.
+      findings: findings
+        .filter(({ problem }) => !(problem in diagnosisTable))
+        .map((finding) => ({ ...finding, message: toSentence(finding) })),
+    }
+  }
+
+  close(): void {
+    this.#closing.abort()
+  }
+
+  #recentRates(prefix: Buffer): number[] {
+    return this.#activities.map(({ writes: { tally, durationMs } }) =>
+      perSecond(tally.get(prefix.toString('latin1'))?.bytes ?? 0, durationMs),
+    )
+  }
+
+  #start(): Promise<void> {
+    const starting = ClusterMonitor.start(this.#ctx, { grouping: allKeys, metricsEndpoints: [] })
+    // After a failure, which the caller receives, or the end, the next request starts again.
+    const reset = (): void => {
+      this.#started = undefined
+      this.#samples = []
+      this.#activities = []
+    }
+    starting.then((monitor) => this.#observe(monitor)).then(reset, reset)
+    return starting.then(() => undefined)
+  }
+
+  async #observe(monitor: ClusterMonitor): Promise<void> {
+    const { clock } = this.#ctx
+    try {
+      while (clock.now() - this.#requestedAtMs < idleTimeoutMs) {
+        await pause({ clock }, sampleIntervalMs, { signal: this.#closing.signal })
+        const activity = await monitor.sample()
+        this.#activities = [...this.#activities, activity].slice(-liveSampleCount)
+        this.#samples = [...this.#samples, toSample(activity, clock.wall())].slice(-sampleCountMax)
+      }
+    } finally {
+      await monitor.close()
+    }
+  }
+}
+
+const toSample = ({ members }: Activity, time: number): ActivitySample => ({
+  time,
+  members: members.map(buildMemberRow).map((row) => ({
+    name: row.name,
+    readsPerSecond: row.readsPerSecond,
+    fsyncP99Ms: row.fsyncP99 && finiteBoundMs(row.fsyncP99),
+    commitP99Ms: row.commitP99 && finiteBoundMs(row.commitP99),
+    watchers: row.watchers,
+  })),
+})

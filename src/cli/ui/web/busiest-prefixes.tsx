@@ -1,0 +1,106 @@
+// This module renders the prefixes that are written most, with the findings of `tsctl top`.
+import type { JSX } from 'preact'
+import {
+  escapeInvisible,
+  formatKeyCount,
+  formatRate,
+  formatSize,
+  parentDirectory,
+} from '../model/format.js'
+import type { ClusterActivity, PrefixActivity } from '../model/protocol.js'
+import { CopyableCommand, ErrorMessage, Icon, ScrollArea } from './components.js'
+import { useApp } from './hooks.js'
+import { formatRoute } from './route.js'
+
+interface BusiestPrefixesProps {
+  activity: ClusterActivity | undefined
+  error: Error | undefined
+}
+
+const figureTitles = ['Writes/s', 'Bytes/s', 'Keys', 'Unchanged']
+
+export function BusiestPrefixes({ activity, error }: BusiestPrefixesProps): JSX.Element {
+  const { sessionInfo } = useApp()
+  const { seconds = 0, prefixes = [], findings = [] } = activity ?? {}
+  return (
+    <section class="busiest">
+      <h2>
+        Busiest prefixes
+        <span class="dim">{seconds === 0 ? 'measuring…' : `last ${seconds} s`}</span>
+      </h2>
+      {error !== undefined && <ErrorMessage error={error} />}
+      {seconds > 0 && prefixes.length === 0 && <p class="dim">No writes were seen.</p>}
+      {prefixes.length > 0 && (
+        <ScrollArea label="Busiest prefixes">
+          <table>
+            <thead>
+              <tr>
+                <th>Prefix</th>
+                {figureTitles.map((title) => (
+                  <th key={title} class="figure">
+                    {title}
+                  </th>
+                ))}
+                <th>Trend</th>
+              </tr>
+            </thead>
+            <tbody>
+              {prefixes.map((row) => (
+                <PrefixRow key={row.prefix ?? ''} row={row} />
+              ))}
+            </tbody>
+          </table>
+        </ScrollArea>
+      )}
+      {findings.map(({ message, remedy }) => (
+        <div key={message} class="advice">
+          <p>
+            <Icon name="warning" /> {escapeInvisible(message)}
+          </p>
+          {remedy !== undefined && <p class="dim wrap">{escapeInvisible(remedy)}</p>}
+        </div>
+      ))}
+      <CopyableCommand text={`${sessionInfo.command} top`} />
+    </section>
+  )
+}
+
+function PrefixRow({ row }: { row: PrefixActivity }): JSX.Element {
+  const { prefix, unchangedPercent } = row
+  return (
+    <tr>
+      <td class="mono">{prefix === undefined ? '(others)' : <PrefixLink prefix={prefix} />}</td>
+      <td class="figure">{formatRate(row.writesPerSecond)}</td>
+      <td class="figure">{formatSize(row.bytesPerSecond)}</td>
+      <td class="figure">{formatKeyCount(row)}</td>
+      <td class="figure">{unchangedPercent === undefined ? '–' : `${unchangedPercent} %`}</td>
+      <td>
+        <Sparkline values={row.recentBytesPerSecond} />
+      </td>
+    </tr>
+  )
+}
+
+function PrefixLink({ prefix }: { prefix: string }): JSX.Element {
+  const { route } = useApp()
+  const target = prefix.endsWith('/')
+    ? { in: prefix }
+    : { in: parentDirectory(prefix), key: prefix }
+  const href = formatRoute({ view: 'keys', of: route.of, ...target })
+  return <a href={href}>{escapeInvisible(prefix)}</a>
+}
+
+const [barWidth, barHeightMax] = [6, 14]
+
+function Sparkline({ values }: { values: readonly number[] }): JSX.Element {
+  const highest = Math.max(1, ...values)
+  const bars = values.map((value, index) => {
+    const height = Math.max(1, Math.round((value / highest) * barHeightMax))
+    return `M${index * barWidth} ${barHeightMax}v${-height}h${barWidth - 1}v${height}z`
+  })
+  return (
+    <svg class="sparkline" width={10 * barWidth} height={barHeightMax} aria-hidden="true">
+      <path d={bars.join('')} />
+    </svg>
+  )
+}
