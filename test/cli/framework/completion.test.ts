@@ -102,7 +102,7 @@ const completionCases: readonly (readonly [line: string, offered: readonly strin
   ['tsctl --table-style u', ['unicode']],
   ['tsctl get k --order ', ['ASCEND', 'DESCEND']],
   ['tsctl get k --sort-by V', ['VALUE', 'VERSION']],
-  ['tsctl find --sort-by ', ['revision', 'size']],
+  ['tsctl find --sort-by ', ['revision', 'size', 'version']],
   ['tsctl export --format=', ['--format=env', '--format=jsonl', '--format=yaml']],
   ['tsctl member list --consistency ', ['l', 's']],
   ['tsctl check perf --load x', ['xl']],

@@ -26,7 +26,7 @@ export async function reportOnBackup(ctx: CommandContext, options: PastOptions):
   }
   if (parseS3Location(path) === undefined && !(await isBackup(path, ctx.files))) {
     const problem = (await ctx.files.exists(path)) ? 'is no continuous backup' : 'does not exist'
-    throw new UsageError(`${path} ${problem}; top needs a folder of \`tsctl backup follow\``, 1)
+    throw new UsageError(`${path} ${problem}; top needs a folder of "backup follow"`, 1)
   }
   const { tally, fromTime, toTime, notices } = await countPastWrites(
     ctx,
