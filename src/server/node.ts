@@ -9,7 +9,8 @@
 // Committed entries were saved with an earlier `Ready`, so they are applied while the current one
 // is being written. So are entries that a quorum acknowledges during that write. A response
 // therefore does not have to wait for the sync of a later batch. Everything that is proposed during
-// a write is written with the next sync.
+// a write is written with the next sync. Reads do not wait for that write either, if Raft can
+// confirm them without sending a message.
 //
 // A membership change takes effect only after its commit index is on disk, which costs an extra
 // sync. Other entries do not need this, because the same members commit them again after a crash.
@@ -132,13 +133,10 @@ export class Node {
     this.#fullDiskLogThrottle = new LogThrottle(clock)
     const sendReadIndex = (context: Buffer) => {
       raft.readIndex(context)
-      // With a full disk the loop is blocked, so deliver the result here. A single member needs
-      // neither a peer nor the disk to confirm a read.
-      if (this.#isDiskFull) {
-        this.#deliverReadStates(raft.takeReadStates())
-        // The loop is waiting for disk space, so it cannot start a round for the reads that arrived
-        // in the meantime.
-        this.#reads.startRound()
+      // A single member needs neither a peer nor the disk to confirm a read. Its result is
+      // delivered in a microtask, so that the reads that arrive together share the next round.
+      if (this.#isWaitingForDisk) {
+        void Promise.resolve().then(() => this.#deliverReadsDuringSave())
       }
       this.#wake()
     }
@@ -241,6 +239,7 @@ export class Node {
     try {
       this.#deps.raft.step(message)
       if (this.#isOnlySavePending) this.#applyDuringSave()
+      this.#deliverReadsDuringSave()
     } catch (error) {
       this.#failWith(error as Error)
     }
@@ -281,6 +280,10 @@ export class Node {
     this.#wake()
     await this.#running
     this.#reads.fail(new EtcdError('stopped'))
+  }
+
+  get #isWaitingForDisk(): boolean {
+    return this.#isOnlySavePending || this.#isDiskFull
   }
 
   #tick(): void {
@@ -361,7 +364,10 @@ export class Node {
     if (changesMembers) await savePromise
     if (ready.snapshot === undefined) this.#apply(ready.committedEntries)
     this.#isOnlySavePending = ready.snapshot === undefined
-    if (savePromise !== undefined) await savePromise
+    if (savePromise !== undefined) {
+      this.#deliverReadsDuringSave()
+      await savePromise
+    }
     this.#isOnlySavePending = false
     if (ready.snapshot) await this.#applySnapshot(ready.snapshot, ready.committedEntries)
     if (ready.hardState) log.setHardState(ready.hardState)
@@ -385,6 +391,16 @@ export class Node {
     // fails, the one in progress fails too and reports the error.
     wal.save(hardState, [], false).catch(() => {})
     this.#apply(committedEntries)
+  }
+
+  /**
+   * While the loop waits for the disk, delivers the read indexes that Raft has confirmed and starts
+   * the next round.
+   */
+  #deliverReadsDuringSave(): void {
+    if (!this.#isWaitingForDisk) return
+    this.#deliverReadStates(this.#deps.raft.takeReadStates())
+    this.#reads.startRound()
   }
 
   #deliverReadStates(states: Ready['readStates']): void {

@@ -242,6 +242,37 @@ test('committed entries are applied while the next batch is being saved', async 
   expect(applied()).toEqual([2, 3, 4])
 })
 
+test('a single member serves reads while a write is being saved', async () => {
+  await using harness = new NodeHarness({ voters: [self] })
+  harness.node.campaign()
+  await settled()
+  harness.disk.mode = 'waits'
+  harness.propose('on the way')
+  await Promise.all([harness.node.linearizable(), harness.node.linearizable()])
+  await Promise.all([harness.node.linearizable(), harness.node.linearizable()])
+  expect(harness.disk.waiting).toHaveLength(1)
+})
+
+test('during a save, a read still waits for the leader and for its index', async () => {
+  await using harness = new NodeHarness()
+  harness.receive(MessageType.MsgHeartbeat)
+  await settled()
+  let isServed = false
+  const read = harness.node.linearizable().then(() => (isServed = true))
+  const [request] = await harness.readIndexRequests(other)
+  harness.disk.mode = 'waits'
+  const entries = [{ Type: EntryType.EntryNormal, Term: 2, Index: 2, Data: Buffer.from('new') }]
+  harness.receive(MessageType.MsgApp, { logTerm: 1, index: 1, entries, commit: 2 })
+  await settled()
+  harness.receive(MessageType.MsgReadIndexResp, { index: 2, entries: request?.entries ?? [] })
+  await settled()
+  expect([harness.disk.waiting.length, isServed]).toEqual([1, false])
+  harness.disk.mode = 'saves'
+  harness.disk.waiting.shift()?.()
+  await read
+  expect(harness.applied).toMatchObject([{ index: 2 }])
+})
+
 test('a read is retried with the new leader after a leader change', async () => {
   await using harness = new NodeHarness()
   harness.receive(MessageType.MsgHeartbeat)
