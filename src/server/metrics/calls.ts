@@ -148,8 +148,7 @@ export class CallMetrics {
           this.#sentBytes += bytes.length - count * messagePrefixBytes
           return stream.writeFramed?.(messages)
         }),
-      [Symbol.asyncIterator]: () =>
-        inspectMessages(stream, ({ length }) => this.#recordReceived(method, length)),
+      read: () => inspectMessages(stream, ({ length }) => this.#recordReceived(method, length)),
     })
   }
 

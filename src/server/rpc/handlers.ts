@@ -18,9 +18,10 @@ export const unary = (handle: UnaryHandler): Handler => ({ kind: 'unary', handle
 
 export const streaming = (handle: StreamHandler): Handler => ({ kind: 'stream', handle })
 
-type StreamOverrides = Partial<
-  Pick<ServerStream, 'write' | 'writeFramed' | typeof Symbol.asyncIterator>
->
+interface StreamOverrides extends Partial<Pick<ServerStream, 'write' | 'writeFramed'>> {
+  /** Replaces the iteration over the client's messages. */
+  read?(): AsyncIterator<Buffer>
+}
 
 /** Returns a view of `stream` with some of its read or write methods replaced. */
 export const overrideStream = (stream: ServerStream, overrides: StreamOverrides): ServerStream =>
@@ -68,7 +69,7 @@ class StreamView implements ServerStream {
   }
 
   [Symbol.asyncIterator](): AsyncIterator<Buffer> {
-    return this.#overrides[Symbol.asyncIterator]?.() ?? this.#stream[Symbol.asyncIterator]()
+    return this.#overrides.read?.() ?? this.#stream[Symbol.asyncIterator]()
   }
 }
 

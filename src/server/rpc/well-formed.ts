@@ -40,7 +40,7 @@ function validatedStream(stream: ServerStream, type: string, log: Log): ServerSt
     throw error
   }
   return overrideStream(stream, {
-    [Symbol.asyncIterator]: () => inspectMessages(stream, validate, logFailure),
+    read: () => inspectMessages(stream, validate, logFailure),
   })
 }
 

@@ -20,7 +20,7 @@ test('a wrapper that overrides write cannot be bypassed through writeFramed', as
     writeFramed: ({ count }) => void written.push(`framed ${count}`),
   })
   const framed = { bytes: Buffer.alloc(5), count: 1 }
-  const reads = overrideStream(base, { async *[Symbol.asyncIterator]() {} })
+  const reads = overrideStream(base, { async *read() {} })
   await reads.write(framed.bytes)
   await reads.writeFramed?.(framed)
   expect(written.splice(0)).toEqual(['write 1', 'framed 1'])

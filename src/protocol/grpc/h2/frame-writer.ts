@@ -13,7 +13,7 @@ const initialBufferBytes = 1024
 const maxRetainedBytes = 16 * 1024
 
 /** Payloads of at least this size are not copied. */
-const minZeroCopyBytes = 4096
+export const minZeroCopyBytes = 4096
 
 export class FrameWriter {
   #buffer = Buffer.allocUnsafeSlow(initialBufferBytes)
@@ -47,18 +47,12 @@ export class FrameWriter {
 
   writeBytes(bytes: Uint8Array): void {
     const { length } = bytes
-    if (length < minZeroCopyBytes) {
-      this.copyBytes(bytes)
+    if (length >= minZeroCopyBytes) {
+      this.#finishChunk()
+      this.#chunks.push(Buffer.from(bytes.buffer, bytes.byteOffset, length))
+      this.#chunkBytes += length
       return
     }
-    this.#finishChunk()
-    this.#chunks.push(Buffer.from(bytes.buffer, bytes.byteOffset, length))
-    this.#chunkBytes += length
-  }
-
-  /** Like `writeBytes()`, but keeps no reference to `bytes`, whatever their size. */
-  copyBytes(bytes: Uint8Array): void {
-    const { length } = bytes
     this.#reserve(length)
     if (length < 32) {
       // For so few bytes, a loop is faster than `set()`.

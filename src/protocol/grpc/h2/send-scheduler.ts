@@ -4,7 +4,7 @@
 // connection's window or for the socket take turns, one frame each, so that a large response does
 // not delay the others.
 
-import { FrameWriter } from './frame-writer.js'
+import { FrameWriter, minZeroCopyBytes } from './frame-writer.js'
 import { defaultWindowBytes, flag, frameType, maxFramePayloadBytes, maxUint31 } from './frames.js'
 import { HpackEncoder } from './hpack-encoder.js'
 import { grpcResponseHeaders, type HeaderFields, okTrailers, type Stream } from './stream.js'
@@ -123,16 +123,17 @@ export class SendScheduler {
   }
 
   /**
-   * Copies `bytes` into one DATA frame, without queuing them in the stream. Returns false, and
-   * sends nothing, if that is not possible now.
+   * Copies a small chunk into one DATA frame, without queuing it in the stream. Returns false, and
+   * sends nothing, if the chunk is large or has to wait.
    */
   trySendCopy(stream: Stream, bytes: Uint8Array): boolean {
     const size = bytes.length
-    if (stream.queuedBytes > 0 || !this.#canSendNow(stream, size)) return false
+    if (size >= minZeroCopyBytes || stream.queuedBytes > 0) return false
+    if (!this.#canSendNow(stream, size)) return false
     stream.sendWindow -= size
     this.#sendWindow -= size
     this.#writer.writeHeader(frameType.data, 0, stream.id, size)
-    this.#writer.copyBytes(bytes)
+    this.#writer.writeBytes(bytes)
     this.#scheduleFlush()
     return true
   }
