@@ -38,7 +38,8 @@ const packages = {
 
 const v8Replacement = `export const getHeapStatistics = () => {
   const allowedBytes = process.constrainedMemory() || Infinity
-  return { heap_size_limit: Math.min(require('node:os').totalmem(), allowedBytes) }
+  const limitBytes = Math.min(require('node:os').totalmem(), allowedBytes)
+  return { heap_size_limit: limitBytes, used_heap_size: 0 }
 }
 export const setFlagsFromString = () => {}`
 

@@ -4,7 +4,6 @@
 // Events, including the reason why the server exits, are logged to standard error as JSON lines, or
 // in a short form on a terminal. The client endpoints are printed to standard output once the
 // server is ready, unless that would mix with the log.
-import { setFlagsFromString } from 'node:v8'
 import { startChild } from '../../platform/child-process.js'
 import { systemClock } from '../../platform/clock.js'
 import type { Log } from '../../platform/log.js'
@@ -26,6 +25,7 @@ import {
 } from '../framework/command.js'
 import { runCommand } from './run.js'
 import { declareServerFlags, parseServerSettings } from './server/flags.js'
+import { disableParallelScavenge, maintainHeapHeadroom } from './server/garbage-collection.js'
 import { type LogConfig, resolveLogConfig } from './server/log-settings.js'
 import { createFlagLookup, type FlagLookup, unsupportedSettings } from './server/setting.js'
 
@@ -246,6 +246,7 @@ async function runServer(ctx: CommandContext, options: ServerOptions, platform: 
     if (!signal.aborted) throw error
   })
   if (server === undefined) return
+  const headroomTimer = maintainHeapHeadroom(platform.clock)
   try {
     const sharesOutputWithLog = log.isToStdout || (log.isToStderr && ctx.isOneOutput)
     if (!sharesOutputWithLog) await ctx.write(`serving clients on ${server.endpoints.join(', ')}\n`)
@@ -256,21 +257,12 @@ async function runServer(ctx: CommandContext, options: ServerOptions, platform: 
     if (failure !== undefined) throw new StoppedError(failure.message, { cause: failure })
     platform.log.info('received signal; shutting down')
   } finally {
+    headroomTimer.cancel()
     const fields = { name: config.name, 'data-dir': config.dataDir ?? '' }
     platform.log.info('closing etcd server', fields)
     await server.close()
     platform.log.info('closed etcd server', fields)
   }
-}
-
-/**
- * Makes V8 collect the young generation on the main thread only, which takes about a millisecond.
- * By default, Node spreads that work over threads and waits for all of them. On a busy machine,
- * waiting for those threads takes many times longer and delays every request.
- */
-function disableParallelScavenge(): void {
-  setFlagsFromString('--no-parallel-scavenge')
-  setFlagsFromString('--no-concurrent-array-buffer-sweeping')
 }
 
 /** Returns the same lines as `etcd --version`. Scripts parse the first one. */
