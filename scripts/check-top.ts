@@ -1,5 +1,6 @@
 // This script checks `tsctl top` and `tsctl doctor` against real processes under a known load, on
-// Linux and after a build. It uses the etcd on PATH, and exits with 1 if a check fails.
+// Linux and after a build. It uses the etcd on PATH, and exits with 1 if a check fails. On a
+// busy machine, the load is uneven and the members are slow indeed.
 //
 //     npx tsx scripts/check-top.ts CHECK [etcd|tsctl]
 //
@@ -133,27 +134,26 @@ async function checkDisk(): Promise<void> {
 async function checkFlood(): Promise<void> {
   await using cluster = await startProcessCluster({
     programs: [program],
-    flags: ['--unsafe-no-fsync'],
+    flags: ['--unsafe-no-fsync', '--max-txn-ops=1000'],
   })
   const flood: Writer = {
     perSecond: 20_000,
-    batchSize: 100,
+    batchSize: 1000,
     put: (index) => [`/flood/keys/${index % 1_000_000}`, String(index).padEnd(100, '.')],
   }
   await underLoad(cluster, [flood], async () => {
-    // In the second run, every key is a row of its own.
-    const runs = ['', '/flood/keys/'].map((prefix) =>
-      tsctl<Report>(cluster, 'top', prefix, '--for=51s'),
-    )
-    for (const { output: report, peakMiB } of await Promise.all(runs)) {
-      const sum = (name: 'writes' | 'writesPerSecond' | 'keys'): number =>
-        Math.round(report.prefixes.reduce((total, row) => total + row[name], 0))
-      console.log(`${peakMiB} MiB for ${sum('writes')} writes to about ${sum('keys')} keys`)
-      console.log(report.findings.map(({ message }) => message))
-      assert(peakMiB < 150, 'top needs too much memory')
-      if (report.findings.some(({ problem }) => problem === 'behind')) continue
-      assertNear('writes/s', sum('writesPerSecond'), flood.perSecond)
+    // Below this prefix every key is a row of its own, which takes the most memory.
+    const { output, peakMiB } = await tsctl<Report>(cluster, 'top', '/flood/keys/', '--for=51s')
+    const sum = (name: 'writes' | 'writesPerSecond' | 'keys'): number =>
+      Math.round(output.prefixes.reduce((total, row) => total + row[name], 0))
+    console.log(`${peakMiB} MiB for ${sum('writes')} writes to about ${sum('keys')} keys`)
+    console.log(output.findings.map(({ message }) => message))
+    assert(peakMiB < 150, 'top needs too much memory')
+    const appliedRate = output.members[0]?.writesPerSecond ?? 0
+    if (!output.findings.some(({ problem }) => problem === 'behind')) {
+      assertNear('counted writes/s', sum('writesPerSecond'), appliedRate)
     }
+    assertNear('writes/s that the machine reached', appliedRate, flood.perSecond)
   })
 }
 

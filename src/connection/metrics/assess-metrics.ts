@@ -7,15 +7,17 @@ import type { Observation } from '../diagnosis/diagnosis.js'
 import { type Histogram, observationCount, observationsAbove, quantileBounds } from './histogram.js'
 import type { MemberPeriod } from './member-period.js'
 
-export interface LatencyLimits {
+interface LatencyLimits {
   readonly medianMs: number
   readonly p99Ms: number
   /** Slow operations that took this long together are enough for a finding, however few. */
   readonly stallMs: number
 }
 
-export const latencyLimits = {
+const latencyLimits = {
   fsync: { medianMs: 16, p99Ms: 32, stallMs: 1000 },
+  /** The time of a sync in tsctl's server includes waiting for its event loop, which has peaks. */
+  bundledFsync: { medianMs: 16, p99Ms: 128, stallMs: 1000 },
   commit: { medianMs: 64, p99Ms: 128, stallMs: 1000 },
   /** Heartbeats are 100 ms apart by default. One probe may be slow because its peer restarted. */
   roundTrip: { medianMs: 102.4, p99Ms: 204.8, stallMs: Number.POSITIVE_INFINITY },
@@ -25,7 +27,7 @@ export const latencyLimits = {
 const slowCountMin = 5
 
 /** Starting a cluster and restarting each of three members takes up to this many elections. */
-export const electionsPerHourMax = 4
+const electionsPerHourMax = 4
 
 /** An operator has time to act before writes are rejected if the warning comes at this usage. */
 export const quotaWarningPercent = 80
@@ -40,32 +42,48 @@ export const assessMetrics = (periods: readonly MemberPeriod[], now: number): Ob
   ...periods.flatMap(assessWatchers),
 ]
 
-/** Returns the facts for a finding if a quantile is above its limit. */
-function describeExcess(
-  histogram: Histogram,
-  { medianMs, p99Ms, stallMs }: LatencyLimits,
-): Observation['facts'] | undefined {
+interface Excess {
+  readonly facts: Observation['facts']
+  /** Whether there are enough slow operations to rule out chance. */
+  readonly isCertain: boolean
+}
+
+/** Returns the quantiles that are above their limits. */
+function findExcesses(histogram: Histogram, { medianMs, p99Ms, stallMs }: LatencyLimits): Excess[] {
   const rules = [
     { quantile: 0.99, percentile: 'the 99th percentile', limitMs: p99Ms },
     { quantile: 0.5, percentile: 'the median', limitMs: medianMs },
   ]
-  for (const { quantile, percentile, limitMs } of rules) {
+  return rules.flatMap(({ quantile, percentile, limitMs }) => {
     const { aboveMs = 0 } = quantileBounds(histogram, quantile) ?? {}
+    if (aboveMs < limitMs) return []
     const slow = observationsAbove(histogram, limitMs)
-    if (aboveMs < limitMs || (slow.count < slowCountMin && slow.totalMs < stallMs)) continue
     const [ms, limit] = [String(Math.floor(aboveMs)), String(Math.floor(limitMs))]
-    return { percentile, ms, limit, count: String(observationCount(histogram)) }
-  }
-  return undefined
+    const facts = { percentile, ms, limit, count: String(observationCount(histogram)) }
+    return [{ facts, isCertain: slow.count >= slowCountMin || slow.totalMs >= stallMs }]
+  })
 }
 
-function assessDisk({ name: member, counts, sample }: MemberPeriod): Observation[] {
-  if (counts === undefined) return []
-  const fsync = describeExcess(counts.fsync, latencyLimits.fsync)
-  if (fsync !== undefined) return [{ symptom: 'slowDisk', facts: { member, ...fsync } }]
+function findDiskExcesses({ counts, sample }: MemberPeriod): (Excess & Observation)[] {
+  const { fsync = [], commit = [] } = counts ?? {}
+  const isEtcd = sample?.metrics.isEtcd ?? false
+  const syncs = findExcesses(fsync, isEtcd ? latencyLimits.fsync : latencyLimits.bundledFsync)
   // In tsctl's server, a commit is a checkpoint in the background, for which no request waits.
-  const commit = sample?.metrics.isEtcd && describeExcess(counts.commit, latencyLimits.commit)
-  return commit ? [{ symptom: 'slowCommit', facts: { member, ...commit } }] : []
+  const commits = isEtcd ? findExcesses(commit, latencyLimits.commit) : []
+  return [
+    ...syncs.map((excess) => ({ ...excess, symptom: 'slowDisk' as const })),
+    ...commits.map((excess) => ({ ...excess, symptom: 'slowCommit' as const })),
+  ]
+}
+
+/** Returns whether a disk is above a limit, even if too few operations show it for a finding. */
+export const looksSlow = (period: MemberPeriod): boolean => findDiskExcesses(period).length > 0
+
+function assessDisk(period: MemberPeriod): Observation[] {
+  const excess = findDiskExcesses(period).find(({ isCertain }) => isCertain)
+  return excess
+    ? [{ symptom: excess.symptom, facts: { member: period.name, ...excess.facts } }]
+    : []
 }
 
 /**
@@ -77,7 +95,8 @@ function assessPeers(
   members: readonly MemberPeriod[],
 ): Observation[] {
   const observations = members.flatMap(({ id, name: peer }): Observation[] => {
-    const facts = describeExcess(sample?.metrics.roundTrips.get(id) ?? [], latencyLimits.roundTrip)
+    const excesses = findExcesses(sample?.metrics.roundTrips.get(id) ?? [], latencyLimits.roundTrip)
+    const facts = excesses.find(({ isCertain }) => isCertain)?.facts
     return facts === undefined ? [] : [{ symptom: 'slowPeer', facts: { member, peer, ...facts } }]
   })
   return observations.sort((a, b) => Number(b.facts.ms) - Number(a.facts.ms)).slice(0, 1)

@@ -55,6 +55,7 @@ describe('a period', () => {
 })
 
 describe('the thresholds', () => {
+  const asEtcd = (texts: string[]): string[] => texts.map((text) => `${text}\ngo_goroutines 9`)
   const hourMs = 3_600_000
   const causes = (texts: string[], now = 0): string[] =>
     assessMetrics(periodsOf(texts), now).map((observation) => diagnose(observation).cause)
@@ -71,13 +72,20 @@ describe('the thresholds', () => {
     [{ 4: 10, 32: 30 }, 'the median of its syncs is above 16 ms (limit: 16 ms; 40 measured)'],
   ])('for syncs of %j ms', (counts, figure) => {
     const expected = figure === undefined ? [] : [`member a has a slow disk: ${figure}`]
-    expect(causes([histogramText(fsync, {}), histogramText(fsync, counts)])).toEqual(expected)
+    expect(causes(asEtcd([histogramText(fsync, {}), histogramText(fsync, counts)]))).toEqual(
+      expected,
+    )
+  })
+
+  test('for syncs allow the bundled server higher peaks', () => {
+    const texts = [histogramText(fsync, {}), histogramText(fsync, { 4: 400, 128: 9 })]
+    expect([causes(texts).length, causes(asEtcd(texts)).length]).toEqual([0, 1])
   })
 
   test('for commits apply to etcd, but not to the checkpoints of the bundled server', () => {
     const texts = [histogramText(commit, {}), histogramText(commit, { 512: 9 })]
     expect(causes(texts)).toEqual([])
-    expect(causes(texts.map((text) => `${text}\ngo_goroutines 9`))).toEqual([
+    expect(causes(asEtcd(texts))).toEqual([
       expect.stringContaining('of its commits is above 256 ms (limit: 128 ms; 9 measured)'),
     ])
   })

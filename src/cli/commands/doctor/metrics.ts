@@ -9,14 +9,13 @@ import type { Connection } from '../../../connection/connect.js'
 import {
   assessMetrics,
   formatRoughDuration,
-  latencyLimits,
+  looksSlow,
 } from '../../../connection/metrics/assess-metrics.js'
 import {
   addHistograms,
   formatLatencyBounds,
   type Histogram,
   observationCount,
-  observationsAbove,
   quantileBounds,
 } from '../../../connection/metrics/histogram.js'
 import {
@@ -104,12 +103,7 @@ function isAnyStillSyncing(periods: readonly MemberPeriod[]): boolean {
 
 const isSuspicious = (periods: readonly MemberPeriod[]): boolean =>
   isAnyStillSyncing(periods) ||
-  periods.some(
-    ({ counts, slowWatchersMin }) =>
-      slowWatchersMin > 0 ||
-      observationsAbove(counts?.fsync ?? [], latencyLimits.fsync.medianMs).count > 0 ||
-      observationsAbove(counts?.commit ?? [], latencyLimits.commit.medianMs).count > 0,
-  )
+  periods.some((period) => period.slowWatchersMin > 0 || looksSlow(period))
 
 function summarize(periods: readonly MemberPeriod[], now: number): MetricsResult {
   const problems = assessMetrics(periods, now).map((observation) => problemFinding(observation))

@@ -34,7 +34,7 @@ test('a disk is named while it is slow, even if nothing else is written', async 
   disk.syncMs = 40
   expect((await doctor(flags)).step('disk')).toMatchObject({
     problem: 'slowDisk',
-    seen: expect.stringMatching(/^member a has a slow disk: .* above \d+ ms \(limit: 32 ms; /),
+    seen: expect.stringMatching(/^member a has a slow disk: .* above \d+ ms \(limit: \d+ ms; /),
     remedy: expect.stringContaining('SSD'),
   })
   disk.syncMs = 0
