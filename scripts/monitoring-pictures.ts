@@ -1,6 +1,6 @@
 // This module takes the screenshots of `tsctl top` and of the web UI's cluster view for
 // pictures.ts. They show a real cluster with one slow disk under load, so their figures vary. It
-// needs tmux and strace.
+// needs etcd, tmux and strace.
 import { execFileSync } from 'node:child_process'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -17,12 +17,12 @@ import { startWebUiServer } from '../test/support/web-ui-server.js'
 const observationMs = 20_000
 
 export async function takeMonitoringPictures(browser: Browser, folder: string): Promise<void> {
-  await using cluster = await startClusterWithSlowMember('tsctl')
+  await using cluster = await startClusterWithSlowMember('etcd')
   const env = { ETCDCTL_ENDPOINTS: cluster.endpoints.join() }
   await withMember(await waitForLeader(cluster.members), async (connection) => {
     await using _load = startLoad(connection, Object.values(knownWriters))
     await using webUi = await startWebUiServer(['ui'], env)
-    const page = await browser.newPage({ viewport: { width: 1200, height: 900 } })
+    const page = await browser.newPage({ viewport: { width: 1200, height: 980 } })
     await page.goto(webUi.address)
     await page.getByRole('button', { name: 'Cluster' }).click()
     const screen = await captureTop(env)

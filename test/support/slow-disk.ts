@@ -1,20 +1,23 @@
 // This module starts servers whose disk is slow.
 import { setTimeout as delay } from 'node:timers/promises'
-import { type Files, systemFiles } from '../../src/platform/files.js'
 import { type ProcessCluster, type Program, startProcessCluster } from './cluster.js'
 import { type EmbeddedServer, startEmbedded } from './embedded.js'
+import { FakeFiles, seededRandom } from './fake-files.js'
 import { freePorts } from './free-ports.js'
 
-/** The real sync is left out, so that the speed of the machine's disk does not matter. */
+/** The files are in memory, so that the speed of the machine's disk does not matter. */
 export async function startServerWithDisk(disk: { syncMs: number }): Promise<EmbeddedServer> {
-  const files: Files = {
-    ...systemFiles,
-    async open(file, mode) {
-      const sync = async (): Promise<void> => (disk.syncMs > 0 ? delay(disk.syncMs) : undefined)
-      return { ...(await systemFiles.open(file, mode)), sync }
-    },
+  const files = new FakeFiles({ random: seededRandom(1) })
+  const open = files.open.bind(files)
+  files.open = async (file, mode) => {
+    const handle = await open(file, mode)
+    const sync = async (): Promise<void> => {
+      if (disk.syncMs > 0) await delay(disk.syncMs)
+      await handle.sync()
+    }
+    return { ...handle, sync }
   }
-  return startEmbedded({ files, config: { name: 'a' } })
+  return startEmbedded({ files, dataDir: '/data', config: { name: 'a' } })
 }
 
 /** Starts three processes, of which strace delays each fdatasync of `m2` by 80 ms. */

@@ -86,10 +86,12 @@ export class ClusterMonitor {
       timeoutMs,
     })
     const monitor = new ClusterMonitor(ctx, { connection, reader, members })
-    const readings = await reader.read(members, ctx.signal)
-    monitor.#tracker.advance(readings)
-    await monitor.#chooseFollower(readings)
+    await monitor.#chooseFollower(await reader.read(members, ctx.signal))
     await monitor.observe(options.grouping)
+    // Events queue up while the watch is set up, and would raise the first rates. They arrive
+    // during this reading, and are discarded.
+    monitor.#tracker.advance(await reader.read(members, ctx.signal))
+    monitor.#keys?.watch.take()
     return monitor
   }
 
@@ -155,6 +157,8 @@ export class ClusterMonitor {
     const [best] = readings
       .flatMap(({ id, sample }) => (sample ? [{ id, ...sample }] : []))
       .filter(({ id, endpoint }) => clientUrls.includes(endpoint) && !this.#isLearner(id))
+      // A follower with a slow disk has a lower revision, and would deliver the events late.
+      .sort((a, b) => (b.metrics.revision ?? 0) - (a.metrics.revision ?? 0))
       .sort((a, b) => Number(a.metrics.isLeader) - Number(b.metrics.isLeader))
     if (best === undefined || readings.length < 2) return false
     const previous = this.#follower

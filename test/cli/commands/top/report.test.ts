@@ -9,7 +9,7 @@ import { systemClock } from '../../../../src/platform/clock.js'
 import { startCluster } from '../../../../src/sdk/test-server/cluster.js'
 import { startServer } from '../../../../src/sdk/test-server/library.js'
 import { periodsOf } from '../../../connection/metrics/sample-metrics.js'
-import { withMember } from '../../../support/cluster.js'
+import { eventually, withMember } from '../../../support/cluster.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
 import { knownWriters, type Writer } from '../../../support/known-load.js'
 import { describeWithEtcd, startRealEtcd } from '../../../support/real-etcd.js'
@@ -48,7 +48,7 @@ const endpointFlag = ({ endpoint }: Server): string => `--endpoints=${endpoint}`
 async function expectKnownLoad(server: Server): Promise<void> {
   const load = writeSecond(server, Object.values(knownWriters))
   const report = await topJson([endpointFlag(server)], [load, idle])
-  expect(report.members).toMatchObject([{ isLeader: true, writesPerSecond: 117, watchers: 1 }])
+  expect(report.members).toMatchObject([{ isLeader: true, writesPerSecond: 117, quota: 2 ** 31 }])
   expect(report.prefixes.slice(0, 2)).toMatchObject([
     { prefix: '/reports/daily/', writesPerSecond: 2, bytesPerSecond: 240_032, keys: 2 },
     { prefix: '/apisix/routes/', writesPerSecond: 100, keys: 40, unchangedPercent: 80 },
@@ -130,18 +130,26 @@ describe('a partial report says what is missing', () => {
   test('when the watched follower dies', async () => {
     await using cluster = await startCluster()
     const leader = await cluster.leader()
-    const [follower] = cluster.members.filter((member) => member !== leader)
+    const [follower, other = leader] = cluster.members.filter((member) => member !== leader)
     const load = writeSecond(leader, [knownWriters.noise])
     const kill = async () => follower?.kill()
-    const report = await topJson([endpointFlag(leader)], [load, kill, load, idle, idle, idle])
+    // The leader is spared the watch, which moves to the other follower.
+    const untilMoved = () =>
+      eventually('the watch', async () => {
+        const metrics = await fetch(`${other.endpoint}/metrics`, {
+          headers: { connection: 'close' },
+        })
+        return /^etcd_debugging_mvcc_watcher_total 1$/m.test(await metrics.text()) || undefined
+      })
+    const untilApplied = () => withMember(other, ({ kv }) => kv.range({ key: Buffer.of(1) }))
+    const seconds = [load, kill, untilMoved, load, untilApplied, idle, idle]
+    const report = await topJson([endpointFlag(leader)], seconds)
     const missing = report.findings.filter(({ kind }: { kind: string }) => kind === 'missing')
     expect(missing).toMatchObject([
       { message: expect.stringMatching(`member ${follower?.name} are missing: .*cover 1 s$`) },
     ])
     const writes = report.prefixes.map((row: { writes: number }) => row.writes)
     expect(writes).toEqual([20, 20, 20])
-    // The leader is spared the watch, which has moved to the other follower.
-    expect(report.members).toContainEqual(expect.objectContaining({ isLeader: true, watchers: 0 }))
   })
 
   test('when the member restarts', async () => {

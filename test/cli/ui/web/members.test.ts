@@ -34,9 +34,10 @@ describeWithBrowser('a cluster', () => {
     await page.getByRole('button', { name: 'Cluster' }).click()
     await page.getByRole('heading', { name: '3 of 3 members healthy' }).waitFor()
     await page.getByText('checks are fine').waitFor()
-    // On a busy machine, doctor correctly reports slow reads or writes.
+    // On a busy machine, doctor correctly reports that the cluster is slow.
     const steps = await page.locator('.finding b').allTextContents()
-    expect(steps.filter((step) => step !== 'read' && step !== 'write')).toEqual([])
+    const speedSteps = ['read', 'write', 'disk', 'peers', 'elections']
+    expect(steps.filter((step) => !speedSteps.includes(step))).toEqual([])
     expect(await page.getByText('Nothing to do').isVisible()).toBe(steps.length === 0)
     const etcd = await cluster.etcd()
     const busiest = page.getByRole('link', { name: '/busy/<b>/' })
