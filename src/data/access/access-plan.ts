@@ -29,6 +29,7 @@ export type AccessChange =
   | { readonly kind: 'addUser'; readonly user: string; readonly hasPassword: boolean }
   | { readonly kind: 'deleteUser' | 'setPassword'; readonly user: string }
   | { readonly kind: 'grantRole' | 'revokeRole'; readonly user: string; readonly role: string }
+  | { readonly kind: 'recreateUser'; readonly user: string; readonly roles: readonly string[] }
   | { readonly kind: 'enable' | 'disable' }
 
 export interface AccessRules {
@@ -38,7 +39,8 @@ export interface AccessRules {
   readonly passwordResets: ReadonlySet<string>
   /** The user who applies the plan, or undefined if that is not known. */
   readonly caller: string | undefined
-  readonly hasClientCertificate: boolean
+  /** The common name in the connection's client certificate, if it has one. */
+  readonly certificateUser: string | undefined
 }
 
 export interface AccessPlan {
@@ -71,9 +73,12 @@ export function planAccess(current: AccessState, file: AccessFile, rules: Access
   const unlisted = planUnlisted(input)
   const isEnabled = file.enabled?.value ?? current.isEnabled
   const isEnabling = isEnabled && !current.isEnabled
-  const rootNotices = isEnabling ? checkRootCanLogIn(input) : []
+  if (isEnabling) checkRootCanLogIn(input)
+  const recreations = isEnabling ? planRootRecreation(input) : []
   // A new password invalidates the user's token, so the caller's is set when all else is done.
-  const resets = [...rules.passwordResets].map((user) => ({ kind: 'setPassword', user }) as const)
+  const resets = [...rules.passwordResets]
+    .filter((user) => user !== root || recreations.length === 0)
+    .map((user) => ({ kind: 'setPassword', user }) as const)
   const changes: AccessChange[] = [
     ...roles.additions,
     ...users.additions,
@@ -83,9 +88,10 @@ export function planAccess(current: AccessState, file: AccessFile, rules: Access
     ...resets.filter(({ user }) => !mayBeCaller(user, input)),
     ...(current.isEnabled && !isEnabled ? [{ kind: 'disable' } as const] : []),
     ...resets.filter(({ user }) => mayBeCaller(user, input)),
+    ...recreations,
     ...(isEnabling ? [{ kind: 'enable' } as const] : []),
   ]
-  return { changes, notices: [...unlisted.notices, ...rootNotices] }
+  return { changes, notices: unlisted.notices }
 }
 
 export const lineError = (file: AccessFile, line: number, problem: string): InputError =>
@@ -229,24 +235,36 @@ function describeUnlisted(noun: string, { length }: readonly string[]): string[]
     : [`${length} ${noun}s are not in the file and stay (--prune removes them)`]
 }
 
-/** Throws if enabling authentication would lock root out. Returns what cannot be checked. */
-function checkRootCanLogIn({ current, file, rules }: PlanInput): string[] {
+/** Throws if nobody could administer the cluster once authentication is enabled. */
+function checkRootCanLogIn({ current, file, rules }: PlanInput): void {
   const declared = file.users?.get(root)
   const line = declared?.line ?? file.enabled?.line ?? 1
-  const hasRootRole = declared?.roles.has(root) ?? current.users.get(root)?.includes(root)
-  if (!hasRootRole)
+  const hasRootRole = (user: string): boolean | undefined =>
+    file.users?.get(user)?.roles.has(root) ?? current.users.get(user)?.includes(root)
+  if (!hasRootRole(root))
     throw lineError(file, line, 'enabled: true needs the user root with the role root')
-  if (declared?.login === 'certificateOnly') {
-    const hasOtherAdministrator = [...(file.users?.values() ?? [])].some(
-      ({ roles, login }) => roles.has(root) && typeof login === 'object',
-    )
-    if (rules.hasClientCertificate || hasOtherAdministrator) return []
-    const problem = 'root could log in only with a client certificate, but this connection has none'
-    throw lineError(file, line, `${problem}; connect with one, or give root passwordFrom`)
-  }
-  const keepsPassword =
-    declared?.login && current.users.has(root) && !rules.passwordResets.has(root)
-  return keepsPassword
-    ? ['user root already exists and keeps its password (--reset-passwords sets it)']
-    : []
+  if (declared?.login !== 'certificateOnly') return
+  const hasOtherAdministrator = [...(file.users?.values() ?? [])].some(
+    ({ roles, login }) => roles.has(root) && typeof login === 'object',
+  )
+  const { certificateUser } = rules
+  if (hasOtherAdministrator || (certificateUser && hasRootRole(certificateUser))) return
+  const problem = certificateUser
+    ? `this connection's is for ${certificateUser}, who lacks the role root; connect with root's`
+    : 'this connection has none; connect with one'
+  throw lineError(
+    file,
+    line,
+    `root could log in only with a client certificate, but ${problem}, or give root passwordFrom`,
+  )
+}
+
+/**
+ * While authentication is off, the password of an existing root cannot be tested. Setting it is not
+ * enough, because etcd never lets a user that was created without a password log in with one.
+ */
+function planRootRecreation({ current, file }: PlanInput): AccessChange[] {
+  const declared = file.users?.get(root)
+  if (typeof declared?.login !== 'object' || !current.users.has(root)) return []
+  return [{ kind: 'recreateUser', user: root, roles: [...declared.roles.keys()] }]
 }

@@ -46,7 +46,7 @@ interface ApplyAccessOptions {
  * Applies one change. Passwords are sent as text and never as hashes, because etcd 3.4 ignores
  * `hashedPassword` and sets an empty password instead.
  */
-export function applyAccessChange(
+export async function applyAccessChange(
   auth: AuthClient,
   change: AccessChange,
   { call, passwords }: ApplyAccessOptions,
@@ -81,6 +81,14 @@ export function applyAccessChange(
     }
     case 'deleteUser':
       return auth.userDelete({ name: change.user }, call)
+    case 'recreateUser': {
+      const { user, roles } = change
+      const password = passwordOf(user)
+      await auth.userDelete({ name: user }, call)
+      await auth.userAdd({ name: user, password, options: { no_password: false } }, call)
+      for (const role of roles) await auth.userGrantRole({ user, role }, call)
+      return
+    }
     case 'setPassword':
       return auth.userChangePassword({ name: change.user, password: passwordOf(change.user) }, call)
     case 'grantRole':

@@ -179,7 +179,7 @@ async function writeAccess({ auth }: Connection, { file, passwords }: LoadedAcce
     prune: false,
     passwordResets: new Set(),
     caller: root,
-    hasClientCertificate: false,
+    certificateUser: undefined,
   })
   for (const change of changes) await applyAccessChange(auth, change, { call, passwords })
 }

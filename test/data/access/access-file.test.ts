@@ -10,7 +10,7 @@ const empty: AccessState = { isEnabled: false, roles: new Map(), users: new Map(
 
 async function plan(content: string | Buffer, state = empty, rules: Partial<AccessRules> = {}) {
   const file = await parseAccessFile(Buffer.from(content), 'access.yaml')
-  const defaults = { prune: false, caller: 'root', hasClientCertificate: false }
+  const defaults = { prune: false, caller: 'root', certificateUser: undefined }
   return planAccess(state, file, { ...defaults, passwordResets: new Set(), ...rules })
 }
 
@@ -130,5 +130,22 @@ test('the JSON Schema has exactly the fields of the parser', () => {
   for (const [name, fields] of Object.entries(accessFileFields)) {
     const { properties, additionalProperties } = name === 'file' ? schema : schema.definitions[name]
     expect([Object.keys(properties), additionalProperties]).toEqual([fields, false])
+  }
+})
+
+test('a certificate-only root needs the certificate of a user with the role root', async () => {
+  const file = (ciRoles: string) => `enabled: true
+users:
+  root: { roles: [root], certificateOnly: true }
+  ci: { roles: [${ciRoles}], certificateOnly: true }`
+  await expect(plan(file(''), empty, { certificateUser: 'ci' })).rejects.toThrow(
+    'is for ci, who lacks the role root',
+  )
+  for (const [ciRoles, certificateUser] of [
+    ['', 'root'],
+    ['root', 'ci'],
+  ] as const) {
+    const { changes } = await plan(file(ciRoles), empty, { certificateUser })
+    expect(changes.at(-1)).toEqual({ kind: 'enable' })
   }
 })

@@ -76,6 +76,8 @@ function toChangeRow(change: AccessChange): ChangeRow {
       return { mark: '-', kind: 'user', name: change.user }
     case 'setPassword':
       return { mark: '~', kind: 'user', name: change.user, detail: 'new password' }
+    case 'recreateUser':
+      return { mark: '~', kind: 'user', name: change.user, detail: 'recreated with its password' }
     case 'grantRole':
     case 'revokeRole': {
       const detail = `${change.kind === 'grantRole' ? '+' : '-'} role ${displayName(change.role)}`

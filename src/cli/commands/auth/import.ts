@@ -38,11 +38,12 @@ export async function importAccess(ctx: CommandContext, options: AuthImportOptio
   const passwordResets = new Set(
     current.isEnabled ? await findRejectedPasswords(ctx, resetPasswords) : resetPasswords.keys(),
   )
+  const certificateUser = await readCertificateUser(ctx)
   const { changes, notices } = planAccess(current, file, {
     prune: options.prune,
     passwordResets,
-    caller: await findCaller(ctx),
-    hasClientCertificate: Boolean(ctx.globals.cert),
+    caller: findCaller(ctx, certificateUser),
+    certificateUser,
   })
   if (options.dryRun) {
     await printChanges(ctx, changes)
@@ -73,10 +74,22 @@ export async function importAccess(ctx: CommandContext, options: AuthImportOptio
 }
 
 /** Returns the name of the user who runs the command, if the global flags show it. */
-async function findCaller({ globals, files }: CommandContext): Promise<string | undefined> {
-  const { authJwtToken, user, password, cert } = globals
+function findCaller(
+  { globals }: CommandContext,
+  certificateUser: string | undefined,
+): string | undefined {
+  const { authJwtToken, user, password } = globals
   if (authJwtToken !== '') return undefined
   if (user !== '') return password === '' ? user.replace(/:.*/s, '') : user
+  return certificateUser
+}
+
+/** Returns the common name in the client certificate, which etcd takes as the user's name. */
+async function readCertificateUser({
+  globals,
+  files,
+}: CommandContext): Promise<string | undefined> {
+  const { cert } = globals
   if (!cert) return undefined
   const { X509Certificate } = await import('node:crypto')
   try {

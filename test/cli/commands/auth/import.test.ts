@@ -165,6 +165,21 @@ function declareTests(start: () => Promise<AsyncDisposable & { endpoint: string 
     }
   })
 
+  test.each([
+    ['another password', { password: 'forgotten' }],
+    ['no password', { options: { no_password: true } }],
+  ])('a root that existed with %s can log in, also after a killed run', async (_what, login) => {
+    const text =
+      'enabled: true\nroles: {}\nusers: { root: { roles: [root], passwordFrom: { env: ROOT } } }'
+    for (let writesMax = 2; writesMax <= 6; writesMax++) {
+      await clear()
+      await admin.auth.userAdd({ name: 'root', ...login })
+      expect((await importWithCut(text, writesMax)).output).toContain('killed')
+      expect(await importText(text)).toMatch(/^0/)
+      expect(await importText(text, '--dry-run', '--exit-code')).toBe('0\n')
+    }
+  })
+
   test('--reset-passwords sets the passwords that differ, and reports one that cannot work', async () => {
     await importText(firstFile)
     const env = { ROOT: 's3cret-new', SHOP: 's3cret-new' }
