@@ -8,12 +8,7 @@
 //
 // Errors do not quote values, because a password may have been written into the file by mistake.
 import { type KeyRange, openEnd, prefixRange } from '../../connection/key-range.js'
-import {
-  type DocumentNode,
-  decodeBase64,
-  SyntaxProblem,
-  WrittenProblem,
-} from '../documents/document.js'
+import { type DocumentNode, decodeBase64, WrittenProblem } from '../documents/document.js'
 import { decodeTextFile } from '../documents/file-text.js'
 import { parseDocument, parseFileText } from '../documents/parse-document.js'
 import { accessTypes, type Grant, root } from './access-state.js'
@@ -62,10 +57,7 @@ export const accessFileFields = {
 export async function parseAccessFile(content: Buffer, name: string): Promise<AccessFile> {
   const fileText = decodeTextFile(content, name)
   return parseFileText(fileText, { file: name, formats: 'YAML or JSON' }, async (text) => {
-    const document = await parseDocument(text).catch((error: unknown) => {
-      if (!(error instanceof SyntaxProblem)) throw error
-      throw new WrittenProblem(error.line, error.message.replace(/, found .*/, ''))
-    })
+    const document = await parseDocument(text)
     const { enabled, roles, users } = readFields(document, 'the file', accessFileFields.file)
     if (!enabled && !roles && !users)
       throw new WrittenProblem(document.line, 'expected enabled, roles or users')

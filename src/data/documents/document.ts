@@ -35,7 +35,10 @@ export interface MappingNode extends SourcePosition {
   readonly nameLines: ReadonlyMap<string, number>
 }
 
-/** A parse error and its line number. The caller adds the file name when it reports the error. */
+/**
+ * A parse error and its line number. The caller adds the file name when it reports the error. The
+ * message never quotes a value, which may be a secret.
+ */
 export class WrittenProblem extends Error {
   readonly line: number
 
@@ -46,6 +49,9 @@ export class WrittenProblem extends Error {
   }
 }
 
+/** Receives text that is valid, but almost certainly does not mean what its author intended. */
+export type MistakeListener = (mistake: WrittenProblem) => void
+
 /** A JSON syntax error. The text may still be valid in another format, such as YAML. */
 export class SyntaxProblem extends WrittenProblem {}
 
@@ -55,7 +61,7 @@ export class SyntaxProblem extends WrittenProblem {}
  */
 export function checkWellFormed(text: string, line: number): void {
   if (!/\p{Surrogate}/u.test(text)) return
-  throw new WrittenProblem(line, `${JSON.stringify(text)} is not valid Unicode: unpaired surrogate`)
+  throw new WrittenProblem(line, 'the text is not valid Unicode: unpaired surrogate')
 }
 
 /**

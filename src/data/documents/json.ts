@@ -139,12 +139,10 @@ class JsonParser {
   }
 
   #syntaxError(expected: string): SyntaxProblem {
-    const match = /^\S{1,20}/.exec(this.#text.slice(this.#offset))?.[0]
-    const actual = match ?? 'the end of the input'
-    return new SyntaxProblem(
-      this.#currentLine(),
-      `invalid JSON: expected ${expected}, found ${actual}`,
-    )
+    const column = this.#offset - this.#text.slice(0, this.#offset).lastIndexOf('\n')
+    const location =
+      this.#offset < this.#text.length ? ` in column ${column}` : ', found the end of the input'
+    return new SyntaxProblem(this.#currentLine(), `invalid JSON: expected ${expected}${location}`)
   }
 }
 

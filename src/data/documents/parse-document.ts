@@ -1,5 +1,10 @@
 // This module parses a hand-written file as JSON or YAML, and words the errors of such files.
-import { type DocumentNode, SyntaxProblem, WrittenProblem } from './document.js'
+import {
+  type DocumentNode,
+  type MistakeListener,
+  SyntaxProblem,
+  WrittenProblem,
+} from './document.js'
 import { InputError } from './file-text.js'
 import { looksLikeJson, parseJson } from './json.js'
 
@@ -47,13 +52,16 @@ export const tooLargeMessage =
  * Parses `text` as JSON or YAML. JSON is almost a subset of YAML, but is tried first because it
  * parses 20 times faster.
  */
-export async function parseDocument(text: string): Promise<DocumentNode> {
+export async function parseDocument(
+  text: string,
+  onMistake?: MistakeListener,
+): Promise<DocumentNode> {
   const jsonResult = looksLikeJson(text) ? tryParseJson(text) : undefined
   if (jsonResult !== undefined && !(jsonResult instanceof SyntaxProblem)) return jsonResult
   if (text.length > nestedCharactersMax) throw jsonResult ?? new WrittenProblem(1, tooLargeMessage)
   const { parseYaml } = await import('./yaml.js')
   try {
-    return parseYaml(text)
+    return parseYaml(text, onMistake)
   } catch (error) {
     // If the text looks like JSON, report the JSON error: a YAML error would only confuse its
     // author.

@@ -10,6 +10,7 @@ import {
   depthMax,
   duplicateNameMessage,
   type MappingNode,
+  type MistakeListener,
   notAMappingMessage,
   type ScalarNode,
   tooDeepMessage,
@@ -31,7 +32,7 @@ const charactersPerNode = 64
  * Parses `text`, which must contain one YAML document, into a document tree.
  * @throws WrittenProblem
  */
-export function parseYaml(text: string): DocumentNode {
+export function parseYaml(text: string, onMistake?: MistakeListener): DocumentNode {
   const lineCounter = new yaml.LineCounter()
   // The failsafe schema keeps all scalars as text. `YamlConverter` detects duplicate keys itself,
   // faster than the library does.
@@ -46,13 +47,9 @@ export function parseYaml(text: string): DocumentNode {
   for (const { errors } of documents) {
     const [problem] = errors
     if (problem === undefined) continue
-    const [message = ''] = problem.message.split(/ at line |\n/)
-    throw new WrittenProblem(
-      problem.linePos?.[0].line ?? 1,
-      problem.code === 'RESOURCE_EXHAUSTION' ? tooDeepMessage : message,
-    )
+    throw new WrittenProblem(problem.linePos?.[0].line ?? 1, describeError(problem))
   }
-  const converter = new YamlConverter(text, lineCounter)
+  const converter = new YamlConverter(text, lineCounter, onMistake)
   const [first, second] = documents.flatMap(({ contents }) => {
     // A document that contains only comments is empty.
     const isEmpty = contents === null || (yaml.isScalar(contents) && contents.source === '')
@@ -66,12 +63,24 @@ export function parseYaml(text: string): DocumentNode {
   return converter.convert(first)
 }
 
+const tagMessage = 'import cannot store a value with a tag; quote text that starts with !'
+
+/** Words an error of the library without the text of the file that its message may quote. */
+function describeError({ code, message }: yaml.YAMLError): string {
+  if (code === 'RESOURCE_EXHAUSTION') return tooDeepMessage
+  if (code === 'TAG_RESOLVE_FAILED') return tagMessage
+  if (code === 'BAD_DQ_ESCAPE')
+    return 'invalid escape sequence; in single quotes, \\ is ordinary text'
+  return message.split(/ at line |\n|(?<=\w): /)[0] ?? ''
+}
+
 const coreTag = (name: string): string => `tag:yaml.org,2002:${name}`
 const textTags = ['str', 'int', 'float', 'bool', 'null', 'timestamp'].map(coreTag)
 
 class YamlConverter {
   readonly #source: string
   readonly #lineCounter: yaml.LineCounter
+  readonly #onMistake: MistakeListener | undefined
   /** The anchored nodes by name. A later anchor replaces an earlier one of the same name. */
   readonly #anchors = new Map<string, yaml.Node>()
   /** The ancestors of the current node. An alias to one of them would expand forever. */
@@ -80,7 +89,8 @@ class YamlConverter {
   #aliasDepth = 0
   #expandedCharacters = 0
 
-  constructor(source: string, lines: yaml.LineCounter) {
+  constructor(source: string, lines: yaml.LineCounter, onMistake: MistakeListener | undefined) {
+    this.#onMistake = onMistake
     this.#source = source
     this.#lineCounter = lines
   }
@@ -110,11 +120,18 @@ class YamlConverter {
   #expandAlias({ source }: yaml.Alias, line: number): DocumentNode {
     const node = this.#anchors.get(source)
     if (node === undefined)
-      throw new WrittenProblem(line, `anchor &${source} is not defined before this alias`)
+      throw new WrittenProblem(
+        line,
+        'no anchor is defined before this alias; quote text that starts with *',
+      )
     this.#aliasDepth++
     const value = this.convert(node)
     this.#aliasDepth--
     return value
+  }
+
+  #reportMistake(line: number, problem: string): void {
+    if (this.#aliasDepth === 0) this.#onMistake?.(new WrittenProblem(line, problem))
   }
 
   #countExpansion(characters: number, line: number): void {
@@ -138,6 +155,16 @@ class YamlConverter {
     for (const { key, value } of map.items as yaml.Pair<yaml.Node, yaml.Node | null>[]) {
       const name = this.convert(key, isFlow)
       const valueNode = value === null ? nullScalar(name.line) : this.convert(value, isFlow)
+      if (value === null)
+        this.#reportMistake(
+          name.line,
+          'a name has no value; put a space after its colon, or quote text that starts with {',
+        )
+      if (yaml.isScalar(key) && key.type === 'PLAIN' && /^\s/.test(key.source ?? ''))
+        this.#reportMistake(
+          name.line,
+          'a name starts with a no-break or other special space; indent with ordinary spaces',
+        )
       if (isMergeKey(key)) mergeSources.push(valueNode)
       else if (name.kind !== 'text') throw new WrittenProblem(name.line, 'a name must be text')
       else if (values.has(name.text))
@@ -176,6 +203,11 @@ class YamlConverter {
     this.#checkTag(node, line, textTags)
     if (node.type === 'QUOTE_DOUBLE') checkWellFormed(text, line)
     if (node.type !== 'PLAIN' || tag === coreTag('str')) return { kind: 'text', line, text }
+    if (text === '' && node.anchor !== undefined)
+      this.#reportMistake(
+        line,
+        'the value is only an anchor, and so empty; quote text that starts with &',
+      )
     const [from, to] = node.range ?? [0, 0]
     if (isFlow && /(^|\s)\/\/(\s|.*\n)/.test(this.#source.slice(from, to))) {
       throw new WrittenProblem(line, 'a comment begins with #, not with //')
@@ -186,10 +218,7 @@ class YamlConverter {
   #checkTag(node: yaml.Node, line: number, allowedTags: readonly string[]): void {
     const { tag } = node as { tag?: string }
     if (tag === undefined || tag === '!' || allowedTags.includes(tag)) return
-    throw new WrittenProblem(
-      line,
-      `import cannot store a value tagged ${tag.replace(coreTag(''), '!!')}`,
-    )
+    throw new WrittenProblem(line, tagMessage)
   }
 }
 

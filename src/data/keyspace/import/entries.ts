@@ -10,6 +10,7 @@ import {
   flattenMapping,
   type ImportEntry,
   type ListNode,
+  type MistakeListener,
   notAMappingMessage,
   WrittenProblem,
 } from '../../documents/document.js'
@@ -28,18 +29,24 @@ export interface ParsedEntries {
   readonly hasFullKeys: boolean
 }
 
+interface ParseOptions {
+  readonly file: string
+  readonly separator: string
+  readonly onMistake?: MistakeListener
+}
+
 /**
  * Detects the format of a file and returns its key-value entries.
  * @throws InputError naming the file, the line and the problem
  */
 export const parseEntries = (
   fileText: string,
-  { file, separator }: { file: string; separator: string },
+  { file, separator, onMistake }: ParseOptions,
 ): Promise<ParsedEntries> =>
   parseFileText(fileText, { file, formats: 'JSON, YAML or .env' }, async (text) => {
-    if (isEnvFile(text, file)) return { entries: parseEnvFile(text), hasFullKeys: false }
+    if (isEnvFile(text, file)) return { entries: parseEnvFile(text, onMistake), hasFullKeys: false }
     if (isGetJsonOutput(text)) return { entries: parseGetJsonOutput(text), hasFullKeys: true }
-    const root = await parseDocument(text)
+    const root = await parseDocument(text, onMistake)
     if (root.kind === 'list') return { entries: parseConsulExport(root), hasFullKeys: true }
     if (root.kind === 'text') throw new WrittenProblem(root.line, notAMappingMessage)
     if (text.length > nestedCharactersMax) throw new WrittenProblem(1, tooLargeMessage)
@@ -68,8 +75,8 @@ function parseGetJsonOutput(text: string): ImportEntry[] {
   let response: { kvs?: unknown[] }
   try {
     response = JSON.parse(text)
-  } catch (error) {
-    throw new WrittenProblem(1, `the output of \`get -w json\` is corrupt: ${error}`)
+  } catch {
+    throw new WrittenProblem(1, 'the output of `get -w json` is corrupt: it is not valid JSON')
   }
   const { kvs = [] } = response
   return kvs.map((kv) => ({
@@ -131,7 +138,7 @@ const valueLinesMax = 1000
  * Parses a `.env` file.
  * @throws WrittenProblem
  */
-function parseEnvFile(text: string): ImportEntry[] {
+function parseEnvFile(text: string, onMistake?: MistakeListener): ImportEntry[] {
   const entries = new Map<string, ImportEntry>()
   const lines = text.split(/\r?\n/)
   for (let index = 0; index < lines.length; index++) {
@@ -141,6 +148,9 @@ function parseEnvFile(text: string): ImportEntry[] {
     const [, name, rest = ''] = assignmentPattern.exec(lineText) ?? []
     if (name === undefined) throw new WrittenProblem(line, 'expected NAME=VALUE')
     if (entries.has(name)) throw new WrittenProblem(line, duplicateNameMessage(name))
+    // The last line of base64 often ends with `=`, and would then be read as a name.
+    if (/^\s*-----BEGIN(?!.*-----END)/.test(rest))
+      onMistake?.(new WrittenProblem(line, 'a value of several lines must be quoted'))
     // A quoted value, such as a certificate or a private key, may span many lines.
     const valueLines = [rest]
     let value = parseEnvValue(rest, line)
@@ -172,10 +182,7 @@ function parseEnvValue(text: string, line: number): string | undefined {
     // Text after the closing quote is rejected because it is ambiguous: a shell concatenates the
     // two parts, while other programs keep the quotes as part of the value.
     const hint = 'quote the entire value'
-    throw new WrittenProblem(
-      line,
-      `there is ${trailingText.trim().slice(0, 20)} after the quote; ${hint}`,
-    )
+    throw new WrittenProblem(line, `there is text after the quote; ${hint}`)
   }
   if (singleQuoted !== undefined) return singleQuoted
   return doubleQuoted.replace(/\\([\s\S])/g, (_all, letter: string) => escapes[letter] ?? letter)

@@ -88,7 +88,18 @@ export async function openInput(deps: InputDeps, options: InputOptions): Promise
 async function parseInMemory(text: string, options: InputOptions): Promise<ImportInput> {
   const { file, toPrefix, settingsPrefix, separator } = options
   const { isGetJsonOutput, parseEntries } = await import('./entries.js')
-  const { entries, hasFullKeys } = await parseEntries(text, { file, separator: `${separator}` })
+  const notices: string[] = []
+  const { entries, hasFullKeys } = await parseEntries(text, {
+    file,
+    separator: `${separator}`,
+    onMistake: ({ line, message }) => {
+      const mistake = `${file}, line ${line}: ${message}`
+      // A misread name would make --prune delete the intended key. A plain import only warns,
+      // because released versions accept such files.
+      if (options.isWholeState) throw new InputError(mistake)
+      notices.push(`Warning: ${mistake}`)
+    },
+  })
   const prefix = toPrefix ?? (hasFullKeys ? undefined : settingsPrefix) ?? noPrefix
   const directory = destinationDirectory(prefix, separator)
   const relocated = entries.map((entry) => ({ ...entry, key: keyBelow(directory, entry.key) }))
@@ -96,7 +107,7 @@ async function parseInMemory(text: string, options: InputOptions): Promise<Impor
   const kind = hasFullKeys ? 'keyList' : 'settings'
   // `get -w json` omits an empty value, so it looks the same as one that --keys-only left out.
   const isAllEmpty = entries.length > 0 && entries.every(({ value }) => value.length === 0)
-  if (!isAllEmpty || !isGetJsonOutput(text)) return { source, kind }
-  const warning = `Warning: ${file}: all values are empty; was it written with --keys-only?`
-  return { source: { ...source, notices: [warning] }, kind }
+  if (isAllEmpty && isGetJsonOutput(text))
+    notices.push(`Warning: ${file}: all values are empty; was it written with --keys-only?`)
+  return { source: { ...source, notices }, kind }
 }

@@ -2,6 +2,8 @@
 // Anything that cannot be stored that way is rejected with its line number.
 import { describe, expect, test } from 'vitest'
 import { parseEntries } from '../../../../src/data/keyspace/import/entries.js'
+import { openInput } from '../../../../src/data/keyspace/import/open-input.js'
+import type { Files } from '../../../../src/platform/files.js'
 
 async function importedEntries(text: string, file = 'a.yaml'): Promise<string[]> {
   const { entries } = await parseEntries(text, { file, separator: '/' })
@@ -119,9 +121,9 @@ test.each<[string, string, string]>([
   [
     'a tag of another program',
     'a: 1\nb: !vault |\n  x',
-    'line 2: import cannot store a value tagged !vault',
+    'line 2: import cannot store a value with a tag',
   ],
-  ['a set', 'a: !!set {x, y}', 'line 1: import cannot store a value tagged !!set'],
+  ['a set', 'a: !!set {x, y}', 'line 1: import cannot store a value with a tag'],
   ['an unknown anchor', 'a: 1\nb: *x', 'line 2: '],
   ['an anchor within itself', 'a: &x\n  b: *x', 'contains itself'],
   ['a merge of text', 'a:\n  <<: 1', 'line 2: the value of << must be a mapping'],
@@ -137,7 +139,7 @@ test.each<[string, string, string]>([
   [
     'lines of JSON without keys',
     '{"a":1}\n{"a":2}',
-    'line 2: invalid JSON: expected the end of the input, found {"a":2}',
+    'line 2: invalid JSON: expected the end of the input in column 1',
   ],
   ['half a character', '{"a":"\\ud83d"}', 'unpaired surrogate'],
   ['excessive nesting', '['.repeat(100_000), 'nesting exceeds 500 levels'],
@@ -148,12 +150,46 @@ test.each<[string, string, string]>([
 })
 
 test.each<[string, string, string]>([
-  ['text after a closing quote', 'A=1\nH="a"b\nC="d"', 'line 2: there is b after the quote'],
+  ['text after a closing quote', 'A=1\nH="a"b\nC="d"', 'line 2: there is text after the quote'],
   ['an unterminated quote', 'A=1\nB="c\n', 'line 2: missing closing quote'],
   ['a duplicate name', 'A=1\nA=2', 'line 2: the name "A" appears twice'],
   ['something else', 'A=1\n[b]', 'line 2: expected NAME=VALUE'],
 ])('rejects a .env file with %s and names the line', async (_what, text, expectedError) => {
   await expect(importedEntries(text, '.env')).rejects.toThrow(expectedError)
+})
+
+test.each([
+  'a: *s3cret',
+  'a: !s3cret',
+  'a: !!s3cret',
+  'a: !x!s3cret',
+  'a: |s3cret',
+  'a: >s3cret',
+  'a: "\\Us3cret00"',
+  'a: "s3cret\\ud83d"',
+  '{"a": "x"s3cret"}',
+  'A="x"s3cret',
+  '{"header":{},"kvs":[s3cret',
+])('the error for %s does not quote the value', async (text) => {
+  await expect(importedEntries(text)).rejects.toThrow(/^a.yaml, line 1: (?!.*s3cret)/s)
+})
+
+test.each([
+  ['a: &s3cret', 'line 1: the value is only an anchor'],
+  ['a: {b:s3cret}', 'line 1: a name has no value'],
+  ['a:\n\u00a0\u00a0b: 1', 'line 2: a name starts with a no-break'],
+  ['A=-----BEGIN KEY-----\ns3cret==', 'line 1: a value of several lines must be quoted'],
+])('the likely mistake %j is a warning, and an error for --prune', async (text, message) => {
+  const deps = { files: {} as Files, readStdin: async () => Buffer.from(text) }
+  const options = {
+    file: '-',
+    toPrefix: undefined,
+    separator: Buffer.from('/'),
+    acceptsPlainFolder: false,
+  }
+  const { source } = await openInput(deps, { ...options, isWholeState: false })
+  expect(source.notices).toEqual([expect.stringContaining(message)])
+  await expect(openInput(deps, { ...options, isWholeState: true })).rejects.toThrow(message)
 })
 
 /** Returns ten lines of YAML whose aliases expand to hundreds of millions of items. */
