@@ -1,6 +1,7 @@
 // This module takes the screenshots of `tsctl top` and of the web UI's cluster view for
 // pictures.ts. They show a real cluster with one slow disk under load, so their figures vary. It
 // needs etcd, tmux and strace.
+import '../test/support/aws-isolation.mjs'
 import { execFileSync } from 'node:child_process'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
