@@ -9,6 +9,10 @@ export function groupKindOf(object: JsonObject): string {
   return slash < 0 ? String(object.kind) : `${object.kind}.${apiVersion.slice(0, slash)}`
 }
 
+/** Returns whether a `groupKindOf` is outside the API groups of the Kubernetes project. */
+export const isThirdPartyKind = (groupKind: string): boolean =>
+  groupKind.split('.').length > 2 && !groupKind.endsWith('.k8s.io')
+
 /**
  * The order in which kinds are applied: those that others depend on come first. Unlisted kinds,
  * such as custom resources, follow.
@@ -23,7 +27,6 @@ const applyOrder = [
   'IngressClass.networking.k8s.io',
   'DeviceClass.resource.k8s.io',
   'CSIDriver.storage.k8s.io',
-  'ResourceQuota',
   'LimitRange',
   'PodSecurityPolicy.policy',
   'NetworkPolicy.networking.k8s.io',
@@ -58,9 +61,11 @@ const applyOrder = [
 
 /** Returns the sort rank of a `groupKindOf`. Objects with a lower rank are applied first. */
 export function getApplyRank(groupKind: string): number {
+  // A quota rejects new objects until its usage has been computed, and may be lower than the usage.
+  if (groupKind === 'ResourceQuota') return applyOrder.length + 1
   // Webhooks come last, because they may reject later objects until their service is running.
   if (groupKind.endsWith('WebhookConfiguration.admissionregistration.k8s.io')) {
-    return applyOrder.length + 1
+    return applyOrder.length + 2
   }
   const index = applyOrder.indexOf(groupKind)
   return index < 0 ? applyOrder.length : index

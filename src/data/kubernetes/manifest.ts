@@ -2,8 +2,8 @@
 // fields that the API server and the controllers write, which would be rejected or would tie the
 // new object to objects that no longer exist.
 import { ownValue } from '../../platform/own-value.js'
-import { isJsonObject, type Json, type JsonObject, objectAt } from './json.js'
-import { groupKindOf } from './kinds.js'
+import { isJsonObject, type Json, type JsonObject, objectAt, objectsAt } from './json.js'
+import { groupKindOf, isThirdPartyKind } from './kinds.js'
 
 /**
  * The metadata fields that are removed because the API server or a controller sets them. In
@@ -36,12 +36,38 @@ const bindingAnnotations = [
   'pv.kubernetes.io/bound-by-controller',
 ]
 
+/** Returns whether `object` is a Secret that holds the token of a service account. */
+export const isAccountToken = (object: JsonObject): boolean =>
+  groupKindOf(object) === 'Secret' && object.type === 'kubernetes.io/service-account-token'
+
 /** Returns `object` without the fields that must not be applied. */
 export function toManifest(object: JsonObject): JsonObject {
-  const manifest = updateAt(omit(object, ['status']), ['metadata'], (metadata) =>
-    omit(metadata, serverFields),
+  const content = isStatusContent(object) ? object : omit(object, ['status'])
+  const manifest = updateAt(content, ['metadata'], (metadata) =>
+    omit(withoutDeletionFinalizers(metadata), serverFields),
   )
   return (ownValue(cleanersByKind, groupKindOf(object)) ?? ((unchanged) => unchanged))(manifest)
+}
+
+/**
+ * A custom resource without a status subresource stores `status` like any other field, and it may
+ * be the only record of something. The field managers show how it was written.
+ */
+function isStatusContent(object: JsonObject): boolean {
+  if (!isThirdPartyKind(groupKindOf(object))) return false
+  const entries = objectsAt(object, 'metadata', 'managedFields')
+  return (
+    entries.some((entry) => objectAt(entry, 'fieldsV1', 'f:status') !== undefined) &&
+    entries.every(({ subresource }) => subresource !== 'status')
+  )
+}
+
+/** `kubectl delete --cascade` adds these finalizers. They would decide how the next one works. */
+function withoutDeletionFinalizers(metadata: JsonObject): JsonObject {
+  const { deletionTimestamp, finalizers } = metadata
+  if (deletionTimestamp === undefined || !Array.isArray(finalizers)) return metadata
+  const kept = finalizers.filter((name) => name !== 'orphan' && name !== 'foregroundDeletion')
+  return kept.length === 0 ? omit(metadata, ['finalizers']) : { ...metadata, finalizers: kept }
 }
 
 /** The additional cleanup that some kinds of object need, by `groupKindOf`. */
@@ -63,10 +89,12 @@ const cleanersByKind: Readonly<Record<string, (object: JsonObject) => JsonObject
     updateAt(volume, ['spec', 'claimRef'], (claim) => omit(claim, ['uid', 'resourceVersion'])),
   PersistentVolumeClaim: (claim) =>
     updateAt(claim, ['metadata', 'annotations'], (fields) => omit(fields, bindingAnnotations)),
+  // Remove the containers of `kubectl debug`, because a new Pod must not have any.
+  Pod: (pod) => updateAt(pod, ['spec'], (spec) => omit(spec, ['ephemeralContainers'])),
   // Remove a service account's token, because the account will have a new uid. The controller then
   // issues a new token.
   Secret: (secret) => {
-    if (secret.type !== 'kubernetes.io/service-account-token') return secret
+    if (!isAccountToken(secret)) return secret
     const uid = 'kubernetes.io/service-account.uid'
     const { data: _, ...rest } = secret
     return updateAt(rest, ['metadata', 'annotations'], (fields) => omit(fields, [uid]))

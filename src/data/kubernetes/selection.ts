@@ -2,7 +2,7 @@
 // only if Kubernetes creates it again with the same effect, or if applying it would repeat work.
 import { type JsonObject, objectAt, objectsAt, stringAt } from './json.js'
 import { groupKindOf } from './kinds.js'
-import { findApplyDefect, toManifest } from './manifest.js'
+import { findApplyDefect, isAccountToken, toManifest } from './manifest.js'
 import { type BoundClaim, toBoundClaim } from './volumes.js'
 
 /** What an export keeps of each object between reading and writing it. */
@@ -15,12 +15,21 @@ export interface ObjectSummary {
   readonly uid: string
   /** The uid of the object that controls this one, if any. */
   readonly controllerUid: string | undefined
+  /** The `groupKindOf` that object. */
+  readonly controllerKind: string | undefined
   /** Whether the object has contents that its controller could not create again. */
   readonly holdsData: boolean
   /** Whether Kubernetes creates the object by itself, without an owner. */
   readonly isGenerated: boolean
   /** Whether it is a Job or Pod that has ended. Applied without its status, it would run again. */
   readonly isFinished: boolean
+  /** Whether it is a paused Deployment, which creates no ReplicaSet. */
+  readonly isPaused: boolean
+  /** Whether it is a workload with Pods that still run an earlier template. */
+  readonly hasOutdatedPods: boolean
+  /** Whether its deletion has begun, and waits for a finalizer or a grace period. */
+  readonly isTerminating: boolean
+  readonly isAccountToken: boolean
   readonly applyDefect: ReturnType<typeof findApplyDefect>
   readonly boundClaim: BoundClaim | undefined
 }
@@ -42,9 +51,14 @@ export function summarizeObject(object: JsonObject): ObjectSummary {
     namespace: stringAt(object, 'metadata', 'namespace') ?? '',
     uid: stringAt(object, 'metadata', 'uid') ?? '',
     controllerUid: stringAt(controller, 'uid'),
+    controllerKind: controller && groupKindOf(controller),
     holdsData: dataKinds.includes(groupKind) && !isEphemeral,
     isGenerated: isGenerated(object, groupKind),
     isFinished: isFinished(object, groupKind),
+    isPaused: groupKind === 'Deployment.apps' && objectAt(object, 'spec')?.paused === true,
+    hasOutdatedPods: hasOutdatedPods(object, groupKind),
+    isTerminating: stringAt(object, 'metadata', 'deletionTimestamp') !== undefined,
+    isAccountToken: isAccountToken(object),
     applyDefect: findApplyDefect(toManifest(object)),
     boundClaim: groupKind === 'PersistentVolumeClaim' ? toBoundClaim(object) : undefined,
   }
@@ -95,6 +109,19 @@ function isFinished(object: JsonObject, groupKind: string): boolean {
   )
 }
 
+function hasOutdatedPods(object: JsonObject, groupKind: string): boolean {
+  const count = (field: string): number => Number(objectAt(object, 'status')?.[field] ?? 0)
+  switch (groupKind) {
+    case 'Deployment.apps':
+    case 'StatefulSet.apps':
+      return count('updatedReplicas') < count('replicas')
+    case 'DaemonSet.apps':
+      return count('updatedNumberScheduled') < count('currentNumberScheduled')
+    default:
+      return false
+  }
+}
+
 export interface Selection<Summary> {
   readonly exported: readonly Summary[]
   /** Objects that Kubernetes creates again, by itself or from their exported owners. */
@@ -107,7 +134,7 @@ export interface Selection<Summary> {
 export function selectObjects<Summary extends ObjectSummary>(
   candidates: readonly Summary[],
 ): Selection<Summary> {
-  const uids = new Set(candidates.map(({ uid }) => uid))
+  const activeOwners = new Set(candidates.filter(({ isPaused }) => !isPaused).map(({ uid }) => uid))
   const selection: Record<keyof Selection<Summary>, Summary[]> = {
     exported: [],
     recreated: [],
@@ -115,7 +142,7 @@ export function selectObjects<Summary extends ObjectSummary>(
   }
   for (const candidate of candidates) {
     const { controllerUid, holdsData, isGenerated, isFinished } = candidate
-    const hasOwner = controllerUid !== undefined && uids.has(controllerUid)
+    const hasOwner = controllerUid !== undefined && activeOwners.has(controllerUid)
     // A prefix that selects a single object asks for that object.
     const isRecreated = candidates.length > 1 && (isGenerated || (hasOwner && !holdsData))
     // The Pods of a Job or another controller are of no interest by themselves.

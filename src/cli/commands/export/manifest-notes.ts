@@ -1,5 +1,6 @@
 // This module words what an operator must know before applying an export of Kubernetes objects:
 // what is left out, what will run again, and what each claim needs to get its volume back.
+import { isThirdPartyKind } from '../../../data/kubernetes/kinds.js'
 import type { ObjectSummary, Selection } from '../../../data/kubernetes/selection.js'
 import {
   type BoundClaim,
@@ -12,12 +13,14 @@ import { quoteForLocalShell } from '../../framework/suggested-command.js'
 /** The number of names that are listed for a kind whose objects Kubernetes creates again. */
 const listedNamesMax = 5
 
-/** Returns the lines that describe a selection. */
-export function describeSelection({
-  exported,
-  recreated,
-  finished,
-}: Selection<ObjectSummary>): string[] {
+/**
+ * Returns the lines that describe a selection. `areLastStates` is true if each object is the last
+ * state of a deleted key, which is usually marked for deletion.
+ */
+export function describeSelection(
+  { exported, recreated, finished }: Selection<ObjectSummary>,
+  { areLastStates }: { areLastStates: boolean },
+): string[] {
   const all = [...exported, ...recreated, ...finished]
   const hasOneNamespace = new Set(all.map(({ namespace }) => namespace).filter(Boolean)).size <= 1
   const section = (
@@ -41,11 +44,22 @@ export function describeSelection({
   const running = exported.filter(
     ({ groupKind, isFinished }) => isFinished || groupKind === 'Job.batch',
   )
+  const isCustom = ({ groupKind }: ObjectSummary): boolean => isThirdPartyKind(groupKind)
+  const isCronRun = ({ controllerKind }: ObjectSummary): boolean =>
+    controllerKind === 'CronJob.batch'
   return [
     ...section(
       'left out, because Kubernetes creates them as needed (--all keeps them)',
-      recreated,
+      recreated.filter((object) => !isCustom(object) && !isCronRun(object)),
       listedNamesMax,
+    ),
+    ...section(
+      'left out, because an operator manages them; check that they return (--all keeps them)',
+      recreated.filter(isCustom),
+    ),
+    ...section(
+      'left out unfinished; their CronJob runs again only at its next time (--all keeps them)',
+      recreated.filter(isCronRun),
     ),
     ...section(
       'left out, because they have finished and would run again (--all keeps them)',
@@ -57,6 +71,18 @@ export function describeSelection({
       listedNamesMax,
     ),
     ...section('exported, and will run from the beginning when applied', running),
+    ...section(
+      'exported during a rollout; all their Pods will start from the newest template',
+      exported.filter(({ hasOutdatedPods, isPaused }) => hasOutdatedPods && !isPaused),
+    ),
+    ...section(
+      'exported, although their own deletion had begun; delete them again if it was intended',
+      areLastStates ? [] : exported.filter(({ isTerminating }) => isTerminating),
+    ),
+    ...section(
+      'exported without their token; give the new one to the clients that have a copy',
+      exported.filter(({ isAccountToken }) => isAccountToken),
+    ),
     ...section(
       'server-side apply rejects control characters in these; use `kubectl create` for them',
       exported.filter(({ applyDefect }) => applyDefect === 'rejected'),

@@ -127,7 +127,8 @@ async function exportObjects(
   const { exported, finished } = selection
   const volumes = await inspectVolumes(scope, exported)
   // The notes come first, so that they are seen even if the reader of the manifests fails.
-  printNotices(ctx, describeSelection(selection))
+  const areLastStates = deleted !== undefined && namespace === undefined
+  printNotices(ctx, describeSelection(selection, { areLastStates }))
   printNotices(ctx, describeVolumes(volumes, { areClaimsDeleted: deleted !== undefined }))
   const write =
     folder === undefined ? createStreamWriter(ctx) : await createFolderWriter(ctx, folder)
@@ -188,7 +189,9 @@ async function explainAbsence(
   { directory, namespace, deleted }: ManifestExportOptions,
 ): Promise<string> {
   const { source } = scope
-  const noObjects = `there are no ${deleted ? 'deleted ' : ''}Kubernetes objects in ${source.name}`
+  const place = directory.prefix.length === 0 ? '' : ` at or below ${displayText(directory.prefix)}`
+  const objects = `${deleted ? 'deleted ' : ''}Kubernetes objects`
+  const noObjects = `there are no ${objects}${place} in ${source.name}`
   if (deleted !== undefined || source.recordedHistory === undefined) return noObjects
   if (namespace !== undefined) {
     const { lastComplete, warnings } = await findNamespaceDeletion(scope, namespace)

@@ -6,7 +6,7 @@ import {
   type LastIntactState,
 } from '../../../data/keyspace/deleted/last-intact.js'
 import { searchAroundDamage } from '../../../data/keyspace/deleted/recorded-history.js'
-import type { KeyDirectory, Source } from '../../../data/keyspace/source.js'
+import { type KeyDirectory, type Source, SourceError } from '../../../data/keyspace/source.js'
 import { formatChangeTime } from '../../../data/keyspace/time-spec.js'
 import type { EncryptionKeys } from '../../../data/kubernetes/encryption.js'
 import { stringAt } from '../../../data/kubernetes/json.js'
@@ -63,10 +63,11 @@ export interface DeletionSearch {
   readonly warnings: readonly string[]
 }
 
-/** Searches the source's history for the newest deletion of a namespace. */
+/** Searches the source's history for the newest deletion of a namespace up to a revision. */
 export async function findNamespaceDeletion(
   scope: ExportScope,
   namespace: string,
+  lastRevision = Number.POSITIVE_INFINITY,
 ): Promise<DeletionSearch> {
   const { source, directory, keys } = scope
   const existing = await findNamespace(scope, namespace)
@@ -84,7 +85,7 @@ export async function findNamespaceDeletion(
   return searchAroundDamage(fullHistory, async (history) => {
     let lastComplete: LastIntactState | undefined
     for (const key of candidates)
-      lastComplete ??= await findLastIntactState(history, { key, isIntact })
+      lastComplete ??= await findLastIntactState(history, { key, isIntact, lastRevision })
     return {
       lastComplete,
       oldestRevision: history.spans[0]?.after,
@@ -136,11 +137,32 @@ export async function chooseLastCompleteMoment(
   printNotices(ctx, [
     `${deletion} ${formatDeletionStart(lastComplete)}; exporting revision ${revision}`,
     ...(isBeforeGap ? ['changes between that revision and the deletion are missing'] : []),
+    ...(await describeEarlierDeletion(scope, namespace, revision)),
     ...(current
       ? ['the namespace is still Terminating: apply the export after it has disappeared']
       : []),
   ])
   return lastComplete
+}
+
+/** A namespace that was created again, by a deployment tool for example, may have lacked data. */
+async function describeEarlierDeletion(
+  scope: ExportScope,
+  namespace: string,
+  revision: number,
+): Promise<string[]> {
+  try {
+    const { lastComplete } = await findNamespaceDeletion(scope, namespace, revision)
+    if (lastComplete === undefined) return []
+    return [
+      `it was also deleted ${formatDeletionStart(lastComplete)}; for the objects that it had ` +
+        `then, replace --deleted with --from and revision ${lastComplete.revision}`,
+    ]
+  } catch (error) {
+    // The export does not need the older history.
+    if (!(error instanceof CommandError || error instanceof SourceError)) throw error
+    return [`the search for an earlier deletion failed: ${error.message}`]
+  }
 }
 
 /** Warns about each of `namespaces` that is being deleted at the source's revision. */

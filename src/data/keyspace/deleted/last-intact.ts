@@ -16,6 +16,8 @@ export interface LastIntactState {
 
 export interface IntactKeyQuery {
   readonly key: Buffer
+  /** Later changes are ignored. */
+  readonly lastRevision?: number
   /** Returns false for a version of the key that is marked for deletion. */
   isIntact(kv: KeyValueView): boolean
 }
@@ -28,10 +30,12 @@ export async function findLastIntactState(
   /** Whether the key is intact at the start of the span that follows the current one. */
   let isIntactLater = true
   for (const span of spans.toReversed()) {
-    const { isIntactAtStart, isIntactAtEnd, deletion } = await readSpan(span, query)
+    const to = Math.min(span.to, query.lastRevision ?? span.to)
+    if (to < span.after) continue
+    const { isIntactAtStart, isIntactAtEnd, deletion } = await readSpan(span, to, query)
     const isBeforeGap = isIntactAtEnd && !isIntactLater
     if (isBeforeGap || deletion !== undefined) {
-      const revision = isBeforeGap || deletion === undefined ? span.to : deletion.revision - 1
+      const revision = isBeforeGap || deletion === undefined ? to : deletion.revision - 1
       const deletionTime = isBeforeGap ? undefined : deletion?.time
       return { revision, deletionTime, isBeforeGap, open: () => span.openState(revision) }
     }
@@ -40,8 +44,8 @@ export async function findLastIntactState(
   return undefined
 }
 
-/** Returns the key's condition at both ends of `span`, and the start of its last deletion. */
-async function readSpan(span: RecordedSpan, { key, isIntact }: IntactKeyQuery) {
+/** Returns the key's condition at the start of `span` and at `to`, and its last deletion. */
+async function readSpan(span: RecordedSpan, to: number, { key, isIntact }: IntactKeyQuery) {
   const state = await span.openState(span.after)
   const isIntactAtStart = await state
     .get([key])
@@ -50,7 +54,8 @@ async function readSpan(span: RecordedSpan, { key, isIntact }: IntactKeyQuery) {
   let isIntactAtEnd = isIntactAtStart
   let deletion: Pick<Change, 'revision' | 'time'> | undefined
   const range = { key, range_end: Buffer.alloc(0) }
-  for await (const changes of span.after < span.to ? span.changes(range, span, () => true) : []) {
+  const { after } = span
+  for await (const changes of after < to ? span.changes(range, { after, to }, () => true) : []) {
     for (const { revision, time, isDeletion, pair } of changes) {
       const wasIntact = isIntactAtEnd
       isIntactAtEnd = !isDeletion && isIntact(pair)

@@ -110,6 +110,68 @@ describe('the selection', () => {
   })
 })
 
+describe('a namespace in use', () => {
+  let result: Awaited<ReturnType<typeof exportManifest>>
+  const manifestOf = (name: string) => result.documents.find((one) => one.metadata.name === name)
+  beforeAll(async () => {
+    await put('resourcequotas/u/quota', 'v1 ResourceQuota')
+    const status = { replicas: 2, updatedReplicas: 1 }
+    await put('deployments/u/paused', 'apps/v1 Deployment', { spec: { paused: true }, status })
+    await put('replicasets/u/paused-1', 'apps/v1 ReplicaSet', ownedBy('paused'))
+    await put('pods/u/paused-1-a', 'v1 Pod', ownedBy('paused-1'))
+    await put('statefulsets/u/canary', 'apps/v1 StatefulSet', { status })
+    await put('statefulsets/u/steady', 'apps/v1 StatefulSet', {
+      status: { ...status, replicas: 1 },
+    })
+    await put('pods/u/debugged', 'v1 Pod', { spec: { ephemeralContainers: [{ name: 'sh' }] } })
+    await put('cronjobs/u/cron', 'batch/v1 CronJob')
+    const cronJob = { apiVersion: 'batch/v1', kind: 'CronJob' }
+    await put('jobs/u/cron-1', 'batch/v1 Job', ownedBy('cron', cronJob))
+    await put('secrets/u/token', 'v1 Secret', { type: 'kubernetes.io/service-account-token' })
+    const finalizers = ['example.com/hold', 'orphan']
+    await put('configmaps/u/held', 'v1 ConfigMap', {
+      metadata: { ...terminating.metadata, finalizers },
+    })
+    for (const [name, subresource] of [['plain'], ['observed', 'status']]) {
+      const managedFields = [{ subresource, fieldsV1: { 'f:status': {} } }]
+      await put(`notes/u/${name}`, 'example.com/v1 Note', { metadata: { managedFields }, status })
+    }
+    await put('notes/u/child', 'example.com/v1 Note', ownedBy('plain'))
+    result = await exportManifest('-n', 'u')
+  })
+
+  test('gets its quota after the objects that the quota could reject', () => {
+    expect(result.names.at(-1)).toBe('ResourceQuota quota')
+  })
+
+  test('keeps the ReplicaSets of a paused Deployment, which would create none', () => {
+    expect(result.names.filter((name) => name.includes('paused'))).toEqual([
+      'ReplicaSet paused-1',
+      'Deployment paused',
+    ])
+  })
+
+  test('keeps the status of a custom resource only if it is not a subresource', () => {
+    expect(manifestOf('plain')).toHaveProperty('status.replicas', 2)
+    expect(manifestOf('observed')).not.toHaveProperty('status')
+  })
+
+  test('loses what kubectl debug and kubectl delete have added', () => {
+    expect(manifestOf('debugged').spec).toEqual({})
+    expect(manifestOf('held').metadata.finalizers).toEqual(['example.com/hold'])
+  })
+
+  test.each([
+    /an operator manages them.*\n {2}Note.example.com: child\n/,
+    /left out unfinished.*\n {2}Job.batch: cron-1\n/,
+    /during a rollout.*\n {2}StatefulSet.apps: canary\n\S/,
+    /own deletion had begun.*\n {2}ConfigMap: held\n/,
+    /without their token.*\n {2}Secret: token\n/,
+  ])('is described by %s', (note) => {
+    expect(result.stderr).toMatch(note)
+  })
+})
+
 test('changes no contents, and removes only the fields that the schema lacks', async () => {
   const data = { bom: '\ufefffirst\nsecond\n', unknownFields: 'keep' }
   const extra = [protobufField(99, 'new')]
@@ -290,6 +352,23 @@ describe('--deleted', () => {
       [],
       expect.stringContaining(`--from and revision ${complete}\n`),
     ])
+  })
+
+  test('names the earlier deletion of a namespace that was deleted twice', async () => {
+    await put('namespaces/twice', 'v1 Namespace')
+    const first = await currentRevision()
+    await remove('namespaces/twice')
+    await put('namespaces/twice', 'v1 Namespace')
+    await remove('namespaces/twice')
+    const { stderr } = await exportManifest('-n', 'twice', '--deleted')
+    expect(stderr).toMatch(
+      new RegExp(`exporting revision ${first + 2}\nit was also deleted .* revision ${first}\n$`),
+    )
+  })
+
+  test('names the key if it was not deleted', async () => {
+    const { stderr } = await exportManifest('/registry/secrets/d/typo', '--deleted')
+    expect(stderr).toContain('no deleted Kubernetes objects at or below /registry/secrets/d/typo')
   })
 
   test('needs a backup after a compaction', async () => {
