@@ -107,21 +107,22 @@ export class WriteWatch {
     range: KeyRange,
     options: { signal: AbortSignal; onCreated(): void },
   ): Promise<void> {
-    for (;;) {
-      await this.#countUntilBehind(connection, range, options)
-      if (options.signal.aborted) return
+    while (await this.#countUntilBehind(connection, range, options)) {
       this.#positions.delete(range)
       this.#revisions.length = 0
       this.#hasSkipped = true
     }
   }
 
-  /** Returns when the watch has to start again at the present, or `signal` is aborted. */
+  /**
+   * Returns true if the watch has to start again at the present, and false if `signal` was aborted
+   * or the connection was closed.
+   */
   async #countUntilBehind(
     connection: Connection,
     range: KeyRange,
     { signal, onCreated }: { signal: AbortSignal; onCreated(): void },
-  ): Promise<void> {
+  ): Promise<boolean> {
     const position = this.#positions.get(range)
     const watch = connection.watch(
       { ...range, start_revision: String(position === undefined ? 0 : position + 1) },
@@ -134,7 +135,8 @@ export class WriteWatch {
       },
     )
     for await (const response of watch) {
-      if (signal.aborted || needsReread(response)) return
+      if (signal.aborted) return false
+      if (needsReread(response)) return true
       if (response.canceled) throw cancellationError(response)
       if (response.created) {
         this.#positions.set(range, position ?? Number(response.header?.revision ?? 0))
@@ -151,8 +153,9 @@ export class WriteWatch {
       if (lastRevision === undefined) continue
       this.#positions.set(range, lastRevision)
       this.#delayMs = this.#ageOf(lastRevision)
-      if (this.#delayMs > delayMsMax) return
+      if (this.#delayMs > delayMsMax) return true
     }
+    return false
   }
 
   #ageOf(revision: number): number {

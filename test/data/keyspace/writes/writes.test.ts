@@ -98,3 +98,11 @@ test('a watch reports its delay, and starts again at the present if it is far be
     watch.close()
   })
 })
+
+test('a watch ends with its connection, instead of starting again', async () => {
+  await using server = await startEmbedded({ storage: 'memory' })
+  const watch = new WriteWatch(grouping(), [prefixRange(Buffer.alloc(0))], createManualClock())
+  await withMember(server, (connection) => watch.watchOn(connection))
+  await server.stop()
+  expect(watch.take()).toMatchObject({ hasSkipped: false, error: undefined })
+})
