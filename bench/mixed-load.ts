@@ -3,6 +3,8 @@
 // the objects, record events and renew leases, each as fast as its responses arrive. The history is
 // compacted at a fixed interval. Any failed call or missing watch event fails the load.
 import { setTimeout } from 'node:timers/promises'
+import { maintainHeapHeadroom } from '../src/cli/commands/server/garbage-collection.js'
+import { systemClock } from '../src/platform/clock.js'
 import { Compare_CompareTarget } from '../src/protocol/etcd/gen/rpc.js'
 import { seededRandom } from '../test/server/raft/seeded-random.js'
 import { runTimeoutMs } from './processes.js'
@@ -54,9 +56,15 @@ export async function runMixedLoad(
 ): Promise<MixedLoadResult> {
   await using clients = new RpcClients(ports, connectionCount)
   const load = new MixedLoad(clients, options)
-  await load.prepare()
-  onStart()
-  return await load.run()
+  // The generator allocates as many buffers as a server, and shares the processors with it.
+  const headroomTimer = maintainHeapHeadroom(systemClock)
+  try {
+    await load.prepare()
+    onStart()
+    return await load.run()
+  } finally {
+    headroomTimer.cancel()
+  }
 }
 
 class MixedLoad {
