@@ -42,11 +42,14 @@ const failureCooldownMs = 5_000
 /** The time limit for all checkpoint work that remains when the member stops. */
 const shutdownTimeoutMs = 500
 /**
- * The database file is synced each time this many bytes have been written. The amount is small
- * because the WAL shares the disk: a WAL sync, and thus a client's write, may have to wait for all
- * unsynced data.
+ * Returns after how many written bytes the database file is synced. The amount is small because the
+ * WAL shares the disk: a WAL sync, and thus a client's write, may have to wait for all unsynced
+ * data. It grows with the backlog, because small syncs can be slower than clients with large
+ * values, and checkpoints and compactions would then fall further and further behind.
  */
-const syncBytes = 256 * 1024
+export function syncIntervalBytes(unsavedBytes: number): number {
+  return Math.min(Math.max(unsavedBytes / 64, 256 * 1024), 4 * 1024 * 1024)
+}
 
 export class Checkpointer {
   readonly #deps: StateFilesDeps
@@ -230,6 +233,7 @@ export class Checkpointer {
     const behindSinceMs = this.#behindSinceMs
     this.#unsavedBytes = 0
     try {
+      const syncBytes = syncIntervalBytes(bytes)
       const pacing = { pause: () => this.#pause(), ...(!this.#isClosing && { syncBytes }) }
       await this.#files.save({ ...options, ...pacing })
     } catch (error) {

@@ -7,7 +7,7 @@ import { systemRandom } from '../../../src/platform/random.js'
 import { resolveServerConfig } from '../../../src/server/config.js'
 import { MemberStats } from '../../../src/server/metrics/member-stats.js'
 import { captureBuckets } from '../../../src/server/recovery/checkpoint.js'
-import { Checkpointer } from '../../../src/server/recovery/checkpointer.js'
+import { Checkpointer, syncIntervalBytes } from '../../../src/server/recovery/checkpointer.js'
 import { createEmptyState } from '../../../src/server/recovery/recover.js'
 import { restoreState } from '../../../src/server/recovery/restore-state.js'
 import { SimpleTokens } from '../../../src/storage/auth/token.js'
@@ -322,4 +322,11 @@ test('the file matches the state after any writes, deletions and compactions', a
     }),
     { numRuns: 30, seed: 1 },
   )
+})
+
+test('a checkpoint with a large backlog syncs less often, up to a limit', () => {
+  const mebibytes = [0, 16, 64, 256, 4096].map(
+    (size) => syncIntervalBytes(size * 2 ** 20) / 2 ** 20,
+  )
+  expect(mebibytes).toEqual([0.25, 0.25, 1, 4, 4])
 })
