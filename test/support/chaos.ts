@@ -3,7 +3,7 @@
 // also killed and suspended, compete for a lock.
 //
 // Afterwards it checks that the history of operations is linearizable, that the lock never had two
-// holders at once, and that all members have applied the log data.
+// holders at once, and that all members have the same data.
 import assert from 'node:assert/strict'
 import { rm } from 'node:fs/promises'
 import { setTimeout as sleep } from 'node:timers/promises'

@@ -58,8 +58,8 @@ async function isImportInput(files: Files, file: string, side: Side): Promise<bo
 }
 
 /**
- * The first page of a database is mostly zeros, even if its header is damaged. No text has four
- * zero bytes in a row, not even in UTF-16.
+ * Distinguishes a database from a text file. The first page of a database is mostly zeros, even if
+ * its header is damaged. No text has four zero bytes in a row, not even in UTF-16.
  */
 async function isDatabase(files: Files, file: string): Promise<boolean> {
   await using handle = await files.open(file, 'read')

@@ -46,7 +46,7 @@ export interface AccessRules {
 export interface AccessPlan {
   /** The changes, in the order in which they must be applied. */
   readonly changes: readonly AccessChange[]
-  /** Sentences about differences that the plan leaves. */
+  /** Sentences about the differences that remain after the plan is applied. */
   readonly notices: readonly string[]
 }
 
@@ -97,7 +97,7 @@ export function planAccess(current: AccessState, file: AccessFile, rules: Access
 export const lineError = (file: AccessFile, line: number, problem: string): InputError =>
   new InputError(`${file.name}, line ${line}: ${problem}`)
 
-/** A missing section may mean that the file was cut off. */
+/** Throws unless the file has both sections, because a missing one may mean it was truncated. */
 function checkPrunable({ name, roles, users }: AccessFile): void {
   if (roles === undefined || users === undefined) {
     const section = roles === undefined ? 'roles' : 'users'
@@ -108,7 +108,10 @@ function checkPrunable({ name, roles, users }: AccessFile): void {
     throw new InputError(`${name}: --prune needs at least one user or role in the file`)
 }
 
-/** A caller who is not known by name has the role root, or could not have read the state. */
+/**
+ * Returns whether `user` may be the one who runs the command. If the caller's name is unknown, that
+ * is any user with the role root, because only those can read the state.
+ */
 function mayBeCaller(user: string, { current, rules }: PlanInput): boolean {
   if (rules.caller !== undefined) return user === rules.caller
   return current.isEnabled && current.users.get(user)?.includes(root) === true
@@ -117,7 +120,7 @@ function mayBeCaller(user: string, { current, rules }: PlanInput): boolean {
 function planRoles(input: PlanInput): Phases {
   const { current, file } = input
   const phases: Phases = { additions: [], removals: [] }
-  // etcd lets users have the role root without its record, but `user get --detail` then fails.
+  // etcd can grant the role root without that role existing, but `user get --detail` then fails.
   const gainsRoot = [...(file.users ?? [])].some(
     ([name, { roles }]) => roles.has(root) && !current.users.get(name)?.includes(root),
   )

@@ -1,5 +1,5 @@
-// This module defines `AccessState`: the users, roles and permissions of a cluster, and whether it
-// checks them. It also puts the permissions of a role into a form that can be compared.
+// This module defines `AccessState`: the users, roles and permissions of a cluster, and whether
+// authentication is enabled. It also normalizes a role's permissions for comparison.
 import type { KeyRange } from '../../connection/key-range.js'
 import { type Permission, Permission_Type } from '../../protocol/etcd/gen/auth.js'
 
@@ -37,7 +37,10 @@ export const toGrants = (permissions: readonly Permission[]): Grant[] =>
 export const rangeId = ({ key, range_end: end }: KeyRange): string =>
   `${key.toString('hex')}-${end.toString('hex')}`
 
-/** Returns one grant for each range, with all the access given to it, by `rangeId` in key order. */
+/**
+ * Merges the grants of each range into one, so that read and write become readwrite. The result is
+ * indexed by `rangeId` and is in key order.
+ */
 export function mergeGrants<G extends Grant>(grants: readonly G[]): ReadonlyMap<string, G> {
   const merged = new Map<string, G>()
   const sorted = grants.toSorted((a, b) => a.key.compare(b.key) || a.range_end.compare(b.range_end))

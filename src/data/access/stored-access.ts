@@ -71,7 +71,7 @@ async function readMemberAccess(dataDir: string, files: Files): Promise<AccessSt
 const isAuthRequest = ({ request }: LoggedRequest): boolean =>
   Object.entries(request).some(([field, value]) => field.startsWith('auth_') && value !== undefined)
 
-/** Reads the state in a database, after the requests that a killed member has only in its log. */
+/** Reads the state in a database, and applies `requests`, which are only in the member's log. */
 async function readDatabaseAccess(
   database: Database,
   requests: readonly LoggedRequest[] = [],

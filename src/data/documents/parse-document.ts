@@ -1,4 +1,4 @@
-// This module parses a hand-written file as JSON or YAML, and words the errors of such files.
+// This module parses a hand-written file as JSON or YAML, and formats the errors of such files.
 import {
   type DocumentNode,
   type MistakeListener,

@@ -24,7 +24,7 @@ export class FieldManagerTracker {
       )
     const isDeleting = stringAt(object, 'metadata', 'deletionTimestamp') !== undefined
     if (previous === undefined && isDeleting) return undefined
-    // Times have whole seconds, so a second write may show only in the fields that it adds.
+    // Times have whole seconds, so two writes in one second may differ only in their fields.
     const written = entries.filter(
       (entry) => countFields(entry) > (previous?.get(entryId(entry)) ?? 0),
     )

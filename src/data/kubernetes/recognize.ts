@@ -27,8 +27,8 @@ export function belongsToKubernetes(key: Buffer, value: Uint8Array | undefined):
 }
 
 /**
- * Returns whether a key holds a Kubernetes Secret, by its place below a well-known root or by the
- * type of its value. An encrypted value hides its type, so its key decides under any root.
+ * Returns whether a key holds a Kubernetes Secret, by its path below a well-known root or by the
+ * type of its value. An encrypted value hides its type, so only its key is checked, under any root.
  */
 export function isSecret(key: Buffer, value: Uint8Array | undefined): boolean {
   const hasSecretKey = key.includes('/secrets/')

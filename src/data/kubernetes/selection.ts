@@ -15,7 +15,7 @@ export interface ObjectSummary {
   readonly uid: string
   /** The uid of the object that controls this one, if any. */
   readonly controllerUid: string | undefined
-  /** The `groupKindOf` that object. */
+  /** The kind and group of that controller, as `groupKindOf` returns them. */
   readonly controllerKind: string | undefined
   /** Whether the object has contents that its controller could not create again. */
   readonly holdsData: boolean
@@ -143,11 +143,12 @@ export function selectObjects<Summary extends ObjectSummary>(
   for (const candidate of candidates) {
     const { controllerUid, holdsData, isGenerated, isFinished } = candidate
     const hasOwner = controllerUid !== undefined && activeOwners.has(controllerUid)
-    // A prefix that selects a single object asks for that object.
+    // If the prefix selects a single object, the user wants it even if Kubernetes recreates it.
     const isRecreated = candidates.length > 1 && (isGenerated || (hasOwner && !holdsData))
-    // The Pods of a Job or another controller are of no interest by themselves.
-    const isNamed = isFinished && !(isRecreated && candidate.groupKind === 'Pod')
-    selection[isNamed ? 'finished' : isRecreated ? 'recreated' : 'exported'].push(candidate)
+    // A finished Pod that has a controller counts as recreated, so that it is not listed by name.
+    const isListedAsFinished = isFinished && !(isRecreated && candidate.groupKind === 'Pod')
+    const group = isListedAsFinished ? 'finished' : isRecreated ? 'recreated' : 'exported'
+    selection[group].push(candidate)
   }
   return selection
 }

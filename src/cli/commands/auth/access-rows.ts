@@ -1,4 +1,4 @@
-// This module words permissions and the changes of `auth import`, as rows and as lines:
+// This module formats permissions and the changes of `auth import`, as rows and as lines:
 //
 //     + role shop: read /shared/
 //     ~ user shop: + role shop

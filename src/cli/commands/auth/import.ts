@@ -119,7 +119,10 @@ async function findRejectedPasswords(
   return rejected
 }
 
-/** etcd accepts a new password for a certificate-only user, but never lets it log in. */
+/**
+ * Throws if a user cannot log in with its new password. etcd accepts a new password for a
+ * certificate-only user, but never lets that user log in with it.
+ */
 async function verifyPasswords(
   ctx: CommandContext,
   passwords: readonly (readonly [user: string, password: string])[],
@@ -132,7 +135,10 @@ async function verifyPasswords(
   throw new CommandError(`${problem}; ${advice}`, { exitCode: 1 })
 }
 
-/** Confirms what importing an older file does not undo, and turning off all checks. */
+/**
+ * Asks before users or roles are deleted, which importing an older file may not undo, and before
+ * authentication is disabled.
+ */
 async function confirmLosses(ctx: CommandContext, changes: readonly AccessChange[]): Promise<void> {
   const countOf = (kind: AccessChange['kind']): number =>
     changes.filter((change) => change.kind === kind).length
@@ -149,7 +155,7 @@ async function confirmLosses(ctx: CommandContext, changes: readonly AccessChange
   await confirmAction(ctx, { action: actions.join(' and '), targetName })
 }
 
-/** Prints nothing meanwhile, so that a reader who closes the pipe cannot interrupt the changes. */
+/** Applies the changes without printing them, so that a closed pipe cannot interrupt them. */
 async function applyChanges(
   ctx: CommandContext,
   { auth }: Connection,

@@ -1,7 +1,7 @@
 // This module has the `doctor` checks that read the members' metrics: disks, peers, elections and
 // watchers.
 //
-// Totals since a member's start would hide a disk that became slow today, and keep accusing one
+// Totals since a member's start would hide a disk that became slow today, and keep reporting one
 // that has recovered. So the metrics are read before and after the test write, which makes every
 // member sync once. Only if that looks slow does `doctor` take the time to measure more syncs.
 
@@ -46,7 +46,7 @@ export interface MetricsResult {
 /** The steps whose findings come from metrics. */
 export const metricSteps = ['disk', 'peers', 'elections', 'watchers'] as const
 
-/** How long a suspicion is checked. */
+/** How long `doctor` keeps measuring if the first sample looks slow. */
 const confirmationMs = 1500
 const testWriteIntervalMs = 50
 
@@ -68,7 +68,7 @@ export async function startMetricsCheck(
   const reader = new MetricsReader({ ...options, endpoints, tls: connection.tls, env, clock })
   const tracker = new PeriodTracker()
   const first = tracker.advance(await reader.read(members))
-  // A member that did not respond is not asked again, so that its timeout passes only once.
+  // A member that did not respond is not queried again, so that only one request times out.
   const silent = first.filter(({ sample }) => sample === undefined)
   const responding = members.filter(({ ID }) => !silent.some(({ id }) => id === hexId(ID)))
   const sample = async (): Promise<MemberPeriod[]> => tracker.advance(await reader.read(responding))

@@ -1,4 +1,4 @@
-// This module words what an operator must know before applying an export of Kubernetes objects:
+// This module formats what an operator must know before applying an export of Kubernetes objects:
 // what is left out, what will run again, and what each claim needs to get its volume back.
 import { isThirdPartyKind } from '../../../data/kubernetes/kinds.js'
 import type { ObjectSummary, Selection } from '../../../data/kubernetes/selection.js'

@@ -24,7 +24,10 @@ export interface ExportScope {
   readonly keys: EncryptionKeys
 }
 
-/** Returns the keys that a namespace can have: the API server's root is a part of the prefix. */
+/**
+ * Returns the keys under which the Namespace object may be stored. The API server's root is
+ * `prefix` or one of its ancestors, or a well-known root if `prefix` is empty.
+ */
 function possibleKeys({ prefix }: KeyDirectory, namespace: string): Buffer[] {
   const segments = prefix.toString().replace(/\/$/, '').split('/')
   const ancestors = segments
@@ -145,7 +148,10 @@ export async function chooseLastCompleteMoment(
   return lastComplete
 }
 
-/** A namespace that was created again, by a deployment tool for example, may have lacked data. */
+/**
+ * Returns a notice if the namespace was also deleted before `revision`. A deployment tool may have
+ * created it again without its data, in which case the user needs the earlier state.
+ */
 async function describeEarlierDeletion(
   scope: ExportScope,
   namespace: string,

@@ -21,7 +21,7 @@ export function disableParallelScavenge(): void {
  */
 const headroomBytes = 96 * 1024 * 1024
 
-/** This limits the effect of a percentage that is outdated because the heap has grown quickly. */
+/** The percentage is capped, because it also applies if the heap grows before the next update. */
 const growthPercentMax = 700
 
 const adjustmentIntervalMs = 1_000

@@ -32,7 +32,7 @@ export class ActivityFeed {
   #samples: ActivitySample[] = []
   #activities: Activity[] = []
   #requestedAtMs = 0
-  /** It is set while the cluster is observed, and resolves when that has started. */
+  /** This promise exists while the cluster is observed, and resolves once the monitor runs. */
   #started: Promise<void> | undefined
 
   constructor(ctx: CommandContext) {
@@ -74,7 +74,8 @@ export class ActivityFeed {
 
   #start(): Promise<void> {
     const starting = ClusterMonitor.start(this.#ctx, { grouping: allKeys, metricsEndpoints: [] })
-    // After a failure, which the caller receives, or the end, the next request starts again.
+    // When the observation fails or ends, the next `read` starts a new one. A failure to start also
+    // rejects the returned promise.
     const reset = (): void => {
       this.#started = undefined
       this.#samples = []

@@ -8,7 +8,7 @@ export interface LastIntactState {
   readonly revision: number
   /** The time of the change that began the deletion, if a backup has recorded it. */
   readonly deletionTime: Change['time']
-  /** Whether the deletion began in a gap, so that later changes before it may be missing. */
+  /** Whether the deletion began in a gap. The last changes before it may then be missing. */
   readonly isBeforeGap: boolean
   /** Opens the state of all keys at `revision`. The caller closes it. */
   open(): Promise<PastState>

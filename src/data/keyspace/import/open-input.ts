@@ -14,7 +14,7 @@ export interface InputOptions {
   file: string
   /** The prefix to put the keys under. An export keeps its own; see `relocateInput`. */
   toPrefix: Buffer | undefined
-  /** Replaces a missing `toPrefix` if the input names settings rather than the keys of a store. */
+  /** The default for `toPrefix` if the input is of the kind 'settings' (see `ImportInput`). */
   settingsPrefix?: Buffer
   /** Joins nested field names, and the names of folders and files. */
   separator: Buffer
