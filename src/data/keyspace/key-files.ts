@@ -29,7 +29,7 @@ export async function findKeyFiles(
     const allNames = await files.list(path.join(folder, ...parents))
     const names = allNames.filter((name) => !isReserved(name) && !isIgnoredName(name))
     if (entries.length + names.length > folderKeysMax) {
-      throw new SourceError(`${folder} has over ${folderKeysMax} files, too many for an export`)
+      throw new SourceError(`${folder} has more files than the limit of ${folderKeysMax}`)
     }
     for (let at = 0; at < names.length; at += batchMax) {
       const batch = names.slice(at, at + batchMax).map((name) => [...parents, name])
