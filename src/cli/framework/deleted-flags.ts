@@ -61,6 +61,9 @@ export function reportSearch(
   const location = prefix.length === 0 ? '' : ` below ${displayText(prefix)}`
   const time = fromTime === undefined ? '' : `, with times since ${formatLocalTime(fromTime)}`
   ctx.warn(`${keys}${location}; searched back to revision ${afterRevision + 1}${time}\n`)
+  if (keyCount === 0 && afterRevision > 1 && fromTime === undefined) {
+    ctx.warn('to search for earlier deletions, name a backup or a snapshot with --from\n')
+  }
 }
 
 /** Formats the revision of a deletion. In a gap, only a lower bound is known. */

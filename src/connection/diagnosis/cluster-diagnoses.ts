@@ -14,7 +14,7 @@ export const clusterDiagnoses = {
     ),
     userEmpty: permanent(
       'this cluster requires a user',
-      'name one, then type its password: --user=NAME',
+      'name one, and give its password at the prompt or in ETCDCTL_PASSWORD: --user=NAME',
     ),
     invalidAuthToken: permanent(
       'the cluster does not accept this token; it may have expired',

@@ -32,7 +32,13 @@ export const verifyCommand = defineCommand({
     for (const problem of problems) await ctx.write(`${problem}\n`)
     const snapshots = `${snapshotCount} snapshot${snapshotCount === 1 ? '' : 's'}`
     const rebuiltText = `${comparedCount} made again from the changes`
-    await ctx.write(`${snapshots}, ${rebuiltText}, ${problems.length} problems\n`)
+    // Scripts read the released wording, so only a terminal gets the clearer one.
+    const isIntactOnTerminal = problems.length === 0 && ctx.stdout.isTTY
+    await ctx.write(
+      isIntactOnTerminal
+        ? `The backup is intact: ${snapshots} checked, ${comparedCount} compared with the changes\n`
+        : `${snapshots}, ${rebuiltText}, ${problems.length} problems\n`,
+    )
     // `status --ranges` reads too little to know this damage, so show what it has cost.
     if (problems.length > 0) ctx.warn(formatRangesTable(chain, clock.wall()))
     if (isLive) await compareWithLiveCluster(ctx, store)

@@ -90,6 +90,11 @@ test(
   },
 )
 
+test('verify says on a terminal that the backup is intact', async () => {
+  const { stdout } = await run(['backup', 'verify', folder], { terminal: { columns: 120 } })
+  expect(String(stdout)).toMatch(/^The backup is intact: \d+ snapshots checked, /)
+})
+
 test('verify --live passes if it may not record its result', async () => {
   const readOnly: typeof files = {
     ...files,

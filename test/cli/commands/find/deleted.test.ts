@@ -69,3 +69,11 @@ test('--since takes a revision or a time', async () => {
   expect((await cli('find --deleted --since 12')).stderr).toContain('12 does not exist yet')
   expect((await cli('find --since 9')).stderr).toContain('--since needs --deleted')
 })
+
+test('a terminal is pointed to --from if a compacted cluster has no deletions left', async () => {
+  const hint = 'name a backup or a snapshot with --from'
+  const withoutBackup = `find /app --deleted --endpoints ${cluster.endpoint}`
+  expect((await cli(withoutBackup, onTerminal())).stderr).toContain(hint)
+  expect((await cli(withoutBackup)).stderr).toBe('')
+  expect((await cli('find /none --deleted', onTerminal())).stderr).not.toContain(hint)
+})
