@@ -33,7 +33,7 @@ export const verifyCommand = defineCommand({
     const snapshots = `${snapshotCount} snapshot${snapshotCount === 1 ? '' : 's'}`
     const rebuiltText = `${comparedCount} made again from the changes`
     // Scripts read the released wording, so only a terminal gets the clearer one.
-    const isIntactOnTerminal = problems.length === 0 && ctx.stdout.isTTY
+    const isIntactOnTerminal = problems.length === 0 && ctx.isTerminal
     await ctx.write(
       isIntactOnTerminal
         ? `The backup is intact: ${snapshots} checked, ${comparedCount} compared with the changes\n`
