@@ -27,6 +27,7 @@ const call = { deadlineMs: 60_000 }
 export async function startSyntheticBackup(
   folder: string,
   endpoint: string,
+  history = 'made up',
 ): Promise<SyntheticBackup> {
   const store = createFolderStore(folder, systemFiles)
   const connection = await open(endpoint)
@@ -47,7 +48,7 @@ export async function startSyntheticBackup(
       const source = createClusterSource(deps, { name: endpoint })
       now = timeOf(after)
       await writer.startSegment({
-        history: 'made up',
+        history,
         clusterId,
         appliedIndexOffset,
         after,

@@ -68,14 +68,15 @@ async function countInBackup(opened: Backup, query: PastWritesQuery): Promise<Pa
   const counter = new WriteCounter(query)
   const { spans } = readBackupHistory(backup, { revision: end.revision, now: backup.now })
   let countedRevision = start.revision
-  const skipTo = (revision: number): void => {
+  const skipTo = async (revision: number): Promise<void> => {
     if (revision <= countedRevision) return
     const revisions = `revisions ${countedRevision + 1} to ${revision}`
-    notices.push(`the backup lacks the changes of ${revisions}, so the rates are too low`)
+    const when = await describeGapTime(backup, countedRevision, revision + 1)
+    notices.push(`the backup lacks the changes of ${revisions}${when}, so the rates are too low`)
     countedRevision = revision
   }
   for (const span of spans.filter(({ to }) => to > start.revision)) {
-    skipTo(span.after)
+    await skipTo(span.after)
     const part = { after: countedRevision, to: span.to }
     for (const range of part.after < part.to ? directoryRanges(query.directory) : []) {
       for await (const changes of span.changes(range, part, () => true)) {
@@ -84,8 +85,20 @@ async function countInBackup(opened: Backup, query: PastWritesQuery): Promise<Pa
     }
     countedRevision = span.to
   }
-  skipTo(end.revision)
+  await skipTo(end.revision)
   return { tally: counter.take(), fromTime: start.time, toTime: end.time, notices }
+}
+
+/** Describes when a gap was, as far as the revisions on both sides of it have times. */
+async function describeGapTime(backup: Backup, before: number, after: number): Promise<string> {
+  const [from, to] = await Promise.all(
+    [before, after].map(async (revision) => {
+      const time = await timeOfRevision(backup.store, backup.history, revision)
+      return time === undefined ? undefined : formatLocalTime(time)
+    }),
+  )
+  const bounds = [from && `after ${from}`, to && `before ${to}`].filter((it) => it !== undefined)
+  return bounds.length === 0 ? '' : ` (${bounds.join(' and ')})`
 }
 
 async function findEnd(backup: Backup, until: MomentSuffix | undefined): Promise<Bound> {
@@ -102,10 +115,11 @@ async function findStart(backup: Backup, since: MomentSuffix | undefined): Promi
   const beginning = beginningOf(backup.history)
   if (since?.time !== undefined) {
     const start = await findTime(backup, since.time, 'start')
-    if (start.history === beginning.history || start.time > beginning.time) return start
-    const time = formatLocalTime(beginning.time)
-    const notice = `the cluster was restored or replaced; only the writes since ${time} are counted`
-    return { ...beginning, notice }
+    const isInHistory = start.history === beginning.history || start.time > beginning.time
+    return isInHistory ? start : withRestoreNotice(beginning)
+  }
+  if (since === undefined && backup.chain.histories[0]?.id !== beginning.history) {
+    return withRestoreNotice(beginning)
   }
   if (since?.revision === undefined || since.revision === beginning.revision + 1) return beginning
   if (since.revision <= beginning.revision) {
@@ -113,6 +127,13 @@ async function findStart(backup: Backup, since: MomentSuffix | undefined): Promi
     return { ...beginning, notice }
   }
   return { ...beginning, revision: since.revision - 1, time: await timeOf(backup, since) }
+}
+
+/** Marks the beginning of a history as the start of a period that was to begin in an earlier one. */
+function withRestoreNotice(beginning: Bound): Bound {
+  const time = formatLocalTime(beginning.time)
+  const counted = `only the writes since ${time} are counted (an earlier --until shows the others)`
+  return { ...beginning, notice: `the cluster was restored or replaced; ${counted}` }
 }
 
 function beginningOf({ id, runs, ranges }: History): Bound {

@@ -2,7 +2,7 @@
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { withMember } from '../../../support/cluster.js'
 import { startEmbedded } from '../../../support/embedded.js'
 import { startSyntheticBackup } from '../../../support/synthetic-backup.js'
@@ -66,4 +66,24 @@ test.each([
   [[`--from=${import.meta.filename}`], 'is no continuous backup'],
 ])('%j is refused', async (args, message) => {
   expect(await top(...args)).toMatchObject({ code: 1, stderr: expect.stringContaining(message) })
+})
+
+test.each([
+  ['a gap', 'first', /lacks the changes of revisions 4 to 4 \(after .*:03 and before .*:05\)/],
+  ['a restore', 'second', /restored or replaced; only the writes since .*:04 are counted/],
+])('%s is named with its time', async (_, laterHistory, pattern) => {
+  const parts = await mkdtemp(path.join(tmpdir(), 'top-'))
+  onTestFinished(() => rm(parts, { recursive: true }))
+  await using server = await startEmbedded({ storage: 'memory' })
+  const put = () => withMember(server, ({ kv }) => kv.put({ key: Buffer.from('k') }))
+  for (const history of ['first', laterHistory]) {
+    const backup = await startSyntheticBackup(parts, server.endpoint, history)
+    await put()
+    await put()
+    await backup.follow((revision) => Date.parse(at(revision)))
+    const { header } = await put()
+    await withMember(server, ({ kv }) => kv.compact({ revision: header?.revision ?? '0' }))
+  }
+  const { findings } = JSON.parse(`${(await top(`--from=${parts}`)).stdout}`)
+  expect(findings).toMatchObject([{ kind: 'missing', message: expect.stringMatching(pattern) }])
 })
