@@ -99,6 +99,11 @@ export const doctorCommand = defineCommand({
       findings.filter((finding) => finding.result === result).length
     const [failureCount, warningCount] = [count('failure'), count('warning')]
     if (failureCount === 0 && !failsStrictly) {
+      if (strict && isMeasured && findings.some(({ isIncomplete }) => isIncomplete)) {
+        const remedy = 'give the URLs that serve them with --metrics-endpoints'
+        const message = `a disk was not measured, because its member's metrics are missing`
+        throw new CommandError(`${message}; ${remedy}`, { exitCode: 1 })
+      }
       if (!isForReader) return
       const verdict = warningCount === 0 ? 'No problems' : formatCount(warningCount, 'warning')
       const passed = `${formatCount(count('ok'), 'check') || 'no check'} passed`

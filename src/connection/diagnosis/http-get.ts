@@ -32,7 +32,7 @@ export async function httpGet(
   endpoint: string,
   path: string,
   { tls, env, clock, idleTimeoutMs, bytesMax = Number.POSITIVE_INFINITY, signal }: HttpGetOptions,
-): Promise<{ status: number; text: string }> {
+): Promise<{ status: number; text: string; date: string | undefined }> {
   const { addresses, secure, problems } = parseEndpoints([endpoint], tls)
   const [address] = addresses
   if (address === undefined) throw new Error(problems.join('; '))
@@ -67,7 +67,8 @@ export async function httpGet(
         request.destroy()
       })
       response.on('end', () => {
-        resolve({ status: response.statusCode ?? 0, text: Buffer.concat(chunks).toString() })
+        const text = Buffer.concat(chunks).toString()
+        resolve({ status: response.statusCode ?? 0, text, date: response.headers.date })
       })
       response.on('error', reject)
     })

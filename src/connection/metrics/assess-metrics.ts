@@ -6,6 +6,7 @@
 import type { Observation } from '../diagnosis/diagnosis.js'
 import { type Histogram, observationCount, observationsAbove, quantileBounds } from './histogram.js'
 import type { MemberPeriod } from './member-period.js'
+import type { MetricsSample } from './metrics-reader.js'
 
 interface LatencyLimits {
   readonly medianMs: number
@@ -102,13 +103,18 @@ function assessPeers(
   return observations.sort((a, b) => Number(b.facts.ms) - Number(a.facts.ms)).slice(0, 1)
 }
 
+/** The start time is by the member's clock, so the local time `now` is only a substitute. */
+export function uptimeMs({ metrics, memberTime }: MetricsSample, now: number): number {
+  return metrics.startTime === undefined ? 0 : (memberTime ?? now) - metrics.startTime
+}
+
 /** All members see the same elections, so only the one with the highest rate is reported. */
 function assessElections(periods: readonly MemberPeriod[], now: number): Observation[] {
   const rates = periods.map(({ name, sample, counts, measuredMs }) => {
     const { startTime, counts: totals } = sample?.metrics ?? {}
     const total = startTime === undefined ? 0 : (totals?.leaderChanges ?? 0)
     const candidates = [
-      { name, count: total, ms: now - (startTime ?? now) },
+      { name, count: total, ms: sample ? uptimeMs(sample, now) : 0 },
       { name, count: counts?.leaderChanges ?? 0, ms: measuredMs },
     ]
     return candidates.map((it) => ({ ...it, perHour: it.count / Math.max(1, it.ms / hourMs) }))

@@ -26,6 +26,8 @@ export interface MetricsSample {
   readonly metrics: MemberMetrics
   /** When it was requested, by `Clock.now()`. */
   readonly atMs: number
+  /** When it was sent, in milliseconds since the Unix epoch by the member's clock. */
+  readonly memberTime?: number | undefined
   readonly endpoint: string
 }
 
@@ -138,7 +140,7 @@ export class MetricsReader {
       }
       const metrics = parseMemberMetrics(response.text)
       if (metrics === undefined) return { problem: `${url}/metrics has no metrics of etcd` }
-      return { metrics, atMs, endpoint }
+      return { metrics, atMs, memberTime: Date.parse(response.date ?? '') || undefined, endpoint }
     } catch (error) {
       return { problem: error instanceof Error ? error.message : String(error) }
     } finally {

@@ -10,6 +10,7 @@ import {
   assessMetrics,
   formatRoughDuration,
   looksSlow,
+  uptimeMs,
 } from '../../../connection/metrics/assess-metrics.js'
 import {
   addHistograms,
@@ -129,9 +130,9 @@ function describeStep(
   }
   const descriptions = periods.map(({ name, sample, problem }) => {
     if (sample === undefined) return `${name}: no metrics${step === 'disk' ? ` (${problem})` : ''}`
-    const { counts, roundTrips, startTime = now, watchers = 0 } = sample.metrics
+    const { counts, roundTrips, watchers = 0 } = sample.metrics
     const roundTripsToAll = [...roundTrips.values()].reduce(addHistograms, [])
-    const uptime = formatRoughDuration(now - startTime)
+    const uptime = formatRoughDuration(uptimeMs(sample, now))
     const figures = {
       disk: `syncs since its start ${p99(counts.fsync)}`,
       peers: periods.length === 1 ? 'no peers' : `round trips ${p99(roundTripsToAll)}`,

@@ -50,6 +50,21 @@ test('a pipe gets the checks that passed only on request', async () => {
   expect([code, step('disk')?.seen]).toEqual([0, expect.stringContaining('no metrics (nothing')])
 })
 
+test('--strict with --for fails if a disk could not be measured', async () => {
+  await using server = await startServer()
+  const flags = [`--endpoints=${server.endpoint}`, '--metrics-endpoints=127.0.0.1:1', '--strict']
+  const clock = { ...systemClock, now: () => 0 }
+  const codes = [await doctor(flags, clock), await doctor([...flags, '--for=1ms'], clock)]
+  expect(codes.map(({ code }) => code)).toEqual([0, 1])
+})
+
+test('the uptime of a member does not depend on the local clock', async () => {
+  await using server = await startServer()
+  const clock = { ...systemClock, wall: () => systemClock.wall() + 30 * 86_400_000 }
+  const { step } = await doctor([`--endpoints=${server.endpoint}`, '--all'], clock)
+  expect(step('elections')?.seen).toMatch(/ in \d+ (seconds?|minutes)$/)
+})
+
 test('elections, peers and watchers are warnings, which --strict counts with --for', async () => {
   await using resources = new ScenarioResources()
   const cluster = resources.own(await startCluster())
