@@ -22,6 +22,8 @@ export interface CuttingProxy {
   /** Resets all open connections, and every new one until `resume()` is called. */
   refuse(): void
   resume(): void
+  /** Leaves the open connections open, but forwards nothing more on them. */
+  stall(): void
   [Symbol.asyncDispose](): Promise<void>
 }
 
@@ -75,6 +77,9 @@ export async function startCuttingProxy(options: CuttingProxyOptions): Promise<C
     refuse() {
       isRefusing = true
       cut()
+    },
+    stall() {
+      for (const socket of sockets) socket.unpipe().pause()
     },
     resume() {
       isRefusing = false

@@ -10,6 +10,7 @@ import {
 } from '../../../connection/metrics/assess-metrics.js'
 import type { MemberPeriod } from '../../../connection/metrics/member-period.js'
 import type { WritePeriod } from '../../../data/keyspace/writes/write-watch.js'
+import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import type { CommandContext } from '../../framework/command.js'
 import { withCommandFacts } from '../../framework/explain-error.js'
 import { quoteForLocalShell } from '../../framework/suggested-command.js'
@@ -61,10 +62,12 @@ export function activityFindings(ctx: CommandContext, activity: Activity): TopFi
 /** A shorter delay changes the rates of a 10-second report by less than 5%. */
 const delayMsMin = 500
 
-function watchFindings({ writes, readableRanges }: Activity): TopFinding[] {
+function watchFindings({ writes, readableRanges, isWatchStalled }: Activity): TopFinding[] {
   if (writes.error !== undefined) {
-    const message = `the writes by prefix are missing: ${writes.error.message}`
-    return [missingFinding('noWatch', message, 'name a prefix that this user may read')]
+    const isDenied = writes.error instanceof EtcdError && writes.error.code === 'permissionDenied'
+    const cause = isDenied ? 'this user may not read these keys' : writes.error.message
+    const remedy = isDenied ? 'name a prefix that this user may read' : undefined
+    return [missingFinding('noWatch', `the writes by prefix are missing: ${cause}`, remedy)]
   }
   const findings: TopFinding[] = []
   if (readableRanges !== undefined) {
@@ -76,6 +79,9 @@ function watchFindings({ writes, readableRanges }: Activity): TopFinding[] {
   const remedy = 'name a longer prefix, or run top closer to the cluster'
   if (writes.isInterrupted) {
     const message = `no member with a leader serves the watch, ${consequence}`
+    findings.push(missingFinding('watchInterrupted', message))
+  } else if (isWatchStalled) {
+    const message = `the connection of the watch does not respond, ${consequence}`
     findings.push(missingFinding('watchInterrupted', message))
   } else if (writes.hasSkipped) {
     const message = `top fell behind and skipped writes, ${consequence}`
@@ -100,7 +106,7 @@ function memberFindings(member: MemberPeriod, members: readonly MemberPeriod[]):
     measuredMs === 0 ? '' : `; its rates cover ${Math.max(1, Math.round(measuredMs / 1000))} s`
   if (problem !== undefined) {
     const hasNone = members.every(({ sample, counts }) => !sample && !counts)
-    const remedy = hasNone ? 'if they are on another port, use --metrics-endpoints' : undefined
+    const remedy = hasNone ? 'give the URLs that serve them with --metrics-endpoints' : undefined
     const message = `the metrics of member ${name} are missing: ${problem}${coverage}`
     return [missingFinding('noMetrics', message, remedy)]
   }
@@ -189,7 +195,8 @@ export function tallyFindings({ tally, durationMs }: TimedTally): TopFinding[] {
 
 /** Turns a message into a sentence. One that starts with a key or a path keeps its case. */
 export function toSentence({ problem, message }: TopFinding): string {
-  const keepsCase = ['unchangedWrites', 'largeValues', 'backupIncomplete'].includes(problem)
+  const startsWithPath = problem === 'backupIncomplete' && !/^the (backup|cluster) /.test(message)
+  const keepsCase = startsWithPath || ['unchangedWrites', 'largeValues'].includes(problem)
   const isCommandName = message.startsWith('top ')
   return `${keepsCase || isCommandName ? message : capitalize(message)}.`
 }

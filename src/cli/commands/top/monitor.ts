@@ -34,6 +34,8 @@ export interface Activity {
   readonly writes: WritePeriod
   /** The ranges that were watched, if the user may not read all requested keys. */
   readonly readableRanges: readonly KeyRange[] | undefined
+  /** Whether the connection of the watch was open at the end of the period, but did not respond. */
+  readonly isWatchStalled?: boolean
 }
 
 export const sampleIntervalMs = 1000
@@ -113,7 +115,10 @@ export class ClusterMonitor {
     const writes = watch.take()
     if (++this.#sampleCount % samplesPerMemberList === 0) void this.#refreshMembers()
     const signal = this.#signal
-    const readings = await this.#reader.read(this.#members, signal)
+    const [readings, isWatchStalled] = await Promise.all([
+      this.#reader.read(this.#members, signal),
+      this.#isWatchStalled(writes),
+    ])
     const revisions = readings.flatMap(({ sample }) => sample?.metrics.revision ?? [])
     if (revisions.length > 0) watch.recordRevision(Math.max(...revisions))
     else void this.#readRevision(watch, probeKey)
@@ -122,13 +127,31 @@ export class ClusterMonitor {
     if (isFollowerLost && !signal.aborted && (await this.#chooseFollower(readings))) {
       void watch.watchOn(this.#follower?.connection ?? this.#connection)
     }
-    return { members: this.#tracker.advance(readings), writes, readableRanges: readable }
+    const members = this.#tracker.advance(readings)
+    return { members, writes, readableRanges: readable, isWatchStalled }
   }
 
   async close(): Promise<void> {
     this.#closing.abort()
     this.#keys?.watch.close()
     await this.#follower?.connection.close()
+  }
+
+  /**
+   * A watch without events looks the same whether nothing is written or its connection has stalled.
+   * A request on that connection, which the member serves from memory, tells the two apart.
+   */
+  async #isWatchStalled({ tally, isInterrupted, error }: WritePeriod): Promise<boolean> {
+    if (!tally.isEmpty || isInterrupted || error !== undefined) return false
+    const { cluster } = this.#follower?.connection ?? this.#connection
+    const hasEnded = cluster
+      .memberList({ linearizable: false }, { deadlineMs: 2 * timeoutMs })
+      .then(
+        () => true,
+        () => true,
+      )
+    const limit = { clock: this.#ctx.clock, ms: timeoutMs, signal: this.#signal }
+    return (await waitAtMost(hasEnded, limit).catch(() => true)) === undefined
   }
 
   /** Returns the error if the server rejects the watch. */

@@ -45,7 +45,9 @@ export async function printReport(ctx: CommandContext, report: Report): Promise<
   await ctx.write(`${describePeriod(report)}\n\n`)
   if (members.length > 0) await printTable(ctx, memberColumns, members)
   if (prefixes.length > 0) await printTable(ctx, prefixColumns, prefixes)
-  else if (!findings.some(({ problem }) => problem === 'noWatch')) {
+  else if (
+    !findings.some(({ problem }) => problem === 'noWatch' || problem === 'watchInterrupted')
+  ) {
     await ctx.write('No writes were seen.\n\n')
   }
   if (findings.length === 0) return ctx.write('No findings.\n')

@@ -40,6 +40,10 @@ export class WriteTally {
     return this.#remainder.writes > 0
   }
 
+  get isEmpty(): boolean {
+    return this.#prefixes.size === 0
+  }
+
   get(prefix: string): WriteCounts | undefined {
     return this.#prefixes.get(prefix)
   }

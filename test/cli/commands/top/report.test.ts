@@ -5,18 +5,19 @@ import { parse as parseYaml } from 'yaml'
 import { activityFindings } from '../../../../src/cli/commands/top/findings.js'
 import type { CommandContext } from '../../../../src/cli/framework/command.js'
 import { WriteTally } from '../../../../src/data/keyspace/writes/write-tally.js'
-import { systemClock } from '../../../../src/platform/clock.js'
+import { type Clock, systemClock } from '../../../../src/platform/clock.js'
 import { startCluster } from '../../../../src/sdk/test-server/cluster.js'
 import { startServer } from '../../../../src/sdk/test-server/library.js'
 import { periodsOf } from '../../../connection/metrics/sample-metrics.js'
 import { eventually, withMember } from '../../../support/cluster.js'
+import { startCuttingProxy } from '../../../support/cutting-proxy.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
 import { knownWriters, type Writer } from '../../../support/known-load.js'
 import { describeWithEtcd, startRealEtcd } from '../../../support/real-etcd.js'
 import { startServerWithDisk } from '../../../support/slow-disk.js'
 import { tlsFixture } from '../../../support/tls-fixture.js'
 import { run } from '../../framework/run.js'
-import { idle, runSteppedTop } from './stepped-top.js'
+import { createSteppedClock, idle, runSteppedTop } from './stepped-top.js'
 
 type Server = { readonly endpoint: string }
 
@@ -162,6 +163,27 @@ describe('a partial report says what is missing', () => {
     expect(report.members).toMatchObject([{ writesPerSecond: 15 }])
   })
 
+  test('when the connection of the watch stalls', async () => {
+    await using server = await startEmbedded({ storage: 'memory' })
+    const target = { host: '127.0.0.1', port: Number(server.endpoint.split(':').at(-1)) }
+    await using proxy = await startCuttingProxy({ target })
+    const stepped = createSteppedClock()
+    let isStalled = false
+    const clock: Clock = {
+      ...stepped,
+      after: (ms, callback) => stepped.after(isStalled && ms === 2000 ? 1 : ms, callback),
+    }
+    const argv = ['top', '--for=1s', `--endpoints=127.0.0.1:${proxy.port}`]
+    const running = run(argv, { connection: 'real', clock })
+    await stepped.untilWaiting()
+    proxy.stall()
+    isStalled = true
+    await stepped.step()
+    const text = `${(await running).stdout}`
+    expect(text).toContain('The connection of the watch does not respond')
+    expect(text).not.toContain('No writes')
+  })
+
   test('when there are no metrics', async () => {
     await using server = await startEmbedded({ storage: 'memory' })
     const flags = [endpointFlag(server), '--metrics-endpoints=http://127.0.0.1:1/metrics']
@@ -191,7 +213,12 @@ describe('a partial report says what is missing', () => {
       members: [{ writesPerSecond: 1 }],
       findings: [{ problem: 'partlyReadable', message: expect.stringMatching(/: \/shop\/$/) }],
     })
-    expect(await top('/hr')).toMatchObject({ prefixes: [], findings: [{ problem: 'noWatch' }] })
+    expect(await top('/hr')).toMatchObject({
+      prefixes: [],
+      findings: [
+        { problem: 'noWatch', message: expect.stringMatching(/may not read these keys$/) },
+      ],
+    })
   })
 })
 
