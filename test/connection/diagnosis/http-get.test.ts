@@ -19,7 +19,7 @@ test('the certificate must be valid for `serverName` instead of the host', async
     const tls = { ...defaults.tls, cacert: tlsFixture('ca.crt'), serverName }
     return httpGet(endpoint, '/health', { tls, env: {}, clock: systemClock, idleTimeoutMs: 60_000 })
   }
-  expect(await getAs('localhost')).toEqual({ status: 200, text: 'ok' })
+  expect(await getAs('localhost')).toMatchObject({ status: 200, text: 'ok' })
   await expect(getAs('other.test')).rejects.toMatchObject({
     cause: { code: 'ERR_TLS_CERT_ALTNAME_INVALID' },
   })

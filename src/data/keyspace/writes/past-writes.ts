@@ -129,7 +129,7 @@ async function findStart(backup: Backup, since: MomentSuffix | undefined): Promi
   return { ...beginning, revision: since.revision - 1, time: await timeOf(backup, since) }
 }
 
-/** Marks the beginning of a history as the start of a period that was to begin in an earlier one. */
+/** Returns the start of a period that was to begin in an earlier history. */
 function withRestoreNotice(beginning: Bound): Bound {
   const time = formatLocalTime(beginning.time)
   const counted = `only the writes since ${time} are counted (an earlier --until shows the others)`
