@@ -1,5 +1,6 @@
 import { defineConfig } from 'vitest/config'
 import { BaseSequencer, type TestSpecification } from 'vitest/node'
+import { compiledSource } from './test/support/compiled-source.js'
 
 /**
  * Test files that take ten seconds or more, although some are short; vitest orders the other files
@@ -14,7 +15,7 @@ const slowestFiles = [
   'conformance/mixed-cluster.test.ts',
   'docs/commands.test.ts',
   'server/recovery/crash.test.ts',
-  'conformance/directory.test.ts',
+  'conformance/data-directory.test.ts',
   'conformance/cluster.test.ts',
   'simulation/simulation.test.ts',
   'test-server/cluster.test.ts',
@@ -31,7 +32,6 @@ const slowestFiles = [
   'server/recovery/etcd-directory.test.ts',
   'client/frozen.test.ts',
   'conformance/cluster-partition.test.ts',
-  'conformance/server-words.test.ts',
   'docs/programs.test.ts',
   'backup/chaos.test.ts',
   'backup/restored.test.ts',
@@ -55,9 +55,14 @@ class LongestFirst extends BaseSequencer {
 const timeoutMs = process.env.CI ? 300_000 : 30_000
 
 export default defineConfig({
+  plugins: [compiledSource],
   test: {
     include: ['test/**/*.test.ts'],
-    setupFiles: ['test/support/aws-isolation.mjs', 'test/support/seed.ts'],
+    setupFiles: [
+      'test/support/aws-isolation.mjs',
+      'test/support/seed.ts',
+      'test/support/buffer-equality.ts',
+    ],
     pool: 'forks',
     // Without isolation, a worker reuses the modules that it has loaded. Each test must close what
     // it opens.

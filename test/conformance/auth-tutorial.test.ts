@@ -9,8 +9,8 @@ interface RunningServer extends AsyncDisposable {
   readonly endpoint: string
 }
 
-const bundled = (): Promise<RunningServer> => startEmbedded({ config: { bcryptCost: 4 } })
-const realEtcd = (): Promise<RunningServer> => startRealEtcd({ flags: ['--bcrypt-cost=4'] })
+const bundled = (): Promise<RunningServer> => startEmbedded()
+const realEtcd = (): Promise<RunningServer> => startRealEtcd()
 
 const combinations: readonly [string, Tool, () => Promise<RunningServer>][] = [
   ['tsctl with the bundled server', tsctl, bundled],

@@ -150,7 +150,7 @@ describe('well-formed requests with absurd fields', () => {
   let ground: ServerUnderTest & AsyncDisposable
   let fatalError: Error | undefined
   beforeAll(async () => {
-    server = await startEmbedded({ config: { bcryptCost: 4 } })
+    server = await startEmbedded()
     server.server.failed.then((error) => {
       fatalError = error
     })

@@ -34,8 +34,8 @@ describeWithEtcd('users of the bundled server and users of a real etcd', () => {
   let theirs: ServerUnderTest
 
   beforeAll(async () => {
-    embedded = await startEmbedded({ config: { bcryptCost: 4 } })
-    etcd = await startRealEtcd({ flags: ['--bcrypt-cost=4'] })
+    embedded = await startEmbedded()
+    etcd = await startRealEtcd()
     ours = new ServerUnderTest(embedded.port)
     theirs = new ServerUnderTest(etcd.port)
     for (const side of [ours, theirs]) {

@@ -41,7 +41,7 @@ async function addUser(name: string, role?: string): Promise<string> {
 }
 
 beforeAll(async () => {
-  server = await startEmbedded({ config: { bcryptCost: 4 } })
+  server = await startEmbedded()
   client = new TokenClient(server.port)
   await client.call('UserAdd', { name: 'root', password: 'of all' })
   await client.call('UserGrantRole', { user: 'root', role: 'root' })
@@ -573,7 +573,7 @@ describe('a dedicated server', () => {
   }
 
   test('requires a root user to enable auth, and is open before that and after auth is disabled', async () => {
-    await using own = await startEmbedded({ storage: 'memory', config: { bcryptCost: 4 } })
+    await using own = await startEmbedded({ storage: 'memory' })
     await using to = new TokenClient(own.port)
     const off = 'FailedPrecondition: etcdserver: authentication is not enabled'
     expect(await outcomeOf(to.logIn('root', rootPassword))).toBe(off)
@@ -644,7 +644,7 @@ describe('a dedicated server', () => {
     const dataDir = `${own.dataDir}-copy`
     await cp(own.dataDir, dataDir, { recursive: true })
     await rm(path.join(dataDir, 'member/tsctl.lock'))
-    await using second = await startEmbedded({ dataDir, config: { bcryptCost: 4 } })
+    await using second = await startEmbedded({ dataDir })
     await using toSecond = new TokenClient(second.port)
     const us = await toSecond.logIn('u', 'p')
     expect((await toSecond.call('UserList', {}, us)).users).toEqual(['root', 'u'])

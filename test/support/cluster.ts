@@ -203,6 +203,7 @@ class MemberProcess implements ClusterMember {
       `--advertise-client-urls=${this.clientUrl}`,
       `--listen-peer-urls=${this.peerUrl}`,
       `--initial-advertise-peer-urls=${this.peerUrl}`,
+      '--bcrypt-cost=4',
       ...this.#flags,
       ...flags,
     ])

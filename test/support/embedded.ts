@@ -63,6 +63,7 @@ export async function startEmbedded(options: EmbeddedOptions = {}): Promise<Embe
   const config = resolveServerConfig({
     listenClientUrls: [`http://127.0.0.1:${port}`],
     listenPeerUrls: [],
+    bcryptCost: 4,
     ...options.config,
     dataDir: options.storage === 'memory' ? undefined : dataDir,
   })

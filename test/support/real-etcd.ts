@@ -73,6 +73,7 @@ export async function startRealEtcd(options: RealEtcdOptions = {}): Promise<Real
     `--initial-cluster=default=${peerUrl}`,
     '--logger=zap',
     '--unsafe-no-fsync',
+    '--bcrypt-cost=4',
     ...(hasPeers ? [] : ['--heartbeat-interval=10', '--election-timeout=100']),
     ...flags,
   ]

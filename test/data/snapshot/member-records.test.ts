@@ -169,7 +169,7 @@ test('the directory of a member that was never restarted includes its last write
 })
 
 test('a logged write whose user no longer had permission is not applied', async () => {
-  await using server = await startEmbedded({ config: { bcryptCost: 4 } })
+  await using server = await startEmbedded()
   await using client = new TokenClient(server.port)
   const perm = { permType: Permission_Type.READWRITE, key: bytes('a'), range_end: bytes('c') }
   for (const name of ['root', 'ann']) {

@@ -240,7 +240,7 @@ describe('requests', () => {
 })
 
 test('the gateway accepts an auth token in the Authorization header', async () => {
-  await using authServer = await startEmbedded({ storage: 'memory', config: { bcryptCost: 4 } })
+  await using authServer = await startEmbedded({ storage: 'memory' })
   const send = async (path: string, message: object, token?: string) => {
     const response = await fetch(`http://${authServer.endpoint}/v3/${path}`, {
       method: 'POST',

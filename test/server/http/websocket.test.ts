@@ -193,7 +193,7 @@ describeWithEtcd('the same messages get the same responses from etcd', () => {
 })
 
 test('an auth token is accepted as a subprotocol or as a cookie', async () => {
-  await using authServer = await startEmbedded({ storage: 'memory', config: { bcryptCost: 4 } })
+  await using authServer = await startEmbedded({ storage: 'memory' })
   const { endpoint } = authServer
   await post(endpoint, 'auth/user/add', { name: 'root', password: 'pw' })
   await post(endpoint, 'auth/role/add', { name: 'root' })

@@ -241,9 +241,8 @@ function declareTests(start: () => Promise<AsyncDisposable & { endpoint: string 
   })
 }
 
-describe('on the bundled server', () =>
-  declareTests(() => startEmbedded({ storage: 'memory', config: { bcryptCost: 4 } })))
-describeWithEtcd('on etcd', () => declareTests(() => startRealEtcd({ flags: ['--bcrypt-cost=4'] })))
+describe('on the bundled server', () => declareTests(() => startEmbedded({ storage: 'memory' })))
+describeWithEtcd('on etcd', () => declareTests(() => startRealEtcd()))
 
 describe('with files', () => {
   let dir = ''
@@ -253,7 +252,7 @@ describe('with files', () => {
   afterAll(() => rm(dir, { recursive: true }))
 
   test('every password and the format are checked before the first change', async () => {
-    await using server = await startEmbedded({ storage: 'memory', config: { bcryptCost: 4 } })
+    await using server = await startEmbedded({ storage: 'memory' })
     const file = path.join(dir, 'access.yaml')
     const document = parse(firstFile)
     document.users.shop.passwordFrom = { file: 'shop.txt' }
@@ -285,7 +284,7 @@ describe('with files', () => {
   })
 
   test('export reads a snapshot, a backup and the directory of a killed member', async () => {
-    await using server = await startEmbedded({ config: { bcryptCost: 4 } })
+    await using server = await startEmbedded()
     const { endpoint } = server
     const auth = (...args: string[]) => runAuth(endpoint, args)
     await runAuth(endpoint, ['import', '-'], { stdin: firstFile.replace('true', 'false') })

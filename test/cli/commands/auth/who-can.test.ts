@@ -5,7 +5,7 @@ import { startEmbedded } from '../../../support/embedded.js'
 import { run } from '../../framework/run.js'
 
 test('lists the users and roles that have a permission, with their grants', async () => {
-  await using server = await startEmbedded({ storage: 'memory', config: { bcryptCost: 4 } })
+  await using server = await startEmbedded({ storage: 'memory' })
   const runAs = async (user: string, line: string) => {
     const env = { ETCDCTL_ENDPOINTS: server.endpoint, ...(user && { ETCDCTL_USER: `${user}:pw` }) }
     const { code, stdout, stderr } = await run(line.split(' '), { env, connection: 'real' })

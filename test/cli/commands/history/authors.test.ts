@@ -60,7 +60,7 @@ const expected = [
 ]
 
 test('names the user of each change on a tsctl member', async () => {
-  await using server = await startEmbedded({ config: { bcryptCost: 4 } })
+  await using server = await startEmbedded()
   await writeAsSeveralUsers(server.endpoint)
   await server.stop()
   expect(await readAuthors(server.dataDir)).toEqual(expected)

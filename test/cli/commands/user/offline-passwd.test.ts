@@ -28,7 +28,7 @@ async function enableUsers(endpoint: string): Promise<void> {
 }
 
 test('the new password works after the next start, and nothing else changes', async () => {
-  await using server = await startEmbedded({ config: { bcryptCost: 4 } })
+  await using server = await startEmbedded()
   await enableUsers(server.endpoint)
   const { dataDir, dbFile } = server
   const running = await passwd(dataDir)
