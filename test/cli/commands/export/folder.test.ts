@@ -191,7 +191,7 @@ test('a folder with too many files is rejected without reading them', async () =
       },
     },
   })
-  expect(`${code} ${stderr}`).toMatch(/^1 Error: .* has over 100000 files/)
+  expect(`${code} ${stderr}`).toMatch(/^1 Error: .* has more files than the limit of 100000/)
   expect(statCalls.length).toBeLessThan(10)
 })
 
