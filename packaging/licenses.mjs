@@ -1,6 +1,6 @@
 // This module collects the licenses of the third-party packages in the bundles. Those licenses
 // require their text and copyright notice to accompany every copy, and minification removes both,
-// so the package ships them in dist/LICENSES.txt. When run as a script, it prints them.
+// so the package ships them in dist/LICENSES.txt.
 import fs from 'node:fs'
 import path from 'node:path'
 import { build } from 'esbuild'
@@ -77,5 +77,3 @@ function copyrightHeaders(texts) {
   const headers = texts.map((text) => /^(\/\/.*\n)+/.exec(text)?.[0].trim() ?? '')
   return [...new Set(headers)].filter((header) => header.includes('Copyright')).join('\n\n')
 }
-
-if (process.argv[1] === import.meta.filename) process.stdout.write(await licenses())

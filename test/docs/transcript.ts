@@ -105,12 +105,14 @@ async function runCommand(line: string, env: Record<string, string>): Promise<st
 
 /**
  * Masks what varies between runs: IDs, hashes, durations, dates, column widths, which member leads,
- * and the order of members, which are sorted by ID.
+ * the order of members, which are sorted by ID, and whether a canceled downgrade had already
+ * lowered the cluster version.
  */
 export const maskVariableParts = (text: string): string =>
   text
     .replace(/[^\s",]+:\d+(,[^\s",]+:\d+)+/g, (list) => list.split(',').sort().join())
     .replace(/\b(leader|follower) +healthy/g, 'ROLE healthy')
+    .replace(/(?<=Downgrade cancel success, cluster version )3\.[67]/, 'VERSION')
     .replace(/\b[0-9a-f]{12,16}\b/g, 'ID')
     .replace(/\| [0-9a-f]{5,8} \|/g, '| HASH |')
     .replace(/\b\d{12,20}\b/g, 'NUMBER')

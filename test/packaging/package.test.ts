@@ -111,6 +111,8 @@ test('the type declarations compile with and without @types/node', async () => {
   const vitest = `import { useServer as inVitest } from 'tsctl/vitest'\nexport { inVitest }`
   await writeFile(path.join(project, 'imported.mts'), `${program}\n${vitest}`)
   const strict = ['--noEmit', '--strict', '--exactOptionalPropertyTypes', '--skipLibCheck', 'false']
+  // TypeScript's own library files take most of the time, and are not ours to check.
+  strict.push('--skipDefaultLibCheck')
   const forNode = ['--module', 'nodenext', 'required.cts', 'imported.mts']
   const compile = (options: readonly string[] = forNode) =>
     run(process.execPath, typescript, ...strict, ...options)
@@ -236,4 +238,15 @@ test('the installed package has no install scripts for npm to run or warn about'
   expect(await scriptsIn(path.join(project, 'node_modules/tsctl'))).toEqual([])
   // The `prepare` script builds the package when it is installed from a clone of the repository.
   expect(await scriptsIn(checkout)).toEqual(['prepare'])
+})
+
+test('every library in the README ships with its license and copyright notice', async () => {
+  const read = (file: string) => readFile(path.join(project, 'node_modules/tsctl', file), 'utf8')
+  const [, ...licenses] = (await read('dist/LICENSES.txt')).split(/^(?=\S+ \d\S*: \S)/m)
+  const licensedLibraries = licenses.map((text) => text.replace(/ .*/s, ''))
+  const rows = (await read('README.md')).matchAll(/^\| \[(\S+)\]\(https:\S+\) \|/gm)
+  const libraries = [...rows].map(([, name]) => name)
+  expect(libraries).toContain('yaml')
+  expect(licensedLibraries).toEqual(expect.arrayContaining(libraries))
+  expect(licenses.filter((text) => !/copyright/i.test(text))).toEqual([])
 })
