@@ -239,8 +239,7 @@ describe('the server', () => {
     const session = await client(port)
     const stream = startCall(session, '/t.S/Chat')
     for (let i = 0; i < 10; i++) {
-      await sendPing(session)
-      await sendPing(session)
+      await Promise.all([sendPing(session), sendPing(session)])
       stream.write(Buffer.from([0, 0, 0, 0, 1, 65]))
       await once(stream, 'data')
     }

@@ -10,8 +10,10 @@ import { validateResponseHeaders } from './field-section.js'
 import { FrameDispatcher, type Http2Endpoint, type Transport } from './frame-dispatcher.js'
 import {
   errorCode,
+  flag,
   floodError,
   frameSizeError,
+  frameType,
   type Http2ConnectionError,
   maxUint31,
   protocolError,
@@ -201,7 +203,8 @@ export class ClientConnection implements Http2Endpoint, StreamPolicy {
     this.#options.onReady()
   }
 
-  onPing(): void {
+  onPing(payload: Buffer): void {
+    this.#scheduler.sendControlFrame(frameType.ping, flag.ack, 0, payload)
     this.#checkPendingBytes()
   }
 

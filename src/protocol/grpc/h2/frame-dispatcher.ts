@@ -1,5 +1,5 @@
 // `FrameDispatcher` implements the part of HTTP/2 (RFC 9113) that client and server share: it
-// parses incoming bytes, dispatches the frames, and acknowledges SETTINGS and PING.
+// parses incoming bytes, dispatches the frames, and acknowledges SETTINGS.
 // `ClientConnection` and `ServerConnection` add the behavior of each side. All three use a
 // `Transport` instead of a socket, so that tests can drive them directly; `attachToSocket()`
 // connects them to a real one.
@@ -47,8 +47,8 @@ export interface Http2Endpoint {
   onPriority(streamId: number, bytes: Buffer, start: number, end: number): void
   /** Called when the peer's settings have been applied and acknowledged. */
   onSettings(settings: PeerSettings): void
-  /** Called when a PING from the peer has been acknowledged. */
-  onPing(): void
+  /** Called for a PING from the peer, which the endpoint must acknowledge. */
+  onPing(payload: Buffer): void
   /** Called when the peer acknowledges a PING. */
   onPingAck(payload: Buffer): void
   onGoaway(lastStreamId: number, code: number, debugData: Buffer): void
@@ -194,8 +194,7 @@ export class FrameDispatcher {
       this.#endpoint.onPingAck(payload)
       return
     }
-    this.#scheduler.sendControlFrame(frameType.ping, flag.ack, 0, payload)
-    this.#endpoint.onPing()
+    this.#endpoint.onPing(payload)
   }
 
   #onGoaway(streamId: number, bytes: Buffer, start: number, end: number): void {

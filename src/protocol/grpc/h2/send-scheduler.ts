@@ -4,6 +4,7 @@
 // connection's window or for the socket take turns, one frame each, so that a large response does
 // not delay the others.
 
+import type { Clock, Timer } from '../../../platform/clock.js'
 import { FrameWriter, minZeroCopyBytes } from './frame-writer.js'
 import { defaultWindowBytes, flag, frameType, maxFramePayloadBytes, maxUint31 } from './frames.js'
 import { HpackEncoder } from './hpack-encoder.js'
@@ -27,6 +28,9 @@ export interface FrameSink {
  */
 const maxPendingBytes = 256 * 1024
 
+/** How long the acknowledgment of a PING may wait for other frames to share its write. */
+const pingAckDelayMs = 5
+
 const emptyPayload = Buffer.alloc(0)
 
 interface SendSchedulerOptions {
@@ -46,6 +50,8 @@ export class SendScheduler {
   readonly #blockedStreams = new Set<Stream>()
   #sendWindow = defaultWindowBytes
   #isFlushScheduled = false
+  #hasSentDataSincePing = false
+  #pingAckTimer: Timer | undefined
   #isClosed = false
 
   constructor({ sink, onEnded }: SendSchedulerOptions) {
@@ -82,6 +88,18 @@ export class SendScheduler {
     this.#scheduleFlush()
   }
 
+  /**
+   * Acknowledges a PING, together with the next frames if it follows DATA. gRPC clients estimate
+   * the bandwidth by sending a PING whenever they receive DATA and have no PING outstanding. An
+   * immediate acknowledgment would add a write, and a read by the client, to most responses.
+   */
+  sendPingAckWithNextWrite(payload: Uint8Array, clock: Pick<Clock, 'after'>): void {
+    this.#writer.writeFrame(frameType.ping, flag.ack, 0, payload)
+    if (!this.#hasSentDataSincePing) this.#scheduleFlush()
+    else this.#pingAckTimer ??= clock.after(pingAckDelayMs, () => this.flush())
+    this.#hasSentDataSincePing = false
+  }
+
   /** Sends a frame whose payload is one 32-bit integer: RST_STREAM or WINDOW_UPDATE. */
   sendUint32Frame(type: number, streamId: number, value: number): void {
     this.#writer.writeHeader(type, 0, streamId, 4)
@@ -110,10 +128,9 @@ export class SendScheduler {
     if (stream.hasSentHeaders || !this.#canSendNow(stream, size)) return false
     stream.hasSentHeaders = true
     stream.isEnding = true
-    this.#sendWindow -= size
     this.#writeHeaderBlock(stream, grpcResponseHeaders, false)
     const writer = this.#writer
-    writer.writeHeader(frameType.data, 0, stream.id, size)
+    this.#writeDataHeader(stream, size, 0)
     writer.writeMessagePrefix(message.length)
     writer.writeBytes(message)
     this.#writeHeaderBlock(stream, okTrailers, true)
@@ -130,9 +147,7 @@ export class SendScheduler {
     const size = bytes.length
     if (size >= minZeroCopyBytes || stream.queuedBytes > 0) return false
     if (!this.#canSendNow(stream, size)) return false
-    stream.sendWindow -= size
-    this.#sendWindow -= size
-    this.#writer.writeHeader(frameType.data, 0, stream.id, size)
+    this.#writeDataHeader(stream, size, 0)
     this.#writer.writeBytes(bytes)
     this.#scheduleFlush()
     return true
@@ -182,11 +197,14 @@ export class SendScheduler {
   }
 
   flush(): void {
+    this.#pingAckTimer?.cancel()
+    this.#pingAckTimer = undefined
     if (this.#writer.size > 0 && !this.#isClosed) this.#sink.write(this.#writer.take())
   }
 
   close(): void {
     this.#isClosed = true
+    this.#pingAckTimer?.cancel()
     this.#blockedStreams.clear()
   }
 
@@ -229,10 +247,8 @@ export class SendScheduler {
 
   #sendData(stream: Stream, size: number, flags: number): void {
     const { queue = [] } = stream
-    this.#writer.writeHeader(frameType.data, flags, stream.id, size)
+    this.#writeDataHeader(stream, size, flags)
     stream.queuedBytes -= size
-    stream.sendWindow -= size
-    this.#sendWindow -= size
     let remainingBytes = size
     let index = 0
     for (; remainingBytes > 0; index++) {
@@ -247,6 +263,14 @@ export class SendScheduler {
     }
     queue.splice(0, index)
     this.#scheduleFlush()
+  }
+
+  /** Starts a DATA frame of `size` bytes, and deducts them from both windows. */
+  #writeDataHeader(stream: Stream, size: number, flags: number): void {
+    this.#writer.writeHeader(frameType.data, flags, stream.id, size)
+    stream.sendWindow -= size
+    this.#sendWindow -= size
+    this.#hasSentDataSincePing = true
   }
 
   #sendEnd(stream: Stream): void {

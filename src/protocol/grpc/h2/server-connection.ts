@@ -222,7 +222,8 @@ export class ServerConnection implements Http2Endpoint, StreamPolicy {
     this.#options.onSettings?.()
   }
 
-  onPing(): void {
+  onPing(payload: Buffer): void {
+    this.#scheduler.sendPingAckWithNextWrite(payload, this.#options.clock)
     this.#options.onPing()
   }
 

@@ -46,6 +46,36 @@ test('reads a request and sends headers, message and trailers in one write', asy
   expect(stream?.isClosed).toBe(true)
 })
 
+describe('a PING that follows a response', () => {
+  const probe = frameBytes(ping, { payload: Buffer.from('12345678') })
+  const acknowledgment = { type: ping, flags: ack, payload: Buffer.from('12345678') }
+
+  async function serverAfterResponse() {
+    const server = await connectedServer()
+    await server.exchange(requestHeaders(1), data(1, 'request', endStream), requestHeaders(3))
+    server.streams[0]?.reply(Buffer.from('answer'))
+    await server.takeFrames()
+    return server
+  }
+
+  test('is acknowledged in the write of the next response', async () => {
+    const server = await serverAfterResponse()
+    const writes = server.writes
+    await server.exchange(probe)
+    server.streams[1]?.reply(Buffer.from('answer'))
+    expect((await server.takeFrames())[0]).toMatchObject(acknowledgment)
+    expect(server.writes).toBe(writes + 1)
+  })
+
+  test('is acknowledged after 5 ms of silence, and a second one immediately', async () => {
+    const server = await serverAfterResponse()
+    expect(await server.exchange(probe)).toEqual([])
+    server.clock.advance(5)
+    expect(await server.takeFrames()).toMatchObject([acknowledgment])
+    expect(await server.exchange(probe)).toMatchObject([acknowledgment])
+  })
+})
+
 test('parses frames that arrive one byte at a time', async () => {
   const server = serverInMemory()
   const bytes = Buffer.concat([
