@@ -70,6 +70,11 @@ export async function resolveCredentials(
   return secret === '' ? undefined : { name, password: secret }
 }
 
+/** Returns the name in --user, which may contain a colon if --password is also given. */
+export function userNameOf({ user, password }: Pick<GlobalOptions, 'user' | 'password'>): string {
+  return password === '' ? splitUser(user).name : user
+}
+
 /** Splits `name:password` at the first colon. Without a colon, `password` is undefined. */
 function splitUser(user: string): { name: string; password: string | undefined } {
   const colon = user.indexOf(':')

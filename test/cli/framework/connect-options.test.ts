@@ -1,6 +1,7 @@
 // These tests check the connection options that the CLI derives from its flags: the user, the
 // source of the password, TLS files and discovered endpoints.
 import { describe, expect, test } from 'vitest'
+import { userNameOf } from '../../../src/cli/framework/connect-options.js'
 import { RangeResponse } from '../../../src/protocol/etcd/gen/rpc.js'
 import { run } from './run.js'
 
@@ -115,4 +116,9 @@ describe('DNS SRV discovery', () => {
       dialled: [],
     })
   })
+})
+
+test('a user name may contain a colon only if the password is given separately', () => {
+  expect(userNameOf({ user: 'team:ann', password: '' })).toBe('team')
+  expect(userNameOf({ user: 'team:ann', password: 'secret' })).toBe('team:ann')
 })

@@ -7,6 +7,7 @@ import { type AccessChange, planAccess } from '../../../data/access/access-plan.
 import { applyAccessChange, readClusterAccess } from '../../../data/access/cluster-access.js'
 import { readPasswords, usersNeedingPasswords } from '../../../data/access/passwords.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
+import { userNameOf } from '../../framework/connect-options.js'
 import { confirmAction } from '../../framework/execute-plan.js'
 import { requireSingleCluster } from '../../framework/single-cluster.js'
 import { printNotices } from '../../framework/sources.js'
@@ -78,10 +79,8 @@ function findCaller(
   { globals }: CommandContext,
   certificateUser: string | undefined,
 ): string | undefined {
-  const { authJwtToken, user, password } = globals
-  if (authJwtToken !== '') return undefined
-  if (user !== '') return password === '' ? user.replace(/:.*/s, '') : user
-  return certificateUser
+  if (globals.authJwtToken !== '') return undefined
+  return globals.user === '' ? certificateUser : userNameOf(globals)
 }
 
 /** Returns the common name in the client certificate, which etcd takes as the user's name. */

@@ -8,6 +8,7 @@ import {
 } from '../../../data/keyspace/key-directory.js'
 import { buildPermittedKeys } from '../../../storage/auth/permission-range.js'
 import type { CommandContext } from '../../framework/command.js'
+import { userNameOf } from '../../framework/connect-options.js'
 
 export interface ReadableRanges {
   readonly ranges: readonly KeyRange[]
@@ -24,7 +25,7 @@ export async function findReadableRanges(
   try {
     const { auth } = await ctx.connect()
     const callOptions = ctx.startCommandTimeout()
-    const [name = ''] = ctx.globals.user.split(':')
+    const name = userNameOf(ctx.globals)
     const { roles } = await auth.userGet({ name }, callOptions())
     const grants = await Promise.all(roles.map((role) => auth.roleGet({ role }, callOptions())))
     const { read } = buildPermittedKeys(grants.flatMap(({ perm }) => perm))
