@@ -24,7 +24,7 @@ import {
 } from '../test/support/kubernetes-drill/shop.js'
 
 const { values: flags } = parseArgs({ options: { keep: { type: 'boolean', default: false } } })
-const backupSection = 'A backup that follows the cluster'
+const backupSection = 'Run a continuous backup'
 
 /** Runs commands of the manual, and shows them with their output. */
 async function follow(node: ControlPlane, commands: string | undefined): Promise<string> {
@@ -167,7 +167,7 @@ async function drillCluster(node: ControlPlane): Promise<void> {
 }
 
 async function checkManifests(node: ControlPlane): Promise<void> {
-  for (const section of [backupSection, 'Backup as a CronJob', 'Run tsctl in a Pod']) {
+  for (const section of [backupSection, 'Save a daily snapshot', 'Run tsctl in a Pod']) {
     await node.shell('kubectl apply --dry-run=server -f -', codeBlocks(section, 'yaml')[0])
   }
 }
