@@ -13,7 +13,7 @@ import { type MemberMetrics, parseMemberMetrics } from './member-metrics.js'
 export interface MetricsReaderOptions {
   /** The endpoints of the command. They are preferred to the URLs that the members advertise. */
   readonly endpoints: readonly string[]
-  /** If there are any, only these are asked, as for etcd's --listen-metrics-urls. */
+  /** If there are any, only these are queried, as for etcd's --listen-metrics-urls. */
   readonly metricsEndpoints: readonly string[]
   readonly tls: TlsSettings
   readonly env: Environment

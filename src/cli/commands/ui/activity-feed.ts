@@ -16,7 +16,7 @@ import {
 } from '../top/monitor.js'
 import { buildMemberRow, buildReport, perSecond } from '../top/report.js'
 
-/** The observation ends when no browser has asked for this long. */
+/** The observation ends after this long without a request from a browser. */
 const idleTimeoutMs = 10_000
 
 /** The charts show five minutes. */
