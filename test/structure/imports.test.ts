@@ -132,6 +132,7 @@ const packages: Readonly<Record<string, readonly string[]>> = {
   'https-proxy-agent': ['data/s3'],
   ora: ['cli/framework'],
   preact: ['cli/ui/web'],
+  'properties-file': ['data/documents'],
   'string-width': ['cli/output'],
   vitest: ['sdk/test-server'],
   ws: ['server/http'],

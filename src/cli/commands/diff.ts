@@ -2,11 +2,13 @@
 // older revision, a backup or another cluster. It can also compare the keys under two prefixes.
 
 import { compareSources, type Difference } from '../../data/keyspace/compare.js'
+import { matchKeys } from '../../data/keyspace/import/key-set.js'
 import {
   childPrefix,
   coveredDirectory,
   directoryRanges,
   type KeyDirectory,
+  startsWith,
 } from '../../data/keyspace/key-directory.js'
 import { withReplacedPrefix } from '../../data/keyspace/plan.js'
 import type { Source } from '../../data/keyspace/source.js'
@@ -19,13 +21,14 @@ import {
   managedFieldsFlag,
   parseDecodeOptions,
 } from '../framework/decode-flags.js'
-import { withSide } from '../framework/diff-sides.js'
+import { type Side, withSide } from '../framework/diff-sides.js'
+import { inputFormatFlag, listsFlag } from '../framework/input-flags.js'
 import { parseSeparator, parseSourceFlag } from '../framework/sources.js'
 import { changeColumns, createChangeWriter } from '../output/change-rows.js'
 import type { Decode } from '../output/value.js'
 import type { ValueChange, ValueDiff } from '../output/value-diff.js'
 
-export interface DiffOptions extends DecodeOptions {
+export interface DiffOptions extends DecodeOptions, Pick<Side, 'format' | 'lists'> {
   /** The prefix on the new side, and also on the old side unless `before` is set. */
   directory: KeyDirectory
   /** The prefix on the old side. It is set only if two prefixes were given. */
@@ -61,6 +64,8 @@ export const diffCommand = defineCommand({
       )
       .option('--files', 'read an ordinary folder: one key for each file', false)
       .option('--file-prefix <prefix>', 'prefix for the keys of a file, as in `import --to-prefix`')
+      .option(...inputFormatFlag)
+      .option(...listsFlag)
       .option('--keys-only', 'print only the keys that differ', false)
       .option('--exit-code', 'exit with code 7 if there are differences', false)
       .option('--separator <string>', 'separator between key path segments', '/')
@@ -90,6 +95,8 @@ export const diffCommand = defineCommand({
       to,
       filePrefix: flags.filePrefix === undefined ? undefined : argToBytes(flags.filePrefix),
       acceptsPlainFolder: flags.files,
+      format: flags.format,
+      lists: flags.lists,
       keysOnly,
       failsOnDifference,
       ...parseDecodeOptions(flags),
@@ -103,15 +110,17 @@ export const diffCommand = defineCommand({
     const { decode, decodeForDisplay } = (await loadValueDecoder(ctx, options)) ?? {}
     const valueDiff = keysOnly ? undefined : await loadValueDiff({ decode: decodeForDisplay })
     let count = 0
-    const { directory, filePrefix: toPrefix, acceptsPlainFolder } = options
-    const newSide = { spec: options.to, directory, toPrefix, acceptsPlainFolder }
+    const { directory, filePrefix: toPrefix, acceptsPlainFolder, format, lists } = options
+    const newSide = { spec: options.to, directory, toPrefix, acceptsPlainFolder, format, lists }
     const oldSide = { ...newSide, spec: options.from, directory: options.before ?? directory }
-    await withSide(ctx, oldSide, (before) =>
-      withSide(ctx, newSide, async (after) => {
+    await withSide(ctx, oldSide, (before, oldKeys = []) =>
+      withSide(ctx, newSide, async (after, newKeys = []) => {
+        const isDrift = createDriftFilter({ oldKeys, newKeys }, options)
         async function* rows(): AsyncGenerator<readonly ValueChange[]> {
           const { commonDirectory, ...sides } = alignSources({ before, after }, options)
           for (const range of directoryRanges(commonDirectory)) {
-            for await (const batch of compareSources(sides, range, { keysOnly })) {
+            for await (const differences of compareSources(sides, range, { keysOnly })) {
+              const batch = differences.filter(isDrift)
               count += batch.length
               yield batch.map(toValueChange)
             }
@@ -165,6 +174,23 @@ function alignSources(
     to: directory.prefix,
   })
   return { commonDirectory, before: relocatedSource, after }
+}
+
+/**
+ * Returns a filter that drops the keys which one side lacks, but names without a value, because
+ * `import` leaves those as they are.
+ */
+function createDriftFilter(
+  { oldKeys, newKeys }: { oldKeys: readonly Buffer[]; newKeys: readonly Buffer[] },
+  { directory, before: { prefix: oldPrefix } = directory }: DiffOptions,
+): (difference: Difference) => boolean {
+  const relocatedKeys = oldKeys
+    .filter((key) => startsWith(key, oldPrefix))
+    .map((key) => Buffer.concat([directory.prefix, key.subarray(oldPrefix.length)]))
+  const isNamedBefore = matchKeys(relocatedKeys)
+  const isNamedAfter = matchKeys(newKeys)
+  return ({ key, before, after }) =>
+    (before !== undefined || !isNamedBefore(key)) && (after !== undefined || !isNamedAfter(key))
 }
 
 const toValueChange = ({ key, before, after }: Difference): ValueChange => ({

@@ -2,21 +2,19 @@
 // of `tsctl export` as well as common formats such as JSON, YAML, JSON Lines and `.env`. The file
 // name `-` means standard input.
 
-import { prefixRange } from '../../connection/key-range.js'
-import { keyBelow } from '../../data/keyspace/import/destination.js'
-import { type ImportInput, openInput } from '../../data/keyspace/import/open-input.js'
+import {
+  type ImportInput,
+  type InputOptions,
+  openInput,
+} from '../../data/keyspace/import/open-input.js'
 import { planImport, relocateInput } from '../../data/keyspace/import/plan-import.js'
 import { argToBytes, type CommandContext, defineCommand, UsageError } from '../framework/command.js'
-import {
-  declarePlanFlags,
-  executePlan,
-  type PlanFlags,
-  requireNonEmptySource,
-} from '../framework/execute-plan.js'
+import { declarePlanFlags, executePlan, type PlanFlags } from '../framework/execute-plan.js'
+import { inputFormatFlag, listsFlag } from '../framework/input-flags.js'
 import { parseSeparator, printNotices, withSource } from '../framework/sources.js'
-import { displayText } from '../output/display-text.js'
+import { requirePrunableInput, requirePrunablePrefix } from './import/prune-guards.js'
 
-export interface ImportOptions extends PlanFlags {
+export interface ImportOptions extends PlanFlags, Pick<InputOptions, 'format' | 'lists'> {
   file: string
   /**
    * The prefix that replaces the original prefix of the keys, or undefined to keep the keys as they
@@ -44,6 +42,8 @@ export const importCommand = defineCommand({
         .option('--if-absent', 'skip keys that already exist', false)
         .option('--prune', 'delete keys under the prefix that are not in the file', false)
         .option('--files', 'read an ordinary folder: one key for each file', false)
+        .option(...inputFormatFlag)
+        .option(...listsFlag)
         .option('--exit-code', 'with --dry-run: exit with code 7 if there are changes', false)
         .option('--separator <string>', 'separator that joins nested field names', '/'),
     ),
@@ -70,10 +70,11 @@ export const importCommand = defineCommand({
 async function importFrom(ctx: CommandContext, input: ImportInput, options: ImportOptions) {
   const { prune, onlyNew, leases, toPrefix } = options
   const target = relocateInput(input, toPrefix)
-  if (prune) await requirePrunable(input, target.directory.prefix)
+  if (prune) await requirePrunableInput(input, target.directory.prefix)
   const connection = await ctx.connect({ isSpread: true })
   await withSource(ctx, undefined, async (current) => {
     const changes = await planImport({ current, input, target }, { prune, onlyNew, leases })
+    if (prune) await requirePrunablePrefix({ current, input, target, toPrefix, changes })
     const ttlOf = (lease: bigint) => input.source.ttlOf(lease)
     await executePlan(
       ctx,
@@ -81,29 +82,4 @@ async function importFrom(ctx: CommandContext, input: ImportInput, options: Impo
       options,
     )
   })
-}
-
-/** Throws if --prune with this input would probably delete keys by mistake. */
-async function requirePrunable({ source, kind }: ImportInput, prefix: Buffer): Promise<void> {
-  const { name, directory, keyCount } = source
-  if (prefix.length === 0) {
-    if (kind === 'export')
-      throw new UsageError('--prune needs a prefix: without one it could delete every key')
-    const reason = 'only an export can show that it is complete'
-    throw new UsageError(`${name}: --prune needs --to-prefix, because ${reason}`, 1)
-  }
-  await requireNonEmptySource({ name, countKeys: async () => [keyCount] }, directory)
-  if (kind === 'keyList') {
-    // With --to-prefix app, the key app/a becomes app/app/a, and the original would be deleted.
-    const [doubledCount] = await source.countKeys([prefixRange(keyBelow(directory, prefix))])
-    if (doubledCount === 0) return
-    const problem = `its keys already start with ${displayText(prefix)}, which would be added again`
-    throw new UsageError(`${name}: ${problem}; use the output of \`tsctl export\``, 1)
-  }
-  if (kind === 'export' || keyCount > 1) return
-  // The output of a failed command, such as `Error: no leader`, is often valid YAML or JSON.
-  for await (const kvs of source.keyValues(prefixRange(prefix))) {
-    if (!kvs.some(({ key }) => /^(error|fatal)$/i.test(`${key.subarray(prefix.length)}`))) continue
-    throw new UsageError(`${name} holds only an error message, and may be incomplete`, 1)
-  }
 }

@@ -16,6 +16,7 @@ import {
   UsageError,
 } from '../framework/command.js'
 import { parseSafeInt, ValueError } from '../framework/flag-values.js'
+import { parseListRule } from '../framework/input-flags.js'
 import { declareServerFlags, parseServerSettings } from './server/flags.js'
 import { createFlagLookup, type SettingDescription, unsupportedSettings } from './server/setting.js'
 
@@ -33,6 +34,7 @@ export interface RunOptions {
 interface LoadFlags {
   loadKeys?: readonly KeysInput[] | undefined
   loadFolder?: readonly KeysInput[] | undefined
+  loadLists?: KeysInput['lists']
   loadAccess?: string | undefined
   loadPasswordEnv?: string | undefined
 }
@@ -47,7 +49,11 @@ function appendKeysInput(text: string, earlier: readonly KeysInput[] = []): read
 
 function parseLoadFlags(flags: LoadFlags, env: Environment): Pick<RunOptions, 'load'> {
   const { loadKeys = [], loadFolder = [], loadAccess: access, loadPasswordEnv: variable } = flags
-  const keys = [...loadKeys, ...loadFolder.map((input) => ({ ...input, files: true }))]
+  const { loadLists: lists } = flags
+  if (lists !== undefined && loadKeys.length === 0)
+    throw new UsageError('--load-lists needs --load-keys')
+  const keyFiles = loadKeys.map((input) => (lists === undefined ? input : { ...input, lists }))
+  const keys = [...keyFiles, ...loadFolder.map((input) => ({ ...input, files: true }))]
   if (access === undefined) {
     if (variable !== undefined) throw new UsageError('--load-password-env needs --load-access')
     return keys.length === 0 ? {} : { load: { keys } }
@@ -180,6 +186,7 @@ export const runCommand = defineCommand({
           'likewise for [PREFIX=]FOLDER, with one key for each file',
           appendKeysInput,
         )
+        .option('--load-lists <rule>', 'as `import --lists`: json or index', parseListRule)
         .option('--load-access <file>', 'import users and roles before the command starts')
         .option(
           '--load-password-env <name>',

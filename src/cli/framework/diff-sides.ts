@@ -7,30 +7,36 @@ import type { Files } from '../../platform/files.js'
 import { type CommandContext, UsageError } from './command.js'
 import { printNotices, resolveSourceSpec, withSource } from './sources.js'
 
-export interface Side extends Pick<InputOptions, 'toPrefix' | 'acceptsPlainFolder'> {
+export interface Side
+  extends Pick<InputOptions, 'toPrefix' | 'acceptsPlainFolder' | 'format' | 'lists'> {
   spec: SourceSpec | undefined
   /** The compared prefix, under which a file of settings is placed unless `toPrefix` is set. */
   directory: KeyDirectory
 }
 
-/** Opens a side, calls `action` with it, and closes it. */
+/**
+ * Opens a side, calls `action` with it, and closes it. `untouchedKeys` are those that a file names
+ * without a value (see `ImportInput`).
+ */
 export async function withSide(
   ctx: CommandContext,
   side: Side,
-  action: (source: Source) => Promise<void>,
+  action: (source: Source, untouchedKeys?: readonly Buffer[]) => Promise<void>,
 ): Promise<void> {
-  const { directory, toPrefix, acceptsPlainFolder } = side
+  const { directory, toPrefix, acceptsPlainFolder, format, lists } = side
   const spec = await resolveSourceSpec(ctx, side.spec)
   const file = spec?.kind === 'path' && formatMoment(spec) === undefined ? spec.path : undefined
   if (file === undefined || !(await isImportInput(ctx.files, file, side)))
-    return withSource(ctx, side.spec, action)
+    return withSource(ctx, side.spec, (source) => action(source))
   const { openInput } = await import('../../data/keyspace/import/open-input.js')
-  const { source, kind } = await openInput(ctx, {
+  const { source, kind, untouchedKeys } = await openInput(ctx, {
     file,
     toPrefix,
     settingsPrefix: directory.prefix,
     separator: directory.separator,
     acceptsPlainFolder,
+    format,
+    lists,
     isWholeState: true,
   })
   try {
@@ -39,7 +45,7 @@ export async function withSide(
       throw new UsageError(`${problem}; name both prefixes as arguments`)
     }
     printNotices(ctx, source.notices)
-    await action(source)
+    await action(source, untouchedKeys)
   } finally {
     await source.close()
   }

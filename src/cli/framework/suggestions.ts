@@ -70,6 +70,7 @@ const foreignFlags: Readonly<Record<string, string>> = {
   host: 'endpoints',
   o: 'write-out',
   output: 'write-out',
+  prefix: 'to-prefix',
   recursive: 'prefix',
   revision: 'rev',
   username: 'user',

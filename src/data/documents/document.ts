@@ -82,25 +82,53 @@ export interface ImportEntry {
   readonly line: number
 }
 
+export const listRules = ['json', 'index'] as const
+/** Whether a list is one key that holds JSON, or a numbered key for each item: `servers/0`. */
+export type ListRule = (typeof listRules)[number]
+
+/** A name, or several nested ones joined by the separator, and its line. */
+export interface WrittenName {
+  readonly name: string
+  readonly line: number
+}
+
+export interface FlatSettings {
+  readonly entries: ImportEntry[]
+  /** The names that yield no entry, because their value is an empty collection. */
+  readonly emptyNames: (WrittenName & { readonly value: '{}' | '[]' })[]
+}
+
 /**
- * Yields one entry per value, using nested field names as path segments: `{"db":{"port":5432}}`
- * yields the key `db/port`.
+ * Returns one entry per value, using nested field names as path segments: `{"db":{"port":5432}}`
+ * has the key `db/port`.
+ * @throws WrittenProblem
  */
-export function* flattenMapping(
-  { values }: MappingNode,
-  separator: string,
-  prefix = '',
-): Generator<ImportEntry, void, undefined> {
-  for (const [name, value] of values) {
-    const { line } = value
-    if (name === '') {
-      const location = prefix === '' ? '' : ` below ${prefix.slice(0, -separator.length)}`
-      throw new WrittenProblem(line, `empty field name${location}`)
+export function flattenMapping(
+  root: MappingNode,
+  { separator, lists = 'json' }: { separator: string; lists?: ListRule | undefined },
+): FlatSettings {
+  const { entries, emptyNames }: FlatSettings = { entries: [], emptyNames: [] }
+  function addFields({ values }: MappingNode, prefix: string): void {
+    for (const [name, value] of values) {
+      if (name === '') {
+        const location = prefix === '' ? '' : ` below ${prefix.slice(0, -separator.length)}`
+        throw new WrittenProblem(value.line, `empty field name${location}`)
+      }
+      add(prefix + name, value)
     }
-    const key = prefix + name
-    if (value.kind === 'names') yield* flattenMapping(value, separator, key + separator)
-    else yield { key: Buffer.from(key), value: valueBytes(value), line }
   }
+  function add(name: string, node: DocumentNode): void {
+    const { line } = node
+    if (node.kind === 'names') {
+      if (node.values.size === 0) emptyNames.push({ name, line, value: '{}' })
+      addFields(node, name + separator)
+    } else if (node.kind === 'list' && lists === 'index') {
+      if (node.items.length === 0) emptyNames.push({ name, line, value: '[]' })
+      for (const [index, item] of node.items.entries()) add(name + separator + index, item)
+    } else entries.push({ key: Buffer.from(name), value: valueBytes(node), line })
+  }
+  addFields(root, '')
+  return { entries, emptyNames }
 }
 
 const valueBytes = (value: ScalarNode | ListNode): Buffer =>
@@ -124,4 +152,12 @@ export function decodeBase64(text: string): Buffer | undefined {
   const compactText = text.replace(/\s/g, '')
   const isBase64 = compactText.length % 4 === 0 && /^[A-Za-z0-9+/]*={0,2}$/.test(compactText)
   return isBase64 ? Buffer.from(compactText, 'base64') : undefined
+}
+
+/** Returns the error for the first marker of an unresolved merge conflict, if there is one. */
+export function findConflictMarker(text: string): WrittenProblem | undefined {
+  const match = /^(<{7}|>{7})( |$)/m.exec(text)
+  if (match === null) return undefined
+  const line = text.slice(0, match.index).split('\n').length
+  return new WrittenProblem(line, 'the file has merge conflict markers')
 }

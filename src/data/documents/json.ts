@@ -24,6 +24,19 @@ export function parseJson(text: string): DocumentNode {
   return value
 }
 
+/**
+ * Like `parseJson`, but returns a syntax error, for a caller that may try another format.
+ * @throws WrittenProblem
+ */
+export function tryParseJson(text: string): DocumentNode | SyntaxProblem {
+  try {
+    return parseJson(text)
+  } catch (error) {
+    if (error instanceof SyntaxProblem) return error
+    throw error
+  }
+}
+
 const whitespacePattern = /(?:[ \t\r\n]+|\/\/.*|\/\*[\s\S]*?\*\/)*/y
 const literalPattern =
   /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?(?![\w.+-])|(?:true|false|null)\b/y
@@ -36,7 +49,7 @@ const stringPattern = /"[^"\\\n]*(?:\\.[^"\\\n]*)*"/y
 export function looksLikeJson(text: string): boolean {
   whitespacePattern.lastIndex = 0
   const [{ length } = ''] = whitespacePattern.exec(text) ?? []
-  return /^(\{\s*["}/]|\[)/.test(text.slice(length, length + 200))
+  return /^(\{\s*(["}]|\/[/*])|\[)/.test(text.slice(length, length + 200))
 }
 
 class JsonParser {
@@ -112,7 +125,8 @@ class JsonParser {
     const text = token === undefined ? undefined : decodeString(token)
     if (text === undefined) {
       this.#offset = startOffset
-      throw this.#syntaxError(expected)
+      if (this.#text[startOffset] !== '"') throw this.#syntaxError(expected)
+      throw new SyntaxProblem(this.#currentLine(), `invalid JSON: ${describeBadString(token)}`)
     }
     if (token?.includes('\\')) checkWellFormed(text, this.#currentLine())
     return text
@@ -155,4 +169,12 @@ function decodeString(token: string): string | undefined {
   } catch {
     return undefined
   }
+}
+
+/** Says why a string is invalid. `token` is undefined if the string does not end on its line. */
+function describeBadString(token: string | undefined): string {
+  if (token === undefined) return 'a string has no closing quote on its line'
+  return [...token].some((character) => character < ' ')
+    ? 'a string contains a tab or another control character; write \\t for a tab'
+    : 'a string has an invalid escape sequence; write \\\\ for a backslash'
 }

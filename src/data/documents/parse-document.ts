@@ -1,12 +1,13 @@
 // This module parses a hand-written file as JSON or YAML, and formats the errors of such files.
 import {
   type DocumentNode,
+  findConflictMarker,
   type MistakeListener,
   SyntaxProblem,
   WrittenProblem,
 } from './document.js'
 import { InputError } from './file-text.js'
-import { looksLikeJson, parseJson } from './json.js'
+import { looksLikeJson, tryParseJson } from './json.js'
 
 /**
  * The size limit for JSON objects and YAML documents, in characters. The YAML parser needs about
@@ -14,13 +15,21 @@ import { looksLikeJson, parseJson } from './json.js'
  */
 export const nestedCharactersMax = 4 * 1024 * 1024
 
+interface FileDescription {
+  readonly file: string
+  /** The accepted formats, for an error message. */
+  readonly formats: string
+  /** False if the file is known to have another format with `name = value` lines. */
+  readonly mayBeToml?: boolean
+}
+
 /**
  * Calls `parse` with the text of a file, after the checks that all formats share.
  * @throws InputError naming the file, the line and the problem
  */
 export async function parseFileText<Parsed>(
   text: string,
-  { file, formats }: { file: string; formats: string },
+  { file, formats, mayBeToml = true }: FileDescription,
   parse: (text: string) => Promise<Parsed>,
 ): Promise<Parsed> {
   if (text.trim() === '') throw new InputError(`${file}: the input is empty`)
@@ -32,13 +41,12 @@ export async function parseFileText<Parsed>(
     return await parse(normalizedText)
   } catch (error) {
     if (!(error instanceof WrittenProblem)) throw error
-    if (!hasEnvFileName(file) && looksLikeToml(normalizedText, file))
+    if (mayBeToml && looksLikeToml(normalizedText, file))
       throw new InputError(`${file}: TOML and INI are not supported; use ${formats}`)
-    throw new InputError(`${file}, line ${error.line}: ${error.message}`)
+    const { line, message } = findConflictMarker(normalizedText) ?? error
+    throw new InputError(`${file}, line ${line}: ${message}`)
   }
 }
-
-export const hasEnvFileName = (file: string): boolean => /(^|[/\\])\.env[^/\\]*$|\.env$/.test(file)
 
 /** Detects TOML or INI by the file name, or by a `[section]` line and a `name = value` line. */
 const looksLikeToml = (text: string, file: string): boolean =>
@@ -58,10 +66,8 @@ export async function parseDocument(
 ): Promise<DocumentNode> {
   const jsonResult = looksLikeJson(text) ? tryParseJson(text) : undefined
   if (jsonResult !== undefined && !(jsonResult instanceof SyntaxProblem)) return jsonResult
-  if (text.length > nestedCharactersMax) throw jsonResult ?? new WrittenProblem(1, tooLargeMessage)
-  const { parseYaml } = await import('./yaml.js')
   try {
-    return parseYaml(text, onMistake)
+    return await parseYamlText(text, onMistake)
   } catch (error) {
     // If the text looks like JSON, report the JSON error: a YAML error would only confuse its
     // author.
@@ -69,11 +75,11 @@ export async function parseDocument(
   }
 }
 
-function tryParseJson(text: string): DocumentNode | SyntaxProblem {
-  try {
-    return parseJson(text)
-  } catch (error) {
-    if (error instanceof SyntaxProblem) return error
-    throw error
-  }
+/** Parses `text` as YAML, whose parser is loaded lazily. */
+export async function parseYamlText(
+  text: string,
+  onMistake?: MistakeListener,
+): Promise<DocumentNode> {
+  if (text.length > nestedCharactersMax) throw new WrittenProblem(1, tooLargeMessage)
+  return (await import('./yaml.js')).parseYaml(text, onMistake)
 }

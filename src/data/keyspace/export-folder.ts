@@ -17,7 +17,13 @@ import {
 import { createExportSource, type ExportContents, type ExportSource } from './export-source.js'
 import { fileNamesToKey, metadataFileName } from './file-names.js'
 import { childPrefix, type KeyDirectory } from './key-directory.js'
-import { createKeyFileReader, findKeyFiles, type KeyFile, stripLineEnding } from './key-files.js'
+import {
+  createKeyFileReader,
+  type EmptyFolderListener,
+  findKeyFiles,
+  type KeyFile,
+  stripLineEnding,
+} from './key-files.js'
 import { createKeyValue } from './key-values.js'
 import { SourceError } from './source.js'
 import { startOfText, textFromBuffer } from './text-lines.js'
@@ -30,6 +36,7 @@ interface FolderOptions {
    * a missing file would cause its key to be deleted.
    */
   mayLackFiles: boolean
+  onEmptyFolder?: EmptyFolderListener | undefined
 }
 
 /**
@@ -39,7 +46,7 @@ interface FolderOptions {
 export async function openExportFolder(options: FolderOptions): Promise<ExportSource> {
   const { files, folder, mayLackFiles } = options
   const metadata = await readMetadata(files, folder)
-  const entries = await findExportedFiles(files, folder, metadata.directory)
+  const entries = await findExportedFiles(options, metadata.directory)
   if (entries.length === 0 && metadata.keyCount > 0)
     throw new SourceError(`${folder} contains no key files`)
   if (!mayLackFiles && entries.length < metadata.keyCount) {
@@ -117,15 +124,15 @@ async function readMetadata(files: Files, folder: string): Promise<FolderMetadat
 
 /** Finds the key files of an export, whose names are escaped. */
 function findExportedFiles(
-  files: Files,
-  folder: string,
+  { files, folder, onEmptyFolder }: FolderOptions,
   directory: KeyDirectory,
 ): Promise<KeyFile[]> {
   const keyLayout = { keyPrefix: childPrefix(directory), separator: directory.separator }
-  return findKeyFiles(files, folder, (segments) => {
+  const toKey = (segments: readonly string[]): Buffer => {
     const key = fileNamesToKey(segments, keyLayout)
     if (key !== undefined && key.length > 0) return key
     const file = path.join(folder, ...segments)
     throw new SourceError(`${file}: a % in a file name must be followed by two hexadecimal digits`)
-  })
+  }
+  return findKeyFiles(files, folder, { toKey, onEmptyFolder })
 }

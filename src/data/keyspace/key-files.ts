@@ -15,11 +15,19 @@ export interface KeyFile {
   file: string
 }
 
+/** Receives a subfolder that is empty. In a git checkout, that is a submodule without its files. */
+export type EmptyFolderListener = (folder: string) => void
+
+interface FindOptions {
+  toKey(segments: readonly string[]): Buffer
+  onEmptyFolder?: EmptyFolderListener | undefined
+}
+
 /** Finds all key files below `folder` and returns them in key order. */
 export async function findKeyFiles(
   files: Files,
   folder: string,
-  toKey: (segments: readonly string[]) => Buffer,
+  { toKey, onEmptyFolder }: FindOptions,
 ): Promise<KeyFile[]> {
   const realRoot = await files.realPath(folder)
   const entries: KeyFile[] = []
@@ -27,6 +35,9 @@ export async function findKeyFiles(
     const isReserved = (name: string): boolean =>
       parents.length === 0 && (name === metadataFileName || name === stagingName)
     const allNames = await files.list(path.join(folder, ...parents))
+    // A submodule that was initialized, but not checked out, has only the entry `.git`.
+    if (parents.length > 0 && allNames.every((name) => name === '.git'))
+      onEmptyFolder?.(path.join(folder, ...parents))
     const names = allNames.filter((name) => !isReserved(name) && !isIgnoredName(name))
     if (entries.length + names.length > folderKeysMax) {
       throw new SourceError(`${folder} has more files than the limit of ${folderKeysMax}`)

@@ -5,6 +5,7 @@ import type { Files } from '../../platform/files.js'
 import { openExportFile, readJsonRows } from './export-file.js'
 import type { ExportSource } from './export-source.js'
 import { metadataFileName } from './file-names.js'
+import type { EmptyFolderListener } from './key-files.js'
 import { SourceError } from './source.js'
 import { type TextInput, textFromBuffer } from './text-lines.js'
 
@@ -15,6 +16,7 @@ interface OpenExportOptions {
    * purpose. It must be false if keys that are missing from the export will be deleted (--prune).
    */
   mayLackFiles: boolean
+  onEmptyFolder?: EmptyFolderListener | undefined
   /** Opens other text formats. It is tried if a regular file is not an export. */
   openOtherFormat?: FallbackOpener | undefined
 }
@@ -29,7 +31,7 @@ type FallbackOpener = (text: ClosableText) => Promise<ExportSource | undefined>
  */
 export async function openExport(
   file: string,
-  { files, mayLackFiles, openOtherFormat }: OpenExportOptions,
+  { files, mayLackFiles, onEmptyFolder, openOtherFormat }: OpenExportOptions,
 ): Promise<ExportSource | undefined> {
   const stats = await files.stat(file)
   if (stats?.isDirectory) {
@@ -38,7 +40,7 @@ export async function openExport(
     const hasEntry = (name: string): Promise<boolean> => files.exists(path.join(file, name))
     if (!(await hasEntry(metadataFileName)) && (await hasEntry('member'))) return undefined
     const { openExportFolder } = await import('./export-folder.js')
-    return openExportFolder({ files, folder: file, mayLackFiles })
+    return openExportFolder({ files, folder: file, mayLackFiles, onEmptyFolder })
   }
   if (stats === undefined) return undefined
   if (!stats.isFile) {

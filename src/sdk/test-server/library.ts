@@ -103,7 +103,9 @@ async function startInCurrentThread(options: StartOptions): Promise<RunningServe
 async function openFileLoader({ load, auth }: StartOptions): Promise<FileLoader | undefined> {
   if (load === undefined) return undefined
   const { readFiles } = await import('./load-files.js')
-  const deps = { env: systemEnvironment, files: systemFiles }
+  // Node adds the label itself.
+  const warn = (line: string): void => process.emitWarning(line.replace(/^Warning: /, '').trimEnd())
+  const deps = { env: systemEnvironment, files: systemFiles, warn }
   return readFiles({ ...load, rootPassword: auth?.rootPassword }, deps)
 }
 

@@ -43,6 +43,8 @@ interface LoaderOptions extends LoadOptions {
 
 interface LoaderDeps extends Pick<PasswordDeps, 'env'> {
   readonly files: Files
+  /** Receives each warning about a file as a line. */
+  warn(line: string): void
 }
 
 interface LoadedAccess {
@@ -58,7 +60,7 @@ const call = { deadlineMs: 60_000 }
  * @throws InputError or SourceError
  */
 export async function readFiles(options: LoaderOptions, deps: LoaderDeps): Promise<FileLoader> {
-  const keys = await readKeys(options.keys ?? [], deps.files)
+  const keys = await readKeys(options.keys ?? [], deps)
   const access = await readAccess(options, deps)
   const rootPassword = options.rootPassword ?? access?.passwords.get(root)
   const load = async (target: LoadTarget, accessToLoad?: LoadedAccess): Promise<void> => {
@@ -80,7 +82,7 @@ export async function readFiles(options: LoaderOptions, deps: LoaderDeps): Promi
 /** Merges all inputs in memory. As in `import`, keys that had a lease are left out. */
 async function readKeys(
   inputs: readonly (string | KeysInput)[],
-  files: Files,
+  deps: LoaderDeps,
 ): Promise<ImportInput> {
   const entries = new Map<string, ImportEntry>()
   for (const item of inputs) {
@@ -92,11 +94,14 @@ async function readKeys(
       file: spec.path,
       toPrefix,
       separator,
+      format: spec.format,
+      lists: spec.lists,
       acceptsPlainFolder,
       isWholeState: false,
     }
-    const input = await openInput({ files }, options)
+    const input = await openInput({ files: deps.files }, options)
     try {
+      for (const notice of input.source.notices ?? []) deps.warn(`${notice}\n`)
       const { desired, directory } = relocateInput(input, toPrefix)
       for (const range of directoryRanges(directory)) {
         for await (const kvs of desired.keyValues(range, { detail: 'values' })) {

@@ -19,6 +19,10 @@ export interface KeysInput {
   separator?: string
   /** Reads an ordinary folder as one key for each file, as with --files. Default: false. */
   files?: boolean
+  /** The format, as with --format. Default: the one that the file's extension stands for. */
+  format?: 'json' | 'jsonl' | 'yaml' | 'env' | 'properties'
+  /** With 'index', each item of a list is a numbered key, as with --lists. Default: 'json'. */
+  lists?: 'json' | 'index'
 }
 
 /** The files that a server loads before it is ready. */

@@ -1,4 +1,5 @@
 // Tests that `startServer()` and `tsctl run` load keys, users and roles before they are ready.
+import { once } from 'node:events'
 import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
@@ -86,4 +87,21 @@ test.each(['1', '3'])('`run` loads the files into %s members', async (members) =
   const command = ['sh', '-c', script, 'sh', ...programArgv(), '--command-timeout=60s']
   const { code, stderr } = await run(['run', ...flags, '--', ...command], { env })
   expect([code, await readFile(file('out'), 'utf8')], stderr).toEqual([0, 'test\n80\n'])
+})
+
+test('a file is read with its format and lists, and its warnings are emitted', async () => {
+  await writeFile(file('lists.txt'), '{"a": [x], "tls": {}}')
+  const warning = once(process, 'warning')
+  const keys = [{ path: file('lists.txt'), format: 'yaml', lists: 'index' }] as const
+  await using server = await startServer({ load: { keys } })
+  expect(await (await server.etcd()).get('a/0')).toBe('x')
+  expect(`${await warning}`).toContain('line 1: {} writes nothing')
+})
+
+test('`run` applies --load-lists, and prints the warnings about a file', async () => {
+  await writeFile(file('lists.yaml'), 'a: []')
+  const flags = ['--load-keys', file('lists.yaml'), '--load-lists', 'index']
+  const env = { PATH: process.env.PATH ?? '' }
+  const { code, stderr } = await run(['run', ...flags, '--', 'sh', '-c', ':'], { env })
+  expect([code, stderr]).toEqual([0, expect.stringContaining('line 1: [] writes nothing')])
 })

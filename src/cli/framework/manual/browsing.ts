@@ -125,9 +125,10 @@ of the cluster. Only values are compared, not when or how often they were writte
 
 With two prefixes, it compares the keys under them, and prints key names under the second prefix.
 
-A side can also be any input of \`import\`. The names in a JSON, YAML or \`.env\` file, or in a
-folder (--files), are placed under PREFIX. Files that list whole keys, such as the output of
-\`get\`, keep them. --file-prefix chooses another prefix for either kind.
+A side can also be any input of \`import\`. The names in a file of settings, or in a folder
+(--files), are placed under PREFIX. Files that list whole keys, such as the output of \`get\`, keep
+them. --file-prefix chooses another prefix for either kind. --format and --lists are those of
+\`import\`, and apply to both sides.
 - compare with an older revision
 < tsctl put /app/mode live
 < tsctl put /app/port 80

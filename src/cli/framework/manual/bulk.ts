@@ -62,11 +62,16 @@ exit code is 1 if a key prevents the command from starting, or if there are no k
 
 # import
 Writes the keys from a file, or from standard input if the file is \`-\`. It accepts the output of
-\`export\`, a JSON or YAML object (nested names become path segments), a \`.env\` file, the output
-of \`consul kv export\`, and the output of \`get\` with -w json or -w jsonl (one {"key":…,"value":…}
-line per key). Values are stored exactly as written, so 1.10 stays 1.10. An incomplete export
-changes nothing. Output of \`get -w json\` in which all values are empty gets a warning, because it
-looks the same as that of --keys-only.
+\`export\`, a JSON or YAML object (nested names become path segments), a \`.env\` file, a Java
+\`.properties\` file, the output of \`consul kv export\`, and the output of \`get\` with -w json or
+-w jsonl (one {"key":…,"value":…} line per key). Values are stored exactly as written, so 1.10 stays
+1.10. An incomplete export changes nothing. Output of \`get -w json\` in which all values are empty
+gets a warning, because it looks the same as that of --keys-only.
+
+Exports and the output of \`get\` are recognized under any name. For other files, --format or else
+the extension decides the format; without either, it is detected. A list is stored as JSON in one
+key, or with --lists index as numbered keys, such as servers/0/url. An empty mapping, {}, writes
+nothing, and its key is not pruned. docs/reference/file-formats.md has the rules of each format.
 
 With --files, it reads an ordinary folder: the path of each file is a key, and its content is the
 value. A single line of text loses its line ending; any other file is stored byte for byte. Names
@@ -74,6 +79,10 @@ that start with a dot or end with ~ are ignored.
 
 Only an export can show that it is complete. With any other input, --prune needs --to-prefix and
 never deletes a key that has a lease. A plan shows values only with --diff.
+
+A likely mistake is an error with --prune, and otherwise a warning. Examples are a \`.json\` file
+that is not JSON, names that already start with the prefix, and an empty subfolder. With
+--to-prefix /, --prune deletes keys only if one of the file's keys already exists.
 
 Keys that are modified concurrently are skipped. After an interruption, run the same command again
 to finish.
@@ -85,6 +94,9 @@ $ tsctl get shop --prefix
 < tsctl export shop > shop.jsonl
 < tsctl del shop/db/port
 $ tsctl import shop.jsonl --dry-run
+- import a list as numbered keys
+< echo 'servers: [{url: a}, {url: b}]' > proxy.yaml
+$ tsctl import proxy.yaml --to-prefix proxy --lists index --dry-run
 - check in a pipeline whether a prefix still matches its file
 $ tsctl import settings.json --to-prefix shop --prune --dry-run --exit-code
 * The exit codes are the same as for \`rollback\`. With --dry-run --exit-code, the exit code is 7

@@ -1,4 +1,5 @@
 // This module applies --to-prefix to a file that is not an export, and so has no prefix of its own.
+import type { WrittenName } from '../../documents/document.js'
 import { childPrefix, type KeyDirectory, startsWith } from '../key-directory.js'
 
 /** Returns the directory that the keys are imported into. An empty `toPrefix` means the root. */
@@ -11,4 +12,26 @@ export const destinationDirectory = (toPrefix: Buffer, separator: Buffer): KeyDi
 export function keyBelow({ prefix, separator }: KeyDirectory, key: Buffer): Buffer {
   if (prefix.length === 0) return key
   return Buffer.concat([prefix, startsWith(key, separator) ? key.subarray(separator.length) : key])
+}
+
+/**
+ * Returns the first of the top-level names of a file that is a whole key: it spells out the prefix
+ * of `directory`, as `/shop/mode`, `shop/mode` and `/shop` do for `/shop/`. The name `shop` is an
+ * ordinary setting or section, and next to it `shop/mode` is the only way to name a key below it.
+ */
+export function findWholeKey(
+  names: readonly WrittenName[],
+  directory: KeyDirectory,
+): WrittenName | undefined {
+  const separator = `${directory.separator}`
+  const stripSeparator = (path: string): string =>
+    path.startsWith(separator) ? path.slice(separator.length) : path
+  const prefix = stripSeparator(`${directory.prefix}`)
+  if (prefix === '') return undefined
+  const hasOwnName = names.some(({ name }) => name + separator === prefix)
+  return names.find(({ name }) =>
+    name.startsWith(separator)
+      ? stripSeparator(name + separator).startsWith(prefix)
+      : !hasOwnName && name.startsWith(prefix),
+  )
 }

@@ -1,189 +1,134 @@
-// This module parses the input files of `tsctl import` that are not tsctl exports: JSON or YAML
-// objects, `.env` files, the output of `get -w json`, and Consul exports. Nested field names become
-// the path segments of a key:
-//
-//     { "db": { "host": "a", "port": 5432 } }     db/host = a, db/port = 5432
+// This module turns the text of an input file of `tsctl import` into keys, with the parser of its
+// format. Exports and JSON Lines are read elsewhere, because they need not fit in memory.
 import {
   type DocumentNode,
-  decodeBase64,
-  duplicateNameMessage,
+  type FlatSettings,
   flattenMapping,
   type ImportEntry,
-  type ListNode,
+  type ListRule,
   type MistakeListener,
   notAMappingMessage,
+  SyntaxProblem,
+  type WrittenName,
   WrittenProblem,
 } from '../../documents/document.js'
+import { looksLikeEnv, parseEnv } from '../../documents/env.js'
+import { looksLikeJson, tryParseJson } from '../../documents/json.js'
 import {
-  hasEnvFileName,
   nestedCharactersMax,
-  parseDocument,
   parseFileText,
+  parseYamlText,
   tooLargeMessage,
 } from '../../documents/parse-document.js'
+import { formatOfFileName, type InputFormat } from './input-format.js'
+import { parseConsulExport, parseGetOutput } from './key-lists.js'
 
-export interface ParsedEntries {
-  /** The entries in file order. */
-  readonly entries: ImportEntry[]
-  /** Whether the file lists the keys of a store, as opposed to the names of settings. */
-  readonly hasFullKeys: boolean
+export interface ParsedEntries extends FlatSettings {
+  /** `get` and Consul list the full keys of a store, whereas a person writes names of settings. */
+  readonly origin: 'get' | 'consul' | 'settings'
+  /** The names at the top level of a file of settings. */
+  readonly topNames: readonly WrittenName[]
 }
 
 interface ParseOptions {
   readonly file: string
   readonly separator: string
+  /** The default is the format that the name of `file` stands for, or else a detected one. */
+  readonly format?: InputFormat | undefined
+  readonly lists?: ListRule | undefined
   readonly onMistake?: MistakeListener
 }
 
 /**
- * Detects the format of a file and returns its key-value entries.
+ * Returns the key-value entries of a file, in file order.
  * @throws InputError naming the file, the line and the problem
  */
-export const parseEntries = (
-  fileText: string,
-  { file, separator, onMistake }: ParseOptions,
-): Promise<ParsedEntries> =>
-  parseFileText(fileText, { file, formats: 'JSON, YAML or .env' }, async (text) => {
-    if (isEnvFile(text, file)) return { entries: parseEnvFile(text, onMistake), hasFullKeys: false }
-    if (isGetJsonOutput(text)) return { entries: parseGetJsonOutput(text), hasFullKeys: true }
-    const root = await parseDocument(text, onMistake)
-    if (root.kind === 'list') return { entries: parseConsulExport(root), hasFullKeys: true }
-    if (root.kind === 'text') throw new WrittenProblem(root.line, notAMappingMessage)
-    if (text.length > nestedCharactersMax) throw new WrittenProblem(1, tooLargeMessage)
-    return { entries: [...flattenMapping(root, separator)], hasFullKeys: false }
-  })
-
-/**
- * Returns whether `text` is the output of `get -w json`, which starts with a `header` object. A
- * configuration file may also start with a `header` field, so the object must also begin with
- * `cluster_id`, be empty, or be followed by the list `kvs`.
- */
-export const isGetJsonOutput = (text: string): boolean =>
-  /^\s*\{\s*"header"\s*:\s*\{\s*("cluster_id"|\}|[^{}]*\}\s*,\s*"kvs"\s*:\s*\[)/.test(text)
-
-/**
- * Parses the output of `get -w json`.
- * @throws WrittenProblem
- */
-function parseGetJsonOutput(text: string): ImportEntry[] {
-  const decodeField = (kv: unknown, name: string): Buffer => {
-    const base64: unknown = (kv as Record<string, unknown> | null)?.[name] ?? ''
-    const bytes = typeof base64 === 'string' ? decodeBase64(base64) : undefined
-    if (bytes === undefined) throw new WrittenProblem(1, 'not valid output of `get -w json`')
-    return bytes
-  }
-  let response: { kvs?: unknown[] }
-  try {
-    response = JSON.parse(text)
-  } catch {
-    throw new WrittenProblem(1, 'the output of `get -w json` is corrupt: it is not valid JSON')
-  }
-  const { kvs = [] } = response
-  return kvs.map((kv) => ({
-    key: decodeField(kv, 'key'),
-    value: decodeField(kv, 'value'),
-    line: 1,
-  }))
-}
-
-/**
- * Parses the output of `consul kv export`, `[{"key":"app/host","flags":0,"value":"ZGIx"}]`, or a
- * response of Consul's API, which names the fields `Key`, `Flags` and `Value`.
- * @throws WrittenProblem
- */
-function parseConsulExport({ items, line }: ListNode): ImportEntry[] {
-  if (items.some(({ kind }) => kind !== 'names')) throw new WrittenProblem(line, notAMappingMessage)
-  return items.map((item) => {
-    const [key, value] = [consulField(item, 'key'), consulField(item, 'value')]
-    if (key === undefined || consulField(item, 'flags') === undefined) {
-      const hint = 'write one {"key":…,"value":…} line per key instead'
-      throw new WrittenProblem(
-        item.line,
-        `only exports of Consul can be imported as a list; ${hint}`,
-      )
-    }
-    const bytes = value?.literal === 'null' ? Buffer.alloc(0) : value && decodeBase64(value.text)
-    if (key.text !== '' && bytes)
-      return { key: Buffer.from(key.text), value: bytes, line: item.line }
-    const problem = key.text === '' ? 'the key is empty' : `the value of ${key.text} is not base64`
-    throw new WrittenProblem(item.line, problem)
+export function parseEntries(fileText: string, options: ParseOptions): Promise<ParsedEntries> {
+  const { file, format = formatOfFileName(file), onMistake } = options
+  const formats = 'JSON, YAML, .env or .properties'
+  const mayBeToml = format !== 'env' && format !== 'properties'
+  return parseFileText(fileText, { file, formats, mayBeToml }, async (text) => {
+    const listedKeys = parseGetOutput(text, onMistake)
+    if (listedKeys !== undefined) return keyList('get', listedKeys)
+    if (format === 'properties') return flatSettings(await parseProperties(text, onMistake))
+    if (format === 'env') return flatSettings(parseEnv(text, onMistake))
+    if (format === 'yaml') return fromDocument(await parseAsYaml(text, onMistake), text, options)
+    if (format === 'json' || looksLikeJson(text)) return parseAsJson(text, options)
+    return parseEnvOrYaml(text, options)
   })
 }
 
-function consulField(item: DocumentNode, name: string) {
-  if (item.kind !== 'names') return undefined
-  const capitalizedName = name.replace(/^./, (letter) => letter.toUpperCase())
-  const field = item.values.get(name) ?? item.values.get(capitalizedName)
-  return field?.kind === 'text' ? field : undefined
+async function parseProperties(text: string, onMistake?: MistakeListener): Promise<ImportEntry[]> {
+  return (await import('../../documents/properties.js')).parseProperties(text, onMistake)
 }
 
-const assignmentPattern = /^\s*(?:export\s+)?([A-Za-z_][\w.-]*)\s*=(.*)$/
-
-/**
- * Detects a `.env` file, either by its name or because its first non-comment line is NAME=VALUE.
- */
-function isEnvFile(text: string, file: string): boolean {
-  if (hasEnvFileName(file)) return true
-  const [first = ''] = /^(?!\s*(#|$)).*/m.exec(text) ?? []
-  return assignmentPattern.test(first)
+/** JSON is also YAML, and its parser is 20 times faster. */
+async function parseAsYaml(text: string, onMistake?: MistakeListener): Promise<DocumentNode> {
+  const root = looksLikeJson(text) ? tryParseJson(text) : undefined
+  return root === undefined || root instanceof SyntaxProblem ? parseYamlText(text, onMistake) : root
 }
 
 /**
- * The maximum number of lines in a quoted value. A longer value is assumed to lack its closing
- * quote.
+ * Broken JSON is often valid YAML with other values. Released versions read it that way, so it is
+ * a likely mistake and not an error.
  */
-const valueLinesMax = 1000
-
-/**
- * Parses a `.env` file.
- * @throws WrittenProblem
- */
-function parseEnvFile(text: string, onMistake?: MistakeListener): ImportEntry[] {
-  const entries = new Map<string, ImportEntry>()
-  const lines = text.split(/\r?\n/)
-  for (let index = 0; index < lines.length; index++) {
-    const lineText = lines[index] ?? ''
-    if (lineText.trim() === '' || /^\s*#/.test(lineText)) continue
-    const line = index + 1
-    const [, name, rest = ''] = assignmentPattern.exec(lineText) ?? []
-    if (name === undefined) throw new WrittenProblem(line, 'expected NAME=VALUE')
-    if (entries.has(name)) throw new WrittenProblem(line, duplicateNameMessage(name))
-    // The last line of base64 often ends with `=`, and would then be read as a name.
-    if (/^\s*-----BEGIN(?!.*-----END)/.test(rest))
-      onMistake?.(new WrittenProblem(line, 'a value of several lines must be quoted'))
-    // A quoted value, such as a certificate or a private key, may span many lines.
-    const valueLines = [rest]
-    let value = parseEnvValue(rest, line)
-    while (value === undefined && valueLines.length < valueLinesMax && ++index < lines.length) {
-      valueLines.push(lines[index] ?? '')
-      if (/['"]/.test(lines[index] ?? '')) value = parseEnvValue(valueLines.join('\n'), line)
-    }
-    if (value === undefined) throw new WrittenProblem(line, 'missing closing quote')
-    entries.set(name, { key: Buffer.from(name), value: Buffer.from(value), line })
-  }
-  return [...entries.values()]
+async function parseAsJson(text: string, options: ParseOptions): Promise<ParsedEntries> {
+  const root = tryParseJson(text)
+  if (!(root instanceof SyntaxProblem)) return fromDocument(root, text, options)
+  const mistakes: WrittenProblem[] = []
+  const onMistake = (mistake: WrittenProblem): void => void mistakes.push(mistake)
+  const parsed = await parseEnvOrYaml(text, { ...options, onMistake }).catch((error: unknown) => {
+    // The error of another format would only confuse the author of a JSON file.
+    throw error instanceof WrittenProblem ? root : error
+  })
+  const format = looksLikeEnv(text) ? 'env' : 'yaml'
+  const advice = `it can be read only as with --format ${format}, which may change values`
+  options.onMistake?.(new WrittenProblem(root.line, `${root.message}; ${advice}`))
+  for (const mistake of mistakes) options.onMistake?.(mistake)
+  return parsed
 }
 
-const escapes: Readonly<Record<string, string>> = { n: '\n', r: '\r', t: '\t' }
+/** Detects the format of a text that is not JSON. */
+async function parseEnvOrYaml(text: string, options: ParseOptions): Promise<ParsedEntries> {
+  const { onMistake } = options
+  if (!looksLikeEnv(text)) return fromDocument(await parseYamlText(text, onMistake), text, options)
+  const entries = parseEnv(text, onMistake)
+  const ambiguous = await findAmbiguousEntry(entries, text)
+  const problem = 'the value differs between .env and .properties; choose one with --format'
+  if (ambiguous !== undefined) onMistake?.(new WrittenProblem(ambiguous.line, problem))
+  return flatSettings(entries)
+}
 
 /**
- * Parses the text after `NAME=`. Returns undefined if its opening quote has not been closed yet.
+ * Returns the first entry of a detected `.env` file that Java would read differently, if the text
+ * may be a `.properties` file: it has a name with a dot, which no shell accepts.
  */
-function parseEnvValue(text: string, line: number): string | undefined {
-  const trimmedText = text.trimStart()
-  const [quote] = trimmedText
-  // `#` starts a comment only after whitespace, so that a color such as #fff is preserved.
-  if (quote !== '"' && quote !== "'") return text.replace(/\s+#.*$/, '').trim()
-  const [quotedText, singleQuoted, doubleQuoted = ''] =
-    /^(?:'([^']*)'|"((?:[^"\\]|\\[\s\S])*)")/.exec(trimmedText) ?? []
-  if (quotedText === undefined) return undefined
-  const trailingText = trimmedText.slice(quotedText.length)
-  if (!/^\s*(#.*)?$/.test(trailingText)) {
-    // Text after the closing quote is rejected because it is ambiguous: a shell concatenates the
-    // two parts, while other programs keep the quotes as part of the value.
-    const hint = 'quote the entire value'
-    throw new WrittenProblem(line, `there is text after the quote; ${hint}`)
-  }
-  if (singleQuoted !== undefined) return singleQuoted
-  return doubleQuoted.replace(/\\([\s\S])/g, (_all, letter: string) => escapes[letter] ?? letter)
+async function findAmbiguousEntry(
+  entries: readonly ImportEntry[],
+  text: string,
+): Promise<ImportEntry | undefined> {
+  if (!entries.some(({ key }) => key.includes('.'))) return undefined
+  const properties = await parseProperties(text).catch((error: unknown) => {
+    if (error instanceof WrittenProblem) return undefined
+    throw error
+  })
+  if (properties === undefined) return undefined
+  return entries.find(({ value }, index) => !properties[index]?.value.equals(value))
+}
+
+function fromDocument(root: DocumentNode, text: string, options: ParseOptions): ParsedEntries {
+  if (root.kind === 'list') return keyList('consul', parseConsulExport(root))
+  if (root.kind === 'text') throw new WrittenProblem(root.line, notAMappingMessage)
+  if (text.length > nestedCharactersMax) throw new WrittenProblem(1, tooLargeMessage)
+  const topNames = Array.from(root.nameLines, ([name, line]) => ({ name, line }))
+  return { ...flattenMapping(root, options), origin: 'settings', topNames }
+}
+
+function flatSettings(entries: ImportEntry[]): ParsedEntries {
+  const topNames = entries.map(({ key, line }) => ({ name: `${key}`, line }))
+  return { entries, emptyNames: [], origin: 'settings', topNames }
+}
+
+function keyList(origin: 'get' | 'consul', entries: ImportEntry[]): ParsedEntries {
+  return { entries, emptyNames: [], origin, topNames: [] }
 }

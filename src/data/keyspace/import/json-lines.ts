@@ -19,10 +19,19 @@ import type { ClosableText } from '../open-export.js'
 import { readLines, type TextInput } from '../text-lines.js'
 import { destinationDirectory, keyBelow } from './destination.js'
 import { createEntrySource } from './entry-source.js'
+import { formatOfFileName, type InputFormat } from './input-format.js'
 import { KeyBloomFilter } from './key-bloom-filter.js'
+import { getOutputStartPattern } from './key-lists.js'
 
 /** A JSON Lines file, with the directory that its keys are imported into. */
 type JsonLinesInput = TextInput & { readonly directory: KeyDirectory }
+
+interface JsonLinesOptions {
+  readonly toPrefix: Buffer
+  /** The format that the user chose, if any. */
+  readonly format: InputFormat | undefined
+  readonly needsKeyOrder: boolean
+}
 
 /**
  * Validates a JSON Lines file and opens it for import. Returns undefined if the file has another
@@ -31,9 +40,9 @@ type JsonLinesInput = TextInput & { readonly directory: KeyDirectory }
  */
 export async function openJsonLines(
   file: ClosableText,
-  { toPrefix, needsKeyOrder }: { toPrefix: Buffer; needsKeyOrder: boolean },
+  { toPrefix, format, needsKeyOrder }: JsonLinesOptions,
 ): Promise<ExportSource | undefined> {
-  if (!(await isJsonLines(file))) return undefined
+  if (!(await isJsonLines(file, format))) return undefined
   const directory = destinationDirectory(toPrefix, Buffer.from('/'))
   const text = { ...file, directory }
   const { name } = text
@@ -59,39 +68,46 @@ export async function openJsonLines(
   })
 }
 
-/**
- * Matches the start of a file that cannot be JSON Lines: one that does not begin with `{`, or the
- * output of `get -w json`. The latter must be ruled out before reading a line, because it is a
- * single line of any length.
- */
-const otherFormatPattern = /^\s*([^\s{]|\{\s*"header")/
-
 const commentPattern = /^[\ufeff \t]*(#|\/\/).*/gm
 
 /**
- * Detects the format from the first lines. The first must be a complete object with a key. It may
- * lack a value if it is the output of `get --keys-only`, or if another line follows. Files with
- * comments or with CR as line end are detected too, so that their error names the cause.
+ * Decides from the first lines whether the file is JSON Lines. The output of `get -w jsonl` always
+ * is. Files with comments or with CR as line end are detected too, so that their error names the
+ * cause.
  */
-async function isJsonLines(text: TextInput): Promise<boolean> {
-  const start = Buffer.alloc(4096)
-  await text.read(start, 0)
-  if (otherFormatPattern.test(start.toString().replace(commentPattern, ''))) return false
+async function isJsonLines(text: TextInput, chosen: InputFormat | undefined): Promise<boolean> {
+  const format = chosen ?? formatOfFileName(text.name)
+  const buffer = Buffer.alloc(4096)
+  const size = await text.read(buffer, 0)
+  const start = buffer.toString('utf8', 0, size).replace(commentPattern, '')
+  // The output of `get -w json` is ruled out first, because it is a single line of any length.
+  if (getOutputStartPattern.test(start) && /"(header|kvs)"\s*:\s*[{[]/.test(start)) return false
+  if (format !== 'jsonl' && /^\s*[^\s{]/.test(start)) return false
   for await (const { lines } of readLines(text)) {
     const [firstLine, secondLine] = lines
       .flatMap((line) => line.split('\r', 2))
       .filter((line) => line.replace(commentPattern, '').trim() !== '')
     if (firstLine === undefined) continue
-    try {
-      const row = parseJsonLine(firstLine, { name: text.name, line: 1 })
-      const has = (...fields: string[]): boolean => fields.some((field) => field in row)
-      const isRow = has('value', 'valueBase64', 'modRevision') || secondLine !== undefined
-      return has('key', 'keyBase64') && isRow
-    } catch {
-      return false
-    }
+    if (format === 'jsonl') return true
+    const fields = readFieldNames(firstLine)
+    const has = (...names: string[]): boolean => names.some((name) => fields.includes(name))
+    if (!has('key', 'keyBase64')) return false
+    if (has('modRevision')) return true
+    if (chosen !== undefined) return false
+    if (secondLine !== undefined) return true
+    // A single line is also a JSON document. If the extension says so, further fields are settings.
+    return has('value', 'valueBase64') && (format === undefined || fields.length === 2)
   }
   return false
+}
+
+/** Returns no names if the line is not a JSON object. */
+function readFieldNames(line: string): string[] {
+  try {
+    return Object.keys(parseJsonLine(line, { name: '', line: 1 }))
+  } catch {
+    return []
+  }
 }
 
 async function* readEntryBatches(

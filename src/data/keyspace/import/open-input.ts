@@ -2,12 +2,14 @@
 // output of another tool, or an ordinary folder. `diff` and the test server use it too.
 import path from 'node:path'
 import type { Files } from '../../../platform/files.js'
+import type { ListRule, WrittenName } from '../../documents/document.js'
 import { decodeTextFile, InputError } from '../../documents/file-text.js'
 import type { ExportSource } from '../export-source.js'
 import { metadataFileName } from '../file-names.js'
 import { type ClosableText, openExport, openExportFromBuffer } from '../open-export.js'
-import { destinationDirectory, keyBelow } from './destination.js'
+import { destinationDirectory, findWholeKey, keyBelow } from './destination.js'
 import { createEntrySource } from './entry-source.js'
+import { formatOfFileName, type InputFormat } from './input-format.js'
 
 export interface InputOptions {
   /** The path of the file or folder, or `-` for standard input. */
@@ -18,11 +20,15 @@ export interface InputOptions {
   settingsPrefix?: Buffer
   /** Joins nested field names, and the names of folders and files. */
   separator: Buffer
+  /** Overrides the file's extension. Exports and the output of `get` are recognized regardless. */
+  format?: InputFormat | undefined
+  /** How the lists of a JSON or YAML file are stored. The default is 'json'. */
+  lists?: ListRule | undefined
   /** Whether a folder that is not an export is read as one key for each file (--files). */
   acceptsPlainFolder: boolean
   /**
    * Whether the absence of a key matters, as for --prune and `diff`. The source then yields its
-   * keys in order, and an export folder must have all of its files.
+   * keys in order, an export folder must have all of its files, and a likely mistake is an error.
    */
   isWholeState: boolean
 }
@@ -41,6 +47,18 @@ export interface ImportInput {
    * store, as in the output of `get`. 'settings' are names that a person wrote.
    */
   readonly kind: 'export' | 'keyList' | 'settings'
+  /**
+   * The keys that the file names without giving them a value, as `tls: {}` does. They are neither
+   * written nor deleted.
+   */
+  readonly untouchedKeys?: readonly Buffer[]
+}
+
+/** Receives the messages about an input, each of which starts with the name of the file. */
+interface Findings {
+  warn(message: string): void
+  /** Reports input that is valid, but almost certainly does not mean what its author intended. */
+  reportMistake(message: string): void
 }
 
 const noPrefix = Buffer.alloc(0)
@@ -50,11 +68,33 @@ const noPrefix = Buffer.alloc(0)
  * @throws InputError or SourceError
  */
 export async function openInput(deps: InputDeps, options: InputOptions): Promise<ImportInput> {
+  const warnings: string[] = []
+  const warn = (message: string): void => void warnings.push(`Warning: ${message}`)
+  const reportMistake = (message: string): void => {
+    // A misread name would make --prune delete the intended key. A plain import only warns,
+    // because released versions accept such files.
+    if (options.isWholeState) throw new InputError(message)
+    warn(message)
+  }
+  const input = await openAnyInput(deps, options, { warn, reportMistake })
+  const notices = [...(input.source.notices ?? []), ...warnings]
+  return { ...input, source: { ...input.source, notices } }
+}
+
+async function openAnyInput(
+  deps: InputDeps,
+  options: InputOptions,
+  findings: Findings,
+): Promise<ImportInput> {
   const { files } = deps
-  const { file, toPrefix, settingsPrefix, separator, isWholeState } = options
+  const { file, toPrefix, settingsPrefix, separator, format, isWholeState } = options
   const stdin = file === '-' ? await deps.readStdin?.() : undefined
   const name = stdin === undefined ? file : 'standard input'
   const stats = stdin === undefined ? await files.stat(file) : undefined
+  const onEmptyFolder = (folder: string): void => {
+    const advice = 'fetch it if it is a git submodule, or else remove it or add a file .gitkeep'
+    findings.reportMistake(`${folder} is an empty folder; ${advice}`)
+  }
   const isPlainFolder =
     options.acceptsPlainFolder &&
     stats?.isDirectory &&
@@ -62,52 +102,95 @@ export async function openInput(deps: InputDeps, options: InputOptions): Promise
   if (isPlainFolder) {
     const { openPlainFolder } = await import('./plain-folder.js')
     const directory = destinationDirectory(toPrefix ?? settingsPrefix ?? noPrefix, separator)
-    return { source: await openPlainFolder(files, { folder: file, directory }), kind: 'settings' }
+    const source = await openPlainFolder(files, { folder: file, directory, onEmptyFolder })
+    warnOfUnusedOptions(`${name} is a folder`, options, findings)
+    return { source, kind: 'settings' }
   }
   // Standard input and the pipe of `<(command)` can be read only once.
   const isPipe = stats !== undefined && !stats.isFile && !stats.isDirectory
   const pipedBytes = isPipe ? await files.readFile(file) : stdin
-  let kind: ImportInput['kind'] = 'export'
+  let isJsonLines = false
   const openOtherFormat = async (text: ClosableText): Promise<ExportSource | undefined> => {
-    kind = 'keyList'
+    isJsonLines = true
     const { openJsonLines } = await import('./json-lines.js')
-    return openJsonLines(text, { toPrefix: toPrefix ?? noPrefix, needsKeyOrder: isWholeState })
+    const prefix = toPrefix ?? noPrefix
+    return openJsonLines(text, { toPrefix: prefix, format, needsKeyOrder: isWholeState })
   }
+  const mayLackFiles = !isWholeState
   const source =
     pipedBytes === undefined
-      ? await openExport(file, { files, mayLackFiles: !isWholeState, openOtherFormat })
+      ? await openExport(file, { files, mayLackFiles, openOtherFormat, onEmptyFolder })
       : await openExportFromBuffer(name, pipedBytes, openOtherFormat)
-  if (source !== undefined) return { source, kind }
+  if (source !== undefined && isJsonLines) {
+    const unused = format === 'jsonl' ? { lists: options.lists } : options
+    warnOfUnusedOptions(`${name} is a list of keys in JSON Lines`, unused, findings)
+    const isAlsoSettings = source.keyCount === 1 && formatOfFileName(name) === 'json'
+    if (isAlsoSettings && format === undefined)
+      findings.warn(`${name} is read as one key and its value; for settings, pass --format json`)
+    return { source, kind: 'keyList' }
+  }
+  if (source !== undefined) {
+    warnOfUnusedOptions(`${name} is an export`, options, findings)
+    return { source, kind: 'export' }
+  }
   const text = decodeTextFile(pipedBytes ?? (await files.readFile(file)), name)
   if (pipedBytes !== undefined && text.trim() === '')
     throw new InputError(`${name}: the input is empty; did the previous command fail?`)
-  return parseInMemory(text, { ...options, file: name })
+  return parseInMemory(text, { ...options, file: name }, findings)
+}
+
+/** These options are no error, because `diff` passes them to both of its sides. */
+function warnOfUnusedOptions(
+  reason: string,
+  { format, lists }: Pick<InputOptions, 'format' | 'lists'>,
+  { warn }: Findings,
+): void {
+  if (format !== undefined) warn(`${reason}, so --format does not apply to it`)
+  if (lists === 'index') warn(`${reason}, so --lists does not apply to it`)
 }
 
 /** Parses one of the formats that are read into memory in full. */
-async function parseInMemory(text: string, options: InputOptions): Promise<ImportInput> {
-  const { file, toPrefix, settingsPrefix, separator } = options
-  const { isGetJsonOutput, parseEntries } = await import('./entries.js')
-  const notices: string[] = []
-  const { entries, hasFullKeys } = await parseEntries(text, {
+async function parseInMemory(
+  text: string,
+  options: InputOptions,
+  findings: Findings,
+): Promise<ImportInput> {
+  const { file, toPrefix, settingsPrefix, separator, format, lists } = options
+  const locate = (line: number, message: string): string => `${file}, line ${line}: ${message}`
+  const { parseEntries } = await import('./entries.js')
+  const { entries, origin, topNames, emptyNames } = await parseEntries(text, {
     file,
     separator: `${separator}`,
-    onMistake: ({ line, message }) => {
-      const mistake = `${file}, line ${line}: ${message}`
-      // A misread name would make --prune delete the intended key. A plain import only warns,
-      // because released versions accept such files.
-      if (options.isWholeState) throw new InputError(mistake)
-      notices.push(`Warning: ${mistake}`)
-    },
+    format,
+    lists,
+    onMistake: ({ line, message }) => findings.reportMistake(locate(line, message)),
   })
-  const prefix = toPrefix ?? (hasFullKeys ? undefined : settingsPrefix) ?? noPrefix
+  const prefix = toPrefix ?? (origin === 'settings' ? settingsPrefix : undefined) ?? noPrefix
   const directory = destinationDirectory(prefix, separator)
+  const toKey = ({ name }: WrittenName): Buffer => keyBelow(directory, Buffer.from(name))
+  const quoteKey = (name: WrittenName): string => JSON.stringify(`${toKey(name)}`)
+  const wholeKey = findWholeKey(topNames, directory)
+  if (wholeKey !== undefined) {
+    const problem = `the name already starts with the prefix, and becomes ${quoteKey(wholeKey)}`
+    findings.reportMistake(locate(wholeKey.line, `${problem}; remove the prefix from the names`))
+  }
+  for (const name of emptyNames) {
+    const effect = `so the key ${quoteKey(name)} is neither written nor deleted`
+    const advice = 'write "" for an empty value'
+    findings.warn(locate(name.line, `${name.value} writes nothing, ${effect}; ${advice}`))
+  }
+  if (origin === 'get') {
+    const unused = format === 'json' ? { lists } : options
+    warnOfUnusedOptions(`${file} is the output of \`get\``, unused, findings)
+    // `get -w json` omits an empty value, so it looks the same as one that --keys-only left out.
+    if (entries.length > 0 && entries.every(({ value }) => value.length === 0))
+      findings.warn(`${file}: all values are empty; was it written with --keys-only?`)
+  }
+  if (origin === 'consul') warnOfUnusedOptions(`${file} is a Consul export`, { lists }, findings)
   const relocated = entries.map((entry) => ({ ...entry, key: keyBelow(directory, entry.key) }))
-  const source = createEntrySource(file, relocated, directory)
-  const kind = hasFullKeys ? 'keyList' : 'settings'
-  // `get -w json` omits an empty value, so it looks the same as one that --keys-only left out.
-  const isAllEmpty = entries.length > 0 && entries.every(({ value }) => value.length === 0)
-  if (isAllEmpty && isGetJsonOutput(text))
-    notices.push(`Warning: ${file}: all values are empty; was it written with --keys-only?`)
-  return { source: { ...source, notices }, kind }
+  return {
+    source: createEntrySource(file, relocated, directory),
+    kind: origin === 'settings' ? 'settings' : 'keyList',
+    untouchedKeys: emptyNames.map(toKey),
+  }
 }

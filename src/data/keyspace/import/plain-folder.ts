@@ -10,9 +10,21 @@ import type { Files } from '../../../platform/files.js'
 import { createExportSource, type ExportSource } from '../export-source.js'
 import { stagingName } from '../file-names.js'
 import type { KeyDirectory } from '../key-directory.js'
-import { createKeyFileReader, findKeyFiles, type KeyFile, stripLineEnding } from '../key-files.js'
+import {
+  createKeyFileReader,
+  type EmptyFolderListener,
+  findKeyFiles,
+  type KeyFile,
+  stripLineEnding,
+} from '../key-files.js'
 import { createKeyValue } from '../key-values.js'
 import { SourceError } from '../source.js'
+
+interface PlainFolderOptions {
+  readonly folder: string
+  readonly directory: KeyDirectory
+  readonly onEmptyFolder: EmptyFolderListener
+}
 
 /**
  * Opens `folder` with its keys below `directory`, whose prefix is empty or ends with the separator.
@@ -20,15 +32,15 @@ import { SourceError } from '../source.js'
  */
 export async function openPlainFolder(
   files: Files,
-  { folder, directory }: { folder: string; directory: KeyDirectory },
+  { folder, directory, onEmptyFolder }: PlainFolderOptions,
 ): Promise<ExportSource> {
   if (await files.exists(path.join(folder, stagingName)))
     throw new SourceError(`${folder} is an interrupted export: it contains ${stagingName}`)
   const { prefix, separator } = directory
   // A file system may return accented letters in decomposed form.
-  const entries = await findKeyFiles(files, folder, (segments) =>
-    Buffer.concat([prefix, Buffer.from(segments.join(separator.toString()).normalize('NFC'))]),
-  )
+  const toKey = (segments: readonly string[]): Buffer =>
+    Buffer.concat([prefix, Buffer.from(segments.join(separator.toString()).normalize('NFC'))])
+  const entries = await findKeyFiles(files, folder, { toKey, onEmptyFolder })
   if (entries.length === 0) throw new SourceError(`${folder} contains no files`)
   const readValue = async (file: string): Promise<Buffer> => toValue(await files.readFile(file))
   const source = createExportSource({

@@ -12,6 +12,7 @@ import {
   withReplacedPrefix,
 } from '../plan.js'
 import type { Source } from '../source.js'
+import { matchKeys } from './key-set.js'
 import type { ImportInput } from './open-input.js'
 
 /** The keys of an input under the names that they get in the cluster. */
@@ -47,7 +48,13 @@ export async function planImport(
   }
   // A key with a lease belongs to a running program, so a hand-written file never lists it.
   const keepsLeased = input.kind !== 'export'
-  return () => planSync({ current, desired }, ranges, { ...rules, keepsLeased })
+  const isUntouched = matchKeys(input.untouchedKeys)
+  const isWanted = (item: PlanItem): boolean =>
+    typeof item === 'string' || item.value !== undefined || !isUntouched(item.key)
+  return async function* () {
+    for await (const batch of planSync({ current, desired }, ranges, { ...rules, keepsLeased }))
+      yield batch.filter(isWanted)
+  }
 }
 
 /** Returns a range for only the first key of `input`, or no range if it has no keys. */

@@ -5,7 +5,7 @@ import { parseEntries } from '../../../../src/data/keyspace/import/entries.js'
 import { openInput } from '../../../../src/data/keyspace/import/open-input.js'
 import type { Files } from '../../../../src/platform/files.js'
 
-async function importedEntries(text: string, file = 'a.yaml'): Promise<string[]> {
+async function importedEntries(text: string, file = 'input'): Promise<string[]> {
   const { entries } = await parseEntries(text, { file, separator: '/' })
   return entries.map(({ key, value }) => `${key}=${value}`)
 }
@@ -171,7 +171,7 @@ test.each([
   'A="x"s3cret',
   '{"header":{},"kvs":[s3cret',
 ])('the error for %s does not quote the value', async (text) => {
-  await expect(importedEntries(text)).rejects.toThrow(/^a.yaml, line 1: (?!.*s3cret)/s)
+  await expect(importedEntries(text)).rejects.toThrow(/^input, line 1: (?!.*s3cret)/s)
 })
 
 test.each([

@@ -1,0 +1,60 @@
+// This module parses Java `.properties` files by the rules of `java.util.Properties.load`. It is
+// loaded lazily, together with its library.
+import { Properties, type PropertyNode } from 'properties-file/parser'
+import {
+  checkWellFormed,
+  duplicateNameMessage,
+  findConflictMarker,
+  type ImportEntry,
+  type MistakeListener,
+  WrittenProblem,
+} from './document.js'
+
+/**
+ * Returns the properties in file order. As in Java, the last value of a repeated name wins.
+ * @throws WrittenProblem
+ */
+export function parseProperties(text: string, onMistake?: MistakeListener): ImportEntry[] {
+  // Any line is a valid property, so Java would read the markers as names.
+  const conflict = findConflictMarker(text)
+  if (conflict !== undefined) throw conflict
+  rejectLoneBackslash(text)
+  const entries = new Map<string, ImportEntry>()
+  for (const { key, value, startingLineNumber: line } of readNodes(text)) {
+    if (key === '') throw new WrittenProblem(line, 'the name is empty')
+    checkWellFormed(`${key}=${value}`, line)
+    if (entries.has(key)) onMistake?.(new WrittenProblem(line, duplicateNameMessage(key)))
+    entries.set(key, { key: Buffer.from(key), value: Buffer.from(value), line })
+  }
+  return [...entries.values()]
+}
+
+/**
+ * The library differs from Java after a property that starts with a line of only a backslash: it
+ * does not skip a comment there. Such a line is accepted within a continued value.
+ */
+function rejectLoneBackslash(text: string): void {
+  let isContinued = false
+  for (const [index, line] of splitLines(text).entries()) {
+    if (!isContinued && /^[ \t\f]*\\$/.test(line))
+      throw new WrittenProblem(index + 1, 'the line has only a backslash; remove it')
+    const isComment: boolean = !isContinued && /^[ \t\f]*[#!]/.test(line)
+    isContinued = !isComment && /(?<!\\)(\\\\)*\\$/.test(line)
+  }
+}
+
+const splitLines = (text: string): string[] => text.split(/\r\n?|\n/)
+
+/** Matches a line, other than a comment, in which `\u` is not followed by four hex digits. */
+const badUnicodeEscapePattern = /^(?![ \t\f]*[#!]).*(?<!\\)(\\\\)*\\u(?![\da-fA-F]{4})/s
+
+function readNodes(text: string): PropertyNode[] {
+  try {
+    return new Properties(text).getProperties()
+  } catch {
+    // This is the only error of the format. The library's message quotes the value and has no line.
+    const index = splitLines(text).findIndex((line) => badUnicodeEscapePattern.test(line))
+    const problem = '\\u needs four hexadecimal digits; write \\\\ for a backslash'
+    throw new WrittenProblem(Math.max(1, index + 1), problem)
+  }
+}

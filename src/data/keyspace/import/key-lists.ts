@@ -1,0 +1,102 @@
+// This module parses the JSON documents that list the full keys of a store: the output of
+// `get -w json`, and the exports of Consul.
+import {
+  type DocumentNode,
+  decodeBase64,
+  type ImportEntry,
+  type ListNode,
+  type MistakeListener,
+  notAMappingMessage,
+  WrittenProblem,
+} from '../../documents/document.js'
+
+type JsonObject = Readonly<Record<string, unknown>>
+
+const isObject = (value: unknown): value is JsonObject =>
+  typeof value === 'object' && value !== null && !Array.isArray(value)
+
+const rangeResponseFields = ['header', 'kvs', 'more', 'count']
+
+/** Matches an object whose first field is one of `rangeResponseFields`. A tool may sort them. */
+export const getOutputStartPattern = /^\s*\{\s*"(header|kvs|more|count)"\s*:/
+
+/** Matches a start that a file of settings is very unlikely to have. */
+const damagedOutputPattern = /^\s*\{\s*"header"\s*:\s*\{\s*("cluster_id"|[^{}]*\}\s*,\s*"kvs"\s*:)/
+
+/**
+ * Parses the output of `get -w json`. Returns undefined for any other text, including settings
+ * that have a field named `header`.
+ * @throws WrittenProblem
+ */
+export function parseGetOutput(
+  text: string,
+  onMistake?: MistakeListener,
+): ImportEntry[] | undefined {
+  const response = parseResponse(text)
+  if (response === undefined) return undefined
+  const { header, kvs = [], more } = response
+  const isFromEtcd = isObject(header) && 'cluster_id' in header && 'member_id' in header
+  const isRange = Object.keys(response).every((name) => rangeResponseFields.includes(name))
+  if (!isRange || !Array.isArray(kvs) || !kvs.every(isKeyValue)) {
+    if (!isFromEtcd) return undefined
+    throw new WrittenProblem(1, 'this is a response of etcd, but not the output of `get -w json`')
+  }
+  if (!isObject(header)) return undefined
+  const hasRevision = 'cluster_id' in header || 'revision' in header
+  const isEmptyList = 'kvs' in response && Object.keys(header).length === 0
+  if (!hasRevision && !isEmptyList && kvs.length === 0) return undefined
+  if (more === true)
+    onMistake?.(new WrittenProblem(1, 'the output of `get` lacks keys: it was cut off by --limit'))
+  return kvs.map((kv) => ({ key: decodeField(kv.key), value: decodeField(kv.value), line: 1 }))
+}
+
+const isKeyValue = (kv: unknown): kv is JsonObject => isObject(kv) && typeof kv.key === 'string'
+
+function parseResponse(text: string): JsonObject | undefined {
+  if (!getOutputStartPattern.test(text)) return undefined
+  try {
+    return JSON.parse(text)
+  } catch {
+    if (!damagedOutputPattern.test(text)) return undefined
+    throw new WrittenProblem(1, 'the output of `get -w json` is corrupt: it is not valid JSON')
+  }
+}
+
+/** `get` omits an empty value. */
+function decodeField(field: unknown): Buffer {
+  const base64 = field ?? ''
+  const bytes = typeof base64 === 'string' ? decodeBase64(base64) : undefined
+  if (bytes === undefined) throw new WrittenProblem(1, 'not valid output of `get -w json`')
+  return bytes
+}
+
+/**
+ * Parses the output of `consul kv export`, `[{"key":"app/host","flags":0,"value":"ZGIx"}]`, or a
+ * response of Consul's API, which names the fields `Key`, `Flags` and `Value`.
+ * @throws WrittenProblem
+ */
+export function parseConsulExport({ items, line }: ListNode): ImportEntry[] {
+  if (items.some(({ kind }) => kind !== 'names')) throw new WrittenProblem(line, notAMappingMessage)
+  return items.map((item) => {
+    const [key, value] = [consulField(item, 'key'), consulField(item, 'value')]
+    if (key === undefined || consulField(item, 'flags') === undefined) {
+      const hint = 'write one {"key":…,"value":…} line per key instead'
+      throw new WrittenProblem(
+        item.line,
+        `only exports of Consul can be imported as a list; ${hint}`,
+      )
+    }
+    const bytes = value?.literal === 'null' ? Buffer.alloc(0) : value && decodeBase64(value.text)
+    if (key.text !== '' && bytes)
+      return { key: Buffer.from(key.text), value: bytes, line: item.line }
+    const problem = key.text === '' ? 'the key is empty' : `the value of ${key.text} is not base64`
+    throw new WrittenProblem(item.line, problem)
+  })
+}
+
+function consulField(item: DocumentNode, name: string) {
+  if (item.kind !== 'names') return undefined
+  const capitalizedName = name.replace(/^./, (letter) => letter.toUpperCase())
+  const field = item.values.get(name) ?? item.values.get(capitalizedName)
+  return field?.kind === 'text' ? field : undefined
+}
