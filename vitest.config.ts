@@ -54,6 +54,10 @@ class LongestFirst extends BaseSequencer {
  */
 const timeoutMs = process.env.CI ? 300_000 : 30_000
 
+// With this variable, Node parses all CA certificates at every start, which triples its duration.
+// The tests provide their own CAs.
+delete process.env.NODE_EXTRA_CA_CERTS
+
 export default defineConfig({
   plugins: [compiledSource],
   test: {

@@ -2,12 +2,13 @@
 // docs/reference/measurements.md list the same goals.
 
 export const budgets = {
-  /** The total run time of the single executable, for fast-path commands and for all others. */
-  commonCommand: { atMost: 0.9 },
-  otherCommand: { atMost: 1.4 },
-  /** The total run time on Node, relative to `node -e 0`. */
-  getOnNode: { atMost: 1.45 },
-  otherOnNode: { atMost: 2.3 },
+  /**
+   * The total run time of the single executable relative to etcdctl, and on Node relative to `node
+   * -e 0`: for the commands of the fast path, for other short commands, and for short tables.
+   */
+  commonCommand: { executable: { atMost: 1 }, onNode: { atMost: 1.5 } },
+  otherCommand: { executable: { atMost: 1.45 }, onNode: { atMost: 2.1 } },
+  shortTable: { executable: { atMost: 1.6 }, onNode: { atMost: 2.2 } },
   largeGet: { wall: { atMost: 0.3 }, peak: { atMost: 0.3 } },
   watch: { atMost: 0.19 },
   snapshotSave: { wall: { atMost: 0.8 }, peak: { atMost: 2 } },

@@ -2,7 +2,9 @@
 // 1,000 namespaces, each of which has a watcher. A fixed number of workers read, update and list
 // the objects, record events and renew leases, each as fast as its responses arrive. The history is
 // compacted at a fixed interval. Any failed call or missing watch event fails the load.
+
 import { setTimeout } from 'node:timers/promises'
+import { setFlagsFromString } from 'node:v8'
 import { maintainHeapHeadroom } from '../src/cli/commands/server/garbage-collection.js'
 import { systemClock } from '../src/platform/clock.js'
 import { Compare_CompareTarget } from '../src/protocol/etcd/gen/rpc.js'
@@ -57,7 +59,10 @@ export async function runMixedLoad(
   await using clients = new RpcClients(ports, connectionCount)
   const load = new MixedLoad(clients, options)
   // The generator allocates as many buffers as a server, and shares the processors with it.
-  const headroomTimer = maintainHeapHeadroom(systemClock)
+  const headroomTimer = maintainHeapHeadroom({
+    clock: systemClock,
+    setV8Flag: ({ flag }) => setFlagsFromString(flag),
+  })
   try {
     await load.prepare()
     onStart()

@@ -3,7 +3,7 @@
 // second etcdctl if NEWER_ETCDCTL names one. The programs take turns against one server.
 import { execFileSync } from 'node:child_process'
 import { once } from 'node:events'
-import { closeSync, existsSync, openSync, read, writeSync } from 'node:fs'
+import { closeSync, copyFileSync, existsSync, openSync, read, writeSync } from 'node:fs'
 import path from 'node:path'
 import { promisify } from 'node:util'
 import { checkout } from '../test/support/program.js'
@@ -40,14 +40,29 @@ const otherCommands: typeof commonCommands = {
   'lease list': ['lease', 'list'],
   'put --ignore-lease': ['put', 'bench/second', 'value', '--ignore-lease'],
   'endpoint health': ['endpoint', 'health'],
+  'get -w json': ['get', 'bench/first', '-w', 'json'],
   'get -w fields': ['get', 'bench/first', '-w', 'fields'],
   'lease grant': ['lease', 'grant', '60'],
   'user list': ['user', 'list'],
   'get --user, authentication is off': ['get', 'bench/first', ...userFlags],
 }
 
-const executableFile = path.join(checkout, 'dist/bin/tsctl')
-const executable: Program = { name: 'executable', argv: [executableFile] }
+const tableCommands: typeof commonCommands = {
+  'member list -w table': ['member', 'list', '-w', 'table'],
+  'endpoint status -w table': ['endpoint', 'status', '-w', 'table'],
+}
+
+const builtExecutable = path.join(checkout, 'dist/bin/tsctl')
+
+/**
+ * Returns a fresh copy of the executable, as a user would have it. The layout of a file in the page
+ * cache depends on how it was written, and changes the start-up time by up to 5 ms.
+ */
+function copyExecutable(dir: string): Program {
+  const copy = path.join(dir, 'tsctl')
+  copyFileSync(builtExecutable, copy)
+  return { name: 'executable', argv: [copy] }
+}
 
 export async function benchShortCommands({
   dir,
@@ -64,10 +79,10 @@ export async function benchShortCommands({
     ...(newerEtcdctl === undefined ? [] : [newerEtcdctl]),
   ]
   const theirs = files.map((file) => ({ name: versionOf(file, env), argv: [file] }))
-  const hasExecutable = existsSync(executableFile)
-  if (!hasExecutable) print('executable: SKIPPED, `npm run build:binary` makes it')
-  const ours = hasExecutable ? [executable, tsctl] : [tsctl]
-  const allCommands = { ...commonCommands, ...otherCommands }
+  const executable = existsSync(builtExecutable) ? copyExecutable(dir) : undefined
+  if (executable === undefined) print('executable: SKIPPED, `npm run build:binary` makes it')
+  const ours = executable === undefined ? [tsctl] : [executable, tsctl]
+  const allCommands = { ...commonCommands, ...otherCommands, ...tableCommands }
   const cases = Object.entries(allCommands).map(([label, args]) => ({ label, args, env }))
   await using tlsServer = await startServer(secureServer)
   const overTls = {
@@ -104,21 +119,21 @@ export async function benchShortCommands({
       })
       print(compareSamples(label, side(subject), side(baseline), { digits: 1, unit: 'ms', goal }))
     }
-    const goal = label in commonCommands ? budgets.commonCommand : budgets.otherCommand
-    if (hasExecutable) for (const baseline of theirs) printComparison(executable, baseline, goal)
+    const goals = budgetOf(label)
+    if (executable !== undefined)
+      for (const baseline of theirs) printComparison(executable, baseline, goals.executable)
     for (const baseline of theirs) printComparison(tsctl, baseline)
-    printComparison(tsctl, bareNode, goalOnNode(label))
+    printComparison(tsctl, bareNode, hasGoalOnNode(label) ? goals.onNode : undefined)
   }
 }
 
-/**
- * Returns the goal relative to `node -e 0`. The login and TLS cases have none, because bcrypt and
- * Node's TLS startup each take longer than that baseline.
- */
-function goalOnNode(label: string): Goal | undefined {
-  if (label === 'get --user' || label === 'get, TLS') return undefined
-  return label === 'get' ? budgets.getOnNode : budgets.otherOnNode
+function budgetOf(label: string): { executable: Goal; onNode: Goal } {
+  if (label in commonCommands) return budgets.commonCommand
+  return label in tableCommands ? budgets.shortTable : budgets.otherCommand
 }
+
+/** The server's bcrypt and Node's TLS start-up each take longer than `node -e 0`. */
+const hasGoalOnNode = (label: string): boolean => label !== 'get --user' && label !== 'get, TLS'
 
 /** Returns a label such as `etcdctl 3.4.23`. */
 function versionOf(file: string, env: NodeJS.ProcessEnv): string {

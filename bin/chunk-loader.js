@@ -7,6 +7,30 @@ const path = require('node:path')
 /** Returns the folder with the code caches that this version of V8 accepts. */
 const cacheFolder = (folder) => path.join(folder, `cache-${process.versions.v8}`)
 
+/** The flags that `setV8Flag` has set, by the flag that restores the default. */
+const changedFlags = new Map()
+
+/** Sets a V8 flag in such a way that the code that is loaded later still uses its cache. */
+function setV8Flag({ flag, defaultFlag }) {
+  changedFlags.set(defaultFlag, flag)
+  require('node:v8').setFlagsFromString(flag)
+}
+
+/**
+ * Calls `compile` with V8's default flags. V8 rejects a cache that was made with other flags than
+ * the current ones, and this includes the caches of Node's built-in modules.
+ */
+function withDefaultFlags(compile) {
+  if (changedFlags.size === 0) return compile()
+  const { setFlagsFromString } = require('node:v8')
+  for (const flag of changedFlags.keys()) setFlagsFromString(flag)
+  try {
+    return compile()
+  } finally {
+    for (const flag of changedFlags.values()) setFlagsFromString(flag)
+  }
+}
+
 /**
  * Returns a `require` function for the chunks in `folder`, which evaluates each chunk once.
  * `onScript` receives the name and the compiled script of each chunk.
@@ -16,14 +40,15 @@ function createChunkLoader(folder, onScript) {
   const caches = cacheFolder(folder)
   const modules = new Map()
   return function load(id) {
-    if (!id.startsWith('./')) return require(id)
+    if (!id.startsWith('./')) return withDefaultFlags(() => require(id))
     if (modules.has(id)) return modules.get(id).exports
     const name = id.slice(2)
     const filename = `${folder}/${name}`
-    const text = fs.readFileSync(filename, 'utf8')
-    const source = `(function (exports, require, module, __filename) {${text}\n})`
+    // The build writes only ASCII, and Latin-1 is the fastest way to read that.
+    const source = fs.readFileSync(filename, 'latin1')
     // If the cache is missing or V8 rejects it, V8 compiles the source.
-    const script = new Script(source, { filename, cachedData: readIfPresent(`${caches}/${name}`) })
+    const cachedData = readIfPresent(`${caches}/${name}`)
+    const script = withDefaultFlags(() => new Script(source, { filename, cachedData }))
     onScript?.(name, script)
     const chunk = { exports: {} }
     modules.set(id, chunk)
@@ -40,12 +65,16 @@ function readIfPresent(file) {
   }
 }
 
-/** Returns the fastest way to load the chunks in `folder` on this version of Node. */
+/**
+ * Returns the fastest way to load the chunks in `folder` on this version of Node, or undefined if
+ * the folder does not exist.
+ */
 function chooseLoader(folder) {
   if (fs.existsSync(cacheFolder(folder))) return createChunkLoader(folder)
+  if (!fs.existsSync(folder)) return undefined
   // The build ran on another version of Node. From version 22.8, Node can keep a cache of its own.
   require('node:module').enableCompileCache?.()
-  return (id) => require(path.join(folder, id))
+  return (id) => withDefaultFlags(() => require(path.join(folder, id)))
 }
 
-module.exports = { cacheFolder, chooseLoader, createChunkLoader }
+module.exports = { cacheFolder, chooseLoader, createChunkLoader, setV8Flag }

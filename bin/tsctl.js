@@ -3,9 +3,10 @@
 'use strict'
 const fs = require('node:fs')
 const path = require('node:path')
-const { chooseLoader } = require('./chunk-loader.js')
+const { chooseLoader, setV8Flag } = require('./chunk-loader.js')
 
-const load = chooseLoader(path.join(__dirname, '..', 'dist', 'cli'))
+const packageFolder = path.join(__dirname, '..')
+const load = chooseLoader(path.join(packageFolder, 'dist', 'cli')) ?? exitUnbuilt()
 
 /**
  * By this time a command has loaded most of its code, and has not yet received a large response.
@@ -21,21 +22,31 @@ const mayBeFast = ['get', 'put', 'del', 'member'].some((name) => process.argv.in
 if (mayBeFast && !startsServer) load('./fast-path.cjs').startFastPath(runFullCli)
 else runFullCli()
 
+/** A clone has no build, and neither has a git dependency that npm installed without scripts. */
+function exitUnbuilt() {
+  console.error(`Error: tsctl is not built: ${path.join(packageFolder, 'dist')} is missing.
+In a clone, run \`npm ci\`. If tsctl is a git dependency, install it without --ignore-scripts, or
+depend on the tarball that \`npm pack\` makes in a clone.`)
+  process.exit(1)
+}
+
 function runFullCli(fastPathResult) {
   const cli = load('./main.cjs')
   const args = cli.processArgs()
   setProcessName()
   if (!startsServer) setTimeout(limitHeapGrowth, heapLimitDelayMs).unref()
-  cli.main([...impliedArgs, ...args], cli.processIo(fastPathResult)).then(cli.endProcess)
+  cli
+    .main([...impliedArgs, ...args], cli.processIo({ fastPathResult, setV8Flag }))
+    .then(cli.endProcess)
 }
 
 /**
  * On a large machine, V8 lets garbage grow to three times the live heap, which is most of the
- * memory of a streaming command. Twice the live heap is enough, and is no slower. The flag cannot
- * be set at the start, because V8 rejects a code cache that was made with other flags.
+ * memory of a streaming command. Twice the live heap is enough, and is no slower. The flag is not
+ * set at the start, because loading `node:v8` would delay every short command.
  */
 function limitHeapGrowth() {
-  require('node:v8').setFlagsFromString('--heap-growing-percent=100')
+  setV8Flag({ flag: '--heap-growing-percent=100', defaultFlag: '--heap-growing-percent=0' })
 }
 
 /** Lets `pkill etcdctl` and `pgrep -f '^etcd'` find this process among the other Node processes. */

@@ -12,14 +12,10 @@ import fs from 'node:fs'
 import path from 'node:path'
 import { parseArgs } from 'node:util'
 import spawn from 'cross-spawn'
-import { build } from 'esbuild'
-import { commonChunk } from './common-chunk.mjs'
-import { peerDependenciesExternal } from './entry-points.mjs'
-import { lazyImportCheck } from './lazy-import-check.mjs'
+import { bundleCli, chunkGroup, commonGroup, replacedImport } from './cli-bundle.mjs'
 import { licenses } from './licenses.mjs'
-import { common, lazyBuiltins, root, withoutUnusedModules } from './options.mjs'
+import { root } from './options.mjs'
 import { codeOrders } from './order.mjs'
-import { embeddedPage } from './page.mjs'
 import { runtimeLicenses } from './runtime-licenses.mjs'
 
 const version = '1.4.5'
@@ -40,85 +36,56 @@ const v8Replacement = `export const getHeapStatistics = () => {
   const allowedBytes = process.constrainedMemory() || Infinity
   const limitBytes = Math.min(require('node:os').totalmem(), allowedBytes)
   return { heap_size_limit: limitBytes, used_heap_size: 0 }
-}
-export const setFlagsFromString = () => {}`
+}`
 
-/** An esbuild plugin that substitutes bun-specific versions of some modules. */
-const bunVariants = {
-  name: 'bun-variants',
-  setup(context) {
-    // commander's `Command` extends EventEmitter only for its own parser, which tsctl does not run.
-    context.onResolve({ filter: /^node:events$/ }, ({ importer }) =>
-      /commander.lib.command\.js$/.test(importer)
-        ? { path: 'events', namespace: 'events' }
-        : undefined,
-    )
-    context.onLoad({ filter: /.*/, namespace: 'events' }, () => ({
-      contents: 'exports.EventEmitter = class { on() { return this } }',
-    }))
-    context.onResolve({ filter: /^node:process$/ }, () => {
-      return { path: 'process', namespace: 'process' }
-    })
-    context.onLoad({ filter: /.*/, namespace: 'process' }, () => {
-      return { contents: 'module.exports = process', loader: 'js' }
-    })
-    // bun has no heap limit and reports ten times the current usage as one, so use the machine's
-    // memory instead.
-    context.onResolve({ filter: /^node:v8$/ }, () => ({ path: 'v8', namespace: 'v8' }))
-    context.onLoad({ filter: /.*/, namespace: 'v8' }, () => ({ contents: v8Replacement }))
-    // A file `x-bun.ts` replaces the file `x.ts` beside it.
-    context.onLoad({ filter: /\.ts$/ }, ({ path: file }) => {
-      const variant = `${path.basename(file, '.ts')}-bun`
-      const hasVariant = fs.existsSync(path.join(path.dirname(file), `${variant}.ts`))
-      return hasVariant ? { contents: `export * from './${variant}.js'`, loader: 'ts' } : undefined
-    })
+/** The rolldown plugins that substitute bun-specific versions of some modules. */
+const bunVariants = [
+  // commander's `Command` extends EventEmitter only for its own parser, which tsctl does not run.
+  replacedImport({
+    name: 'commander-events',
+    filter: /^node:events$/,
+    importer: /commander.lib.command\.js$/,
+    source: 'exports.EventEmitter = class { on() { return this } }',
+  }),
+  replacedImport({ name: 'process', filter: /^node:process$/, source: 'module.exports = process' }),
+  // bun has no heap limit and reports ten times the current usage as one, so use the machine's
+  // memory instead.
+  replacedImport({ name: 'v8', filter: /^node:v8$/, source: v8Replacement }),
+  // A file `x-bun.ts` replaces the file `x.ts` beside it.
+  {
+    name: 'bun-files',
+    load: {
+      filter: { id: /\.ts$/ },
+      handler(file) {
+        const variant = `${path.basename(file, '.ts')}-bun`
+        const hasVariant = fs.existsSync(path.join(path.dirname(file), `${variant}.ts`))
+        return hasVariant ? `export * from './${variant}.js'` : null
+      },
+    },
   },
-}
+]
 
-/** The built-in modules to load lazily, because bun initializes each one when it is imported. */
-const lazyModules = lazyBuiltins([
-  'buffer',
-  'child_process',
-  'crypto',
-  'dns/promises',
-  'fs',
-  'fs/promises',
-  'https?',
-  'net',
-  'os',
-  'path',
-  'stream',
-  'stream/promises',
-  'tls',
-  'tty',
-  'url',
-  'util',
-  'worker_threads',
-  'zlib',
-])
+/** The entry point and the fast path come first, because they must not load the common chunk. */
+const chunkGroups = [
+  chunkGroup('start', ['src/cli/fast-path/start.ts']),
+  chunkGroup('fast-path', ['src/cli/fast-path/run.ts']),
+  commonGroup(['src/cli/executable-cli.ts']),
+]
 
-/**
- * Splits the code at every `import()`, so that a command evaluates only the chunks that it uses.
- */
-function bundle(outdir) {
-  return build({
-    ...common,
-    format: 'esm',
-    splitting: true,
-    entryPoints: ['src/cli/executable.ts'],
-    outdir,
-    outExtension: { '.js': '.mjs' },
-    banner: { js: 'const require = import.meta.require;' },
+function bundle(dir) {
+  return bundleCli({
+    input: 'src/cli/executable.ts',
+    plugins: bunVariants,
     define: { 'import.meta.url': '"file:///tsctl"' },
-    plugins: [
-      commonChunk,
-      lazyImportCheck,
-      bunVariants,
-      lazyModules,
-      withoutUnusedModules,
-      peerDependenciesExternal,
-      embeddedPage,
-    ],
+    output: {
+      dir,
+      format: 'esm',
+      entryFileNames: '[name].mjs',
+      chunkFileNames: '[name]-[hash].mjs',
+      polyfillRequire: false,
+      postBanner: 'const require = import.meta.require;',
+      codeSplitting: { groups: chunkGroups },
+    },
   })
 }
 

@@ -1,4 +1,4 @@
-// Builds dist/ from src/ with esbuild. It is plain JavaScript, so that it runs with Node alone.
+// Builds dist/ from src/. It is plain JavaScript, so that it runs with Node alone.
 //
 //   cli/fast-path.cjs   runs the simplest commands without the full CLI
 //   cli/main.cjs        the full CLI, split into a chunk at every `import()`
@@ -10,15 +10,14 @@
 //
 // The CLI is CommonJS because Node 20 has a code cache only for scripts, and because its loader of
 // ES modules takes a tenth of the time of a short command.
+import { isAscii } from 'node:buffer'
 import fs from 'node:fs'
 import path from 'node:path'
-import { build, transform } from 'esbuild'
-import { writeCodeCaches } from './code-cache.mjs'
-import { commonChunk } from './common-chunk.mjs'
-import { buildEntryPoints, peerDependenciesExternal } from './entry-points.mjs'
-import { lazyImportCheck } from './lazy-import-check.mjs'
-import { common, commonJs, lazyBuiltins, root, withoutUnusedModules } from './options.mjs'
-import { embeddedPage } from './page.mjs'
+import { bundleCli, commonGroup } from './cli-bundle.mjs'
+import { buildEntryPoints } from './entry-points.mjs'
+import { common, commonJs, root } from './options.mjs'
+import { writePage } from './page.mjs'
+import { runNode } from './prepare.mjs'
 
 const dist = path.join(root, 'dist')
 
@@ -35,66 +34,54 @@ const importMetaUrl = {
   banner: { js: "const moduleUrl = require('url').pathToFileURL(__filename).href;" },
 }
 
-const cliOptions = {
-  plugins: [
-    lazyBuiltins(['child_process', 'crypto', 'fs/promises', 'https?', 'os', 'tls']),
-    withoutUnusedModules,
-    peerDependenciesExternal,
-    embeddedPage,
-  ],
-  outdir: path.join(staging, 'cli'),
-  outExtension: { '.js': '.cjs' },
-}
+const cliFolder = path.join(staging, 'cli')
 
 /**
- * esbuild exports through getters, which are too slow for code that runs once for each key. No
- * chunk reassigns an export, so a plain copy is equivalent.
+ * A chunk is a function expression, so that bin/chunk-loader.js can compile the text as it is read.
+ * If Node's own require() loads the chunk, `this` is not the global object, and the function runs.
  */
-const plainExports = 'module.exports = { __esModule: true, ...module.exports };'
+const chunkStart =
+  '(this===globalThis?f=>f:f=>f(exports,require,module,__filename))' +
+  '(function(exports,require,module,__filename){"use strict";'
 
-/** esbuild splits only ES modules, so the chunks are converted to CommonJS afterwards. */
-async function bundleCli() {
-  const { outputFiles } = await build({
-    ...common,
-    ...cliOptions,
-    format: 'esm',
-    splitting: true,
-    plugins: [commonChunk, lazyImportCheck, ...cliOptions.plugins],
-    entryPoints: { main: './src/cli/main.ts' },
-    write: false,
+/** Each entry point is bundled alone, so that the fast path has only the functions that it calls. */
+async function bundleForNode(input, codeSplitting) {
+  const chunks = await bundleCli({
+    input,
+    output: {
+      dir: cliFolder,
+      format: 'cjs',
+      strict: false,
+      entryFileNames: '[name].cjs',
+      chunkFileNames: '[name]-[hash].cjs',
+      dynamicImportInCjs: false,
+      generatedCode: { symbols: false },
+      postBanner: chunkStart,
+      postFooter: '})',
+      codeSplitting,
+    },
   })
-  fs.mkdirSync(cliOptions.outdir, { recursive: true })
-  const { target, minifyWhitespace, supported } = commonJs
-  const options = { format: 'cjs', target, minifyWhitespace, supported, footer: plainExports }
-  async function convert({ path: file, text }) {
-    // esbuild evaluates a module lazily if it is the target of require(), and assigns its exports
-    // then.
-    if (text.includes('__esm(')) throw new Error(`${file} assigns its exports after it is loaded`)
-    fs.writeFileSync(file, (await transform(text, options)).code)
-  }
-  await Promise.all(outputFiles.map(convert))
+  // bin/chunk-loader.js reads a chunk as Latin-1, which would silently change any other character.
+  const notAscii = chunks.find(({ code }) => !isAscii(Buffer.from(code)))
+  if (notAscii !== undefined) throw new Error(`${notAscii.fileName} is not ASCII`)
 }
 
 function bundle() {
   return Promise.all([
-    bundleCli(),
-    build({
-      ...commonJs,
-      ...cliOptions,
-      entryPoints: { 'fast-path': 'src/cli/fast-path/start.ts' },
-    }),
-    build({
-      ...commonJs,
-      entryPoints: ['src/cli/ui/web/assets.ts'],
-      outfile: path.join(staging, 'page.cjs'),
-      plugins: [embeddedPage],
-    }),
+    bundleForNode({ main: 'src/cli/main.ts' }, { groups: [commonGroup()] }),
+    bundleForNode({ 'fast-path': 'src/cli/fast-path/start.ts' }, true),
+    writePage(path.join(staging, 'page.cjs')),
     buildEntryPoints({
       outdir: staging,
       esm: { ...common, format: 'esm', banner: { js: requireInModule } },
       cjs: { ...commonJs, ...importMetaUrl },
     }),
   ])
+}
+
+/** V8's flags in NODE_OPTIONS, such as a heap limit, would make the caches invalid without them. */
+function writeCodeCaches() {
+  runNode('packaging/code-cache.mjs', [cliFolder], { env: { ...process.env, NODE_OPTIONS: '' } })
 }
 
 /** Moves the staged files into dist/. The chunks and their caches are replaced together. */
@@ -106,12 +93,11 @@ function publish() {
 }
 
 try {
+  fs.mkdirSync(staging, { recursive: true })
   await bundle()
-  await writeCodeCaches(cliOptions.outdir)
+  writeCodeCaches()
   publish()
 } finally {
   fs.rmSync(staging, { recursive: true, force: true })
 }
 fs.chmodSync(path.join(root, 'bin', 'tsctl.js'), 0o755)
-// The commands that ran for the code caches may have left a connection attempt behind.
-process.exit(0)

@@ -1,5 +1,10 @@
-// Writes V8's code caches for the chunks of the CLI. V8 compiles a function at its first call, so
-// a cache is taken after typical commands have run against a temporary server.
+// This script writes V8's code caches for the chunks of the CLI. V8 compiles a function at its
+// first call, so a cache is taken after typical commands have run against a temporary server.
+//
+//   node packaging/code-cache.mjs FOLDER
+//
+// V8 accepts a cache only with the flags that it was made with, so this process must keep the
+// default flags. The server changes none here, because `runCli` does not provide `setV8Flag`.
 import { once } from 'node:events'
 import fs from 'node:fs'
 import { createRequire } from 'node:module'
@@ -11,26 +16,35 @@ const { cacheFolder, createChunkLoader } = createRequire(import.meta.url)('../bi
 
 const fastPathCommands = ['put k v', 'get k', 'del other', 'member list']
 
+/** The commands of etcdctl that scripts and reports use, in each kind of output. */
 const shortCommands = [
   ...fastPathCommands,
   'version',
-  'get k --prefix',
-  'get k -w json',
-  'get k -w fields',
-  'lease grant 60',
-  'lease list',
-  'user list',
-  'endpoint health',
+  ...['--prefix', '--keys-only', '-w json', '-w fields', '-w table'].map((flag) => `get k ${flag}`),
+  'put k v --prev-kv',
+  'del other --prefix',
+  ...['lease grant 60', 'lease list', 'lease timetolive 1'],
+  ...['user list', 'role list', 'auth status', 'alarm list'],
+  ...['member list', 'endpoint health', 'endpoint status'].flatMap((line) => [
+    line,
+    `${line} -w json`,
+    `${line} -w table`,
+  ]),
+  'watch k --rev=1 --count=1',
+  'txn',
 ]
 
-const longerCommands = ['watch k --rev=1 --count=1', 'txn', 'ls', 'member list -w table']
+const longerCommands = [
+  ...['ls', 'du', 'find k', 'history k', 'status', 'export k', 'help get'],
+  ...['jsonl', 'csv', 'markdown', 'yaml'].map((format) => `get k -w ${format}`),
+]
 
 /**
  * Writes a cache for each chunk in `folder` that a typical command or the server loads. A start
  * reads every cache whole, so a chunk's cache is taken as soon as the shortest commands that need
  * it ran.
  */
-export async function writeCodeCaches(folder) {
+async function writeCodeCaches(folder) {
   fs.mkdirSync(cacheFolder(folder))
   const client = createRecorder(folder)
   // V8 shares compiled code between scripts with the same name, so the server uses another path.
@@ -85,12 +99,14 @@ async function runFastPath({ tryFastPath }, args) {
   if (!isComplete) throw new Error(`the fast path did not complete ${args.join(' ')}`)
 }
 
-async function runCli({ main, processIo }, args, overrides = {}) {
+async function runCli({ main, processArgs, processIo }, args, overrides = {}) {
+  // The entry point calls this function for every command.
+  processArgs()
   const stderr = new PassThrough()
   const code = await main(args, {
     ...processIo(),
     stdin: Readable.from([Buffer.from('\n\n\n')]),
-    stdout: new PassThrough(),
+    stdout: new PassThrough().resume(),
     stderr,
     env: { ETCDCTL_COMMAND_TIMEOUT: '60s' },
     leavesConnections: false,
@@ -124,3 +140,7 @@ async function startServer(cli) {
   }
   return { endpoint: readyLine.trim().split(' ').at(-1), stop }
 }
+
+await writeCodeCaches(process.argv[2])
+// The commands may have left a connection attempt behind.
+process.exit(0)

@@ -11,7 +11,8 @@ const folder = path.join(root, 'src/cli/ui/web')
 /** These targets support a browser that has not been updated for two years. */
 const target = ['chrome120', 'firefox121', 'safari17']
 
-async function buildAssetsModule() {
+/** Returns the value of `page` in the assets module, as JSON. */
+async function buildPage() {
   const options = { absWorkingDir: root, bundle: true, minify: true, write: false, target }
   const bundleFile = async (name, overrides = {}) => {
     const { outputFiles } = await build({
@@ -29,15 +30,19 @@ async function buildAssetsModule() {
   const sheet = `const sheet = new CSSStyleSheet()
     sheet.replaceSync(${JSON.stringify(style)})
     document.adoptedStyleSheets = [sheet]`
-  return `export const page = ${JSON.stringify({ html, script: `{${sheet}}${script}` })}\n`
+  return JSON.stringify({ html, script: `{${sheet}}${script}` })
 }
 
-/** An esbuild plugin that replaces the web UI's assets module with the bundled strings. */
+/** A rolldown plugin that replaces the web UI's assets module with the bundled strings. */
 export const embeddedPage = {
   name: 'embedded-page',
-  setup(context) {
-    context.onLoad({ filter: /[\\/]web[\\/]assets\.ts$/ }, async () => {
-      return { contents: await buildAssetsModule(), loader: 'js' }
-    })
+  load: {
+    filter: { id: /[\\/]web[\\/]assets\.ts$/ },
+    handler: async () => `export const page = ${await buildPage()}`,
   },
+}
+
+/** Writes the file from which the assets module reads the page when the CLI runs from its source. */
+export async function writePage(file) {
+  fs.writeFileSync(file, `exports.page = ${await buildPage()}\n`)
 }

@@ -6,7 +6,8 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 
 const root = path.join(import.meta.dirname, '..')
-const files = ['kv', 'auth', 'rpc', 'lock', 'election']
+const rpcParts = 'alarm_type header kv watch lease cluster maintenance auth'.split(' ')
+const files = ['kv', 'auth', ...rpcParts.map((name) => `rpc_${name}`), 'lock', 'election']
 
 type Fields = Record<string, string>
 

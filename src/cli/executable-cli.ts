@@ -74,7 +74,7 @@ function executableIo(fastPathResult: Io['fastPathResult']): Io {
     stdout: { value: createStdoutStream() },
     stayAwake: { value: stayAwake },
   }
-  const io = Object.defineProperties(processIo(fastPathResult), overrides)
+  const io = Object.defineProperties(processIo({ fastPathResult }), overrides)
   if (isTerminal(2)) return io
   // Write synchronously, so that no message is lost when the process exits.
   const unlimitedBytes = Number.POSITIVE_INFINITY

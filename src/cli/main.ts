@@ -21,6 +21,7 @@ import { isatty } from 'node:tty'
 import { systemClock } from '../platform/clock.js'
 import { DescriptorOutput, type OutputStream } from '../platform/descriptor-output.js'
 import { blockingFiles } from '../platform/files.js'
+import { LazyOutput } from '../platform/lazy-output.js'
 import { systemRandom } from '../platform/random.js'
 import { formatFileError, originalError } from '../platform/system-error.js'
 import { table } from './commands/table.js'
@@ -50,6 +51,8 @@ import {
 import { escapeForTerminal } from './output/display-text.js'
 
 export type { Io } from './framework/command-run.js'
+// The golden tests of the formats also run on the build, where only this module's names are kept.
+export { loadFormat } from './output/format.js'
 
 /**
  * The maximum number of bytes that are buffered for standard error if its reader stalls. Further
@@ -377,21 +380,20 @@ function openStdin(): Io['stdin'] {
   })
 }
 
-let fileOutput: OutputStream | undefined
+let stdout: OutputStream | undefined
+
+function openStdout(): OutputStream {
+  stdout ??= isatty(1) ? setNonBlocking(process.stdout) : new LazyOutput(1, openStdoutStream)
+  return stdout
+}
 
 /**
- * Opens standard output. A regular file is written directly, because Node's stream reports a
- * partial write to a full disk as a success.
+ * A regular file is written directly, because Node's stream reports a partial write to a full disk
+ * as a success.
  */
-function openStdout(): OutputStream {
-  const stream: OutputStream = process.stdout
-  if (stream instanceof DescriptorOutput || !fstatSync(1).isFile())
-    return setNonBlocking(process.stdout)
-  fileOutput ??= new DescriptorOutput(1, {
-    isTTY: false,
-    immediateBytesMax: Number.POSITIVE_INFINITY,
-  })
-  return fileOutput
+function openStdoutStream(): OutputStream {
+  if (!fstatSync(1).isFile()) return process.stdout
+  return new DescriptorOutput(1, { isTTY: false, immediateBytesMax: Number.POSITIVE_INFINITY })
 }
 
 /**
@@ -421,10 +423,10 @@ function exitOnSignals(): void {
 }
 
 /** Returns the `Io` of the current process. Its streams are opened lazily. */
-export function processIo(fastPathResult?: Io['fastPathResult']): Io {
+export function processIo(fromEntryPoint: Pick<Io, 'fastPathResult' | 'setV8Flag'> = {}): Io {
   if (process.pid === 1) exitOnSignals()
   return {
-    fastPathResult,
+    ...fromEntryPoint,
     get stdin() {
       return openStdin()
     },

@@ -12,7 +12,9 @@ import {
 import type { ResponseHeader } from '../protocol/etcd/gen/rpc.js'
 import { type CallDeps, type CallOptions, type Calls, createCalls } from './calls.js'
 import { createChannel, type OpenedChannel } from './channel.js'
-import type * as Codecs from './codecs.js'
+import { encodeRangeRequest } from './codecs/kv.js'
+import { withEnumNumbers } from './codecs/method-codec.js'
+import { findMethodCodec, loadMethodCodec } from './codecs.js'
 import type { ConnectDeps, Connection, ConnectOptions, Watch } from './connection.js'
 import { ConnectionError } from './errors.js'
 import type { Guard } from './guard.js'
@@ -114,8 +116,7 @@ function createConnection(
       }
     },
     async rangeRaw(request, options) {
-      const bytes = (await import('./codecs.js')).encodeRangeRequest(request)
-      return calls.unary(methodPath('KV', 'range'), bytes, 'read', options)
+      return calls.unary(methodPath('KV', 'range'), encodeRangeRequest(request), 'read', options)
     },
     async manyRanges(requests, options) {
       return (await import('./server-stream.js')).manyRanges(calls, requests, options)
@@ -181,12 +182,11 @@ function createLazyWatch(load: () => Promise<Watch>): Watch {
  * decodes the response. etcd3's own transport is never loaded.
  */
 function createCallable(calls: Calls, seenRevision: SeenRevision | undefined): ICallable<never> {
-  let codecs: typeof Codecs | undefined
   return {
     async exec<T>(service: string, method: string, message: unknown, options?: object): Promise<T> {
-      codecs ??= await import('./codecs.js')
-      const { request, response, effect, enums } = codecs.getMethodCodec(service, method)
-      const normalized = enums ? codecs.withEnumNumbers(message, enums) : message
+      const { request, response, effect, enums } =
+        findMethodCodec(service, method) ?? (await loadMethodCodec(service, method))
+      const normalized = enums ? withEnumNumbers(message, enums) : message
       const bytes = request.encode(request.fromPartial(normalized ?? {})).finish()
       // Callers pass our CallOptions, although etcd3's declarations name those of another library.
       const callOptions = options as CallOptions | undefined

@@ -22,7 +22,7 @@ declare const process: {
 declare const Bun: {
   readonly stdout: NativeFile
   /** If a small write fails with EAGAIN, Bun later retries it from the beginning. */
-  write(file: NativeFile, data: Uint8Array): Promise<number>
+  write(descriptor: number, data: Uint8Array): Promise<number>
 }
 
 /** Returns whether standard output is a regular file. */
@@ -35,9 +35,9 @@ const isStdoutFile = (): boolean => Bun.stdout.size !== Number.POSITIVE_INFINITY
  * is also unsafe for empty data, which would truncate a file.
  */
 async function writeToStdout(data: Uint8Array): Promise<number> {
-  const { stdout, write } = Bun
-  const isSafe = data.length > 0 && (isStdoutFile() || (await stdout.exists()))
-  return isSafe ? write(stdout, data) : fs.writeSync(1, data)
+  const isSafe = data.length > 0 && (isStdoutFile() || (await Bun.stdout.exists()))
+  // Given `Bun.stdout` instead of its descriptor, Bun would start a thread to write to a file.
+  return isSafe ? Bun.write(1, data) : fs.writeSync(1, data)
 }
 
 /** Makes the same check as node:tty's `isatty`, without loading the terminal stream classes. */

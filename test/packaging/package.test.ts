@@ -8,6 +8,8 @@ import path from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { releases } from '../released/releases.js'
+import { startEmbedded } from '../support/embedded.js'
+import { recordChunks, withoutAcceptedCache } from '../support/recorded-start.js'
 import { allowSlowTests } from '../support/timeouts.js'
 
 allowSlowTests()
@@ -36,6 +38,17 @@ test('a global install can start a server and connect to it', async () => {
   const job = `"${tsctl}" put greeting hello && "${tsctl}" get greeting`
   expect(await run(tsctl, 'run', '--', 'sh', '-c', job)).toBe('OK\ngreeting\nhello\n')
 })
+
+test.each(['get k --prefix', 'member list -w table'])(
+  'the installed command uses its code caches for `%s`',
+  async (line) => {
+    await using server = await startEmbedded({ storage: 'memory' })
+    const script = path.join(project, 'global/bin/tsctl')
+    const chunks = await recordChunks(script, line.split(' '), server)
+    expect(chunks.map(({ chunk }) => chunk)).toContain('main.cjs')
+    expect(withoutAcceptedCache(chunks)).toEqual([])
+  },
+)
 
 /**
  * The names that released versions exported, by entry point. The vitest entry point is left out

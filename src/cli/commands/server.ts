@@ -240,13 +240,13 @@ async function runServer(ctx: CommandContext, options: ServerOptions, platform: 
   )
   for (const warning of warnings) platform.log.warn(warning)
   const { signal } = ctx
-  disableParallelScavenge()
+  disableParallelScavenge(ctx)
   const server = await startServer(config, platform, { signal }).catch((error: unknown) => {
     // A signal can interrupt a member that is still waiting for its peers, which is not an error.
     if (!signal.aborted) throw error
   })
   if (server === undefined) return
-  const headroomTimer = maintainHeapHeadroom(platform.clock)
+  const headroomTimer = maintainHeapHeadroom(ctx)
   try {
     const sharesOutputWithLog = log.isToStdout || (log.isToStderr && ctx.isOneOutput)
     if (!sharesOutputWithLog) await ctx.write(`serving clients on ${server.endpoints.join(', ')}\n`)

@@ -12,6 +12,7 @@ import { isDumbTerminal } from '../../platform/environment.js'
 import type { Files } from '../../platform/files.js'
 import { allowManyListeners } from '../../platform/listener-limit.js'
 import { loadPaint } from '../output/colors.js'
+import { loadFormat } from '../output/format.js'
 import {
   type Format,
   type FormatSettings,
@@ -168,9 +169,7 @@ export function createCommandRun(
   const paint = once(() => loadPaint(isTsctl(io) && shouldUseColor(globals(), io)))
   let pendingFormat: Promise<Format> | undefined
   const format = (): Promise<Format> => {
-    pendingFormat ??= formatSettings().then(async (options) => {
-      return (await import('../output/format.js')).loadFormat(globals().writeOut, options)
-    })
+    pendingFormat ??= formatSettings().then((options) => loadFormat(globals().writeOut, options))
     return pendingFormat
   }
 
@@ -334,6 +333,7 @@ export function createCommandRun(
     files,
     lookup,
     onInterrupt,
+    setV8Flag: io.setV8Flag,
     get globals() {
       return globals()
     },

@@ -38,6 +38,11 @@ export interface HostDeps {
     callback: (signal: NodeJS.Signals) => void,
     signals?: readonly NodeJS.Signals[],
   ): () => void
+  /**
+   * Sets a flag of V8. `defaultFlag` is the flag that undoes it, which the loader needs to keep
+   * using its code caches. It is undefined unless the command has a Node process of its own.
+   */
+  readonly setV8Flag?: ((flags: { flag: string; defaultFlag: string }) => void) | undefined
 }
 
 /** Everything that a running command may use: connections, output, input, signals and settings. */

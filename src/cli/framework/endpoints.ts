@@ -1,16 +1,7 @@
-// This module supports commands that query each endpoint or each cluster member individually.
+// This module supports commands that query each endpoint individually.
 
 import type { Connection, ConnectOptions } from '../../connection/connect.js'
-import {
-  detectMixedClusters,
-  type MemberView,
-  queryEndpoints,
-  queryMembers,
-} from '../../connection/diagnosis/cluster-view.js'
-import { diagnose } from '../../connection/diagnosis/diagnosis.js'
 import { ConnectionError } from '../../connection/errors.js'
-import type { Member } from '../../protocol/etcd/gen/rpc.js'
-import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { type CommandContext, CommandError } from './command.js'
 
 /** Returns the endpoints from --endpoints or, with --cluster, every client URL of every member. */
@@ -64,55 +55,3 @@ export const errorMessage = (error: unknown): string =>
 /** Returns the nanoseconds since `startMs`, a value of `ctx.clock.now()`. */
 export const elapsedNs = (ctx: CommandContext, startMs: number): bigint =>
   BigInt(Math.round((ctx.clock.now() - startMs) * 1e6))
-
-interface SurveyOptions {
-  timeoutMs: number
-  /** The members to query if the cluster does not return its member list. */
-  fallbackMembers?: readonly Member[] | undefined
-}
-
-/**
- * Returns the state of every member, in the order of the member list.
- * @throws CommandError if the endpoints belong to different clusters; the message lists the cluster
- * of each
- */
-export async function surveyMembers(
-  ctx: CommandContext,
-  options: SurveyOptions,
-): Promise<readonly MemberView[]> {
-  const probeDeps = { open: ctx.connect, clock: ctx.clock, timeoutMs: options.timeoutMs }
-  const endpointProbes = queryEndpoints(await ctx.endpoints(), probeDeps)
-  const views = await queryMembers(await listMembers(ctx, options), endpointProbes, probeDeps)
-  const clusterMismatch = detectMixedClusters(await Promise.all(endpointProbes.values()))
-  if (clusterMismatch !== undefined)
-    throw new CommandError(diagnose(clusterMismatch).cause, { exitCode: 1 })
-  return views
-}
-
-/** Lists the members with a serializable request, which works without a leader. */
-async function listMembers(
-  ctx: CommandContext,
-  { timeoutMs, fallbackMembers }: SurveyOptions,
-): Promise<readonly Member[]> {
-  const callOptions =
-    fallbackMembers === undefined ? ctx.startCommandTimeout()() : { deadlineMs: timeoutMs }
-  const listAs = async (credentials: Partial<ConnectOptions>): Promise<readonly Member[]> => {
-    const connection = await ctx.connect(credentials)
-    try {
-      return (await connection.cluster.memberList({ linearizable: false }, callOptions)).members
-    } finally {
-      await connection.close()
-    }
-  }
-  try {
-    // List the members anonymously first, and log in only if that is rejected, because logging in
-    // needs a leader.
-    return await listAs({ user: undefined, token: undefined }).catch((error) => {
-      if (error instanceof EtcdError && error.code === 'userEmpty') return listAs({})
-      throw error
-    })
-  } catch (error) {
-    if (fallbackMembers === undefined) throw error
-    return fallbackMembers
-  }
-}

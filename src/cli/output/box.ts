@@ -68,6 +68,8 @@ export function drawWithLibrary(
     colAligns: titles.map(() => 'center'),
     chars: libraryChars(appearance.tableStyle),
     style: { head: [], border: [], compact: true },
+    // No cell is truncated, but the library measures this text, which is faster for ASCII.
+    truncate: '.',
   })
   for (const row of rows) {
     table.push(

@@ -2,11 +2,8 @@
 // way: enum names, permission ranges, watch progress notifications and the roles of a user.
 import { type Permission, Permission_Type } from '../../protocol/etcd/gen/auth.js'
 import { Event_EventType } from '../../protocol/etcd/gen/kv.js'
-import {
-  AlarmType,
-  type AuthRoleGetResponse,
-  type WatchResponse,
-} from '../../protocol/etcd/gen/rpc.js'
+import type { AuthRoleGetResponse, WatchResponse } from '../../protocol/etcd/gen/rpc.js'
+import { AlarmType } from '../../protocol/etcd/gen/rpc_alarm_type.js'
 import type { OutputBuffer } from './output-buffer.js'
 import type { Format, Output, ResultOf } from './result.js'
 

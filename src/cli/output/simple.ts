@@ -6,7 +6,8 @@
 // are rendered as readable text.
 import { formatGoDuration } from '../../protocol/etcd/duration.js'
 import type { KeyValue } from '../../protocol/etcd/gen/kv.js'
-import { AlarmType, type TxnResponse } from '../../protocol/etcd/gen/rpc.js'
+import type { TxnResponse } from '../../protocol/etcd/gen/rpc.js'
+import { AlarmType } from '../../protocol/etcd/gen/rpc_alarm_type.js'
 import { KeyValueView } from '../../protocol/etcd/key-value-view.js'
 import { quoteGoString } from '../../protocol/etcd/quote.js'
 import { type FieldSpan, locateField, rangeTag } from '../../protocol/etcd/wire.js'

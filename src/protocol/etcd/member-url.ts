@@ -59,7 +59,11 @@ export function parseMemberUrl(input: string): MemberUrl {
   }
 }
 
-const surroundingWhitespace = /^\p{White_Space}+|\p{White_Space}+$/gu
+/**
+ * Unicode's White_Space, which Go trims. It is JavaScript's \s with U+0085 and without U+FEFF. The
+ * class \p{White_Space} takes half a millisecond to resolve when this module is loaded.
+ */
+const surroundingWhitespace = /^(?:[^\S\ufeff]|\x85)+|(?:[^\S\ufeff]|\x85)+$/g
 
 const latin1ToUtf8 = (bytes: string): string => Buffer.from(bytes, 'latin1').toString()
 

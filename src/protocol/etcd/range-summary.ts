@@ -1,6 +1,6 @@
 // This module decodes the metadata of an encoded `RangeResponse` without decoding its key-values,
 // of which there may be many.
-import { RangeResponse } from './gen/rpc.js'
+import { RangeResponse } from './gen/rpc_kv.js'
 import { type FieldSpan, locateField, rangeTag } from './wire.js'
 
 export interface RangeSummary {

@@ -1,7 +1,7 @@
 // These tests compare every kind of result in every format with the golden files
 // fixtures/golden/output/KIND.txt. UPDATE_GOLDEN=1 rewrites the files; review each changed line
 // before committing it.
-import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import path from 'node:path'
 import { expect, test } from 'vitest'
@@ -21,11 +21,7 @@ function builtFormatFor(): LoadFormat {
   const { chooseLoader } = createRequire(import.meta.url)(
     path.join(checkout, 'bin/chunk-loader.js'),
   )
-  const load = chooseLoader(chunks)
-  const names = readdirSync(chunks).filter((name) => name.startsWith('format-'))
-  return names
-    .map((name) => load(`./${name}`).loadFormat)
-    .find((candidate) => candidate !== undefined)
+  return chooseLoader(chunks)('./main.cjs').loadFormat
 }
 
 async function renderFormat(

@@ -11,7 +11,8 @@ import { isHealthy, isLeader, isVoter } from '../../../connection/diagnosis/clus
 import type { MemberView } from '../../../connection/diagnosis/cluster-view.js'
 import { formatGoDuration } from '../../../protocol/etcd/duration.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
-import { errorMessage, surveyMembers, withEndpoint } from '../../framework/endpoints.js'
+import { errorMessage, withEndpoint } from '../../framework/endpoints.js'
+import { surveyMembers } from '../../framework/member-survey.js'
 import { escapeControlCharacters } from '../../output/display-text.js'
 import { humanSize } from '../../output/numbers.js'
 

@@ -10,7 +10,7 @@ import {
 } from '../../../connection/diagnosis/cluster-health.js'
 import type { MemberView } from '../../../connection/diagnosis/cluster-view.js'
 import type { CommandContext } from '../../framework/command.js'
-import { surveyMembers } from '../../framework/endpoints.js'
+import { surveyMembers } from '../../framework/member-survey.js'
 
 /**
  * The addition of a member, where `add` is its name, or the removal of the member with the decimal

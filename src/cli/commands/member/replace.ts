@@ -9,7 +9,7 @@ import type { OtherCluster } from '../../../data/keyspace/source-spec.js'
 import type { Member } from '../../../protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
-import { surveyMembers } from '../../framework/endpoints.js'
+import { surveyMembers } from '../../framework/member-survey.js'
 import { formatSuggestedCommand } from '../../framework/suggested-command.js'
 import { type NewMember, replacementClientUrls, serverStartArgs } from './start-command.js'
 

@@ -1,16 +1,18 @@
 // This module adjusts V8's garbage collector for a process that runs only a server. A program that
 // embeds the server keeps Node's defaults.
-import { getHeapStatistics, setFlagsFromString } from 'node:v8'
-import type { Clock, Timer } from '../../../platform/clock.js'
+import { getHeapStatistics } from 'node:v8'
+import type { Timer } from '../../../platform/clock.js'
+import type { HostDeps } from '../../framework/command.js'
 
 /**
  * Makes V8 collect the young generation on the main thread only, which takes about a millisecond.
  * By default, Node spreads that work over threads and waits for all of them. On a busy machine,
  * waiting for those threads takes many times longer and delays every request.
  */
-export function disableParallelScavenge(): void {
-  setFlagsFromString('--no-parallel-scavenge')
-  setFlagsFromString('--no-concurrent-array-buffer-sweeping')
+export function disableParallelScavenge({ setV8Flag }: HostDeps): void {
+  for (const name of ['parallel-scavenge', 'concurrent-array-buffer-sweeping']) {
+    setV8Flag?.({ flag: `--no-${name}`, defaultFlag: `--${name}` })
+  }
 }
 
 /**
@@ -33,8 +35,13 @@ export function heapGrowthPercent(heapBytes: number): number {
 }
 
 /** Lets a small heap grow by about `headroomBytes`, until the returned timer is canceled. */
-export function maintainHeapHeadroom(clock: Pick<Clock, 'every'>): Timer {
-  const setPercent = (percent: number) => setFlagsFromString(`--heap-growing-percent=${percent}`)
+export function maintainHeapHeadroom({
+  clock,
+  setV8Flag,
+}: Pick<HostDeps, 'clock' | 'setV8Flag'>): Timer {
+  const flagFor = (percent: number) => `--heap-growing-percent=${percent}`
+  const setPercent = (percent: number) =>
+    setV8Flag?.({ flag: flagFor(percent), defaultFlag: flagFor(0) })
   const adjust = () => setPercent(heapGrowthPercent(getHeapStatistics().used_heap_size))
   adjust()
   const timer = clock.every(adjustmentIntervalMs, adjust)

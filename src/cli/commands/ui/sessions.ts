@@ -12,7 +12,7 @@ import {
 import { tsctlVersion as version } from '../../../protocol/etcd/version.js'
 import { type CommandContext, UsageError } from '../../framework/command.js'
 import type { DecodeFlags } from '../../framework/decode-flags.js'
-import { surveyMembers } from '../../framework/endpoints.js'
+import { surveyMembers } from '../../framework/member-survey.js'
 import { openCommandSource, resolveSourceSpec } from '../../framework/sources.js'
 import type { ValueDecoder } from '../../output/decode.js'
 import { contextForCluster } from '../../ui/model/cluster-context.js'

@@ -8,7 +8,7 @@
 import { BinaryWriter } from "@bufbuild/protobuf/wire";
 import { BinaryReader } from "../binary-reader.js";
 import { KeyValue } from "./kv.js";
-import { ResponseHeader } from "./rpc.js";
+import { ResponseHeader } from "./rpc_header.js";
 
 const noBytes = Buffer.alloc(0);
 export const protobufPackage = "v3electionpb";

@@ -7,7 +7,7 @@
 /* eslint-disable */
 import { BinaryWriter } from "@bufbuild/protobuf/wire";
 import { BinaryReader } from "../binary-reader.js";
-import { LeaseTimeToLiveRequest, LeaseTimeToLiveResponse } from "./rpc.js";
+import { LeaseTimeToLiveRequest, LeaseTimeToLiveResponse } from "./rpc_lease.js";
 
 export const protobufPackage = "leasepb";
 

@@ -7,7 +7,7 @@
 /* eslint-disable */
 import { BinaryWriter } from "@bufbuild/protobuf/wire";
 import { BinaryReader } from "../binary-reader.js";
-import { ResponseHeader } from "./rpc.js";
+import { ResponseHeader } from "./rpc_header.js";
 
 const noBytes = Buffer.alloc(0);
 export const protobufPackage = "v3lockpb";

@@ -9,7 +9,6 @@ import { BinaryWriter } from "@bufbuild/protobuf/wire";
 import { BinaryReader } from "../binary-reader.js";
 import { ClusterMemberAttrSetRequest, ClusterVersionSetRequest, DowngradeInfoSetRequest } from "./membership.js";
 import {
-  AlarmRequest,
   AuthDisableRequest,
   AuthEnableRequest,
   AuthRoleAddRequest,
@@ -26,14 +25,10 @@ import {
   AuthUserGrantRoleRequest,
   AuthUserListRequest,
   AuthUserRevokeRoleRequest,
-  CompactionRequest,
-  DeleteRangeRequest,
-  LeaseGrantRequest,
-  LeaseRevokeRequest,
-  PutRequest,
-  RangeRequest,
-  TxnRequest,
-} from "./rpc.js";
+} from "./rpc_auth.js";
+import { CompactionRequest, DeleteRangeRequest, PutRequest, RangeRequest, TxnRequest } from "./rpc_kv.js";
+import { LeaseGrantRequest, LeaseRevokeRequest } from "./rpc_lease.js";
+import { AlarmRequest } from "./rpc_maintenance.js";
 
 export const protobufPackage = "etcdserverpb";
 

@@ -1,0 +1,61 @@
+// This module describes a unary RPC: its message codecs, and whether it may be retried.
+import type { MessageFns } from '../../protocol/etcd/gen/rpc.js'
+import type { CallEffect } from '../calls.js'
+
+export interface MethodCodec<Request = unknown, Response = unknown> {
+  readonly request: MessageFns<Request>
+  readonly response: MessageFns<Response>
+  readonly effect: CallEffect
+  /**
+   * The enum fields of the request, at any depth, which may be given by name instead of by number.
+   */
+  readonly enums: EnumFields | undefined
+}
+
+/** Maps the name of each enum field to its enum, which in turn maps value names to numbers. */
+export type EnumFields = Readonly<Record<string, Readonly<Record<string, number>>>>
+
+/** Returns a factory for the codecs of methods with this effect. */
+const codec =
+  (effect: CallEffect) =>
+  <Request, Response>(
+    request: MessageFns<Request>,
+    response: MessageFns<Response>,
+    enums?: EnumFields,
+  ): MethodCodec<Request, Response> => ({ request, response, effect, enums })
+
+export const read = codec('read')
+export const write = codec('write')
+export const repeatable = codec('repeatable')
+export const local = codec('local')
+
+/** The methods of one service, named as in the RPC clients of the npm package etcd3. */
+export type ServiceCodecs = Readonly<Record<string, MethodCodec>>
+
+/**
+ * Replaces enum names in a message with their numbers, since etcd3 users may write `sort_order:
+ * 'Descend'` or 'DESCEND'. Other values are unchanged.
+ */
+export function withEnumNumbers(message: unknown, fields: EnumFields): unknown {
+  if (Array.isArray(message)) return message.map((item) => withEnumNumbers(item, fields))
+  if (message === null || typeof message !== 'object' || Buffer.isBuffer(message)) return message
+  const result: Record<string, unknown> = {}
+  for (const [field, value] of Object.entries(message)) {
+    const numbers = fields[field]
+    if (numbers === undefined) result[field] = withEnumNumbers(value, fields)
+    else if (Array.isArray(value)) result[field] = value.map((name) => enumNumber(name, numbers))
+    else result[field] = enumNumber(value, numbers)
+  }
+  return result
+}
+
+function enumNumber(value: unknown, numbers: Readonly<Record<string, number>>): unknown {
+  if (typeof value !== 'string') return value
+  const normalized = normalizeEnumName(value)
+  const match = Object.entries(numbers).find(([name]) => normalizeEnumName(name) === normalized)
+  if (match === undefined) throw new TypeError(`${value} is none of ${Object.keys(numbers)}`)
+  return match[1]
+}
+
+/** Normalizes an enum name, so that NotEqual and NOT_EQUAL compare equal. */
+const normalizeEnumName = (name: string): string => name.replaceAll('_', '').toUpperCase()
