@@ -159,11 +159,17 @@ export function createCommandRun(
       : context.withTerminalReleased(runPrompt)
   }
   const connectDeps = { password: promptPassword, resolveSrv: io.resolveSrv ?? resolveSrv, warn }
-  const defaultConnectOptions = once(async (): Promise<ConnectOptions> => {
+  const resolveDefaultOptions = async (): Promise<ConnectOptions> => {
     if (resolvedSettings().context === undefined)
       return resolveConnectOptions(globals(), connectDeps)
     const { contextConnectOptions } = await import('./other-cluster.js')
     return contextConnectOptions(resolvedSettings(), { ...connectDeps, env })
+  }
+  let isPasswordMissing = false
+  const defaultConnectOptions = once(async (): Promise<ConnectOptions> => {
+    const options = await resolveDefaultOptions()
+    isPasswordMissing = globals().user !== '' && (options.user ?? options.token) === undefined
+    return options
   })
   const formatSettings = once(() => resolveFormatSettings(parsed, globals(), io))
   const paint = once(() => loadPaint(isTsctl(io) && shouldUseColor(globals(), io)))
@@ -294,6 +300,7 @@ export function createCommandRun(
     warn,
     readStdin: async () => Buffer.concat(await readChunks(input())),
     promptPassword,
+    isPasswordMissing: () => isPasswordMissing,
     get isInteractive() {
       return io.stdin.isTTY === true && io.stdout.isTTY === true && io.stderr.isTTY === true
     },

@@ -112,6 +112,11 @@ export interface CommandContext extends HostDeps {
    */
   promptPassword(prompt?: string): Promise<string>
   /**
+   * Whether a user was named, but the command connected without logging in because the password was
+   * empty. etcdctl does the same, and it works while authentication is off.
+   */
+  isPasswordMissing(): boolean
+  /**
    * Whether standard input, output and error are all terminals, so that the user can be prompted.
    */
   readonly isInteractive: boolean

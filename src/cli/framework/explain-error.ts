@@ -50,7 +50,7 @@ export async function explainError(error: unknown, ctx: CommandContext): Promise
     where: endpoints.join(', '),
     user: user.replace(/:.*/s, '') || 'of this certificate',
   }
-  const errorSymptoms = diagnoseError(error, facts)
+  const errorSymptoms = diagnoseError(error, facts).map((symptom) => withLoginCause(symptom, ctx))
   // If the only symptom is that the server had not responded by the deadline, it may just have
   // needed more time. Probe the members to find out.
   const mayBeSlow = ({ symptom }: Observation): boolean =>
@@ -74,6 +74,12 @@ export async function explainError(error: unknown, ctx: CommandContext): Promise
     .map((line) => `${line}\n`)
     .join('')
 }
+
+/** The cluster reports a missing user, also if a user was named and only the password is missing. */
+export const withLoginCause = (observation: Observation, ctx: CommandContext): Observation =>
+  observation.symptom === 'userEmpty' && ctx.isPasswordMissing()
+    ? { ...observation, symptom: 'passwordMissing' }
+    : observation
 
 /** Probes the cluster to add details that the error itself does not contain. */
 async function addDetails(

@@ -16,6 +16,11 @@ export const clusterDiagnoses = {
       'this cluster requires a user',
       'name one, and give its password at the prompt or in ETCDCTL_PASSWORD: --user=NAME',
     ),
+    passwordMissing: permanent(
+      'the password of user {user} is missing or empty',
+      'set ETCDCTL_PASSWORD, or type the password at the prompt; in a pipeline, check that the ' +
+        'job receives its secret',
+    ),
     invalidAuthToken: permanent(
       'the cluster does not accept this token; it may have expired',
       'get a new one, or log in with --user=NAME instead of --auth-jwt-token',

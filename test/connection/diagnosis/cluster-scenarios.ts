@@ -195,6 +195,12 @@ export const clusterScenarios: readonly Scenario[] = [
     (start) => withUser(start, [], { fill: { '--user': 'root:pw' } }),
   ),
   {
+    name: 'a user with an empty password',
+    get: 'passwordMissing',
+    doctor: 'passwordMissing',
+    setUp: withUser(startBundled, ['--user=root:'], { fill: { '--user': 'root:pw' } }),
+  },
+  {
     name: 'an invalid token',
     get: 'invalidAuthToken',
     doctor: 'invalidAuthToken',

@@ -8,7 +8,7 @@ import {
   type Symptom,
 } from '../../../connection/diagnosis/diagnosis.js'
 import type { CommandContext } from '../../framework/command.js'
-import { withCommandFacts } from '../../framework/explain-error.js'
+import { withCommandFacts, withLoginCause } from '../../framework/explain-error.js'
 import { quoteForLocalShell } from '../../framework/suggested-command.js'
 
 export interface Finding {
@@ -44,8 +44,10 @@ export function problemFinding(observation: Observation, endpoint = ''): Finding
 /** Adds the remedy for a finding's problem, with commands that name the cluster of `ctx`. */
 export function withRemedy({ observation, ...finding }: Finding, ctx: CommandContext): Finding {
   if (observation === undefined) return finding
-  const { remedy } = diagnose(withCommandFacts(observation, ctx), quoteForLocalShell)
-  return { ...finding, remedy }
+  const refined = withLoginCause(observation, ctx)
+  const { remedy } = diagnose(withCommandFacts(refined, ctx), quoteForLocalShell)
+  const { symptom: problem, cause: seen } = diagnose(refined)
+  return refined === observation ? { ...finding, remedy } : { ...finding, problem, seen, remedy }
 }
 
 /** The result of one `doctor --from` check on a data directory, snapshot or backup. */

@@ -20,6 +20,7 @@ export async function contextForCluster(
   const overrides = {
     connect: (changes) => ctx.connectTo(target, changes),
     endpoints: async () => endpoints,
+    isPasswordMissing: () => !('context' in target) && ctx.isPasswordMissing(),
     settings: {
       ...ctx.settings,
       // `all` lists the global flags as they were resolved for the original cluster. Those flags do
