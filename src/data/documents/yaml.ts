@@ -1,7 +1,6 @@
-// This module parses hand-written YAML files. It keeps every scalar as text instead of
-// converting it to a number, a date or null. Quoting, block scalars, anchors and merge keys follow
-// the YAML specification. Anything that cannot be represented as keys and values, such as an
-// application-specific tag, is rejected.
+// This module parses hand-written YAML files. It keeps every scalar as text instead of converting
+// it to a number, a date or null. The library handles the syntax, aliases and merge keys. Anything
+// that cannot be represented as keys and values, such as an application-specific tag, is rejected.
 import * as yaml from 'yaml'
 import {
   checkWellFormed,
@@ -16,6 +15,16 @@ import {
   tooDeepMessage,
   WrittenProblem,
 } from './document.js'
+import {
+  findSyntaxError,
+  indentMessage,
+  lacksClosingQuote,
+  lacksSpaceAfterColon,
+  missingQuoteMessage,
+  missingSpaceMessage,
+  tagMessage,
+} from './yaml-errors.js'
+import { type Field, type YamlPair, YamlReferences } from './yaml-references.js'
 
 /**
  * The limit on alias expansion. Without it, a few lines could expand to more than the available
@@ -28,71 +37,88 @@ const expandedCharactersMax = 16 * 1024 * 1024
  */
 const charactersPerNode = 64
 
+// The failsafe schema keeps all scalars as text. `YamlConverter` detects duplicate keys itself,
+// faster than the library does.
+const parseOptions = {
+  schema: 'failsafe',
+  merge: true,
+  resolveKnownTags: false,
+  uniqueKeys: false,
+  prettyErrors: false,
+} as const
+
 /**
  * Parses `text`, which must contain one YAML document, into a document tree.
  * @throws WrittenProblem
  */
 export function parseYaml(text: string, onMistake?: MistakeListener): DocumentNode {
-  const lineCounter = new yaml.LineCounter()
-  // The failsafe schema keeps all scalars as text. `YamlConverter` detects duplicate keys itself,
-  // faster than the library does.
-  const options = { schema: 'failsafe', resolveKnownTags: false, uniqueKeys: false } as const
-  let documents: yaml.Document.Parsed[]
   try {
-    documents = [yaml.parseAllDocuments(text, { ...options, lineCounter })].flat()
+    return parseOneDocument(text, onMistake)
   } catch (error) {
     // The library is recursive, and catches a stack overflow in only some of its stages.
     throw error instanceof RangeError ? new WrittenProblem(1, tooDeepMessage) : error
   }
-  for (const { errors } of documents) {
-    const [problem] = errors
-    if (problem === undefined) continue
-    throw new WrittenProblem(problem.linePos?.[0].line ?? 1, describeError(problem))
-  }
-  const converter = new YamlConverter(text, lineCounter, onMistake)
-  const [first, second] = documents.flatMap(({ contents }) => {
-    // A document that contains only comments is empty.
-    const isEmpty = contents === null || (yaml.isScalar(contents) && contents.source === '')
-    return isEmpty ? [] : [contents]
-  })
-  if (first === undefined) throw new WrittenProblem(1, notAMappingMessage)
-  if (second !== undefined) {
-    const problem = 'a second document starts here; put each document in its own file'
-    throw new WrittenProblem(converter.lineOf(second), problem)
-  }
-  return converter.convert(first)
 }
 
-const tagMessage = 'import cannot store a value with a tag; quote text that starts with !'
-
-/** Words an error of the library without the text of the file that its message may quote. */
-function describeError({ code, message }: yaml.YAMLError): string {
-  if (code === 'RESOURCE_EXHAUSTION') return tooDeepMessage
-  if (code === 'TAG_RESOLVE_FAILED') return tagMessage
-  if (code === 'BAD_DQ_ESCAPE')
-    return 'invalid escape sequence; in single quotes, \\ is ordinary text'
-  return message.split(/ at line |\n|(?<=\w): /)[0] ?? ''
+function parseOneDocument(text: string, onMistake: MistakeListener | undefined): DocumentNode {
+  const lineCounter = new yaml.LineCounter()
+  const documents = [yaml.parseAllDocuments(text, { ...parseOptions, lineCounter })].flat()
+  for (const document of documents) {
+    const problem = findSyntaxError(document, text)
+    if (problem !== undefined) throw problem
+  }
+  const [first, second] = documents.flatMap((document) => {
+    const { contents } = document
+    // A document that contains only comments is empty.
+    const isEmpty = contents === null || (yaml.isScalar(contents) && contents.source === '')
+    return isEmpty ? [] : [{ document, contents }]
+  })
+  if (first === undefined) throw new WrittenProblem(1, notAMappingMessage)
+  const converter = new YamlConverter(first.document, { text, lineCounter, onMistake })
+  if (second !== undefined) {
+    const problem = 'a second document starts here; put each document in its own file'
+    throw new WrittenProblem(converter.lineOf(second.contents), problem)
+  }
+  const root = converter.convert(first.contents)
+  // If every line lacks the space, the whole file is a single valid scalar.
+  if (root.kind === 'text' && lacksSpaceAfterColon(root.text))
+    throw new WrittenProblem(root.line, missingSpaceMessage)
+  return root
 }
 
 const coreTag = (name: string): string => `tag:yaml.org,2002:${name}`
 const textTags = ['str', 'int', 'float', 'bool', 'null', 'timestamp'].map(coreTag)
 
+/**
+ * Matches a comment that looks like a value, such as `#fff`. An intended comment has a space after
+ * its `#`.
+ */
+const valueLikeCommentPattern = /[ \t]*#+[^\s#]/y
+
+const colonOnNextLinePattern = /[ \t]*(#.*)?\r?\n *:(?=\s)/y
+
+interface ConverterOptions {
+  readonly text: string
+  readonly lineCounter: yaml.LineCounter
+  readonly onMistake: MistakeListener | undefined
+}
+
 class YamlConverter {
   readonly #source: string
   readonly #lineCounter: yaml.LineCounter
   readonly #onMistake: MistakeListener | undefined
-  /** The anchored nodes by name. A later anchor replaces an earlier one of the same name. */
-  readonly #anchors = new Map<string, yaml.Node>()
+  readonly #references: YamlReferences
   /** The ancestors of the current node. An alias to one of them would expand forever. */
   readonly #ancestors = new Set<yaml.Node>()
   /** The number of aliases that are being expanded around the current node. */
   #aliasDepth = 0
   #expandedCharacters = 0
 
-  constructor(source: string, lines: yaml.LineCounter, onMistake: MistakeListener | undefined) {
+  constructor(document: yaml.Document, { text, lineCounter, onMistake }: ConverterOptions) {
+    this.#source = text
+    this.#lineCounter = lineCounter
     this.#onMistake = onMistake
-    this.#source = source
-    this.#lineCounter = lines
+    this.#references = new YamlReferences(document)
   }
 
   lineOf({ range }: yaml.Node): number {
@@ -104,8 +130,6 @@ class YamlConverter {
     const line = this.lineOf(node)
     if (yaml.isAlias(node)) return this.#expandAlias(node, line)
     if (this.#aliasDepth > 0) this.#countExpansion(charactersPerNode, line)
-    const { anchor } = node as { anchor?: string }
-    if (anchor !== undefined && this.#aliasDepth === 0) this.#anchors.set(anchor, node)
     if (this.#ancestors.has(node)) throw new WrittenProblem(line, 'the node contains itself')
     if (this.#ancestors.size > depthMax) throw new WrittenProblem(line, tooDeepMessage)
     if (yaml.isScalar(node)) return this.#convertScalar(node, { line, isFlow })
@@ -117,8 +141,8 @@ class YamlConverter {
     return value
   }
 
-  #expandAlias({ source }: yaml.Alias, line: number): DocumentNode {
-    const node = this.#anchors.get(source)
+  #expandAlias(alias: yaml.Alias, line: number): DocumentNode {
+    const node = this.#references.resolve(alias)
     if (node === undefined)
       throw new WrittenProblem(
         line,
@@ -148,45 +172,70 @@ class YamlConverter {
 
   #convertMapping(map: yaml.YAMLMap, line: number): MappingNode {
     this.#checkTag(map, line, [coreTag('map')])
+    const fields = new Map<string, Field>()
+    const merges: YamlPair[] = []
+    const isFlow = map.flow === true
+    for (const pair of map.items as YamlPair[]) {
+      const { key, value } = pair
+      const nameLine = this.lineOf(key)
+      if (!isFlow) this.#checkColonColumn(key)
+      if (this.#references.isMergeKey(key)) {
+        checkMergeable(this.#convertValue(value, { nameLine, isFlow }), nameLine)
+        merges.push(pair)
+        continue
+      }
+      const name = this.#convertName(key, isFlow)
+      if (fields.has(name)) throw new WrittenProblem(nameLine, duplicateNameMessage(name))
+      fields.set(name, { nameLine, value: this.#convertValue(value, { nameLine, isFlow }) })
+    }
+    // Merged fields come last. Their order is part of the stored value if the mapping is in a list.
+    for (const pair of merges) this.#references.merge(fields, pair)
+    this.#references.setFields(map, fields)
     const values = new Map<string, DocumentNode>()
     const nameLines = new Map<string, number>()
-    const mergeSources: DocumentNode[] = []
-    const isFlow = map.flow === true
-    for (const { key, value } of map.items as yaml.Pair<yaml.Node, yaml.Node | null>[]) {
-      const name = this.convert(key, isFlow)
-      const valueNode = value === null ? nullScalar(name.line) : this.convert(value, isFlow)
-      if (value === null)
-        this.#reportMistake(
-          name.line,
-          'a name has no value; put a space after its colon, or quote text that starts with {',
-        )
-      if (yaml.isScalar(key) && key.type === 'PLAIN' && /^\s/.test(key.source ?? ''))
-        this.#reportMistake(
-          name.line,
-          'a name starts with a no-break or other special space; indent with ordinary spaces',
-        )
-      if (isMergeKey(key)) mergeSources.push(valueNode)
-      else if (name.kind !== 'text') throw new WrittenProblem(name.line, 'a name must be text')
-      else if (values.has(name.text))
-        throw new WrittenProblem(name.line, duplicateNameMessage(name.text))
-      else {
-        values.set(name.text, valueNode)
-        nameLines.set(name.text, name.line)
-      }
-    }
-    // The mapping's own keys take precedence over merged keys, and earlier merges over later ones.
-    for (const item of mergeSources.flatMap((mergeSource) =>
-      mergeSource.kind === 'list' ? mergeSource.items : [mergeSource],
-    )) {
-      if (item.kind !== 'names')
-        throw new WrittenProblem(item.line, 'the value of << must be a mapping')
-      for (const [name, value] of item.values) {
-        if (values.has(name)) continue
-        values.set(name, value)
-        nameLines.set(name, item.nameLines.get(name) ?? value.line)
-      }
+    for (const [name, { nameLine, value }] of fields) {
+      values.set(name, value)
+      nameLines.set(name, nameLine)
     }
     return { kind: 'names', line, values, nameLines }
+  }
+
+  /** The `:` of a `? name` must be below the `?`, which the library does not check. */
+  #checkColonColumn({ range }: yaml.Node): void {
+    const [from, to] = range ?? [0, 0]
+    colonOnNextLinePattern.lastIndex = to
+    if (!colonOnNextLinePattern.test(this.#source)) return
+    const colon = this.#lineCounter.linePos(colonOnNextLinePattern.lastIndex - 1)
+    const questionMark = this.#lineCounter.linePos(this.#source.lastIndexOf('?', from))
+    if (colon.col !== questionMark.col) throw new WrittenProblem(colon.line, indentMessage)
+  }
+
+  #convertName(key: yaml.Node, isFlow: boolean): string {
+    const line = this.lineOf(key)
+    const name = this.convert(key, isFlow)
+    if (name.kind !== 'text' || name.bytes) throw new WrittenProblem(line, 'a name must be text')
+    const isPlain = yaml.isScalar(key) && key.type === 'PLAIN'
+    // The library reads `a: [b]: c` as two fields, the second of them without a name.
+    if (isPlain && name.text === '')
+      this.#reportMistake(line, 'a colon has no name before it; quote text that contains a colon')
+    if (isPlain && /^\s/.test(name.text))
+      this.#reportMistake(
+        line,
+        'a name starts with a no-break or other special space; indent with ordinary spaces',
+      )
+    return name.text
+  }
+
+  #convertValue(
+    value: yaml.Node | null,
+    { nameLine, isFlow }: { nameLine: number; isFlow: boolean },
+  ): DocumentNode {
+    if (value !== null) return this.convert(value, isFlow)
+    this.#reportMistake(
+      nameLine,
+      'a name has no value; put a space after its colon, or quote text that starts with {',
+    )
+    return { kind: 'text', line: nameLine, text: '', literal: 'null' }
   }
 
   #convertScalar(
@@ -194,7 +243,10 @@ class YamlConverter {
     { line, isFlow }: { line: number; isFlow: boolean },
   ): ScalarNode {
     const { source: text = '', tag } = node
+    const [from, to] = node.range ?? [0, 0]
+    const written = this.#source.slice(from, to)
     if (this.#aliasDepth > 0) this.#countExpansion(text.length, line)
+    if (lacksClosingQuote(written)) throw new WrittenProblem(line, missingQuoteMessage)
     if (tag === coreTag('binary')) {
       const bytes = decodeBase64(text)
       if (bytes === undefined) throw new WrittenProblem(line, 'the value is not base64')
@@ -202,17 +254,28 @@ class YamlConverter {
     }
     this.#checkTag(node, line, textTags)
     if (node.type === 'QUOTE_DOUBLE') checkWellFormed(text, line)
+    if (node.type === 'PLAIN' && text === '') this.#checkEmptyScalar(node, line)
     if (node.type !== 'PLAIN' || tag === coreTag('str')) return { kind: 'text', line, text }
-    if (text === '' && node.anchor !== undefined)
+    if (isFlow && /(^|\s)\/\/(\s|.*\n)/.test(written)) {
+      throw new WrittenProblem(line, 'a comment begins with #, not with //')
+    }
+    return { kind: 'text', line, text, literal: toJsonLiteral(text) }
+  }
+
+  /** Reports a value that is empty only because YAML gives its first character a meaning. */
+  #checkEmptyScalar({ anchor, range }: yaml.Scalar, line: number): void {
+    valueLikeCommentPattern.lastIndex = range?.[0] ?? 0
+    if (anchor !== undefined)
       this.#reportMistake(
         line,
         'the value is only an anchor, and so empty; quote text that starts with &',
       )
-    const [from, to] = node.range ?? [0, 0]
-    if (isFlow && /(^|\s)\/\/(\s|.*\n)/.test(this.#source.slice(from, to))) {
-      throw new WrittenProblem(line, 'a comment begins with #, not with //')
-    }
-    return { kind: 'text', line, text, literal: toJsonLiteral(text) }
+    else if (valueLikeCommentPattern.test(this.#source))
+      this.#reportMistake(
+        line,
+        'the value is only a comment, and so empty; quote text that starts with #, ' +
+          'or put a space after the # of a comment',
+      )
   }
 
   #checkTag(node: yaml.Node, line: number, allowedTags: readonly string[]): void {
@@ -222,11 +285,12 @@ class YamlConverter {
   }
 }
 
-const nullScalar = (line: number): ScalarNode => ({ kind: 'text', line, text: '', literal: 'null' })
-
-/** Only an unquoted `<<` is a merge key; a quoted one is an ordinary name. */
-const isMergeKey = (key: yaml.Node): boolean =>
-  yaml.isScalar(key) && key.type === 'PLAIN' && key.source === '<<'
+/** Checks the value of a merge key, because the library's own error has no line number. */
+function checkMergeable(value: DocumentNode, line: number): void {
+  const sources = value.kind === 'list' ? value.items : [value]
+  if (sources.every(({ kind }) => kind === 'names')) return
+  throw new WrittenProblem(line, 'the value of << must be a mapping')
+}
 
 /**
  * Returns the JSON literal (null, boolean or number) for a plain scalar, or undefined for a string.
