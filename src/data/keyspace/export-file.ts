@@ -10,6 +10,7 @@
 // Keys are sorted. Data that is not text is stored in base64, in a field whose name ends in
 // `Base64`. A file without the last line was truncated and is rejected as a whole.
 import type { KeyValueView } from '../../protocol/etcd/key-value-view.js'
+import { conflictMessage, isConflictMarker } from '../documents/conflict-markers.js'
 import { compareToRange, createExportSource, type ExportSource } from './export-source.js'
 import { isInDirectory, type KeyDirectory } from './key-directory.js'
 import { createKeyValue } from './key-values.js'
@@ -186,10 +187,9 @@ class ExportIndexer {
     let isIndexed = false
     for (const row of rows) {
       const { line, fields } = row
-      if (this.#endCount !== undefined)
-        throw lineError(this.#name, line, 'nothing may follow the end')
+      if (this.#endCount !== undefined) throw lineError(this.#name, line, afterEndMessage)
       if (this.#header === undefined) this.#readHeader(fields)
-      else if ('end' in fields) this.#endCount = fields.end
+      else if ('end' in fields) this.#readEnd(row)
       else {
         const key = this.#addKey(row)
         if (!isIndexed) this.index.push({ key, position })
@@ -204,11 +204,19 @@ class ExportIndexer {
     this.#revision = headerRevision(header)
   }
 
+  #readEnd({ line, fields }: Row): void {
+    // In YAML, a `name: value` line that is appended to the file becomes a field of its last row.
+    if (Object.keys(fields).length > 1)
+      throw lineError(this.#name, line, `the end has other fields beside it; ${editingHint}`)
+    this.#endCount = fields.end
+  }
+
   #addKey(row: Row): Buffer {
     const { line, fields } = row
     const key = rowKey(row, this.#name)
     if (this.#lastKey !== undefined && this.#lastKey.compare(key) >= 0) {
-      throw lineError(this.#name, line, 'the keys are not in order, or a key occurs twice')
+      const problem = 'the keys are not in order, or a key occurs twice'
+      throw lineError(this.#name, line, `${problem}; ${editingHint}`)
     }
     if (!isInDirectory(key, this.#directory))
       throw lineError(this.#name, line, 'the key is not below the prefix')
@@ -227,16 +235,26 @@ class ExportIndexer {
   finish(): this {
     if (this.#header === undefined) throw new SourceError(`${this.#name} is empty`)
     const { count } = this.#header
+    const endCount = this.#endCount
+    if (count === this.#count && endCount === count) return this
     const countText = `it has ${this.#count} keys`
+    if (typeof count === 'number' && this.#count > count) {
+      const problem = `${this.#name} was edited: ${countText}, but its count is ${count}`
+      throw new SourceError(`${problem}; set count and end to ${this.#count}; ${editingHint}`)
+    }
     let problem: string
     if (count !== this.#count) problem = `${countText} of ${String(count)}`
-    else if (this.#endCount === undefined) problem = 'its last line is missing'
-    else if (this.#endCount !== count)
-      problem = `${countText}, and its last line counts ${String(this.#endCount)}`
-    else return this
-    throw new SourceError(`${this.#name} is not complete: ${problem}; was the export interrupted?`)
+    else if (endCount === undefined) problem = 'its last line is missing'
+    else problem = `${countText}, and its last line counts ${String(endCount)}`
+    // An interruption always removes the last line.
+    const cause =
+      endCount === undefined ? 'was the export interrupted?' : `was it edited? ${editingHint}`
+    throw new SourceError(`${this.#name} is not complete: ${problem}; ${cause}`)
   }
 }
+
+const editingHint = '`export --nested` writes a file for editing'
+const afterEndMessage = `nothing may follow the end; ${editingHint}`
 
 const missingValueMessage = (fields: RowFields): string =>
   'value' in fields ? 'the value is not a string; does it lack quotes?' : 'there is no value'
@@ -267,6 +285,7 @@ export function parseJsonLine(
   } catch {
     // Invalid JSON is rejected by the `throw` below.
   }
+  if (isConflictMarker(text)) throw lineError(name, line, conflictMessage)
   if (/^\s*(#|\/\/)/.test(text)) throw lineError(name, line, 'JSON Lines cannot have comments')
   if (/\}\r\{/.test(text)) throw lineError(name, line, carriageReturnMessage)
   if (text.trim() === '{')

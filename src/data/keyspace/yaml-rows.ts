@@ -8,7 +8,9 @@
 //       value: |
 //         - 1                 part of the value, not an item
 //     end: 1                  the trailer
-import { parse, YAMLParseError } from 'yaml'
+import { parseDocument } from 'yaml'
+import { conflictMessage, isConflictMarker } from '../documents/conflict-markers.js'
+import { findSyntaxError, lineAt, tagMessage } from '../documents/yaml-errors.js'
 import {
   carriageReturnMessage,
   lineError,
@@ -46,6 +48,7 @@ export const readYamlRows: ReadRows = async function* (text, from) {
     for (const rawLine of lines) {
       const lineText = rawLine.endsWith('\r') ? rawLine.slice(0, -1) : rawLine
       if (line === 1 && lineText.includes('\r')) throw lineError(name, line, carriageReturnMessage)
+      if (isConflictMarker(lineText)) throw lineError(name, line, conflictMessage)
       const isTopLevelField = /^[^\s#-]/.test(lineText)
       const isItem = isInList && !isTopLevelField && itemPattern.test(lineText)
       const isListStart = isTopLevelField && /^keys:\s*(\[\]\s*)?(#.*)?$/.test(lineText)
@@ -67,14 +70,15 @@ export const readYamlRows: ReadRows = async function* (text, from) {
 }
 
 function parseChunk({ position, lines, itemLines }: YamlChunk, name: string): RowBatch {
-  let value: unknown
-  try {
-    value = parse(`${lines.join('\n')}\n`)
-  } catch (error) {
-    if (!(error instanceof YAMLParseError)) throw error
-    const line = position.line - 1 + (error.linePos?.[0].line ?? 1)
-    throw lineError(name, line, error.message.split(' at line ')[0] ?? '')
-  }
+  const text = `${lines.join('\n')}\n`
+  const document = parseDocument(text, { prettyErrors: false })
+  const problem = findSyntaxError(document, text)
+  if (problem !== undefined)
+    throw lineError(name, position.line - 1 + problem.line, problem.message)
+  const tag = document.warnings.find(({ code }) => code === 'TAG_RESOLVE_FAILED')
+  if (tag !== undefined)
+    throw lineError(name, position.line - 1 + lineAt(text, tag.pos[0]), tagMessage)
+  const value: unknown = document.toJS()
   const items: unknown[] = Array.isArray(value) ? value : value == null ? [] : [value]
   const rows = items.map((fields, index) => {
     const line = itemLines[index] ?? position.line
