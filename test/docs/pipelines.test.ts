@@ -58,7 +58,8 @@ type Variables = Record<string, string>
 function runScript(script: string, variables: Variables): Promise<string> {
   const env = { PATH: process.env.PATH, HOME: project, ...longTimeoutEnv, ...variables }
   return new Promise((resolve) => {
-    execFile('bash', ['-eo', 'pipefail', '-c', script], { cwd: project, env }, (error, ...output) =>
+    const options = { cwd: project, env, maxBuffer: Number.POSITIVE_INFINITY }
+    execFile('bash', ['-eo', 'pipefail', '-c', script], options, (error, ...output) =>
       resolve(`${error?.code ?? 0}\n${output.join('')}`),
     )
   })
@@ -80,7 +81,7 @@ async function prepareGitHub(endpoint: string): Promise<RunStage> {
       text.replace(/\$\{\{ (?:secrets|vars)\.(\w+) \}\}/, (_all, key: string) => values[key] ?? ''),
     ])
     await writeFile(summaryFile, '')
-    const files = { GITHUB_PATH: pathFile, GITHUB_STEP_SUMMARY: summaryFile }
+    const files = { GITHUB_PATH: pathFile, GITHUB_STEP_SUMMARY: summaryFile, RUNNER_TEMP: project }
     const output = await runScript(step.run, { ...Object.fromEntries(env), ...files, ...variables })
     return output + (await readFile(summaryFile, 'utf8'))
   }
@@ -118,6 +119,27 @@ test.each([
     '7\n- /app/extra\n',
   ])
   expect(outputs.join('')).not.toContain('s3cret')
+})
+
+/** Runs GitHub's step Plan with a shell function in place of tsctl. */
+async function runPlanStep(tsctlBody: string): Promise<{ log: string; summary: string }> {
+  const steps: { name?: string; run: string }[] = parse(workflow).jobs.etcd.steps
+  const script = `tsctl() { ${tsctlBody}; }\n${steps.find(({ name }) => name === 'Plan')?.run}`
+  const summaryFile = path.join(project, 'summary')
+  await writeFile(summaryFile, '')
+  const log = await runScript(script, { GITHUB_STEP_SUMMARY: summaryFile, RUNNER_TEMP: project })
+  return { log, summary: await readFile(summaryFile, 'utf8') }
+}
+
+test("a plan that exceeds GitHub's limit is cut off in the summary, and whole in the log", async () => {
+  const { log, summary } = await runPlanStep('seq 100000; echo "end of $1"')
+  expect(log).toMatch(/^0\n.*end of import.*end of auth/s)
+  expect(Buffer.byteLength(summary)).toBeLessThanOrEqual(1024 * 1024)
+  expect(summary).toMatch(/^\*\*This plan is cut off.*### Keys/s)
+})
+
+test('the step Plan fails if its first command fails', async () => {
+  expect((await runPlanStep('[ "$1" = auth ]')).log).toMatch(/^1\n/)
 })
 
 test('actionlint accepts the workflow', ({ skip }) => {
