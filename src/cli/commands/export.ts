@@ -1,6 +1,7 @@
 // `export [prefix]` writes keys as JSON lines or YAML, for reading, version control and `import`. A
 // final line marks the export as complete. --to-dir writes one file per key, --manifest writes
-// Kubernetes objects for kubectl, and `--format env` writes environment variables.
+// Kubernetes objects for kubectl, --nested writes YAML for editing, and `--format env` writes
+// environment variables.
 
 import type { KeyRange } from '../../connection/key-range.js'
 import {
@@ -16,7 +17,7 @@ import { argToBytes, defineCommand, UsageError } from '../framework/command.js'
 import { checkDeletedFlags, sinceFlag } from '../framework/deleted-flags.js'
 import { parseLocalPath, ValueError } from '../framework/flag-values.js'
 import { fromFlagHelp, parseSeparator, parseSourceFlag, withSource } from '../framework/sources.js'
-import { escapeForTerminal } from '../output/display-text.js'
+import { displayText, escapeForTerminal } from '../output/display-text.js'
 import { formatJson, type Value } from '../output/value.js'
 
 export const exportCommand = defineCommand({
@@ -29,6 +30,7 @@ export const exportCommand = defineCommand({
         'export format: jsonl (default, one line per key), yaml, or env (NAME=value)',
         parseExportFormat,
       )
+      .option('--nested', 'write nested YAML for editing and `import --to-prefix`', false)
       .option('--to-dir <dir>', 'write one file per key to this directory', parseLocalPath)
       .option('--manifest', 'write Kubernetes objects for `kubectl apply --server-side`', false)
       .option(
@@ -53,6 +55,7 @@ export const exportCommand = defineCommand({
     const { manifest: isManifest, encryptionProviderConfig: encryptionConfig } = flags
     if (folder === '') throw new UsageError('--to-dir needs a directory name')
     checkDeletedFlags(flags)
+    if (flags.nested) checkNestedFlags({ prefix, format, folder, isManifest })
     if (isManifest) {
       if (format !== undefined) throw new UsageError('--manifest always writes YAML')
       const deleted = flags.deleted ? { since: flags.since } : undefined
@@ -72,6 +75,7 @@ export const exportCommand = defineCommand({
       flags.all && '--all',
     ].find(Boolean)
     if (manifestFlag) throw new UsageError(`${manifestFlag} needs --manifest`)
+    if (flags.nested) return { directory, from, to: { nested: true } }
     if (folder === undefined) return { directory, from, to: { format: format ?? 'jsonl' } }
     if (format !== undefined)
       throw new UsageError(
@@ -89,6 +93,15 @@ export const exportCommand = defineCommand({
       if ('manifest' in to) {
         const { exportManifests } = await import('./export/manifest.js')
         return exportManifests(ctx, source, { ...to.manifest, directory })
+      }
+      if ('nested' in to) {
+        const { exportNested } = await import('./export/nested.js')
+        if (!directory.prefix.equals(options.directory.prefix)) {
+          // The file has no header that could record the narrower prefix.
+          const covered = displayText(directory.prefix)
+          throw new UsageError(`${source.name} is an export of only ${covered}; use that prefix`, 1)
+        }
+        return exportNested(ctx, source, options.directory)
       }
       const format = 'format' in to ? to.format : undefined
       if (format === 'env') {
@@ -141,6 +154,19 @@ function parseExportFormat(text: string): ExportFormat {
   const format = formats.find((candidate) => candidate === text)
   if (format !== undefined) return format
   throw new ValueError(`must be one of ${formats.join(', ')}`)
+}
+
+function checkNestedFlags(flags: {
+  prefix: string
+  format: ExportFormat | undefined
+  folder: string | undefined
+  isManifest: boolean
+}): void {
+  const { prefix, format = 'yaml', folder, isManifest } = flags
+  if (format !== 'yaml') throw new UsageError('--nested always writes YAML')
+  if (folder !== undefined) throw new UsageError('--nested cannot be used with --to-dir')
+  if (isManifest) throw new UsageError('--nested cannot be used with --manifest')
+  if (prefix === '') throw new UsageError('--nested needs a prefix, as `import --prune` does')
 }
 
 interface ExportEncoder {

@@ -64,7 +64,8 @@ function formatItem(value: Value, indent: string): string {
   return fields.filter((text) => text !== '').join(indent) || '{}\n'
 }
 
-function formatScalar(value: Value, indent: string): string {
+/** Formats a scalar. A block scalar's lines are indented by `indent`. */
+export function formatScalar(value: Value, indent: string): string {
   if (typeof value === 'string')
     return canUseBlockScalar(value) ? formatBlockScalar(value, indent) : formatString(value)
   // YAML 1.1 requires a decimal point before an exponent, so 1e+21 would be read as a string.
@@ -79,7 +80,8 @@ const plainScalarPattern = /^[A-Za-z_/](?:[\w./@%+=~,-]|[: ](?=[\w/]))*$/
 
 const reservedWordPattern = /^(?:y|n|yes|no|on|off|true|false|null)$/i
 
-const formatString = (text: string): string =>
+/** Formats text on one line, with quotes unless every YAML parser reads it as a string. */
+export const formatString = (text: string): string =>
   plainScalarPattern.test(text) && !reservedWordPattern.test(text) ? text : formatJson(text)
 
 /** Returns whether the text has several lines and can be written as a literal block scalar. */

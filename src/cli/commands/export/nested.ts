@@ -1,0 +1,94 @@
+// `export PREFIX --nested` writes a YAML file for editing. `import --to-prefix PREFIX --prune` must
+// find no difference between that file and the keys, so whatever `import` would refuse or read
+// differently is refused here. The file has no end marker, and is therefore written only once it is
+// complete.
+import { isUtf8 } from 'node:buffer'
+import { nestedCharactersMax } from '../../../data/documents/parse-document.js'
+import {
+  childPrefix,
+  directoryRanges,
+  type KeyDirectory,
+  startsWith,
+} from '../../../data/keyspace/key-directory.js'
+import type { Source } from '../../../data/keyspace/source.js'
+import { type CommandContext, CommandError } from '../../framework/command.js'
+import { displayText } from '../../output/display-text.js'
+import { isErrorMessageName } from '../import/prune-guards.js'
+import { formatNested, type NestedEntry } from './nested-yaml.js'
+
+export async function exportNested(
+  ctx: CommandContext,
+  source: Source,
+  directory: KeyDirectory,
+): Promise<void> {
+  const { entries, leased } = await readEntries(source, directory)
+  if (leased.firstKey !== undefined) {
+    const others = leased.count > 1 ? ` and ${leased.count - 1} more` : ''
+    const reason = 'a key with a lease belongs to a running program'
+    ctx.warn(`left out ${displayText(leased.firstKey)}${others}: ${reason}\n`)
+  }
+  const [first] = entries
+  if (first === undefined) {
+    const problem = `there are no keys to export under ${displayText(directory.prefix)}`
+    throw new CommandError(problem, { exitCode: 1 })
+  }
+  if (entries.length === 1 && isErrorMessageName(first.name))
+    throw cannotExport(
+      first.key,
+      'import would take a file with only this key for an error message',
+    )
+  let fileText = ''
+  for (const { key, text } of formatNested(entries, `${directory.separator}`)) {
+    fileText += text
+    if (fileText.length > nestedCharactersMax) throw cannotExport(key, tooLargeReason)
+  }
+  await ctx.write(fileText)
+}
+
+const tooLargeReason = 'the file would exceed the 4 MB that import reads; export a longer prefix'
+
+const cannotExport = (key: Buffer, reason: string): CommandError =>
+  new CommandError(`cannot export ${displayText(key)} with --nested: ${reason}`, { exitCode: 1 })
+
+/** A character of the file stands for at most this many bytes of a value. */
+const bytesPerCharacterMax = 3
+/** The length of the shortest line, `a: 1` and a line feed, without its value. */
+const lineCharactersMin = 4
+
+async function readEntries(source: Source, directory: KeyDirectory) {
+  const entries: NestedEntry[] = []
+  const leased: { count: number; firstKey?: Buffer } = { count: 0 }
+  // This lower bound of the file's size ends the read before a large prefix fills the memory.
+  let fileCharactersMin = 0
+  for (const range of directoryRanges(directory)) {
+    for await (const kvs of source.keyValues(range, { detail: 'values' })) {
+      for (const { key, value, lease } of kvs) {
+        if (lease !== 0n) {
+          leased.count++
+          leased.firstKey ??= key
+          continue
+        }
+        fileCharactersMin += lineCharactersMin + value.length / bytesPerCharacterMax
+        if (fileCharactersMin > nestedCharactersMax) throw cannotExport(key, tooLargeReason)
+        entries.push({ key, name: nameOf(key, directory), value })
+      }
+    }
+  }
+  return { entries, leased }
+}
+
+/** Returns the name that `import --to-prefix` turns into `key`; the inverse of `keyBelow`. */
+function nameOf(key: Buffer, directory: KeyDirectory): string {
+  const { separator } = directory
+  const prefix = childPrefix(directory)
+  if (!startsWith(key, prefix)) {
+    const remedy = `export ${displayText(prefix)} to leave it out`
+    throw cannotExport(key, `the file has no name for the prefix itself; ${remedy}`)
+  }
+  const path = key.subarray(prefix.length)
+  // `import` removes one leading separator from a name.
+  const needsSeparator = path.length === 0 || startsWith(path, separator)
+  const name = needsSeparator ? Buffer.concat([separator, path]) : path
+  if (isUtf8(name)) return name.toString()
+  throw cannotExport(key, 'the key is not text; export without --nested')
+}

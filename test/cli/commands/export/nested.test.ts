@@ -1,0 +1,178 @@
+// Tests `export --nested`, and what `import` says about other exports that were edited.
+// `NESTED_RUNS` sets the number of generated key sets.
+import { isUtf8 } from 'node:buffer'
+import { mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import fc from 'fast-check'
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { displayText } from '../../../../src/cli/output/display-text.js'
+import { Etcd } from '../../../../src/sdk/client/client.js'
+import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
+import { run } from '../../framework/run.js'
+
+let server: EmbeddedServer
+let etcd: Etcd
+let dir = ''
+beforeAll(async () => {
+  server = await startEmbedded({ storage: 'memory' })
+  etcd = new Etcd(server.endpoint)
+  dir = await mkdtemp(path.join(tmpdir(), 'nested-'))
+})
+afterAll(async () => {
+  await etcd.close()
+  await server[Symbol.asyncDispose]()
+  await rm(dir, { recursive: true })
+})
+
+async function tsctl(args: string[], stdin = '') {
+  const env = { ETCDCTL_ENDPOINTS: server.endpoint }
+  const { code, stdout, stderr } = await run(args, { env, connection: 'real', stdin })
+  return { code, stdout: stdout.toString(), stderr }
+}
+
+async function setKeys(entries: Iterable<readonly [string | Buffer, string | Buffer]>) {
+  await etcd.deletePrefix('')
+  for (const [key, value] of entries) await etcd.put(key, value)
+}
+
+const exportApp = () => tsctl(['export', '/app', '--nested'])
+const driftFlags = ['--prune', '--dry-run', '--exit-code']
+const noDrift = { code: 0, stdout: '', stderr: '' }
+
+test('the file nests the keys, and quotes only where a YAML tool might change a value', async () => {
+  await setKeys([
+    ['/app/cache/size', '64'],
+    ['/app/cache/version', '1.10'],
+    ['/app/db', 'primary'],
+    ['/app/db/hosts', '["a","b"]'],
+    ['/app/icon', Buffer.of(0xff)],
+    ['/app/motd', 'one\ntwo\n'],
+    ['/apple', 'other'],
+  ])
+  expect((await exportApp()).stdout.split('\n')).toEqual([
+    ...['cache:', '  size: 64', '  version: "1.10"', 'db: primary', `db/hosts: '["a","b"]'`],
+    ...['icon: !!binary /w==', 'motd: |', '  one', '  two', ''],
+  ])
+})
+
+test('a key with a lease is left out with a note, and is no drift', async () => {
+  await setKeys([['/app/mode', 'live']])
+  const [, lease = ''] = (await tsctl(['lease', 'grant', '600'])).stdout.split(' ')
+  await tsctl(['put', '/app/leader', 'a', '--lease', lease])
+  const { stdout, stderr } = await exportApp()
+  expect([stdout, stderr]).toEqual([
+    'mode: live\n',
+    expect.stringContaining('left out /app/leader'),
+  ])
+  expect((await tsctl(['import', '-', '--to-prefix=/app', ...driftFlags], stdout)).code).toBe(0)
+})
+
+test.each<[string, [string, string | Buffer][], string]>([
+  ['no keys', [['/apple', '1']], 'no keys to export under /app'],
+  ['the prefix as a key', [['/app', '1']], 'export /app/ to leave it out'],
+  ['only a key named error', [['/app/error', '1']], 'cannot export /app/error'],
+  [
+    'more than import reads',
+    ['a', 'b', 'c'].map((name) => [`/app/${name}`, Buffer.alloc(1_100_000, 0xff)]),
+    'cannot export /app/c with --nested: the file would exceed',
+  ],
+])('%s is refused, and nothing is written', async (_what, entries, message) => {
+  await setKeys(entries)
+  expect(await exportApp()).toEqual({
+    code: 1,
+    stdout: '',
+    stderr: expect.stringContaining(message),
+  })
+})
+
+test.each(['/app --format=env', '/app --to-dir=x', '/app --manifest', '--format=yaml'])(
+  'export --nested %s is a usage error',
+  async (args) => {
+    const { stderr } = await run(['export', '--nested', ...args.split(' ')])
+    expect(stderr).toContain('Error: --nested ')
+  },
+)
+
+const awkwardText = fc.oneof(
+  fc.constantFrom('', 'a', 'a', 'b', 'app', '0', '007', '<<', '~', 'null', 'true', '__proto__'),
+  fc.constantFrom('tsctlExport', 'header', 'key', 'a=b', '---', '<<<<<<< a', 'x'.repeat(1100)),
+  fc.string({
+    unit: fc.constantFrom(...'ab  \n\n\t\r\0:/#&*!|>-?\'"\\{}[],%\u00a0\ufeff\u2028😀'),
+  }),
+  fc.string({ unit: fc.constantFrom(...'ab \n\t#'), maxLength: 8 }),
+  fc.string({ unit: 'binary', maxLength: 3 }),
+)
+const bytes = fc.uint8Array({ maxLength: 4 }).map((array) => Buffer.from(array))
+const textBytes = awkwardText.map((text) => Buffer.from(text))
+const segments = fc.oneof(
+  { weight: 40, arbitrary: fc.constantFrom('a', 'b').map((text) => Buffer.from(text)) },
+  { weight: 60, arbitrary: textBytes },
+  { weight: 1, arbitrary: bytes },
+)
+const keySets = fc.array(
+  fc.tuple(
+    fc.array(segments, { minLength: 1, maxLength: 3 }),
+    fc.oneof(textBytes, textBytes, bytes),
+  ),
+  { minLength: 1, maxLength: 10 },
+)
+const directories = fc.constantFrom(
+  { prefix: '/app', start: '/app', separator: '/' },
+  { prefix: 'app/', start: 'app', separator: '/' },
+  { prefix: '/', start: '', separator: '/' },
+  { prefix: 'app', start: 'app', separator: '::' },
+)
+
+test('import finds no drift in the export of any keys, or the export names a binary key', async () => {
+  const file = path.join(dir, 'app.yaml')
+  const property = fc.asyncProperty(
+    keySets,
+    directories,
+    fc.constantFrom(file, '-'),
+    async (keySet, { prefix, start, separator }, input) => {
+      const entries = keySet.map(([names, value]) => {
+        const parts = names.flatMap((name) => [Buffer.from(separator), name])
+        return [Buffer.concat([Buffer.from(start), ...parts]), value] as const
+      })
+      await setKeys(entries)
+      const exported = await tsctl(['export', prefix, '--nested', '--separator', separator])
+      const keys = entries.map(([key]) => key).sort(Buffer.compare)
+      const binaryKey = keys.find((key) => !isUtf8(key))
+      if (binaryKey !== undefined) {
+        const stderr = expect.stringContaining(`cannot export ${displayText(binaryKey)} `)
+        expect(exported).toEqual({ code: 1, stdout: '', stderr })
+        return
+      }
+      await writeFile(file, exported.stdout)
+      const flags = ['--to-prefix', prefix, '--separator', separator, ...driftFlags]
+      const imported = await tsctl(['import', input, ...flags], exported.stdout)
+      expect(imported, exported.stdout).toEqual(noDrift)
+    },
+  )
+  await fc.assert(property, { numRuns: Number(process.env.NESTED_RUNS ?? 25) })
+})
+
+test.each([
+  ['end:', '- key: /app/zone\n  value: eu\nend:', 'it has 2 keys, but its count is 1; set count'],
+  ['end:', '- key: /app/a\n  value: eu\nend:', 'the keys are not in order'],
+  ['end: 1', 'end: 1\nzone: eu', 'the end has other fields'],
+  ['- key: /app/mode\n  value: live\n', '', 'was it edited?'],
+])('replacing %j by %j in a YAML export points to --nested', async (from, to, message) => {
+  await setKeys([['/app/mode', 'live']])
+  const { stdout } = await tsctl(['export', '/app', '--format=yaml'])
+  const { code, stderr } = await tsctl(['import', '-'], stdout.replace(from, to))
+  expect([code, stderr]).toEqual([1, expect.stringContaining(message)])
+  expect(stderr).toMatch(/^(?!.*interrupted).*export --nested/)
+})
+
+test.each([
+  ['yaml', /^- key/m, '<<<<<<< HEAD\n$&', 'merge conflict markers'],
+  ['jsonl', /^\{"key/m, '<<<<<<< HEAD\n$&', 'merge conflict markers'],
+  ['yaml', /value: /, 'value:', 'a space is missing after the colon'],
+  ['yaml', /value: /, 'value: !', 'quote text that starts with !'],
+])('a broken %s export (%s, %j) names the cause', async (format, from, to, message) => {
+  await setKeys([['/app/mode', 'live']])
+  const { stdout } = await tsctl(['export', '/app', '--format', format])
+  expect((await tsctl(['import', '-'], stdout.replace(from, to))).stderr).toContain(message)
+})
