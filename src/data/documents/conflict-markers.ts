@@ -9,12 +9,11 @@ export const isConflictMarker = (line: string): boolean =>
   /^(<{7,}|\|{7,}|={7,}|>{7,})(\s|$)/.test(line)
 
 /**
- * Rejects text in which a line opens or closes a conflict. `=======` alone is not enough, because
- * it also underlines headings in values of several lines.
- * @throws WrittenProblem
+ * Returns the error for the first line that opens or closes a conflict, if there is one. `=======`
+ * alone is not enough, because it also underlines headings in values of several lines.
  */
-export function checkNoConflictMarkers(text: string): void {
-  const offset = text.search(/(?<=^|\n)(<{7}|>{7})( |\r?\n|$)/)
-  if (offset < 0) return
-  throw new WrittenProblem(text.slice(0, offset).split('\n').length, conflictMessage)
+export function findConflictMarker(text: string): WrittenProblem | undefined {
+  const offset = text.search(/^(<{7}|>{7})( |$)/m)
+  if (offset < 0) return undefined
+  return new WrittenProblem(text.slice(0, offset).split('\n').length, conflictMessage)
 }

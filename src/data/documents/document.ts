@@ -153,11 +153,3 @@ export function decodeBase64(text: string): Buffer | undefined {
   const isBase64 = compactText.length % 4 === 0 && /^[A-Za-z0-9+/]*={0,2}$/.test(compactText)
   return isBase64 ? Buffer.from(compactText, 'base64') : undefined
 }
-
-/** Returns the error for the first marker of an unresolved merge conflict, if there is one. */
-export function findConflictMarker(text: string): WrittenProblem | undefined {
-  const match = /^(<{7}|>{7})( |$)/m.exec(text)
-  if (match === null) return undefined
-  const line = text.slice(0, match.index).split('\n').length
-  return new WrittenProblem(line, 'the file has merge conflict markers')
-}

@@ -1,7 +1,7 @@
 // This module parses a hand-written file as JSON or YAML, and formats the errors of such files.
+import { findConflictMarker } from './conflict-markers.js'
 import {
   type DocumentNode,
-  findConflictMarker,
   type MistakeListener,
   SyntaxProblem,
   WrittenProblem,

@@ -1,10 +1,10 @@
 // This module parses Java `.properties` files by the rules of `java.util.Properties.load`. It is
 // loaded lazily, together with its library.
 import { Properties, type PropertyNode } from 'properties-file/parser'
+import { findConflictMarker } from './conflict-markers.js'
 import {
   checkWellFormed,
   duplicateNameMessage,
-  findConflictMarker,
   type ImportEntry,
   type MistakeListener,
   WrittenProblem,

@@ -10,7 +10,8 @@ function read(text: string): string[] {
   try {
     const root = parseYaml(text, report)
     if (root.kind !== 'names') return [root.kind]
-    for (const { key, value } of flattenMapping(root, '/')) results.push(`${key}=${value}`)
+    for (const { key, value } of flattenMapping(root, { separator: '/' }).entries)
+      results.push(`${key}=${value}`)
   } catch (error) {
     if (!(error instanceof WrittenProblem)) throw error
     report(error)

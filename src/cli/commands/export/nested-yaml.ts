@@ -25,13 +25,12 @@ const simpleNameCharactersMax = 1000
 
 const indentStep = '  '
 
-/** Yields the text of the file in chunks, each with the key that it is written for. */
-export function* formatNested(
+/** Returns the fields of one mapping by name: a value, or the entries of a nested mapping. */
+export function groupFields(
   entries: readonly NestedEntry[],
   separator: string,
   level = 0,
-): Generator<{ key: Buffer; text: string }, void, undefined> {
-  const indent = indentStep.repeat(level)
+): ReadonlyMap<string, NestedEntry | NestedEntry[]> {
   const names = new Set(entries.map(({ name }) => name))
   const fields = new Map<string, NestedEntry | NestedEntry[]>()
   for (const entry of entries) {
@@ -44,7 +43,17 @@ export function* formatNested(
     else if (Array.isArray(siblings)) siblings.push({ ...entry, name: rest })
     else fields.set(segment, [{ ...entry, name: rest }])
   }
-  for (const [name, field] of fields) {
+  return fields
+}
+
+/** Yields the text of the file in chunks, each with the key that it is written for. */
+export function* formatNested(
+  entries: readonly NestedEntry[],
+  separator: string,
+  level = 0,
+): Generator<{ key: Buffer; text: string }, void, undefined> {
+  const indent = indentStep.repeat(level)
+  for (const [name, field] of groupFields(entries, separator, level)) {
     let heading = formatName(name, indent)
     if (!Array.isArray(field)) {
       yield { key: field.key, text: `${heading} ${formatValue(field.value, indent)}\n` }

@@ -4,6 +4,7 @@
 // complete.
 import { isUtf8 } from 'node:buffer'
 import { nestedCharactersMax } from '../../../data/documents/parse-document.js'
+import { destinationDirectory, findWholeKey } from '../../../data/keyspace/import/destination.js'
 import {
   childPrefix,
   directoryRanges,
@@ -14,7 +15,7 @@ import type { Source } from '../../../data/keyspace/source.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 import { displayText } from '../../output/display-text.js'
 import { isErrorMessageName } from '../import/prune-guards.js'
-import { formatNested, type NestedEntry } from './nested-yaml.js'
+import { formatNested, groupFields, type NestedEntry } from './nested-yaml.js'
 
 export async function exportNested(
   ctx: CommandContext,
@@ -27,6 +28,17 @@ export async function exportNested(
     const reason = 'a key with a lease belongs to a running program'
     ctx.warn(`left out ${displayText(leased.firstKey)}${others}: ${reason}\n`)
   }
+  requirePrunable(entries, directory)
+  let fileText = ''
+  for (const { key, text } of formatNested(entries, `${directory.separator}`)) {
+    fileText += text
+    if (fileText.length > nestedCharactersMax) throw cannotExport(key, tooLargeReason)
+  }
+  await ctx.write(fileText)
+}
+
+/** Throws if `import --prune` would refuse the file as a likely mistake. */
+function requirePrunable(entries: readonly NestedEntry[], directory: KeyDirectory): void {
   const [first] = entries
   if (first === undefined) {
     const problem = `there are no keys to export under ${displayText(directory.prefix)}`
@@ -37,12 +49,15 @@ export async function exportNested(
       first.key,
       'import would take a file with only this key for an error message',
     )
-  let fileText = ''
-  for (const { key, text } of formatNested(entries, `${directory.separator}`)) {
-    fileText += text
-    if (fileText.length > nestedCharactersMax) throw cannotExport(key, tooLargeReason)
-  }
-  await ctx.write(fileText)
+  const { prefix, separator } = directory
+  const topNames = [...groupFields(entries, `${separator}`).keys()].map((name) => ({
+    name,
+    line: 1,
+  }))
+  const wholeKey = findWholeKey(topNames, destinationDirectory(prefix, separator))
+  if (wholeKey === undefined) return
+  const { key } = entries.find(({ name }) => name.startsWith(wholeKey.name)) ?? first
+  throw cannotExport(key, 'its name repeats the prefix, which import would take for a mistake')
 }
 
 const tooLargeReason = 'the file would exceed the 4 MB that import reads; export a longer prefix'

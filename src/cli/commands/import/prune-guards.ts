@@ -33,12 +33,14 @@ export async function requirePrunableInput(
     throw new UsageError(`${name}: ${problem}; use the output of \`tsctl export\``, 1)
   }
   if (kind === 'export' || keyCount > 1) return
-  // The output of a failed command, such as `Error: no leader`, is often valid YAML or JSON.
   for await (const kvs of source.keyValues(prefixRange(prefix))) {
-    if (!kvs.some(({ key }) => /^(error|fatal)$/i.test(`${key.subarray(prefix.length)}`))) continue
+    if (!kvs.some(({ key }) => isErrorMessageName(`${key.subarray(prefix.length)}`))) continue
     throw new UsageError(`${name} holds only an error message, and may be incomplete`, 1)
   }
 }
+
+/** The output of a failed command, such as `Error: no leader`, is often valid YAML or JSON. */
+export const isErrorMessageName = (name: string): boolean => /^(error|fatal)$/i.test(name)
 
 interface PrunePlan {
   readonly current: Source

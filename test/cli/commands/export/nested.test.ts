@@ -71,6 +71,7 @@ test('a key with a lease is left out with a note, and is no drift', async () => 
 test.each<[string, [string, string | Buffer][], string]>([
   ['no keys', [['/apple', '1']], 'no keys to export under /app'],
   ['the prefix as a key', [['/app', '1']], 'export /app/ to leave it out'],
+  ['a name like a whole key', [['/app/app/', '']], 'cannot export /app/app/ '],
   ['only a key named error', [['/app/error', '1']], 'cannot export /app/error'],
   [
     'more than import reads',
@@ -120,11 +121,12 @@ const keySets = fc.array(
 const directories = fc.constantFrom(
   { prefix: '/app', start: '/app', separator: '/' },
   { prefix: 'app/', start: 'app', separator: '/' },
+  { prefix: '/a/b', start: '/a/b', separator: '/' },
   { prefix: '/', start: '', separator: '/' },
   { prefix: 'app', start: 'app', separator: '::' },
 )
 
-test('import finds no drift in the export of any keys, or the export names a binary key', async () => {
+test('import finds no drift in the export of any keys, or the export refuses and names a key', async () => {
   const file = path.join(dir, 'app.yaml')
   const property = fc.asyncProperty(
     keySets,
@@ -137,11 +139,13 @@ test('import finds no drift in the export of any keys, or the export names a bin
       })
       await setKeys(entries)
       const exported = await tsctl(['export', prefix, '--nested', '--separator', separator])
-      const keys = entries.map(([key]) => key).sort(Buffer.compare)
-      const binaryKey = keys.find((key) => !isUtf8(key))
-      if (binaryKey !== undefined) {
-        const stderr = expect.stringContaining(`cannot export ${displayText(binaryKey)} `)
-        expect(exported).toEqual({ code: 1, stdout: '', stderr })
+      if (exported.code !== 0) {
+        const isNamed = (key: Buffer) => exported.stderr.includes(`export ${displayText(key)} with`)
+        const namedKey = entries.map(([key]) => key).find(isNamed)
+        const repeatsPrefix = (key: Buffer) => start !== '' && key.includes(start.replace(/^\//, '') + separator, 2)
+        // No other key is a reason to refuse.
+        const isJustified = namedKey && (!isUtf8(namedKey) || repeatsPrefix(namedKey))
+        expect([isJustified, exported.stdout], exported.stderr).toEqual([true, ''])
         return
       }
       await writeFile(file, exported.stdout)
