@@ -7,6 +7,10 @@ Prints the keys at and under PREFIX with their values, from the cluster or, with
 backup or an older revision. Binary values are base64-encoded, in fields named accordingly. The last
 line marks the export as complete. Other commands can read the file with --from, like a backup.
 
+With --nested, it writes nested YAML for editing, which \`import --to-prefix PREFIX\` reads. Keys
+with a lease are left out. If the file cannot hold a key, such as one that is not text, nothing is
+written and the key is named.
+
 With --to-dir, it writes one file per key, for up to 100,000 keys, into a directory that \`import\`
 can read. docs/reference/file-formats.md describes the file names.
 
@@ -22,8 +26,9 @@ With --format env, keys become environment variables, named as for \`env\`.
 < tsctl put app/name shop
 < tsctl put app/port 80
 $ tsctl export app
-- export as YAML for version control
-$ tsctl export app --format yaml > app.yaml
+- export as YAML for editing and version control
+$ tsctl export app --nested > app.yaml
+$ tsctl import app.yaml --to-prefix app --prune --dry-run
 - export one file per key, edit a file, and import the result
 $ tsctl export app --to-dir conf
 $ echo 8080 > conf/port

@@ -142,7 +142,8 @@ test('import finds no drift in the export of any keys, or the export refuses and
       if (exported.code !== 0) {
         const isNamed = (key: Buffer) => exported.stderr.includes(`export ${displayText(key)} with`)
         const namedKey = entries.map(([key]) => key).find(isNamed)
-        const repeatsPrefix = (key: Buffer) => start !== '' && key.includes(start.replace(/^\//, '') + separator, 2)
+        const repeatsPrefix = (key: Buffer) =>
+          start !== '' && key.includes(start.replace(/^\//, '') + separator, 2)
         // No other key is a reason to refuse.
         const isJustified = namedKey && (!isUtf8(namedKey) || repeatsPrefix(namedKey))
         expect([isJustified, exported.stdout], exported.stderr).toEqual([true, ''])
