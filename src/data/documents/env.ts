@@ -6,6 +6,7 @@
 //     A="\"\\\$\`"       "\$`       the escapes of a shell
 //     A="x\ny"           two lines  `\n` and `\r` as in the dotenv libraries
 //     A="^\d+$"          ^\d+$      any other backslash is kept
+import { findConflictMarker } from './conflict-markers.js'
 import {
   duplicateNameMessage,
   type ImportEntry,
@@ -48,6 +49,9 @@ export function parseEnv(text: string, onMistake?: MistakeListener): ImportEntry
     entries.set(name, { key: Buffer.from(name), value: Buffer.from(value), line })
     index += lineCount - 1
   }
+  // The file is valid, so any markers are inside a quoted value, such as a certificate.
+  const conflict = findConflictMarker(text)
+  if (conflict !== undefined) onMistake?.(conflict)
   return [...entries.values()]
 }
 

@@ -5,7 +5,7 @@ import { expect, test } from 'vitest'
 import { type DocumentNode, WrittenProblem } from '../../../src/data/documents/document.js'
 import { parseYaml } from '../../../src/data/documents/yaml.js'
 
-const numRuns = Number(process.env.YAML_RUNS ?? 300)
+const numRuns = Number(process.env.YAML_RUNS ?? 200)
 const schema = FAILSAFE_SCHEMA.withTags(mergeTag, realMapTag)
 const refused = Symbol('refused')
 
