@@ -75,7 +75,7 @@ export async function explainError(error: unknown, ctx: CommandContext): Promise
     .join('')
 }
 
-/** The cluster reports a missing user, also if a user was named and only the password is missing. */
+/** The cluster reports a missing user, also if only the password of a named user is missing. */
 export const withLoginCause = (observation: Observation, ctx: CommandContext): Observation =>
   observation.symptom === 'userEmpty' && ctx.isPasswordMissing()
     ? { ...observation, symptom: 'passwordMissing' }

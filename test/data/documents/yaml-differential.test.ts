@@ -1,11 +1,12 @@
-// Compares the YAML parser with js-yaml on generated files. `YAML_RUNS` sets the number of files.
+// Compares the YAML parser with js-yaml on generated files.
 import fc from 'fast-check'
 import { FAILSAFE_SCHEMA, load, mergeTag, realMapTag } from 'js-yaml'
 import { expect, test } from 'vitest'
 import { type DocumentNode, WrittenProblem } from '../../../src/data/documents/document.js'
 import { parseYaml } from '../../../src/data/documents/yaml.js'
+import { caseCount } from './generated-text.js'
 
-const numRuns = Number(process.env.YAML_RUNS ?? 200)
+const numRuns = caseCount(200)
 const schema = FAILSAFE_SCHEMA.withTags(mergeTag, realMapTag)
 const refused = Symbol('refused')
 

@@ -1,5 +1,4 @@
 // Tests `export --nested`, and what `import` says about other exports that were edited.
-// `NESTED_RUNS` sets the number of generated key sets.
 import { isUtf8 } from 'node:buffer'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -8,6 +7,7 @@ import fc from 'fast-check'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { displayText } from '../../../../src/cli/output/display-text.js'
 import { Etcd } from '../../../../src/sdk/client/client.js'
+import { caseCount } from '../../../data/documents/generated-text.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
 import { run } from '../../framework/run.js'
 
@@ -155,7 +155,7 @@ test('import finds no drift in the export of any keys, or the export refuses and
       expect(imported, exported.stdout).toEqual(noDrift)
     },
   )
-  await fc.assert(property, { numRuns: Number(process.env.NESTED_RUNS ?? 25) })
+  await fc.assert(property, { numRuns: caseCount(25) })
 })
 
 test.each([
