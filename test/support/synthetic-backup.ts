@@ -4,7 +4,7 @@
 import { openEnd } from '../../src/connection/key-range.js'
 import { readChain } from '../../src/data/backup/chain.js'
 import { ChainWriter } from '../../src/data/backup/chain-writer.js'
-import { fetchClusterPosition } from '../../src/data/backup/cluster-queries.js'
+import { fetchClusterPosition } from '../../src/data/backup/history-checks.js'
 import { createFolderStore } from '../../src/data/backup/store.js'
 import { takeSnapshot } from '../../src/data/backup/take-snapshot.js'
 import { createClusterSource } from '../../src/data/keyspace/cluster-source.js'

@@ -19,13 +19,12 @@ import { BucketError } from '../s3/errors.js'
 import {
   type BackupConnection,
   fetchAuthState,
-  fetchClusterPosition,
   fetchCompactRevision,
   fetchLeaseTtls,
   fetchRevision,
-  findHistoryMismatch,
 } from './cluster-queries.js'
 import { indexFileName } from './file-names.js'
+import { fetchClusterPosition, findHistoryMismatch } from './history-checks.js'
 import { type BackupPosition, Journal, type JournalDeps } from './journal.js'
 import { writeIndex } from './key-index.js'
 import {

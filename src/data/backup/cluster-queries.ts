@@ -1,13 +1,10 @@
 // This module holds the queries that the backup agent sends to a cluster besides watching it: its
-// identity and revision, its last compaction, its authentication state, and the TTLs of leases.
+// revision, its last compaction, its authentication state, and the TTLs of leases.
 
 import type { Connection } from '../../connection/connection.js'
 import { openEnd } from '../../connection/key-range.js'
-import { pause } from '../../connection/retry.js'
-import type { Clock } from '../../platform/clock.js'
 import { summarizeRange } from '../../protocol/etcd/range-summary.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
-import type { Segment } from './runs.js'
 import type { AuthState } from './segment-header.js'
 
 /** The parts of a connection that the backup agent uses. */
@@ -16,95 +13,8 @@ export type BackupConnection = Pick<
   'changeStream' | 'snapshot' | 'rangeRaw' | 'maintenance' | 'auth' | 'lease' | 'watch'
 >
 
-/** Identifies a cluster and how far its revision and its Raft log have advanced. */
-export interface ClusterPosition {
-  /** The cluster ID, in hexadecimal. */
-  readonly clusterId: string
-  readonly revision: number
-  /**
-   * The applied Raft index minus the revision. It never decreases unless the cluster was restored
-   * from a snapshot.
-   */
-  readonly appliedIndexOffset: number
-}
-
 /** A working cluster responds within this time, even if it has to elect a leader first. */
-const requestTimeoutMs = 5000
-
-/**
- * The position up to which a backup has recorded a cluster. `clusterId` and `appliedIndexOffset`
- * have the same meaning as in `ClusterPosition`.
- */
-export interface RecordedPosition {
-  readonly clusterId: string
-  readonly appliedIndexOffset: number
-  /** The last complete revision in the backup. */
-  readonly lastRevision: number
-}
-
-export const recordedPositionOf = ({ header, lastRevision }: Segment): RecordedPosition => ({
-  clusterId: header.clusterId,
-  appliedIndexOffset: header.appliedIndexOffset ?? Number.NEGATIVE_INFINITY,
-  lastRevision,
-})
-
-/**
- * Returns the reason why the cluster cannot be continuing the history (sequence of revisions) that
- * the backup has recorded, or undefined if it may be.
- */
-export function findHistoryMismatch(
-  { clusterId, lastRevision, appliedIndexOffset }: RecordedPosition,
-  current: ClusterPosition,
-): string | undefined {
-  if (current.clusterId !== clusterId)
-    return `this is cluster ${current.clusterId}, not ${clusterId}`
-  if (current.revision < lastRevision)
-    return `the cluster is at revision ${current.revision}, not ${lastRevision}`
-  return current.appliedIndexOffset < appliedIndexOffset
-    ? 'the cluster was restored from a snapshot'
-    : undefined
-}
-
-interface PositionQuery {
-  /** A revision that the cluster is known to have reached. */
-  revision: number
-  recorded: RecordedPosition | undefined
-  /**
-   * The maximum number of status requests. If none of the responses matches `recorded`, the last
-   * one is returned.
-   */
-  maxAttempts?: number
-}
-
-/**
- * Returns the cluster's position. A member's position can briefly appear to be behind `recorded`,
- * for three reasons: the member reads its applied index before its revision, it may lag behind the
- * leader, and it replays its log after a restart. The request is therefore repeated while the
- * position does not match `recorded`, unless the cluster ID differs.
- */
-export async function fetchClusterPosition(
-  { connection, clock }: { connection: Pick<BackupConnection, 'maintenance'>; clock: Clock },
-  { revision, recorded, maxAttempts = 20 }: PositionQuery,
-  signal?: AbortSignal,
-): Promise<ClusterPosition> {
-  const callOptions = { signal, deadlineMs: requestTimeoutMs }
-  for (let attempt = 1; ; attempt++) {
-    const { header, raftAppliedIndex } = await connection.maintenance.status(callOptions)
-    const memberRevision = Number(header?.revision)
-    const cluster = BigInt(header?.cluster_id ?? 0).toString(16)
-    const appliedIndexOffset = Number(raftAppliedIndex) - memberRevision
-    const position = {
-      clusterId: cluster,
-      revision: Math.max(memberRevision, revision),
-      appliedIndexOffset,
-    }
-    const isSame = recorded === undefined || findHistoryMismatch(recorded, position) === undefined
-    if (isSame || cluster !== recorded.clusterId || attempt === maxAttempts) return position
-    await pause({ clock }, retryIntervalMs, { signal })
-  }
-}
-
-const retryIntervalMs = 100
+export const requestTimeoutMs = 5000
 
 /**
  * Returns the current revision by a linearizable read, so it includes every write acknowledged

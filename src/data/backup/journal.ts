@@ -23,12 +23,12 @@ import {
 } from './chain.js'
 import { ChainWriter, LostWritesError } from './chain-writer.js'
 import { maxClockStepMs } from './clock-jumps.js'
+import { fileKindOf, type StoredFile } from './file-names.js'
 import {
   type ClusterPosition,
   type RecordedPosition,
   recordedPositionOf,
-} from './cluster-queries.js'
-import { fileKindOf, type StoredFile } from './file-names.js'
+} from './history-checks.js'
 import {
   checksumsAfter,
   type LastRevisionChecksums,

@@ -2,13 +2,12 @@
 // and both UIs show the result.
 import type { Clock } from '../../platform/clock.js'
 import { type Chain, lastSegment, readChain } from '../backup/chain.js'
+import { type BackupConnection, fetchCompactRevision } from '../backup/cluster-queries.js'
 import {
-  type BackupConnection,
   fetchClusterPosition,
-  fetchCompactRevision,
   findHistoryMismatch,
   recordedPositionOf,
-} from '../backup/cluster-queries.js'
+} from '../backup/history-checks.js'
 import { openStore, type StoreDeps } from '../backup/open-store.js'
 import { isRestorable } from '../backup/ranges.js'
 import { type BackupStatus, summarizeChain } from '../backup/status.js'

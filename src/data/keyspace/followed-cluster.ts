@@ -19,7 +19,7 @@ import {
   fetchClusterPosition,
   findHistoryMismatch,
   recordedPositionOf,
-} from '../backup/cluster-queries.js'
+} from '../backup/history-checks.js'
 import {
   checksumsAfter,
   checksumsEqual,

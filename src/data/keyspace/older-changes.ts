@@ -12,7 +12,7 @@ import {
   fetchClusterPosition,
   findHistoryMismatch,
   recordedPositionOf,
-} from '../backup/cluster-queries.js'
+} from '../backup/history-checks.js'
 import { readKeyHistory, selectRecentCoverages } from '../backup/key-history.js'
 import { openStore, type StoreDeps } from '../backup/open-store.js'
 import { describeMissingChanges } from './backup-moment.js'

@@ -1,7 +1,7 @@
 // Tests how a backup agent detects that a cluster has a different history from the one that it has
 // backed up.
 import { expect, test } from 'vitest'
-import { findHistoryMismatch } from '../../../src/data/backup/cluster-queries.js'
+import { findHistoryMismatch } from '../../../src/data/backup/history-checks.js'
 
 const backedUp = { clusterId: 'a1', lastRevision: 100, appliedIndexOffset: 20 }
 
