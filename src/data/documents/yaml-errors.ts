@@ -10,6 +10,8 @@ export const missingSpaceMessage = 'a space is missing after the colon'
 export const missingQuoteMessage = 'missing closing quote'
 const tabMessage = 'the line is indented with a tab; indent with spaces'
 export const indentMessage = 'the indentation does not match the lines above'
+const specialSpaceMessage =
+  'a no-break or other special space follows the colon; type an ordinary one'
 const notAFieldMessage = 'expected a name, a colon and a space'
 
 /** Returns whether a line starts like `name:value`, and has no colon that YAML would recognize. */
@@ -71,6 +73,7 @@ export function findSyntaxError(document: yaml.Document, text: string): WrittenP
     if (offset < end) return problemAt(offset, 'a comma is missing or misplaced between brackets')
   }
   if (/^ *\t/.test(line)) return problemAt(offset, tabMessage)
+  if (/^[^:]*:[^\S \t]/.test(line)) return problemAt(offset, specialSpaceMessage)
   if (lacksSpaceAfterColon(line)) return problemAt(offset, missingSpaceMessage)
   const isAtLineStart = text.slice(lineStart, offset).trim() === ''
   if (error.code === 'BLOCK_AS_IMPLICIT_KEY' && !isAtLineStart) {
