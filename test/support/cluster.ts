@@ -84,7 +84,7 @@ export interface ProcessCluster extends AsyncDisposable {
 
 /** Creates a new cluster and starts all of its members. */
 export async function startProcessCluster(options: ClusterOptions): Promise<ProcessCluster> {
-  const cluster = await createCluster(options)
+  const cluster = await createProcessCluster(options)
   try {
     const flags = [`--initial-cluster=${cluster.initialCluster()}`]
     await Promise.all(cluster.members.map((member) => member.start(flags)))
@@ -95,7 +95,8 @@ export async function startProcessCluster(options: ClusterOptions): Promise<Proc
   return cluster
 }
 
-async function createCluster(options: ClusterOptions): Promise<ProcessCluster> {
+/** Creates the members of a new cluster without starting them. */
+export async function createProcessCluster(options: ClusterOptions): Promise<ProcessCluster> {
   const {
     programs,
     flags = [],

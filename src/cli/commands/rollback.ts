@@ -29,8 +29,7 @@ import {
   openCommandSource,
   parseSeparator,
   parseSourceFlag,
-  resolveSourceSpec,
-  warnIfBackupMismatches,
+  printNotices,
   withSource,
 } from '../framework/sources.js'
 import { parseRevisionRanges, type RevisionRange, undoLocation } from '../framework/undo.js'
@@ -106,8 +105,6 @@ export const rollbackCommand = defineCommand({
           options,
         )
       }
-      const fromSpec = await resolveSourceSpec(ctx, to.from)
-      if (fromSpec?.time !== undefined) await warnIfBackupMismatches(ctx, fromSpec)
       await withSource(ctx, to.from, async (source) => {
         const restorableDirectory = coveredDirectory(source, directory)
         // Pruning against an empty source would delete every key, so reject that if the source is a
@@ -141,9 +138,16 @@ async function openStatesAroundRevisions(
   // These sources stay open until the process exits. A revision that the cluster has compacted is
   // read from its backup.
   const sourcesByRevision = new Map<number, Promise<Source>>()
+  const printed = new Set<string>()
+  const open = async (revision: number): Promise<Source> => {
+    const source = await openCommandSource(ctx, { kind: 'cluster', revision })
+    const notices = source.notices?.filter((notice) => !printed.has(notice)) ?? []
+    for (const notice of notices) printed.add(notice)
+    printNotices(ctx, notices)
+    return source
+  }
   const sourceAt = (revision: number): Promise<Source> => {
-    const source =
-      sourcesByRevision.get(revision) ?? openCommandSource(ctx, { kind: 'cluster', revision })
+    const source = sourcesByRevision.get(revision) ?? open(revision)
     sourcesByRevision.set(revision, source)
     return source
   }

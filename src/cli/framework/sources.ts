@@ -18,6 +18,7 @@ import { isTimeSpec } from '../../data/keyspace/time-spec.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { displayText } from '../output/display-text.js'
 import { argToBytes, type CommandContext, UsageError } from './command.js'
+import { contextBackupSpec } from './context-backup.js'
 
 export { fromFlagHelp, parseSourceFlag } from './source-flag.js'
 
@@ -60,19 +61,6 @@ export async function resolveSourceSpec(
   return spec
 }
 
-/** Returns the backup directory that the source's context configures, if any. */
-export async function contextBackupPath(
-  ctx: CommandContext,
-  spec: SourceSpec,
-): Promise<string | undefined> {
-  if (spec.kind === 'path' || spec.endpoints !== undefined) return undefined
-  if (spec.context === undefined) return ctx.settings.context?.backupLocation
-  const { readContexts } = await import('./contexts/file.js')
-  const { locateContextsFile } = await import('./contexts/location.js')
-  return (await readContexts(locateContextsFile(ctx.env))).getContext(spec.context, true)
-    .backupLocation
-}
-
 /**
  * Like `resolveSourceSpec`, for a command that reads only files. A moment of a cluster is converted
  * to that moment of its backup, and an existing path is never a context.
@@ -83,9 +71,9 @@ export async function resolveStoredSpec(
 ): Promise<SourceSpec> {
   if (spec.kind === 'path' && (await ctx.files.exists(spec.path))) return spec
   const resolved = (await resolveSourceSpec(ctx, spec)) ?? spec
-  const path = await contextBackupPath(ctx, resolved)
+  const backup = await contextBackupSpec(ctx, resolved)
   const moment = parseMoment(formatMoment(resolved) ?? '')
-  return path === undefined || moment === undefined ? resolved : { kind: 'path', path, ...moment }
+  return backup === undefined || moment === undefined ? resolved : { ...backup, ...moment }
 }
 
 /** Connects to the cluster that `spec` names, or to the current cluster if it names no other. */
@@ -107,34 +95,16 @@ export async function openCommandSource(
 ): Promise<Source> {
   const resolvedSpec = (await resolveSourceSpec(ctx, spec)) ?? { kind: 'cluster' }
   const { history, time, revision } = resolvedSpec
-  const path = await contextBackupPath(ctx, resolvedSpec)
-  if (path !== undefined && time !== undefined) return openSpec(ctx, { kind: 'path', path, time })
-  if (path !== undefined && history !== undefined) {
-    return openSpec(ctx, { kind: 'path', path, history, ...(revision && { revision }) })
+  const backup = await contextBackupSpec(ctx, resolvedSpec)
+  if (backup === undefined) return openSpec(ctx, resolvedSpec)
+  if (time !== undefined) return openSpec(ctx, { ...backup, time })
+  if (history !== undefined) {
+    return openSpec(ctx, { ...backup, history, ...(revision && { revision }) })
   }
-  const cluster = await openSpec(ctx, resolvedSpec, path)
-  if (path === undefined || revision === undefined || !(await isRevisionCompacted(cluster)))
-    return cluster
+  const cluster = await openSpec(ctx, resolvedSpec, backup.path)
+  if (revision === undefined || !(await isRevisionCompacted(cluster))) return cluster
   await cluster.close()
-  await warnIfBackupMismatches(ctx, resolvedSpec)
-  return openSpec(ctx, { kind: 'path', path, revision })
-}
-
-/**
- * Warns if the backup of the source's context belongs to another cluster, or to this one before a
- * restore. Reading it is not refused, because that is how keys are recovered after a restore.
- */
-export async function warnIfBackupMismatches(ctx: CommandContext, spec: SourceSpec): Promise<void> {
-  const path = await contextBackupPath(ctx, spec)
-  if (path === undefined) return
-  const { findBackupMismatch } = await import('../../data/keyspace/backup-health.js')
-  const { clock, files, openBucket } = ctx
-  // The cluster may be down, and an unreadable backup is reported by the code that reads it.
-  const mismatch = await connectToSource(ctx, spec)
-    .then((connection) => findBackupMismatch({ clock, files, openBucket, connection }, path))
-    .catch(() => undefined)
-  if (mismatch === undefined) return
-  ctx.warn(`the keys are read from ${path}, which belongs to another history: ${mismatch}\n`)
+  return openSpec(ctx, { ...backup, revision })
 }
 
 /** Returns whether the cluster has compacted the revision of `source`. */

@@ -6,10 +6,10 @@ import type { Database } from '../../storage/bbolt/reader.js'
 import { checkSnapshot } from '../backup/snapshot-checks.js'
 import { type MomentDeps, type MomentSpec, withMoment } from '../keyspace/backup-moment.js'
 import { isBackup } from '../keyspace/backup-source.js'
+import { describeUsers } from '../keyspace/restore-checks.js'
 import { damagedSnapshotMessage } from '../keyspace/snapshot-source.js'
 import { SourceError } from '../keyspace/source.js'
 import { formatMoment } from '../keyspace/source-spec.js'
-import { formatLocalTime } from '../keyspace/time-spec.js'
 import { findDigestProblem } from '../snapshot/digest.js'
 import { openSnapshot } from '../snapshot/key-bucket.js'
 import { findStoppedDatabase, readUnappliedRequests } from '../snapshot/member-records.js'
@@ -40,12 +40,15 @@ export async function readStoredAccess(spec: MomentSpec, deps: MomentDeps): Prom
 
 /** A backup records users and roles only in its snapshots, because no watch reports them. */
 const readBackupAccess = (spec: MomentSpec, deps: MomentDeps): Promise<StoredAccess> =>
-  withMoment(deps, spec, async ({ store, moment: { snapshot }, warnings }) => {
+  withMoment(deps, spec, async (resolved) => {
+    const { store, moment, warnings } = resolved
+    const { snapshot } = moment
     await checkSnapshot(store, snapshot)
     const files = { open: () => store.open(snapshot.file) }
     await using database = await openSnapshot(`${store.name}/${snapshot.file}`, { files })
-    const notice = `users and roles are those of the snapshot of ${formatLocalTime(snapshot.time)}`
-    return { state: await readDatabaseAccess(database), notices: [...warnings, notice] }
+    const { fallback = [], notices } = describeUsers(resolved)
+    const state = await readDatabaseAccess(database)
+    return { state, notices: [warnings, fallback, notices].flat() }
   })
 
 async function readSnapshotAccess(file: string, files: Files): Promise<AccessState> {

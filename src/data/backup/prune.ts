@@ -4,9 +4,9 @@
 import { isRefusal } from '../s3/errors.js'
 import { type Chain, verifyFiles } from './chain.js'
 import { fileKindOf, indexedFileName, type StoredFile } from './file-names.js'
+import { findMixedBackups } from './mixed-backups.js'
 import { type Coverage, type History, segmentsOf } from './ranges.js'
 import { findExpiredSnapshots, type Retention } from './retention.js'
-import { findMixedBackups } from './runs.js'
 import type { SnapshotInfo } from './segment-header.js'
 import type { Store } from './store.js'
 

@@ -101,7 +101,8 @@ function numberHistories(histories: readonly (readonly Run[])[]): number[] {
 
 const oldestRevisionIn = ({ compactRevision }: SnapshotInfo): number => Math.max(compactRevision, 1)
 
-function coverageOf(snapshot: SnapshotInfo, runs: readonly Run[]): Coverage {
+/** Returns the revisions that `snapshot` leads to, whether or not its file is intact. */
+export function coverageOf(snapshot: SnapshotInfo, runs: readonly Run[]): Coverage {
   const { revision } = snapshot
   const run = runs.findLast(
     ({ after, lastRevision }) => after <= revision && revision <= lastRevision,

@@ -7,8 +7,9 @@
 //     segment 1 ──► segment 3 ──► segment 4       segment 5 ──► segment 7
 //                   snapshot 2                                  snapshot 6
 import { missingFileText } from './bucket-layout.js'
-import { fileKindOf, sequenceNumberOf } from './file-names.js'
+import { fileKindOf } from './file-names.js'
 import { type Inventory, recordedExtents, type SegmentStart } from './inventory.js'
+import { findMixedBackups } from './mixed-backups.js'
 import type { RevisionSample, SegmentExtent, SnapshotInfo } from './segment-header.js'
 import type { SegmentScan } from './segment-scan.js'
 
@@ -222,26 +223,6 @@ function findSegmentProblems(inventory: Inventory, extents: Extents): string[] {
     const missing = index === 0 ? undefined : findMissingPredecessor(name, inventory)
     return [missing, findLossIn(name, inventory, extents)].flatMap((loss) => loss?.cause ?? [])
   })
-}
-
-/**
- * Describes the problem if the files of two backups were copied into one location. In that case,
- * the `previous` link of one header skips a segment that another header links to. An agent that
- * loses a race with another agent also leaves a skipped segment, but that one is harmless: no
- * header links to it, and it may have the same sequence number as the winner's segment.
- */
-export function findMixedBackups({ starts }: Inventory): string[] {
-  const extents = recordedExtents(starts)
-  let lastContinued = ''
-  for (const [name, { header }] of starts) {
-    const previous = header.previous?.file
-    const isRace = sequenceNumberOf(name) === sequenceNumberOf(lastContinued)
-    if (previous !== undefined && previous < lastContinued && !isRace) {
-      return [`${lastContinued} and ${name} belong to different backups, whose files are mixed`]
-    }
-    if (extents.has(name)) lastContinued = name
-  }
-  return []
 }
 
 function findLostSnapshots(

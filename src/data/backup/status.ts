@@ -1,5 +1,6 @@
 // This module summarizes the chain of a backup, and decides whether the backup is healthy.
 import { type Chain, lastSegment } from './chain.js'
+import { findMixedBackups } from './mixed-backups.js'
 import { type BackupRange, formatRevisions, isRestorable, segmentsOf } from './ranges.js'
 import type { RevisionSample, SnapshotInfo } from './segment-header.js'
 import { maxClockSkewMs } from './timeline.js'
@@ -64,6 +65,8 @@ function findReachedSample({ histories }: Chain): RevisionSample | undefined {
 
 /** Returns why the newest state cannot be restored or cannot be trusted to be current. */
 function findFailure(chain: Chain, now: number): string | undefined {
+  const [mixture] = findMixedBackups(chain.inventory)
+  if (mixture !== undefined) return mixture
   const end = chain.histories.at(-1)?.ranges.at(-1)
   if (end === undefined) return 'nothing can be restored: no file of changes can be read'
   if (!isRestorable(end)) return `${formatRevisions(end)} cannot be restored: ${end.cause}`

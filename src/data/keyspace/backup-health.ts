@@ -3,15 +3,11 @@
 import type { Clock } from '../../platform/clock.js'
 import { type Chain, lastSegment, readChain } from '../backup/chain.js'
 import { type BackupConnection, fetchCompactRevision } from '../backup/cluster-queries.js'
-import {
-  fetchClusterPosition,
-  findHistoryMismatch,
-  recordedPositionOf,
-} from '../backup/history-checks.js'
 import { openStore, type StoreDeps } from '../backup/open-store.js'
 import { isRestorable } from '../backup/ranges.js'
 import { type BackupStatus, summarizeChain } from '../backup/status.js'
 import { maxClockSkewMs } from '../backup/timeline.js'
+import { findClusterMismatch } from './backup-identity.js'
 import { isBackup } from './backup-source.js'
 import { formatLocalTime } from './time-spec.js'
 
@@ -82,12 +78,6 @@ export async function readBackupHealth(
   return { state, summary, reach: { fromTime, toTime, revision } }
 }
 
-/** Returns why the backup at `path` is not that of the cluster's history, if it is not. */
-export const findBackupMismatch = async (
-  deps: BackupHealthDeps,
-  path: string,
-): Promise<string | undefined> => findMismatch(deps, await readChain(await openStore(path, deps)))
-
 interface Observations {
   readonly now: number
   readonly compactRevision: number | undefined
@@ -128,17 +118,8 @@ async function queryCompactRevision({ connection }: BackupHealthDeps): Promise<n
   return fetchCompactRevision(connection, -1, signal).catch(() => undefined)
 }
 
-/** A member that lags behind its leader matches the backup after a few attempts. */
-const statusAttemptsMax = 3
-
 async function findMismatch({ connection, clock }: BackupHealthDeps, chain: Chain) {
-  const segment = lastSegment(chain)
-  if (connection === undefined || segment === undefined) return undefined
-  const recorded = recordedPositionOf(segment)
-  const query = { revision: 0, recorded, maxAttempts: statusAttemptsMax }
+  if (connection === undefined) return undefined
   const signal = AbortSignal.timeout(clusterTimeoutMs)
-  return fetchClusterPosition({ connection, clock }, query, signal).then(
-    (position) => findHistoryMismatch(recorded, position),
-    () => undefined,
-  )
+  return findClusterMismatch({ connection, clock }, chain, signal).catch(() => undefined)
 }

@@ -15,6 +15,12 @@ import {
   timeOfRevision,
 } from '../backup/timeline.js'
 import type { Records } from '../snapshot/records.js'
+import {
+  type BackupOwner,
+  checkBackupOwner,
+  describeEarlierCluster,
+  selectBackup,
+} from './backup-identity.js'
 import { compactedRevisionMessage, futureRevisionMessage, SourceError } from './source.js'
 import type { MomentSuffix } from './source-spec.js'
 import { formatLocalTime, parseTime } from './time-spec.js'
@@ -22,6 +28,8 @@ import { formatLocalTime, parseTime } from './time-spec.js'
 export interface MomentSpec extends MomentSuffix {
   /** The location of the backup: a directory or an s3:// URL. */
   readonly path: string
+  /** Set if the location comes from a context: the cluster that the backup should be of. */
+  readonly owner?: BackupOwner
 }
 
 export interface MomentDeps extends StoreDeps {
@@ -35,6 +43,8 @@ export interface ResolvedMoment {
   readonly moment: Moment
   /** The time that the user named, or that of the history's end if that is the moment. */
   readonly time: number | undefined
+  /** Only the time that the user named, which also selects the snapshot. */
+  readonly requestedTime?: number
   /** Sentences that say how an unclear or damaged moment was resolved. */
   readonly warnings: readonly string[]
   /** The warnings, and the revision and time of the moment if the user named neither. */
@@ -55,24 +65,35 @@ export const openMoment = (deps: MomentDeps, spec: MomentSpec): Promise<OpenMome
 /**
  * Resolves a moment and calls `read` with it. If `read` fails because a file is damaged, it is
  * called again with other files that lead to the same state, such as an older snapshot. Throws
- * SourceError if there are none.
+ * SourceError if there are none. `check` is called before each `read`, and throws to refuse.
  */
 export async function withMoment<Result>(
   deps: MomentDeps,
   spec: MomentSpec,
   read: (resolved: ResolvedMoment) => Promise<Result>,
+  check?: (resolved: ResolvedMoment) => Promise<void>,
 ): Promise<Result> {
-  const store = await openStore(spec.path, deps)
+  const { path, owner } = spec
+  const store = await openStore(path, deps)
   const now = deps.clock.wall()
   const unverified = await readChain(store)
+  const ownerWarnings = owner
+    ? await checkBackupOwner(selectBackup(unverified, spec).chain, { path, owner })
+    : []
   for (let chain = unverified; ; ) {
-    const damage = chain.problems.filter((problem) => !unverified.problems.includes(problem))
-    const resolved = await resolveMoment({ store, chain, now, damage }, spec)
+    const { problems } = chain
+    const selected = selectBackup(chain, spec)
+    const damage = problems
+      .filter((problem) => !unverified.problems.includes(problem))
+      .map((problem) => `${problem}; the moment is read from other files`)
+    const warnings = [...ownerWarnings, ...selected.warnings, ...damage]
+    const resolved = await resolveMoment({ store, chain: selected.chain, now, warnings }, spec)
+    await check?.(resolved)
     try {
       return await read(resolved)
     } catch (error) {
       chain = await verifyFiles(store, chain, { names: filesOf(resolved.moment) })
-      if (chain.problems.every((problem) => resolved.chain.problems.includes(problem))) throw error
+      if (chain.problems.every((problem) => problems.includes(problem))) throw error
     }
   }
 }
@@ -81,14 +102,14 @@ interface Backup {
   readonly store: Store
   readonly chain: Chain
   readonly now: number
-  /** The damage that earlier attempts to read the moment have found. */
-  readonly damage: readonly string[]
+  /** Sentences about the backup as a whole, such as the damage that earlier reads have found. */
+  readonly warnings: readonly string[]
 }
 
 async function resolveMoment(backup: Backup, spec: MomentSpec): Promise<ResolvedMoment> {
-  const { store, chain, now, damage } = backup
+  const { store, chain, now } = backup
   const { path } = spec
-  const warnings = damage.map((problem) => `${problem}; the moment is read from other files`)
+  const warnings = [...backup.warnings]
   if (spec.time !== undefined) {
     const time = parseTime(spec.time, now)
     const lookup = await revisionAtTime(store, chain, { time, now })
@@ -101,7 +122,8 @@ async function resolveMoment(backup: Backup, spec: MomentSpec): Promise<Resolved
     }
     const history = requireHistory(chain, { path, history: numberOf(chain, lookup) })
     const moment = requireMoment(chain, { path, history, revision: lookup.revision, time })
-    return { store, chain, history, moment, time, warnings, notices: warnings }
+    warnings.push(...describeEarlierCluster(chain, { path, history }))
+    return { store, chain, history, moment, time, requestedTime: time, warnings, notices: warnings }
   }
   const history = requireHistory(chain, spec)
   const end = history.ranges.at(-1)

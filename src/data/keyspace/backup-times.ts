@@ -7,6 +7,7 @@ import { openStore, type StoreDeps } from '../backup/open-store.js'
 import { type BackupRange, segmentsOf } from '../backup/ranges.js'
 import type { Segment } from '../backup/runs.js'
 import type { RevisionSample } from '../backup/segment-header.js'
+import { selectBackup } from './backup-identity.js'
 
 export interface BackupTimes {
   /**
@@ -26,13 +27,13 @@ export interface BackupTimes {
  */
 const scanBytesMax = 64 * 1024 * 1024
 
-/** Reads the summary of the backup at `location`. Throws NewerFormatError. */
+/** Reads the summary of the backup at `location`. Throws SourceError or NewerFormatError. */
 export async function readBackupTimes(
   location: string,
   environment: StoreDeps,
 ): Promise<BackupTimes> {
   const store = await openStore(location, environment)
-  const chain = await readChain(store)
+  const { chain } = selectBackup(await readChain(store), { path: location })
   const names = newestNames(segmentsOf(chain.histories.at(-1)?.runs ?? []))
   const history = (await verifyFiles(store, chain, { names })).histories.at(-1)
   const { ranges = [], coverages = [], runs = [] } = history ?? {}

@@ -15,6 +15,7 @@ import {
 } from '../backup/history-checks.js'
 import { readKeyHistory, selectRecentCoverages } from '../backup/key-history.js'
 import { openStore, type StoreDeps } from '../backup/open-store.js'
+import { selectBackup } from './backup-identity.js'
 import { describeMissingChanges } from './backup-moment.js'
 import { isBackup } from './backup-source.js'
 import { type BackupHistoryRef, readBackupHistory } from './deleted/backup-history.js'
@@ -65,7 +66,8 @@ async function openMatchingBackup(
     return undefined
   })
   if (backup === undefined) return undefined
-  const { store, chain } = backup
+  const { store, chain, warnings } = backup
+  for (const warning of warnings) warn(warning)
   const newest = lastSegment(chain)
   const history = chain.histories.at(-1)
   if (newest === undefined || history === undefined) {
@@ -101,7 +103,8 @@ export async function readOlderHistory(
     revision,
   )
   if (backup === undefined) return { spans: [], warnings }
-  return readBackupHistory(backup, { revision, now: deps.clock.wall() })
+  const history = readBackupHistory(backup, { revision, now: deps.clock.wall() })
+  return { ...history, warnings: [...warnings, ...(history.warnings ?? [])] }
 }
 
 /** Returns the backup's recent changes up to `revision`, or undefined if it is unusable. */
@@ -131,5 +134,5 @@ async function openBackup(path: string, environment: StoreDeps) {
   if (!(await isBackup(path, environment.files)))
     throw new SourceError(`there is no backup in ${path}`)
   const store = await openStore(path, environment)
-  return { store, chain: await readChain(store) }
+  return { store, ...selectBackup(await readChain(store), { path }) }
 }

@@ -17,6 +17,7 @@ import {
   withMoment,
 } from './backup-moment.js'
 import { isBackup } from './backup-source.js'
+import { checkRestoredMoment, type RestoreRules } from './restore-checks.js'
 import { damagedSnapshotMessage } from './snapshot-source.js'
 import { compactedRevisionMessage, futureRevisionMessage, SourceError } from './source.js'
 import { parseSourceSpec, type SourceSpec } from './source-spec.js'
@@ -61,6 +62,7 @@ export async function saveSourceAsSnapshot(
   target: string,
   spec: SourceSpec,
   deps: MomentDeps,
+  { confirmUsers }: Pick<RestoreRules, 'confirmUsers'>,
 ): Promise<SavedSource> {
   if (spec.kind !== 'path') {
     if (spec.time !== undefined) {
@@ -69,17 +71,30 @@ export async function saveSourceAsSnapshot(
     throw new SourceError('name the cluster with --endpoints; its current state is saved')
   }
   if (!(await isBackup(spec.path, deps.files))) return saveFileAsSnapshot(target, spec, deps)
-  const { moment, notices } = await saveMomentAsSnapshot(target, spec, deps)
-  return { revision: moment.revision, notices }
+  const saved = await saveMomentAsSnapshot(target, spec, deps, { memberCount: 1, confirmUsers })
+  return { revision: saved.moment.revision, notices: [...saved.notices, ...saved.restoreNotices] }
 }
 
-/** Saves a moment of a backup as the snapshot file `target`, and returns which moment that is. */
+export interface SavedMoment extends ResolvedMoment {
+  /** Sentences about the users and roles, and about the other members of the new cluster. */
+  readonly restoreNotices: readonly string[]
+}
+
+/**
+ * Saves a moment of a backup as the snapshot file `target`, and returns which moment that is.
+ * Nothing is saved if `checkRestoredMoment` refuses it.
+ */
 export function saveMomentAsSnapshot(
   target: string,
   spec: MomentSpec,
   deps: MomentDeps,
-): Promise<ResolvedMoment> {
-  return withMoment(deps, spec, async (resolved) => {
+  rules: RestoreRules,
+): Promise<SavedMoment> {
+  let restoreNotices: readonly string[] = []
+  const check = async (resolved: ResolvedMoment): Promise<void> => {
+    restoreNotices = await checkRestoredMoment(resolved, spec, rules)
+  }
+  const save = async (resolved: ResolvedMoment): Promise<SavedMoment> => {
     const { store, moment } = resolved
     const compactRevision = await compactRevisionAt(store, moment)
     await using records = await openMomentRecords(store, moment, { isVerified: true })
@@ -89,8 +104,9 @@ export function saveMomentAsSnapshot(
     const checkSource = () => checkSnapshot(store, moment.snapshot)
     const contents = { records, settingsDatabase, revision, compactRevision, checkSource }
     await saveRecords(target, contents, deps)
-    return resolved
-  })
+    return { ...resolved, restoreNotices }
+  }
+  return withMoment(deps, spec, save, check)
 }
 
 async function saveFileAsSnapshot(

@@ -12,6 +12,7 @@
 // A context name, and a time without its `@`, are parsed as paths here. The caller, which knows the
 // contexts and the files, converts them to a cluster (`resolveSourceSpec`).
 import { parseS3Location } from '../s3/location.js'
+import type { BackupOwner } from './backup-identity.js'
 import { isTimeSpec } from './time-spec.js'
 
 /** A point in a source's history. If `time` is set, the other fields are not. */
@@ -30,7 +31,12 @@ export type SourceSpec =
       readonly endpoints?: readonly string[]
       readonly context?: string
     } & MomentSuffix)
-  | ({ readonly kind: 'path'; readonly path: string } & MomentSuffix)
+  | ({
+      readonly kind: 'path'
+      readonly path: string
+      /** Set if the path is the backup that a context names: the cluster of that context. */
+      readonly owner?: BackupOwner
+    } & MomentSuffix)
 
 /** A cluster other than the one that the global flags select. */
 export type OtherCluster = { readonly endpoints: readonly string[] } | { readonly context: string }

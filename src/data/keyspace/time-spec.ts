@@ -31,6 +31,9 @@ const parseAgeMs = (text: string): number | undefined =>
 export const isTimeSpec = (text: string): boolean =>
   parseAgeMs(text) !== undefined || matchTime(text) !== undefined
 
+/** Returns whether the meaning of a time depends on when it is parsed, because it has no date. */
+export const isRelativeTime = (text: string): boolean => matchTime(text)?.year === undefined
+
 /**
  * Returns the time in milliseconds since the Unix epoch. Throws SourceError if it does not exist or
  * is ambiguous.

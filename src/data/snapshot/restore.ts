@@ -146,7 +146,7 @@ interface RestorePaths {
   readonly hadDataDir: boolean
 }
 
-function parseInitialMembers(options: RestoreOptions): MemberRecord[] {
+export function parseInitialMembers(options: RestoreOptions): MemberRecord[] {
   try {
     return initialMembers(options)
   } catch (error) {

@@ -1,10 +1,13 @@
 // This module validates and opens the backup directory, which is the only argument of the `backup`
 // subcommands.
 
+import { readChain } from '../../../data/backup/chain.js'
 import { openStore } from '../../../data/backup/open-store.js'
 import type { Store } from '../../../data/backup/store.js'
+import { checkBackupOwner } from '../../../data/keyspace/backup-identity.js'
 import { isBackup } from '../../../data/keyspace/backup-source.js'
 import { type CommandContext, CommandError, UsageError } from '../../framework/command.js'
+import { contextBackupSpec } from '../../framework/context-backup.js'
 
 /** Returns the only positional argument. `commandName` is used in the error message. */
 export function requireFolderArg(args: readonly string[], commandName: string): string {
@@ -17,11 +20,23 @@ export function requireFolderArg(args: readonly string[], commandName: string): 
 export const optionalFolderArg = (args: readonly string[], commandName: string) =>
   args.length === 0 ? undefined : requireFolderArg(args, commandName)
 
-/** Returns `folder`, or else the backup that the context names. */
-export function folderOrDefault(ctx: CommandContext, folder: string | undefined): string {
-  const location = folder ?? ctx.settings.context?.backupLocation
-  if (location !== undefined) return location
-  throw new UsageError('name the folder of the backup, or add it: context set NAME --backup FOLDER')
+/**
+ * Returns `folder`, or else the backup that the context names, with a warning if that is not the
+ * backup of the context's cluster.
+ */
+export async function folderOrDefault(
+  ctx: CommandContext,
+  folder: string | undefined,
+): Promise<string> {
+  if (folder !== undefined) return folder
+  const { path, owner } = (await contextBackupSpec(ctx, { kind: 'cluster' })) ?? {}
+  if (path === undefined || owner === undefined) {
+    const advice = 'name the folder of the backup, or add it: context set NAME --backup FOLDER'
+    throw new UsageError(advice)
+  }
+  const chain = await readChain(await openBackupStore(ctx, path))
+  for (const warning of await checkBackupOwner(chain, { path, owner })) ctx.warn(`${warning}\n`)
+  return path
 }
 
 /** Opens an existing backup. Throws if `folder` was not written by `backup follow`. */

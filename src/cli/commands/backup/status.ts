@@ -30,7 +30,7 @@ export const backupStatusCommand = defineCommand({
   },
   async run(ctx, options) {
     const { maxLagMs, listsRanges } = options
-    const folder = folderOrDefault(ctx, options.folder)
+    const folder = await folderOrDefault(ctx, options.folder)
     const store = await openBackupStore(ctx, folder)
     const chain = await readChain(store)
     const now = ctx.clock.wall()

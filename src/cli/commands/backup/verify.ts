@@ -17,7 +17,7 @@ export const verifyCommand = defineCommand({
   options: ({ live }, args) => ({ folder: optionalFolderArg(args, 'verify'), isLive: live }),
   async run(ctx, options) {
     const { isLive } = options
-    const folder = folderOrDefault(ctx, options.folder)
+    const folder = await folderOrDefault(ctx, options.folder)
     const store = await openBackupStore(ctx, folder)
     const { clock } = ctx
     let step = folder

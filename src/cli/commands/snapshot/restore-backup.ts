@@ -11,8 +11,10 @@ import {
 import { saveMomentAsSnapshot } from '../../../data/keyspace/save-source.js'
 import { formatLocalTime } from '../../../data/keyspace/time-spec.js'
 import { KeyReader } from '../../../data/snapshot/key-reader.js'
-import type { RestoreOptions } from '../../../data/snapshot/restore.js'
+import { parseInitialMembers, type RestoreOptions } from '../../../data/snapshot/restore.js'
 import type { CommandContext } from '../../framework/command.js'
+import { startProgressLine } from '../../framework/progress-line.js'
+import { confirmOtherUsers } from './confirm-users.js'
 
 interface PreparedRestore {
   /** The options with which to restore the snapshot file. */
@@ -24,9 +26,30 @@ interface PreparedRestore {
 export async function prepareRestore(
   ctx: CommandContext,
   spec: MomentSpec,
-  { tempFile, restore }: { tempFile: string; restore: RestoreOptions },
+  { tempFile, restore, yes }: { tempFile: string; restore: RestoreOptions; yes: boolean },
 ): Promise<PreparedRestore> {
-  const saved = await saveMomentAsSnapshot(tempFile, spec, ctx)
+  const memberCount = parseInitialMembers(restore).length
+  const startProgress = () => startProgressLine(ctx, () => `Reading ${spec.path}`)
+  let progress = await startProgress()
+  const confirmUsers = async (warnings: readonly string[]): Promise<void> => {
+    progress.stop()
+    await confirmOtherUsers(ctx, warnings, { yes })
+    progress = await startProgress()
+  }
+  try {
+    const saved = await saveMomentAsSnapshot(tempFile, spec, ctx, { memberCount, confirmUsers })
+    const summary = await summarize(saved, spec)
+    const bump = raiseBump(restore, saved, { memberCount })
+    return {
+      restore: { ...restore, bumpRevision: bump.amount },
+      notices: [...saved.warnings, summary, ...saved.restoreNotices, ...bump.notices],
+    }
+  } finally {
+    progress.stop()
+  }
+}
+
+async function summarize(saved: ResolvedMoment, { path }: MomentSpec): Promise<string> {
   const { chain, history, moment } = saved
   const keyCount = await countKeys(saved)
   const time = await readMomentTime(saved)
@@ -34,14 +57,29 @@ export async function prepareRestore(
   const keysText = `${keyCount} ${keyCount === 1 ? 'key' : 'keys'}`
   const position = `history ${history.number}, revision ${moment.revision}`
   const summary = `restored ${position}${timeText}: ${keysText}`
-  const earlier = describeEarlierHistory(chain, { path: spec.path, history })
-  const notices = [...saved.warnings, [summary, ...earlier].join('; ')]
-  const highest = highestRevisionOf(chain)
-  if (restore.bumpRevision === 0 || highest <= moment.revision) return { restore, notices }
-  const bumpRevision = restore.bumpRevision + highest - moment.revision
-  const reason = `clients may have seen revision ${highest}`
-  notices.push(`${reason}, so the revision was bumped by ${bumpRevision}`)
-  return { restore: { ...restore, bumpRevision }, notices }
+  return [summary, ...describeEarlierHistory(chain, { path, history })].join('; ')
+}
+
+/** Returns the amount for --bump-revision, counted from the highest revision of the backup. */
+function raiseBump(
+  { bumpRevision }: RestoreOptions,
+  { chain, moment }: ResolvedMoment,
+  { memberCount }: { memberCount: number },
+): { amount: number; notices: string[] } {
+  if (bumpRevision === 0) return { amount: 0, notices: [] }
+  const highest = Math.max(highestRevisionOf(chain), moment.revision)
+  const amount = bumpRevision + highest - moment.revision
+  const notices: string[] = []
+  if (amount > bumpRevision) {
+    notices.push(
+      `clients may have seen revision ${highest}, so the revision was bumped by ${amount}`,
+    )
+  }
+  if (memberCount > 1) {
+    const advice = 'keep `backup follow` stopped until all members are restored'
+    notices.push(`every member must start at revision ${highest + bumpRevision}: ${advice}`)
+  }
+  return { amount, notices }
 }
 
 async function countKeys({ store, moment }: ResolvedMoment): Promise<number> {

@@ -18,10 +18,13 @@ import {
 import { parseLocalPath, parseUint64 } from '../../framework/flag-values.js'
 import { withSpinner } from '../../framework/progress-line.js'
 import { formatSuggestedCommand } from '../../framework/suggested-command.js'
+import { yesFlag } from './confirm-users.js'
 
 export interface RestoreCommandOptions {
   file: string
   restore: RestoreOptions
+  /** Whether to accept other users and roles than the moment of a backup had. */
+  yes: boolean
 }
 
 export const restoreCommand = defineCommand({
@@ -63,6 +66,7 @@ export const restoreCommand = defineCommand({
       )
       .option('--bump-revision <uint>', 'amount to add to the latest revision', parseUint64, 0n)
       .option('--mark-compacted', 'mark all revisions up to the bumped one as compacted', false)
+      .option(...yesFlag)
       .option(
         '--initial-memory-map-size <uint>',
         'accepted and ignored',
@@ -91,25 +95,28 @@ export const restoreCommand = defineCommand({
     }
     const problem = findBumpProblem(restore)
     if (problem !== undefined) throw new UsageError(problem)
-    return { file, restore }
+    return { file, restore, yes: flags.yes }
   },
-  async run(ctx, { file, restore }) {
+  async run(ctx, { file, restore, yes }) {
     // Catch Ctrl-C, so that the partly restored directory is removed before the command exits.
     ctx.catchInterrupts()
     const { files, signal } = ctx
     const log = createEtcdutlLog(ctx)
     const notices: string[] = []
     try {
-      const { dataDir } = await withSpinner(ctx, `Restoring ${file}`, (showProgress) =>
-        withSnapshotFile(ctx, { file, restore, notices }, (snapshot, options) =>
-          restoreSnapshot(snapshot, options, {
-            files,
-            signal,
-            ...(log && { log }),
-            progress: ({ readBytes, totalBytes }) =>
-              showProgress({ doneBytes: readBytes, totalBytes }),
-          }),
-        ),
+      const { dataDir } = await withSnapshotFile(
+        ctx,
+        { file, restore, yes, notices },
+        (snapshot, options) =>
+          withSpinner(ctx, `Restoring ${file}`, (showProgress) =>
+            restoreSnapshot(snapshot, options, {
+              files,
+              signal,
+              ...(log && { log }),
+              progress: ({ readBytes, totalBytes }) =>
+                showProgress({ doneBytes: readBytes, totalBytes }),
+            }),
+          ),
       )
       for (const notice of notices) ctx.warn(`${notice}\n`)
       if (ctx.stderr.isTTY && !log) {
@@ -137,7 +144,7 @@ const memoryMapBytes = 10n * 1024n ** 3n
  */
 async function withSnapshotFile<T>(
   ctx: CommandContext,
-  { file, restore, notices }: RestoreCommandOptions & { notices: string[] },
+  { file, restore, yes, notices }: RestoreCommandOptions & { notices: string[] },
   work: (file: string, options: RestoreOptions) => Promise<T>,
 ): Promise<T> {
   const { parseBackupSpec } = await import('../../../data/keyspace/save-source.js')
@@ -152,7 +159,7 @@ async function withSnapshotFile<T>(
     throw new CommandError(`${tempFile} already exists`, { exitCode: 1 })
   const { prepareRestore } = await import('./restore-backup.js')
   try {
-    const prepared = await prepareRestore(ctx, backupSpec, { tempFile, restore })
+    const prepared = await prepareRestore(ctx, backupSpec, { tempFile, restore, yes })
     notices.push(...prepared.notices)
     return await work(tempFile, prepared.restore)
   } finally {
@@ -165,12 +172,12 @@ async function withSnapshotFile<T>(
  * twice (to check it and to read it), and an object is downloaded again unless it is still open.
  */
 async function withObjectKeptOpen<T>(
-  { files }: CommandContext,
+  ctx: CommandContext,
   file: string,
   work: () => Promise<T>,
 ): Promise<T> {
   if (parseS3Location(file) === undefined) return work()
-  const handle = await files.open(file, 'read')
+  const handle = await withSpinner(ctx, `Reading ${file}`, () => ctx.files.open(file, 'read'))
   return work().finally(() => handle.close())
 }
 

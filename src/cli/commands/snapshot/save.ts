@@ -21,6 +21,7 @@ import {
 import { isFatalError } from '../../framework/endpoints.js'
 import { withSpinner } from '../../framework/progress-line.js'
 import { parseSourceFlag, printNotices, resolveStoredSpec } from '../../framework/sources.js'
+import { confirmOtherUsers, yesFlag } from './confirm-users.js'
 import { parseObjectLocation, uploadViaTempFile, withUpload } from './upload.js'
 
 export interface SaveOptions {
@@ -37,16 +38,22 @@ export const saveCommand = defineCommand({
         '--from <source>',
         'read from a backup (FOLDER@14:05), a stopped member or a file',
         parseSourceFlag,
-      ),
-  options: ({ from }: { from: SourceSpec | undefined }, args) => parseSaveOptions(args, from),
-  async run(ctx, { file, from }) {
+      )
+      .option(...yesFlag),
+  options({ from, yes }, args) {
+    if (yes && from === undefined) throw new UsageError('--yes needs --from')
+    return { ...parseSaveOptions(args, from), yes }
+  },
+  async run(ctx, { file, from, yes }) {
     if (parseObjectLocation(file) === undefined) await checkTargetPath(ctx, file)
     if (from !== undefined) {
       const { saveSourceAsSnapshot } = await import('../../../data/keyspace/save-source.js')
       const spec = await resolveStoredSpec(ctx, from)
       const s3Location = parseObjectLocation(file)
       const writeSnapshot = async (target: string): Promise<number> => {
-        const { revision, notices } = await saveSourceAsSnapshot(target, spec, ctx)
+        const { revision, notices } = await saveSourceAsSnapshot(target, spec, ctx, {
+          confirmUsers: (warnings) => confirmOtherUsers(ctx, warnings, { yes }),
+        })
         printNotices(ctx, notices)
         return revision
       }

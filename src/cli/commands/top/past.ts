@@ -6,7 +6,8 @@ import { countPastWrites, type PastWritesQuery } from '../../../data/keyspace/wr
 import type { WriteGrouping } from '../../../data/keyspace/writes/write-counter.js'
 import { parseS3Location } from '../../../data/s3/location.js'
 import { type CommandContext, UsageError } from '../../framework/command.js'
-import { contextBackupPath, resolveStoredSpec } from '../../framework/sources.js'
+import { contextBackupSpec } from '../../framework/context-backup.js'
+import { resolveStoredSpec } from '../../framework/sources.js'
 import { missingFinding, tallyFindings } from './findings.js'
 import { buildPrefixRows, type Ranking, type Report } from './report.js'
 
@@ -20,19 +21,20 @@ interface PastOptions extends Pick<PastWritesQuery, 'since' | 'until'> {
 export async function reportOnBackup(ctx: CommandContext, options: PastOptions): Promise<Report> {
   const { from = { kind: 'cluster' }, since, until, grouping, ranking } = options
   const spec = await resolveStoredSpec(ctx, from)
-  const path = spec.kind === 'path' ? spec.path : await contextBackupPath(ctx, spec)
-  if (path === undefined) {
+  const backup = spec.kind === 'path' ? spec : await contextBackupSpec(ctx, spec)
+  if (backup === undefined) {
     throw new UsageError('only a continuous backup knows past writes; name one with --from FOLDER')
   }
+  const { path } = backup
   if (parseS3Location(path) === undefined && !(await isBackup(path, ctx.files))) {
     const problem = (await ctx.files.exists(path)) ? 'is no continuous backup' : 'does not exist'
     throw new UsageError(`${path} ${problem}; top needs a folder of "backup follow"`, 1)
   }
-  const { tally, fromTime, toTime, notices } = await countPastWrites(
-    ctx,
-    { ...spec, path },
-    { ...grouping, since, until },
-  )
+  const { tally, fromTime, toTime, notices } = await countPastWrites(ctx, backup, {
+    ...grouping,
+    since,
+    until,
+  })
   const durationMs = toTime - fromTime
   return {
     endTime: toTime,

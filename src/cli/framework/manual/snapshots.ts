@@ -102,6 +102,10 @@ $ tsctl snapshot hashkv backup.db
 Creates the data directory of a new member from a snapshot file. For a multi-member cluster, restore
 the same file once per member, each with its own --name and --initial-advertise-peer-urls and the
 same --initial-cluster. The old cluster must be stopped.
+The file may also be a continuous backup, such as /backup/prod@20m. Several members need one exact
+moment, such as /backup/prod@h1:1756: a relative time is refused, and the exact moment is printed.
+Users and roles are those of the backup's last snapshot before the moment. If that snapshot is lost
+and had other users than the one that replaces it, the restore needs a confirmation or --yes.
 - restore a single member
 < tsctl snapshot save backup.db
 $ tsctl snapshot restore backup.db --data-dir restored.etcd

@@ -68,11 +68,40 @@ test('a backup of another history is not read without a warning', async () => {
   for (const value of ['1', '2']) await other.put('/app/old', value)
   await other.compact()
   const otherCli = await createContextCli({ ...other, folder: cluster.folder })
-  const rollback = `rollback /app --dry-run --from ${new Date(recordedTime).toISOString()}`
-  for (const line of ['get /app/old --from 2', rollback]) {
-    expect((await otherCli(line)).stderr).toContain('from B, which belongs to another history')
-    expect((await cli(line)).stderr).not.toContain('another history')
+  const time = new Date(recordedTime).toISOString()
+  const readers = [
+    'get /app/old --from 2',
+    `get /app/old --from prod@${time}`,
+    `rollback /app --dry-run --from ${time}`,
+    `rollback /app --deleted --dry-run --from ${time}`,
+    'rollback /app --dry-run --changes 3',
+    `copy /app /old --dry-run --from ${time}`,
+    'export /app --from @h1',
+    `diff /app --from ${time}`,
+    'auth export --from @h1',
+    `snapshot save ${other.dir}/saved.db --from ${time}`,
+    'backup status',
+    'backup prune --keep-for 1d --dry-run',
+  ]
+  for (const line of readers) {
+    const { stderr } = await otherCli(line)
+    expect(stderr.match(/from B, which belongs to another history/g), line).toHaveLength(1)
+    expect((await cli(line)).stderr, line).not.toContain('another history')
   }
+  const named = await otherCli(`get /app/old --print-value-only --from ${cluster.folder}@2`)
+  expect(named).toEqual({ code: 0, stdout: 'in-snapshot\n', stderr: '' })
   const { stderr } = await otherCli('find /app --deleted --since 1h')
   expect(stderr).toContain('Error: the backup in B belongs to another history')
 })
+
+test('the backup of a cluster that cannot be asked is read, with a warning', async () => {
+  const line = 'get /app/old --print-value-only --from @h1:2'
+  const unreachable = await cli(line, { connection: () => ({ maintenance: failingMaintenance }) })
+  // Without a terminal, the check must not prompt for a password on standard output.
+  for (const result of [unreachable, await cli(`--user ann ${line}`)]) {
+    const stderr = expect.stringContaining('could not check that B is the backup of')
+    expect(result).toEqual({ code: 0, stdout: 'in-snapshot\n', stderr })
+  }
+})
+
+const failingMaintenance = { status: () => Promise.reject(new Error('the cluster is down')) }

@@ -1,0 +1,25 @@
+// This module asks before a backup is restored with other users and roles than its moment had.
+import { type CommandContext, CommandError } from '../../framework/command.js'
+
+/** The declaration of --yes. */
+export const yesFlag = [
+  '--yes',
+  'accept the users and roles of another snapshot, if one of the backup is lost',
+  false,
+] as const
+
+/** Prints the warnings. Throws unless --yes is set or the user agrees on a terminal. */
+export async function confirmOtherUsers(
+  ctx: CommandContext,
+  warnings: readonly string[],
+  { yes }: { yes: boolean },
+): Promise<void> {
+  for (const warning of warnings) ctx.warn(`${warning}\n`)
+  if (yes) return
+  if (!ctx.isInteractive) {
+    const problem = 'the users and roles would not be those of the moment'
+    throw new CommandError(`nothing written: ${problem}; use --yes to accept them`, { exitCode: 7 })
+  }
+  if (await ctx.confirm('Continue with these users and roles?')) return
+  throw new CommandError('nothing written', { exitCode: 7 })
+}

@@ -1,0 +1,85 @@
+// This module recognizes, without I/O, that the files of two backups were copied into one location.
+// Their names then say nothing about which cluster is meant, or which of its states is the newest.
+import { sequenceNumberOf } from './file-names.js'
+import { type Inventory, recordedExtents } from './inventory.js'
+import type { SegmentHeader } from './segment-header.js'
+
+type Starts = Pick<Inventory, 'starts'>
+
+/** Describes the problem if the files are certain to belong to more than one backup. */
+export function findMixedBackups(inventory: Starts): string[] {
+  const names = findSkippedSegment(inventory) ?? findSecondBeginning(inventory)
+  if (names === undefined) return []
+  return [`${names.join(' and ')} belong to different backups, whose files are mixed`]
+}
+
+/**
+ * If the names of two backups interleave, the `previous` link of one header skips a segment that
+ * another header links to. An agent that loses a race with another agent also leaves a skipped
+ * segment, but that one is harmless: no header links to it, and it may have the same sequence
+ * number as the winner's segment.
+ */
+function findSkippedSegment({ starts }: Starts): [string, string] | undefined {
+  const extents = recordedExtents(starts)
+  let lastContinued = ''
+  for (const [name, { header }] of starts) {
+    const previous = header.previous?.file
+    const isRace = sequenceNumberOf(name) === sequenceNumberOf(lastContinued)
+    if (previous !== undefined && previous < lastContinued && !isRace) return [lastContinued, name]
+    if (extents.has(name)) lastContinued = name
+  }
+  return undefined
+}
+
+/**
+ * If one of two backups was pruned, their names need not interleave. The later history then follows
+ * the earlier one without a link, as it does after the loss of a segment. But a single backup has
+ * only one first segment, and its history numbers increase.
+ */
+function findSecondBeginning(inventory: Starts): [string, string] | undefined {
+  const found = findUnlinkedHistories(inventory).find(({ earlier, later }) => {
+    const { historyNumber = Number.POSITIVE_INFINITY, previous } = later.header
+    return previous === undefined || historyNumber <= (earlier.header.historyNumber ?? 0)
+  })
+  return found && [found.earlier.name, found.later.name]
+}
+
+interface NamedHeader {
+  readonly name: string
+  readonly header: SegmentHeader
+}
+
+/** The last segment of a history, and the first segment of the next one. */
+export interface HistoryBoundary {
+  readonly earlier: NamedHeader
+  readonly later: NamedHeader
+}
+
+/**
+ * Returns the boundaries at which a history does not continue any readable segment. Histories
+ * without a snapshot are ignored: they restore nothing, and the loser of a race leaves one behind.
+ */
+export function findUnlinkedHistories({ starts }: Starts): HistoryBoundary[] {
+  const all = [...starts].map(([name, { header }]) => ({ name, header }))
+  const withSnapshot = new Set(all.flatMap(({ header }) => (header.snapshot ? header.history : [])))
+  const segments = all.filter(({ header }) => withSnapshot.has(header.history))
+  return segments.flatMap((later, index) => {
+    const earlier = segments[index - 1]
+    if (earlier === undefined || earlier.header.history === later.header.history) return []
+    return starts.has(later.header.previous?.file ?? '') ? [] : [{ earlier, later }]
+  })
+}
+
+/**
+ * Returns the inventory without the segments of other histories. Segments without a readable header
+ * remain, because they may be the end of this history.
+ */
+export function restrictToHistory(inventory: Inventory, history: string): Inventory {
+  const isKept = ([name]: readonly [string, unknown]): boolean =>
+    (inventory.starts.get(name)?.header.history ?? history) === history
+  return {
+    ...inventory,
+    files: new Map([...inventory.files].filter(isKept)),
+    starts: new Map([...inventory.starts].filter(isKept)),
+  }
+}

@@ -1,0 +1,228 @@
+// Tests that a restore from a continuous backup gives the cluster that was asked for: the same
+// state on every member, the users of the moment, and the keys of one backup.
+import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
+import { readChain } from '../../../../src/data/backup/chain.js'
+import { ChainWriter } from '../../../../src/data/backup/chain-writer.js'
+import type { AuthState } from '../../../../src/data/backup/segment-header.js'
+import { createFolderStore } from '../../../../src/data/backup/store.js'
+import { systemClock } from '../../../../src/platform/clock.js'
+import { systemFiles } from '../../../../src/platform/files.js'
+import { addSnapshot, changesFrom } from '../../../data/backup/changes.js'
+import { type RunOptions, run } from '../../framework/run.js'
+
+const start = Date.parse('2026-12-23T14:00:00Z')
+const minuteMs = 60_000
+let dir: string
+
+beforeEach(async () => {
+  vi.stubEnv('TZ', 'UTC')
+  dir = await mkdtemp(path.join(tmpdir(), 'restore-backup-'))
+})
+
+afterEach(async () => {
+  vi.unstubAllEnvs()
+  await rm(dir, { recursive: true })
+})
+
+const noUsers = { isEnabled: false, revision: 1 }
+const withUsers = { isEnabled: true, revision: 4 }
+
+interface BackupOptions {
+  /** The ID of the cluster and of the history, and the value of the keys. */
+  cluster?: string
+  historyNumber?: number
+  startTime?: number
+  /** The state of authentication in each snapshot. */
+  auths?: readonly AuthState[]
+}
+
+/**
+ * Adds a history to the backup `name`, and returns the paths of its files. Snapshots and puts
+ * alternate, one each minute: revision 2 is in the snapshot of 14:00, revision 3 is written at
+ * 14:01, and the second snapshot is taken at 14:02.
+ */
+async function writeBackup(name: string, options: BackupOptions = {}): Promise<string[]> {
+  const {
+    cluster = 'a',
+    historyNumber = 1,
+    startTime = start,
+    auths = [noUsers, noUsers],
+  } = options
+  const folder = path.join(dir, name)
+  await mkdir(folder, { recursive: true })
+  const store = createFolderStore(folder, systemFiles)
+  let time = startTime
+  const writer = new ChainWriter(store, await readChain(store), () => time)
+  const texts: Record<number, string> = { 2: `key=${cluster}2` }
+  for (const [index, auth] of auths.entries()) {
+    const after = 2 + index
+    const snapshot = { ...(await addSnapshot(writer, texts)), time, auth }
+    const sample = { time, revision: after, compactRevision: -1 }
+    const header = { history: cluster, historyNumber, clusterId: cluster }
+    await writer.startSegment({ ...header, after, snapshot, sample })
+    time += minuteMs
+    const text = `key=${cluster}${after + 1}`
+    texts[after + 1] = text
+    await writer.append(changesFrom(after + 1, text), { isComplete: true })
+    await writer.appendSample({ ...sample, time, revision: after + 1 })
+    time += minuteMs
+  }
+  await writer.close()
+  return (await readdir(folder)).map((file) => path.join(folder, file))
+}
+
+/** Runs a command line at 14:10. `D` stands for the temporary directory. */
+async function cli(line: string, options: RunOptions = {}) {
+  const args = line.split(' ').map((arg) => arg.replace(/^D\b/, dir))
+  const clock = { ...systemClock, wall: () => start + 10 * minuteMs }
+  const { code, stdout, stderr } = await run(args, { clock, ...options })
+  return { code, stdout: String(stdout), stderr: stderr.replaceAll(dir, 'D') }
+}
+
+const restore = (args: string, options?: RunOptions) =>
+  cli(`snapshot restore ${args} --data-dir D/new`, options)
+const valueIn = async (source: string) =>
+  (await cli(`get key --print-value-only --from ${source}`)).stdout.trim()
+
+describe('several members', () => {
+  const members = '--initial-cluster default=http://localhost:2380,m2=http://10.0.0.2:2380'
+
+  test.each(['9m', '14:01', '14:01Z'])('the relative time %s is refused', async (time) => {
+    await writeBackup('b')
+    const { code, stderr } = await restore(`D/b@${time} ${members}`)
+    expect([code, stderr]).toEqual([1, expect.stringContaining('all 2 members from D/b@h1:3\n')])
+    expect(await readdir(dir)).toEqual(['b'])
+    expect((await restore(`D/b@${time}`)).code).toBe(0)
+  })
+
+  test.each([
+    ['D/b', 'D/b@h1:4'],
+    ['D/b@h1', 'D/b@h1:4'],
+    ['D/b@2026-12-23T14:01', 'D/b@h1:3'],
+    ['D/b@h1:3', undefined],
+  ])('%s is restored, and the exact moment to use is %s', async (source, exact) => {
+    await writeBackup('b')
+    const { code, stderr } = await restore(`${source} ${members}`)
+    expect([code, /members from (\S+)/.exec(stderr)?.[1]]).toEqual([0, exact])
+  })
+
+  test('the exact moment is a time if the revision alone would select other users', async () => {
+    await writeBackup('b', { auths: [withUsers, noUsers] })
+    const exact = 'D/b@2026-12-23T14:01:00.000Z'
+    expect((await restore(`D/b@9m ${members}`)).stderr).toContain(`members from ${exact}\n`)
+    expect((await restore(`${exact} ${members}`)).stderr).toMatch(
+      /authentication enabled\nusers or roles changed before the next snapshot, .* 14:02:00\n$/,
+    )
+  })
+
+  test('a bump names the revision that all members must have', async () => {
+    await writeBackup('b')
+    const { stderr } = await restore(`D/b@h1:3 ${members} --bump-revision 100 --mark-compacted`)
+    expect(stderr).toContain('every member must start at revision 104')
+  })
+})
+
+describe('users and roles', () => {
+  const older = 'users and roles are those of the snapshot of 2026-12-23 14:00:00, revision 2'
+
+  async function damage(file: string): Promise<void> {
+    const bytes = await readFile(file)
+    await writeFile(file, bytes.toString('latin1').replace('a3', 'X3'), 'latin1')
+  }
+
+  test('a restore says how old they are', async () => {
+    await writeBackup('b', { auths: [noUsers, withUsers] })
+    expect((await restore('D/b')).stderr).toContain(
+      'snapshot of 2026-12-23 14:02:00, revision 3, with authentication enabled\n',
+    )
+  })
+
+  test.each([
+    { lose: rm, auths: [noUsers, withUsers] },
+    { lose: damage, auths: [withUsers, { ...withUsers, revision: 5 }] },
+    { lose: rm, auths: [{ ...withUsers, isEnabled: false }, withUsers] },
+  ])('a fallback past a snapshot with other users needs --yes: %#', async ({ lose, auths }) => {
+    const [, , newer = ''] = await writeBackup('b', { auths })
+    await lose(newer)
+    for (const line of ['restore D/b --data-dir D/new', 'save D/new.db --from D/b']) {
+      const refusal = { code: 7, stderr: expect.stringContaining('it had other users or roles') }
+      expect(await cli(`snapshot ${line}`)).toMatchObject(refusal)
+      expect((await readdir(dir)).filter((name) => name !== 'new')).toEqual(['b'])
+      const accepted = { code: 0, stderr: expect.stringContaining(older) }
+      expect(await cli(`snapshot ${line} --yes`)).toMatchObject(accepted)
+    }
+    expect(await valueIn('D/new')).toBe('a4')
+  })
+
+  test('a terminal is asked', async () => {
+    const [, , newer = ''] = await writeBackup('b', { auths: [noUsers, withUsers] })
+    await rm(newer)
+    const reply = (stdin: string) => restore('D/b', { terminal: { columns: 120 }, stdin })
+    expect([(await reply('n\n')).code, (await reply('y\n')).code]).toEqual([7, 0])
+  })
+
+  test.each([
+    ['it had the same users', 'D/b', noUsers],
+    ['it is later than the moment', 'D/b@14:01', withUsers],
+  ])('a lost snapshot needs no confirmation if %s', async (_, source, auth) => {
+    const [, , newer = ''] = await writeBackup('b', { auths: [noUsers, auth] })
+    await rm(newer)
+    expect(await restore(source)).toMatchObject({ code: 0, stderr: expect.stringContaining(older) })
+  })
+})
+
+describe('two backups in one folder', () => {
+  async function copyInto(name: string, files: readonly string[]): Promise<void> {
+    for (const file of files) {
+      await writeFile(path.join(dir, name, path.basename(file)), await readFile(file))
+    }
+  }
+  const other = { cluster: 'b', startTime: start + 1000 }
+  const longer = { ...other, auths: [noUsers, noUsers, noUsers] }
+
+  test.each([
+    ['whose names interleave', other, 0],
+    ['of which one was pruned', longer, 4],
+  ])('%s are refused by every reader, unless a history is named', async (_, options, pruned) => {
+    await writeBackup('b')
+    await copyInto('b', (await writeBackup('other', options)).slice(pruned))
+    const readers = [
+      'snapshot restore D/b --data-dir D/new',
+      'snapshot save D/new.db --from D/b@3',
+      'export --from D/b@14:01',
+      'get key --snapshot D/b',
+      'find --deleted --from D/b',
+      'auth export --from D/b',
+      'top --from D/b',
+      'backup status D/b --max-lag 1h',
+    ]
+    for (const line of readers) {
+      const refusal = { code: 1, stderr: expect.stringContaining('belong to different backups') }
+      expect(await cli(line), line).toMatchObject(refusal)
+    }
+    expect((await restore('D/b')).stderr).toMatch(/D\/b@h1 \(cluster a, .* D\/b@h2 \(cluster b, /)
+    expect((await restore('D/b@h1')).stderr).toContain('only history 1 is read')
+    expect(await valueIn('D/new')).toBe('a4')
+    expect(await valueIn('D/b@h2:4')).toBe('b4')
+  })
+
+  test('that could also be one backup with a lost file get a warning', async () => {
+    await writeBackup('b')
+    await copyInto('b', (await writeBackup('other', { ...longer, historyNumber: 2 })).slice(4))
+    const stderr = expect.stringContaining('is damaged, or has the files of two backups')
+    expect(await restore('D/b')).toMatchObject({ code: 0, stderr })
+  })
+
+  test('are not suspected after a restore that changed the cluster ID', async () => {
+    await writeBackup('b')
+    await writeBackup('b', { cluster: 'b', historyNumber: 2, startTime: start + 5 * minuteMs })
+    expect((await cli('export --from D/b@h2:4')).stderr).toBe('')
+    expect(await cli('get key --print-value-only --from D/b@14:01')).toMatchObject({
+      stdout: 'a3\n',
+      stderr: expect.stringContaining('of cluster a; the newest history is of cluster b'),
+    })
+  })
+})
