@@ -44,7 +44,7 @@ const chunkStart =
   '(this===globalThis?f=>f:f=>f(exports,require,module,__filename))' +
   '(function(exports,require,module,__filename){"use strict";'
 
-/** Each entry point is bundled alone, so that the fast path has only the functions that it calls. */
+/** Each entry point is bundled alone, so that the fast path has only the functions it calls. */
 async function bundleForNode(input, codeSplitting) {
   const chunks = await bundleCli({
     input,

@@ -42,7 +42,7 @@ export const embeddedPage = {
   },
 }
 
-/** Writes the file from which the assets module reads the page when the CLI runs from its source. */
+/** Writes the file from which the assets module reads the page if the CLI runs from source. */
 export async function writePage(file) {
   fs.writeFileSync(file, `exports.page = ${await buildPage()}\n`)
 }

@@ -1,3 +1,4 @@
+// These tests check which writes of `LazyOutput` go to the descriptor, and which to its stream.
 import { closeSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
