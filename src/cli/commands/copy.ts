@@ -104,6 +104,7 @@ export const copyCommand = defineCommand({
           connection,
           changes,
           fetchLeaseTtl: ttlOf,
+          source: origin,
         }
         await executePlan(ctx, plan, options)
       }),

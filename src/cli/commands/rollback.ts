@@ -5,12 +5,13 @@
 
 import type { KeyRange } from '../../connection/key-range.js'
 import type { PastSpan } from '../../connection/past-events.js'
+import { requireSameCluster } from '../../data/keyspace/kept-leases.js'
 import {
   coveredDirectory,
   directoryRanges,
   type KeyDirectory,
 } from '../../data/keyspace/key-directory.js'
-import { type PlanItem, planRevert, planSync } from '../../data/keyspace/plan.js'
+import { type LeaseRule, type PlanItem, planRevert, planSync } from '../../data/keyspace/plan.js'
 import type { Source } from '../../data/keyspace/source.js'
 import { groupKeysBySpan, outerSpan } from '../../data/keyspace/span-keys.js'
 import { type RevisionSpan, restrictToKeys } from '../../data/keyspace/touched-keys.js'
@@ -92,7 +93,9 @@ export const rollbackCommand = defineCommand({
       if ('changes' in to) {
         const savedChanges = await loadCompactedChanges(ctx, directory, to.changes)
         const states =
-          savedChanges === undefined ? await openStatesAroundRevisions(ctx, to.changes, ranges) : []
+          savedChanges === undefined
+            ? await openStatesAroundRevisions(ctx, to.changes, { ranges, leases })
+            : []
         const changes = () =>
           savedChanges?.planRevert(current, ranges, leases) ??
           planAllReverts(states, (statePair) =>
@@ -101,7 +104,7 @@ export const rollbackCommand = defineCommand({
         const ttlOf = (lease: bigint) => current.ttlOf(lease)
         return executePlan(
           ctx,
-          { connection, fetchLeaseTtl: ttlOf, targetName: target, changes },
+          { connection, fetchLeaseTtl: ttlOf, source: current, targetName: target, changes },
           options,
         )
       }
@@ -115,7 +118,7 @@ export const rollbackCommand = defineCommand({
         const changes = () =>
           planSync({ current, desired: source }, directoryRanges(restorableDirectory), rules)
         const ttlOf = (lease: bigint) => source.ttlOf(lease)
-        const plan = { connection, fetchLeaseTtl: ttlOf, targetName: target, changes }
+        const plan = { connection, fetchLeaseTtl: ttlOf, source, targetName: target, changes }
         await executePlan(ctx, { ...plan, overwrites: 'confirm' }, options)
       })
     })
@@ -132,9 +135,10 @@ const needsPrefixMessage = (flag: string): string =>
 async function openStatesAroundRevisions(
   ctx: CommandContext,
   revisions: readonly RevisionRange[],
-  ranges: readonly KeyRange[],
+  { ranges, leases }: { ranges: readonly KeyRange[]; leases: LeaseRule },
 ): Promise<readonly StatePair[]> {
-  const { pastEvents } = await ctx.connect()
+  const connection = await ctx.connect()
+  const options = { deadlineMs: ctx.globals.commandTimeoutMs }
   // These sources stay open until the process exits. A revision that the cluster has compacted is
   // read from its backup.
   const sourcesByRevision = new Map<number, Promise<Source>>()
@@ -144,6 +148,7 @@ async function openStatesAroundRevisions(
     const notices = source.notices?.filter((notice) => !printed.has(notice)) ?? []
     for (const notice of notices) printed.add(notice)
     printNotices(ctx, notices)
+    if (leases === 'keep') await requireSameCluster(source, { connection, call: options })
     return source
   }
   const sourceAt = (revision: number): Promise<Source> => {
@@ -162,9 +167,8 @@ async function openStatesAroundRevisions(
   // point, because comparing the states later fails with the same error.
   const probe = Promise.all([outerStates.newer.get(keys), outerStates.older.get(keys)])
   const probeResult = await probe.catch(() => undefined)
-  const options = { deadlineMs: ctx.globals.commandTimeoutMs }
   const eventsInSpan = (span: PastSpan) =>
-    outerStates.older.changesUntil?.(span.range, span.to) ?? pastEvents(span, options)
+    outerStates.older.changesUntil?.(span.range, span.to) ?? connection.pastEvents(span, options)
   const changedKeysBySpan = probeResult && (await groupKeysBySpan(eventsInSpan, ranges, revisions))
   if (changedKeysBySpan === undefined) return Promise.all(revisions.map(openStatePair))
   return Promise.all(

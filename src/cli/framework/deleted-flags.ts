@@ -5,13 +5,17 @@ import type {
   DeletedKeysQuery,
   Deletion,
 } from '../../data/keyspace/deleted/deleted-keys.js'
+import { childPrefix, type KeyDirectory } from '../../data/keyspace/key-directory.js'
+import type { KeySample } from '../../data/keyspace/key-sample.js'
 import type { Source } from '../../data/keyspace/source.js'
 import { notAMomentMessage, parseMoment } from '../../data/keyspace/source-spec.js'
 import { formatChangeTime, formatLocalTime } from '../../data/keyspace/time-spec.js'
 import { displayText } from '../output/display-text.js'
+import { bytesToArg } from './argument.js'
 import { type CommandContext, UsageError } from './command.js'
 import { ValueError } from './flag-values.js'
 import { printNotices } from './sources.js'
+import { quoteForLocalShell } from './suggested-command.js'
 
 export type Since = NonNullable<DeletedKeysQuery['since']>
 
@@ -38,16 +42,60 @@ export function checkDeletedFlags(flags: { deleted: boolean; since?: Since | und
   if (flags.since !== undefined && !flags.deleted) throw new UsageError('--since needs --deleted')
 }
 
-/** Calls `findDeletedKeys` and prints its warnings. */
+/** Calls `findDeletedKeys`, and prints what the search leaves out or cannot know. */
 export async function openDeletedKeys(
   ctx: CommandContext,
   source: Source,
   query: Omit<DeletedKeysQuery, 'now'>,
 ): Promise<DeletedKeys> {
   const { findDeletedKeys } = await import('../../data/keyspace/deleted/deleted-keys.js')
-  const deleted = await findDeletedKeys(source, { ...query, now: ctx.clock.wall() })
-  printNotices(ctx, deleted.warnings)
+  const { findAdjacentDeletedKeys } = await import('../../data/keyspace/deleted/adjacent-keys.js')
+  const fullQuery = { ...query, now: ctx.clock.wall() }
+  const deleted = await findDeletedKeys(source, fullQuery)
+  printNotices(ctx, [
+    ...deleted.warnings,
+    ...(await describeUnsearchedRevisions(source, deleted, query)),
+    ...describeAdjacentKeys(await findAdjacentDeletedKeys(source, fullQuery), query.directory),
+  ])
   return deleted
+}
+
+async function describeUnsearchedRevisions(
+  source: Source,
+  { isHistoryCut, afterRevision }: DeletedKeys,
+  { target }: Pick<DeletedKeysQuery, 'target'>,
+): Promise<string[]> {
+  const { name } = source
+  if (source.recordedHistory === undefined) {
+    return [`${name} has no history, so only the keys that it contains can be restored`]
+  }
+  const sentences: string[] = []
+  if (isHistoryCut) {
+    const start = `the history of ${name} begins after revision ${afterRevision}`
+    sentences.push(`${start}; to search further back, name a backup or a snapshot with --from`)
+  }
+  if (target !== undefined) {
+    const revision = await source.revision()
+    sentences.push(`keys that were created after revision ${revision} of ${name} are not searched`)
+  }
+  return sentences
+}
+
+function describeAdjacentKeys(keys: KeySample | undefined, directory: KeyDirectory): string[] {
+  const [prefix, below] = [directory.prefix, childPrefix(directory)].map(displayText)
+  if (keys === undefined) {
+    return [
+      `this user may not search all keys that begin with ${prefix} but are not below ${below}`,
+    ]
+  }
+  if (keys.count === 0) return []
+  const subject =
+    keys.count === 1
+      ? `1 deleted key begins with ${prefix} but is not below ${below}, and is`
+      : `${keys.count} deleted keys begin with ${prefix} but are not below ${below}, and are`
+  // A prefix that ends with the separator selects every key that begins with it.
+  const flag = quoteForLocalShell(`--separator=${[...bytesToArg(directory.prefix)].at(-1)}`)
+  return [`${subject} left out: ${keys.format(displayText)}; ${flag} includes such keys`]
 }
 
 /** Says on a terminal how many keys were found, and how far back the search went. */
@@ -61,9 +109,6 @@ export function reportSearch(
   const location = prefix.length === 0 ? '' : ` below ${displayText(prefix)}`
   const time = fromTime === undefined ? '' : `, with times since ${formatLocalTime(fromTime)}`
   ctx.warn(`${keys}${location}; searched back to revision ${afterRevision + 1}${time}\n`)
-  if (keyCount === 0 && afterRevision > 1 && fromTime === undefined) {
-    ctx.warn('to search for earlier deletions, name a backup or a snapshot with --from\n')
-  }
 }
 
 /** Formats the revision of a deletion. In a gap, only a lower bound is known. */

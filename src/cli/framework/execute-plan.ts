@@ -8,6 +8,7 @@ import type { Connection } from '../../connection/connect.js'
 import type { KeyRange } from '../../connection/key-range.js'
 import { applyChanges, findDeniedKey } from '../../data/keyspace/apply.js'
 import { directoryRanges, type KeyDirectory } from '../../data/keyspace/key-directory.js'
+import { KeySample } from '../../data/keyspace/key-sample.js'
 import { fetchTtls } from '../../data/keyspace/lease-ttls.js'
 import {
   type LeaseRule,
@@ -47,7 +48,7 @@ export const declarePlanFlags = <Flags>(command: ArgsDeclaration<Flags>) =>
     .option('--yes', 'do not ask for confirmation', false)
     .option(
       '--leases <rule>',
-      'how to handle leased keys: skip, renew (grant a new lease) or drop (write without one)',
+      'for leased keys: skip, keep (same lease), renew (new lease) or drop (no lease)',
       parseLeaseRule,
       'skip',
     )
@@ -86,6 +87,8 @@ export interface Plan {
    * their leases.
    */
   fetchLeaseTtl: ((lease: bigint) => Promise<number | undefined>) | undefined
+  /** The source that the keys come from. Without it, --leases keep is refused. */
+  source?: Source
 }
 
 interface PlanSummary {
@@ -119,12 +122,13 @@ const requestBytesMax = 1.5 * 1024 * 1024
  */
 export async function executePlan(
   ctx: CommandContext,
-  plan: Plan,
+  requested: Plan,
   flags: PlanFlags,
 ): Promise<void> {
   if (flags.diff && !flags.dryRun) throw new UsageError('--diff needs --dry-run')
   if (flags.exitCode && !flags.dryRun) throw new UsageError('--exit-code needs --dry-run')
-  await requireSingleCluster(ctx, plan.otherCluster)
+  await requireSingleCluster(ctx, requested.otherCluster)
+  const plan = flags.leases === 'keep' ? await keepLeases(ctx, requested) : requested
   if (flags.dryRun) await printPlan(ctx, plan, flags)
   const summary = await summarizePlan(ctx, plan)
   reportSkipped(ctx, summary)
@@ -145,7 +149,29 @@ export async function executePlan(
     await plan.confirm?.()
     await confirmLosses(ctx, plan, summary)
   }
-  await applyPlan(ctx, plan, written + deleted)
+  await applyPlan(ctx, plan, { total: written + deleted, leases: flags.leases })
+}
+
+/** Returns the plan for --leases keep, and names the keys that it skips. */
+async function keepLeases(ctx: CommandContext, plan: Plan): Promise<Plan> {
+  const { LiveLeases, requireSameCluster } = await import('../../data/keyspace/kept-leases.js')
+  const target = { connection: plan.connection, call: { deadlineMs: ctx.globals.commandTimeoutMs } }
+  await requireSameCluster(plan.source, target)
+  const liveLeases = new LiveLeases(target)
+  let isFirstPass = true
+  async function* changes(): AsyncGenerator<readonly PlanItem[], void, undefined> {
+    const ended = new KeySample()
+    yield* liveLeases.filterPlan(plan.changes(), (key) => ended.add(key))
+    if (isFirstPass) reportEndedLeases(ctx, ended)
+    isFirstPass = false
+  }
+  return { ...plan, changes, fetchLeaseTtl: undefined }
+}
+
+function reportEndedLeases(ctx: CommandContext, keys: KeySample): void {
+  if (keys.count === 0) return
+  const message = formatKeyCount(keys.count, endedLeaseMessage)
+  ctx.warn(`${message}: ${keys.format(displayText)}; see --leases\n`)
 }
 
 /** Yields the batches of a plan without the skipped keys, which are passed to `onSkipped`. */
@@ -296,6 +322,11 @@ const skipMessages: Readonly<Record<SkipReason, PluralForms>> = {
   there: ['already exists and is kept', 'already exist and are kept'],
 }
 
+const endedLeaseMessage: PluralForms = [
+  'is skipped because its lease has ended',
+  'are skipped because their leases have ended',
+]
+
 const deniedMessage: PluralForms = [
   'cannot be written by this user',
   'cannot be written by this user',
@@ -359,7 +390,11 @@ export async function confirmAction(
   throw new CommandError('nothing written', { exitCode: 7 })
 }
 
-async function applyPlan(ctx: CommandContext, plan: Plan, total: number): Promise<void> {
+async function applyPlan(
+  ctx: CommandContext,
+  plan: Plan,
+  { total, leases: rule }: { total: number; leases: LeaseRule },
+): Promise<void> {
   const { connection } = plan
   const callOptions = { deadlineMs: ctx.globals.commandTimeoutMs }
   const leases = new Map<bigint, Promise<string>>()
@@ -368,6 +403,7 @@ async function applyPlan(ctx: CommandContext, plan: Plan, total: number): Promis
     const ttl = await plan.fetchLeaseTtl(lease)
     return (await connection.lease.leaseGrant({ TTL: String(ttl ?? 1) }, callOptions)).ID
   }
+  const endedLeaseKeys = new KeySample()
   let doneCount = 0
   const undo = ctx.isInteractive ? (await import('./undo.js')).createUndoRecorder(ctx) : undefined
   const progress = await startProgressLine(ctx, () => `${doneCount} of ${total} keys`)
@@ -398,9 +434,11 @@ async function applyPlan(ctx: CommandContext, plan: Plan, total: number): Promis
       await undo?.add(keys, commit)
     },
     onUnconfirmed: (changes) => undo?.addUnconfirmed(changes),
+    ...(rule === 'keep' && { onLeaseEnded: (key: Buffer) => endedLeaseKeys.add(key) }),
   }).finally(() => {
     stopCatching?.()
     progress.stop()
+    reportEndedLeases(ctx, endedLeaseKeys)
   })
   const result = await pendingResult.catch(async (error) => {
     await undo?.finish(plan.otherCluster)

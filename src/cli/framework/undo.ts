@@ -16,10 +16,10 @@ import { formatSuggestedCommand } from './suggested-command.js'
 /** Collects the old values of the keys that a command changes. */
 export interface UndoRecorder {
   /**
-   * Records the previous state of keys that one revision changed. Returns false if the old values
-   * cannot be saved, in which case `finish()` prints a warning.
+   * Records the previous state of keys that one revision changed. If the old values cannot be
+   * saved, `finish()` prints a warning.
    */
-  add(keys: readonly UndoEntry[], commit: CommitInfo): Promise<boolean>
+  add(keys: readonly UndoEntry[], commit: CommitInfo): Promise<void>
   /** Records that the old values of a revision could not be read or saved. */
   recordFailure(commit: CommitInfo, error: unknown): void
   /** Records keys that may have been changed at an unknown revision, which no undo can name. */
@@ -60,6 +60,7 @@ export function createUndoRecorder(
   const unconfirmedKeys: Buffer[] = []
   let commonPrefix: CommonPrefix | undefined
   let clusterId = '0'
+  let mayHaveLeases = false
   let failureReason = writer === undefined ? 'there is no home directory' : undefined
 
   function fail(commit: CommitInfo, error: unknown): void {
@@ -84,13 +85,16 @@ export function createUndoRecorder(
     async add(keys, commit) {
       revisions.add(commit.revision)
       clusterId = commit.clusterId
+      mayHaveLeases ||= hadLeases(keys)
       for (const { key } of keys) commonPrefix = widenPrefix(commonPrefix, key)
       if (failureReason === undefined) {
         await writer?.add(keys, commit.revision).catch((error) => fail(commit, error))
       }
-      return failureReason === undefined
     },
-    recordFailure: fail,
+    recordFailure(commit, error) {
+      mayHaveLeases = true
+      fail(commit, error)
+    },
     addUnconfirmed(keys) {
       for (const { key } of keys) unconfirmedKeys.push(key)
     },
@@ -108,11 +112,21 @@ export function createUndoRecorder(
           ? formatPrefixArg(commonPrefix)
           : ''
       const args = ['rollback', ...(prefixArg === '' ? [] : [prefixArg]), '--changes']
-      const undoArgs = [...args, formatRevisionRanges([...revisions])]
+      const undoArgs = [
+        ...args,
+        formatRevisionRanges([...revisions]),
+        ...(mayHaveLeases ? keepLeasesArgs : []),
+      ]
       report(formatSuggestedCommand(undoArgs, ctx, otherCluster))
     },
   }
 }
+
+/** The arguments with which an undo puts keys back on their leases, instead of skipping them. */
+export const keepLeasesArgs = ['--leases', 'keep'] as const
+
+export const hadLeases = (keys: readonly Pick<UndoEntry, 'before'>[]): boolean =>
+  keys.some(({ before }) => before !== undefined && before.lease !== 0n)
 
 /** The maximum number of keys that a warning lists. */
 const listedKeysMax = 10

@@ -40,6 +40,8 @@ interface ApplyOptions {
   onWritten(changes: readonly PlannedChange[], commit: CommitInfo): Promise<void>
   /** Called for a transaction that may have been committed at an unknown revision. */
   onUnconfirmed(changes: readonly PlannedChange[]): void
+  /** If it is set, a key whose lease has ended is passed to it and skipped, instead of failing. */
+  onLeaseEnded?(key: Buffer): void
 }
 
 export interface ApplyResult {
@@ -180,6 +182,9 @@ export async function* splitIntoTransactions<Change extends Pick<PlannedChange, 
   if (txnBatch.length > 0) yield txnBatch
 }
 
+/** Why a transaction has written nothing. */
+type TxnFailure = 'changed' | 'denied' | 'tooLarge' | 'leaseEnded'
+
 class ChangeWriter {
   readonly #kv: Connection['kv']
   readonly #options: ApplyOptions
@@ -205,11 +210,9 @@ class ChangeWriter {
   }
 
   /** Handles a single change whose transaction failed and cannot be split further. */
-  async #handleFailedChange(
-    change: PlannedChange,
-    outcome: 'changed' | 'denied' | 'tooLarge',
-  ): Promise<void> {
+  async #handleFailedChange(change: PlannedChange, outcome: TxnFailure): Promise<void> {
     if (outcome === 'denied') this.#result.deniedKeys.push(change.key)
+    else if (outcome === 'leaseEnded') this.#options.onLeaseEnded?.(change.key)
     else if (outcome === 'tooLarge') throw new EtcdError('requestTooLarge')
     else if (await this.#hasPlannedValue(change)) this.#countApplied([change])
     else this.#result.conflictingKeys.push(change.key)
@@ -222,9 +225,7 @@ class ChangeWriter {
     return value === undefined ? currentValue === undefined : (currentValue?.equals(value) ?? false)
   }
 
-  async #send(
-    changes: readonly PlannedChange[],
-  ): Promise<'done' | 'changed' | 'denied' | 'tooLarge'> {
+  async #send(changes: readonly PlannedChange[]): Promise<'done' | TxnFailure> {
     const request = {
       compare: changes.map(compareModRevision),
       success: await Promise.all(changes.map((change) => this.#toRequestOp(change))),
@@ -245,6 +246,7 @@ class ChangeWriter {
       // Only a rejection of the first attempt shows that nothing was written.
       if (isResponseLost || code === undefined) onUnconfirmed(changes)
       if (code === 'permissionDenied') return 'denied'
+      if (code === 'leaseNotFound' && this.#options.onLeaseEnded) return 'leaseEnded'
       throw error
     }
     if (commit === undefined) return 'changed'

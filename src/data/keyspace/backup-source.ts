@@ -1,5 +1,6 @@
 // This module opens a continuous backup (written by `backup follow`) as a `Source` at one moment.
 
+import type { Connection } from '../../connection/connection.js'
 import type { KeyRange } from '../../connection/key-range.js'
 import type { Clock } from '../../platform/clock.js'
 import type { Files } from '../../platform/files.js'
@@ -9,6 +10,7 @@ import { findChangedKeys, readChangesBetween, segmentsBetween } from '../backup/
 import { fileKindOf } from '../backup/file-names.js'
 import { readKeyHistory } from '../backup/key-history.js'
 import type { StoreDeps } from '../backup/open-store.js'
+import { findClusterMismatch } from './backup-identity.js'
 import {
   describeMissingChanges,
   type MomentSpec,
@@ -94,6 +96,12 @@ class BackupSource extends RecordsSource {
   describeMissingChanges(): string[] {
     const { chain, history, moment } = this.#backup
     return describeMissingChanges(chain, { path: this.name, history, revision: moment.revision })
+  }
+
+  async isBackupOf(connection: Connection): Promise<boolean> {
+    const { chain, history } = this.#backup
+    if (history !== chain.histories.at(-1)) return false
+    return (await findClusterMismatch({ connection, clock: this.#clock }, chain)) === undefined
   }
 
   changesUntil(range: KeyRange, to: number): AsyncIterable<readonly Change[]> | undefined {

@@ -15,10 +15,10 @@ import { lookUpKeys } from './key-lookup.js'
 import { createKeyValue } from './key-values.js'
 import type { ComparableSource, ReadOptions, Source } from './source.js'
 
-export const leaseRules = ['skip', 'renew', 'drop'] as const
+export const leaseRules = ['skip', 'keep', 'renew', 'drop'] as const
 /**
- * What to do with a key that has a lease: leave it out ('skip'), give it a new lease with the same
- * TTL ('renew'), or write it without a lease ('drop').
+ * What to do with a key that has a lease: leave it out ('skip'), put it on the same lease ('keep'),
+ * give it a new lease with the same TTL ('renew'), or write it without a lease ('drop').
  */
 export type LeaseRule = (typeof leaseRules)[number]
 
@@ -62,7 +62,7 @@ export function planChange({ key, before, after }: Difference, rules: PlanRules)
   }
   if (before !== undefined && rules.onlyNew) return 'there'
   if (after.lease !== 0n && rules.leases === 'skip') return 'leased'
-  const lease = rules.leases === 'renew' ? after.lease : 0n
+  const lease = rules.leases === 'drop' ? 0n : after.lease
   return { key, before, expectedModRevision, value: after.value, lease }
 }
 

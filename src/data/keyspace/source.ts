@@ -114,6 +114,8 @@ export interface Source {
   recordedHistory?(ranges: readonly KeyRange[]): Promise<RecordedHistory>
   /** Only for a backup: returns sentences that name the changes which `changes` leaves out. */
   describeMissingChanges?(): readonly string[]
+  /** Only for a backup: returns whether the cluster continues the history that is read. */
+  isBackupOf?(connection: Connection): Promise<boolean>
   /** Whether changes come with their times, as far as a backup has recorded them. */
   readonly hasChangeTimes?: boolean
   /**

@@ -62,7 +62,7 @@ export async function printUndoCommand(
     const previousState = await openCommandSource(ctx, { kind: 'cluster', revision: revision - 1 })
     for await (const kvs of previousState.keyValues(range, { detail: 'values' })) {
       const keys = kvs.map((before) => ({ key: before.key, before, isDeleted: true }))
-      if (!(await undo.add(keys, commit))) break
+      await undo.add(keys, commit)
     }
   } catch (error) {
     undo.recordFailure(commit, error)

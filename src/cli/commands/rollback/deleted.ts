@@ -7,6 +7,7 @@ import {
   groupByDeletion,
   planUndelete,
 } from '../../../data/keyspace/deleted/plan-undelete.js'
+import { LiveLeases } from '../../../data/keyspace/kept-leases.js'
 import type { Source } from '../../../data/keyspace/source.js'
 import type { CommandContext } from '../../framework/command.js'
 import { formatDeletionTime, openDeletedKeys, reportSearch } from '../../framework/deleted-flags.js'
@@ -22,12 +23,22 @@ export async function restoreDeletedKeys(
   const { directory, since, leases } = options
   const target = source === cluster ? undefined : cluster
   const deleted = await openDeletedKeys(ctx, source, { directory, since, target, withValues: true })
-  const deletions = await groupByDeletion(deleted, { leases })
+  const { recreatedKeys } = deleted
+  if (recreatedKeys.count > 0) {
+    ctx.warn(
+      `deleted keys that exist again are not changed: ${recreatedKeys.format(displayText)}\n`,
+    )
+  }
+  const connection = await ctx.connect()
+  const call = { deadlineMs: ctx.globals.commandTimeoutMs }
+  const liveLeases = leases === 'keep' ? new LiveLeases({ connection, call }) : undefined
+  const deletions = await groupByDeletion(deleted, { leases }, liveLeases)
   const { keyCount } = deletions
   if (keyCount === 0) reportSearch(ctx, deleted, { prefix: directory.prefix, keyCount })
   const needsConfirmation = !isOneDeletion(deletions)
   const plan = {
-    connection: await ctx.connect(),
+    connection,
+    source,
     targetName: cluster.name,
     changes: () => planUndelete(deleted, { leases }),
     fetchLeaseTtl: deleted.ttlOf,

@@ -112,12 +112,15 @@ Restores changed or deleted keys.
 
 --deleted restores the keys that no longer exist, with their last values, and changes no other key.
 If they come from several deletions, it lists those and asks. With --from, it restores what that
-source has or had, and the cluster lacks.
+source has or had, and the cluster lacks. Standard error says what it leaves out.
 
 --from alone restores the state at a moment, in a backup or in another cluster. On a terminal, it
 asks before it overwrites a value. Newer keys are kept unless --prune is set.
 
 --changes undoes the given revisions.
+
+--leases keep puts keys back on their leases, and skips those whose lease has ended. It works only
+within one cluster and from its continuous backup.
 
 Keys that are modified concurrently are skipped. After an interruption, run the same command again
 to finish.

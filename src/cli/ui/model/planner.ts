@@ -11,7 +11,12 @@ import { directoryRanges, type KeyDirectory } from '../../../data/keyspace/key-d
 import { type PlannedChange, planSync } from '../../../data/keyspace/plan.js'
 import type { Source } from '../../../data/keyspace/source.js'
 import { argToBytes, bytesToArg } from '../../framework/argument.js'
-import { formatRevisionRanges, type UndoRecorder } from '../../framework/undo.js'
+import {
+  formatRevisionRanges,
+  hadLeases,
+  keepLeasesArgs,
+  type UndoRecorder,
+} from '../../framework/undo.js'
 import { kubectlEditHint, type ValueDecoder } from '../../output/decode.js'
 import { type ChangeSummarizer, createChangeSummarizer } from './change-summary.js'
 import { commandArgs } from './equivalent-command.js'
@@ -157,6 +162,7 @@ export class Planner {
       'rollback',
       '--changes',
       formatRevisionRanges([...revisions]),
+      ...(hadLeases(steps) ? keepLeasesArgs : []),
     ])
     const revision = Math.max(0, ...revisions)
     const result = {

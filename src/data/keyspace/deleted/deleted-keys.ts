@@ -6,6 +6,7 @@
 import type { KeyRange } from '../../../connection/key-range.js'
 import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { directoryRanges, type KeyDirectory } from '../key-directory.js'
+import { KeySample } from '../key-sample.js'
 import {
   futureRevisionMessage,
   type RecordedHistory,
@@ -23,6 +24,8 @@ export type { DeletedKey, Deletion } from './deletion-window.js'
 
 export interface DeletedKeysQuery {
   readonly directory: KeyDirectory
+  /** The keys to search, if they are not those of `directory`. */
+  readonly ranges?: readonly KeyRange[]
   /** The first revision or time to search. By default, the whole history is searched. */
   readonly since?: Pick<MomentSuffix, 'revision' | 'time'> | undefined
   /** The present time in milliseconds since the Unix epoch, for a `since` such as `2h`. */
@@ -40,6 +43,10 @@ export interface DeletedKeys {
   readonly afterRevision: number
   /** Deletions from this time on are found. Without `since`, there may be earlier ones too. */
   readonly fromTime: number | undefined
+  /** Whether the query also covers deletions up to `afterRevision`, which are not recorded. */
+  readonly isHistoryCut: boolean
+  /** Deleted keys that exist again. If the keys need several passes, only some are included. */
+  readonly recreatedKeys: KeySample
   /** Sentences that say where the result is incomplete or inexact. */
   readonly warnings: readonly string[]
   /** Yields the keys in key order. Every call yields the same keys, while the source is open. */
@@ -69,7 +76,7 @@ async function searchHistory(
   query: DeletedKeysQuery,
 ): Promise<DeletedKeys> {
   const { directory, target, withValues, windowBytesMax = windowBytesDefault } = query
-  const ranges = directoryRanges(directory)
+  const { ranges = directoryRanges(directory) } = query
   const since = await resolveSince(source, history, query)
   const { spans } = history
   const periods: Period[] = []
@@ -88,18 +95,12 @@ async function searchHistory(
     periods.push(gapPeriod(last, async () => borrowState(target)))
   }
   const oldestRevision = spans[0]?.after ?? 0
-  if (
-    query.since?.revision !== undefined &&
-    since.revision < oldestRevision &&
-    oldestRevision > 1
-  ) {
-    warnings.push(`the history of ${source.name} begins after revision ${oldestRevision}`)
-  }
   return {
     afterRevision: Math.max(oldestRevision, since.revision),
     fromTime: query.since === undefined ? history.firstTime : since.time,
+    isHistoryCut: since.revision < oldestRevision && oldestRevision > 1,
     warnings,
-    read: await createReader(periods, ranges, { bytesMax: windowBytesMax, withValues }),
+    ...(await createReader(periods, ranges, { bytesMax: windowBytesMax, withValues })),
     async ttlOf(lease) {
       for (const span of spans.toReversed()) {
         const ttl = await span.ttlOf(lease)
@@ -167,35 +168,41 @@ async function createReader(
   periods: readonly Period[],
   ranges: readonly KeyRange[],
   options: WindowOptions,
-): Promise<DeletedKeys['read']> {
-  const readFirstWindow = async (range: KeyRange): Promise<DeletionWindow> => {
+): Promise<Pick<DeletedKeys, 'read' | 'recreatedKeys'>> {
+  const readFirstWindow = async (
+    range: KeyRange,
+    recreated?: KeySample,
+  ): Promise<DeletionWindow> => {
     const window = new DeletionWindow(options)
-    await fillWindow(window, range, periods)
+    await fillWindow(window, range, { periods, recreated })
     return window
   }
   const firstWindows = new Map<KeyRange, DeletionWindow>()
-  for (const range of ranges) firstWindows.set(range, await readFirstWindow(range))
-  return async function* () {
+  const recreatedKeys = new KeySample()
+  for (const range of ranges) firstWindows.set(range, await readFirstWindow(range, recreatedKeys))
+  async function* read(): AsyncGenerator<readonly DeletedKey[], void, undefined> {
     for (const whole of ranges) {
       const window = firstWindows.get(whole) ?? (await readFirstWindow(whole))
       if (window.rest !== undefined) firstWindows.delete(whole)
       yield* window.batches()
       while (window.rest !== undefined) {
-        await fillWindow(window, window.rest, periods)
+        await fillWindow(window, window.rest, { periods })
         yield* window.batches()
       }
     }
   }
+  return { read, recreatedKeys }
 }
 
 async function fillWindow(
   window: DeletionWindow,
   range: KeyRange,
-  periods: readonly Period[],
+  { periods, recreated }: { periods: readonly Period[]; recreated?: KeySample | undefined },
 ): Promise<void> {
   window.reset(range)
   try {
     for (const period of periods) await period.addDeletions(window)
+    if (recreated !== undefined) for (const key of window.recreatedKeys()) recreated.add(key)
     for (const period of periods) await period.addLastStates(window)
   } catch (error) {
     // The directory `/app` includes the key `/app`, which a permission for `/app/` does not cover.

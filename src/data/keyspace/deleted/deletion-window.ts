@@ -139,6 +139,13 @@ export class DeletionWindow {
     if (id !== undefined) this.#revisions[id] = Number.NaN
   }
 
+  /** Yields the keys that exist again. Call it before the keys are sorted, which drops those. */
+  *recreatedKeys(): Generator<Buffer, void, undefined> {
+    for (let id = 0; id < this.#count; id++) {
+      if (Number.isNaN(this.#revisions[id])) yield this.#keys.get(id)
+    }
+  }
+
   /** Returns whether the key was deleted in `span`, and its last state is still unknown. */
   lacksState(kv: KeyValueView, span: ChangeSpan): boolean {
     const id = this.#find(kv)

@@ -1,5 +1,6 @@
 // This module turns deleted keys into a plan that restores them. The plan only creates keys, and
 // each only if it still does not exist, so it never overwrites or deletes anything.
+import type { LiveLeases } from '../kept-leases.js'
 import { type LeaseRule, type PlanItem, planChange } from '../plan.js'
 import type { DeletedKey, DeletedKeys, Deletion } from './deleted-keys.js'
 
@@ -39,16 +40,21 @@ export interface DeletionGroups {
 const groupsMax = 10
 const listedKeysMax = 3
 
-/** Groups the keys that `planUndelete` would restore by the deletion that removed them. */
+/**
+ * Groups the keys that `planUndelete` would restore by the deletion that removed them. With
+ * `liveLeases`, keys whose lease has ended are left out.
+ */
 export async function groupByDeletion(
   deleted: Pick<DeletedKeys, 'read'>,
   { leases, isWanted = () => true }: UndeleteRules,
+  liveLeases?: LiveLeases,
 ): Promise<DeletionGroups> {
   const groups: { deletion: Deletion; keyCount: number; firstKeys: Buffer[] }[] = []
   let keyCount = 0
   for await (const batch of deleted.read()) {
+    const ended = await liveLeases?.findEnded(batch.map(({ kv }) => kv.lease))
     for (const { kv, deletion } of batch.filter(isWanted)) {
-      if (leases === 'skip' && kv.lease !== 0n) continue
+      if ((leases === 'skip' && kv.lease !== 0n) || ended?.has(kv.lease)) continue
       keyCount++
       const { revisionBefore } = deletion
       const group = groups.find((other) => other.deletion.revisionBefore === revisionBefore)

@@ -33,7 +33,10 @@ afterAll(() => cluster[Symbol.asyncDispose]())
 const leaseNote = '1 key had a lease and is left out; see --include-leased\n'
 
 test('lists the deleted keys of a directory, and counts those with a lease', async () => {
-  const listed = { code: 0, stdout: '/app\n/app/mode\n/app/url\n', stderr: leaseNote }
+  const adjacent =
+    '1 deleted key begins with /app but is not below /app/, and is left out: /application; ' +
+    '--separator=p includes such keys\n'
+  const listed = { code: 0, stdout: '/app\n/app/mode\n/app/url\n', stderr: adjacent + leaseNote }
   expect(await cli('find /app --deleted')).toEqual(listed)
   expect(await cli(`find /app --deleted --from ${cluster.dir}/s.db`)).toEqual(listed)
   expect((await cli('find /app/ --deleted --include-leased')).stdout).toContain('/app/session\n')
@@ -70,10 +73,10 @@ test('--since takes a revision or a time', async () => {
   expect((await cli('find --since 9')).stderr).toContain('--since needs --deleted')
 })
 
-test('a terminal is pointed to --from if a compacted cluster has no deletions left', async () => {
+test('the user is pointed to --from if a compacted cluster has no deletions left', async () => {
   const hint = 'name a backup or a snapshot with --from'
   const withoutBackup = `find /app --deleted --endpoints ${cluster.endpoint}`
   expect((await cli(withoutBackup, onTerminal())).stderr).toContain(hint)
-  expect((await cli(withoutBackup)).stderr).toBe('')
+  expect((await cli(withoutBackup)).stderr).toContain(hint)
   expect((await cli('find /none --deleted', onTerminal())).stderr).not.toContain(hint)
 })

@@ -93,3 +93,35 @@ test('--from asks before it overwrites, but only on a terminal', async () => {
   await cluster.put('/ask/a', 'new')
   expect(await cli(line)).toEqual({ code: 0, stdout: '1 written, 0 deleted\n', stderr: '' })
 })
+
+test.each([
+  ['/db1', ['/db1!', '/db10/config'], '--separator=1'],
+  ['job-', ['job-1', 'job-2'], '--separator=-'],
+])(
+  'names the keys that only begin with %s, and how to restore them',
+  async (prefix, keys, flag) => {
+    for (const key of [`${prefix}/config`, ...keys]) await cluster.put(key, 'x')
+    await cli(`del ${prefix} --prefix`)
+    expect(await cli(`rollback ${prefix} --deleted`)).toMatchObject({
+      stdout: '1 written, 0 deleted\n',
+      stderr: expect.stringContaining(
+        `are left out: ${keys.join(', ')}; ${flag} includes such keys`,
+      ),
+    })
+    expect(await cli(`rollback ${prefix} --deleted ${flag}`)).toMatchObject({
+      stdout: '2 written, 0 deleted\n',
+      stderr: `deleted keys that exist again are not changed: ${prefix}/config\n`,
+    })
+  },
+)
+
+test('a script learns which revisions were not searched, even if keys were restored', async () => {
+  await cluster.put('/cut/a', 'x')
+  await cluster.delete('/cut/a')
+  expect(await cli(`rollback /cut/ --deleted --endpoints ${cluster.endpoint}`)).toMatchObject({
+    stdout: '1 written, 0 deleted\n',
+    stderr: expect.stringContaining('begins after revision 12'),
+  })
+  const { stderr } = await cli(`rollback /cut/ --deleted --from ${cluster.folder}`)
+  expect(stderr).toContain('keys that were created after revision 12 of B are not searched')
+})

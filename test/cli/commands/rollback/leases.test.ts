@@ -1,0 +1,100 @@
+// Tests `--leases keep`, which puts keys back on the leases that they had.
+import { writeFile } from 'node:fs/promises'
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import {
+  type BackedUpCluster,
+  startBackedUpCluster,
+} from '../../../data/keyspace/deleted/backed-up-cluster.js'
+import { startEmbedded } from '../../../support/embedded.js'
+import { type RunOptions, run } from '../../framework/run.js'
+
+let cluster: BackedUpCluster
+
+beforeAll(async () => {
+  cluster = await startBackedUpCluster()
+})
+
+afterAll(() => cluster[Symbol.asyncDispose]())
+
+async function cli(line: string, options: RunOptions = {}) {
+  const env = { ETCDCTL_ENDPOINTS: cluster.endpoint, XDG_STATE_HOME: cluster.dir, NO_COLOR: '1' }
+  const { code, stdout, stderr } = await run(line.split(' '), {
+    env,
+    connection: 'real',
+    ...options,
+  })
+  return { code, stdout: String(stdout), stderr }
+}
+
+async function putLeased(key: string): Promise<string> {
+  const { ID } = await cluster.connection.lease.leaseGrant({ TTL: '600' })
+  await cluster.put(key, 'up', ID)
+  return ID
+}
+
+const revoke = (ID: string) => cluster.connection.lease.leaseRevoke({ ID })
+const leaseOf = async (key: string): Promise<string | undefined> =>
+  (await cluster.connection.kv.range({ key: Buffer.from(key) })).kvs[0]?.lease
+
+test.each([
+  ['/undo/', false],
+  ['/compacted/', true],
+])('the printed undo of %s keeps live leases and names the other keys', async (prefix, compact) => {
+  const [live, ended] = [await putLeased(`${prefix}live`), await putLeased(`${prefix}ended`)]
+  const deletion = await cli(`del ${prefix} --prefix`, { terminal: { columns: 120 } })
+  await revoke(ended)
+  if (compact) await cluster.compact()
+  const [, undo = ''] = /undo: tsctl --endpoints \S+ (.*)/.exec(deletion.stderr) ?? []
+  expect(await cli(undo)).toEqual({
+    code: 0,
+    stdout: '1 written, 0 deleted\n',
+    stderr: `1 key is skipped because its lease has ended: ${prefix}ended; see --leases\n`,
+  })
+  expect(await leaseOf(`${prefix}live`)).toBe(live)
+})
+
+test('--deleted does not count an expired key as another deletion', async () => {
+  await revoke(await putLeased('/deleted/expired'))
+  const lease = await putLeased('/deleted/live')
+  await cluster.delete('/deleted/live')
+  expect((await cli('rollback /deleted/ --deleted --leases keep')).code).toBe(0)
+  expect(await leaseOf('/deleted/live')).toBe(lease)
+})
+
+test('a lease that ends after the plan was made costs only its own keys', async () => {
+  const [live, ending] = [await putLeased('/race/live'), await putLeased('/race/ending')]
+  const revision = await cluster.revision()
+  await cluster.delete('/race/', '/race0')
+  // The permission check is the last call before the first write.
+  const authStatus = () => revoke(ending).then(() => cluster.connection.auth.authStatus())
+  const connection = () => ({ ...cluster.connection, auth: { authStatus }, close: async () => {} })
+  const line = `rollback /race/ --from ${revision} --leases keep`
+  expect(await cli(line, { connection })).toMatchObject({
+    stdout: '1 written, 0 deleted\n',
+    stderr: expect.stringContaining('its lease has ended: /race/ending'),
+  })
+  expect(await leaseOf('/race/live')).toBe(live)
+})
+
+test('it is accepted within a cluster and from its backup, and refused otherwise', async () => {
+  await using other = await startEmbedded({ storage: 'memory' })
+  const lease = await putLeased('/from/a')
+  await cluster.record(async () => {})
+  const file = `${cluster.dir}/export.jsonl`
+  await writeFile(file, (await cli('export /from/')).stdout)
+  for (const [index, source] of [cluster.folder, `http://${cluster.endpoint}`].entries()) {
+    await cli(`copy /from /to${index} --from ${source} --leases keep`)
+    expect(await leaseOf(`/to${index}/a`), source).toBe(lease)
+  }
+  const refused = [
+    `copy /from --to ${other.endpoint}`,
+    `copy /from --from ${cluster.folder} --to ${other.endpoint}`,
+    `rollback /from --from ${other.endpoint}`,
+    `rollback /from/ --deleted --from ${file}`,
+    `import ${file}`,
+  ]
+  for (const line of refused) {
+    const refusal = { code: 1, stderr: expect.stringContaining('works only within one cluster') }
+    expect(await cli(`${line} --leases keep`), line).toMatchObject(refusal)
+  }
+})
