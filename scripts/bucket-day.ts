@@ -80,7 +80,7 @@ const journal = {
   position: undefined,
   progress: undefined,
   checkIsOnlyWriter: async () => {},
-  discardSnapshot() {},
+  async discardSnapshot() {},
 }
 new BackupMonitor(journal, { store, clock, signal, log() {} }).start()
 let revision = 1

@@ -3,9 +3,10 @@
 //     npm run sim:backup -- --seed 42      runs one seed and prints every event
 //     npm run sim:backup -- --seeds 2000   runs seeds 1 to 2000 without the events
 //     npm run sim:backup -- --mutations    injects bugs and checks that they are detected
+//     npm run sim:backup -- --mutations --only TTL     only the bugs with this text in their name
 import '../test/support/aws-isolation.mjs'
 import assert from 'node:assert'
-import { readFile } from 'node:fs/promises'
+import { readFile, rm } from 'node:fs/promises'
 import path from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { parseArgs } from 'node:util'
@@ -18,6 +19,7 @@ const { values } = parseArgs({
     seed: { type: 'string', default: '1' },
     seeds: { type: 'string' },
     mutations: { type: 'boolean', default: false },
+    only: { type: 'string', default: '' },
   },
 })
 
@@ -30,7 +32,7 @@ const seedsPerMutationMax = 300
 const mutate = ({ file, original, replacement }: SourceMutation): Plugin => ({
   name: 'mutation',
   setup: ({ onLoad }) =>
-    onLoad({ filter: new RegExp(`src.data.backup.${file}$`) }, async (source) => {
+    onLoad({ filter: new RegExp(`src.data.${file.replace('/', '.')}$`) }, async (source) => {
       const text = await readFile(source.path, 'utf8')
       assert(text.includes(original), `${file} no longer contains: ${original}`)
       return { contents: text.replace(original, () => replacement), loader: 'ts' }
@@ -41,7 +43,7 @@ let bundleCount = 0
 
 /** Bundles and loads the simulation. The bundle also runs faster than the source under tsx. */
 async function loadSimulation(mutation?: SourceMutation): Promise<typeof simulateBackup> {
-  const outfile = path.resolve(`node_modules/.cache/sim-backup-${bundleCount++}.mjs`)
+  const outfile = path.resolve(`node_modules/.cache/sim-backup-${process.pid}-${bundleCount++}.mjs`)
   await build({
     entryPoints: ['test/simulation/backup/simulation.ts'],
     outfile,
@@ -52,7 +54,7 @@ async function loadSimulation(mutation?: SourceMutation): Promise<typeof simulat
     packages: 'external',
     plugins: mutation ? [mutate(mutation)] : [],
   })
-  return (await import(pathToFileURL(outfile).href)).simulateBackup
+  return (await import(pathToFileURL(outfile).href).finally(() => rm(outfile))).simulateBackup
 }
 
 async function findMutation(mutation: SourceMutation): Promise<string | undefined> {
@@ -65,7 +67,7 @@ async function findMutation(mutation: SourceMutation): Promise<string | undefine
 }
 
 async function runMutations(): Promise<void> {
-  for (const mutation of backupMutations) {
+  for (const mutation of backupMutations.filter(({ name }) => name.includes(values.only))) {
     const detection = await findMutation(mutation)
     print(`${mutation.name}\n    ${detection ?? 'NOT FOUND'}`)
     if (detection === undefined) process.exitCode = 1

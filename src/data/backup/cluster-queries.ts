@@ -1,7 +1,9 @@
 // This module holds the queries that the backup agent sends to a cluster besides watching it: its
-// revision, its last compaction, its authentication state, and the TTLs of leases.
+// revision, its last compaction, the hash of its keys, its authentication state, and the TTLs
+// of leases.
 
 import type { Connection } from '../../connection/connection.js'
+import { cancellationError } from '../../connection/errors.js'
 import { openEnd } from '../../connection/key-range.js'
 import { summarizeRange } from '../../protocol/etcd/range-summary.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
@@ -55,8 +57,37 @@ export async function fetchCompactRevision(
   )) {
     if (response.canceled && response.compact_revision !== '0')
       return Number(response.compact_revision)
+    if (response.canceled) throw cancellationError(response)
   }
-  return knownRevision
+  throw new Error('the cluster did not report the revision of its last compaction')
+}
+
+/** The hash of all keys and their history up to `revision`. */
+export interface ClusterHash {
+  readonly hash: number
+  readonly revision: number
+  /** The revision of the last compaction, on which the hash depends, or -1 if there was none. */
+  readonly compactRevision: number
+}
+
+/** A member hashes about a million keys a second, and may have to read them from a slow disk. */
+const hashTimeoutMs = 5 * 60_000
+
+/** Returns the hash at `revision`, or at the current revision if that is 0. */
+export async function fetchHash(
+  connection: BackupConnection,
+  revision: number,
+  signal: AbortSignal,
+): Promise<ClusterHash> {
+  const { hash, header, compact_revision } = await connection.maintenance.hashKV(
+    { revision: String(revision) },
+    { signal, deadlineMs: hashTimeoutMs },
+  )
+  return {
+    hash,
+    revision: revision === 0 ? Number(header?.revision) : revision,
+    compactRevision: Number(compact_revision),
+  }
 }
 
 /**
@@ -76,27 +107,18 @@ export async function fetchAuthState(
   }
 }
 
-/** Returns the granted TTL of each lease in seconds, omitting leases that no longer exist. */
-export async function fetchLeaseTtls(
-  connection: BackupConnection,
-  leases: readonly bigint[],
+/** Returns the granted TTL of a lease in seconds, or undefined if the lease no longer exists. */
+export async function fetchLeaseTtl(
+  connection: Pick<BackupConnection, 'lease'>,
+  lease: bigint,
   signal: AbortSignal,
-): Promise<Map<bigint, number>> {
-  const ttls = new Map<bigint, number>()
-  const fetchTtl = async (lease: bigint): Promise<void> => {
+): Promise<number | undefined> {
+  try {
     const callOptions = { signal, deadlineMs: requestTimeoutMs }
-    const request = connection.lease.leaseTimeToLive({ ID: String(lease) }, callOptions)
-    const { grantedTTL } = await request.catch(expiredIfEtcdError)
-    if (Number(grantedTTL) > 0) ttls.set(lease, Number(grantedTTL))
+    const { grantedTTL } = await connection.lease.leaseTimeToLive({ ID: `${lease}` }, callOptions)
+    return Number(grantedTTL) > 0 ? Number(grantedTTL) : undefined
+  } catch (error) {
+    if (error instanceof EtcdError && error.code === 'leaseNotFound') return undefined
+    throw error
   }
-  await Promise.all(leases.map(fetchTtl))
-  return ttls
-}
-
-/**
- * Treats an error from etcd itself as an expired lease, because a retry would get the same error.
- */
-function expiredIfEtcdError(error: unknown): { grantedTTL: string } {
-  if (error instanceof EtcdError) return { grantedTTL: '0' }
-  throw error
 }

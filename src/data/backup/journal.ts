@@ -10,7 +10,6 @@ import type { Clock } from '../../platform/clock.js'
 import type { Random } from '../../platform/random.js'
 import { isDiskFullError } from '../../platform/system-error.js'
 import type { Change } from '../../protocol/etcd/key-value-view.js'
-import { CorruptionError } from '../../storage/errors.js'
 import { hasDigest } from '../snapshot/digest.js'
 import {
   type Chain,
@@ -29,15 +28,11 @@ import {
   type RecordedPosition,
   recordedPositionOf,
 } from './history-checks.js'
-import {
-  checksumsAfter,
-  type LastRevisionChecksums,
-  readLastRevisionChecksums,
-} from './last-revision-checksums.js'
 import { newestMoment } from './moment.js'
 import { segmentsOf } from './ranges.js'
 import type { RevisionSample, SnapshotInfo } from './segment-header.js'
 import { type AppendOnlyFile, removeIfAllowed, type Store } from './store.js'
+import { type BackupProgress, UploadProgress } from './upload-progress.js'
 import type { ChangeBatch } from './watch-lanes.js'
 
 export interface JournalDeps {
@@ -52,35 +47,46 @@ export interface JournalDeps {
 /** The point at which a backup ends: its history and its last complete revision. */
 export interface BackupPosition extends RecordedPosition {
   readonly history: string
+  readonly historyNumber: number
+  /** The highest revision of the histories before this one. */
+  readonly earlierRevision: number
+  /** The highest revision of all histories. */
+  readonly highestRevision: number
   /** The current run starts with the first revision after this one. */
   readonly runAfterRevision: number
-  readonly checksums: LastRevisionChecksums | undefined
   readonly sample: RevisionSample | undefined
+  /** The header field of the same name, which is repeated for as long as `sample` is. */
+  readonly verifiedRevision: number | undefined
   /** The snapshot from which the present state can be restored, if there is one. */
   readonly snapshot: SnapshotInfo | undefined
   /** The number of bytes of changes written since `snapshot` was taken. */
   readonly changedBytes: number
+  /**
+   * The state of the last segment. It is `closed` until `resume`, and `discarded` if it may be
+   * damaged, so that the next write needs a new one.
+   */
+  readonly segment: 'closed' | 'open' | 'discarded'
+  /** The revision of which only some changes have been written, if there is one. */
+  readonly incompleteRevision: number | undefined
+  /** A completed snapshot that the header of the next segment will name. */
+  readonly pendingSnapshot: SnapshotInfo | undefined
 }
 
-/**
- * The part of the backup's position that readers of the store can already see. `reachedSample` is
- * the newest sample whose revision is among the stored changes, so the backup is complete up to
- * that sample's time.
- */
-export interface BackupProgress extends Pick<BackupPosition, 'lastRevision' | 'sample'> {
-  readonly reachedSample: RevisionSample | undefined
-}
+/** How a cluster relates to the end of the backup. */
+export type Continuity =
+  | { readonly isSameHistory: false }
+  | {
+      readonly isSameHistory: true
+      /** Whether the cluster can still send all changes after the backup's last revision. */
+      readonly hasAllRevisions: boolean
+      /** The last revision that the backup can restore without the cluster's further changes. */
+      readonly verifiedRevision: number
+    }
 
 /** The response to a poll of the cluster. `sentAt` is a time on the monotonic clock. */
 export interface PollResult extends Omit<RevisionSample, 'time'> {
   readonly sentAt: number
 }
-
-/**
- * The maximum length of `#pendingProgress`, which grows during an outage of the object storage. At
- * the limit, each new entry replaces the newest one.
- */
-const maxPendingProgress = 1000
 
 /**
  * The size above which a new segment is started. It is large enough to keep the number of files
@@ -91,104 +97,84 @@ const diskFullRetryMs = 1000
 const historyIdBytes = 8
 
 export class Journal {
-  #position: BackupPosition | undefined
   /** Finished files that may not have a `KeyIndex` yet. */
   readonly unindexedFiles: FinishedFile[]
   readonly #deps: JournalDeps
   readonly #writer: ChainWriter
-  /** Whether all changes of the last written revision have been written. */
-  #isRevisionComplete = true
-  #checksums: LastRevisionChecksums | undefined
-  #hasOpenSegment = false
-  #pendingSnapshot: SnapshotInfo | undefined
-  /** Whether the open segment may be damaged, so that the next write needs a new one. */
-  #isSegmentDiscarded = false
-  #historyNumber: number
-  /** The highest revision of the histories before the current one. */
-  #earlierRevision: number
-  /** The highest revision of all histories. */
-  #highestRevision: number
-  /** The wall clock minus the monotonic clock at the last write. */
-  #clockOffsetMs: number
-  /** The sum of the wall clock's jumps since the open segment was started. */
-  #clockJumpMs = 0
+  readonly #progress = new UploadProgress()
+  /** Only tasks of `#queue` replace the position, so none of them overwrites another's change. */
+  #position: BackupPosition | undefined
   #queue: Promise<unknown> = Promise.resolve()
-  #progress: BackupProgress | undefined
   /**
-   * Progress entries that become visible once `size` bytes of the current segment have been
-   * uploaded.
+   * The wall clock minus the monotonic clock at the last write, and the sum of the wall clock's
+   * jumps since the open segment was started.
    */
-  readonly #pendingProgress: { size: number; progress: BackupProgress }[] = []
+  #wallClock: { readonly offsetMs: number; readonly jumpMs: number }
 
   static async open(deps: JournalDeps): Promise<Journal> {
     const { store } = deps
     const chain = await readChain(store)
     await removeUnfinishedSnapshots(store, chain)
-    return new Journal(deps, chain, await readBackupPosition(store, chain))
+    return new Journal(deps, chain)
   }
 
-  private constructor(deps: JournalDeps, chain: Chain, position: BackupPosition | undefined) {
+  private constructor(deps: JournalDeps, chain: Chain) {
     this.#deps = deps
     this.#writer = new ChainWriter(deps.store, chain, deps.clock.wall)
-    this.#position = position
+    this.#position = positionOf(chain)
     this.unindexedFiles = recentFiles(chain)
-    this.#historyNumber = chain.histories.at(-1)?.number ?? 0
-    this.#earlierRevision = Math.max(
-      lastSegment(chain)?.header.earlierRevision ?? 0,
-      highestRevisionOf({ histories: chain.histories.slice(0, -1) }),
-    )
-    this.#highestRevision = highestRevisionOf(chain)
-    this.#clockOffsetMs = deps.clock.wall() - deps.clock.now()
+    this.#wallClock = { offsetMs: deps.clock.wall() - deps.clock.now(), jumpMs: 0 }
   }
 
-  /**
-   * The position at which the backup ends. Undefined before the first history is started, and after
-   * `abandonHistory`.
-   */
+  /** The position at which the backup ends. Undefined before the first history is started. */
   get position(): BackupPosition | undefined {
     return this.#position
   }
 
   /** The progress that readers can see now, or undefined before the first revision sample. */
   get progress(): BackupProgress | undefined {
-    while (
-      (this.#pendingProgress[0]?.size ?? Number.POSITIVE_INFINITY) <= this.#writer.uploadedSize
-    ) {
-      this.#progress = this.#pendingProgress.shift()?.progress
-    }
-    return this.#progress
+    return this.#progress.visibleAt(this.#writer.uploadedSize)
   }
 
-  /**
-   * Resumes where the backup ends. Starts a new history if `isSameHistory` is false, and a new run
-   * if revisions are missing.
-   */
-  async resume(
-    clusterPosition: ClusterPosition,
-    { isSameHistory, hasAllRevisions }: { isSameHistory: boolean; hasAllRevisions: boolean },
-  ) {
-    const { clusterId, revision, appliedIndexOffset } = clusterPosition
-    const { position } = this
-    const isNewRun = position === undefined || !isSameHistory || !hasAllRevisions
-    if (!isNewRun && this.#hasOpenSegment && this.#isRevisionComplete) return
-    const continued = isSameHistory ? position : undefined
+  /** Resumes where the backup ends, or starts a new history or run. */
+  resume(cluster: ClusterPosition, continuity: Continuity): Promise<void> {
+    return this.#enqueue(async () => {
+      const position = this.#position
+      if (position === undefined || !continuity.isSameHistory) {
+        return this.#startSegment(this.#startOfHistory(cluster))
+      }
+      const { hasAllRevisions, verifiedRevision } = continuity
+      const voidsSamples =
+        position.verifiedRevision === undefined &&
+        (position.sample?.revision ?? 0) > verifiedRevision
+      const next = {
+        ...position,
+        ...(voidsSamples && { verifiedRevision }),
+        ...(!hasAllRevisions && startOfRun(cluster)),
+        appliedIndexOffset: cluster.appliedIndexOffset,
+        // A snapshot that no header names yet was not compared with the cluster.
+        pendingSnapshot: undefined,
+      }
+      const isWritable = next.segment !== 'closed' && next.incompleteRevision === undefined
+      if (isWritable && hasAllRevisions && !voidsSamples) this.#position = next
+      else await this.#startSegment(next)
+    })
+  }
+
+  #startOfHistory(cluster: ClusterPosition): BackupPosition {
     const { clock, random } = this.#deps
-    const next: BackupPosition = isNewRun
-      ? {
-          history: continued?.history ?? random.bytes(historyIdBytes).toString('hex'),
-          clusterId,
-          appliedIndexOffset,
-          runAfterRevision: revision,
-          lastRevision: revision,
-          changedBytes: 0,
-          checksums: undefined,
-          snapshot: undefined,
-          sample: continued?.sample ?? { time: clock.wall(), revision, compactRevision: -1 },
-        }
-      : { ...position, appliedIndexOffset }
-    // A snapshot that no header names yet may belong to another history.
-    if (isNewRun) this.#pendingSnapshot = undefined
-    await this.#enqueue(() => this.#startSegment(next))
+    const { historyNumber = 0, highestRevision = 0 } = this.#position ?? {}
+    return {
+      ...startOfRun(cluster),
+      history: random.bytes(historyIdBytes).toString('hex'),
+      historyNumber: historyNumber + 1,
+      earlierRevision: highestRevision,
+      highestRevision,
+      sample: { time: clock.wall(), revision: cluster.revision, compactRevision: -1 },
+      verifiedRevision: undefined,
+      segment: 'closed',
+      incompleteRevision: undefined,
+    }
   }
 
   /**
@@ -197,61 +183,57 @@ export class Journal {
    */
   write({ changes, isComplete }: ChangeBatch): Promise<void> {
     return this.#enqueue(async () => {
-      await this.#rotateIfDue()
-      const position = this.#requiredPosition
-      // If the previous batch was incomplete, this batch may either continue its revision or start
-      // the next one. In that case, check against the incomplete revision instead of the last
-      // complete one.
-      checkConsecutive(
-        this.#isRevisionComplete
-          ? position.lastRevision
-          : (this.#checksums?.revision ?? position.lastRevision),
-        changes,
-      )
+      const position = await this.#rotateIfDue()
+      // After an incomplete batch, this one may either continue its revision or start the next one.
+      checkConsecutive(position.incompleteRevision ?? position.lastRevision, changes)
       const sizeBefore = this.#writer.size
       await this.#retryWhileFull(() => this.#writer.append(changes, { isComplete }))
-      const changedBytes = position.changedBytes + this.#writer.size - sizeBefore
-      this.#checksums = checksumsAfter(this.#checksums, changes)
-      this.#isRevisionComplete = isComplete
-      const advance = isComplete && {
-        lastRevision: this.#writer.lastRevision,
-        checksums: this.#checksums,
+      const { lastRevision, size } = this.#writer
+      this.#position = {
+        ...position,
+        lastRevision,
+        highestRevision: Math.max(position.highestRevision, lastRevision),
+        changedBytes: position.changedBytes + size - sizeBefore,
+        incompleteRevision: isComplete ? undefined : changes.at(-1)?.revision,
       }
-      this.#position = { ...this.#requiredPosition, ...advance, changedBytes }
-      this.#highestRevision = Math.max(this.#highestRevision, this.#writer.lastRevision)
       await this.#rotateIfDue()
     })
   }
 
   writeSample({ sentAt, revision, compactRevision }: PollResult): Promise<void> {
     return this.#enqueue(async () => {
-      this.#highestRevision = Math.max(this.#highestRevision, revision)
-      if (!this.#isRevisionComplete) return
-      await this.#rotateIfDue()
-      const sample = { time: Math.round(sentAt + this.#clockOffsetMs), revision, compactRevision }
+      const position = await this.#rotateIfDue()
+      const highestRevision = Math.max(position.highestRevision, revision)
+      if (position.incompleteRevision !== undefined) {
+        this.#position = { ...position, highestRevision }
+        return
+      }
+      const time = Math.round(sentAt + this.#wallClock.offsetMs)
+      const sample = { time, revision, compactRevision }
       await this.#retryWhileFull(() => this.#writer.appendSample(sample))
-      const position = { ...this.#requiredPosition, sample }
-      this.#position = position
-      const previous = this.#pendingProgress.at(-1)?.progress ?? this.#progress
-      const reached = sample.revision <= position.lastRevision ? sample : previous?.reachedSample
-      if (this.#pendingProgress.length === maxPendingProgress) this.#pendingProgress.pop()
-      this.#pendingProgress.push({
-        size: this.#writer.size,
-        progress: { lastRevision: position.lastRevision, sample, reachedSample: reached },
-      })
+      this.#position = { ...position, highestRevision, sample, verifiedRevision: undefined }
+      this.#progress.add(sample, { lastRevision: position.lastRevision, size: this.#writer.size })
     })
   }
 
-  writeLeases(ttls: ReadonlyMap<bigint, number>): Promise<void> {
+  /** Returns false, and writes nothing, while a revision is incomplete. */
+  writeLeases(ttls: ReadonlyMap<bigint, number>): Promise<boolean> {
     return this.#enqueue(async () => {
-      if (this.#isRevisionComplete)
-        await this.#retryWhileFull(() => this.#writer.appendLeases(ttls))
+      const { incompleteRevision } = await this.#rotateIfDue()
+      if (incompleteRevision !== undefined) return false
+      await this.#retryWhileFull(() => this.#writer.appendLeases(ttls))
+      return true
     })
   }
 
+  /** Makes the written data durable, except in a bucket, which uploads it at its own interval. */
   async sync(): Promise<void> {
-    if (this.#deps.store.uploadIntervalMs !== undefined) return
-    await this.#enqueue(() => this.#writer.sync())
+    if (this.#deps.store.uploadIntervalMs === undefined) await this.publish()
+  }
+
+  /** Makes the written data durable and visible to readers, also in a bucket. */
+  publish(): Promise<void> {
+    return this.#enqueue(() => this.#writer.sync())
   }
 
   createSnapshotFile(): Promise<AppendOnlyFile> {
@@ -265,7 +247,7 @@ export class Journal {
   /** Records a completed snapshot in the header of a new segment, as soon as one can be started. */
   addSnapshot(snapshot: SnapshotInfo): Promise<void> {
     return this.#enqueue(async () => {
-      this.#pendingSnapshot = snapshot
+      this.#position = { ...this.#requiredPosition, pendingSnapshot: snapshot }
       await this.#rotateIfDue()
     })
   }
@@ -274,11 +256,13 @@ export class Journal {
    * Stops using `snapshot`, because it or the changes after it are damaged, so that the agent takes
    * a new snapshot. Does nothing if there already is a newer snapshot.
    */
-  discardSnapshot(snapshot: SnapshotInfo): void {
-    const { position } = this
-    if (position?.snapshot?.file !== snapshot.file) return
-    this.#position = { ...position, snapshot: undefined }
-    this.#isSegmentDiscarded = true
+  discardSnapshot(snapshot: SnapshotInfo): Promise<void> {
+    return this.#enqueue(async () => {
+      const position = this.#position
+      if (position?.snapshot?.file !== snapshot.file) return
+      const segment = position.segment === 'closed' ? 'closed' : 'discarded'
+      this.#position = { ...position, snapshot: undefined, segment }
+    })
   }
 
   /** Throws SecondWriterError if `files`, a recent listing, has a file of another agent. */
@@ -286,28 +270,27 @@ export class Journal {
     return this.#enqueue(async () => this.#writer.checkIsOnlyWriter(files))
   }
 
-  /** Discards the position, so that the next `resume` starts a new history. */
-  abandonHistory(): void {
-    this.#position = undefined
-  }
-
   close(): Promise<void> {
     return this.#queue.then(() => this.#writer.close())
   }
 
   get #requiredPosition(): BackupPosition {
-    if (this.#position === undefined) throw new Error('resume() must be called first')
-    return this.#position
+    const position = this.#position
+    if (position !== undefined && position.segment !== 'closed') return position
+    throw new Error('resume() must be called first')
   }
 
-  async #rotateIfDue(): Promise<void> {
+  /** Starts a new segment if one is needed and possible, and returns the position afterwards. */
+  async #rotateIfDue(): Promise<BackupPosition> {
     this.#observeClock()
+    const position = this.#requiredPosition
     const isDue =
-      this.#pendingSnapshot !== undefined ||
-      this.#isSegmentDiscarded ||
-      this.#clockJumpMs !== 0 ||
+      position.pendingSnapshot !== undefined ||
+      position.segment === 'discarded' ||
+      this.#wallClock.jumpMs !== 0 ||
       this.#writer.size > maxSegmentBytes
-    if (isDue && this.#isRevisionComplete) await this.#startSegment(this.#requiredPosition)
+    if (isDue && position.incompleteRevision === undefined) await this.#startSegment(position)
+    return this.#requiredPosition
   }
 
   /**
@@ -318,61 +301,54 @@ export class Journal {
   #observeClock(): void {
     const { clock, log } = this.#deps
     const offsetMs = clock.wall() - clock.now()
-    const stepMs = Math.round(offsetMs - this.#clockOffsetMs)
-    this.#clockOffsetMs = offsetMs
-    if (Math.abs(stepMs) <= maxClockStepMs) return
-    this.#clockJumpMs += stepMs
+    const stepMs = Math.round(offsetMs - this.#wallClock.offsetMs)
+    const isJump = Math.abs(stepMs) > maxClockStepMs
+    this.#wallClock = { offsetMs, jumpMs: this.#wallClock.jumpMs + (isJump ? stepMs : 0) }
+    if (!isJump) return
     log(`the clock was set ${stepMs > 0 ? 'forward' : 'back'} by ${Math.abs(stepMs) / 1000} s`)
   }
 
+  /** Starts a segment at `position`, which replaces the current position only if that succeeds. */
   async #startSegment(position: BackupPosition): Promise<void> {
-    const { history, clusterId, appliedIndexOffset, lastRevision: after, sample } = position
     this.#observeClock()
-    const isNewHistory = history !== this.#position?.history
-    const [snapshot, clockJumpMs] = [this.#pendingSnapshot, this.#clockJumpMs]
+    const { lastRevision: after, sample, verifiedRevision, pendingSnapshot: snapshot } = position
+    const { jumpMs: clockJumpMs } = this.#wallClock
     const { uploadIntervalMs } = this.#deps.store
     const header = {
-      history,
-      historyNumber: this.#historyNumber + (isNewHistory ? 1 : 0),
-      earlierRevision: isNewHistory ? this.#highestRevision : this.#earlierRevision,
-      clusterId,
+      history: position.history,
+      historyNumber: position.historyNumber,
+      earlierRevision: position.earlierRevision,
+      clusterId: position.clusterId,
       after,
-      appliedIndexOffset,
+      appliedIndexOffset: position.appliedIndexOffset,
       ...(sample && { sample }),
+      ...(verifiedRevision !== undefined && { verifiedRevision }),
       ...(snapshot && { snapshot }),
       ...(clockJumpMs !== 0 && { clockJumpMs }),
       ...(uploadIntervalMs !== undefined && { uploadIntervalMs }),
     }
     const previous = await this.#retryWhileFull(() => this.#writer.startSegment(header))
-    // The previous segment is now completely stored, so all pending progress is visible to readers.
-    this.#progress = this.#pendingProgress.splice(0).at(-1)?.progress ?? this.#progress
+    this.#progress.finishSegment()
     if (previous !== undefined)
       this.unindexedFiles.push({ name: previous.file, size: previous.size })
     if (snapshot !== undefined) this.unindexedFiles.push(toFinishedFile(snapshot))
-    this.#checksums = position.checksums
-    this.#hasOpenSegment = true
-    this.#isRevisionComplete = true
-    this.#pendingSnapshot = undefined
-    this.#isSegmentDiscarded = false
-    this.#clockJumpMs = 0
-    this.#historyNumber = header.historyNumber
-    this.#earlierRevision = header.earlierRevision
-    this.#highestRevision = Math.max(this.#highestRevision, after, snapshot?.revision ?? 0)
-    this.#position = snapshot ? { ...position, snapshot, changedBytes: 0 } : position
+    this.#wallClock = { ...this.#wallClock, jumpMs: 0 }
+    this.#position = {
+      ...position,
+      ...(snapshot && { snapshot, changedBytes: 0 }),
+      highestRevision: Math.max(position.highestRevision, after, snapshot?.revision ?? 0),
+      segment: 'open',
+      incompleteRevision: undefined,
+      pendingSnapshot: undefined,
+    }
   }
 
   #enqueue<T>(task: () => Promise<T>): Promise<T> {
     const result = this.#queue.then(task).catch((error) => {
-      const { position } = this
-      if (error instanceof LostWritesError) {
-        // The revision that the checksums describe may have been lost too.
-        this.#position = position && {
-          ...position,
-          lastRevision: this.#writer.lastRevision,
-          checksums: undefined,
-        }
-        this.#hasOpenSegment = false
-        this.#pendingProgress.length = 0
+      if (error instanceof LostWritesError && this.#position !== undefined) {
+        const { lastRevision } = this.#writer
+        this.#position = { ...this.#position, lastRevision, segment: 'closed' }
+        this.#progress.dropPending()
       }
       throw error
     })
@@ -433,22 +409,38 @@ function recentFiles(chain: Chain): FinishedFile[] {
   return finishedFiles([{ snapshots: [snapshot], segments: segments ?? [] }])
 }
 
-async function readBackupPosition(store: Store, chain: Chain): Promise<BackupPosition | undefined> {
-  const [run, segment] = [chain.runs.at(-1), lastSegment(chain)]
+/** Returns the fields of a position at which a new run starts. */
+const startOfRun = ({ clusterId, revision, appliedIndexOffset }: ClusterPosition) => ({
+  clusterId,
+  appliedIndexOffset,
+  runAfterRevision: revision,
+  lastRevision: revision,
+  changedBytes: 0,
+  snapshot: undefined,
+  pendingSnapshot: undefined,
+})
+
+function positionOf(chain: Chain): BackupPosition | undefined {
+  const run = chain.runs.at(-1)
+  const segment = lastSegment(chain)
   if (run === undefined || segment === undefined) return undefined
   const moment = newestMoment(chain)
-  // A damaged segment must not keep the agent from starting. The monitor reports it.
-  const checksums = await readLastRevisionChecksums(store, chain).catch((error) => {
-    if (!(error instanceof CorruptionError)) throw error
-    return undefined
-  })
   return {
     ...recordedPositionOf(segment),
     history: run.history,
+    historyNumber: chain.histories.at(-1)?.number ?? 0,
+    earlierRevision: Math.max(
+      segment.header.earlierRevision ?? 0,
+      highestRevisionOf({ histories: chain.histories.slice(0, -1) }),
+    ),
+    highestRevision: highestRevisionOf(chain),
     runAfterRevision: run.after,
-    checksums,
     sample: segment.lastSample,
+    verifiedRevision: segment.scan?.samples.length ? undefined : segment.header.verifiedRevision,
     snapshot: moment?.snapshot,
     changedBytes: moment?.segments.reduce((sum, { validSize }) => sum + validSize, 0) ?? 0,
+    segment: 'closed',
+    incompleteRevision: undefined,
+    pendingSnapshot: undefined,
   }
 }

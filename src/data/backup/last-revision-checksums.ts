@@ -1,6 +1,6 @@
-// This module computes checksums of the last revision in a backup. On reconnecting, the backup
-// agent compares them with the same revision in the cluster, because a restored cluster reuses
-// revision numbers for different changes.
+// This module computes checksums of the last revision in a backup, for comparing them with the same
+// revision in a cluster. A difference shows that the cluster was restored, and the comparison does
+// not need the root role. Equal checksums do not show that the history is the same.
 import type { Change } from '../../protocol/etcd/key-value-view.js'
 import { crc32c } from '../../storage/crc32c.js'
 import type { Chain } from './chain.js'

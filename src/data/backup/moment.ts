@@ -6,7 +6,7 @@ import { SnapshotError } from '../snapshot/errors.js'
 import type { RecordBlock } from '../snapshot/key-bucket.js'
 import { openRecords, type Records } from '../snapshot/records.js'
 import type { Chain } from './chain.js'
-import { frameKind, readFrameChunks } from './frames.js'
+import { frameKind, readFrameChunks, readFrameChunksUntilInvalid } from './frames.js'
 import { type KeyIndex, openIndex } from './key-index.js'
 import { decodeLeasesInto } from './leases.js'
 import { type Coverage, isRestorable } from './ranges.js'
@@ -15,7 +15,7 @@ import type { Segment } from './runs.js'
 import { decodeSample } from './samples.js'
 import type { SnapshotInfo } from './segment-header.js'
 import { checkSnapshot, hasRecordedRevisions, replacedText } from './snapshot-checks.js'
-import type { Store } from './store.js'
+import { isUnreadableError, type Store } from './store.js'
 import type { Position } from './timeline.js'
 
 /** The files needed to read one revision. */
@@ -24,6 +24,8 @@ export interface Moment {
   readonly snapshot: SnapshotInfo
   /** The segments with the changes since the snapshot, oldest first. */
   readonly segments: readonly Segment[]
+  /** The segments that follow. They may hold the TTLs of leases that the changes use. */
+  readonly laterSegments?: readonly Segment[]
 }
 
 /**
@@ -57,7 +59,8 @@ export function momentFrom({ snapshot, segments }: Coverage, revision: number): 
   const needed = segments.filter(({ header, lastRevision }) => {
     return lastRevision > snapshot.revision && header.after < revision
   })
-  return { revision, snapshot, segments: needed }
+  const laterSegments = segments.filter(({ header }) => header.after >= revision)
+  return { revision, snapshot, segments: needed, laterSegments }
 }
 
 /** Returns the names of the files that a moment consists of. */
@@ -154,7 +157,11 @@ export async function openMomentRecords(
     },
     async leaseTtls() {
       await checkDigestOnce()
-      return new Map([...(await records.leaseTtls()), ...(await readLeaseTtls(store, segments))])
+      return new Map([
+        ...(await readLaterLeaseTtls(store, moment)),
+        ...(await records.leaseTtls()),
+        ...(await readLeaseTtls(store, segments)),
+      ])
     },
     close,
     [Symbol.asyncDispose]: close,
@@ -200,6 +207,41 @@ async function readLeaseTtls(
     })) {
       for (const frame of chunk.frames) decodeLeasesInto(chunk.bytes, frame, ttls)
     }
+  }
+  return ttls
+}
+
+/**
+ * The agent records a TTL soon after its change, or first of all after a restart. This many bytes
+ * after a moment therefore hold its remaining TTLs.
+ */
+const maxLaterLeaseBytes = 64 * 1024 * 1024
+
+/**
+ * Returns the first TTL of each lease in the segments after a moment. The moment is restorable
+ * without those segments, so only their intact parts are read.
+ */
+async function readLaterLeaseTtls(
+  store: Store,
+  { segments, laterSegments = [] }: Moment,
+): Promise<Map<bigint, number>> {
+  const ttls = new Map<bigint, number>()
+  // Without changes, all keys and the TTLs of their leases come from the snapshot.
+  let bytesLeft = segments.length > 0 ? maxLaterLeaseBytes : 0
+  try {
+    for (const { name, validSize } of laterSegments) {
+      if (bytesLeft <= 0) break
+      await using handle = await store.open(name)
+      const end = Math.min(validSize, bytesLeft)
+      for await (const { bytes, frames } of readFrameChunksUntilInvalid(handle, { end })) {
+        const found = new Map<bigint, number>()
+        for (const frame of frames.toReversed()) decodeLeasesInto(bytes, frame, found)
+        for (const [lease, ttl] of found) if (!ttls.has(lease)) ttls.set(lease, ttl)
+      }
+      bytesLeft -= end
+    }
+  } catch (error) {
+    if (!isUnreadableError(error)) throw error
   }
   return ttls
 }

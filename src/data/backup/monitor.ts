@@ -148,17 +148,17 @@ export class BackupMonitor {
       this.#verifyAt = startedAt + verifyMs
     }
     await this.#updateStatus(chain)
-    if (snapshot !== undefined) this.#replaceIfUnusable(snapshot, chain)
+    if (snapshot !== undefined) await this.#replaceIfUnusable(snapshot, chain)
     await this.#prune(chain)
   }
 
-  #replaceIfUnusable(snapshot: SnapshotInfo, chain: Chain): void {
+  async #replaceIfUnusable(snapshot: SnapshotInfo, chain: Chain): Promise<void> {
     const now = this.#deps.clock.now()
     const { at, delayMs } = this.#replacement
     if (isBaseOfPresent(snapshot, chain)) this.#replacement = { at: 0, delayMs: secondMs }
     else if (now < at) this.#readAt = Math.min(this.#readAt, at)
     else {
-      this.#journal.discardSnapshot(snapshot)
+      await this.#journal.discardSnapshot(snapshot)
       this.#replacement = { at: now + delayMs, delayMs: Math.min(2 * delayMs, hourMs) }
     }
   }

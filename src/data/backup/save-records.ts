@@ -37,19 +37,24 @@ export interface SnapshotContents {
 }
 
 /** The TTL for leases that ended before the backup agent could request their TTL. */
-const defaultTtlSeconds = 60
+export const defaultTtlSeconds = 60
 
-/** Writes the snapshot atomically: `target` appears only after all of it is on disk. */
+/**
+ * Writes the snapshot atomically: `target` appears only after all of it is on disk. Returns the
+ * number of leases that got `defaultTtlSeconds`.
+ */
 export async function saveRecords(
   target: string,
   contents: SnapshotContents,
   { files }: { files: Files },
-): Promise<void> {
+): Promise<{ defaultTtlCount: number }> {
   const tempPath = `${target}.part`
+  const result = { defaultTtlCount: 0 }
   await files.remove(tempPath)
   try {
     const checking = contents.checkSource?.() ?? Promise.resolve()
-    await awaitBoth(checking, createDatabase(tempPath, bucketStreams(contents), { files }))
+    const buckets = bucketStreams(contents, () => result.defaultTtlCount++)
+    await awaitBoth(checking, createDatabase(tempPath, buckets, { files }))
     const handle = await files.open(tempPath, 'write')
     try {
       const { computed, contentBytes } = await readDigest(handle)
@@ -60,19 +65,20 @@ export async function saveRecords(
     }
     await files.rename(tempPath, target)
     await files.syncDir(path.dirname(target))
+    return result
   } catch (error) {
     await files.remove(tempPath)
     throw error
   }
 }
 
-function bucketStreams(contents: SnapshotContents): BucketStream[] {
+function bucketStreams(contents: SnapshotContents, onDefaultTtl: () => void): BucketStream[] {
   const { settingsDatabase } = contents
   const leases = new Set<bigint>()
   const generators: Readonly<Record<string, () => AsyncIterable<Iterable<Item>>>> = {
     alarm: () => noItems(),
     key: () => keyItems(contents, leases),
-    lease: () => leaseItems(contents, leases),
+    lease: () => leaseItems(contents, leases, onDefaultTtl),
     meta: () => metaItems(contents),
   }
   return bucketNames.map((name) => ({
@@ -154,12 +160,14 @@ async function findLatestOrdinals(
 async function* leaseItems(
   { records, settingsDatabase }: SnapshotContents,
   leases: ReadonlySet<bigint>,
+  onDefaultTtl: () => void,
 ): AsyncGenerator<Item[]> {
   const ttls = await records.leaseTtls()
   // Also keep the database's leases that have no keys, since a client may still be using them.
   // Unused ones simply expire after the restore.
   const databaseLeases = [...(await readLeaseTtls(settingsDatabase)).keys()]
   const items = [...new Set([...leases, ...databaseLeases])].map((id) => {
+    if (!ttls.has(id)) onDefaultTtl()
     const ttlSeconds = ttls.get(id) ?? defaultTtlSeconds
     return {
       key: encodeLeaseKey(id),

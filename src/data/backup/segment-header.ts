@@ -41,6 +41,12 @@ export interface SegmentHeader {
   readonly clockJumpMs?: number
   /** The agent's interval between uploads, if it writes to a bucket. */
   readonly uploadIntervalMs?: number
+  /**
+   * Set if the agent resumed while `sample` was ahead of the stored data: the revision up to which
+   * the history is known to be unbroken. Earlier samples of higher revisions are void, because a
+   * restore may have given those revisions to other changes.
+   */
+  readonly verifiedRevision?: number
 }
 
 /** The part of a segment that is valid. Any bytes beyond it are ignored. */
@@ -118,6 +124,7 @@ interface StoredSegmentHeader {
   readonly clockJumpMs?: number | undefined
   readonly uploadIntervalMs?: number | undefined
   readonly file?: string | undefined
+  readonly verifiedRevision?: number | undefined
 }
 
 /** Persisted format: the field `heard` of StoredSegmentHeader. */
@@ -188,6 +195,7 @@ function toStored(header: SegmentHeader): StoredSegmentHeader {
     clockJumpMs: header.clockJumpMs,
     uploadIntervalMs: header.uploadIntervalMs,
     file: header.file,
+    verifiedRevision: header.verifiedRevision,
   }
 }
 
@@ -224,6 +232,7 @@ function fromStored(stored: StoredSegmentHeader): SegmentHeader {
   if (stored.clockJumpMs !== undefined) header.clockJumpMs = stored.clockJumpMs
   if (stored.uploadIntervalMs !== undefined) header.uploadIntervalMs = stored.uploadIntervalMs
   if (stored.file !== undefined) header.file = stored.file
+  if (stored.verifiedRevision !== undefined) header.verifiedRevision = stored.verifiedRevision
   return header
 }
 

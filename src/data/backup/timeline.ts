@@ -102,7 +102,7 @@ function mayContain(segment: Segment, time: number): boolean {
 
 /**
  * Lists the samples in the order of writing. An unscanned segment contributes only its first and
- * last sample.
+ * last sample. Samples that a later header declares void are left out.
  */
 function observationsIn(segments: readonly Segment[]): Observation[] {
   const observations: Observation[] = []
@@ -119,7 +119,13 @@ function observationsIn(segments: readonly Segment[]): Observation[] {
     // Early tsctl releases started a history without a sample, at the cluster's current revision.
     const isFirst = segments[segmentIndex - 1]?.header.history !== history
     const start = header.sample ?? (isFirst ? { time, revision: header.after } : undefined)
+    const { verifiedRevision = Number.POSITIVE_INFINITY } = header
+    const isVoid = (sample: Position | undefined): boolean =>
+      sample?.history === history && sample.revision > verifiedRevision
     if (start !== undefined) add(start, 0)
+    while (isVoid(observations.at(-1))) {
+      interruption = observations.pop()?.interruption ?? interruption
+    }
     if (header.clockJumpMs !== undefined) interruption = 'clockJump'
     // A sample is written when its response arrives, so later changes may precede it in the file.
     for (const [index, sample] of (scan?.samples ?? []).entries()) {

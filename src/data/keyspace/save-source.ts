@@ -4,7 +4,7 @@
 import path from 'node:path'
 import type { Files } from '../../platform/files.js'
 import { compactRevisionAt, openMomentRecords } from '../backup/moment.js'
-import { saveRecords } from '../backup/save-records.js'
+import { defaultTtlSeconds, saveRecords } from '../backup/save-records.js'
 import { checkSnapshot } from '../backup/snapshot-checks.js'
 import { findDigestProblem } from '../snapshot/digest.js'
 import { openSnapshot } from '../snapshot/key-bucket.js'
@@ -76,7 +76,7 @@ export async function saveSourceAsSnapshot(
 }
 
 export interface SavedMoment extends ResolvedMoment {
-  /** Sentences about the users and roles, and about the other members of the new cluster. */
+  /** Sentences about the users, the TTLs and the other members of the new cluster. */
   readonly restoreNotices: readonly string[]
 }
 
@@ -103,10 +103,20 @@ export function saveMomentAsSnapshot(
     const { revision } = moment
     const checkSource = () => checkSnapshot(store, moment.snapshot)
     const contents = { records, settingsDatabase, revision, compactRevision, checkSource }
-    await saveRecords(target, contents, deps)
-    return { ...resolved, restoreNotices }
+    const { defaultTtlCount } = await saveRecords(target, contents, deps)
+    return {
+      ...resolved,
+      restoreNotices: [...restoreNotices, ...describeDefaultTtls(defaultTtlCount)],
+    }
   }
   return withMoment(deps, spec, save, check)
+}
+
+function describeDefaultTtls(count: number): string[] {
+  if (count === 0) return []
+  const subject = count === 1 ? '1 lease gets' : `${count} leases get`
+  const reason = 'the backup has no TTL for a lease that ended before the agent could request it'
+  return [`${subject} a TTL of ${defaultTtlSeconds} seconds: ${reason}`]
 }
 
 async function saveFileAsSnapshot(

@@ -279,6 +279,25 @@ test('a user without the root role gets an error that names the required role', 
 })
 
 describeWithEtcd('a real etcd', () => {
+  test('a history continues if the cluster was compacted at the end of the backup', async () => {
+    await using etcd = await startRealEtcd()
+    const connection = await open(etcd.endpoint)
+    const { store } = await createStore()
+    const random = seededRandom(17)
+    let revision = await writeRandom(connection, random)
+    for (const isWrittenMeanwhile of [false, true, false]) {
+      const agent = startTestAgent(store, connection, { clock: fastClock })
+      await agent.waitForLog((line) => /took a snapshot|continues after/.test(line))
+      for (let count = 0; count < 5; count++) revision = await writeRandom(connection, random)
+      await agent.waitForRevision(revision)
+      await agent.stop()
+      await connection.kv.compact({ revision: String(revision) })
+      if (isWrittenMeanwhile) await connection.kv.txn({ success: [put('a', '1'), put('b', '2')] })
+    }
+    expect((await readChain(store)).runs).toHaveLength(1)
+    await expectSameHash(store, connection)
+  })
+
   test('the agent catches up with thousands of changes, and the hashes match', async () => {
     await using etcd = await startRealEtcd()
     const connection = await open(etcd.endpoint)

@@ -21,7 +21,7 @@ test('a fragmented revision counts once it is complete or the next one arrives, 
   const journal = await Journal.open(deps)
   await journal.resume(
     { clusterId: 'c', revision: 4, appliedIndexOffset: 0 },
-    { isSameHistory: false, hasAllRevisions: false },
+    { isSameHistory: false },
   )
   const lastWritten = async () =>
     (await readChain(store)).runs.at(-1)?.segments.at(-1)?.lastRevision
@@ -58,7 +58,7 @@ test('the position of a backup in a bucket advances only after the upload', asyn
   const journal = await Journal.open({ ...deps, store, random: systemRandom })
   await journal.resume(
     { clusterId: 'c', revision: 4, appliedIndexOffset: 0 },
-    { isSameHistory: false, hasAllRevisions: false },
+    { isSameHistory: false },
   )
   for (const [at, revision] of [5, 6].entries()) {
     await journal.write({ changes: changesFrom(revision, 'a=1'), isComplete: true })
@@ -69,4 +69,27 @@ test('the position of a backup in a bucket advances only after the upload', asyn
     expect(journal.progress.reachedSample?.time).toBe(at)
   }
   await journal.close()
+})
+
+test('a snapshot that is discarded while a segment starts stays discarded', async () => {
+  const files = new FakeFiles({ random: seededRandom(1) })
+  await files.makeDir('/backup')
+  const store = createFolderStore('/backup', files)
+  const { signal } = new AbortController()
+  const deps = { store, signal, clock: systemClock, random: systemRandom, log: () => {} }
+  const journal = await Journal.open(deps)
+  const cluster = { clusterId: 'c', revision: 4, appliedIndexOffset: 0 }
+  await journal.resume(cluster, { isSameHistory: false })
+  const auth = { isEnabled: false, revision: 0 }
+  const snapshot = { file: 'a.db', size: 0, revision: 4, compactRevision: -1, time: 0, auth }
+  await journal.addSnapshot(snapshot)
+  // An incomplete revision makes `resume` start a segment, which syncs the previous one.
+  await journal.write({ changes: changesFrom(5, 'a=5'), isComplete: false })
+  let discarding: Promise<void> | undefined
+  files.onSync = () => {
+    discarding ??= journal.discardSnapshot(snapshot)
+  }
+  await journal.resume(cluster, { isSameHistory: true, hasAllRevisions: true, verifiedRevision: 4 })
+  await discarding
+  expect(journal.position).toMatchObject({ snapshot: undefined, segment: 'discarded' })
 })

@@ -9,8 +9,10 @@ import { type VerifyResult, verifyBackup } from '../../../src/data/backup/verify
 import { hasDigest } from '../../../src/data/snapshot/digest.js'
 import type { Damage } from './damage.js'
 import type { ModelCluster, ModelPosition } from './model-cluster.js'
+import { checkMixedRead } from './other-cluster.js'
 import { type Machine, SimulatedProcess } from './process.js'
 import { checkRestore, checkSource, modelHistoryOf, type Reader } from './reads.js'
+import { checkMembers, checkUsers } from './restores.js'
 import { type Contents, createFolder, type Storage } from './storage.js'
 import type { WallClock } from './wall-clock.js'
 
@@ -34,7 +36,7 @@ export interface StepOutcome {
 const maxDelayMs = 200
 
 export class BackupChecker {
-  readonly counts = { reads: 0, refusals: 0, detectedDamage: 0, prunedSnapshots: 0 }
+  readonly counts = { reads: 0, refusals: 0, consents: 0, detectedDamage: 0, prunedSnapshots: 0 }
   /** Whether any file has been damaged so far. */
   isDamaged = false
   readonly #deps: CheckerDeps
@@ -79,6 +81,7 @@ export class BackupChecker {
     this.#checkNewestIsNotOlder(newest, chain, outcome)
     await this.#checkRanges(reader, { path: copy.path, chain })
     await this.read(reader, copy.path)
+    await this.#checkRestores(reader, { path: copy.path, chain })
     this.#checkRetention(chain, contents, outcome)
     this.#checkedAt = this.#deps.time.now
     return { chain, newest }
@@ -108,12 +111,52 @@ export class BackupChecker {
     const isRight = wallClock
       .whenShown(wall, maxSampleAgeMs)
       .some((at) =>
-        cluster.wasCurrent(position, { from: at - maxSampleAgeMs, to: at + maxDelayMs }),
+        position.matches.some((match) =>
+          cluster.wasCurrent(match, { from: at - maxSampleAgeMs, to: at + maxDelayMs }),
+        ),
       )
     assert(
       isRight,
       `${JSON.stringify(position)} is not the state at ${wallClock.whenShown(wall, 0)}`,
     )
+  }
+
+  /** A whole restore is slow, so it is checked after the loss of a snapshot, and now and then. */
+  async #checkRestores(
+    reader: Reader,
+    { path, chain }: { path: string; chain: Chain },
+  ): Promise<void> {
+    const { cluster, random } = this.#deps
+    const mayFallBack = cluster.users > 0 && chain.runs.at(-1)?.lostSnapshots.length
+    if (mayFallBack || random(12) === 0) {
+      if ((await checkUsers(reader, path))?.wasConsentAsked) this.counts.consents++
+    }
+    if (random(6) === 0) await checkMembers(reader, { path, time: `${2 + random(5)}s` })
+  }
+
+  /** Returns what a restore of the newest state lacks of the cluster's present, if anything. */
+  async findMissingState(contents: Contents): Promise<string | undefined> {
+    const { position, users } = this.#deps.cluster
+    const copy = await createFolder(contents)
+    const restored = await checkUsers(this.readerOf(copy), copy.path)
+    const isPresent = ({ history, revision }: ModelPosition): boolean =>
+      history === position.history && revision === position.revision
+    if (!restored?.matches.some(isPresent)) return 'the keys'
+    if (restored.users !== users) return 'the users'
+    const [lease] = restored.leasesWithoutTtl
+    return lease === undefined ? undefined : `the TTL of lease ${lease}`
+  }
+
+  /** Reads the newest state and a revision from `contents` with the files of another backup. */
+  async checkMixture(contents: Contents, other: Contents): Promise<void> {
+    const { cluster, random } = this.#deps
+    const copy = await createFolder(new Map([...other, ...contents]))
+    const reader = this.readerOf(copy)
+    await checkMixedRead(reader, { path: copy.path })
+    await checkMixedRead(reader, {
+      path: copy.path,
+      revision: 1 + random(cluster.position.revision),
+    })
   }
 
   /** The newest state moves backward only if the newest data was cut off. */

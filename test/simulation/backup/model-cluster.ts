@@ -1,22 +1,15 @@
 // `ModelCluster` is the cluster of the backup simulation. It remembers every state that it ever
-// had, and when, so that the checks know what a read must return. It also serves the calls of a
-// backup agent.
-import type { ChangeStream } from '../../../src/connection/change-stream.js'
-import { CompactedError } from '../../../src/connection/errors.js'
-import type { BackupConnection } from '../../../src/data/backup/cluster-queries.js'
-import { RangeResponse, WatchResponse } from '../../../src/protocol/etcd/gen/rpc.js'
-import { EtcdError } from '../../../src/protocol/etcd/rpc-errors.js'
-import { encodeRevision, metaKey } from '../../../src/storage/schema.js'
-import { change } from '../../data/backup/changes.js'
-import { blobsOf, database, record, snapshotOf } from '../../data/snapshot/snapshot-files.js'
+// had, and when, so that the checks know what a read must return. `model-connection.ts` serves the
+// calls of a backup agent from it.
 import type { VirtualTime } from '../virtual-time.js'
-import type { SimulatedProcess } from './process.js'
 
 /** A put, or a deletion if `value` is undefined. */
 export interface Write {
   readonly revision: number
   readonly key: string
   readonly value: string | undefined
+  /** The ID of the key's lease, or 0. */
+  readonly lease: number
 }
 
 /** A revision of one history of the model. The histories are numbered from 0. */
@@ -25,11 +18,34 @@ export interface ModelPosition {
   readonly revision: number
 }
 
+export interface RestoreOptions {
+  /**
+   * Whether the applied index falls relative to the revision. It does in a cluster that has run for
+   * a while, but need not after an earlier restore.
+   */
+  readonly isVisible: boolean
+  /**
+   * What clients write before the agent can connect: nothing, or enough to reach the revision
+   * before the restore again. With `identical`, the write at that revision is the same as before.
+   */
+  readonly refill: 'none' | 'different' | 'identical'
+}
+
 const keyCount = 6
-/** A cluster that was restored is unreachable for this long. */
-const downtimeMs = 500
+
+/** Each lease has a TTL of its own, and none has the default of a restore. */
+export const ttlOfLease = (lease: number): number => 1000 + lease
 
 export class ModelCluster {
+  readonly id: number
+  /** The revision of the last compaction, or -1. */
+  compactRevision = -1
+  /** The applied Raft index minus the revision. */
+  appliedIndexOffset = 1000
+  /** The auth revision, which identifies the users and roles. At 0, authentication is disabled. */
+  users = 0
+  /** Called after each write and restore. */
+  readonly listeners = new Set<() => void>()
   readonly #time: VirtualTime
   readonly #random: (limit: number) => number
   /** The writes of each history. The first has revision 2. */
@@ -38,60 +54,119 @@ export class ModelCluster {
   readonly #timeline: (ModelPosition & { since: number })[] = [
     { history: 0, revision: 1, since: Number.NEGATIVE_INFINITY },
   ]
-  #compactRevision = -1
-  readonly #listeners = new Set<() => void>()
+  #lastLease = 0
+  #lastUsers = 0
 
-  constructor(time: VirtualTime, random: (limit: number) => number) {
+  constructor(time: VirtualTime, random: (limit: number) => number, { id = 1 } = {}) {
+    this.id = id
     this.#time = time
     this.#random = random
   }
 
   get position(): ModelPosition {
-    return { history: this.#histories.length - 1, revision: this.#writes.length + 1 }
+    return { history: this.#histories.length - 1, revision: this.writes.length + 1 }
   }
 
-  get #writes(): Write[] {
+  /** The writes of the current history. */
+  get writes(): readonly Write[] {
     return this.#histories.at(-1) ?? []
   }
 
+  /** The leases that exist. A lease ends when its last key is overwritten or deleted. */
+  get leases(): number[] {
+    return leasesOf(this.writes)
+  }
+
+  /** Puts or deletes a random key. */
   write(): void {
-    const { history, revision: last } = this.position
     const key = `k${this.#random(keyCount)}`
     const isDeletion =
-      this.#random(4) === 0 && liveWrites(this.#writes).some((one) => one.key === key)
+      this.#random(4) === 0 && liveWrites(this.writes).some((one) => one.key === key)
+    if (isDeletion) this.#append({ key, value: undefined, lease: 0 })
+    else this.put(key, { isLeased: this.#random(3) === 0 })
+  }
+
+  put(key: string, { isLeased }: { isLeased: boolean }): void {
+    const { history, revision } = this.position
     // Values fill much of a snapshot, so that a flipped bit often hits one.
-    const value = isDeletion ? undefined : `${history}-${last + 1}`.padEnd(this.#random(400), '.')
-    this.#writes.push({ revision: last + 1, key, value })
+    const value = `${this.id}-${history}-${revision + 1}`.padEnd(this.#random(400), '.')
+    this.#append({ key, value, lease: isLeased ? ++this.#lastLease : 0 })
+  }
+
+  #append(write: Omit<Write, 'revision'>): void {
+    this.#histories.at(-1)?.push({ ...write, revision: this.position.revision + 1 })
     this.#advance()
   }
 
   /** Changes a value without a new revision, as a member with a bad disk would. */
   corruptLastWrite(): void {
-    const last = this.#writes.pop()
-    if (last !== undefined) this.#writes.push({ ...last, value: 'corrupt' })
+    const last = this.#histories.at(-1)?.pop()
+    if (last !== undefined) this.#histories.at(-1)?.push({ ...last, value: 'corrupt' })
   }
 
-  compact(): void {
-    const revision = this.position.revision - this.#random(3)
-    if (revision > 1) this.#compactRevision = Math.max(this.#compactRevision, revision)
+  changeUsers(): void {
+    this.users = ++this.#lastUsers
+  }
+
+  /** Compacts at `revision`, or else at one of the last three revisions. */
+  compact(revision = this.position.revision - this.#random(3)): void {
+    if (revision > 1) this.compactRevision = Math.max(this.compactRevision, revision)
   }
 
   /** Starts a new history from an earlier state, or from an empty store if `revision` is 1. */
-  restore(revision: number): void {
-    this.#histories.push(this.#writes.slice(0, revision - 1))
-    this.#compactRevision = -1
+  restore(revision: number, { isVisible, refill }: RestoreOptions): void {
+    const last = this.writes.at(-1)
+    this.#histories.push(this.writes.slice(0, revision - 1))
+    this.compactRevision = -1
+    if (isVisible) this.appliedIndexOffset--
     this.#advance()
+    if (refill === 'none' || last === undefined) return
+    while (this.position.revision < last.revision) {
+      const isLast = this.position.revision + 1 === last.revision
+      if (isLast && refill === 'identical' && last.value !== undefined) this.#append(last)
+      else this.write()
+    }
   }
 
   #advance(): void {
     this.#timeline.push({ ...this.position, since: this.#time.now })
-    for (const listener of this.#listeners) listener()
+    for (const listener of this.listeners) listener()
   }
 
   /** Returns the writes up to a position, or undefined if the cluster never reached it. */
   writesUntil({ history, revision }: ModelPosition): Write[] | undefined {
     const writes = this.#histories[history] ?? []
     return revision > writes.length + 1 ? undefined : writes.slice(0, revision - 1)
+  }
+
+  /**
+   * Returns the positions at `revision`, from `history` on, at which the keys were those that
+   * `writes` lead to. A restore that changes no stored revision may continue a backup's history.
+   */
+  findState({ history, revision }: ModelPosition, writes: readonly Write[]): ModelPosition[] {
+    const state = JSON.stringify(liveWrites(writes), writeFields)
+    return [...this.#histories.keys()]
+      .slice(history)
+      .map((number) => ({ history: number, revision }))
+      .filter((position) => {
+        const expected = this.writesUntil(position)
+        return expected && JSON.stringify(liveWrites(expected), writeFields) === state
+      })
+  }
+
+  /** Returns whether `writes` are in order, and all took place from `history` on. */
+  hadWrites(
+    { history }: ModelPosition,
+    writes: readonly Write[],
+    { isOneHistory }: { isOneHistory: boolean },
+  ): boolean {
+    const histories = this.#histories.slice(history)
+    const has = (all: readonly Write[], write: Write): boolean =>
+      writeFields.every((field) => all[write.revision - 2]?.[field] === write[field])
+    if (writes.some(({ revision }, at) => revision <= (writes[at - 1]?.revision ?? 0))) return false
+    return isOneHistory
+      ? histories.some((all) => writes.every((write) => has(all, write)))
+      : writes.every((write) => histories.some((all) => has(all, write)))
   }
 
   /** Returns whether the position was the current one at some time from `from` to `to`. */
@@ -105,116 +180,20 @@ export class ModelCluster {
       return isSame && entry.since <= to && until >= from
     })
   }
-
-  /** Returns the connection of one process. It fails for a while after each restore. */
-  connect(process: SimulatedProcess): BackupConnection {
-    let known = { history: this.position.history, upAt: 0 }
-    const call = async (): Promise<void> => {
-      await process.delay()
-      const { history } = this.position
-      if (history !== known.history) known = { history, upAt: this.#time.now + downtimeMs }
-      if (this.#time.now < known.upAt) throw new Error('connection refused')
-    }
-    const header = () => ({ cluster_id: '1', revision: String(this.position.revision) })
-    const model = this
-    const connection = {
-      async rangeRaw({ revision }: { revision?: string }) {
-        await call()
-        if (Number(revision) < model.#compactRevision) throw new EtcdError('compacted')
-        return Buffer.from(
-          RangeResponse.encode(RangeResponse.create({ header: header() })).finish(),
-        )
-      },
-      async *watch() {
-        await call()
-        yield { canceled: true, compact_revision: String(model.#compactRevision) }
-      },
-      async changeStream({ signal }: { signal: AbortSignal }) {
-        await call()
-        return model.#openStream(process, signal)
-      },
-      async *snapshot() {
-        await call()
-        const content = await model.#takeSnapshot()
-        await process.sleep(model.#random(3) === 0 ? model.#random(1500) : 0)
-        for await (const blob of blobsOf(content)) {
-          await call()
-          yield blob
-        }
-      },
-      maintenance: {
-        async status() {
-          await call()
-          // A restore starts a new log, so the index falls relative to the revision.
-          const { history, revision } = model.position
-          return { header: header(), raftAppliedIndex: String(revision + 1000 - history) }
-        },
-      },
-      auth: { authStatus: async () => ({ enabled: false, authRevision: '0' }) },
-    }
-    // The agent uses only these methods, and only these fields of their results.
-    return connection as unknown as BackupConnection
-  }
-
-  #openStream(process: SimulatedProcess, signal: AbortSignal): ChangeStream {
-    const { history } = this.position
-    const model = this
-    let next = 0
-    const waitForChange = (): Promise<void> =>
-      new Promise((resolve) => {
-        const wake = (): void => {
-          this.#listeners.delete(wake)
-          signal.removeEventListener('abort', wake)
-          resolve()
-        }
-        this.#listeners.add(wake)
-        signal.addEventListener('abort', wake)
-      })
-    return {
-      watch(_id, from) {
-        next = from
-      },
-      cancel() {},
-      async *answers() {
-        for (;;) {
-          await process.delay()
-          signal.throwIfAborted()
-          if (model.position.history !== history) throw new Error('connection reset')
-          if (next < model.#compactRevision) throw new CompactedError(model.#compactRevision)
-          const writes = model.#writes.filter(({ revision }) => revision >= next)
-          if (writes.length === 0) await waitForChange()
-          else {
-            const { revision } = model.position
-            next = revision + 1
-            yield {
-              rest: WatchResponse.create({ watch_id: '1', header: { revision: String(revision) } }),
-              changes: writes.map((write) => change(write.revision, write.key, write.value)),
-            }
-          }
-        }
-      },
-    }
-  }
-
-  #takeSnapshot(): Promise<Buffer> {
-    const compacted = this.#compactRevision
-    const kept = [
-      ...liveWrites(this.#writes.filter(({ revision }) => revision <= compacted)),
-      ...this.#writes.filter(({ revision }) => revision > compacted),
-    ].sort((a, b) => a.revision - b.revision)
-    const meta =
-      compacted < 0
-        ? []
-        : [{ key: metaKey.finishedCompactRevision, value: encodeRevision(compacted, 0) }]
-    const records = kept.map(({ revision, key, value }) => record(revision, key, value))
-    return snapshotOf(database(records, meta))
-  }
 }
+
+const writeFields: (keyof Write)[] = ['revision', 'key', 'value', 'lease']
 
 /** Returns the last put of each key that exists after `writes`, in key order. */
 export function liveWrites(writes: readonly Write[]): Write[] {
   const latest = new Map(writes.map((write) => [write.key, write]))
   return [...latest.values()]
     .filter(({ value }) => value !== undefined)
-    .sort((a, b) => a.key.localeCompare(b.key))
+    .sort((a, b) => (a.key < b.key ? -1 : 1))
 }
+
+/** Returns the leases of the keys that exist after `writes`, in ascending order. */
+export const leasesOf = (writes: readonly Write[]): number[] =>
+  liveWrites(writes)
+    .flatMap(({ lease }) => (lease === 0 ? [] : lease))
+    .sort((a, b) => a - b)

@@ -3,7 +3,7 @@
 
 export interface SourceMutation {
   readonly name: string
-  /** The file in `src/data/backup/`. */
+  /** The file in `src/data/`. */
   readonly file: string
   readonly original: string
   readonly replacement: string
@@ -12,25 +12,25 @@ export interface SourceMutation {
 export const backupMutations: readonly SourceMutation[] = [
   {
     name: 'damage in the newest segment counts as an interrupted write',
-    file: 'frames.ts',
+    file: 'backup/frames.ts',
     original: 'isDamaged: isComplete || laterChunks.length > 0',
     replacement: 'isDamaged: false',
   },
   {
     name: 'a snapshot is used without the changes that were made while it was taken',
-    file: 'ranges.ts',
+    file: 'backup/ranges.ts',
     original: 'after <= revision && revision <= lastRevision',
     replacement: 'revision <= lastRevision',
   },
   {
     name: 'a folder ignores the parts that were copied from a bucket',
-    file: 'store.ts',
+    file: 'backup/store.ts',
     original: 'if (stat?.isFile)',
     replacement: 'if (stat?.isFile && !/\\d{12}$/.test(name))',
   },
   {
     name: 'a time after a jump of the clock gives the state before the jump',
-    file: 'timeline.ts',
+    file: 'backup/timeline.ts',
     original: 'time - sample.time > maxSampleAgeMs || isSuperseded) continue',
     replacement: `isSuperseded) continue
       if (next?.revision === sample.revision) return { kind: 'found', ...sample }
@@ -38,26 +38,68 @@ export const backupMutations: readonly SourceMutation[] = [
   },
   {
     name: 'the values of a snapshot are read without its digest',
-    file: 'moment.ts',
+    file: 'backup/moment.ts',
     original: 'isVerified ? Promise.resolve() : undefined',
     replacement: 'Promise.resolve()',
   },
   {
     name: 'follow removes every snapshot that no header names',
-    file: 'journal.ts',
+    file: 'backup/journal.ts',
     original: ' || hasDigest(size)) continue',
     replacement: ') continue; await store.remove(name)',
   },
   {
     name: 'prune relies on a snapshot without verifying it',
-    file: 'prune.ts',
+    file: 'backup/prune.ts',
     original: 'files?.length ? [file] : []',
     replacement: '[]',
   },
   {
     name: 'prune trusts the time of each snapshot',
-    file: 'retention.ts',
+    file: 'backup/retention.ts',
     original: 'if (hasRecentTime || (ages[index] ?? 0) < keepForMs) break',
     replacement: 'if (time > now - keepForMs) continue',
+  },
+  {
+    name: 'a history continues without evidence about the whole state',
+    file: 'backup/history-verifier.ts',
+    original: 'if (hash === expected.hash) return',
+    replacement: 'return',
+  },
+  {
+    name: 'each member resolves a relative time anew',
+    file: 'keyspace/restore-checks.ts',
+    original: '!isRelativeTime(spec.time)',
+    replacement: 'true',
+  },
+  {
+    name: 'a fallback to an older snapshot restores older users without asking',
+    file: 'keyspace/restore-checks.ts',
+    original: 'if (fallback === undefined) return',
+    replacement: 'return',
+  },
+  {
+    name: 'a restarted agent forgets to fetch TTLs',
+    file: 'backup/lease-recorder.ts',
+    original: 'await this.#addUnrecorded(store, moment)',
+    replacement: '',
+  },
+  {
+    name: 'any error of a TTL request counts as an expired lease',
+    file: 'backup/cluster-queries.ts',
+    original: " && error.code === 'leaseNotFound'",
+    replacement: '',
+  },
+  {
+    name: 'a rejected token ends the agent',
+    file: 'backup/agent-errors.ts',
+    original: 'if (isFatalStoreError(error)) throw error',
+    replacement: 'if (mayBeFatal(error)) throw error',
+  },
+  {
+    name: 'the files of two backups are read as one',
+    file: 'keyspace/backup-identity.ts',
+    original: 'const [mixture] = findMixedBackups(chain.inventory)',
+    replacement: 'const mixture = undefined',
   },
 ]

@@ -3,47 +3,62 @@
 import assert from 'node:assert'
 import { openEnd } from '../../../src/connection/key-range.js'
 import { openMomentRecords } from '../../../src/data/backup/moment.js'
+import { changeAt } from '../../../src/data/backup/records.js'
 import {
   type MomentDeps,
   type MomentSpec,
   withMoment,
 } from '../../../src/data/keyspace/backup-moment.js'
 import { openBackupSource } from '../../../src/data/keyspace/backup-source.js'
+import type { Records } from '../../../src/data/snapshot/records.js'
 import type { Clock } from '../../../src/platform/clock.js'
-import { formatRecords } from '../../data/backup/changes.js'
-import { liveWrites, type ModelCluster, type ModelPosition, type Write } from './model-cluster.js'
+import type { Change } from '../../../src/protocol/etcd/key-value-view.js'
+import type { ModelCluster, ModelPosition, Write } from './model-cluster.js'
 
 export interface Reader extends MomentDeps {
   readonly cluster: ModelCluster
   readonly clock: Clock
 }
 
-/** The simulation makes the first byte of a history's ID the number of the model's history. */
+/** The simulation makes the first byte of a history's ID the model's history at that time. */
 export const modelHistoryOf = (id: string): number => Number.parseInt(id.slice(0, 2), 16)
 
 const allKeys = { key: openEnd, range_end: openEnd }
 
-const formatWrite = ({ revision, key, value }: Write): string =>
-  `${revision} ${key}${value === undefined ? '' : `=${value}`}`
-
-function parseWrite(text: string): Write {
-  const [, revision, key = '', value] = /^(\d+) ([^=]*)(?:=(.*))?$/s.exec(text) ?? []
-  return { revision: Number(revision), key, value }
+/** A state that was read. `history` is the model's history in which the backup's one began. */
+export interface ReadState extends ModelPosition {
+  /** The positions at which the cluster had exactly these keys. There is at least one. */
+  readonly matches: readonly ModelPosition[]
 }
 
-function assertState(
+const toWrite = ({ revision, isDeletion, pair }: Change): Write => ({
+  revision,
+  key: String(pair.key),
+  value: isDeletion ? undefined : String(pair.value),
+  lease: isDeletion ? 0 : Number(pair.lease),
+})
+
+export async function readWrites(records: Records): Promise<Write[]> {
+  const writes: Write[] = []
+  for await (const block of records.blocks()) {
+    for (let index = 0; index < block.count; index++) writes.push(toWrite(changeAt(block, index)))
+  }
+  return writes.filter(({ revision }) => revision <= records.lastRevision)
+}
+
+export function assertState(
   cluster: ModelCluster,
   position: ModelPosition,
   writes: readonly Write[],
-): void {
-  const expected = cluster.writesUntil(position)
+): ReadState {
+  const matches = cluster.findState(position, writes)
   const name = `revision ${position.revision} of history ${position.history}`
-  assert(expected !== undefined, `the cluster never had ${name}`)
-  assert.deepEqual(liveWrites(writes), liveWrites(expected), `wrong state at ${name}`)
+  assert(matches.length > 0, `the cluster never had the keys that were read at ${name}`)
+  return { ...position, matches }
 }
 
 /** Returns undefined if `reading` is refused. A file may be pruned while it is read. */
-async function unlessRefused<Result>(reading: Promise<Result>): Promise<Result | undefined> {
+export async function unlessRefused<Result>(reading: Promise<Result>): Promise<Result | undefined> {
   try {
     return await reading
   } catch (error) {
@@ -58,19 +73,18 @@ async function unlessRefused<Result>(reading: Promise<Result>): Promise<Result |
 export async function checkRestore(
   reader: Reader,
   spec: MomentSpec,
-): Promise<ModelPosition | undefined> {
+): Promise<ReadState | undefined> {
   const result = await unlessRefused(
     withMoment(reader, spec, async ({ store, history, moment }) => {
       await using records = await openMomentRecords(store, moment)
       const position = { history: modelHistoryOf(history.id), revision: moment.revision }
-      return { position, writes: (await formatRecords(records)).map(parseWrite) }
+      return { position, writes: await readWrites(records) }
     }),
   )
   if (result === undefined) return undefined
   const { position, writes } = result
   assert.equal(position.revision, spec.revision ?? position.revision)
-  assertState(reader.cluster, position, writes)
-  return position
+  return assertState(reader.cluster, position, writes)
 }
 
 /** Reads the keys and their history through the indexes, as `export` and `history` do. */
@@ -82,28 +96,19 @@ export async function checkSource(reader: Reader, spec: MomentSpec): Promise<voi
   const readKeys = async (): Promise<void> => {
     const writes: Write[] = []
     for await (const kvs of source.keyValues(allKeys, { detail: 'values' })) {
-      for (const { modRevision, key, value } of kvs) {
-        writes.push({ revision: modRevision, key: String(key), value: String(value) })
+      for (const { modRevision: revision, key, value, lease } of kvs) {
+        writes.push({ revision, key: String(key), value: String(value), lease: Number(lease) })
       }
     }
     assertState(reader.cluster, position, writes)
   }
   const readChanges = async (): Promise<void> => {
-    const texts: string[] = []
-    for await (const changes of source.changes(allKeys)) {
-      for (const { revision, isDeletion, pair } of changes) {
-        const value = isDeletion ? undefined : String(pair.value)
-        texts.push(formatWrite({ revision, key: String(pair.key), value }))
-      }
-    }
-    const expected = reader.cluster.writesUntil(position)?.map(formatWrite) ?? []
-    assert.deepEqual(
-      texts,
-      expected.filter((text) => texts.includes(text)),
-      'wrong history',
-    )
+    const writes: Write[] = []
+    for await (const changes of source.changes(allKeys)) writes.push(...changes.map(toWrite))
     const hasGap = source.describeMissingChanges?.().some((text) => text.includes('has a gap'))
-    if (!hasGap) assertState(reader.cluster, position, texts.map(parseWrite))
+    if (!hasGap) assertState(reader.cluster, position, writes)
+    // A restore that is hidden by a compaction leaves changes of two histories around the gap.
+    assert(reader.cluster.hadWrites(position, writes, { isOneHistory: !hasGap }), 'wrong history')
   }
   await unlessRefused(readKeys())
   await unlessRefused(readChanges())

@@ -12,6 +12,8 @@ import { VirtualTime } from '../virtual-time.js'
 import { BackupChecker } from './checks.js'
 import { type Damage, injectDamage } from './damage.js'
 import { ModelCluster } from './model-cluster.js'
+import { connectToModel } from './model-connection.js'
+import { recordOtherBackup } from './other-cluster.js'
 import { type Machine, SimulatedProcess } from './process.js'
 import { type Contents, copyContents, createBucket, createFolder, type Storage } from './storage.js'
 import { WallClock } from './wall-clock.js'
@@ -30,6 +32,8 @@ const recoveryMs = 60_000
 /** The fake bucket advances one request in each event, so events must never be far apart. */
 const tickMs = 20
 const ticksPerCompaction = 150
+const dayMs = 24 * 60 * 60 * 1000
+const refills = ['none', 'different', 'identical'] as const
 
 /** Runs one seed. Even seeds use a folder, and odd ones a bucket. */
 export async function simulateBackup(seed: number): Promise<BackupSimulationResult> {
@@ -63,7 +67,11 @@ class BackupSimulation {
   #agents: Agent[] = []
   #hadTwoAgents = false
   #hasPruned = false
+  /** It is false between two restores that have no write between them, and at the end. */
   #isWriting = true
+  #isMixtureDue = false
+  /** The files of another cluster's backup. */
+  #otherBackup: Contents | undefined
   /** The first failure of a command that runs concurrently with the steps. */
   #failure: unknown
 
@@ -93,10 +101,13 @@ class BackupSimulation {
     this.#startAgent()
     try {
       for (let step = 0; step < stepCount; step++) {
+        if (!this.#isWriting) this.#count('secondRestore', this.#restore())
         const [name, inject] = faults[random(faults.length)] ?? []
         if (name !== undefined) this.#count(name, inject?.())
         if (this.#liveAgents.length === 0 && random(3) > 0) this.#startAgent()
         const state = await this.#advance(random(maxStepMs))
+        // Until our backup can restore something, a mixture is just the other cluster's backup.
+        if (this.#isMixtureDue && state.newest) await this.#checkMixture(state.contents)
         if (random(1000) < 1000 / damageOneIn) await this.#damage(state)
       }
       await this.#checkRecovery()
@@ -115,10 +126,10 @@ class BackupSimulation {
     },
     setClock: () => this.#wallClock.set(this.#machine.random),
     compact: () => this.#cluster.compact(),
-    restore: () => {
-      const { random } = this.#machine
-      if (random(2) === 0) return
-      this.#cluster.restore(random(3) === 0 ? 1 : 1 + random(this.#cluster.position.revision))
+    restore: () => (this.#machine.random(2) === 0 ? this.#restore() : 'skipped'),
+    changeUsers: () => this.#cluster.changeUsers(),
+    mixFiles: () => {
+      this.#isMixtureDue = true
     },
     prune: () => this.#startCommand((process) => this.#prune(process)),
     copy: () => this.#startCommand((process) => this.#copy(process)),
@@ -131,6 +142,19 @@ class BackupSimulation {
           if (!this.#checker.isDamaged) throw error
         })
       }),
+  }
+
+  /** Restores the cluster. One restore in three is followed by another, with no write between. */
+  #restore(): string {
+    const { random } = this.#machine
+    const { revision: current } = this.#cluster.position
+    const revision = [1, current][random(5)] ?? 1 + random(current)
+    const isRepeated = this.#isWriting && random(3) === 0
+    const refill = isRepeated ? 'none' : (refills[random(refills.length)] ?? 'none')
+    const options = { isVisible: random(3) === 0, refill }
+    this.#cluster.restore(revision, options)
+    this.#isWriting = !isRepeated
+    return `to revision ${revision}, ${JSON.stringify(options)}`
   }
 
   #count(fault: string, detail: unknown): void {
@@ -155,7 +179,9 @@ class BackupSimulation {
   }
 
   /** Starts `backup follow`. It may end only because another agent writes. */
-  #startAgent(): void {
+  #startAgent(
+    { snapshotEveryMs } = { snapshotEveryMs: 3000 + this.#machine.random(12_000) },
+  ): void {
     const { random } = this.#machine
     const abortController = new AbortController()
     const { signal } = abortController
@@ -173,9 +199,9 @@ class BackupSimulation {
       const running = runBackupAgent({
         store,
         readStore: await openStore(path, access),
-        connection: this.#cluster.connect(process),
+        connection: connectToModel(this.#cluster, process, random),
         random: { below: random, bytes: historyId },
-        snapshotEveryMs: 3000 + random(12_000),
+        snapshotEveryMs,
         clock,
         signal,
         log,
@@ -250,6 +276,12 @@ class BackupSimulation {
     return { contents, ...result }
   }
 
+  async #checkMixture(contents: Contents): Promise<void> {
+    this.#isMixtureDue = false
+    this.#otherBackup ??= await recordOtherBackup(this.#machine)
+    await this.#checker.checkMixture(contents, this.#otherBackup)
+  }
+
   async #damage(state: { contents: Contents; chain: Chain }): Promise<void> {
     const damage = await injectDamage({
       ...state,
@@ -261,18 +293,22 @@ class BackupSimulation {
     await this.#check(damage)
   }
 
-  /** Once the faults are over, an agent makes the present restorable without an operator. */
+  /**
+   * Once the faults are over, an agent makes the present restorable without an operator: its keys,
+   * users and TTLs. It takes no periodic snapshot, which would hide what the agent has forgotten.
+   */
   async #checkRecovery(): Promise<void> {
-    const { time } = this.#machine
+    const { time, random } = this.#machine
     for (const { process } of this.#agents) process.lifetime.end()
-    this.#cluster.write()
+    if (random(2) === 0) this.#cluster.write()
     this.#isWriting = false
-    const { history, revision } = this.#cluster.position
+    let missing: string | undefined
     for (const deadline = time.now + recoveryMs; time.now < deadline; ) {
-      if (this.#liveAgents.length === 0) this.#startAgent()
-      const { newest } = await this.#advance(maxStepMs)
-      if (newest?.history === history && newest.revision === revision) return
+      if (this.#liveAgents.length === 0) this.#startAgent({ snapshotEveryMs: dayMs })
+      const { contents } = await this.#advance(maxStepMs)
+      missing = await this.#checker.findMissingState(contents)
+      if (missing === undefined) return
     }
-    assert.fail('the present state did not become restorable')
+    assert.fail(`the present state did not become restorable: a restore lacks ${missing}`)
   }
 }
