@@ -1,6 +1,7 @@
 import { defineConfig } from 'vitest/config'
 import { BaseSequencer, type TestSpecification } from 'vitest/node'
 import { compiledSource } from './test/support/compiled-source.js'
+import { listUnitTests } from './test/support/unit-tier.js'
 
 /**
  * Test files that take ten seconds or more, although some are short; vitest orders the other files
@@ -58,14 +59,20 @@ const timeoutMs = process.env.CI ? 300_000 : 30_000
 // The tests provide their own CAs.
 delete process.env.NODE_EXTRA_CA_CERTS
 
-export default defineConfig({
-  plugins: [compiledSource],
+/** Watch mode must import the source itself, so that vitest sees which tests an edit affects. */
+const isSingleRun =
+  process.argv.includes('run') && !process.argv.some((arg) => /^(-w|--watch)$/.test(arg))
+
+/** `npm run test:unit` sets the mode `unit`. */
+export default defineConfig(({ mode }) => ({
+  plugins: isSingleRun ? [compiledSource] : [],
   test: {
-    include: ['test/**/*.test.ts'],
+    include:
+      mode === 'unit' ? listUnitTests().map((name) => `test/${name}`) : ['test/**/*.test.ts'],
     setupFiles: [
       'test/support/aws-isolation.mjs',
       'test/support/seed.ts',
-      'test/support/buffer-equality.ts',
+      'test/support/fast-equality.ts',
     ],
     pool: 'forks',
     // Without isolation, a worker reuses the modules that it has loaded. Each test must close what
@@ -73,9 +80,16 @@ export default defineConfig({
     isolate: false,
     // Five workers suit two cores, because tests spend half of their time waiting for a deadline,
     // the disk or another process.
-    maxWorkers: 5,
+    maxWorkers: mode === 'unit' ? 3 : 5,
+    // Larger heaps need fewer collections, and no core is free for the collector's own threads.
+    execArgv: [
+      '--min-semi-space-size=32',
+      '--max-semi-space-size=32',
+      '--initial-old-space-size=512',
+      '--single-threaded-gc',
+    ],
     testTimeout: timeoutMs,
     hookTimeout: timeoutMs,
     sequence: { sequencer: LongestFirst },
   },
-})
+}))

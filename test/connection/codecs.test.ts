@@ -12,8 +12,8 @@ test.each(unaryMethods)('%s has the codecs of its own messages', async (path, sc
   const method = first.toLowerCase() + rest
   const codec = await loadMethodCodec(service, method)
   for (const side of ['request', 'response'] as const) {
-    const fields = Object.keys(codec[side].fromPartial({}))
-    expect(fields).toEqual(Object.keys(messages[schema[side]]))
+    const fields = Object.keys(codec[side].fromPartial({}) as object)
+    expect(fields).toEqual(Object.keys(messages[schema[side]] ?? {}))
   }
   expect(findMethodCodec(service, method)).toBe(codec)
 })

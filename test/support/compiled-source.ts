@@ -2,8 +2,8 @@
 // module runner transforms every file, and turns each use of an import into a getter call, which
 // slows the simulations and the in-process servers.
 //
-// esbuild compiles src/ file by file into .compiled/ when vitest starts. In watch mode, restart
-// vitest to pick up a change in src/.
+// esbuild compiles src/ file by file into .compiled/ when vitest starts. Watch mode does not use
+// this plugin.
 
 import { readdirSync } from 'node:fs'
 import path from 'node:path'
