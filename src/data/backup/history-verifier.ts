@@ -65,7 +65,12 @@ export class HistoryVerifier {
     if (revision < position.lastRevision || momentAt(chain, end) === undefined) {
       return notComparable(position.lastRevision)
     }
-    const expected = await this.#fetchHash(deps, { revision, compactRevision })
+    const currentRevision = await fetchRevision(deps.connection, deps.signal)
+    if (currentRevision < revision) {
+      const reason = `the cluster is at revision ${currentRevision}, not ${revision}`
+      return { kind: 'rejected', reason }
+    }
+    const expected = await this.#fetchHash(deps, { revision, compactRevision, currentRevision })
     const comparison = [end.history, revision, expected.compactRevision, expected.hash].join()
     if (comparison === this.#lastMatch) return { kind: 'same', revision }
     const verdict = await compareWithBackup(deps.store, chain, { ...end, expected })
@@ -79,14 +84,14 @@ export class HistoryVerifier {
    */
   async #fetchHash(
     deps: VerifierDeps,
-    { revision, compactRevision }: { revision: number; compactRevision: number },
+    { revision, compactRevision, currentRevision }: HashQuery,
   ): Promise<ExpectedHash> {
     const { connection, clock, signal } = deps
     if (clock.now() < this.#nextHashAt) {
       await pause(deps, this.#nextHashAt - clock.now(), { signal })
     }
     const isCompacted = compactRevision === revision
-    const isCurrent = isCompacted && (await fetchRevision(connection, signal)) === revision
+    const isCurrent = isCompacted && currentRevision === revision
     const usesNext = isCompacted && !isCurrent
     const laterChanges = usesNext ? await fetchChangesOf(deps, revision + 1) : []
     const hashedRevision = usesNext ? revision + 1 : revision
@@ -99,6 +104,13 @@ export class HistoryVerifier {
     }
     return { ...hash, laterChanges }
   }
+}
+
+interface HashQuery {
+  /** The end of the backup. */
+  readonly revision: number
+  readonly compactRevision: number
+  readonly currentRevision: number
 }
 
 interface ExpectedHash extends ClusterHash {

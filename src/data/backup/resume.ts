@@ -50,13 +50,19 @@ async function continueHistory(
   const compactRevision = await fetchCompactRevision(connection, -1, signal)
   const hasAllRevisions = compactRevision <= lastRevision
   // The feed is opened before the comparison, so that a restore after the comparison ends the feed.
-  const feed = await openChangeFeed(deps, 1 + (hasAllRevisions ? lastRevision : cluster.revision))
+  const feedAfter = hasAllRevisions ? lastRevision : cluster.revision
+  const feed = await openChangeFeed(deps, feedAfter + 1)
   await journal.publish()
   const chain = await readChain(store)
   const verdict = await verifier.verify(deps, { chain, position })
   if (verdict.kind === 'rejected') {
     feed.close()
     return verdict
+  }
+  // If the compaction came after `feedAfter` was chosen, the feed's changes would directly follow a
+  // state that was not compared with the cluster.
+  if (verdict.kind === 'disjoint' && feedAfter <= verdict.revision) {
+    throw new Error('changes were compacted meanwhile')
   }
   const missing = `revisions ${lastRevision + 1} to ${compactRevision}`
   if (hasAllRevisions) log(`continues after revision ${lastRevision}`)

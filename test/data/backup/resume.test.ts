@@ -65,6 +65,49 @@ test('a second restore is detected although the first was followed by no write',
   expect((await restore())?.matches).toEqual([cluster.position])
 })
 
+test('a compaction while the agent connects does not hide a restore', async () => {
+  const { cluster, kill, start, idle, restore } = await backUp(await createFolder())
+  kill()
+  cluster.restore(3, { isVisible: false, refill: 'identical' })
+  put(cluster)
+  start({
+    alter(connection) {
+      const { changeStream } = connection
+      vi.spyOn(connection, 'changeStream').mockImplementationOnce((options) => {
+        cluster.compact(7)
+        return changeStream(options)
+      })
+    },
+  })
+  await idle(8)
+  expect((await restore())?.matches).toEqual([cluster.position])
+})
+
+test('a restore is detected that only a snapshot ahead of the changes shows', async () => {
+  const { cluster, kill, start, idle, restore, count } = await backUp(await createFolder())
+  kill()
+  const killSecond = start({
+    snapshotEveryMs: 1,
+    alter(connection) {
+      const { snapshot } = connection
+      vi.spyOn(connection, 'snapshot').mockImplementationOnce((options) => {
+        // Without listeners, the watch stalls, and without a response, the polls do too.
+        cluster.listeners.clear()
+        vi.spyOn(connection, 'rangeRaw').mockReturnValue(new Promise(() => {}))
+        put(cluster)
+        return snapshot(options)
+      })
+    },
+  })
+  await idle(8)
+  killSecond()
+  cluster.restore(6, { isVisible: false, refill: 'none' })
+  start()
+  await idle(8)
+  expect(count('the cluster is at revision 6, not 7: begins a new history')).toBe(1)
+  expect((await restore())?.matches).toEqual([cluster.position])
+})
+
 test('a reconnect costs one hash, also with changes that are not uploaded yet', async () => {
   const hashes = vi.fn()
   const { cluster, idle, count, countHistories } = await backUp(await createBucket(), (one) => {

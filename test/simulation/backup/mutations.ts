@@ -99,7 +99,7 @@ export const backupMutations: readonly SourceMutation[] = [
   {
     name: 'the files of two backups are read as one',
     file: 'keyspace/backup-identity.ts',
-    original: 'const [mixture] = findMixedBackups(chain.inventory)',
-    replacement: 'const mixture = undefined',
+    original: 'if (mixture === undefined) return {',
+    replacement: 'return { chain, warnings: [] }; return {',
   },
 ]
