@@ -1,5 +1,5 @@
-// This setup file speeds up `toEqual()` and similar matchers. vitest would otherwise compare buffers
-// and arrays as objects, property by property, which takes seconds for a few megabytes.
+// This setup file speeds up `toEqual()` and similar matchers. vitest would otherwise compare
+// buffers and arrays as objects, property by property, which takes seconds for a few megabytes.
 import { expect } from 'vitest'
 
 /** Returns whether two arrays have the identical items, and neither holes nor other properties. */

@@ -1,6 +1,6 @@
 // This module selects the test files of `npm run test:unit`. A file belongs to that tier unless it,
-// or a test module that it imports, starts a process or a server, opens a socket, needs the build or
-// calls `allowSlowTests()`. So a new test file needs no entry anywhere.
+// or a test module that it imports, starts a process or a server, opens a socket, needs the build
+// or calls `allowSlowTests()`. So a new test file needs no entry anywhere.
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import path from 'node:path'
 
@@ -40,16 +40,18 @@ export function listUnitTests(): string[] {
   return readdirSync(testDir, { recursive: true, encoding: 'utf8' })
     .map((name) => name.replaceAll(path.sep, '/'))
     .filter((name) => name.endsWith('.test.ts') && !exhaustiveFiles.includes(name))
-    .filter((name) => !importsSlowModule(path.join(testDir, name)))
+    .filter((name) => !isSlow(path.join(testDir, name)))
 }
 
-function importsSlowModule(file: string, visited = new Set<string>()): boolean {
+function isSlow(file: string, visited = new Set<string>()): boolean {
   if (visited.has(file) || !file.startsWith(testDir) || !existsSync(file)) return false
   visited.add(file)
-  const imports = readFileSync(file, 'utf8').matchAll(/^import (?!type )[^']*'([^']+)'/gm)
+  const text = readFileSync(file, 'utf8')
+  if (/['`/]dist['/]/.test(text)) return true
+  const imports = text.matchAll(/^import (?!type )[^']*'([^']+)'/gm)
   return [...imports].some(
     ([, id = '']) =>
       slowImports.some((pattern) => pattern.test(id)) ||
-      importsSlowModule(path.join(file, '..', id.replace(/\.js$/, '.ts')), visited),
+      isSlow(path.join(file, '..', id.replace(/\.js$/, '.ts')), visited),
   )
 }
