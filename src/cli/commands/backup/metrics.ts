@@ -1,6 +1,8 @@
 // This module serves the Prometheus metrics of `backup follow`. The values come from the agent's
 // `BackupMonitor`, so a scrape reads no files.
+
 import { createServer, type Server } from 'node:http'
+import { lastSegment } from '../../../data/backup/chain.js'
 import type { BackupStatus } from '../../../data/backup/status.js'
 import { CommandError, UsageError } from '../../framework/command.js'
 
@@ -17,6 +19,11 @@ const metrics: readonly Metric[] = [
     name: 'reached_timestamp_seconds',
     help: 'Up to this time the backup has everything. It is 0 if that state cannot be restored.',
     value: ({ reachedSample, failure }) => (failure ? 0 : toSeconds(reachedSample?.time)),
+  },
+  {
+    name: 'upload_interval_seconds',
+    help: 'The interval between uploads to a bucket. It is 0 for a folder.',
+    value: ({ chain }) => toSeconds(lastSegment(chain)?.header.uploadIntervalMs ?? 0),
   },
   {
     name: 'restorable',

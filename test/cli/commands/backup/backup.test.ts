@@ -150,6 +150,7 @@ test('the metrics are healthy only while the newest state is restorable', async 
     expect(text).toMatch(/^# HELP tsctl_backup_reached_timestamp_seconds .*\n# TYPE .* gauge\n/)
     expect(text).toMatch(/^tsctl_backup_reached_timestamp_seconds \d{10}/m)
     expect(text).toContain('\ntsctl_backup_restorable 1\n')
+    expect(text).toContain('\ntsctl_backup_upload_interval_seconds 0\n')
     expect(text).toContain('\ntsctl_backup_revision 3\n')
     const list = async () => (await store.list()).filter(({ name }) => fileKindOf(name) !== 'db')
     status = summarizeChain(await readChain({ ...store, list }), options)
