@@ -125,6 +125,8 @@ const packages: Readonly<Record<string, readonly string[]>> = {
   '@smithy/node-http-handler': ['data/s3'],
   chalk: ['cli/output'],
   'cli-table3': ['cli/output'],
+  'crc-32': ['data/snapshot'],
+  yauzl: ['data/snapshot'],
   commander: ['cli/framework', 'cli/commands'],
   diff: ['cli/output'],
   'cross-spawn': ['platform'],

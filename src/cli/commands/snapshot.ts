@@ -2,6 +2,7 @@
 // the offline subcommands that etcdctl had up to 3.5 and that later releases moved to etcdutl.
 
 import { awaitBoth } from '../../data/snapshot/await-both.js'
+import { withUnpackedSnapshot } from '../../data/snapshot/compressed.js'
 import { findDigestProblem } from '../../data/snapshot/digest.js'
 import { snapshotHashKv } from '../../data/snapshot/hashkv.js'
 import { snapshotStatus } from '../../data/snapshot/status.js'
@@ -24,9 +25,10 @@ export const snapshotStatusCommand = defineCommand({
   declareArgs: (command) => command.argument('<filename>'),
   options: (_flags, args) => parseFileOptions('snapshot status', args),
   async run(ctx, { file }) {
-    const { files } = ctx
     const [status, problem] = await withSpinner(ctx, `Reading ${file}`, (progress) =>
-      awaitBoth(snapshotStatus(file, { files, progress }), findDigestProblem(file, { files })),
+      withUnpackedSnapshot(file, ctx, (files) =>
+        awaitBoth(snapshotStatus(file, { files, progress }), findDigestProblem(file, { files })),
+      ),
     )
     await ctx.print({ kind: 'snapshotStatus', status })
     // The file's SHA-256 digest can reveal a corrupt value even if all database pages are valid.
@@ -39,9 +41,8 @@ const verifyCommand = defineCommand({
   declareArgs: (command) => command.argument('<filename>'),
   options: (_flags, args) => parseFileOptions('snapshot verify', args),
   async run(ctx, { file }) {
-    const { files } = ctx
     const report = await withSpinner(ctx, `Verifying ${file}`, (progress) =>
-      verifySnapshot(file, { files, progress }),
+      withUnpackedSnapshot(file, ctx, (files) => verifySnapshot(file, { files, progress })),
     )
     await ctx.print({ kind: 'snapshotVerify', report })
     if (report.findingCount > 0) {
@@ -64,7 +65,9 @@ export const hashKvCommand = defineCommand({
     return { file, revision: Number(rev) }
   },
   async run(ctx, { file, revision }) {
-    const hash = await snapshotHashKv(file, { files: ctx.files, revision })
+    const hash = await withUnpackedSnapshot(file, ctx, (files) =>
+      snapshotHashKv(file, { files, revision }),
+    )
     await ctx.print({ kind: 'snapshotHashKv', hash })
   },
 })

@@ -1,8 +1,10 @@
 // This module opens one side of `diff`, which may be any source or any input of `import`.
+
 import path from 'node:path'
 import type { InputOptions } from '../../data/keyspace/import/open-input.js'
 import type { KeyDirectory, Source } from '../../data/keyspace/source.js'
 import { formatMoment, type SourceSpec } from '../../data/keyspace/source-spec.js'
+import { archiveFormatOf } from '../../data/snapshot/compressed.js'
 import type { Files } from '../../platform/files.js'
 import { type CommandContext, UsageError } from './command.js'
 import { printNotices, resolveSourceSpec, withSource } from './sources.js'
@@ -64,12 +66,13 @@ async function isImportInput(files: Files, file: string, side: Side): Promise<bo
 }
 
 /**
- * Distinguishes a database from a text file. The first page of a database is mostly zeros, even if
+ * Distinguishes a database, which may be compressed, from a text file.
+ * The first page of a database is mostly zeros, even if
  * its header is damaged. No text has four zero bytes in a row, not even in UTF-16.
  */
 async function isDatabase(files: Files, file: string): Promise<boolean> {
   await using handle = await files.open(file, 'read')
   const start = Buffer.alloc(4096)
   const size = await handle.read(start, 0)
-  return start.subarray(0, size).includes(Buffer.alloc(4))
+  return archiveFormatOf(start) !== undefined || start.subarray(0, size).includes(Buffer.alloc(4))
 }

@@ -1,4 +1,5 @@
 // This module reads the users and roles of a snapshot, a stopped member or a continuous backup.
+
 import type { Files } from '../../platform/files.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { applyRequest } from '../../storage/apply/request.js'
@@ -10,6 +11,7 @@ import { describeUsers } from '../keyspace/restore-checks.js'
 import { damagedSnapshotMessage } from '../keyspace/snapshot-source.js'
 import { SourceError } from '../keyspace/source.js'
 import { formatMoment } from '../keyspace/source-spec.js'
+import { withUnpackedSnapshot } from '../snapshot/compressed.js'
 import { findDigestProblem } from '../snapshot/digest.js'
 import { openSnapshot } from '../snapshot/key-bucket.js'
 import { findStoppedDatabase, readUnappliedRequests } from '../snapshot/member-records.js'
@@ -34,8 +36,10 @@ export async function readStoredAccess(spec: MomentSpec, deps: MomentDeps): Prom
   const stats = await files.stat(path)
   if (stats === undefined) throw new SourceError(`${path}: no such file or directory`)
   if (formatMoment(spec) !== undefined) throw new SourceError(noAccessHistoryMessage)
-  const read = stats.isDirectory ? readMemberAccess : readSnapshotAccess
-  return { state: await read(path, files), notices: [] }
+  const state = stats.isDirectory
+    ? await readMemberAccess(path, files)
+    : await withUnpackedSnapshot(path, deps, (unpacked) => readSnapshotAccess(path, unpacked))
+  return { state, notices: [] }
 }
 
 /** A backup records users and roles only in its snapshots, because no watch reports them. */

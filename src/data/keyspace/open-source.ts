@@ -95,10 +95,26 @@ async function literalPathSpec(spec: PathSpec, files: Files): Promise<PathSpec |
   return moment !== undefined && (await files.exists(path)) ? { path } : undefined
 }
 
-async function openFileSource(
-  files: Files,
-  { path, revision }: { path: string; revision: number | undefined },
-): Promise<Source> {
+interface FileSpec {
+  readonly path: string
+  readonly revision: number | undefined
+}
+
+async function openFileSource(files: Files, spec: FileSpec): Promise<Source> {
+  const { unpackSnapshot } = await import('../snapshot/compressed.js')
+  const unpacked = await unpackSnapshot(spec.path, { files })
+  const release = async (): Promise<void> => unpacked[Symbol.asyncDispose]()
+  try {
+    const source = await openPlainFileSource(unpacked.files, spec)
+    const close = source.close.bind(source)
+    return Object.assign(source, { close: () => close().finally(release) })
+  } catch (error) {
+    await release()
+    throw error
+  }
+}
+
+async function openPlainFileSource(files: Files, { path, revision }: FileSpec): Promise<Source> {
   const { openExport } = await import('./open-export.js')
   const exportSource = await openExport(path, { files, mayLackFiles: false })
   if (exportSource === undefined)

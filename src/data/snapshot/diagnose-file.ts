@@ -3,7 +3,6 @@
 import type { FileHandle } from '../../platform/files.js'
 import { hasDigest } from './digest.js'
 
-const gzipMagic = Buffer.of(0x1f, 0x8b)
 const zstdMagic = Buffer.of(0x28, 0xb5, 0x2f, 0xfd)
 
 /**
@@ -14,6 +13,12 @@ const databaseMagic = 0xed0cdaed
 const pageSizeOffset = 24
 const pageCountOffset = 56
 const headerBytes = 64
+
+export async function hasDatabaseMagic(handle: FileHandle): Promise<boolean> {
+  const header = Buffer.alloc(headerBytes)
+  await handle.read(header, 0)
+  return header.readUInt32LE(magicOffset) === databaseMagic
+}
 
 /** Returns a message for the user if the file is a truncated database, and otherwise undefined. */
 export async function diagnoseTruncation(
@@ -38,9 +43,6 @@ export async function diagnoseTruncation(
 export async function diagnoseFile(file: string, handle: FileHandle): Promise<string | undefined> {
   const header = Buffer.alloc(headerBytes)
   await handle.read(header, 0)
-  if (header.subarray(0, gzipMagic.length).equals(gzipMagic)) {
-    return `${file} is compressed; unpack it first, with gunzip`
-  }
   if (header.subarray(0, zstdMagic.length).equals(zstdMagic)) {
     return `${file} is compressed; unpack it first, with unzstd`
   }

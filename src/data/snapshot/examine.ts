@@ -11,6 +11,7 @@ import { CorruptionError } from '../../storage/errors.js'
 import * as schema from '../../storage/schema.js'
 import { decodeV2Request } from '../../storage/v2-request.js'
 import { readWal, readWalSnapshots } from '../../storage/wal/reader.js'
+import { unpackSnapshot } from './compressed.js'
 import { openSnapshot } from './key-bucket.js'
 import { findStoppedDatabase } from './member-records.js'
 import type { Progress } from './progress.js'
@@ -20,6 +21,8 @@ import { applyConfChanges, membersAtSnapshot, type WalMember } from './wal-membe
 export interface SnapshotInspection {
   /** The path of the snapshot, or of the member's database. */
   readonly file: string
+  /** The size of that file without compression. */
+  readonly sizeBytes: number
   readonly report: SnapshotReport
   /** Undefined if the database is too damaged to read. */
   readonly database: DatabaseInfo | undefined
@@ -68,19 +71,22 @@ export async function inspectSnapshot(
   const { files } = options
   const isDirectory = (await files.stat(path))?.isDirectory === true
   const file = isDirectory ? await findStoppedDatabase(path, files) : path
-  const report = await verifySnapshot(file, options)
-  const database = await unlessDamaged(() => readDatabaseInfo(file, files))
-  if (!isDirectory) return { file, report, database, wal: undefined }
+  await using unpacked = await unpackSnapshot(file, options)
+  const report = await verifySnapshot(file, { ...options, files: unpacked.files })
+  const database = await unlessDamaged(() => readDatabaseInfo(file, unpacked.files))
+  const sizeBytes = (await unpacked.files.stat(file))?.size ?? 0
+  if (!isDirectory) return { file, sizeBytes, report, database, wal: undefined }
   try {
     return {
       file,
+      sizeBytes,
       report,
       database,
       wal: await readWalInfo(path, database?.consistentIndex, files),
     }
   } catch (error) {
     if (!(error instanceof CorruptionError)) throw error
-    return { file, report, database, wal: { problem: error.message } }
+    return { file, sizeBytes, report, database, wal: { problem: error.message } }
   }
 }
 

@@ -3,6 +3,7 @@
 
 import { systemFiles as files } from '../../platform/files.js'
 import type { DeepPartial, RangeRequest, RangeResponse } from '../../protocol/etcd/gen/rpc.js'
+import { withUnpackedSnapshot } from './compressed.js'
 import { snapshotHashKv as hashKv, type SnapshotHashKv } from './hashkv.js'
 import type { Progress } from './progress.js'
 import { snapshotRange as range } from './range.js'
@@ -51,19 +52,22 @@ export const saveSnapshot = (
 export const snapshotStatus = (
   file: string,
   options: { progress?: Progress } = {},
-): Promise<SnapshotStatus> => status(file, { files, ...options })
+): Promise<SnapshotStatus> =>
+  withUnpackedSnapshot(file, { files }, (unpacked) => status(file, { files: unpacked, ...options }))
 
 /** Checks the digest, pages and records of a snapshot file, and returns the problems found. */
 export const verifySnapshot = (
   file: string,
   options: { progress?: Progress } = {},
-): Promise<SnapshotReport> => verify(file, { files, ...options })
+): Promise<SnapshotReport> =>
+  withUnpackedSnapshot(file, { files }, (unpacked) => verify(file, { files: unpacked, ...options }))
 
 /** Returns the hash that the HashKV RPC would return for the data in a snapshot file. */
 export const snapshotHashKv = (
   file: string,
   options: { revision?: number } = {},
-): Promise<SnapshotHashKv> => hashKv(file, { files, ...options })
+): Promise<SnapshotHashKv> =>
+  withUnpackedSnapshot(file, { files }, (unpacked) => hashKv(file, { files: unpacked, ...options }))
 
 /** Serves a Range request from a snapshot file, at any revision that the file retains. */
 export const snapshotRange = (

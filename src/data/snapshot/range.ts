@@ -16,6 +16,7 @@ import {
   revisionFilter,
   type SortableKeyValue,
 } from '../../storage/mvcc/range-order.js'
+import { unpackSnapshot } from './compressed.js'
 import type { Interval } from './interval.js'
 import { KeyReader } from './key-reader.js'
 import { openRecords, type Records } from './records.js'
@@ -48,7 +49,8 @@ export async function* snapshotRangeChunks(
 ): AsyncGenerator<Buffer, void, undefined> {
   if (partialRequest.key === undefined || partialRequest.key.length === 0)
     throw new EtcdError('emptyKey')
-  yield* serveRangeFromRecords(await openRecords(file, options), partialRequest)
+  await using unpacked = await unpackSnapshot(file, options)
+  yield* serveRangeFromRecords(await openRecords(file, unpacked), partialRequest)
 }
 
 /**

@@ -9,6 +9,7 @@
 // The snapshot's digest is computed concurrently on another thread. The new file does not become a
 // valid database until the digest has been verified. On any failure, everything that was created is
 // removed.
+
 import path from 'node:path'
 import type { FileHandle, Files } from '../../platform/files.js'
 import { type Log, silentLog } from '../../platform/log.js'
@@ -25,6 +26,7 @@ import { formatMemberHex, type MemberRecord } from '../../storage/schema.js'
 import { writeSnapFile } from '../../storage/snap-file.js'
 import { createWal } from '../../storage/wal/open.js'
 import { awaitBoth } from './await-both.js'
+import { unpackSnapshot } from './compressed.js'
 import { diagnoseFile } from './diagnose-file.js'
 import { digestMismatchMessage, hasDigest, readDigest } from './digest.js'
 import { SnapshotError } from './errors.js'
@@ -101,7 +103,9 @@ export async function restoreSnapshot(
   const localMember = members.find(({ name }) => name === options.name)
   if (localMember === undefined) throw new SnapshotError(`no member ${options.name}`)
   const paths = await resolveTargetPaths(options, deps.files)
-  await using source = await openSource(file, deps.files)
+  await using unpacked = await unpackSnapshot(file, deps)
+  const { files } = unpacked
+  await using source = await openSource(file, files)
   await checkHasDigest(file, source, options)
   const restored: RestoredMember = {
     dataDir: paths.dataDir,
@@ -114,7 +118,14 @@ export async function restoreSnapshot(
   log.info('restoring snapshot', logFields(file, paths))
   const verified = checkDigest(source, options, deps)
   try {
-    await awaitBoth(verified, writeDataDir(file, restored, paths, { ...options, verified }, deps))
+    const written = writeDataDir(
+      file,
+      restored,
+      paths,
+      { ...options, verified },
+      { ...deps, files },
+    )
+    await awaitBoth(verified, written)
   } catch (thrown) {
     const error = originalError(thrown)
     await removeUnfinished(paths, deps.files)

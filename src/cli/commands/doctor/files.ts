@@ -24,8 +24,7 @@ export async function checkFiles(ctx: CommandContext, path: string): Promise<Fil
   const { files } = ctx
   if (await isBackup(path, files)) return checkBackup(ctx, path)
   const examination = await inspectSnapshot(path, { files })
-  const { database, wal } = examination
-  const sizeBytes = (await files.stat(examination.file))?.size ?? 0
+  const { database, wal, sizeBytes } = examination
   const findings = [...checkIntegrity(path, examination, sizeBytes)]
   if (database === undefined) return findings
   findings.push(...checkVersions(database))
