@@ -2,6 +2,7 @@
 // `--rev 0x10`, `--dial-timeout 1m30s`, `--endpoints '"a,b",c'`. Each exported function can be
 // passed to commander as an option's parser. It throws a `ValueError`, with Go's error text where
 // Go has the same check.
+import { urlSchemeOf } from '../../platform/url-scheme.js'
 import {
   goUnits,
   type ParsedDuration,
@@ -40,12 +41,13 @@ export function parseBool(text: string): boolean {
 }
 
 /**
- * Returns a local path unchanged and rejects an s3:// URL. It is for commands that modify files in
- * place, which S3 does not allow.
+ * Returns a local path unchanged and rejects a URL. It is for files that are modified in place,
+ * which S3 does not allow, and for paths that are made absolute before they are used.
  */
 export function parseLocalPath(text: string): string {
-  if (!/^s3:/i.test(text)) return text
-  throw new ValueError('must be a local path, not an S3 URL')
+  if (/^s3:/i.test(text)) throw new ValueError('must be a local path, not an S3 URL')
+  if (urlSchemeOf(text) !== undefined) throw new ValueError('must be a local path, not a URL')
+  return text
 }
 
 /**

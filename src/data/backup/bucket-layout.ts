@@ -14,7 +14,7 @@
 // The end marker takes the name that the next part would have. Parts and end markers are written
 // only if no object of that name exists. Nothing can therefore be appended after the marker, not
 // even by a backup agent that was suspended or that lost a race with another agent.
-import type { StoredFile } from './file-names.js'
+import { fileKindOf, type StoredFile } from './file-names.js'
 
 /** One S3 object that holds `size` bytes of a file, starting at `offset`. */
 export interface ObjectPart {
@@ -55,6 +55,16 @@ export const partName = (file: string, start: number): string =>
     ? file
     : `${file}.${String(start).padStart(12, '0')}`
 
+function parsePartName(relativeName: string): { name: string; offset: number } {
+  const [, name = relativeName, digits = '0'] = /^(.*)\.(\d{12})$/.exec(relativeName) ?? []
+  return { name, offset: Number(digits) }
+}
+
+/** Returns whether the object is a file of the backup at `keyPrefix`, or a part of one. */
+export const isBackupObject = (objectName: string, keyPrefix: string): boolean =>
+  objectName.startsWith(keyPrefix) &&
+  fileKindOf(parsePartName(objectName.slice(keyPrefix.length)).name) !== undefined
+
 /** Returns the object name of the end marker of `segment`, whether or not the marker exists yet. */
 export function endMarkerName(segment: BucketFile | undefined): string {
   if (segment === undefined) return partName(placeholderSegmentName, 0)
@@ -86,11 +96,10 @@ export function groupObjectsByFile(
 ): BucketFile[] {
   const partsByFile = new Map<string, ObjectPart[]>()
   for (const { name: object, size } of listing) {
-    const relativeName = object.slice(keyPrefix.length)
-    const [, name = relativeName, digits = '0'] = /^(.*)\.(\d{12})$/.exec(relativeName) ?? []
+    const { name, offset } = parsePartName(object.slice(keyPrefix.length))
     const parts = partsByFile.get(name) ?? []
     partsByFile.set(name, parts)
-    parts.push({ objectName: object, offset: Number(digits), size })
+    parts.push({ objectName: object, offset, size })
   }
   return [...partsByFile].map(([name, parts]) => assembleFile(name, parts))
 }

@@ -11,6 +11,7 @@ import {
   endMarkerName,
   endMarkerSize,
   groupObjectsByFile,
+  isBackupObject,
   partName,
   placeholderSegmentName,
 } from './bucket-layout.js'
@@ -99,7 +100,8 @@ export class BucketStore implements Store {
       if (!isRefusal(error)) throw error
       this.#uploadOptions?.log(`${error.message}: continues without cleaning up`)
     }
-    await this.#bucket.abortUploads(this.#keyPrefix).catch(logRefusal)
+    const isOwn = (name: string): boolean => isBackupObject(name, this.#keyPrefix)
+    await this.#bucket.abortUploads(isOwn).catch(logRefusal)
     await this.#mergeLeftoverParts().catch(logRefusal)
   }
 

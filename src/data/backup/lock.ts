@@ -8,13 +8,15 @@
 // An agent that is suspended or cannot reach its cluster does not write, so another agent may take
 // over by mistake. The first agent then stops when it sees a file of its successor, or when a
 // conditional write to the bucket fails.
+
 import path from 'node:path'
 import { pause } from '../../connection/retry.js'
 import type { Files } from '../../platform/files.js'
 import { acquireLock, currentProcessOwner, type LockOwner } from '../../storage/dir-lock.js'
 import { DataDirError } from '../../storage/errors.js'
 import type { Bucket } from '../s3/bucket.js'
-import { parseS3Location } from '../s3/location.js'
+import { ignoreDenial } from '../s3/errors.js'
+import { isDirectoryBucket, parseS3Location } from '../s3/location.js'
 import { fileKindOf } from './file-names.js'
 import { readSegmentStart } from './inventory.js'
 import type { StoreDeps } from './open-store.js'
@@ -118,10 +120,18 @@ export async function lockBucket(
 ): Promise<LockedStore> {
   const { BucketStore } = await import('./bucket-store.js')
   const store = new BucketStore(bucket, prefix, uploadOptions)
-  checkIsBackupOrEmpty(
-    store.name,
-    (await store.list()).map((file) => file.name),
-  )
+  if (isDirectoryBucket(bucket.name)) {
+    const problem = `${bucket.name} is a directory bucket (S3 Express), which is not supported`
+    throw new FolderError(`${problem}: use a general purpose bucket`)
+  }
+  const names = (await store.list()).map((file) => file.name)
+  checkIsBackupOrEmpty(store.name, names)
+  // A key that is limited to `PREFIX/*` cannot see an object named PREFIX, nor read it by mistake.
+  if (prefix !== '' && (await bucket.stat(prefix).catch(ignoreDenial)) !== undefined) {
+    const problem = `${store.name} is also the name of an object, such as a snapshot`
+    if (names.length === 0) throw new FolderError(`${problem}: rename it, or use another prefix`)
+    uploadOptions.log(`${problem}: rename it, or read the backup as ${store.name}/`)
+  }
   const openSegment = await store.findOpenSegment()
   if (openSegment !== undefined) {
     const start = await readSegmentStart(store, openSegment.name)

@@ -2,14 +2,32 @@
 
 import type { Files } from '../../platform/files.js'
 import type { Bucket } from '../s3/bucket.js'
+import { ignoreDenial } from '../s3/errors.js'
 import { parseS3Location } from '../s3/location.js'
 import { fileKindOf } from './file-names.js'
-import { createFolderStore, type Store } from './store.js'
+import { createFolderStore, FolderError, type Store } from './store.js'
 
 /** Access to the file system and to buckets. A command's context satisfies this interface. */
 export interface StoreDeps {
   readonly files: Files
   openBucket(name: string, endpoint?: string): Promise<Bucket>
+}
+
+/** Returns whether the folder at `location` contains files of a continuous backup. */
+export const hasBackupFiles = async (location: string, files: Files): Promise<boolean> =>
+  (await files.list(location)).some((name) => fileKindOf(name) !== undefined)
+
+/**
+ * Throws FolderError if the existing file `location` is an object that has the name of a backup. A
+ * bucket can hold both `prod` and `prod/…`, and the object is usually an old snapshot.
+ */
+export async function rejectHiddenBackup(location: string, files: Files): Promise<void> {
+  const bucketLocation = parseS3Location(location)
+  if (bucketLocation === undefined) return
+  if (!(await hasBackupFiles(location, files).catch(ignoreDenial))) return
+  const url = `s3://${bucketLocation.bucket}/${bucketLocation.objectName}`
+  const advice = `use ${url}/ for the backup, or give the object another name`
+  throw new FolderError(`${url} is both an object and a continuous backup: ${advice}`)
 }
 
 /** Opens the backup at `location` for reading. Use `lockStore` to write changes. */

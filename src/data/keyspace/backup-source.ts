@@ -7,9 +7,8 @@ import type { Files } from '../../platform/files.js'
 import type { Change } from '../../protocol/etcd/key-value-view.js'
 import { lastSegment } from '../backup/chain.js'
 import { findChangedKeys, readChangesBetween, segmentsBetween } from '../backup/changed-keys.js'
-import { fileKindOf } from '../backup/file-names.js'
 import { readKeyHistory } from '../backup/key-history.js'
-import type { StoreDeps } from '../backup/open-store.js'
+import { hasBackupFiles, rejectHiddenBackup, type StoreDeps } from '../backup/open-store.js'
 import { findClusterMismatch } from './backup-identity.js'
 import {
   describeMissingChanges,
@@ -41,8 +40,9 @@ const changedKeysMax = 50_000
 
 /** Returns whether `path` is a directory that contains files of a continuous backup. */
 export async function isBackup(path: string, files: Files): Promise<boolean> {
-  if ((await files.stat(path))?.isDirectory !== true) return false
-  return (await files.list(path)).some((name) => fileKindOf(name) !== undefined)
+  const stats = await files.stat(path)
+  if (stats?.isFile) await rejectHiddenBackup(path, files)
+  return stats?.isDirectory === true && hasBackupFiles(path, files)
 }
 
 /**

@@ -1,11 +1,14 @@
 // This module writes an ordinary snapshot file from stored data: a continuous backup at some
 // revision or time, a snapshot file at any revision that it contains, or the data directory of a
 // stopped member.
+
 import path from 'node:path'
 import type { Files } from '../../platform/files.js'
 import { compactRevisionAt, openMomentRecords } from '../backup/moment.js'
+import { rejectHiddenBackup } from '../backup/open-store.js'
 import { defaultTtlSeconds, saveRecords } from '../backup/save-records.js'
 import { checkSnapshot } from '../backup/snapshot-checks.js'
+import { withUnpackedSnapshot } from '../snapshot/compressed.js'
 import { findDigestProblem } from '../snapshot/digest.js'
 import { openSnapshot } from '../snapshot/key-bucket.js'
 import { openMemberRecords } from '../snapshot/member-records.js'
@@ -34,7 +37,9 @@ export async function parseBackupSpec(
   if (spec?.kind !== 'path') return undefined
   // Treat a failed stat as a file: the caller then opens it and reports the error.
   const stats = await files.stat(text).catch(() => ({ isFile: true }))
-  return !stats?.isFile && (await isBackup(spec.path, files)) ? spec : undefined
+  if (!stats?.isFile) return (await isBackup(spec.path, files)) ? spec : undefined
+  await rejectHiddenBackup(text, files)
+  return undefined
 }
 
 /**
@@ -70,7 +75,11 @@ export async function saveSourceAsSnapshot(
     }
     throw new SourceError('name the cluster with --endpoints; its current state is saved')
   }
-  if (!(await isBackup(spec.path, deps.files))) return saveFileAsSnapshot(target, spec, deps)
+  if (!(await isBackup(spec.path, deps.files))) {
+    return withUnpackedSnapshot(spec.path, deps, (files) =>
+      saveFileAsSnapshot(target, spec, { files }),
+    )
+  }
   const saved = await saveMomentAsSnapshot(target, spec, deps, { memberCount: 1, confirmUsers })
   return { revision: saved.moment.revision, notices: [...saved.notices, ...saved.restoreNotices] }
 }

@@ -11,7 +11,7 @@
 //
 // A context name, and a time without its `@`, are parsed as paths here. The caller, which knows the
 // contexts and the files, converts them to a cluster (`resolveSourceSpec`).
-import { parseS3Location } from '../s3/location.js'
+import { isAwsWebUrl, parseS3Location } from '../s3/location.js'
 import type { BackupOwner } from './backup-identity.js'
 import { isTimeSpec } from './time-spec.js'
 
@@ -61,7 +61,7 @@ export function parseSourceSpec(text: string): SourceSpec {
   if (isTimeSpec(text)) return { kind: 'path', path: text }
   const { location, ...moment } = splitMoment(text)
   if (location === '') return { kind: 'cluster', ...moment }
-  const isCluster = parseS3Location(location) === undefined && isEndpoint(location)
+  const isCluster = isEndpointUrl(location) || (!parseS3Location(location) && isAddress(location))
   if (isCluster) return { kind: 'cluster', endpoints: location.split(','), ...moment }
   return { kind: 'path', path: location, ...moment }
 }
@@ -94,12 +94,12 @@ function splitMoment(text: string): MomentSuffix & { location: string } {
   return moment === undefined ? { location: text } : { location: text.slice(0, atIndex), ...moment }
 }
 
-/**
- * Returns whether `text` is a URL, a Unix socket, or an address without a scheme as etcdctl accepts
- * it: `10.0.0.7:2379`.
- */
-const isEndpoint = (text: string): boolean =>
-  /^([a-z]+:\/\/|unixs?:)/i.test(text) || /^[^/\\]+:\d+$/.test(text)
+/** A web address of S3 is no endpoint: `parseS3Location` rejects it with advice. */
+const isEndpointUrl = (text: string): boolean =>
+  /^(https?:\/\/|unixs?:)/i.test(text) && !isAwsWebUrl(text)
+
+/** Returns whether `text` is an address without a scheme, as etcdctl accepts it: `10.0.0.7:2379`. */
+const isAddress = (text: string): boolean => /^[^/\\]+:\d+$/.test(text)
 
 function parseRevision(digits: string): number {
   const revision = Number(digits)

@@ -16,7 +16,7 @@ import {
   type PutObjectRequest,
   UploadPartCommand,
 } from '@aws-sdk/client-s3'
-import { BucketError } from './errors.js'
+import { BucketError, ignoreDenial, isDenied } from './errors.js'
 import { notS3Error, S3Requester } from './request.js'
 import type { BucketSettings } from './settings.js'
 import { type MultipartUpload, Upload } from './upload.js'
@@ -58,8 +58,8 @@ export interface Bucket {
   createUpload(name: string): Upload
   /** Deletes objects. A missing object is not an error. */
   remove(names: readonly string[]): Promise<void>
-  /** Aborts the unfinished multipart uploads directly under `prefix`, which frees their parts. */
-  abortUploads(prefix: string): Promise<void>
+  /** Aborts the unfinished multipart uploads of the names that `isOwn` accepts, to free their parts. */
+  abortUploads(isOwn: (name: string) => boolean): Promise<void>
 }
 
 /** Creates a client for `bucket`. No request is sent until a method is called. */
@@ -134,7 +134,8 @@ class S3Bucket implements Bucket {
         const problem = `${this.name}/${name} was overwritten while it was read: try again`
         throw new BucketError(problem, { code: 'ESTALE' })
       }
-      if (!isNotFound(error)) throw error
+      const isMissing = isNotFound(error) || (isDenied(error) && (await this.#isUnlisted(name)))
+      if (!isMissing) throw error
       throw new BucketError(`${this.name}/${name} is not there`, { code: 'ENOENT' })
     }
   }
@@ -182,7 +183,7 @@ class S3Bucket implements Bucket {
     )
   }
 
-  async abortUploads(prefix: string): Promise<void> {
+  async abortUploads(isOwn: (name: string) => boolean): Promise<void> {
     type Cursor = { KeyMarker: string; UploadIdMarker: string | undefined }
     const uploads = await this.#listPages(async (cursor?: Cursor) => {
       // List the whole bucket, because MinIO treats a prefix as a complete object name.
@@ -195,8 +196,7 @@ class S3Bucket implements Bucket {
       return { items: page.Uploads ?? [], isTruncated: page.IsTruncated, cursor: next }
     })
     for (const { Key = '', UploadId } of uploads) {
-      const isDirectChild = Key.startsWith(prefix) && !Key.slice(prefix.length).includes('/')
-      if (isDirectChild) await this.#abortUpload(Key, UploadId)
+      if (isOwn(Key)) await this.#abortUpload(Key, UploadId)
     }
   }
 
@@ -276,6 +276,15 @@ class S3Bucket implements Bucket {
     }
   }
 
+  /**
+   * Returns whether a listing shows that the object does not exist. S3 responds with 403 instead of
+   * 404 to a key that may not list the whole bucket, such as one that is limited to a prefix.
+   */
+  async #isUnlisted(name: string): Promise<boolean> {
+    const objects = await this.list(name).catch(ignoreDenial)
+    return objects?.every((object) => object.name !== name) ?? false
+  }
+
   async #hasMarker(name: string, marker: string): Promise<boolean> {
     return (await this.#head(name))?.Metadata?.[markerKey] === marker
   }
@@ -290,10 +299,10 @@ class S3Bucket implements Bucket {
       if (!(error instanceof BucketError) || error.isTransient || !error.status) throw error
       // An error response to HEAD has no body, so send a GET to obtain the reason. If the GET
       // succeeds, the credentials were renewed in the meantime, so repeat the HEAD.
-      await this.read(name, 0, 1).catch((readError: BucketError) => {
+      return this.read(name, 0, 1).then(head, (readError: BucketError) => {
         if (readError.code !== 'ENOENT') throw readError
+        return undefined
       })
-      return head()
     }
   }
 

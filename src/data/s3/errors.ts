@@ -39,6 +39,16 @@ export const isRefusal = (error: unknown): error is BucketError =>
   !error.isTransient &&
   !/Token|AccessKeyId|Signature|Skewed/.test(error.code)
 
+/** Returns whether the policy of the access key does not cover the request. */
+export const isDenied = (error: unknown): error is BucketError =>
+  error instanceof BucketError && error.code === 'AccessDenied'
+
+/** An error handler for a request that a limited access key may not be allowed to send. */
+export function ignoreDenial(error: unknown): undefined {
+  if (isDenied(error)) return undefined
+  throw error
+}
+
 /**
  * Returns whether S3 is overloaded, or the service that issues its credentials is down. An S3
  * server that does not respond at all does not count, because its address may be wrong.

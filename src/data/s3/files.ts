@@ -1,12 +1,12 @@
 // `BucketFiles` exposes S3 objects through the `Files` interface, for reading only.
 // `s3://BUCKET/NAME` is the object with exactly that name or, if there is none, the folder of
-// objects whose names start with `NAME/`.
+// objects whose names start with `NAME/`. With a trailing slash, the folder takes precedence.
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import type { FileHandle, FileStat, Files } from '../../platform/files.js'
 import type { Random } from '../../platform/random.js'
 import type { Bucket, StoredObject } from './bucket.js'
-import { BucketError } from './errors.js'
+import { BucketError, ignoreDenial, isDenied } from './errors.js'
 import { parseS3Location } from './location.js'
 import { ObjectFile } from './object-file.js'
 
@@ -91,11 +91,23 @@ export class BucketFiles implements Files {
   }
 
   async stat(file: string): Promise<FileStat | undefined> {
-    const { bucket, name } = await this.#resolve(file)
-    const storedObject = await statObject(bucket, name)
-    if (storedObject === undefined && (await this.list(file)).length === 0) return undefined
-    const isFile = storedObject !== undefined
-    return { isFile, isDirectory: !isFile, size: storedObject?.size ?? 0, mode: 0o400, inode: 0n }
+    const { bucket, name, hasTrailingSlash } = await this.#resolve(file)
+    if (hasTrailingSlash && (await isListableFolder(bucket, name))) return folderStat
+    let storedObject: StoredObject | undefined
+    try {
+      storedObject = await statObject(bucket, name)
+    } catch (error) {
+      if (!isDenied(error)) throw error
+      // A key that is limited to `prod/*` may not look at the names `prod` and `prod@14:05`. Both
+      // can then only refer to the folder, and the second is not the name of a file.
+      if (await isListableFolder(bucket, name)) return folderStat
+      const atIndex = name.lastIndexOf('@')
+      if (atIndex > 0 && (await isListableFolder(bucket, name.slice(0, atIndex)))) return undefined
+      throw error
+    }
+    if (storedObject === undefined)
+      return (await this.list(file)).length > 0 ? folderStat : undefined
+    return { ...folderStat, isFile: true, isDirectory: false, size: storedObject.size }
   }
 
   async exists(file: string): Promise<boolean> {
@@ -111,14 +123,24 @@ export class BucketFiles implements Files {
   readonly remove = rejectWrite
   readonly syncDir = rejectWrite
 
-  async #resolve(file: string): Promise<{ bucket: Bucket; name: string }> {
+  async #resolve(
+    file: string,
+  ): Promise<{ bucket: Bucket; name: string; hasTrailingSlash: boolean }> {
     const location = parseS3Location(file)
     if (location === undefined) throw new Error(`${file} is not in a bucket`)
     return {
       bucket: await this.#deps.bucket(location.bucket, location.endpoint),
       name: location.objectName,
+      hasTrailingSlash: location.hasTrailingSlash,
     }
   }
+}
+
+const folderStat: FileStat = { isFile: false, isDirectory: true, size: 0, mode: 0o400, inode: 0n }
+
+async function isListableFolder(bucket: Bucket, name: string): Promise<boolean> {
+  const objects = await bucket.list(name === '' ? '' : `${name}/`).catch(ignoreDenial)
+  return objects !== undefined && objects.length > 0
 }
 
 const statObject = async (bucket: Bucket, name: string): Promise<StoredObject | undefined> =>

@@ -13,7 +13,7 @@ export const forSingleWriter = (bucket: Bucket): Bucket => ({
   read: (name, from, to, etag) => bucket.read(name, from, to, etag),
   createUpload: (name) => bucket.createUpload(name),
   remove: (names) => bucket.remove(names),
-  abortUploads: (prefix) => bucket.abortUploads(prefix),
+  abortUploads: (isOwn) => bucket.abortUploads(isOwn),
   async write(name, content, { ifAbsent = false } = {}) {
     const existing = ifAbsent ? await bucket.stat(name) : undefined
     if (existing === undefined) return bucket.write(name, content)

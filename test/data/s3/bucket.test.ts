@@ -67,7 +67,7 @@ describeWithS3('a bucket', () => {
     await bucket().write('left', Buffer.alloc(2 ** 23, 'old'))
     const below = bucket().createUpload('less/below')
     await below.append([Buffer.alloc(8_400_000)])
-    await bucket().abortUploads('le')
+    await bucket().abortUploads((name) => name === 'left')
     await expect(left.finish()).rejects.toThrow('could not be completed')
     await below.finish()
     const failing = bucket().createUpload('failing')

@@ -194,6 +194,6 @@ describe('a truncated listing', () => {
     server.script = () => page('a', token)
     const bucket = await open()
     await expect(bucket.list('')).rejects.toThrow('cannot complete a listing')
-    await expect(bucket.abortUploads('')).rejects.toThrow('cannot complete a listing')
+    await expect(bucket.abortUploads(() => true)).rejects.toThrow('cannot complete a listing')
   })
 })

@@ -2,10 +2,11 @@
 // subcommands.
 
 import { readChain } from '../../../data/backup/chain.js'
-import { openStore } from '../../../data/backup/open-store.js'
+import { hasBackupFiles, openStore } from '../../../data/backup/open-store.js'
 import type { Store } from '../../../data/backup/store.js'
 import { checkBackupOwner } from '../../../data/keyspace/backup-identity.js'
 import { isBackup } from '../../../data/keyspace/backup-source.js'
+import { parseS3Location } from '../../../data/s3/location.js'
 import { type CommandContext, CommandError, UsageError } from '../../framework/command.js'
 import { contextBackupSpec } from '../../framework/context-backup.js'
 
@@ -41,6 +42,8 @@ export async function folderOrDefault(
 
 /** Opens an existing backup. Throws if `folder` was not written by `backup follow`. */
 export async function openBackupStore(ctx: CommandContext, folder: string): Promise<Store> {
-  if (await isBackup(folder, ctx.files)) return openStore(folder, ctx)
+  // In a bucket, an object of the same name does not matter, because only a backup can be meant.
+  const check = parseS3Location(folder) === undefined ? isBackup : hasBackupFiles
+  if (await check(folder, ctx.files)) return openStore(folder, ctx)
   throw new CommandError(`${folder} is not a backup created by \`backup follow\``, { exitCode: 1 })
 }

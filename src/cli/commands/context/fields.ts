@@ -1,9 +1,11 @@
 // This module converts the global flags, or the environment variables that are set, to the context
 // fields that `context set` saves.
+
 import path from 'node:path'
 import type { Environment } from '../../framework/command.js'
 import type { ContextFields } from '../../framework/contexts/edit.js'
 import { contextFlags } from '../../framework/contexts/file.js'
+import { parseLocalPath } from '../../framework/flag-values.js'
 import type { GlobalFlag } from '../../framework/global-flags.js'
 import { formatFlagValue, parseEnvVariable } from '../../framework/settings.js'
 
@@ -42,7 +44,7 @@ function toFieldValue(flag: GlobalFlag, value: unknown): string | readonly strin
   const text = formatFlagValue(flag, value)
   if (text === '') return undefined
   const isFile = flag.key === 'cert' || flag.key === 'key' || flag.key === 'cacert'
-  return isFile ? path.resolve(text) : text
+  return isFile ? path.resolve(parseLocalPath(text)) : text
 }
 
 /** Makes the path of a Unix socket absolute, so that the context works from any directory. */

@@ -6,12 +6,13 @@
 //
 // Any one of these is enough. Manifests contain paths inside the pod, which are mapped to host
 // paths through the pod's volumes.
+
 import path from 'node:path'
 import { parse } from 'yaml'
 import type { Files } from '../../../platform/files.js'
 import { UsageError } from '../../framework/command.js'
 import type { ContextFields } from '../../framework/contexts/edit.js'
-import { parseCsvList } from '../../framework/flag-values.js'
+import { parseCsvList, parseLocalPath } from '../../framework/flag-values.js'
 
 /** The directory in which kubeadm stores etcd's certificates by default. */
 export const kubeadmFolder = '/etc/kubernetes/pki/etcd'
@@ -23,7 +24,7 @@ const defaultEndpoint = 'https://127.0.0.1:2379'
  * directory, the manifest directory, or a manifest file.
  */
 export async function readKubeadmFields(location: string, files: Files): Promise<ContextFields> {
-  const absolutePath = path.resolve(location)
+  const absolutePath = path.resolve(parseLocalPath(location))
   const stat = await files.stat(absolutePath)
   if (stat !== undefined && !stat.isDirectory) return readManifestFields(absolutePath, files)
   for (const folder of [

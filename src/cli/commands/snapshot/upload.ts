@@ -1,8 +1,10 @@
 // This module saves a snapshot to an S3 bucket instead of a local file. The object appears only
 // after the whole snapshot has been received and verified. Until then, an existing object of the
 // same name is left unchanged.
+
 import { tmpdir } from 'node:os'
 import path from 'node:path'
+import { ignoreDenial } from '../../../data/s3/errors.js'
 import { parseS3Location, type S3Location } from '../../../data/s3/location.js'
 import type { SnapshotTarget } from '../../../data/snapshot/save.js'
 import { type CommandContext, CommandError, UsageError } from '../../framework/command.js'
@@ -31,7 +33,7 @@ export async function withUpload<T>(
   // Reject a name that is already a folder in the bucket (a prefix that contains objects), because
   // the new object would hide a backup in that folder. Write-only credentials cannot list objects,
   // so this check is skipped for them.
-  const children = await bucket.list(`${objectName}/`).catch(ignoreAccessDenied)
+  const children = (await bucket.list(`${objectName}/`).catch(ignoreDenial)) ?? []
   if (children.length > 0) {
     const problem = `${bucket.name}/${objectName} is a folder that contains ${children[0]?.name}`
     throw new CommandError(`${problem}: choose another name`, { exitCode: 1 })
@@ -46,11 +48,6 @@ export async function withUpload<T>(
     await upload.abort().catch(() => undefined)
     throw error
   }
-}
-
-function ignoreAccessDenied(error: { code?: string }): [] {
-  if (error.code === 'AccessDenied') return []
-  throw error
 }
 
 const chunkSizeBytes = 8 * 1024 * 1024

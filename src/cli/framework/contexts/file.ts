@@ -14,12 +14,14 @@
 // The other fields are named after the global flags. Case, `-` and `_` are ignored in field names,
 // so that writing `read-only` for `readOnly` does not silently allow writes. Unknown fields are not
 // an error, because they may come from a newer version, but a command that writes warns about them.
+
 import { readFile } from 'node:fs/promises'
 import path from 'node:path'
 import { decodeTextFile, InputError } from '../../../data/documents/file-text.js'
 import { directoryRanges } from '../../../data/keyspace/key-directory.js'
 import { formatServerQuery, parseS3Location } from '../../../data/s3/location.js'
 import { systemErrorText } from '../../../platform/system-error.js'
+import { urlSchemeOf } from '../../../platform/url-scheme.js'
 import { argToBytes, UsageError } from '../command.js'
 import { parseBool, ValueError } from '../flag-values.js'
 import { type ClusterContext, type GlobalFlag, globalFlags } from '../global-flags.js'
@@ -203,7 +205,7 @@ class ContextParser {
         // Attach the S3 endpoint to the URL, because another cluster's backup may be on a different
         // server.
         const { s3Endpoint: endpoint, s3VirtualHosted } = values
-        if (typeof endpoint !== 'string' || parseS3Location(location) === undefined) return location
+        if (typeof endpoint !== 'string' || !/^s3:/i.test(location)) return location
         return `${location}${formatServerQuery({ endpoint, isVirtualHosted: !!s3VirtualHosted })}`
       }),
       guard:
@@ -236,7 +238,8 @@ class ContextParser {
   }
 
   #resolvePath(text: string): string {
-    if (parseS3Location(text) !== undefined) return text
+    // An unsupported URL is refused when it is used, so that the rest of the context still works.
+    if (urlSchemeOf(text) !== undefined || parseS3Location(text) !== undefined) return text
     const isHomeRelative = this.#home !== undefined && /^~[/\\]/.test(text)
     return isHomeRelative
       ? path.join(this.#home ?? '', text.slice(2))
