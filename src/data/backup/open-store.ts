@@ -3,7 +3,8 @@
 import type { Files } from '../../platform/files.js'
 import type { Bucket } from '../s3/bucket.js'
 import { ignoreDenial } from '../s3/errors.js'
-import { parseS3Location } from '../s3/location.js'
+import { parseS3Location, type S3Location } from '../s3/location.js'
+import { endMarkerName } from './bucket-layout.js'
 import { fileKindOf } from './file-names.js'
 import { createFolderStore, FolderError, type Store } from './store.js'
 
@@ -12,6 +13,9 @@ export interface StoreDeps {
   readonly files: Files
   openBucket(name: string, endpoint?: string): Promise<Bucket>
 }
+
+const endpointQueryOf = ({ endpoint }: S3Location): string =>
+  endpoint === undefined ? '' : `?endpoint=${endpoint}`
 
 /** Returns whether the folder at `location` contains files of a continuous backup. */
 export const hasBackupFiles = async (location: string, files: Files): Promise<boolean> =>
@@ -24,10 +28,14 @@ export const hasBackupFiles = async (location: string, files: Files): Promise<bo
 export async function rejectHiddenBackup(location: string, files: Files): Promise<void> {
   const bucketLocation = parseS3Location(location)
   if (bucketLocation === undefined) return
-  if (!(await hasBackupFiles(location, files).catch(ignoreDenial))) return
   const url = `s3://${bucketLocation.bucket}/${bucketLocation.objectName}`
-  const advice = `use ${url}/ for the backup, or give the object another name`
-  throw new FolderError(`${url} is both an object and a continuous backup: ${advice}`)
+  const problem = `${url} is both an object and a continuous backup`
+  if (await hasBackupFiles(location, files).catch(ignoreDenial))
+    throw new FolderError(`${problem}: use ${url}/ for the backup, or rename the object`)
+  // MinIO lists nothing below the name of an object, but still serves what is there.
+  const firstMarker = `${url}/${endMarkerName(undefined)}${endpointQueryOf(bucketLocation)}`
+  if (await files.exists(firstMarker).catch(ignoreDenial))
+    throw new FolderError(`${problem}, which cannot be listed: rename the object`)
 }
 
 /** Opens the backup at `location` for reading. Use `lockStore` to write changes. */
@@ -43,8 +51,7 @@ export async function openStore(
     bucketLocation.objectName,
   )
   const openUncached = store.open.bind(store)
-  const endpointQuery =
-    bucketLocation.endpoint === undefined ? '' : `?endpoint=${bucketLocation.endpoint}`
+  const endpointQuery = endpointQueryOf(bucketLocation)
   // Snapshots and key indexes are read at random offsets, so open them through `files`, which also
   // handles s3:// URLs and caches what it has downloaded.
   return Object.assign(store, {

@@ -8,7 +8,7 @@ import { type Files, systemFiles } from '../../../src/platform/files.js'
 import { madeUpKeys } from '../../data/s3/test-settings.js'
 import { recordedFile } from '../../data/snapshot/snapshot-files.js'
 import { type EmbeddedServer, startEmbedded } from '../../support/embedded.js'
-import { type ScriptedS3, s3Error, startScriptedS3 } from '../../support/scripted-s3.js'
+import { listing, type ScriptedS3, s3Error, startScriptedS3 } from '../../support/scripted-s3.js'
 import { liveRun } from '../framework/live-run.js'
 import { lastLine, run } from '../framework/run.js'
 
@@ -166,6 +166,15 @@ describe('a backup in a bucket', () => {
     expect((await cli(`backup status ${url}`)).code).toBe(0)
     expect((await cli(`snapshot status ${url}`)).code).toBe(0)
     await follow(/is also the name of an object.*read the backup as s3:\/\/backups\/prod\//)
+  })
+
+  test('is not hidden by such a snapshot if the server, like MinIO, no longer lists it', async () => {
+    s3.objects.set('prod', await readFile(recordedFile))
+    s3.script = ({ url: { searchParams } }) =>
+      searchParams.has('prefix') ? listing([]) : undefined
+    for (const line of [`ls --from ${url}`, `ls --from ${url}/`, `backup status ${url}`]) {
+      expect(lastLine(await cli(line))).toContain('cannot be listed: rename the object')
+    }
   })
 
   test('is not started under the name of an object, or in a directory bucket', async () => {

@@ -43,7 +43,8 @@ export async function folderOrDefault(
 /** Opens an existing backup. Throws if `folder` was not written by `backup follow`. */
 export async function openBackupStore(ctx: CommandContext, folder: string): Promise<Store> {
   // In a bucket, an object of the same name does not matter, because only a backup can be meant.
-  const check = parseS3Location(folder) === undefined ? isBackup : hasBackupFiles
-  if (await check(folder, ctx.files)) return openStore(folder, ctx)
+  const isInBucket =
+    parseS3Location(folder) !== undefined && (await hasBackupFiles(folder, ctx.files))
+  if (isInBucket || (await isBackup(folder, ctx.files))) return openStore(folder, ctx)
   throw new CommandError(`${folder} is not a backup created by \`backup follow\``, { exitCode: 1 })
 }
