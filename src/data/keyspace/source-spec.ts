@@ -98,7 +98,7 @@ function splitMoment(text: string): MomentSuffix & { location: string } {
 const isEndpointUrl = (text: string): boolean =>
   /^(https?:\/\/|unixs?:)/i.test(text) && !isAwsWebUrl(text)
 
-/** Returns whether `text` is an address without a scheme, as etcdctl accepts it: `10.0.0.7:2379`. */
+/** Returns whether `text` is an address without a scheme, such as `10.0.0.7:2379`. */
 const isAddress = (text: string): boolean => /^[^/\\]+:\d+$/.test(text)
 
 function parseRevision(digits: string): number {

@@ -58,7 +58,7 @@ export interface Bucket {
   createUpload(name: string): Upload
   /** Deletes objects. A missing object is not an error. */
   remove(names: readonly string[]): Promise<void>
-  /** Aborts the unfinished multipart uploads of the names that `isOwn` accepts, to free their parts. */
+  /** Aborts the unfinished multipart uploads whose names `isOwn` accepts, freeing their parts. */
   abortUploads(isOwn: (name: string) => boolean): Promise<void>
 }
 

@@ -31,8 +31,8 @@ export const parseServerQuery = (text: string): S3Server => ({
 })
 
 /**
- * Recognizes AWS web addresses, which users may copy from a browser. They are rejected with a hint to
- * use an `s3://` URL.
+ * Recognizes AWS web addresses, which users may copy from a browser. They are rejected with a hint
+ * to use an `s3://` URL.
  */
 export const isAwsWebUrl = (text: string): boolean =>
   /^https?:\/\/[^/]*\b(amazonaws\.com|console\.aws\.amazon\.com)(\.cn)?(\/|$)/i.test(text)

@@ -1,8 +1,7 @@
 // This module makes a compressed snapshot readable like a plain one. A database is read at random
 // offsets and in several passes, so it is first unpacked into a temporary file.
 import type { FileHandle, Files } from '../../platform/files.js'
-
-export type ArchiveFormat = 'gzip' | 'zip'
+import type { ArchiveFormat } from './extract.js'
 
 /** Recognizes an archive by its first bytes. A database starts with zeros, so it never matches. */
 export function archiveFormatOf(start: Buffer): ArchiveFormat | undefined {

@@ -9,9 +9,10 @@ import yauzl from 'yauzl'
 import type { FileHandle, Files } from '../../platform/files.js'
 import { systemRandom } from '../../platform/random.js'
 import { systemErrorText } from '../../platform/system-error.js'
-import type { ArchiveFormat } from './compressed.js'
 import { hasDatabaseMagic } from './diagnose-file.js'
 import { SnapshotError } from './errors.js'
+
+export type ArchiveFormat = 'gzip' | 'zip'
 
 interface Archive {
   readonly file: string
@@ -28,7 +29,8 @@ export async function extractToTempFile(
   { files, signal }: { files: Files; signal?: AbortSignal | undefined },
 ): Promise<FileHandle> {
   const rethrowWriteError = (cause: unknown): never => {
-    const problem = `cannot unpack ${archive.file} in ${tmpdir()}: ${systemErrorText(cause) ?? cause}`
+    const reason = systemErrorText(cause) ?? String(cause)
+    const problem = `cannot unpack ${archive.file} in ${tmpdir()}: ${reason}`
     throw new SnapshotError(problem, { cause, hint: 'set TMPDIR to another directory' })
   }
   const tempFile = path.join(tmpdir(), `tsctl-unpacked-${systemRandom.bytes(8).toString('hex')}`)
