@@ -18,6 +18,7 @@ const isolatingEnv = {
   AWS_EC2_METADATA_SERVICE_ENDPOINT: closedPort,
   AWS_CONFIG_FILE: devNull,
   AWS_SHARED_CREDENTIALS_FILE: devNull,
+  BOTO_CONFIG: devNull,
 }
 
 function isolateThisProcess() {

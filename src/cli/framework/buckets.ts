@@ -1,7 +1,7 @@
 // This module opens the buckets of one command run with the settings from the --s3-* flags. It
 // loads the AWS SDK, so it is imported when the first s3:// URL is used.
 import { type Bucket, openBucket } from '../../data/s3/bucket.js'
-import { parseServerQuery } from '../../data/s3/location.js'
+import { isDirectoryBucket, parseServerQuery } from '../../data/s3/location.js'
 import { type BucketOptions, type Encryption, loadBucketSettings } from '../../data/s3/settings.js'
 import { type CommandContext, type HostDeps, UsageError } from './command.js'
 import type { GlobalOptions } from './global-flags.js'
@@ -16,12 +16,20 @@ interface BucketFlags {
 
 /** Returns a function that opens each bucket once, so that it fetches credentials once. */
 export function createBucketOpener(
-  deps: HostDeps,
+  host: HostDeps & { readonly stderr: NodeJS.WritableStream },
   flags: BucketFlags,
   stopSignal?: AbortSignal,
 ): CommandContext['openBucket'] {
   const buckets = new Map<string, Bucket>()
+  const warnings = new Set<string>()
+  const warn = (text: string): void => {
+    if (!warnings.has(text)) host.stderr.write(`warning: ${text}\n`)
+    warnings.add(text)
+  }
+  const { env, files, clock, random } = host
+  const deps = { env, files, clock, random, warn }
   return async (name, endpoint) => {
+    if (isDirectoryBucket(name)) warn(`s3://${name} is a directory bucket, which is not supported`)
     const options = bucketOptions(flags, endpoint)
     const key = JSON.stringify([name, options])
     const bucket =

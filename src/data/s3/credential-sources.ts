@@ -1,21 +1,24 @@
-// This module chooses where the credentials for S3 come from, in the order of the AWS SDK's default
-// chain, and fetches them with the SDK's providers. It differs from that chain in two ways, both as
-// in the AWS CLI. Keys in variables win over AWS_PROFILE. A source that is configured but fails is
-// an error with its reason, where the chain would continue with another identity.
-import { fromHttp } from '@aws-sdk/credential-provider-http'
-import { fromIni } from '@aws-sdk/credential-provider-ini'
-import { fromTokenFile } from '@aws-sdk/credential-provider-web-identity'
-import { fromInstanceMetadataSource } from '@smithy/credential-provider-imds'
-import { BucketError, isRetryable } from './errors.js'
-import { type Env, type Profile, type ProfileDeps, readProfile } from './profile.js'
-import type { RequestHandler } from './stall-timeout.js'
+// This module turns the configuration into one source of credentials for S3. A source that is
+// configured but fails never leads to the next one in botocore's order, which is another identity.
+// Where botocore obtains no credentials, the SDK's reading of the profile is used, with a warning.
+import { ownValue } from '../../platform/own-value.js'
+import {
+  type CredentialPlan,
+  type Credentials,
+  findMissingProfile,
+  hasOtherSource,
+  type InvalidPlan,
+  planFallback,
+  planMachine,
+  planProfile,
+  planVariables,
+} from './credential-plan.js'
+import { FetchError, fetchCredentials, type ServiceDeps } from './credential-services.js'
+import { BucketError } from './errors.js'
+import { planLegacyKeys } from './legacy-key-files.js'
+import { type Profile, readProfile } from './profile.js'
 
-export interface Credentials {
-  readonly accessKeyId: string
-  readonly secretAccessKey: string
-  readonly sessionToken?: string
-  readonly expiration?: Date
-}
+export type { Credentials }
 
 export interface CredentialSource {
   /**
@@ -27,115 +30,144 @@ export interface CredentialSource {
   fetch(): Promise<Credentials>
 }
 
-interface SourceDeps extends ProfileDeps {
-  /** The region and the transport of the requests to STS and SSO. */
-  readonly region: string
-  readonly requestHandler: RequestHandler
+interface SourceDeps extends ServiceDeps {
+  warn(text: string): void
 }
 
-/** A profile with one of these fields gets its credentials from a service or a program. */
-const serviceFieldPattern = /^(role_arn|credential_process|login_session|sso_\w+)$/
-
-export function chooseCredentialSource(profile: Profile, deps: SourceDeps): CredentialSource {
-  const { env, region, requestHandler } = deps
-  // A Kubernetes Secret that was created from a file ends with a line break.
-  const accessKeyId = env.AWS_ACCESS_KEY_ID?.trim()
-  const secretAccessKey = env.AWS_SECRET_ACCESS_KEY?.trim()
-  const sessionToken = env.AWS_SESSION_TOKEN?.trim()
-  if (accessKeyId && secretAccessKey) {
-    const session = sessionToken ? { sessionToken } : {}
-    return { kind: 'fixed', fetch: async () => ({ accessKeyId, secretAccessKey, ...session }) }
+export async function chooseCredentialSource(
+  profile: Profile,
+  deps: SourceDeps,
+): Promise<CredentialSource> {
+  const variables = planVariables(deps.env)
+  if (variables?.type === 'invalid') throw noCredentials(variables.problem)
+  if (variables?.type === 'keys') {
+    const problem = findMissingProfile(profile)
+    if (problem !== undefined) deps.warn(fallbackWarning('AWS_ACCESS_KEY_ID', problem))
+    return { kind: 'fixed', fetch: async () => variables.credentials }
   }
-  if (accessKeyId) throw noCredentials('AWS_ACCESS_KEY_ID is set, but AWS_SECRET_ACCESS_KEY is not')
-  if (profile.fields === undefined && profile.name !== 'default') {
-    const { configFilepath, filepath } = profile.sdkOptions
-    throw noCredentials(`the profile "${profile.name}" is not in ${configFilepath} or ${filepath}`)
+  const plan = await planFiles(profile, deps)
+  const fallback = planFallback(profile, deps.env)
+  if (plan.type === 'invalid') {
+    if (fallback === undefined) throw noCredentials(plan.problem)
+    return fallbackSource(fallback, plan.problem, deps)
   }
-
-  // The SSO client takes its region from the profile, so `clientConfig` must not contain one.
-  const clients = {
-    clientConfig: { requestHandler },
-    parentClientConfig: { requestHandler, region },
-  }
-  const usesService = Object.keys(profile.fields ?? {}).some((key) => serviceFieldPattern.test(key))
-  if (usesService || profile.fields?.aws_access_key_id) {
-    const fetch = async () => fromIni({ ...(await readProfile(deps)).sdkOptions, ...clients })()
-    const kind = usesService ? 'service' : 'file'
-    return { kind, fetch: explainingFailure(`the profile "${profile.name}"`, fetch) }
-  }
-  if (env.AWS_WEB_IDENTITY_TOKEN_FILE) {
-    const fetch = async () => fromTokenFile(clients)()
-    return { kind: 'service', fetch: explainingFailure('AWS_WEB_IDENTITY_TOKEN_FILE', fetch) }
-  }
-  if (env.AWS_CONTAINER_CREDENTIALS_RELATIVE_URI || env.AWS_CONTAINER_CREDENTIALS_FULL_URI) {
-    const fetch = async () => fromHttp({ maxRetries: 1 })()
-    return { kind: 'service', fetch: explainingFailure('the container credentials', fetch) }
-  }
-  return { kind: 'service', fetch: () => fetchInstanceRole(profile, env) }
+  const source = plannedSource(plan, deps)
+  const hasAlternative =
+    plan.type === 'instance' || hasOtherSource(plan, profile.fields ?? {}, profile.cliProfiles)
+  if (fallback?.type !== 'sdkProfile' || !hasAlternative) return source
+  return withFallback(source, (reason) => {
+    const problem = `its source, ${sourceName(plan, profile, deps)}, failed: ${reason}`
+    return fallbackSource(fallback, problem, deps)
+  })
 }
 
-/** The instance role is the last source, so its failure lists all of them. */
-async function fetchInstanceRole({ name, sdkOptions }: Profile, env: Env): Promise<Credentials> {
-  let reason = 'AWS_EC2_METADATA_DISABLED is set'
-  if (env.AWS_EC2_METADATA_DISABLED?.toLowerCase() !== 'true') {
-    try {
-      // The provider gives up after two requests of one second each.
-      return await fromInstanceMetadataSource({ profile: sdkOptions.profile })()
-    } catch (error) {
-      reason = messageOf(error)
-    }
-  }
-  const sources = [
-    'AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY',
-    `the profile "${name}" in ${sdkOptions.configFilepath} and ${sdkOptions.filepath}`,
-    'AWS_WEB_IDENTITY_TOKEN_FILE',
-    'AWS_CONTAINER_CREDENTIALS_FULL_URI and _RELATIVE_URI',
-    `the EC2 instance role (${reason})`,
-  ]
-  throw noCredentials(`looked for ${sources.join('; ')}`)
-}
+/** Returns botocore's choice among the sources that follow the keys in the variables. */
+const planFiles = async (
+  profile: Profile,
+  deps: SourceDeps,
+): Promise<CredentialPlan | InvalidPlan> =>
+  planProfile(profile, deps.env) ?? (await planLegacyKeys(deps)) ?? planMachine(deps.env)
 
-const explainingFailure =
-  (sourceName: string, fetch: () => Promise<Credentials>) => (): Promise<Credentials> =>
-    fetch().catch((cause: unknown) => {
-      const failure = serviceFailureOf(cause)
-      throw noCredentials(`${sourceName} failed: ${failure.reason}`, { ...failure, cause })
-    })
+const isMachine = ({ type }: CredentialPlan): boolean => type === 'container' || type === 'instance'
 
-/** The fields that the SDK adds to the error for a response from a service. */
-interface ServiceError {
-  readonly Code?: string
-  readonly Message?: string
-  readonly $metadata?: { httpStatusCode?: number }
-}
+const kindOf = (plan: CredentialPlan): CredentialSource['kind'] =>
+  plan.type === 'keys' || (plan.type === 'sdkProfile' && !plan.usesService) ? 'file' : 'service'
 
-/** The providers wrap the errors of a connection, so that only the message identifies them. */
-const connectionFailurePattern =
-  /\b(ECONN\w+|E(HOST|NET)UNREACH|ETIMEDOUT|EAI_AGAIN|ENOTFOUND|TimeoutError)\b|hang up|stalled/
-
-/** Returns the service's own reason, and whether it is unreachable or overloaded. */
-function serviceFailureOf(error: unknown): { reason: string; isOutage: boolean } {
-  const message = messageOf(error)
-  const { Code: code = '', Message = '', $metadata }: ServiceError = Object(error)
-  const details = [code, Message].filter((detail) => !message.includes(detail))
-  // The provider for containers has the status only in its message.
-  const status = $metadata?.httpStatusCode ?? Number(/with status: (\d+)/.exec(message)?.[1])
+/** Each fetch reads the files again, because another program may have replaced the keys in them. */
+function plannedSource(firstPlan: CredentialPlan, deps: SourceDeps): CredentialSource {
   return {
-    reason: details.length === 0 ? message : `${message} (${details.join(': ')})`,
-    isOutage: isRetryable({ status, code }) || connectionFailurePattern.test(message),
+    kind: kindOf(firstPlan),
+    async fetch() {
+      const profile = await readProfile(deps)
+      const plan = isMachine(firstPlan) ? firstPlan : await planFiles(profile, deps)
+      if (plan.type === 'invalid') throw noCredentials(plan.problem)
+      // A file that is half written must not make the machine's role take over.
+      if (isMachine(plan) && !isMachine(firstPlan))
+        throw noCredentials(`the profile "${profile.name}" no longer has any`)
+      return fetchOrExplain(plan, profile, deps)
+    },
   }
 }
 
-/** Returns the message as one line, because it may contain the output of a program. */
-const messageOf = (error: unknown): string =>
-  (error instanceof Error ? error.message || error.name : String(error))
-    .trim()
-    .replaceAll(/\s*\n\s*/g, ' ')
+function fallbackSource(plan: CredentialPlan, problem: string, deps: SourceDeps): CredentialSource {
+  let hasWarned = false
+  return {
+    kind: kindOf(plan),
+    async fetch() {
+      const profile = await readProfile(deps)
+      const credentials = await fetchOrExplain(plan, profile, deps).catch((error: BucketError) => {
+        const message = `${error.message}; the AWS CLI has none either, because ${problem}`
+        const { code, isTransient } = error
+        throw new BucketError(message, { code, isTransient, cause: error })
+      })
+      if (!hasWarned) deps.warn(fallbackWarning(sourceName(plan, profile, deps), problem))
+      hasWarned = true
+      return credentials
+    },
+  }
+}
 
-function noCredentials(
-  reason: string,
-  { isOutage = false, cause }: { isOutage?: boolean; cause?: unknown } = {},
-): BucketError {
+const fallbackWarning = (source: string, problem: string): string =>
+  `using the credentials of ${source}, although the AWS CLI has none, because ${problem}`
+
+/**
+ * Stays with the first source that has worked, so that the identity never changes in one run. An
+ * outage is no reason for the fallback, because the first source may work a moment later.
+ */
+function withFallback(
+  first: CredentialSource,
+  createFallback: (problem: string) => CredentialSource,
+): CredentialSource {
+  let chosen: CredentialSource | undefined
+  const choose = async (source: CredentialSource): Promise<Credentials> => {
+    const credentials = await source.fetch()
+    chosen = source
+    return credentials
+  }
+  const chooseFallback = (error: unknown): Promise<Credentials> => {
+    const cause = error instanceof BucketError ? error.cause : undefined
+    if (!(cause instanceof FetchError) || cause.isOutage) throw error
+    return choose(createFallback(cause.message))
+  }
+  return {
+    get kind() {
+      return (chosen ?? first).kind
+    },
+    fetch: () => chosen?.fetch() ?? choose(first).catch(chooseFallback),
+  }
+}
+
+async function fetchOrExplain(plan: CredentialPlan, profile: Profile, deps: SourceDeps) {
+  try {
+    return await fetchCredentials(plan, profile, deps)
+  } catch (error) {
+    if (!(error instanceof FetchError)) throw error
+    const name = sourceName(plan, profile, deps)
+    if (plan.type !== 'instance') throw noCredentials(`${name} failed: ${error.message}`, error)
+    // The instance role is the last source, so its failure lists all of them.
+    const { configFilepath, filepath } = profile.sdkOptions
+    const sources = [
+      'AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY',
+      `the profile "${profile.name}" in ${configFilepath} and ${filepath}`,
+      'AWS_WEB_IDENTITY_TOKEN_FILE',
+      'AWS_CONTAINER_CREDENTIALS_FULL_URI and _RELATIVE_URI',
+      `${name} (${error.message})`,
+    ]
+    throw noCredentials(`looked for ${sources.join('; ')}`, error)
+  }
+}
+
+function sourceName({ type }: CredentialPlan, { name }: Profile, { env }: SourceDeps): string {
+  if (type === 'instance') return 'the EC2 instance role'
+  if (type === 'container') return 'the container role'
+  if (type === 'webIdentity' && env.AWS_WEB_IDENTITY_TOKEN_FILE)
+    return 'AWS_WEB_IDENTITY_TOKEN_FILE'
+  const kind = { sso: 'SSO in ', process: 'credential_process in ', role: 'the role in ' }
+  return `${ownValue(kind, type) ?? ''}the profile "${name}"`
+}
+
+function noCredentials(reason: string, cause?: FetchError): BucketError {
+  const isOutage = cause?.isOutage ?? false
   const options = { code: isOutage ? 'EAGAIN' : 'EACCES', isTransient: isOutage, cause }
   return new BucketError(`no credentials for S3: ${reason}`, options)
 }

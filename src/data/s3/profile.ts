@@ -1,10 +1,15 @@
-// This module reads the selected profile from ~/.aws/config and ~/.aws/credentials with the AWS
-// SDK's parser.
+// This module reads the profiles in ~/.aws/config and ~/.aws/credentials with the AWS SDK's parser.
 import path from 'node:path'
-import { externalDataInterceptor, getHomeDir, parseKnownFiles } from '@smithy/core/config'
+import {
+  externalDataInterceptor,
+  getHomeDir,
+  loadSharedConfigFiles,
+  parseKnownFiles,
+} from '@smithy/core/config'
 import type { Files } from '../../platform/files.js'
 import { formatSystemError } from '../../platform/system-error.js'
 import { BucketError } from './errors.js'
+import { escapeName, formatSections, type Section, splitSections } from './ini-sections.js'
 
 export type Env = Readonly<Record<string, string | undefined>>
 
@@ -13,6 +18,20 @@ export interface ProfileDeps {
   readonly files: Pick<Files, 'readFile'>
 }
 
+/** The names under which the SDK finds the content of the two files. */
+interface SdkFiles {
+  readonly filepath: string
+  readonly configFilepath: string
+}
+
+/** The profiles that the AWS CLI sees in each file, by their escaped names. */
+export interface CliProfiles {
+  readonly configFile: Readonly<Record<string, Env>>
+  readonly credentialsFile: Readonly<Record<string, Env>>
+  readonly sdkFiles: SdkFiles
+}
+
+/** The selected profile. Only `cliProfiles` leaves out the sections that the AWS CLI ignores. */
 export interface Profile {
   readonly name: string
   /**
@@ -23,24 +42,23 @@ export interface Profile {
   /** The fields of the `[services NAME]` section that the profile refers to. */
   readonly services: Env | undefined
   /** The options that make a credential provider of the SDK use this profile. */
-  readonly sdkOptions: { profile: string; filepath: string; configFilepath: string }
+  readonly sdkOptions: SdkFiles & { profile: string }
+  readonly cliProfiles: CliProfiles
+  /** A sentence for each section of this profile that the AWS CLI ignores. */
+  readonly warnings: readonly string[]
 }
 
 /** Reads both files anew, because another program may have renewed the credentials in them. */
-export async function readProfile({ env, files }: ProfileDeps): Promise<Profile> {
+export async function readProfile(deps: ProfileDeps): Promise<Profile> {
+  const { env } = deps
+  // This is the order of the AWS CLI 2. The botocore library alone has the opposite one.
   const name = env.AWS_PROFILE || env.AWS_DEFAULT_PROFILE || 'default'
-  const home = env.HOME || env.USERPROFILE || getHomeDir()
-  const expandHome = (file: string): string =>
-    file.startsWith('~/') ? path.join(home, file.slice(2)) : file
-  const filepath = expandHome(env.AWS_SHARED_CREDENTIALS_FILE || '~/.aws/credentials')
-  const configFilepath = expandHome(env.AWS_CONFIG_FILE || '~/.aws/config')
-  // The SDK would read each file only once in a process, and would ignore one that it cannot read.
-  const credentials = normalizeIni(await readOptionalFile(filepath, files), { isConfigFile: false })
-  const config = normalizeIni(await readOptionalFile(configFilepath, files), { isConfigFile: true })
-  externalDataInterceptor.interceptFile(filepath, credentials)
-  externalDataInterceptor.interceptFile(configFilepath, config)
-  // The SSO provider opens AWS_CONFIG_FILE without expanding `~/`.
-  if (env.AWS_CONFIG_FILE) externalDataInterceptor.interceptFile(env.AWS_CONFIG_FILE, config)
+  const filepath = expandHome(env.AWS_SHARED_CREDENTIALS_FILE || '~/.aws/credentials', env)
+  const configFilepath = expandHome(env.AWS_CONFIG_FILE || '~/.aws/config', env)
+  const credentials = await loadFile(filepath, { isConfigFile: false }, deps)
+  const config = await loadFile(configFilepath, { isConfigFile: true }, deps)
+  // The SDK's clients open AWS_CONFIG_FILE without expanding `~/`.
+  if (env.AWS_CONFIG_FILE) externalDataInterceptor.interceptFile(env.AWS_CONFIG_FILE, config.text)
   const sdkOptions = { profile: escapeName(name), filepath, configFilepath }
   const sections = await parseKnownFiles(sdkOptions)
   const fields = sections[sdkOptions.profile]
@@ -49,10 +67,48 @@ export async function readProfile({ env, files }: ProfileDeps): Promise<Profile>
     const problem = `${configFilepath} has no section [services ${fields.services}]`
     throw new BucketError(`${problem}, which the profile "${name}" names`, { code: 'EINVAL' })
   }
-  return { name, fields, services, sdkOptions }
+  const sdkFiles = { filepath: credentials.cliFile, configFilepath: config.cliFile }
+  const cliProfiles = { ...(await loadSharedConfigFiles(sdkFiles)), sdkFiles }
+  const warningsFor = (file: string, ignored: readonly Section[], heading: string): string[] =>
+    ignored
+      .filter((section) => section.type === 'profile' && section.name === name)
+      .map((section) => `the AWS CLI ignores [${section.heading}] in ${file}`)
+      .map((problem) => `${problem}: move its fields into one section [${heading}]`)
+  const configHeading = `profile ${name.includes(' ') ? `"${name}"` : name}`
+  const warnings = [
+    ...warningsFor(configFilepath, config.ignored, configHeading),
+    ...warningsFor(filepath, credentials.ignored, name),
+  ]
+  return { name, fields, services, sdkOptions, cliProfiles, warnings }
 }
 
-async function readOptionalFile(file: string, files: ProfileDeps['files']): Promise<string> {
+/**
+ * Gives the SDK two versions of a file: all sections under its own name, and those that the AWS CLI
+ * reads under the name `cliFile`. The SDK would read a file only once in a process, and would
+ * ignore one that it cannot read.
+ */
+async function loadFile(file: string, kind: { isConfigFile: boolean }, { files }: ProfileDeps) {
+  const sections = splitSections(await readOptionalFile(file, files), kind)
+  const ignored = sections.filter(({ isIgnoredByCli }) => isIgnoredByCli)
+  const accepted = sections.filter(({ isIgnoredByCli }) => !isIgnoredByCli)
+  // Neither the AWS CLI nor the SDK reads a [default] that a later [profile default] replaces.
+  const hasLongDefault = accepted.some(
+    ({ name, heading }) => name === 'default' && heading !== name,
+  )
+  const tolerated = ignored.filter(({ heading }) => !(hasLongDefault && heading === 'default'))
+  const text = formatSections([...tolerated, ...accepted], kind)
+  const cliFile = `${file} (AWS CLI ${kind.isConfigFile ? 'config' : 'credentials'})`
+  externalDataInterceptor.interceptFile(file, text)
+  externalDataInterceptor.interceptFile(cliFile, formatSections(accepted, kind))
+  return { text, cliFile, ignored }
+}
+
+export const expandHome = (file: string, env: Env): string =>
+  file.startsWith('~/')
+    ? path.join(env.HOME || env.USERPROFILE || getHomeDir(), file.slice(2))
+    : file
+
+export async function readOptionalFile(file: string, files: ProfileDeps['files']): Promise<string> {
   try {
     return (await files.readFile(file)).toString()
   } catch (cause) {
@@ -61,24 +117,3 @@ async function readOptionalFile(file: string, files: ProfileDeps['files']): Prom
     throw new BucketError(formatSystemError('open', file, cause), { code: 'EINVAL', cause })
   }
 }
-
-/**
- * Rewrites the spellings that the AWS CLI accepts and the SDK silently skips: field names in upper
- * case, blanks around a section name, and profile names with spaces.
- */
-function normalizeIni(text: string, { isConfigFile }: { isConfigFile: boolean }): string {
-  const normalizeSection = (section: string): string => {
-    const heading = section.replaceAll(/["']/g, '').trim().replaceAll(/\s+/g, ' ')
-    if (!isConfigFile || heading === 'default') return `[${escapeName(heading)}]`
-    const [, type = 'profile', name = heading] = /^(\S+) (.*)$/.exec(heading) ?? []
-    return `[${type} ${escapeName(name)}]`
-  }
-  return text
-    .replaceAll(/\r\n?/g, '\n')
-    .replaceAll(/^\s*\[([^\]\n]*)\]/gm, (_, section: string) => normalizeSection(section))
-    .replaceAll(/^[ \t]*\w+(?=[ \t]*=)/gm, (field) => field.toLowerCase())
-    .replaceAll(/(?<=^source_profile *= *)\S+( [^\s#;]+)*/gm, escapeName)
-}
-
-/** Percent-encodes the characters that the SDK does not accept in the name of a profile. */
-const escapeName = (name: string): string => name.replaceAll(/[^\w@+.%:/-]+/g, encodeURIComponent)

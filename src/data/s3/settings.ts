@@ -1,10 +1,12 @@
 // This module resolves the settings of a bucket as the AWS CLI does: tsctl's own options first,
 // then the environment variables, then the profile.
+
 import type { Clock } from '../../platform/clock.js'
 import { setEnvironmentVariables } from '../../platform/environment.js'
 import type { Random } from '../../platform/random.js'
 import { formatSystemError } from '../../platform/system-error.js'
 import { CredentialCache } from './credential-cache.js'
+import { serviceTimeoutMs } from './credential-services.js'
 import { chooseCredentialSource } from './credential-sources.js'
 import { BucketError, redactUrl } from './errors.js'
 import { type Env, type Profile, type ProfileDeps, readProfile } from './profile.js'
@@ -43,6 +45,8 @@ export interface BucketSettings {
 interface SettingsDeps extends ProfileDeps {
   readonly clock: Clock
   readonly random: Random
+  /** Receives a sentence for each setting that the AWS CLI would not accept. */
+  warn?(text: string): void
 }
 
 /** S3 itself closes a connection that is idle for this long. */
@@ -53,13 +57,14 @@ export async function loadBucketSettings(
   deps: SettingsDeps,
   options: BucketOptions = {},
 ): Promise<BucketSettings> {
-  const { env, files, clock, random } = deps
+  const { env, files, clock, random, warn = () => {} } = deps
   const { isVirtualHosted = false, encryption, stallTimeoutMs = defaultStallTimeoutMs } = options
   // The SDK looks up the endpoints of STS and SSO by AWS_PROFILE alone.
   if (env.AWS_DEFAULT_PROFILE && !env.AWS_PROFILE) {
     setEnvironmentVariables({ AWS_PROFILE: env.AWS_DEFAULT_PROFILE })
   }
   const profile = await readProfile(deps)
+  for (const warning of profile.warnings) warn(warning)
   const fields = profile.fields ?? {}
   const endpoint = options.endpoint || configuredEndpoint(profile, env)
   if (endpoint !== undefined) validateEndpoint(endpoint)
@@ -70,7 +75,13 @@ export async function loadBucketSettings(
   const caFile = env.AWS_CA_BUNDLE || fields.ca_bundle
   const ca = caFile === undefined ? undefined : await readCaBundle(caFile, deps)
   const requestHandler = createRequestHandler({ env, ca, stallTimeoutMs })
-  const source = chooseCredentialSource(profile, { env, files, region, requestHandler })
+  const serviceHandler = createRequestHandler({
+    env,
+    ca,
+    stallTimeoutMs: options.stallTimeoutMs ?? serviceTimeoutMs,
+  })
+  const sourceDeps = { env, files, clock, warn, region, requestHandler: serviceHandler }
+  const source = await chooseCredentialSource(profile, sourceDeps)
   return {
     endpoint,
     region,

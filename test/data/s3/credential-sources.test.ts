@@ -12,47 +12,14 @@ import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test
 import { openBucket } from '../../../src/data/s3/bucket.js'
 import { programArgv } from '../../support/program.js'
 import {
-  type ReceivedRequest,
   type ScriptedResponse,
   type ScriptedS3,
   s3Error,
   startScriptedS3,
 } from '../../support/scripted-s3.js'
 import { tlsFixture } from '../../support/tls-fixture.js'
+import { roleArn, serveLogins, serveMetadata } from './credential-mocks.js'
 import { madeUpKeys, testSettings } from './test-settings.js'
-
-const expiry = new Date(Date.now() + 24 * 3_600_000)
-const roleArn = 'arn:aws:iam::123456789012:role/backup'
-const json = (value: unknown): ScriptedResponse => ({ body: JSON.stringify(value) })
-
-/** Plays STS, SSO and OIDC. The name of each key says how it was obtained. */
-function serveLogins({ url, headers, body, accessKeyId }: ReceivedRequest) {
-  if (url.pathname === '/token') return json({ accessToken: 'refreshed', expiresIn: 3600 })
-  if (url.pathname === '/federation/credentials') {
-    const key = { accessKeyId: `sso-${headers['x-amz-sso_bearer_token']}`, secretAccessKey: 's' }
-    return json({ roleCredentials: { ...key, sessionToken: 't', expiration: expiry.getTime() } })
-  }
-  const form = new URLSearchParams(body.toString())
-  const action = form.get('Action')
-  if (action === null) return undefined
-  const fields = {
-    AccessKeyId: `sts-${form.get('WebIdentityToken') ?? accessKeyId}`,
-    SecretAccessKey: 's',
-    SessionToken: 't',
-    Expiration: expiry.toISOString(),
-  }
-  const elements = Object.entries(fields).map(([name, text]) => `<${name}>${text}</${name}>`)
-  const result = `<${action}Result><Credentials>${elements.join('')}</Credentials></${action}Result>`
-  return { body: `<${action}Response>${result}</${action}Response>` }
-}
-
-/** Plays the credential endpoint of a container and the metadata service of an instance. */
-function serveMetadata({ url: { pathname }, headers }: ReceivedRequest): ScriptedResponse {
-  if (pathname === '/latest/api/token') return { body: 'v2' }
-  if (pathname.endsWith('/security-credentials/')) return { body: 'role' }
-  const AccessKeyId = `metadata-${headers.authorization ?? headers['x-aws-ec2-metadata-token']}`
-  return json({ AccessKeyId, SecretAccessKey: 's', Token: 't', Expiration: expiry })
-}
 
 describe('the built program', () => {
   let aws: ScriptedS3
@@ -87,7 +54,7 @@ describe('the built program', () => {
     await writeFile(path.join(home, 'key.json'), JSON.stringify(key))
     await writeFile(
       path.join(home, 'config'),
-      `[profile my keys]\naws_access_key_id = static\naws_secret_access_key = s
+      `[profile "my keys"]\naws_access_key_id = static\naws_secret_access_key = s
 [profile role]\nrole_arn = ${roleArn}\nsource_profile = my keys
 [profile process]\ncredential_process = cat key.json
 [profile locked]\ncredential_process = echo vault is sealed >&2 && false
