@@ -405,6 +405,7 @@ async function applyPlan(
   }
   const endedLeaseKeys = new KeySample()
   let doneCount = 0
+  let hasUnconfirmed = false
   const undo = ctx.isInteractive ? (await import('./undo.js')).createUndoRecorder(ctx) : undefined
   const progress = await startProgressLine(ctx, () => `${doneCount} of ${total} keys`)
   // Ctrl-C lets the transactions in flight end, so that the undo covers them. A second Ctrl-C ends
@@ -433,7 +434,10 @@ async function applyPlan(
       const keys = changes.map((change) => ({ ...change, isDeleted: change.value === undefined }))
       await undo?.add(keys, commit)
     },
-    onUnconfirmed: (changes) => undo?.addUnconfirmed(changes),
+    onUnconfirmed(changes) {
+      hasUnconfirmed = true
+      undo?.addUnconfirmed(changes)
+    },
     ...(rule === 'keep' && { onLeaseEnded: (key: Buffer) => endedLeaseKeys.add(key) }),
   }).finally(() => {
     stopCatching?.()
@@ -441,6 +445,9 @@ async function applyPlan(
     reportEndedLeases(ctx, endedLeaseKeys)
   })
   const result = await pendingResult.catch(async (error) => {
+    // The error of an interruption already says that the plan is incomplete.
+    if (hasUnconfirmed || (doneCount > 0 && error !== interruption.signal.reason))
+      ctx.warn('some changes may have been applied; run the command again to finish\n')
     await undo?.finish(plan.otherCluster)
     throw error
   })

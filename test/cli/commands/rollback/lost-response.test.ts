@@ -121,3 +121,11 @@ test('the undo is called incomplete if no attempt gets a response', async () => 
   expect(code).toBe(1)
   expect(stderr).toContain('1 key may have been changed without an undo: new/100')
 })
+
+test('a script is told that a plan without a response may have been applied', async () => {
+  dropWritesOf('new/100', { what: 'response' }, Number.POSITIVE_INFINITY)
+  const args = ['--endpoints', proxy.endpoint, 'copy', 'one', 'new']
+  const { stderr } = await run(args, { connection: 'real' })
+  expect(stderr).toMatch(/^some changes may have been applied; run the command again .*\nError: /m)
+  expect(await direct(['copy', 'one', 'new'])).toBe('nothing to change\n')
+})
