@@ -40,6 +40,7 @@ const healthyScenarios: Scenario[] = [15, 60, 120].flatMap((scrapeSeconds) =>
 
 const scenarios: readonly Scenario[] = [
   ...healthyScenarios,
+  { name: 'each evaluation sees an old scrape', scrapeSeconds: 61, reached: (time) => time - 30 },
   { name: 'a folder stops', reached: (time) => Math.min(time, 600), firing: behind(17) },
   {
     name: 'uploads stop',
@@ -68,7 +69,7 @@ const minutes = 25
 
 function toPromtoolTest(scenario: Scenario) {
   const { name, scrapeSeconds = 60, uploadSeconds = 0, reached, problems, firing } = scenario
-  const length = (minutes * 60) / scrapeSeconds + 1
+  const length = Math.ceil((minutes * 60) / scrapeSeconds) + 1
   const times = Array.from({ length }, (_, index) => index * scrapeSeconds)
   const series = (metric: string, valueAt: (time: number) => number | string) => ({
     series: `tsctl_backup_${metric}{job="prod"}`,
