@@ -8,8 +8,8 @@ import {
   coveredDirectory,
   directoryRanges,
   type KeyDirectory,
-  startsWith,
 } from '../../data/keyspace/key-directory.js'
+import { KeySample } from '../../data/keyspace/key-sample.js'
 import { withReplacedPrefix } from '../../data/keyspace/plan.js'
 import type { Source } from '../../data/keyspace/source.js'
 import type { SourceSpec } from '../../data/keyspace/source-spec.js'
@@ -21,10 +21,11 @@ import {
   managedFieldsFlag,
   parseDecodeOptions,
 } from '../framework/decode-flags.js'
-import { type Side, withSide } from '../framework/diff-sides.js'
+import { type NamedKeys, type Side, withSide } from '../framework/diff-sides.js'
 import { inputFormatFlag, listsFlag } from '../framework/input-flags.js'
 import { parseSeparator, parseSourceFlag } from '../framework/sources.js'
 import { changeColumns, createChangeWriter } from '../output/change-rows.js'
+import { displayText } from '../output/display-text.js'
 import type { Decode } from '../output/value.js'
 import type { ValueChange, ValueDiff } from '../output/value-diff.js'
 
@@ -113,9 +114,9 @@ export const diffCommand = defineCommand({
     const { directory, filePrefix: toPrefix, acceptsPlainFolder, format, lists } = options
     const newSide = { spec: options.to, directory, toPrefix, acceptsPlainFolder, format, lists }
     const oldSide = { ...newSide, spec: options.from, directory: options.before ?? directory }
-    await withSide(ctx, oldSide, (before, oldKeys = []) =>
-      withSide(ctx, newSide, async (after, newKeys = []) => {
-        const isDrift = createDriftFilter({ oldKeys, newKeys }, options)
+    await withSide(ctx, oldSide, (before, oldKeys) =>
+      withSide(ctx, newSide, async (after, newKeys) => {
+        const { isDrift, ignored } = createDriftFilter({ oldKeys, newKeys }, options)
         async function* rows(): AsyncGenerator<readonly ValueChange[]> {
           const { commonDirectory, ...sides } = alignSources({ before, after }, options)
           for (const range of directoryRanges(commonDirectory)) {
@@ -128,6 +129,8 @@ export const diffCommand = defineCommand({
         }
         const columns = changeColumns({ names: changeNames, hasValues: !keysOnly, decode })
         await ctx.printRows(columns, rows(), createChangeWriter(valueDiff, await ctx.loadPaint()))
+        if (ignored.count > 0)
+          ctx.warn(`the key of an ignored file is not compared: ${ignored.format(displayText)}\n`)
       }),
     )
     if (count > 0 && failsOnDifference) throw new CommandError('', { exitCode: 7 })
@@ -181,16 +184,26 @@ function alignSources(
  * `import` leaves those as they are.
  */
 function createDriftFilter(
-  { oldKeys, newKeys }: { oldKeys: readonly Buffer[]; newKeys: readonly Buffer[] },
+  { oldKeys, newKeys }: { oldKeys: NamedKeys; newKeys: NamedKeys },
   { directory, before: { prefix: oldPrefix } = directory }: DiffOptions,
-): (difference: Difference) => boolean {
-  const relocatedKeys = oldKeys
-    .filter((key) => startsWith(key, oldPrefix))
-    .map((key) => Buffer.concat([directory.prefix, key.subarray(oldPrefix.length)]))
-  const isNamedBefore = matchKeys(relocatedKeys)
-  const isNamedAfter = matchKeys(newKeys)
-  return ({ key, before, after }) =>
-    (before !== undefined || !isNamedBefore(key)) && (after !== undefined || !isNamedAfter(key))
+) {
+  const ignored = new KeySample()
+  const matchNamed = ({ untouchedKeys, isIgnoredKey }: NamedKeys) => {
+    const isUntouched = matchKeys(untouchedKeys)
+    return (key: Buffer): boolean => {
+      if (!isIgnoredKey?.(key)) return isUntouched(key)
+      ignored.add(key)
+      return true
+    }
+  }
+  const isNamedBefore = matchNamed(oldKeys)
+  const isNamedAfter = matchNamed(newKeys)
+  const toOldKey = (key: Buffer): Buffer =>
+    Buffer.concat([oldPrefix, key.subarray(directory.prefix.length)])
+  const isDrift = ({ key, before, after }: Difference): boolean =>
+    (before !== undefined || !isNamedBefore(toOldKey(key))) &&
+    (after !== undefined || !isNamedAfter(key))
+  return { isDrift, ignored }
 }
 
 const toValueChange = ({ key, before, after }: Difference): ValueChange => ({

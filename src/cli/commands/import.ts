@@ -7,11 +7,16 @@ import {
   type InputOptions,
   openInput,
 } from '../../data/keyspace/import/open-input.js'
-import { planImport, relocateInput } from '../../data/keyspace/import/plan-import.js'
+import {
+  type NotableKeys,
+  planImport,
+  relocateInput,
+} from '../../data/keyspace/import/plan-import.js'
 import { argToBytes, type CommandContext, defineCommand, UsageError } from '../framework/command.js'
 import { declarePlanFlags, executePlan, type PlanFlags } from '../framework/execute-plan.js'
 import { inputFormatFlag, listsFlag } from '../framework/input-flags.js'
 import { parseSeparator, printNotices, withSource } from '../framework/sources.js'
+import { displayText } from '../output/display-text.js'
 import { requirePrunableInput, requirePrunablePrefix } from './import/prune-guards.js'
 
 export interface ImportOptions extends PlanFlags, Pick<InputOptions, 'format' | 'lists'> {
@@ -73,7 +78,11 @@ async function importFrom(ctx: CommandContext, input: ImportInput, options: Impo
   if (prune) await requirePrunableInput(input, target.directory.prefix)
   const connection = await ctx.connect({ isSpread: true })
   await withSource(ctx, undefined, async (current) => {
-    const changes = await planImport({ current, input, target }, { prune, onlyNew, leases })
+    const changes = await planImport(
+      { current, input, target },
+      { prune, onlyNew, leases },
+      (keys) => reportNotableKeys(ctx, keys),
+    )
     if (prune) await requirePrunablePrefix({ current, input, target, toPrefix, changes })
     const ttlOf = (lease: bigint) => input.source.ttlOf(lease)
     await executePlan(
@@ -82,4 +91,15 @@ async function importFrom(ctx: CommandContext, input: ImportInput, options: Impo
       options,
     )
   })
+}
+
+function reportNotableKeys(ctx: CommandContext, keys: NotableKeys): void {
+  const messages = [
+    [keys.losingLease, 'Warning: a key that is written loses its lease, and no longer expires'],
+    [keys.keepingLease, 'Warning: a key that is not written keeps its lease, and expires with it'],
+    [keys.ignored, 'the key of an ignored file is kept'],
+  ] as const
+  for (const [sample, message] of messages) {
+    if (sample.count > 0) ctx.warn(`${message}: ${sample.format(displayText)}\n`)
+  }
 }

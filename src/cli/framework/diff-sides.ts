@@ -1,7 +1,7 @@
 // This module opens one side of `diff`, which may be any source or any input of `import`.
 
 import path from 'node:path'
-import type { InputOptions } from '../../data/keyspace/import/open-input.js'
+import type { ImportInput, InputOptions } from '../../data/keyspace/import/open-input.js'
 import type { KeyDirectory, Source } from '../../data/keyspace/source.js'
 import { formatMoment, type SourceSpec } from '../../data/keyspace/source-spec.js'
 import { archiveFormatOf } from '../../data/snapshot/compressed.js'
@@ -16,22 +16,22 @@ export interface Side
   directory: KeyDirectory
 }
 
-/**
- * Opens a side, calls `action` with it, and closes it. `untouchedKeys` are those that a file names
- * without a value (see `ImportInput`).
- */
+/** The keys that an input of `import` names without giving them a value. */
+export type NamedKeys = Pick<ImportInput, 'untouchedKeys' | 'isIgnoredKey'>
+
+/** Opens a side, calls `action` with it, and closes it. */
 export async function withSide(
   ctx: CommandContext,
   side: Side,
-  action: (source: Source, untouchedKeys?: readonly Buffer[]) => Promise<void>,
+  action: (source: Source, namedKeys: NamedKeys) => Promise<void>,
 ): Promise<void> {
   const { directory, toPrefix, acceptsPlainFolder, format, lists } = side
   const spec = await resolveSourceSpec(ctx, side.spec)
   const file = spec?.kind === 'path' && formatMoment(spec) === undefined ? spec.path : undefined
   if (file === undefined || !(await isImportInput(ctx.files, file, side)))
-    return withSource(ctx, side.spec, (source) => action(source))
+    return withSource(ctx, side.spec, (source) => action(source, {}))
   const { openInput } = await import('../../data/keyspace/import/open-input.js')
-  const { source, kind, untouchedKeys } = await openInput(ctx, {
+  const { source, kind, ...namedKeys } = await openInput(ctx, {
     file,
     toPrefix,
     settingsPrefix: directory.prefix,
@@ -47,7 +47,7 @@ export async function withSide(
       throw new UsageError(`${problem}; name both prefixes as arguments`)
     }
     printNotices(ctx, source.notices)
-    await action(source, untouchedKeys)
+    await action(source, namedKeys)
   } finally {
     await source.close()
   }

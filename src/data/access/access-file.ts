@@ -11,6 +11,8 @@ import { type KeyRange, openEnd, prefixRange } from '../../connection/key-range.
 import { type DocumentNode, decodeBase64, WrittenProblem } from '../documents/document.js'
 import { decodeTextFile } from '../documents/file-text.js'
 import { parseDocument, parseFileText } from '../documents/parse-document.js'
+import { findTextMistakes } from '../documents/text-mistakes.js'
+import { formatOfFileName } from '../keyspace/import/input-format.js'
 import { accessTypes, type Grant, root } from './access-state.js'
 
 export interface AccessFile {
@@ -51,22 +53,33 @@ export const accessFileFields = {
 } as const
 
 /**
- * Parses the content of an access file.
+ * Parses the content of an access file. If the file is valid, `onMistake` then receives a message
+ * for each likely mistake.
  * @throws InputError naming the file, the line and the cause
  */
-export async function parseAccessFile(content: Buffer, name: string): Promise<AccessFile> {
+export async function parseAccessFile(
+  content: Buffer,
+  name: string,
+  onMistake?: (message: string) => void,
+): Promise<AccessFile> {
   const fileText = decodeTextFile(content, name)
   return parseFileText(fileText, { file: name, formats: 'YAML or JSON' }, async (text) => {
-    const document = await parseDocument(text)
+    const mistakes = findTextMistakes(text, { isCrLineEnd: false })
+    const document = await parseDocument(text, {
+      format: formatOfFileName(name),
+      onMistake: (mistake) => mistakes.push(mistake),
+    })
     const { enabled, roles, users } = readFields(document, 'the file', accessFileFields.file)
     if (!enabled && !roles && !users)
       throw new WrittenProblem(document.line, 'expected enabled, roles or users')
-    return {
+    const file: AccessFile = {
       name,
       enabled: enabled && { value: readBoolean(enabled, 'enabled'), line: enabled.line },
       roles: roles && readRoles(roles),
       users: users && new Map(readNamed(users, 'users').map((user) => [user.name, readUser(user)])),
     }
+    for (const { line, message } of mistakes) onMistake?.(`${name}, line ${line}: ${message}`)
+    return file
   })
 }
 

@@ -60,9 +60,13 @@ export class SyntaxProblem extends WrittenProblem {}
  * @throws WrittenProblem
  */
 export function checkWellFormed(text: string, line: number): void {
-  if (!/\p{Surrogate}/u.test(text)) return
-  throw new WrittenProblem(line, 'the text is not valid Unicode: unpaired surrogate')
+  if (hasUnpairedSurrogate(text)) throw new WrittenProblem(line, surrogateMessage)
 }
+
+export const hasUnpairedSurrogate = (value: unknown): boolean =>
+  typeof value === 'string' && /\p{Surrogate}/u.test(value)
+
+export const surrogateMessage = 'the text is not valid Unicode: unpaired surrogate'
 
 /**
  * The nesting limit. No hand-written document is deeper, and unlimited recursion would overflow the

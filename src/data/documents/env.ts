@@ -65,10 +65,14 @@ interface ParsedValue {
 function parseUnquoted(text: string, { nextLine }: { nextLine: string }): ParsedValue {
   // `#` starts a comment only after whitespace, so that a color such as #fff is preserved.
   const value = text.replace(/\s#.*$/, '').trim()
+  if (/^\s+#+[^\s#]/.test(text)) return { value, lineCount: 1, mistake: onlyCommentMistake }
   const isContinued = text.endsWith('\\') && /^\s+[^\s#]/.test(nextLine)
   return { value, lineCount: 1, mistake: isContinued ? multiLineMistake : findMistake(value) }
 }
 
+const onlyCommentMistake =
+  'the value is only a comment, and so empty; quote text that starts with #, ' +
+  'or put a space after the # of a comment'
 const multiLineMistake = 'a value of several lines must be quoted'
 
 function findMistake(unquoted: string): string | undefined {

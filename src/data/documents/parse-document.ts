@@ -33,6 +33,8 @@ export async function parseFileText<Parsed>(
   parse: (text: string) => Promise<Parsed>,
 ): Promise<Parsed> {
   if (text.trim() === '') throw new InputError(`${file}: the input is empty`)
+  if (markupStartPattern.test(text))
+    throw new InputError(`${file}: the input is HTML or XML, such as an error page`)
   // Classic Mac OS files end their lines with CR alone.
   const normalizedText = text.includes('\n') ? text : text.replaceAll('\r', '\n')
   try {
@@ -48,6 +50,9 @@ export async function parseFileText<Parsed>(
   }
 }
 
+/** `.properties` would accept any page, and YAML some. `<title>: x` is a field of YAML. */
+const markupStartPattern = /^\s*<(!doctype\s|!--|\?xml\s|(html|head|body|title|h1)(\s|>(?!:\s)))/i
+
 /** Detects TOML or INI by the file name, or by a `[section]` line and a `name = value` line. */
 const looksLikeToml = (text: string, file: string): boolean =>
   /\.(toml|ini)$/i.test(file) ||
@@ -58,14 +63,19 @@ export const tooLargeMessage =
 
 /**
  * Parses `text` as JSON or YAML. JSON is almost a subset of YAML, but is tried first because it
- * parses 20 times faster.
+ * parses 20 times faster. Broken JSON that is valid YAML is a likely mistake, unless `format`,
+ * which the name of the file stands for, is YAML.
  */
 export async function parseDocument(
   text: string,
-  onMistake?: MistakeListener,
+  { format, onMistake }: { format: string | undefined; onMistake: MistakeListener },
 ): Promise<DocumentNode> {
-  const jsonResult = looksLikeJson(text) ? tryParseJson(text) : undefined
+  const jsonResult = format === 'json' || looksLikeJson(text) ? tryParseJson(text) : undefined
   if (jsonResult !== undefined && !(jsonResult instanceof SyntaxProblem)) return jsonResult
+  if (jsonResult !== undefined && format !== 'yaml') {
+    const advice = 'it can be read only as YAML, which may change values'
+    onMistake(new WrittenProblem(jsonResult.line, `${jsonResult.message}; ${advice}`))
+  }
   try {
     return await parseYamlText(text, onMistake)
   } catch (error) {

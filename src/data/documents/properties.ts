@@ -20,13 +20,28 @@ export function parseProperties(text: string, onMistake?: MistakeListener): Impo
   if (conflict !== undefined) throw conflict
   rejectLoneBackslash(text)
   const entries = new Map<string, ImportEntry>()
-  for (const { key, value, startingLineNumber: line } of readNodes(text)) {
+  for (const node of readNodes(text)) {
+    const { key, value, startingLineNumber: line } = node
     if (key === '') throw new WrittenProblem(line, 'the name is empty')
     checkWellFormed(`${key}=${value}`, line)
+    const mistake = findMistake(node)
+    if (mistake !== undefined) onMistake?.(new WrittenProblem(line, mistake))
     if (entries.has(key)) onMistake?.(new WrittenProblem(line, duplicateNameMessage(key)))
     entries.set(key, { key: Buffer.from(key), value: Buffer.from(value), line })
   }
   return [...entries.values()]
+}
+
+function findMistake({ rawLines, escapedKey, escapedValue }: PropertyNode): string | undefined {
+  if (/^\s*\[[^=]*\]\s*([#;].*)?$/.test(rawLines[0] ?? ''))
+    return 'a .properties file has no [sections], so the line is read as a name'
+  const advice = 'write \\\\ for a backslash'
+  const escapes = `${escapedKey} ${escapedValue}`.match(/\\./gsu) ?? []
+  if (escapes.some((sequence) => /\\(?![tnrfu])[\p{L}\p{N}]/u.test(sequence)))
+    return `a backslash that starts no escape is dropped; ${advice}`
+  if (/^[A-Za-z]:\\[tnrf]/.test(escapedValue))
+    return `the backslash in the Windows path starts an escape; ${advice}`
+  return undefined
 }
 
 /**

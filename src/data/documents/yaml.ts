@@ -25,6 +25,7 @@ import {
   tagMessage,
 } from './yaml-errors.js'
 import { type Field, type YamlPair, YamlReferences } from './yaml-references.js'
+import { describeTypo } from './yaml-typos.js'
 
 /**
  * The limit on alias expansion. Without it, a few lines could expand to more than the available
@@ -167,7 +168,9 @@ class YamlConverter {
   #convertList(node: yaml.Node, line: number): DocumentNode {
     this.#checkTag(node, line, [coreTag('seq')])
     const { items, flow } = node as yaml.YAMLSeq<yaml.Node>
-    return { kind: 'list', line, items: items.map((item) => this.convert(item, flow === true)) }
+    const convertItem = (item: yaml.Node) =>
+      this.#convertValue(item, { nameLine: line, isFlow: flow === true })
+    return { kind: 'list', line, items: items.map(convertItem) }
   }
 
   #convertMapping(map: yaml.YAMLMap, line: number): MappingNode {
@@ -218,7 +221,7 @@ class YamlConverter {
     // The library reads `a: [b]: c` as two fields, the second of them without a name.
     if (isPlain && name.text === '')
       this.#reportMistake(line, 'a colon has no name before it; quote text that contains a colon')
-    if (isPlain && /^\s/.test(name.text))
+    if (isPlain && /^[^\S\ufeff]/.test(name.text))
       this.#reportMistake(
         line,
         'a name starts with a no-break or other special space; indent with ordinary spaces',
@@ -230,6 +233,7 @@ class YamlConverter {
     value: yaml.Node | null,
     { nameLine, isFlow }: { nameLine: number; isFlow: boolean },
   ): DocumentNode {
+    if (yaml.isScalar(value) && this.#aliasDepth === 0) this.#checkScalarValue(value, isFlow)
     if (value !== null) return this.convert(value, isFlow)
     this.#reportMistake(
       nameLine,
@@ -260,6 +264,26 @@ class YamlConverter {
       throw new WrittenProblem(line, 'a comment begins with #, not with //')
     }
     return { kind: 'text', line, text, literal: toJsonLiteral(text) }
+  }
+
+  /** Reports a value of a mapping or a list that YAML reads differently from how it looks. */
+  #checkScalarValue(node: yaml.Scalar, isFlow: boolean): void {
+    const { type, tag, source, range } = node
+    const [from, to] = range ?? [0, 0]
+    const { line, col } = this.#lineCounter.linePos(from)
+    if (source === '' && (type === 'BLOCK_FOLDED' || type === 'BLOCK_LITERAL'))
+      this.#reportMistake(line, 'no text follows > or |, so the value is empty; quote the value')
+    if (type !== 'PLAIN') return
+    if (tag === '!')
+      this.#reportMistake(line, 'the ! is not part of the value; quote text that starts with !')
+    // Between brackets, an ordinary item such as `db1:2379` may start a line.
+    const startsLine = !isFlow && /^[ \t]*$/.test(this.#source.slice(from - col + 1, from))
+    for (const [index, text] of this.#source.slice(from, to).split(/\r?\n/).entries()) {
+      const typo = index > 0 || startsLine ? describeTypo(text.trimStart()) : undefined
+      if (typo === undefined) continue
+      this.#reportMistake(line + index, typo)
+      return
+    }
   }
 
   /** Reports a value that is empty only because YAML gives its first character a meaning. */

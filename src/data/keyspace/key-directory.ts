@@ -80,7 +80,7 @@ export function destinationPrefix(from: Buffer, to: Buffer, separator: Buffer): 
  * directory. Throws SourceError if the two do not overlap.
  */
 export function coveredDirectory(
-  source: { name: string; directory?: KeyDirectory },
+  source: { name: string; directory?: KeyDirectory; isExport?: boolean },
   requested: KeyDirectory,
 ): KeyDirectory {
   const { name, directory: covered } = source
@@ -89,9 +89,8 @@ export function coveredDirectory(
   const [coveredText, requestedText] = [covered, requested].map(({ prefix }) =>
     JSON.stringify(prefix.toString()),
   )
-  throw new SourceError(
-    `${name} is an export of ${coveredText}, and does not cover ${requestedText}`,
-  )
+  const relation = source.isExport === false ? 'has only keys below' : 'is an export of'
+  throw new SourceError(`${name} ${relation} ${coveredText}, and does not cover ${requestedText}`)
 }
 
 const isSubdirectory = (inner: KeyDirectory, outer: KeyDirectory): boolean =>

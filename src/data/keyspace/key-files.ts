@@ -21,13 +21,15 @@ export type EmptyFolderListener = (folder: string) => void
 interface FindOptions {
   toKey(segments: readonly string[]): Buffer
   onEmptyFolder?: EmptyFolderListener | undefined
+  /** Receives the path of each file or folder that is left out because of its name. */
+  onIgnored?(segments: readonly string[]): void
 }
 
 /** Finds all key files below `folder` and returns them in key order. */
 export async function findKeyFiles(
   files: Files,
   folder: string,
-  { toKey, onEmptyFolder }: FindOptions,
+  { toKey, onEmptyFolder, onIgnored }: FindOptions,
 ): Promise<KeyFile[]> {
   const realRoot = await files.realPath(folder)
   const entries: KeyFile[] = []
@@ -38,6 +40,7 @@ export async function findKeyFiles(
     // A submodule that was initialized, but not checked out, has only the entry `.git`.
     if (parents.length > 0 && allNames.every((name) => name === '.git'))
       onEmptyFolder?.(path.join(folder, ...parents))
+    for (const name of allNames.filter(isIgnoredName)) onIgnored?.([...parents, name])
     const names = allNames.filter((name) => !isReserved(name) && !isIgnoredName(name))
     if (entries.length + names.length > folderKeysMax) {
       throw new SourceError(`${folder} has more files than the limit of ${folderKeysMax}`)

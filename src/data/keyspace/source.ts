@@ -83,6 +83,8 @@ export interface Source {
    * revisions.
    */
   readonly directory?: KeyDirectory
+  /** False for any other input of `import`, which also has a `directory`. */
+  readonly isExport?: boolean
   /** Sentences that tell the user which state was opened, where the argument leaves that open. */
   readonly notices?: readonly string[]
   /** Returns the revision at which everything is read, or 0 if the source has no revisions. */

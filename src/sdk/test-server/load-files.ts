@@ -119,11 +119,13 @@ async function readKeys(
 
 async function readAccess(
   { access, password, rootPassword }: LoaderOptions,
-  { env, files }: LoaderDeps,
+  { env, files, warn }: LoaderDeps,
 ): Promise<LoadedAccess | undefined> {
   if (access === undefined) return undefined
   if (password === '') throw new TypeError('the password of the loaded users must not be empty')
-  const parsed = await parseAccessFile(await files.readFile(access), access)
+  const parsed = await parseAccessFile(await files.readFile(access), access, (message) =>
+    warn(`Warning: ${message}\n`),
+  )
   const hasRoot = rootPassword !== undefined
   // The option `auth` has enabled authentication, whatever the file says.
   const file = hasRoot ? { ...parsed, enabled: undefined } : parsed

@@ -71,6 +71,46 @@ test.each(['a: # none', 'a: ## none', 'a: #', 'a: "" #none', 'a:\n  #b: 1', 'a: 
   },
 )
 
+test.each([
+  ['db:\n  port:5433', '2: a space is missing after the colon'],
+  ['db:\r\n  port:5432\r\n  host:s3cret', '2: a space is missing after the colon'],
+  ['host: db1\n\n  port:5432', '3: a space is missing after the colon'],
+  ['db:\n  url:http://s3cret', '2: a space is missing after the colon'],
+  ['l:\n- a\n  b:s3cret', '3: a space is missing after the colon'],
+  ['db:\n  port=5432\n  host=s3cret', '2: the name is followed by ='],
+  ['db:\n  größe = 1', '2: the name is followed by ='],
+  ['b:\n  c:\u00a02', '2: a no-break or other special space'],
+  ['l:\n  -a\n  -b', '2: a space is missing after the hyphen'],
+  ['l:\n  -10.0.0.1', '2: a space is missing after the hyphen'],
+  ['l:\n  - a\n   - b', '3: the list item is indented too far'],
+  ['a: ! s3cret', '1: the ! is not part of the value'],
+  ['a: !', '1: the ! is not part of the value'],
+  ['a: >\nb: 1', '1: no text follows > or |'],
+])('%j is the likely mistake %s', (text, expected) => {
+  const [mistake, entry] = read(text)
+  expect(mistake).toContain(expected)
+  expect(mistake).not.toContain('s3cret')
+  expect(entry).toMatch(/^\w+=/)
+})
+
+test.each([
+  'a: nginx:1.25',
+  'a:b: 1',
+  'a:\n- db1:2379\n- -x\n- b=c',
+  'a: [\n  db1:2379,\n  db2:2379]',
+  'a:\n  https://example.com/?b=c',
+  'a:\n  jdbc:postgresql://db1/shop',
+  'a:\n  -1.5',
+  'a: run\n  --level=debug',
+  'a: we meet at\n  12:30 in room 2, where\n  the rule is a=b',
+  'a:\n  fe80::1',
+  'a: YWJj\n  ZA==',
+  'a:\n  "port:5433"',
+  'a: |\n  port:5433',
+])('%j is no mistake', (text) => {
+  expect(read(text)).toEqual([expect.stringMatching(/^a(:b)?=/)])
+})
+
 test('a colon without a name is a likely mistake', () => {
   expect(read('l:\n- a: [b]: c')[0]).toContain('2: a colon has no name before it')
 })

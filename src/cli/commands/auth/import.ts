@@ -24,10 +24,15 @@ export interface AuthImportOptions {
 }
 
 export async function importAccess(ctx: CommandContext, options: AuthImportOptions): Promise<void> {
+  const onMistake = (message: string): void => {
+    // A misread name would make --prune delete the intended user or role.
+    if (options.prune) throw new CommandError(message, { exitCode: 1 })
+    ctx.warn(`Warning: ${message}\n`)
+  }
   const file =
     options.file === '-'
-      ? await parseAccessFile(await ctx.readStdin(), 'standard input')
-      : await parseAccessFile(await ctx.files.readFile(options.file), options.file)
+      ? await parseAccessFile(await ctx.readStdin(), 'standard input', onMistake)
+      : await parseAccessFile(await ctx.files.readFile(options.file), options.file, onMistake)
   const passwordDeps = { env: ctx.env, files: ctx.files, folder: path.dirname(options.file) }
   await requireSingleCluster(ctx)
   const connection = await ctx.connect()

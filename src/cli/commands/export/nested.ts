@@ -14,7 +14,7 @@ import {
 import type { Source } from '../../../data/keyspace/source.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 import { displayText } from '../../output/display-text.js'
-import { isErrorMessageName } from '../import/prune-guards.js'
+import { isErrorMessage } from '../import/error-message.js'
 import { formatNested, groupFields, type NestedEntry } from './nested-yaml.js'
 
 export async function exportNested(
@@ -44,11 +44,10 @@ function requirePrunable(entries: readonly NestedEntry[], directory: KeyDirector
     const problem = `there are no keys to export under ${displayText(directory.prefix)}`
     throw new CommandError(problem, { exitCode: 1 })
   }
-  if (entries.length === 1 && isErrorMessageName(first.name))
-    throw cannotExport(
-      first.key,
-      'import would take a file with only this key for an error message',
-    )
+  if (isErrorMessage(entries, `${directory.separator}`)) {
+    const keys = entries.length === 1 ? 'this key' : 'these keys'
+    throw cannotExport(first.key, `import would take a file with only ${keys} for an error message`)
+  }
   const { prefix, separator } = directory
   const topNames = [...groupFields(entries, `${separator}`).keys()].map((name) => ({
     name,

@@ -4,13 +4,14 @@ import { keyBelow } from '../../../data/keyspace/import/destination.js'
 import { matchKeys } from '../../../data/keyspace/import/key-set.js'
 import type { ImportInput } from '../../../data/keyspace/import/open-input.js'
 import type { ImportTarget } from '../../../data/keyspace/import/plan-import.js'
-import { directoryRanges } from '../../../data/keyspace/key-directory.js'
+import { childPrefix, directoryRanges } from '../../../data/keyspace/key-directory.js'
 import { lookUpKeys } from '../../../data/keyspace/key-lookup.js'
 import type { PlanItem } from '../../../data/keyspace/plan.js'
 import type { Source } from '../../../data/keyspace/source.js'
 import { UsageError } from '../../framework/command.js'
 import { requireNonEmptySource } from '../../framework/execute-plan.js'
 import { displayText } from '../../output/display-text.js'
+import { errorFieldsMax, isErrorMessage } from './error-message.js'
 
 /** Throws if the input alone shows a mistake. This check needs no connection. */
 export async function requirePrunableInput(
@@ -32,15 +33,15 @@ export async function requirePrunableInput(
     const problem = `its keys already start with ${displayText(prefix)}, which would be added again`
     throw new UsageError(`${name}: ${problem}; use the output of \`tsctl export\``, 1)
   }
-  if (kind === 'export' || keyCount > 1) return
-  for await (const kvs of source.keyValues(prefixRange(prefix))) {
-    if (!kvs.some(({ key }) => isErrorMessageName(`${key.subarray(prefix.length)}`))) continue
-    throw new UsageError(`${name} holds only an error message, and may be incomplete`, 1)
+  if (kind === 'export' || keyCount > errorFieldsMax) return
+  const settings: { name: string; value: Buffer }[] = []
+  for await (const kvs of source.keyValues(prefixRange(prefix), { detail: 'values' })) {
+    for (const { key, value } of kvs)
+      settings.push({ name: `${key.subarray(prefix.length)}`, value })
   }
+  if (isErrorMessage(settings, `${directory.separator}`))
+    throw new UsageError(`${name} holds only an error message, and may be incomplete`, 1)
 }
-
-/** The output of a failed command, such as `Error: no leader`, is often valid YAML or JSON. */
-export const isErrorMessageName = (name: string): boolean => /^(error|fatal)$/i.test(name)
 
 interface PrunePlan {
   readonly current: Source
@@ -56,23 +57,31 @@ interface PrunePlan {
  * accepted once a key of the file exists there, which an import without --prune brings about.
  */
 export async function requirePrunablePrefix(plan: PrunePlan): Promise<void> {
-  const suspicion = suspectUnsetVariable(plan) ?? (await suspectDoubledPrefix(plan))
-  if (suspicion === undefined || (await hasAnyKeyOfFile(plan))) return
-  const key = await findDeletedKey(plan, suspicion.isAtRisk)
-  if (key === undefined) return
-  const problem = `--prune would delete ${displayText(key)}, and no key of the file exists yet`
-  const advice = 'if the prefix is right, import once without --prune'
-  throw new UsageError(`${plan.input.source.name}: ${problem}; ${suspicion.cause}; ${advice}`, 1)
+  const suspicions = [
+    await suspectDoubledPrefix(plan),
+    suspectUnsetVariable(plan) ?? suspectUnsetLastVariable(plan),
+  ].filter((suspicion) => suspicion !== undefined)
+  if (suspicions.length === 0) return
+  const counts = await plan.current.countKeys(directoryRanges(plan.target.directory))
+  if (counts.every((count) => count === 0) || (await hasAnyKeyOfFile(plan))) return
+  for (const { cause, findKeyAtRisk } of suspicions) {
+    const key = await findKeyAtRisk()
+    if (key === undefined) continue
+    const problem = `--prune would delete ${displayText(key)}, and no key of the file exists yet`
+    const advice = 'if the prefix is right, import once without --prune'
+    throw new UsageError(`${plan.input.source.name}: ${problem}; ${cause}; ${advice}`, 1)
+  }
 }
 
 interface Suspicion {
   readonly cause: string
-  /** Returns whether the deletion of `key` confirms the suspicion. */
-  isAtRisk(key: Buffer): boolean
+  /** Returns a key whose deletion by the plan confirms the suspicion. */
+  findKeyAtRisk(): Promise<Buffer | undefined>
 }
 
 /** `/$APP` and `/$STAGE/$APP` consist only of separators if the variables are not set. */
-function suspectUnsetVariable({ input, target, toPrefix }: PrunePlan): Suspicion | undefined {
+function suspectUnsetVariable(plan: PrunePlan): Suspicion | undefined {
+  const { input, target, toPrefix } = plan
   if (
     toPrefix === undefined ||
     `${toPrefix}`.replaceAll(`${target.directory.separator}`, '') !== ''
@@ -80,14 +89,40 @@ function suspectUnsetVariable({ input, target, toPrefix }: PrunePlan): Suspicion
     return undefined
   if (input.kind === 'export' && input.source.directory.prefix.equals(toPrefix)) return undefined
   const cause = `--to-prefix is only ${displayText(toPrefix)}, as if a variable in it were not set`
-  return { cause, isAtRisk: () => true }
+  return { cause, findKeyAtRisk: () => findDeletedKey(plan, () => true) }
+}
+
+/**
+ * `/prod/$APP` ends with the separator if the variable is not set. The other applications are then
+ * subdirectories that the file does not name.
+ */
+function suspectUnsetLastVariable(plan: PrunePlan): Suspicion | undefined {
+  const { input, target, toPrefix } = plan
+  const { separator } = target.directory
+  const prefix = childPrefix(target.directory)
+  if (!toPrefix?.equals(prefix)) return undefined
+  if (input.kind === 'export' && childPrefix(input.source.directory).equals(prefix))
+    return undefined
+  const segmentEnd = (key: Buffer): number => key.indexOf(separator, prefix.length)
+  const firstSegment = (key: Buffer): string =>
+    key.toString('latin1', prefix.length, segmentEnd(key) < 0 ? key.length : segmentEnd(key))
+  async function findKeyAtRisk(): Promise<Buffer | undefined> {
+    const named = new Set(input.untouchedKeys?.map(firstSegment))
+    for await (const kvs of target.desired.keyValues(prefixRange(prefix))) {
+      for (const { key } of kvs) named.add(firstSegment(key))
+    }
+    return findDeletedKey(plan, (key) => segmentEnd(key) >= 0 && !named.has(firstSegment(key)))
+  }
+  const cause = `--to-prefix ends with ${displayText(separator)}, as if a variable were not set`
+  return { cause, findKeyAtRisk }
 }
 
 /**
  * With --to-prefix /shop, a file whose only section is `shop` may hold whole keys, or a section
  * that has the name of the prefix by chance. It holds whole keys if the plan moves one of them.
  */
-async function suspectDoubledPrefix({ input, target }: PrunePlan): Promise<Suspicion | undefined> {
+async function suspectDoubledPrefix(plan: PrunePlan): Promise<Suspicion | undefined> {
+  const { input, target } = plan
   if (input.kind !== 'settings') return undefined
   const { source } = input
   const { prefix } = target.directory
@@ -99,7 +134,7 @@ async function suspectDoubledPrefix({ input, target }: PrunePlan): Promise<Suspi
   }
   if (originalKeys.length < source.keyCount) return undefined
   const cause = `its names already start with ${displayText(prefix)}, which would be added again`
-  return { cause, isAtRisk: matchKeys(originalKeys) }
+  return { cause, findKeyAtRisk: () => findDeletedKey(plan, matchKeys(originalKeys)) }
 }
 
 async function hasAnyKeyOfFile({ current, target }: PrunePlan): Promise<boolean> {

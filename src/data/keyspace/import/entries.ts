@@ -20,6 +20,7 @@ import {
   parseYamlText,
   tooLargeMessage,
 } from '../../documents/parse-document.js'
+import { findTextMistakes } from '../../documents/text-mistakes.js'
 import { formatOfFileName, type InputFormat } from './input-format.js'
 import { parseConsulExport, parseGetOutput } from './key-lists.js'
 
@@ -50,40 +51,73 @@ export function parseEntries(fileText: string, options: ParseOptions): Promise<P
   return parseFileText(fileText, { file, formats, mayBeToml }, async (text) => {
     const listedKeys = parseGetOutput(text, onMistake)
     if (listedKeys !== undefined) return keyList('get', listedKeys)
+    for (const mistake of findTextMistakes(text, { isCrLineEnd: format === 'properties' }))
+      onMistake?.(mistake)
     if (format === 'properties') return flatSettings(await parseProperties(text, onMistake))
     if (format === 'env') return flatSettings(parseEnv(text, onMistake))
-    if (format === 'yaml') return fromDocument(await parseAsYaml(text, onMistake), text, options)
+    if (format === 'yaml') return parseAsYaml(text, options)
+    if (format === 'jsonl')
+      return parseOtherFormat(text, options, new WrittenProblem(1, notJsonLinesMessage))
     if (format === 'json' || looksLikeJson(text)) return parseAsJson(text, options)
     return parseEnvOrYaml(text, options)
   })
 }
 
+const notJsonLinesMessage = 'expected JSON Lines, one {"key":…,"value":…} line per key'
+
 async function parseProperties(text: string, onMistake?: MistakeListener): Promise<ImportEntry[]> {
   return (await import('../../documents/properties.js')).parseProperties(text, onMistake)
 }
 
-/** JSON is also YAML, and its parser is 20 times faster. */
-async function parseAsYaml(text: string, onMistake?: MistakeListener): Promise<DocumentNode> {
-  const root = looksLikeJson(text) ? tryParseJson(text) : undefined
-  return root === undefined || root instanceof SyntaxProblem ? parseYamlText(text, onMistake) : root
+async function parseAsYaml(text: string, options: ParseOptions): Promise<ParsedEntries> {
+  // JSON is also YAML, and its parser is 20 times faster.
+  const json = looksLikeJson(text) ? tryParseJson(text) : undefined
+  if (json !== undefined && !(json instanceof SyntaxProblem))
+    return fromDocument(json, text, options)
+  try {
+    return fromDocument(await parseYamlText(text, options.onMistake), text, options)
+  } catch (error) {
+    const mayBeEnv = options.format === undefined && looksLikeEnv(text)
+    if (!mayBeEnv || !(error instanceof WrittenProblem)) throw error
+    return parseOtherFormat(text, options, error)
+  }
+}
+
+async function parseAsJson(text: string, options: ParseOptions): Promise<ParsedEntries> {
+  const root = tryParseJson(text)
+  return root instanceof SyntaxProblem
+    ? parseOtherFormat(text, options, root)
+    : fromDocument(root, text, options)
 }
 
 /**
- * Broken JSON is often valid YAML with other values. Released versions read it that way, so it is
- * a likely mistake and not an error.
+ * Detects the format of a text that has `problem` in its expected format. For example, broken JSON
+ * is often valid YAML with other values. Released versions read such a file, so `problem` is a
+ * likely mistake and not an error.
  */
-async function parseAsJson(text: string, options: ParseOptions): Promise<ParsedEntries> {
-  const root = tryParseJson(text)
-  if (!(root instanceof SyntaxProblem)) return fromDocument(root, text, options)
+async function parseOtherFormat(
+  text: string,
+  options: ParseOptions,
+  problem: WrittenProblem,
+): Promise<ParsedEntries> {
   const mistakes: WrittenProblem[] = []
   const onMistake = (mistake: WrittenProblem): void => void mistakes.push(mistake)
-  const parsed = await parseEnvOrYaml(text, { ...options, onMistake }).catch((error: unknown) => {
-    // The error of another format would only confuse the author of a JSON file.
-    throw error instanceof WrittenProblem ? root : error
-  })
-  const format = looksLikeEnv(text) ? 'env' : 'yaml'
+  let format: InputFormat = looksLikeEnv(text) ? 'env' : 'yaml'
+  let parsed: ParsedEntries
+  try {
+    const json = looksLikeJson(text) ? tryParseJson(text) : undefined
+    if (json === undefined || json instanceof SyntaxProblem)
+      parsed = await parseEnvOrYaml(text, { ...options, onMistake })
+    else {
+      format = 'json'
+      parsed = fromDocument(json, text, options)
+    }
+  } catch (error) {
+    // The error of another format would only confuse the author.
+    throw error instanceof WrittenProblem ? problem : error
+  }
   const advice = `it can be read only as with --format ${format}, which may change values`
-  options.onMistake?.(new WrittenProblem(root.line, `${root.message}; ${advice}`))
+  options.onMistake?.(new WrittenProblem(problem.line, `${problem.message}; ${advice}`))
   for (const mistake of mistakes) options.onMistake?.(mistake)
   return parsed
 }

@@ -8,7 +8,11 @@
 // order. It may have millions of lines, so every pass reads the file again instead of keeping it in
 // memory. Only a file that is not sorted, and has to be read in key order, is loaded in full.
 
-import type { ImportEntry } from '../../documents/document.js'
+import {
+  hasUnpairedSurrogate,
+  type ImportEntry,
+  surrogateMessage,
+} from '../../documents/document.js'
 import { InputError } from '../../documents/file-text.js'
 import { parseJson } from '../../documents/json.js'
 import { parseJsonLine, rowBytes } from '../export-file.js'
@@ -25,6 +29,9 @@ import { getOutputStartPattern } from './key-lists.js'
 
 /** A JSON Lines file, with the directory that its keys are imported into. */
 type JsonLinesInput = TextInput & { readonly directory: KeyDirectory }
+
+/** Joins the prefix and the keys, whatever --separator says, as in released versions. */
+export const jsonLinesSeparator = Buffer.from('/')
 
 interface JsonLinesOptions {
   readonly toPrefix: Buffer
@@ -43,7 +50,7 @@ export async function openJsonLines(
   { toPrefix, format, needsKeyOrder }: JsonLinesOptions,
 ): Promise<ExportSource | undefined> {
   if (!(await isJsonLines(file, format))) return undefined
-  const directory = destinationDirectory(toPrefix, Buffer.from('/'))
+  const directory = destinationDirectory(toPrefix, jsonLinesSeparator)
   const text = { ...file, directory }
   const { name } = text
   const { count, isSorted } = await validateAndCount(text)
@@ -82,13 +89,13 @@ async function isJsonLines(text: TextInput, chosen: InputFormat | undefined): Pr
   const start = buffer.toString('utf8', 0, size).replace(commentPattern, '')
   // The output of `get -w json` is ruled out first, because it is a single line of any length.
   if (getOutputStartPattern.test(start) && /"(header|kvs)"\s*:\s*[{[]/.test(start)) return false
-  if (format !== 'jsonl' && /^\s*[^\s{]/.test(start)) return false
+  if (chosen !== 'jsonl' && /^\s*[^\s{]/.test(start)) return false
   for await (const { lines } of readLines(text)) {
     const [firstLine, secondLine] = lines
       .flatMap((line) => line.split('\r', 2))
       .filter((line) => line.replace(commentPattern, '').trim() !== '')
     if (firstLine === undefined) continue
-    if (format === 'jsonl') return true
+    if (chosen === 'jsonl') return true
     const fields = readFieldNames(firstLine)
     const has = (...names: string[]): boolean => names.some((name) => fields.includes(name))
     if (!has('key', 'keyBase64')) return false
@@ -96,7 +103,10 @@ async function isJsonLines(text: TextInput, chosen: InputFormat | undefined): Pr
     if (chosen !== undefined) return false
     if (secondLine !== undefined) return true
     // A single line is also a JSON document. If the extension says so, further fields are settings.
-    return has('value', 'valueBase64') && (format === undefined || fields.length === 2)
+    return (
+      has('value', 'valueBase64') &&
+      (format === undefined || format === 'jsonl' || fields.length === 2)
+    )
   }
   return false
 }
@@ -121,6 +131,9 @@ async function* readEntryBatches(
       const line = firstLine + index
       const row = parseJsonLine(lineText, { name, line })
       const lineError = (reason: string) => new InputError(`${name}, line ${line}: ${reason}`)
+      // Only an escape can produce a surrogate, and few lines have one.
+      if (lineText.includes('\\u') && [row.key, row.value].some(hasUnpairedSurrogate))
+        throw lineError(surrogateMessage)
       const key = rowBytes(row, 'key') ?? unquotedField(lineText, 'key')
       const value = rowBytes(row, 'value') ?? unquotedField(lineText, 'value')
       if (key === undefined || key.length === 0) throw lineError('the key is missing or empty')

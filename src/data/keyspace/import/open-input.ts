@@ -52,6 +52,11 @@ export interface ImportInput {
    * written nor deleted.
    */
   readonly untouchedKeys?: readonly Buffer[]
+  /**
+   * Returns whether `key` belongs to a file or subfolder that --files ignores, such as `.htpasswd`.
+   * Such a key is not deleted either.
+   */
+  readonly isIgnoredKey?: (key: Buffer) => boolean
 }
 
 /** Receives the messages about an input, each of which starts with the name of the file. */
@@ -78,7 +83,7 @@ export async function openInput(deps: InputDeps, options: InputOptions): Promise
   }
   const input = await openAnyInput(deps, options, { warn, reportMistake })
   const notices = [...(input.source.notices ?? []), ...warnings]
-  return { ...input, source: { ...input.source, notices } }
+  return { ...input, source: { ...input.source, notices, isExport: input.kind === 'export' } }
 }
 
 async function openAnyInput(
@@ -102,9 +107,15 @@ async function openAnyInput(
   if (isPlainFolder) {
     const { openPlainFolder } = await import('./plain-folder.js')
     const directory = destinationDirectory(toPrefix ?? settingsPrefix ?? noPrefix, separator)
-    const source = await openPlainFolder(files, { folder: file, directory, onEmptyFolder })
+    const onMistake = findings.reportMistake
+    const folder = await openPlainFolder(files, {
+      folder: file,
+      directory,
+      onEmptyFolder,
+      onMistake,
+    })
     warnOfUnusedOptions(`${name} is a folder`, options, findings)
-    return { source, kind: 'settings' }
+    return { ...folder, kind: 'settings' }
   }
   // Standard input and the pipe of `<(command)` can be read only once.
   const isPipe = stats !== undefined && !stats.isFile && !stats.isDirectory
@@ -112,9 +123,18 @@ async function openAnyInput(
   let isJsonLines = false
   const openOtherFormat = async (text: ClosableText): Promise<ExportSource | undefined> => {
     isJsonLines = true
-    const { openJsonLines } = await import('./json-lines.js')
+    const { jsonLinesSeparator, openJsonLines } = await import('./json-lines.js')
     const prefix = toPrefix ?? noPrefix
-    return openJsonLines(text, { toPrefix: prefix, format, needsKeyOrder: isWholeState })
+    const lines = await openJsonLines(text, {
+      toPrefix: prefix,
+      format,
+      needsKeyOrder: isWholeState,
+    })
+    if (lines !== undefined && prefix.length > 0 && !separator.equals(jsonLinesSeparator)) {
+      const problem = '--separator does not apply to JSON Lines, whose keys follow the prefix and /'
+      findings.reportMistake(`${name}: ${problem}; remove --separator, or write whole keys`)
+    }
+    return lines
   }
   const mayLackFiles = !isWholeState
   const source =
@@ -176,7 +196,8 @@ async function parseInMemory(
   }
   for (const name of emptyNames) {
     const effect = `so the key ${quoteKey(name)} is neither written nor deleted`
-    const advice = 'write "" for an empty value'
+    const advice =
+      name.value === '[]' ? 'an empty list has no numbered keys' : 'write "" for an empty value'
     findings.warn(locate(name.line, `${name.value} writes nothing, ${effect}; ${advice}`))
   }
   if (origin === 'get') {
@@ -184,7 +205,7 @@ async function parseInMemory(
     warnOfUnusedOptions(`${file} is the output of \`get\``, unused, findings)
     // `get -w json` omits an empty value, so it looks the same as one that --keys-only left out.
     if (entries.length > 0 && entries.every(({ value }) => value.length === 0))
-      findings.warn(`${file}: all values are empty; was it written with --keys-only?`)
+      findings.reportMistake(`${file}: all values are empty; was it written with --keys-only?`)
   }
   if (origin === 'consul') warnOfUnusedOptions(`${file} is a Consul export`, { lists }, findings)
   const relocated = entries.map((entry) => ({ ...entry, key: keyBelow(directory, entry.key) }))

@@ -7,9 +7,10 @@
 import { isUtf8 } from 'node:buffer'
 import path from 'node:path'
 import type { Files } from '../../../platform/files.js'
+import { lfsPointerMessage, lfsPointerPattern } from '../../documents/text-mistakes.js'
 import { createExportSource, type ExportSource } from '../export-source.js'
 import { stagingName } from '../file-names.js'
-import type { KeyDirectory } from '../key-directory.js'
+import { type KeyDirectory, startsWith } from '../key-directory.js'
 import {
   createKeyFileReader,
   type EmptyFolderListener,
@@ -24,6 +25,12 @@ interface PlainFolderOptions {
   readonly folder: string
   readonly directory: KeyDirectory
   readonly onEmptyFolder: EmptyFolderListener
+  onMistake(message: string): void
+}
+
+interface PlainFolder {
+  readonly source: ExportSource
+  isIgnoredKey(key: Buffer): boolean
 }
 
 /**
@@ -32,15 +39,23 @@ interface PlainFolderOptions {
  */
 export async function openPlainFolder(
   files: Files,
-  { folder, directory, onEmptyFolder }: PlainFolderOptions,
-): Promise<ExportSource> {
+  { folder, directory, onEmptyFolder, onMistake }: PlainFolderOptions,
+): Promise<PlainFolder> {
   if (await files.exists(path.join(folder, stagingName)))
     throw new SourceError(`${folder} is an interrupted export: it contains ${stagingName}`)
   const { prefix, separator } = directory
-  // A file system may return accented letters in decomposed form.
-  const toKey = (segments: readonly string[]): Buffer =>
-    Buffer.concat([prefix, Buffer.from(segments.join(separator.toString()).normalize('NFC'))])
-  const entries = await findKeyFiles(files, folder, { toKey, onEmptyFolder })
+  const decomposedFiles: string[] = []
+  const toKey = (segments: readonly string[]): Buffer => {
+    const name = segments.join(`${separator}`)
+    // A file system may return accented letters in decomposed form.
+    const composedName = name.normalize('NFC')
+    if (composedName !== name) decomposedFiles.push(path.join(folder, ...segments))
+    return Buffer.concat([prefix, Buffer.from(composedName)])
+  }
+  const ignoredNames = new Set<string>()
+  const onIgnored = (segments: readonly string[]): void =>
+    void ignoredNames.add(segments.join(`${separator}`).normalize('NFC'))
+  const entries = await findKeyFiles(files, folder, { toKey, onEmptyFolder, onIgnored })
   if (entries.length === 0) throw new SourceError(`${folder} contains no files`)
   const readValue = async (file: string): Promise<Buffer> => toValue(await files.readFile(file))
   const source = createExportSource({
@@ -54,7 +69,31 @@ export async function openPlainFolder(
       createKeyValue({ key, value: await readValue(file) }),
     ),
   })
-  return { ...source, notices: await describeEncodings(entries, readValue) }
+  const notices = [
+    ...(await checkContents(entries, { readValue, onMistake })),
+    ...describeDecomposedNames(decomposedFiles),
+  ]
+  return { source: { ...source, notices }, isIgnoredKey: matchSubtrees(ignoredNames, directory) }
+}
+
+/** Returns a test for the keys of `directory` that have one of `names`, or lie below one. */
+function matchSubtrees(names: ReadonlySet<string>, { prefix, separator }: KeyDirectory) {
+  return (key: Buffer): boolean => {
+    if (names.size === 0 || !startsWith(key, prefix)) return false
+    const segments = `${key.subarray(prefix.length)}`.normalize('NFC').split(`${separator}`)
+    return segments.some((_, index) => names.has(segments.slice(0, index + 1).join(`${separator}`)))
+  }
+}
+
+const formatSubject = (first: string, count: number): string =>
+  count === 1 ? `${first} is` : `${first} and ${count - 1} more are`
+
+function describeDecomposedNames(files: readonly string[]): string[] {
+  const [first] = files
+  if (first === undefined) return []
+  const problem = `${formatSubject(first, files.length)} named in decomposed Unicode (NFD)`
+  const effect = 'keys get the composed form (NFC), and --prune deletes a key in the other form'
+  return [`Warning: ${problem}; ${effect}`]
 }
 
 const byteOrderMark = Buffer.from('\ufeff')
@@ -78,20 +117,32 @@ function findInvisibleEncoding(value: Buffer): string | undefined {
   return value.includes('\r\n') ? 'CRLF line endings' : undefined
 }
 
-/** Returns one warning for each kind of invisible encoding that becomes part of a value. */
-async function describeEncodings(
+/** A Git LFS pointer is smaller than this by its specification. */
+const lfsPointerBytesMax = 1024
+
+/**
+ * Reports Git LFS pointers, and returns one warning for each kind of invisible encoding that
+ * becomes part of a value.
+ */
+async function checkContents(
   entries: readonly KeyFile[],
-  readValue: (file: string) => Promise<Buffer>,
+  {
+    readValue,
+    onMistake,
+  }: { readValue(file: string): Promise<Buffer>; onMistake(message: string): void },
 ): Promise<string[]> {
   const found = new Map<string, { first: string; count: number }>()
   for (const { file } of entries) {
-    const encoding = findInvisibleEncoding(await readValue(file))
+    const value = await readValue(file)
+    if (value.length < lfsPointerBytesMax && lfsPointerPattern.test(`${value}`))
+      onMistake(`${file} is ${lfsPointerMessage}`)
+    const encoding = findInvisibleEncoding(value)
     if (encoding === undefined) continue
     const { first, count } = found.get(encoding) ?? { first: file, count: 0 }
     found.set(encoding, { first, count: count + 1 })
   }
   return Array.from(found, ([encoding, { first, count }]) => {
-    const subject = count === 1 ? `${first} is` : `${first} and ${count - 1} more are`
+    const subject = formatSubject(first, count)
     return `Warning: ${subject} saved with ${encoding}, and stored byte for byte`
   })
 }

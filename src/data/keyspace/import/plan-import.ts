@@ -1,14 +1,15 @@
 // This module computes the plan of an import: the changes that bring the keys of a file into a
 // cluster.
 import type { KeyRange } from '../../../connection/key-range.js'
+import { type Difference, mergeByKey } from '../compare.js'
 import { destinationPrefix, directoryRanges, type KeyDirectory } from '../key-directory.js'
+import { KeySample } from '../key-sample.js'
 import { batchKeysMax } from '../key-values.js'
 import {
   type DesiredSource,
   type PlanItem,
   type PlanRules,
   planChange,
-  planSync,
   withReplacedPrefix,
 } from '../plan.js'
 import type { Source } from '../source.js'
@@ -29,32 +30,81 @@ export function relocateInput({ source }: ImportInput, toPrefix: Buffer | undefi
   return { directory: { prefix: to, separator }, desired }
 }
 
+/** The keys whose treatment the changes of a plan do not show. */
+export interface NotableKeys {
+  /** Keys of the file that have a lease in the cluster, and are written without it. */
+  readonly losingLease: KeySample
+  /** Keys of the file that have a lease in the cluster and are not written, so they expire. */
+  readonly keepingLease: KeySample
+  /** Keys that are not pruned, because they belong to an ignored file. */
+  readonly ignored: KeySample
+}
+
+interface ImportSides {
+  readonly current: Source
+  readonly input: ImportInput
+  readonly target: ImportTarget
+}
+
 /**
  * Returns a function that yields the plan. Every call yields the same items, because the revision
- * of `current` is pinned here.
+ * of `current` is pinned here. `onNotableKeys` is called after the first complete pass.
  */
 export async function planImport(
-  { current, input, target }: { current: Source; input: ImportInput; target: ImportTarget },
+  sides: ImportSides,
   rules: PlanRules,
+  onNotableKeys?: (keys: NotableKeys) => void,
 ): Promise<() => AsyncIterable<readonly PlanItem[]>> {
+  const { current, input, target } = sides
   const { desired, directory } = target
   const ranges = directoryRanges(directory)
   // The first read pins the revision. Without pruning, it covers just one of the file's keys,
   // because the prefix may contain millions of other keys.
   await current.countKeys(rules.prune ? ranges : await findFirstKeyRange(desired, ranges))
-  if (!rules.prune) {
-    const count = input.source.keyCount
-    return () => planChangesWithoutPruning({ current, desired, count }, ranges, rules)
-  }
-  // A key with a lease belongs to a running program, so a hand-written file never lists it.
-  const keepsLeased = input.kind !== 'export'
-  const isUntouched = matchKeys(input.untouchedKeys)
-  const isWanted = (item: PlanItem): boolean =>
-    typeof item === 'string' || item.value !== undefined || !isUntouched(item.key)
+  let isReported = false
   return async function* () {
-    for await (const batch of planSync({ current, desired }, ranges, { ...rules, keepsLeased }))
-      yield batch.filter(isWanted)
+    const { planKey, notableKeys } = createKeyPlanner(input, rules)
+    for await (const pairs of (rules.prune ? pairAllKeys : pairKeysOfFile)(sides, ranges))
+      yield pairs.map(planKey).filter((item) => item !== undefined)
+    if (!isReported) onNotableKeys?.(notableKeys)
+    isReported = true
   }
+}
+
+/** `planKey` returns undefined for a key that needs no change, and fills `notableKeys`. */
+function createKeyPlanner(input: ImportInput, importRules: PlanRules) {
+  // A key with a lease belongs to a running program, so a hand-written file rarely lists it.
+  const rules = { ...importRules, keepsLeased: input.kind !== 'export' }
+  const isUntouched = matchKeys(input.untouchedKeys)
+  const notableKeys: NotableKeys = {
+    losingLease: new KeySample(),
+    keepingLease: new KeySample(),
+    ignored: new KeySample(),
+  }
+  function planKey(pair: Difference): PlanItem | undefined {
+    const { key, before, after } = pair
+    if (after === undefined) {
+      if (isUntouched(key)) return undefined
+      if (!input.isIgnoredKey?.(key)) return planChange(pair, rules)
+      notableKeys.ignored.add(key)
+      return undefined
+    }
+    const item = before?.value.equals(after.value) ? undefined : planChange(pair, rules)
+    if (before !== undefined && before.lease !== 0n && after.lease === 0n)
+      notableKeys[typeof item === 'object' ? 'losingLease' : 'keepingLease'].add(key)
+    return item
+  }
+  return { planKey, notableKeys }
+}
+
+/** Yields every key of the file or the cluster with its state in both, in key order. */
+async function* pairAllKeys(
+  { current, target: { desired } }: ImportSides,
+  ranges: readonly KeyRange[],
+): AsyncGenerator<readonly Difference[], void, undefined> {
+  const options = { detail: 'values' } as const
+  for (const range of ranges)
+    yield* mergeByKey(current.keyValues(range, options), desired.keyValues(range, options))
 }
 
 /** Returns a range for only the first key of `input`, or no range if it has no keys. */
@@ -77,33 +127,26 @@ async function findFirstKeyRange(
 const emptinessCheckKeysMin = 100_000
 
 /**
- * Yields the changes to write, in file order (which need not be key order). Only the keys in the
- * file are looked up, because the cluster may have millions of others.
+ * Yields the keys of the file with their state in the cluster, in file order (which need not be key
+ * order). Only these keys are looked up, because the cluster may have millions of others.
  */
-async function* planChangesWithoutPruning(
-  {
-    current,
-    desired: input,
-    count,
-  }: { current: Pick<Source, 'get' | 'countKeys'>; desired: DesiredSource; count: number },
+async function* pairKeysOfFile(
+  { current, input, target: { desired } }: ImportSides,
   ranges: readonly KeyRange[],
-  rules: PlanRules,
-): AsyncGenerator<readonly PlanItem[], void, undefined> {
+): AsyncGenerator<readonly Difference[], void, undefined> {
   const isTargetEmpty =
-    count >= emptinessCheckKeysMin &&
+    input.source.keyCount >= emptinessCheckKeysMin &&
     (await current.countKeys(ranges)).every((keyCount) => keyCount === 0)
   for (const range of ranges) {
-    for await (const kvs of input.keyValues(range, { detail: 'values' })) {
+    for await (const kvs of desired.keyValues(range, { detail: 'values' })) {
       for (let index = 0; index < kvs.length; index += batchKeysMax) {
         const batch = kvs.slice(index, index + batchKeysMax)
         const existingKvs = isTargetEmpty ? [] : await current.get(batch.map(({ key }) => key))
-        const changes: PlanItem[] = []
-        for (const [batchIndex, after] of batch.entries()) {
-          const before = existingKvs[batchIndex]
-          if (before?.value.equals(after.value)) continue
-          changes.push(planChange({ key: after.key, before, after }, rules))
-        }
-        yield changes
+        yield batch.map((after, position) => ({
+          key: after.key,
+          before: existingKvs[position],
+          after,
+        }))
       }
     }
   }

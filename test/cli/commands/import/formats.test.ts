@@ -67,6 +67,10 @@ describe('the format', () => {
     ['a.json', '{"header":{"cluster_id":"x"},"b":1}', [], 'b=1 header/cluster_id=x'],
     ['a.json', '{"header":{"a":1},"kvs":[1]}', [], 'header/a=1 kvs=[1]'],
     ['a.env', exported, [], 'a=1'],
+    ['a.jsonl', '{"key":"a","value":"\\ud83d\\ude00","b":1}', [], 'a=😀'],
+    ['a.yaml', '<title>: x', [], '<title>=x'],
+    ['a.env', 'a= # none\nb=#fff', [], 'a= b=#fff'],
+    ['a.properties', '# c\ra=\\\\d\\u0041\\\n  b\n', [], 'a=\\dAb'],
     ['a.properties', `{${header},${kvs},"count":1}`, [], 'a=1'],
     ['a.jsonl', `{"count":1,${header},${kvs}}`, [], 'a=1'],
     ['a.yaml', '{"key":"a","value":"1","modRevision":2}', [], 'a=1'],
@@ -80,14 +84,26 @@ describe('the format', () => {
     ['a.json', '{"key":"a","value":"1"}', [], 'a=1', 'for settings, pass --format json'],
     ['a.json', exported, ['--format=env'], 'a=1', 'is an export, so --format does not apply'],
     ['a.json', `{${header},${kvs}}`, ['--lists=index'], 'a=1', '--lists does not apply'],
+    ['a.yaml', 'A=1', [], 'A=1', 'as with --format env'],
+    ['a.jsonl', '{"a":1}', [], 'a=1', 'as with --format json,'],
+    ['a.yaml', 'a: 1\ns: []', ['--lists=index'], 'a=1', 'an empty list has no numbered keys'],
   ])('of %s with %j and %j gives %s and a warning', async (name, content, flags, keys, warning) => {
     expect(await tsctl('import', await write(name, content), ...flags)).toContain(warning)
     expect(await allKeys()).toBe(keys)
   })
 
+  test.each([
+    ['yaml', 'A=1', 'expected an object'],
+    ['jsonl', '{"a":1}', 'line 1: the key is missing'],
+  ])('%s, if it is chosen, rules out %j', async (format, content, cause) => {
+    expect(await tsctl('import', await write('a', content), '--format', format)).toContain(cause)
+  })
+
   test.each<[string, string, string]>([
-    ['a.yaml', 'A=1', 'expected an object'],
-    ['a.jsonl', '{"a":1}', 'line 1: the key is missing'],
+    ['a.jsonl', '{"a":1}\n{"a":2}', 'line 1: expected JSON Lines'],
+    ['a.jsonl', '{"key":"a","value":"\\ud800"}', 'line 1: the text is not valid Unicode'],
+    ['a.properties', '<!DOCTYPE html>\n<p>Sign in</p>', 'the input is HTML'],
+    ['a.yaml', '<html><title>Error: 502</title></html>', 'the input is HTML'],
     ['a.json', `{${header},"deleted":1}`, 'not the output of `get -w json`'],
   ])('of %s rules out %j', async (name, content, cause) => {
     expect(await tsctl('import', await write(name, content))).toContain(cause)
@@ -102,6 +118,18 @@ test.each([
   ['a', '{"v": [1\n2]}', 'line 2: invalid JSON'],
   ['a', 'db.url=jdbc\\:h2', 'differs between .env and .properties'],
   ['a', `{${header},${kvs},"more":true}`, 'cut off by --limit'],
+  ['a', `{${header},"kvs":[{"key":"YQ=="}]}`, 'written with --keys-only?'],
+  ['a.yaml', 'A=1', 'as with --format env'],
+  ['a.jsonl', '{"a":1}', 'as with --format json'],
+  ['a.yaml', 'db:\n  port:5433', 'line 2: a space is missing'],
+  ['a.env', 'PW = #x7', 'only a comment'],
+  ['a.properties', 're=^\\d+\\.txt$', 'a backslash that starts no escape'],
+  ['a.properties', 'dir=C:\\new', 'Windows path'],
+  ['a.properties', '[db]', 'no [sections]'],
+  ['a.properties', '# a\n\ufeffb=1', 'line 2: the line starts with a byte-order mark'],
+  ['a.env', '# a\n\ufeffb=1', 'line 2: the line starts with a byte-order mark'],
+  ['a.yaml', '# c\rb: 2\nc: 1\n', 'line 1: a CR without LF'],
+  ['a.env', '# c\rb=2\nc=1\n', 'line 1: a CR without LF'],
 ])(
   'the likely mistake in %s, %j, is an error for --prune and diff',
   async (name, content, cause) => {
@@ -219,3 +247,104 @@ test.each(['plain', 'export'])(
     expect(await tsctl(...args, ...prune('/app'))).toBe('0 | 0 written, 1 deleted')
   },
 )
+
+describe('a prefix that ends with the separator', () => {
+  test('does not prune other subdirectories before a key of the file exists', async () => {
+    await putAll('/prod/shop/mode', '/prod/billing/mode')
+    const file = await write('a.yaml', 'mode: live')
+    const refusal = /^1 \| Error: .*delete \/prod\/billing\/mode.*as if a variable/
+    expect(await tsctl('import', file, ...prune('/prod/'))).toMatch(refusal)
+    await putAll('/prod/mode')
+    expect(await tsctl('import', file, ...prune('/prod/'))).toBe('0 | 1 written, 2 deleted')
+  })
+
+  test.each([
+    ['/shop/old', 'new: 1'],
+    ['/shop/db/old', 'db: {new: 1}'],
+  ])('lets its only key %s be renamed', async (key, content) => {
+    await putAll(key)
+    const file = await write('a.yaml', content)
+    expect(await tsctl('import', file, ...prune('/shop/'))).toBe('0 | 1 written, 1 deleted')
+  })
+})
+
+test.each([
+  ['404: Not Found', true],
+  ['{"errors":["permission denied"]}', true],
+  ['{"error":{"code":403,"message":"no"}}', true],
+  ['{"message":"401 Unauthorized"}', true],
+  ['{"message":"Not Found","documentation_url":"x","status":"404"}', true],
+  ['404: /missing.html', false],
+  ['errors: {404: /missing.html}', false],
+  ['message: closed\nstatus: 503', false],
+  ['error: red\nwarning: yellow', false],
+])('whether --prune takes %j for an error message is %s', async (content, isError) => {
+  const file = await write('a', content)
+  for (const lists of ['json', 'index']) {
+    const output = await tsctl('import', file, '--lists', lists, ...prune('/app'))
+    expect(output).toMatch(isError ? /^1 .*only an error message/ : /^0 /)
+  }
+})
+
+test('--prune keeps the keys of ignored files, and diff agrees', async () => {
+  await putAll('/f/.htpasswd', '/f/.well-known/s', '/f/.stale')
+  for (const name of ['.htpasswd', '.well-known/s', 'a']) await write(`dots/${name}`, 'new')
+  const folder = path.join(dir, 'dots')
+  const keys = '/f/.htpasswd, /f/.well-known/s'
+  expect(await tsctl('import', folder, '--files', ...prune('/f'))).toBe(
+    `0 | 1 written, 1 deleted | the key of an ignored file is kept: ${keys}`,
+  )
+  for (const side of ['--to', '--from']) {
+    expect(await tsctl('diff', '/f', side, folder, '--files', '--exit-code')).toBe(
+      `0 | the key of an ignored file is not compared: ${keys}`,
+    )
+  }
+})
+
+test('a file name in decomposed form gets a warning', async () => {
+  const folder = path.dirname(await write('nfd/e\u0301', '1'))
+  expect(await tsctl('import', folder, '--files')).toMatch(/^0 .*decomposed Unicode/)
+  expect(await allKeys()).toBe('\u00e9=1')
+})
+
+test('a Git LFS pointer is a likely mistake', async () => {
+  const pointer = `version https://git-lfs.github.com/spec/v1\noid sha256:${'0'.repeat(64)}\nsize 1\n`
+  const file = await write('lfs/a.properties', pointer)
+  for (const input of [[file], [path.dirname(file), '--files']]) {
+    expect(await tsctl('import', ...input, ...prune('/app'))).toMatch(/^1 .*Git LFS pointer/)
+    expect(await tsctl('import', ...input)).toMatch(/^0 .*Git LFS pointer/)
+  }
+})
+
+test('--separator with JSON Lines and a prefix is a likely mistake', async () => {
+  const file = await write('a.jsonl', '{"key":"a","value":"1"}')
+  const args = ['import', file, '--separator', '.']
+  expect(await tsctl(...args, ...prune('app'))).toMatch(/^1 .*--separator does not apply/)
+  expect(await tsctl(...args, '--to-prefix', 'app')).toMatch(/^0 .*--separator does not apply/)
+  expect(await tsctl(...args)).toBe('0 | 1 written, 0 deleted')
+  expect(await allKeys()).toBe('a=1 app/a=1')
+  expect(await tsctl('diff', 'b', '--to', file, '--file-prefix', 'app')).toContain(
+    'has only keys below "app/"',
+  )
+})
+
+test.each([[[]], [['--prune']]])('a lease on a key of the file is named with %j', async (flags) => {
+  const [, lease = ''] = /lease (\w+)/.exec(await tsctl('lease', 'grant', '600')) ?? []
+  await tsctl('put', '/app/a', '1', '--lease', lease)
+  const importValue = async (value: number) =>
+    tsctl('import', await write('a.yaml', `a: ${value}`), '--to-prefix', '/app', ...flags)
+  expect(await importValue(1)).toMatch(/^0 \| nothing to change \| .*keeps its lease.*: \/app\/a$/)
+  expect(await importValue(2)).toMatch(/^0 \| 1 written, .*loses its lease.*: \/app\/a$/)
+  expect(await importValue(2)).toBe('0 | nothing to change')
+})
+
+test.each([
+  ['a.yaml', 'users:\nroles: #a', 'line 2: the value is only a comment'],
+  ['a.yaml', 'users:\nroles:\n  \u00a0a:', 'line 3: a name starts with a no-break'],
+  ['a.yaml', 'users:\nroles:\n  a:\n  - readwrite:\n      prefix: >\n', 'line 5: no text follows'],
+  ['a.json', '{"users": {}, "roles": {a: []}}', 'can be read only as YAML'],
+])('auth import treats %s with %j as a likely mistake', async (name, content, cause) => {
+  const args = ['auth', 'import', await write(name, content), '--dry-run']
+  expect(await tsctl(...args, '--prune')).toMatch(RegExp(`^1 \\| Error: .*${cause}`))
+  expect(await tsctl(...args)).toMatch(RegExp(`^0 .*Warning: .*${cause}`, 's'))
+})
