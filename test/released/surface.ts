@@ -1,12 +1,14 @@
 // This module collects the public interface of a version: its global flags, its commands with their
 // arguments and flags, and the exports of each entry point. scripts/record-release.ts records it
 // for each release, and every later version is compared with those recordings.
+
 import { readFileSync } from 'node:fs'
 import path from 'node:path'
 import { Command } from 'commander'
 import { table } from '../../src/cli/commands/table.js'
 import type { DefinedCommand, DefinedGroup } from '../../src/cli/framework/command.js'
 import { globalFlags } from '../../src/cli/framework/global-flags.js'
+import { checkout } from '../support/program.js'
 
 export interface Surface {
   readonly globals: readonly string[]
@@ -20,8 +22,6 @@ export interface CommandSyntax {
   readonly arguments: readonly string[]
   readonly flags: readonly string[]
 }
-
-const root = path.join(import.meta.dirname, '../..')
 
 /** Collects the public interface of this checkout. It needs the build. */
 export async function currentSurface(): Promise<Surface> {
@@ -59,11 +59,11 @@ const syntaxOf = ({ registeredArguments, options }: Command): CommandSyntax => (
 
 function entries(): Record<string, string[]> {
   const { exports: entryPoints }: { exports: Record<string, string | { default: string }> } =
-    JSON.parse(readFileSync(path.join(root, 'package.json'), 'utf8'))
+    JSON.parse(readFileSync(path.join(checkout, 'package.json'), 'utf8'))
   const result: Record<string, string[]> = {}
   for (const [name, entryPoint] of Object.entries(entryPoints)) {
     if (typeof entryPoint !== 'string')
-      result[name] = exportedNames(path.join(root, entryPoint.default))
+      result[name] = exportedNames(path.join(checkout, entryPoint.default))
   }
   return result
 }

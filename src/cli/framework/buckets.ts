@@ -3,7 +3,7 @@
 import { type Bucket, openBucket } from '../../data/s3/bucket.js'
 import { isDirectoryBucket, parseServerQuery } from '../../data/s3/location.js'
 import { type BucketOptions, type Encryption, loadBucketSettings } from '../../data/s3/settings.js'
-import { type CommandContext, type HostDeps, UsageError } from './command.js'
+import { type CommandContext, UsageError } from './command.js'
 import type { GlobalOptions } from './global-flags.js'
 
 type S3Globals = Pick<GlobalOptions, 's3Endpoint' | 's3VirtualHosted' | 's3Sse' | 's3KmsKey'>
@@ -16,14 +16,14 @@ interface BucketFlags {
 
 /** Returns a function that opens each bucket once, so that it fetches credentials once. */
 export function createBucketOpener(
-  host: HostDeps & { readonly stderr: NodeJS.WritableStream },
+  host: Pick<CommandContext, 'env' | 'files' | 'clock' | 'random' | 'warn'>,
   flags: BucketFlags,
   stopSignal?: AbortSignal,
 ): CommandContext['openBucket'] {
   const buckets = new Map<string, Bucket>()
   const warnings = new Set<string>()
   const warn = (text: string): void => {
-    if (!warnings.has(text)) host.stderr.write(`warning: ${text}\n`)
+    if (!warnings.has(text)) host.warn(`warning: ${text}\n`)
     warnings.add(text)
   }
   const { env, files, clock, random } = host

@@ -129,7 +129,8 @@ export function createCommandRun(
   const loadBucketOpener = once(async () => {
     const { createBucketOpener } = await import('./buckets.js')
     const flags = { globals: globals(), explicitFlags: parsed.explicitFlags }
-    return createBucketOpener(io, flags, abortController.signal)
+    const host = { env, files: io.files, clock, random, warn }
+    return createBucketOpener(host, flags, abortController.signal)
   })
   const bucket = async (name: string, endpoint?: string): Promise<Bucket> =>
     (await loadBucketOpener())(name, endpoint)

@@ -31,8 +31,12 @@ const parseAgeMs = (text: string): number | undefined =>
 export const isTimeSpec = (text: string): boolean =>
   parseAgeMs(text) !== undefined || matchTime(text) !== undefined
 
-/** Returns whether the meaning of a time depends on when it is parsed, because it has no date. */
-export const isRelativeTime = (text: string): boolean => matchTime(text)?.year === undefined
+/**
+ * Returns whether a time is given relative to the present, as `20m` and `yesterday` are. A time of
+ * day is not, because it means the same moment for the 24 hours that follow it.
+ */
+export const isRelativeTime = (text: string): boolean =>
+  parseAgeMs(text) !== undefined || matchTime(text)?.dayName !== undefined
 
 /**
  * Returns the time in milliseconds since the Unix epoch. Throws SourceError if it does not exist or

@@ -97,7 +97,9 @@ describeWithS3('a bucket', () => {
     const env = { ...server.env, HOME: folder }
     const from = 'prod@2026-12-23 14:05'
     const { stdout, stderr } = await run(['ls', '/app/', '--from', from], { env })
-    expect(`${stdout}${stderr}`).toBe('mode\n')
+    expect(String(stdout)).toBe('mode\n')
+    // This run cannot connect to the cluster.
+    expect(stderr).toMatch(/^could not check that s3:\/\/backups\/pre@fix\?endpoint=.*\n$/)
   })
 
   test('snapshot save uploads and replaces an object, and snapshot restore reads it', async () => {
@@ -106,7 +108,8 @@ describeWithS3('a bucket', () => {
     expect(await cli('snapshot', 'save', location)).toMatchObject({ code: 0, stderr: '' })
     expect((await cli('ls', '/app/', '--from', `${location}@2`)).stdout).toBe('mode\n')
     const again = await cli('snapshot', 'save', location, '--from', 's3://backups/pre@fix@3')
-    expect(again).toMatchObject({ code: 0, stderr: '', stdout: `${saved}Revision 3\n` })
+    const stderr = expect.stringMatching(/^users and roles are those of .*\n$/)
+    expect(again).toMatchObject({ code: 0, stderr, stdout: `${saved}Revision 3\n` })
     const dataDir = path.join(folder, 'new.etcd')
     const restored = await cli('snapshot', 'restore', location, '--data-dir', dataDir)
     expect(restored).toMatchObject({ code: 0, stderr: '' })

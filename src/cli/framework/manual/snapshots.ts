@@ -102,6 +102,7 @@ $ tsctl snapshot hashkv backup.db
 Creates the data directory of a new member from a snapshot file. For a multi-member cluster, restore
 the same file once per member, each with its own --name and --initial-advertise-peer-urls and the
 same --initial-cluster. The old cluster must be stopped.
+A file that is compressed with gzip or zip is unpacked in TMPDIR.
 The file may also be a continuous backup, such as /backup/prod@20m. Several members need one exact
 moment, such as /backup/prod@h1:1756: a relative time is refused, and the exact moment is printed.
 Users and roles are those of the backup's last snapshot before the moment. If that snapshot is lost

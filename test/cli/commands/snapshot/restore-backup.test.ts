@@ -90,7 +90,7 @@ const valueIn = async (source: string) =>
 describe('several members', () => {
   const members = '--initial-cluster default=http://localhost:2380,m2=http://10.0.0.2:2380'
 
-  test.each(['9m', '14:01', '14:01Z'])('the relative time %s is refused', async (time) => {
+  test.each(['9m', '540s'])('the relative time %s is refused', async (time) => {
     await writeBackup('b')
     const { code, stderr } = await restore(`D/b@${time} ${members}`)
     expect([code, stderr]).toEqual([1, expect.stringContaining('all 2 members from D/b@h1:3\n')])
@@ -102,6 +102,7 @@ describe('several members', () => {
     ['D/b', 'D/b@h1:4'],
     ['D/b@h1', 'D/b@h1:4'],
     ['D/b@2026-12-23T14:01', 'D/b@h1:3'],
+    ['D/b@14:01', 'D/b@h1:3'],
     ['D/b@h1:3', undefined],
   ])('%s is restored, and the exact moment to use is %s', async (source, exact) => {
     await writeBackup('b')
