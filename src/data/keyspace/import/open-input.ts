@@ -204,8 +204,9 @@ async function parseInMemory(
     const unused = format === 'json' ? { lists } : options
     warnOfUnusedOptions(`${file} is the output of \`get\``, unused, findings)
     // `get -w json` omits an empty value, so it looks the same as one that --keys-only left out.
+    // This is only a warning, because such a file may be correct and has no other spelling.
     if (entries.length > 0 && entries.every(({ value }) => value.length === 0))
-      findings.reportMistake(`${file}: all values are empty; was it written with --keys-only?`)
+      findings.warn(`${file}: all values are empty; was it written with --keys-only?`)
   }
   if (origin === 'consul') warnOfUnusedOptions(`${file} is a Consul export`, { lists }, findings)
   const relocated = entries.map((entry) => ({ ...entry, key: keyBelow(directory, entry.key) }))

@@ -118,7 +118,6 @@ test.each([
   ['a', '{"v": [1\n2]}', 'line 2: invalid JSON'],
   ['a', 'db.url=jdbc\\:h2', 'differs between .env and .properties'],
   ['a', `{${header},${kvs},"more":true}`, 'cut off by --limit'],
-  ['a', `{${header},"kvs":[{"key":"YQ=="}]}`, 'written with --keys-only?'],
   ['a.yaml', 'A=1', 'as with --format env'],
   ['a.jsonl', '{"a":1}', 'as with --format json'],
   ['a.yaml', 'db:\n  port:5433', 'line 2: a space is missing'],
