@@ -5,7 +5,7 @@ import { simulateBackup } from './simulation.js'
 
 allowSlowTests()
 
-test.each([1, 2, 3, 4, 5, 6, 7])('seed %i violates no invariant', async (seed) => {
+test.each([1, 2, 3, 4, 5, 6, 7, 8])('seed %i violates no invariant', async (seed) => {
   const { failure, statistics } = await simulateBackup(seed)
   expect(failure).toBeUndefined()
   expect(statistics.reads).toBeGreaterThan(0)
