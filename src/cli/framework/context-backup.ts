@@ -24,7 +24,9 @@ export async function contextBackupSpec(
     }
     return context === undefined ? ctx.connect() : ctx.connectTo({ context })
   }
-  return { kind: 'path', path, owner: { clock: ctx.clock, connect } }
+  const { dialTimeoutMs, commandTimeoutMs } = ctx.globals
+  const timeoutMs = Math.min(dialTimeoutMs || commandTimeoutMs, commandTimeoutMs)
+  return { kind: 'path', path, owner: { clock: ctx.clock, timeoutMs, connect } }
 }
 
 interface BackupSettings {

@@ -63,6 +63,8 @@ interface PositionQuery {
    * one is returned.
    */
   maxAttempts?: number
+  /** The time limit of each request. */
+  timeoutMs?: number | undefined
 }
 
 /**
@@ -73,10 +75,10 @@ interface PositionQuery {
  */
 export async function fetchClusterPosition(
   { connection, clock }: { connection: Pick<Connection, 'maintenance'>; clock: Clock },
-  { revision, recorded, maxAttempts = 20 }: PositionQuery,
+  { revision, recorded, maxAttempts = 20, timeoutMs = requestTimeoutMs }: PositionQuery,
   signal?: AbortSignal,
 ): Promise<ClusterPosition> {
-  const callOptions = { signal, deadlineMs: requestTimeoutMs }
+  const callOptions = { signal, deadlineMs: timeoutMs }
   for (let attempt = 1; ; attempt++) {
     const { header, raftAppliedIndex } = await connection.maintenance.status(callOptions)
     const memberRevision = Number(header?.revision)

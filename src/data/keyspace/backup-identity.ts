@@ -7,6 +7,7 @@
 // backup, and reading that backup is how its keys are recovered. A backup that the user names by
 // its location is not compared with any cluster.
 import type { Connection } from '../../connection/connection.js'
+import { ContextError } from '../../connection/errors.js'
 import type { Clock } from '../../platform/clock.js'
 import { type Chain, lastSegment, toChain } from '../backup/chain.js'
 import {
@@ -27,6 +28,8 @@ import { formatLocalTime } from './time-spec.js'
 /** The cluster whose context names a backup. */
 export interface BackupOwner {
   readonly clock: Clock
+  /** How long a reader of the backup waits for a cluster that may be down. */
+  readonly timeoutMs?: number | undefined
   connect(): Promise<Pick<Connection, 'maintenance'>>
 }
 
@@ -92,14 +95,14 @@ const statusAttemptsMax = 3
 
 /** Returns why the cluster does not continue the newest history of the backup, if it does not. */
 export async function findClusterMismatch(
-  deps: { connection: Pick<Connection, 'maintenance'>; clock: Clock },
+  deps: { connection: Pick<Connection, 'maintenance'> } & Omit<BackupOwner, 'connect'>,
   chain: Chain,
   signal?: AbortSignal,
 ): Promise<string | undefined> {
   const segment = lastSegment(chain)
   if (segment === undefined) return undefined
   const recorded = recordedPositionOf(segment)
-  const query = { revision: 0, recorded, maxAttempts: statusAttemptsMax }
+  const query = { revision: 0, recorded, maxAttempts: statusAttemptsMax, timeoutMs: deps.timeoutMs }
   return findHistoryMismatch(recorded, await fetchClusterPosition(deps, query, signal))
 }
 
@@ -113,12 +116,13 @@ export async function checkBackupOwner(
 ): Promise<string[]> {
   try {
     const connection = await owner.connect()
-    const mismatch = await findClusterMismatch({ connection, clock: owner.clock }, chain)
+    const mismatch = await findClusterMismatch({ ...owner, connection }, chain)
     if (mismatch === undefined) return []
     const advice = "unless the cluster was restored, the context names another cluster's backup"
     return [`reading from ${path}, which belongs to another history: ${mismatch}; ${advice}`]
   } catch (error) {
     if (!(error instanceof Error)) throw error
-    return [`could not check that ${path} is the backup of the context's cluster: ${error.message}`]
+    const reason = error instanceof ContextError ? 'the cluster does not respond' : error.message
+    return [`could not check that ${path} is the backup of the context's cluster: ${reason}`]
   }
 }

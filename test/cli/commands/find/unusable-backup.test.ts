@@ -1,8 +1,10 @@
 // Tests the search for deleted keys, and reads of the past, when the backup of the context is
 // damaged or belongs to another cluster.
+
 import { readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
+import { ContextError } from '../../../../src/connection/errors.js'
 import { systemClock } from '../../../../src/platform/clock.js'
 import {
   type BackedUpCluster,
@@ -102,6 +104,18 @@ test('the backup of a cluster that cannot be asked is read, with a warning', asy
     const stderr = expect.stringContaining('could not check that B is the backup of')
     expect(result).toEqual({ code: 0, stdout: 'in-snapshot\n', stderr })
   }
+})
+
+test('the check waits for a cluster that is down only as long as --dial-timeout', async () => {
+  const deadlines: unknown[] = []
+  async function status({ deadlineMs }: { deadlineMs: number }) {
+    deadlines.push(deadlineMs)
+    throw new ContextError('deadlineExceeded')
+  }
+  const line = '--dial-timeout 300ms get /app/old --print-value-only --from @h1:2'
+  const { code, stderr } = await cli(line, { connection: () => ({ maintenance: { status } }) })
+  expect([code, deadlines]).toEqual([0, [300]])
+  expect(stderr).toContain('the cluster does not respond')
 })
 
 const failingMaintenance = { status: () => Promise.reject(new Error('the cluster is down')) }
