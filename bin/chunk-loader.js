@@ -33,9 +33,10 @@ function withDefaultFlags(compile) {
 
 /**
  * Returns a `require` function for the chunks in `folder`, which evaluates each chunk once.
- * `onScript` receives the name and the compiled script of each chunk.
+ * `onScript` receives the name and the compiled script of each chunk. Stack traces show the chunks
+ * in `label`, because a cache keeps the path that it was made with, which is the builder's.
  */
-function createChunkLoader(folder, onScript) {
+function createChunkLoader(folder, { onScript, label = 'tsctl/dist/cli' } = {}) {
   const { Script } = require('node:vm')
   const caches = cacheFolder(folder)
   const modules = new Map()
@@ -48,7 +49,8 @@ function createChunkLoader(folder, onScript) {
     const source = fs.readFileSync(filename, 'latin1')
     // If the cache is missing or V8 rejects it, V8 compiles the source.
     const cachedData = readIfPresent(`${caches}/${name}`)
-    const script = withDefaultFlags(() => new Script(source, { filename, cachedData }))
+    const options = { filename: `${label}/${name}`, cachedData }
+    const script = withDefaultFlags(() => new Script(source, options))
     onScript?.(name, script)
     const chunk = { exports: {} }
     modules.set(id, chunk)

@@ -65,7 +65,8 @@ export async function bundleCli({ input, plugins = [], define = {}, output }) {
       // Node reads ASCII as a one-byte string, without decoding it.
       charset: 'ascii',
       comments: false,
-      // Functions and classes keep their names, because people read them in stack traces.
+      // Functions and classes keep their names, because people read them in stack traces. Only
+      // private methods lose theirs, which the minifier has no option to prevent.
       minify: {
         compress: { keepNames: { function: true, class: true } },
         mangle: { keepNames: true },

@@ -47,8 +47,8 @@ const longerCommands = [
 async function writeCodeCaches(folder) {
   fs.mkdirSync(cacheFolder(folder))
   const client = createRecorder(folder)
-  // V8 shares compiled code between scripts with the same name, so the server uses another path.
-  const server = createRecorder(`${folder}/.`)
+  // V8 shares compiled code between scripts with the same name, so the server uses another label.
+  const server = createRecorder(folder, './tsctl/dist/cli')
   const { endpoint, stop } = await startServer(server.load('./main.cjs'))
   const argsOf = (line) => [...line.split(' '), `--endpoints=${endpoint}`]
   try {
@@ -66,10 +66,13 @@ async function writeCodeCaches(folder) {
 }
 
 /** Returns a chunk loader that can write the caches of the chunks that it has loaded. */
-function createRecorder(folder) {
+function createRecorder(folder, label) {
   const scripts = new Map()
   return {
-    load: createChunkLoader(folder, (name, script) => scripts.set(name, script)),
+    load: createChunkLoader(folder, {
+      label,
+      onScript: (name, script) => scripts.set(name, script),
+    }),
     writeMissingCaches() {
       for (const [name, script] of scripts) {
         const file = path.join(cacheFolder(folder), name)

@@ -72,6 +72,7 @@ export function checkBinary() {
     'server/full-memory',
     'cli/fast-path/trust',
     'cli/lazy-modules',
+    'cli/process',
     'data/s3/credential-sources',
   ]
   const files = tests.map((name) => `test/${name}.test.ts`)

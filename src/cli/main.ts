@@ -21,7 +21,6 @@ import { isatty } from 'node:tty'
 import { systemClock } from '../platform/clock.js'
 import { DescriptorOutput, type OutputStream } from '../platform/descriptor-output.js'
 import { blockingFiles } from '../platform/files.js'
-import { LazyOutput } from '../platform/lazy-output.js'
 import { systemRandom } from '../platform/random.js'
 import { formatFileError, originalError } from '../platform/system-error.js'
 import { table } from './commands/table.js'
@@ -382,18 +381,16 @@ function openStdin(): Io['stdin'] {
 
 let stdout: OutputStream | undefined
 
-function openStdout(): OutputStream {
-  stdout ??= isatty(1) ? setNonBlocking(process.stdout) : new LazyOutput(1, openStdoutStream)
-  return stdout
-}
-
 /**
- * A regular file is written directly, because Node's stream reports a partial write to a full disk
- * as a success.
+ * Opens standard output. A regular file is written directly, because Node's stream reports a
+ * partial write to a full disk as a success. A pipe is not, although that would start faster: if
+ * another program has filled it, a direct write would block signals and the renewal of leases.
  */
-function openStdoutStream(): OutputStream {
-  if (!fstatSync(1).isFile()) return process.stdout
-  return new DescriptorOutput(1, { isTTY: false, immediateBytesMax: Number.POSITIVE_INFINITY })
+function openStdout(): OutputStream {
+  stdout ??= fstatSync(1).isFile()
+    ? new DescriptorOutput(1, { isTTY: false, immediateBytesMax: Number.POSITIVE_INFINITY })
+    : setNonBlocking(process.stdout)
+  return stdout
 }
 
 /**

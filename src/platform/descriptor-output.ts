@@ -21,7 +21,7 @@ export interface OutputStream {
 }
 
 /** PIPE_BUF on Linux: a write of this size to an empty pipe does not block. */
-export const pipeBufferBytes = 4096
+const pipeBufferBytes = 4096
 
 /**
  * When more bytes than this are queued, `write` returns false and the caller should wait for

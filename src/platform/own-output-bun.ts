@@ -36,7 +36,8 @@ const isStdoutFile = (): boolean => Bun.stdout.size !== Number.POSITIVE_INFINITY
  */
 async function writeToStdout(data: Uint8Array): Promise<number> {
   const isSafe = data.length > 0 && (isStdoutFile() || (await Bun.stdout.exists()))
-  // Given `Bun.stdout` instead of its descriptor, Bun would start a thread to write to a file.
+  // Given `Bun.stdout` instead of its descriptor, Bun would start a thread to write to a file, and
+  // would add NUL bytes to a file that is opened with `>>`.
   return isSafe ? Bun.write(1, data) : fs.writeSync(1, data)
 }
 

@@ -1,5 +1,6 @@
 // These tests run the built CLI (`npm run build`) as a separate process. They cover behavior that
 // needs a real process: non-UTF-8 arguments, closed pipes, signals and exiting unprompted.
+
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
@@ -7,6 +8,7 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { startEmbedded } from '../support/embedded.js'
+import { programArgv } from '../support/program.js'
 import { describeWithEtcd, type RealEtcd, startRealEtcd } from '../support/real-etcd.js'
 
 const root = path.join(import.meta.dirname, '../..')
@@ -66,6 +68,33 @@ test.runIf(process.platform === 'linux')(
     const got = await runShell('tsctl options > /dev/full')
     const stderr = 'Error: write to standard output: no space left on device\n'
     expect(got).toMatchObject({ code: 6, stderr })
+  },
+)
+
+test('the built program appends to a file without changing what it held', async () => {
+  await using server = await startEmbedded({ storage: 'memory' })
+  const program = programArgv()
+    .map((arg) => `'${arg}'`)
+    .join(' ')
+  const script = `f=$(mktemp); echo first >"$f"; tsctl put k ${'v'.repeat(3000)} >/dev/null
+    ${program} get k >>"$f"; ${program} get k --prefix >>"$f"; cat "$f"; rm "$f"`
+  const { stdout } = await runShell(script, server.endpoint)
+  expect(String(stdout)).toBe(`first\n${`k\n${'v'.repeat(3000)}\n`.repeat(2)}`)
+})
+
+test.runIf(process.platform === 'linux')(
+  'a lock is released on a signal, although another program has filled the pipe',
+  async () => {
+    await using server = await startEmbedded({ storage: 'memory' })
+    // Descriptor 3 keeps the pipe open, and nothing reads from it.
+    const script = `d=$(mktemp -d); mkfifo "$d/pipe"; exec 3<>"$d/pipe"; rm -r "$d"
+      head -c 65536 /dev/zero >&3
+      '${process.execPath}' '${cliPath}' lock job --ttl=600 >&3 2>&- &
+      trap "kill -KILL $!" EXIT
+      tsctl watch job/ --prefix --rev=1 --count=1 >/dev/null
+      kill -TERM $!
+      tsctl watch job/ --prefix --rev=3 --count=1 | head -1`
+    expect(String((await runShell(script, server.endpoint)).stdout)).toBe('DELETE\n')
   },
 )
 

@@ -1,9 +1,10 @@
 // These tests keep the start of the built command fast without measuring time: V8 must accept the
 // code caches, and a command may load only so much code.
-import { spawnSync } from 'node:child_process'
+import { execFile, spawnSync } from 'node:child_process'
 import { cpSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
+import { promisify } from 'node:util'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { startEmbedded } from '../support/embedded.js'
 import { checkout } from '../support/program.js'
@@ -74,6 +75,13 @@ test('the server uses the caches', async () => {
   })
   expect(chunks.some(({ chunk }) => chunk.startsWith('server-'))).toBe(true)
   expect(withoutAcceptedCache(chunks)).toEqual([])
+})
+
+test('stack traces do not show the folder in which the caches were made', () => {
+  const args = [script, 'lease', 'revoke', '123', '--debug', `--endpoints=${server.endpoint}`]
+  return expect(promisify(execFile)(process.execPath, args)).rejects.toMatchObject({
+    stderr: expect.stringMatching(/ at \w+\.\w+ \(tsctl\/dist\/cli\/main\.cjs:/),
+  })
 })
 
 test('a package without a build says so, and how to get one', () => {
