@@ -74,7 +74,7 @@ describe('import of a broken input', () => {
     [
       'an error page from a proxy',
       () => '<html><body>502 Bad Gateway</body></html>\n',
-      /expected an object/,
+      /is HTML or XML/,
     ],
     [
       'an export that ended after its first line',

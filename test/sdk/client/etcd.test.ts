@@ -9,6 +9,7 @@ import {
   TimeoutError,
 } from '../../../src/sdk/client/client.js'
 import { startServer } from '../../../src/sdk/test-server/library.js'
+import { eventually } from '../../support/cluster.js'
 import { startEmbedded } from '../../support/embedded.js'
 import { freePorts } from '../../support/free-ports.js'
 import { onBothServers } from './on-both-servers.js'
@@ -255,7 +256,12 @@ onBothServers((on) => {
     expect(worked.sort()).toEqual([1, 2, 3, 4])
     await using _held = await etcd.lock('nightly')
     await expect(etcd.lock('nightly', { timeout: '100ms' })).rejects.toThrow(TimeoutError)
-    expect(await etcd.count('nightly/')).toBe(1)
+    // The lease of a wait that has timed out is revoked in the background.
+    const count = await eventually('the waiter to leave the queue', async () => {
+      const keys = await etcd.count('nightly/')
+      return keys < 2 ? keys : undefined
+    })
+    expect(count).toBe(1)
   })
 
   test('leadership passes to the next candidate, and observe() reports each leader', async () => {
