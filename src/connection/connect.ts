@@ -129,16 +129,16 @@ function createConnection(
       const disconnectCount = channel?.disconnectCount
       const hasDisconnected = () => channel?.disconnectCount !== disconnectCount
       return createLazyWatch(async () => {
-        const { createWatch } = await import('./watch-stream.js')
+        const { createWatch } = await import('./watch/watch-stream.js')
         return createWatch({ calls, kv: client(KVClient), hasDisconnected }, create, options)
       })
     },
     async *pastEvents(span, options) {
-      const { pastEvents } = await import('./past-events.js')
+      const { pastEvents } = await import('./watch/past-events.js')
       yield* pastEvents(calls, span, options)
     },
     async changeStream(options) {
-      return (await import('./change-stream.js')).openChangeStream(calls, options)
+      return (await import('./watch/change-stream.js')).openChangeStream(calls, options)
     },
     async *keepAlive(leaseId, { once, ...options } = {}) {
       const { keepLeaseAlive, renewLeaseOnce } = await import('./lease-keep-alive.js')

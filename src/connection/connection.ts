@@ -15,7 +15,6 @@ import type {
 import type { Change } from '../protocol/etcd/key-value-view.js'
 import type { Channel, TlsOptions } from '../protocol/grpc/client/channel.js'
 import type { CallOptions } from './calls.js'
-import type { ChangeStream, ChangeStreamOptions } from './change-stream.js'
 import type {
   AuthClient,
   ClusterClient,
@@ -26,11 +25,12 @@ import type {
 import type { Guard, GuardRules } from './guard.js'
 import type { LeaseExpiry } from './lease-expiry.js'
 import type { SharedLogin } from './login.js'
-import type { PastOptions, PastSpan } from './past-events.js'
 import type { SeenRevision } from './seen-revision.js'
 import type { StreamedOptions } from './server-stream.js'
 import type { Environment } from './system-authorities.js'
-import type { Baseline } from './watch-history.js'
+import type { ChangeStream, ChangeStreamOptions } from './watch/change-stream.js'
+import type { PastOptions, PastSpan } from './watch/past-events.js'
+import type { Baseline } from './watch/watch-history.js'
 
 /** The endpoints, credentials and limits of a connection. */
 export interface ConnectOptions {

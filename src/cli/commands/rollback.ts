@@ -4,7 +4,7 @@
 // since. With `<prefix> --deleted`, it restores only keys that no longer exist.
 
 import type { KeyRange } from '../../connection/key-range.js'
-import type { PastSpan } from '../../connection/past-events.js'
+import type { PastSpan } from '../../connection/watch/past-events.js'
 import { requireSameCluster } from '../../data/keyspace/kept-leases.js'
 import {
   coveredDirectory,

@@ -4,9 +4,9 @@
 // The agent works in sessions. When a `BackupSession` fails with an error that is not fatal, the
 // next one resumes where the backup ends. A `BackupMonitor` checks the files meanwhile.
 
-import { LargeAnswerError } from '../../connection/change-stream.js'
 import { LinkedAbortController } from '../../connection/linked-abort.js'
 import { pause } from '../../connection/retry.js'
+import { LargeAnswerError } from '../../connection/watch/change-stream.js'
 import { messageOf, throwIfFatal } from './agent-errors.js'
 import { BackupSession, RestartSession, type SessionDeps } from './backup-session.js'
 import { HistoryVerifier } from './history-verifier.js'

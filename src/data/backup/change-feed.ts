@@ -1,9 +1,10 @@
 // `ChangeFeed` delivers every change of a cluster in order, from one revision on. It never
 // reconnects, so all of its changes come from the server process that accepted the watch, and
 // belong to one history.
-import type { ChangeStream } from '../../connection/change-stream.js'
+
 import { LinkedAbortController } from '../../connection/linked-abort.js'
 import { waitAtMost } from '../../connection/retry.js'
+import type { ChangeStream } from '../../connection/watch/change-stream.js'
 import type { Clock } from '../../platform/clock.js'
 import type { Change } from '../../protocol/etcd/key-value-view.js'
 import type { BackupConnection } from './cluster-queries.js'

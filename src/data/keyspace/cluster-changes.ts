@@ -5,7 +5,7 @@
 
 import { CompactedError } from '../../connection/errors.js'
 import type { KeyRange } from '../../connection/key-range.js'
-import type { PastSpan } from '../../connection/past-events.js'
+import type { PastSpan } from '../../connection/watch/past-events.js'
 import type { Clock } from '../../platform/clock.js'
 import type { Change, KeyValueView } from '../../protocol/etcd/key-value-view.js'
 import { lookUpKeys } from './key-lookup.js'

@@ -7,7 +7,7 @@
 //     one watch        ▒▒▒▒ ─── scan ─── ▒▒▒▒ ─── scan ─── ▒▒▒▒ ─── …
 //     many watches     ▒▒▒▒ ─── scan ─── ▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒
 
-import type { PastSpan } from '../../connection/past-events.js'
+import type { PastSpan } from '../../connection/watch/past-events.js'
 import type { Clock } from '../../platform/clock.js'
 import type { Change } from '../../protocol/etcd/key-value-view.js'
 

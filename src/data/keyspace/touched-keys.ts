@@ -5,7 +5,7 @@
 
 import { CompactedError, ContextError } from '../../connection/errors.js'
 import { type KeyRange, openEnd } from '../../connection/key-range.js'
-import type { PastSpan } from '../../connection/past-events.js'
+import type { PastSpan } from '../../connection/watch/past-events.js'
 import type { Change } from '../../protocol/etcd/key-value-view.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { lookUpKeys } from './key-lookup.js'

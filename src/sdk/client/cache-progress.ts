@@ -4,8 +4,8 @@
 import type { CallOptions } from '../../connection/calls.js'
 import type { Connection, Watch } from '../../connection/connection.js'
 import { isTransientFailure } from '../../connection/errors.js'
-import { hasOrderedProgress } from '../../connection/past-events.js'
 import { waitAtMost } from '../../connection/retry.js'
+import { hasOrderedProgress } from '../../connection/watch/past-events.js'
 import { systemClock } from '../../platform/clock.js'
 
 /** The interval at which the cache expects a response from etcd. */

@@ -1,7 +1,8 @@
 // This module serves the calls of a backup agent from a `ModelCluster`, with the delays and the
 // transient errors of a real cluster.
-import type { ChangeStream } from '../../../src/connection/change-stream.js'
+
 import { CompactedError } from '../../../src/connection/errors.js'
+import type { ChangeStream } from '../../../src/connection/watch/change-stream.js'
 import type { BackupConnection } from '../../../src/data/backup/cluster-queries.js'
 import { KeyValue } from '../../../src/protocol/etcd/gen/kv.js'
 import { RangeResponse, WatchResponse } from '../../../src/protocol/etcd/gen/rpc.js'

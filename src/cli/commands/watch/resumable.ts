@@ -14,7 +14,7 @@ import {
   type Checkpoint,
   formatCheckpoint,
   parseCheckpoint,
-} from '../../../connection/watch-checkpoint.js'
+} from '../../../connection/watch/watch-checkpoint.js'
 import { createClusterSource } from '../../../data/keyspace/cluster-source.js'
 import type { Source } from '../../../data/keyspace/source.js'
 import { type Event, Event_EventType } from '../../../protocol/etcd/gen/kv.js'

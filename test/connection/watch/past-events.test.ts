@@ -1,25 +1,25 @@
 // Tests that `pastEvents` returns every event between two revisions exactly once, even if the
 // server does not signal the end or the connection breaks in the middle of a revision.
 import { expect, test } from 'vitest'
-import type { CallStream, Calls } from '../../src/connection/calls.js'
-import type { Connection } from '../../src/connection/connect.js'
-import { CompactedError } from '../../src/connection/errors.js'
-import { type KeyRange, openEnd } from '../../src/connection/key-range.js'
-import { type PastSpan, pastEvents } from '../../src/connection/past-events.js'
-import { type Clock, systemClock } from '../../src/platform/clock.js'
+import type { CallStream, Calls } from '../../../src/connection/calls.js'
+import type { Connection } from '../../../src/connection/connect.js'
+import { CompactedError } from '../../../src/connection/errors.js'
+import { type KeyRange, openEnd } from '../../../src/connection/key-range.js'
+import { type PastSpan, pastEvents } from '../../../src/connection/watch/past-events.js'
+import { type Clock, systemClock } from '../../../src/platform/clock.js'
 import {
   type DeepPartial,
   StatusResponse,
   WatchRequest,
   WatchResponse,
-} from '../../src/protocol/etcd/gen/rpc.js'
-import type { ClientStream } from '../../src/protocol/grpc/client/channel.js'
-import { MessageQueue } from '../../src/protocol/grpc/message-queue.js'
-import { open } from '../data/keyspace/sample-history.js'
-import { startCuttingProxy } from '../support/cutting-proxy.js'
-import { startEmbedded } from '../support/embedded.js'
-import { describeWithEtcd, startRealEtcd } from '../support/real-etcd.js'
-import { startFakeServer } from './fake-server.js'
+} from '../../../src/protocol/etcd/gen/rpc.js'
+import type { ClientStream } from '../../../src/protocol/grpc/client/channel.js'
+import { MessageQueue } from '../../../src/protocol/grpc/message-queue.js'
+import { open } from '../../data/keyspace/sample-history.js'
+import { startCuttingProxy } from '../../support/cutting-proxy.js'
+import { startEmbedded } from '../../support/embedded.js'
+import { describeWithEtcd, startRealEtcd } from '../../support/real-etcd.js'
+import { startFakeServer } from '../fake-server.js'
 
 const key = Buffer.from('k')
 const singleKey: KeyRange = { key, range_end: Buffer.alloc(0) }

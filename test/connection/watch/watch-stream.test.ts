@@ -1,16 +1,16 @@
 // Tests how a watch handles a server that disconnects, rejects it, fragments its responses or
 // compacts its history.
 import { expect, test } from 'vitest'
-import type { Watch } from '../../src/connection/connect.js'
+import type { Watch } from '../../../src/connection/connect.js'
 import {
   AuthenticateResponse,
   type DeepPartial,
   WatchRequest,
   WatchResponse,
-} from '../../src/protocol/etcd/gen/rpc.js'
-import type { ServerStream } from '../../src/protocol/grpc/server/server.js'
-import { connected, onManualClock } from './connecting.js'
-import { respondInOrder, startFakeServer, status, untilAborted } from './fake-server.js'
+} from '../../../src/protocol/etcd/gen/rpc.js'
+import type { ServerStream } from '../../../src/protocol/grpc/server/server.js'
+import { connected, onManualClock } from '../connecting.js'
+import { respondInOrder, startFakeServer, status, untilAborted } from '../fake-server.js'
 
 const key = Buffer.from('k')
 const created = (revision: string) => ({ header: { revision }, created: true })

@@ -1,12 +1,12 @@
 // This module runs several watches of all keys on one gRPC stream, for callers such as the backup
 // agent that must account for every revision. Unlike `Connection.watch`, it does not reconnect: the
 // next connection may reach a cluster with a different history, which only the caller can detect.
-import { WatchRequest, type WatchResponse } from '../protocol/etcd/gen/rpc.js'
-import { type ParsedWatchResponse, parseWatchResponse } from '../protocol/etcd/watch-response.js'
-import { RpcError, Status } from '../protocol/grpc/status.js'
-import type { Calls } from './calls.js'
-import { CompactedError, cancellationStatus } from './errors.js'
-import { openEnd } from './key-range.js'
+import { WatchRequest, type WatchResponse } from '../../protocol/etcd/gen/rpc.js'
+import { type ParsedWatchResponse, parseWatchResponse } from '../../protocol/etcd/watch-response.js'
+import { RpcError, Status } from '../../protocol/grpc/status.js'
+import type { Calls } from '../calls.js'
+import { CompactedError, cancellationStatus } from '../errors.js'
+import { openEnd } from '../key-range.js'
 
 export interface ChangeStreamOptions {
   signal?: AbortSignal | undefined

@@ -28,16 +28,16 @@ import {
   type WatchCreateRequest,
   WatchRequest,
   type WatchResponse,
-} from '../protocol/etcd/gen/rpc.js'
-import type { Change } from '../protocol/etcd/key-value-view.js'
-import { EtcdError } from '../protocol/etcd/rpc-errors.js'
-import { type ParsedWatchResponse, parseWatchResponse } from '../protocol/etcd/watch-response.js'
-import type { ClientStream } from '../protocol/grpc/client/channel.js'
-import { RpcError, Status } from '../protocol/grpc/status.js'
-import type { CallStream, Calls } from './calls.js'
-import { ContextError, cancellationError, cancellationStatus, isStreamBroken } from './errors.js'
-import { type KeyRange, openEnd } from './key-range.js'
-import { pause, waitAtMost } from './retry.js'
+} from '../../protocol/etcd/gen/rpc.js'
+import type { Change } from '../../protocol/etcd/key-value-view.js'
+import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
+import { type ParsedWatchResponse, parseWatchResponse } from '../../protocol/etcd/watch-response.js'
+import type { ClientStream } from '../../protocol/grpc/client/channel.js'
+import { RpcError, Status } from '../../protocol/grpc/status.js'
+import type { CallStream, Calls } from '../calls.js'
+import { ContextError, cancellationError, cancellationStatus, isStreamBroken } from '../errors.js'
+import { type KeyRange, openEnd } from '../key-range.js'
+import { pause, waitAtMost } from '../retry.js'
 
 export interface PastSpan {
   range: KeyRange

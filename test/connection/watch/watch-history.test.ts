@@ -1,14 +1,14 @@
 // Tests that a watch detects a changed history after a reconnect. Two servers with the same cluster
 // ID and Raft term stand for the cluster before and after a restore.
 import { expect, test } from 'vitest'
-import type { Connection } from '../../src/connection/connect.js'
-import { isHistoryChanged } from '../../src/connection/errors.js'
-import { prefixRange } from '../../src/connection/key-range.js'
-import { WatchHistory } from '../../src/connection/watch-history.js'
-import { ResponseHeader, WatchResponse } from '../../src/protocol/etcd/gen/rpc.js'
-import { startCuttingProxy } from '../support/cutting-proxy.js'
-import { startEmbedded } from '../support/embedded.js'
-import { connected } from './connecting.js'
+import type { Connection } from '../../../src/connection/connect.js'
+import { isHistoryChanged } from '../../../src/connection/errors.js'
+import { prefixRange } from '../../../src/connection/key-range.js'
+import { WatchHistory } from '../../../src/connection/watch/watch-history.js'
+import { ResponseHeader, WatchResponse } from '../../../src/protocol/etcd/gen/rpc.js'
+import { startCuttingProxy } from '../../support/cutting-proxy.js'
+import { startEmbedded } from '../../support/embedded.js'
+import { connected } from '../connecting.js'
 
 const watched = prefixRange(Buffer.from('w'))
 

@@ -22,16 +22,16 @@
 // A new stream delivers nothing until `WatchHistory` has checked that the cluster was not restored
 // in the meantime. If it was, the watch ends with a `canceled` response.
 
-import type { Timer } from '../platform/clock.js'
-import { WatchRequest, WatchResponse } from '../protocol/etcd/gen/rpc.js'
-import { EtcdError, etcdErrorCode } from '../protocol/etcd/rpc-errors.js'
-import { decodeLazyWatchResponse } from '../protocol/etcd/watch-response.js'
-import { RpcError } from '../protocol/grpc/status.js'
-import type { CallStream, Calls } from './calls.js'
-import type { KvClient } from './codecs.js'
-import type { Watch, WatchCreate, WatchOptions } from './connection.js'
-import { cancellationStatus, isStreamBroken, isTransientFailure } from './errors.js'
-import { attemptTimeoutMs, pause, withJitter } from './retry.js'
+import type { Timer } from '../../platform/clock.js'
+import { WatchRequest, WatchResponse } from '../../protocol/etcd/gen/rpc.js'
+import { EtcdError, etcdErrorCode } from '../../protocol/etcd/rpc-errors.js'
+import { decodeLazyWatchResponse } from '../../protocol/etcd/watch-response.js'
+import { RpcError } from '../../protocol/grpc/status.js'
+import type { CallStream, Calls } from '../calls.js'
+import type { KvClient } from '../codecs.js'
+import type { Watch, WatchCreate, WatchOptions } from '../connection.js'
+import { cancellationStatus, isStreamBroken, isTransientFailure } from '../errors.js'
+import { attemptTimeoutMs, pause, withJitter } from '../retry.js'
 import { WatchHistory } from './watch-history.js'
 
 const watchPath = '/etcdserverpb.Watch/Watch'

@@ -3,11 +3,11 @@
 // number of bytes. The history is too long for one connection, and writes continue while the watch
 // catches up.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import type { Connection } from '../../src/connection/connect.js'
-import { seededRandom, startCuttingProxy } from '../support/cutting-proxy.js'
-import { startEmbedded } from '../support/embedded.js'
-import { describeWithEtcd, startRealEtcd } from '../support/real-etcd.js'
-import { connected, type Disposable } from './connecting.js'
+import type { Connection } from '../../../src/connection/connect.js'
+import { seededRandom, startCuttingProxy } from '../../support/cutting-proxy.js'
+import { startEmbedded } from '../../support/embedded.js'
+import { describeWithEtcd, startRealEtcd } from '../../support/real-etcd.js'
+import { connected, type Disposable } from '../connecting.js'
 
 /**
  * The number of single puts, each with its own revision. The server sends at most 1000 revisions

@@ -11,16 +11,16 @@
 // - The cluster's history has changes in revisions for which the watch has received none.
 //
 // The last two checks detect a restored cluster that has already passed the revision of the watch.
-import { type Event, Event_EventType, type KeyValue } from '../protocol/etcd/gen/kv.js'
+import { type Event, Event_EventType, type KeyValue } from '../../protocol/etcd/gen/kv.js'
 import type {
   RangeRequest,
   RangeResponse,
   ResponseHeader,
   WatchCreateRequest,
   WatchResponse,
-} from '../protocol/etcd/gen/rpc.js'
-import type { KeyValueView } from '../protocol/etcd/key-value-view.js'
-import { isTransientFailure } from './errors.js'
+} from '../../protocol/etcd/gen/rpc.js'
+import type { KeyValueView } from '../../protocol/etcd/key-value-view.js'
+import { isTransientFailure } from '../errors.js'
 
 type WatchedKeys = Partial<WatchCreateRequest> & { key: Buffer }
 type KeyState = Pick<KeyValue, 'key' | 'value' | 'mod_revision'>
