@@ -16,6 +16,7 @@ import {
   NoAddressError,
   withFailedCall,
 } from './errors.js'
+import { chooseRecovery, statusOf } from './failure-rules.js'
 import { LinkedAbortController } from './linked-abort.js'
 import type { AttemptOptions, Login, LoginDeps, Token } from './login.js'
 import { attemptTimeoutMs, waitAtMost, withRetry } from './retry.js'
@@ -100,9 +101,14 @@ export interface Calls {
   isTokenRenewable(error: unknown): boolean
   /**
    * Sends later calls to another endpoint, if there is one, because the current server cannot serve
-   * them.
+   * them. `failure` is the error that showed this, and identifies the server.
    */
-  switchAddress(): void
+  switchAddress(failure?: unknown): void
+  /**
+   * Applies the rules in `failure-rules.ts` to a long-lived stream that has failed: switches the
+   * endpoint if they say so, and returns whether to open a new stream. `error` may be converted.
+   */
+  recoverStream(error: unknown): boolean
   /** Converts a transport error into the error to report. */
   convertError(error: unknown, options?: CallOptions): unknown
   /**
@@ -315,12 +321,20 @@ class Caller implements Calls {
     { timeoutMs, needsLeader }: AttemptOptions,
   ): Promise<Buffer> {
     const { signal } = this.#deps
-    return this.#channel().unary(path, request, {
-      metadata: createMetadata(undefined, { needsLeader }),
-      isRepeatable: true,
-      ...(signal && { signal }),
-      ...(timeoutMs !== undefined && { deadlineMs: timeoutMs }),
-    })
+    return this.#channel()
+      .unary(path, request, {
+        metadata: createMetadata(undefined, { needsLeader }),
+        isRepeatable: true,
+        ...(signal && { signal }),
+        ...(timeoutMs !== undefined && { deadlineMs: timeoutMs }),
+      })
+      .catch((error: unknown) => {
+        // The waiting calls get an error of their own, which does not identify the server.
+        const { endpointCount } = this.#deps
+        if (chooseRecovery(error, { isRepeatable: true, endpointCount }) === 'switch')
+          this.switchAddress(error)
+        throw error
+      })
   }
 
   readonly isTokenRenewable = (error: unknown): boolean => {
@@ -337,8 +351,15 @@ class Caller implements Calls {
     return { clock, random, switchAddress, endpointCount: this.#deps.endpointCount }
   }
 
-  readonly switchAddress = (): void => {
-    if (this.#deps.endpointCount > 1) this.#deps.channel?.switchAddress()
+  readonly switchAddress = (failure?: unknown): void => {
+    if (this.#deps.endpointCount > 1) this.#deps.channel?.switchAddress(statusOf(failure))
+  }
+
+  recoverStream(error: unknown): boolean {
+    const { endpointCount } = this.#deps
+    const recovery = chooseRecovery(error, { isRepeatable: true, isLongLived: true, endpointCount })
+    if (recovery === 'switch') this.switchAddress(error)
+    return recovery !== 'giveUp'
   }
 
   convertError(error: unknown, { signal }: CallOptions = {}): unknown {

@@ -148,27 +148,6 @@ export const isDeadlineExceeded = ({ code, details }: RpcError): boolean =>
 export const isUnavailable = (error: unknown): error is RpcError =>
   error instanceof RpcError && (error.code === Status.unavailable || isDeadlineExceeded(error))
 
-/** Returns whether a stream ended because its connection or its server was lost. */
-export const isStreamBroken = (error: unknown): error is RpcError =>
-  error instanceof RpcError && brokenStreamCodes.has(error.code)
-
-const brokenStreamCodes: ReadonlySet<number> = new Set([
-  Status.unavailable,
-  Status.internal,
-  Status.canceled,
-  Status.aborted,
-])
-
-/**
- * Returns whether a call that failed with this converted error may succeed later without any change
- * to the call, the user or the permissions.
- */
-export function isTransientFailure(error: unknown): boolean {
-  if (error instanceof ContextError)
-    return error.code === 'deadlineExceeded' && !(error.cause instanceof NoAddressError)
-  return isStreamBroken(error instanceof EtcdError ? error.cause : error)
-}
-
 /** Returns whether the server rejected the call's token, so that a new login may help. */
 export function isTokenRejected(error: unknown): boolean {
   if (!(error instanceof RpcError)) return false

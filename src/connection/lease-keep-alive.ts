@@ -22,6 +22,9 @@ const keepAlivePath = '/etcdserverpb.Lease/LeaseKeepAlive'
 /** The minimum time between the starts of two streams. */
 const retryDelayMs = 500
 
+/** A short TTL shortens that time, so that there is time to try every member. */
+const minStreamsPerTtl = 10
+
 /**
  * A member must respond to a renewal within this time, or within a third of the TTL if that is
  * shorter.
@@ -64,9 +67,10 @@ export async function* keepLeaseAlive(
         // Retry after any RPC error (no leader, no server, an invalid token), since it may clear
         // before the lease expires.
         if (!(error instanceof RpcError)) throw error
-        if (etcdErrorCode(error.details) !== undefined) calls.switchAddress()
+        if (!calls.isTokenRenewable(error) && !calls.recoverStream(error))
+          calls.switchAddress(error)
       }
-      const delayMs = startedAt + retryDelayMs - clock.now()
+      const delayMs = startedAt + Math.min(retryDelayMs, ttlMs / minStreamsPerTtl) - clock.now()
       if (delayMs > 0) await pause({ clock }, delayMs, { signal: stopSignal }).catch(() => {})
     }
   } finally {
@@ -115,10 +119,10 @@ async function retryRenewal(
       }
     } catch (error) {
       if (!(error instanceof RpcError)) throw error
-      const isTransient = error.code === Status.unavailable || error.code === Status.internal
       const isTimedOut = error.code === Status.deadlineExceeded && lastServerError !== undefined
       if (isTimedOut) throw lastServerError
-      if (!isTransient && !calls.isTokenRenewable(error)) throw error
+      if (error.code === Status.deadlineExceeded) throw error
+      if (!calls.isTokenRenewable(error) && !calls.recoverStream(error)) throw error
       if (etcdErrorCode(error.details) !== undefined) lastServerError = error
     }
     await pause(calls, retryDelayMs, { deadline, signal })

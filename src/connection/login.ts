@@ -20,6 +20,7 @@ import { AuthenticateRequest, AuthenticateResponse } from '../protocol/etcd/gen/
 import { etcdErrorCode } from '../protocol/etcd/rpc-errors.js'
 import { RpcError, Status } from '../protocol/grpc/status.js'
 import { isTokenRejected, isUnavailable } from './errors.js'
+import { classifyFailure } from './failure-rules.js'
 import { attemptTimeoutMs, waitAtMost } from './retry.js'
 
 export interface User {
@@ -138,10 +139,9 @@ export class Login {
       return token
     } catch (error) {
       if (gotNoResponse(error)) this.#failureCount++
-      if (isUnavailable(error)) {
+      if (error instanceof RpcError && classifyFailure(error) !== 'final') {
         // The call that waits for the token has not been sent, so even a write may be retried.
-        const { details, cause } = error
-        throw new RpcError(Status.unavailable, details, { cause, unprocessed: true })
+        throw asUnsent(error)
       }
       this.#state = { name: 'loggedOut' }
       throw error
@@ -176,6 +176,13 @@ export class Login {
       throw error
     }
   }
+}
+
+/**
+ * Returns a transient failure of a login as a failure of the call that waited for it.
+ */
+function asUnsent({ details, cause }: RpcError): RpcError {
+  return new RpcError(Status.unavailable, details, { cause, unprocessed: true })
 }
 
 /** Returns whether a request was sent, and then timed out or lost its connection. */

@@ -1,20 +1,16 @@
-// This module decides which failed calls are retried, and after what delay. A read or an idempotent
-// write is retried whenever the server was unavailable or timed out. Any other write is retried
-// only if it certainly had no effect, so that it is never applied twice:
-//
-// - No handler saw it: the connection was refused, or the server rejected the call unread.
-// - The member had no leader. Writes send the `hasleader` header, so that such a member rejects
-//   them before appending anything to its log. They wait for a leader until their deadline.
-// - A learner, or a member with a full disk, rejected it, and there is another endpoint.
-// - Its auth token was rejected, or the login that it needed has failed for a transient reason.
+// This module retries a call for as long as the rules in `failure-rules.ts` allow, or its auth token
+// was rejected and can be renewed. Writes send the `hasleader` header, so that a member without a
+// leader rejects them before appending anything to its log. They wait for a leader until their
+// deadline.
 //
 // The number of attempts and the delay between them are those of etcd's Go client.
 
 import type { Clock, Timer } from '../platform/clock.js'
 import type { Random } from '../platform/random.js'
-import { EtcdError, etcdErrorCode } from '../protocol/etcd/rpc-errors.js'
-import { RpcError, Status } from '../protocol/grpc/status.js'
-import { ContextError, isDeadlineExceeded, isUnavailable } from './errors.js'
+import { EtcdError } from '../protocol/etcd/rpc-errors.js'
+import { RpcError } from '../protocol/grpc/status.js'
+import { ContextError, isDeadlineExceeded } from './errors.js'
+import { chooseRecovery, classifyFailure } from './failure-rules.js'
 import { LinkedAbortController } from './linked-abort.js'
 
 /**
@@ -47,7 +43,7 @@ interface RetryDeps {
    * Sends the next attempt to another endpoint, because the current one responds but cannot serve
    * the call.
    */
-  switchAddress(): void
+  switchAddress(failure: unknown): void
 }
 
 interface RetryOptions {
@@ -82,13 +78,16 @@ export async function withRetry<T>(
       if (signals.some((signal) => signal?.aborted)) throw error
       let waitMs = 0
       if (isLeaderless(error) && (needsLeader || error.unprocessed)) {
-        deps.switchAddress()
+        deps.switchAddress(error)
         waitMs = leaderBackoffMs
         leaderBackoffMs = Math.min(leaderBackoffMs * 2, maxLeaderBackoffMs)
       } else {
         if (!options.isTokenRenewable?.(error)) {
-          if (!isRetryable(error, isRepeatable, endpointCount)) throw error
-          if (isEtcdServerError(error)) deps.switchAddress()
+          // Any other error is not the outcome of an attempt, but for example a passed deadline.
+          if (!(error instanceof RpcError)) throw error
+          const recovery = chooseRecovery(error, { isRepeatable, needsLeader, endpointCount })
+          if (recovery === 'giveUp') throw error
+          if (recovery === 'switch') deps.switchAddress(error)
         }
         if (attempt >= maxAttempts) throw error
         if (attempt++ % attemptsPerDelay === 0) waitMs = retryDelayMs
@@ -105,7 +104,7 @@ export async function withRetry<T>(
 }
 
 const isLeaderless = (error: unknown): error is RpcError =>
-  error instanceof RpcError && etcdErrorCode(error.details) === 'noLeader'
+  error instanceof RpcError && classifyFailure(error) === 'noLeader'
 
 /**
  * Returns the error for a call whose deadline passed before it could be retried. Its cause is the
@@ -119,24 +118,6 @@ function deadlineError(error: unknown, previousError: unknown): unknown {
   const cause = isLeaderless(error) ? new EtcdError('noLeader', { cause: error }) : error
   return new ContextError('deadlineExceeded', { cause })
 }
-
-function isRetryable(error: unknown, isRepeatable: boolean, endpointCount: number): boolean {
-  if (!(error instanceof RpcError)) return false
-  // A learner, or a member with a full disk, rejects the call before doing anything, so another
-  // endpoint may serve it.
-  const reason = etcdErrorCode(error.details)
-  if (reason === 'notSupportedForLearner' || reason === 'diskFull') return endpointCount > 1
-  // Retry an unprocessed call only if the server was unavailable. Others, such as a request over
-  // the size limit, would fail again.
-  if (error.unprocessed && error.code === Status.unavailable) return true
-  // A timeout is retried too, because it may be the server's own timeout or that of one attempt,
-  // which leaves the caller time for another.
-  return isRepeatable && isUnavailable(error)
-}
-
-/** Returns whether the error came from an etcd server rather than from the transport. */
-const isEtcdServerError = (error: unknown): boolean =>
-  error instanceof RpcError && etcdErrorCode(error.details) !== undefined
 
 /** Returns `ms` changed by a random amount of up to 10% in either direction. */
 export function withJitter(ms: number, random: Random): number {

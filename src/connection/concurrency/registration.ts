@@ -6,11 +6,10 @@
 import { Event_EventType, type KeyValue } from '../../protocol/etcd/gen/kv.js'
 import type { ResponseHeader } from '../../protocol/etcd/gen/rpc.js'
 import { quoteGoString } from '../../protocol/etcd/quote.js'
-import { RpcError, Status } from '../../protocol/grpc/status.js'
 import type { CallOptions } from '../calls.js'
 import { compareAndSwap } from '../compare-and-swap.js'
 import type { Connection } from '../connection.js'
-import { ContextError } from '../errors.js'
+import { isCanceledByCaller } from '../failure-rules.js'
 import { LinkedAbortController } from '../linked-abort.js'
 import { pause } from '../retry.js'
 import { eventsAfter, type KeyRead } from './key-events.js'
@@ -190,7 +189,7 @@ class KeyRegistration implements Registration {
       } catch (error) {
         // etcd is unreachable or rejects the user, so the key is not known to exist.
         this.#setRegistered(false)
-        if (isCanceled(error)) return
+        if (isCanceledByCaller(error)) return
         state = undefined
         await pause(this.#connection, retryDelayMs, { signal }).catch(() => {})
       }
@@ -212,12 +211,3 @@ class KeyRegistration implements Registration {
     }
   }
 }
-
-/**
- * Returns whether the connection was closed or the registration has ended, so that a retry is
- * pointless.
- */
-const isCanceled = (error: unknown): boolean =>
-  error instanceof ContextError
-    ? error.code === 'canceled'
-    : error instanceof RpcError && error.code === Status.canceled

@@ -75,7 +75,7 @@ export async function openChangeStream(
         }
         // Prepare for the caller's next stream, which may succeed with another member or a new
         // token.
-        calls.switchAddress()
+        calls.switchAddress(error)
         stream.reportFailure(error)
         throw calls.convertError(error, { signal })
       } finally {

@@ -35,7 +35,7 @@ import { type ParsedWatchResponse, parseWatchResponse } from '../../protocol/etc
 import type { ClientStream } from '../../protocol/grpc/client/channel.js'
 import { RpcError, Status } from '../../protocol/grpc/status.js'
 import type { CallStream, Calls } from '../calls.js'
-import { ContextError, cancellationError, cancellationStatus, isStreamBroken } from '../errors.js'
+import { ContextError, cancellationError, cancellationStatus } from '../errors.js'
 import { type KeyRange, openEnd } from '../key-range.js'
 import { pause, waitAtMost } from '../retry.js'
 
@@ -163,9 +163,10 @@ async function* readSpan(
         fragment = true
         continue
       }
-      if (!stream?.reportFailure(error) && !isStreamBroken(error)) throw calls.convertError(error)
+      if (signal.aborted) throwIfEnded(error)
+      if (!stream?.reportFailure(error) && !calls.recoverStream(error))
+        throw calls.convertError(error)
       throwIfEnded(error)
-      calls.switchAddress()
     } finally {
       stream?.cancel()
     }

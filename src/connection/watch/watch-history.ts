@@ -20,7 +20,7 @@ import type {
   WatchResponse,
 } from '../../protocol/etcd/gen/rpc.js'
 import type { KeyValueView } from '../../protocol/etcd/key-value-view.js'
-import { isTransientFailure } from '../errors.js'
+import { isTransientFailure } from '../failure-rules.js'
 
 type WatchedKeys = Partial<WatchCreateRequest> & { key: Buffer }
 type KeyState = Pick<KeyValue, 'key' | 'value' | 'mod_revision'>

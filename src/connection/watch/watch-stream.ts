@@ -24,13 +24,14 @@
 
 import type { Timer } from '../../platform/clock.js'
 import { WatchRequest, WatchResponse } from '../../protocol/etcd/gen/rpc.js'
-import { EtcdError, etcdErrorCode } from '../../protocol/etcd/rpc-errors.js'
+import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { decodeLazyWatchResponse } from '../../protocol/etcd/watch-response.js'
 import { RpcError } from '../../protocol/grpc/status.js'
 import type { CallStream, Calls } from '../calls.js'
 import type { KvClient } from '../codecs.js'
 import type { Watch, WatchCreate, WatchOptions } from '../connection.js'
-import { cancellationStatus, isStreamBroken, isTransientFailure } from '../errors.js'
+import { cancellationStatus } from '../errors.js'
+import { classifyFailure } from '../failure-rules.js'
 import { attemptTimeoutMs, pause, withJitter } from '../retry.js'
 import { WatchHistory } from './watch-history.js'
 
@@ -303,12 +304,8 @@ class WatchSession {
   }
 
   #mayResume(error: unknown): boolean {
-    // A read of the history check fails with a converted error.
-    if (!isStreamBroken(error)) return isTransientFailure(error)
-    const code = etcdErrorCode(error.details)
-    if (code === 'noLeader' && !this.#options.waitsForLeader) return false
-    if (code !== undefined) this.#calls.switchAddress()
-    return true
+    if (classifyFailure(error) === 'noLeader' && !this.#options.waitsForLeader) return false
+    return this.#calls.recoverStream(error)
   }
 
   async #backOff(signal: AbortSignal): Promise<void> {

@@ -52,6 +52,13 @@ export function isStatusCode(value: unknown): value is StatusCode {
   return Number.isInteger(value) && (value as number) >= 0 && (value as number) <= 16
 }
 
+/**
+ * What ended a call, where its status code does not show that. `caller`: the caller canceled it or
+ * closed the channel. `stream`: the peer reset or ended the HTTP/2 stream without a status. `http`:
+ * the response was not a gRPC response.
+ */
+export type ErrorOrigin = 'caller' | 'stream' | 'http'
+
 /** The error of a call that ended with a status other than OK. */
 export class RpcError extends Error {
   override readonly name = 'RpcError'
@@ -63,17 +70,19 @@ export class RpcError extends Error {
    * retry.
    */
   readonly unprocessed: boolean
+  readonly origin: ErrorOrigin | undefined
 
   constructor(
     code: StatusCode,
     details: string,
-    options: { unprocessed?: boolean; cause?: unknown } = {},
+    options: { unprocessed?: boolean; cause?: unknown; origin?: ErrorOrigin } = {},
   ) {
     const cause = options.cause === undefined ? {} : { cause: options.cause }
     super(`rpc error: code = ${statusName(code)} desc = ${details}`, cause)
     this.code = code
     this.details = details
     this.unprocessed = options.unprocessed ?? false
+    this.origin = options.origin
   }
 }
 
@@ -82,7 +91,8 @@ export class RpcError extends Error {
  * not been sent.
  */
 export function closingError(options: { unprocessed: boolean }): RpcError {
-  return new RpcError(Status.canceled, 'grpc: the client connection is closing', options)
+  const details = 'grpc: the client connection is closing'
+  return new RpcError(Status.canceled, details, { ...options, origin: 'caller' })
 }
 
 /**

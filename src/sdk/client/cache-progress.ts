@@ -3,7 +3,7 @@
 // this class also sends progress requests to the server.
 import type { CallOptions } from '../../connection/calls.js'
 import type { Connection, Watch } from '../../connection/connection.js'
-import { isTransientFailure } from '../../connection/errors.js'
+import { isTransientFailure } from '../../connection/failure-rules.js'
 import { waitAtMost } from '../../connection/retry.js'
 import { hasOrderedProgress } from '../../connection/watch/past-events.js'
 import { systemClock } from '../../platform/clock.js'

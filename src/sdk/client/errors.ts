@@ -12,6 +12,7 @@
 // where there is any.
 
 import { ConnectionError, ContextError } from '../../connection/errors.js'
+import { isTransientFailure } from '../../connection/failure-rules.js'
 import { SourceError } from '../../data/keyspace/source.js'
 import { EtcdError, type EtcdErrorCode } from '../../protocol/etcd/rpc-errors.js'
 import { DialError } from '../../protocol/grpc/client/channel.js'
@@ -48,7 +49,8 @@ export function isTransient(error: unknown): boolean {
   if (error instanceof TimeoutError) return true
   if (error instanceof ConnectionError) return error.code === 'connectionLost'
   if (!(error instanceof EtcdError)) return false
-  return error.status === Status.unavailable || error.code === 'leaseNotFound'
+  if (error.status === Status.unavailable || error.code === 'leaseNotFound') return true
+  return isTransientFailure(error)
 }
 
 /** The details of a call that appear in its error message. */

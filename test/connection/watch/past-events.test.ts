@@ -142,6 +142,7 @@ function fakeOldEtcd(batches: readonly (readonly number[])[], clock = systemCloc
     createController: () => new AbortController(),
     stream: opening(stream),
     unary: async () => version,
+    recoverStream: () => false,
     convertError: (error) => error,
   }
   return calls as Calls

@@ -217,9 +217,8 @@ export class Call implements WaitingCall, PendingCall, StreamReader, StreamOwner
       this.end(cause)
       return
     }
-    this.end(
-      new RpcError(Status.canceled, 'context canceled', { cause, ...this.#unprocessedOption() }),
-    )
+    const options = { cause, origin: 'caller', ...this.#unprocessedOption() } as const
+    this.end(new RpcError(Status.canceled, 'context canceled', options))
   }
 
   #startDeadlineTimer(): void {
@@ -289,7 +288,7 @@ export class Call implements WaitingCall, PendingCall, StreamReader, StreamOwner
   onEnd(): void {
     let error = this.#finalStatus === undefined ? errorFromTrailers({}) : this.#finalStatus.error
     if (error === undefined && this.#reader?.isAtMessageBoundary === false) {
-      error = new RpcError(Status.internal, 'unexpected EOF')
+      error = new RpcError(Status.internal, 'unexpected EOF', { origin: 'stream' })
     }
     this.#finish(error, false)
   }
@@ -360,6 +359,8 @@ export class Call implements WaitingCall, PendingCall, StreamReader, StreamOwner
     this.#options.signal?.removeEventListener('abort', this.#onAbort)
     this.#deps.dialer.unschedule(this)
     this.#connection?.untrackCall(this)
+    if (error !== undefined && this.#connection !== undefined)
+      this.#deps.dialer.recordFailure(error, this.#connection)
     const stream = this.#stream
     // Cancel a stream that is still open, because neither unsent requests nor further responses are
     // needed.

@@ -3,6 +3,7 @@
 // connection is lost.
 import type { TlsOptions } from '../address.js'
 import { defaultUserAgent } from '../header-fields.js'
+import type { RpcError } from '../status.js'
 import { SecureDialer } from '../tls/secure-dial.js'
 import type { CallOptions } from './call.js'
 import { type ClientStream, StreamingCall } from './client-stream.js'
@@ -50,9 +51,10 @@ export interface Channel {
   readonly disconnectCount: number
   /**
    * Sends later calls to another address, if one is reachable. Calls in progress stay on their
-   * connection.
+   * connection. `failure` is the error of a call, and identifies the address to leave; the default
+   * is the current one.
    */
-  switchAddress(): void
+  switchAddress(failure?: RpcError): void
   /** Closes all connections immediately. Calls in progress fail with status Canceled. */
   close(): Promise<void>
 }
@@ -102,7 +104,7 @@ export function openChannel(options: ChannelOptions): DialingChannel {
     get peerAddress() {
       return dialer.currentConnection?.name
     },
-    switchAddress: () => dialer.switchAddress(),
+    switchAddress: (failure) => dialer.switchAddress(failure),
     close: () => dialer.close(),
   }
 }

@@ -97,7 +97,7 @@ export class StreamingCall implements ClientStream, CallDelegate {
   }
 
   cancel(): void {
-    this.#call.end(new RpcError(Status.canceled, 'context canceled'))
+    this.#call.end(new RpcError(Status.canceled, 'context canceled', { origin: 'caller' }))
   }
 
   abandon(): void {

@@ -76,6 +76,7 @@ export class Dialer {
   readonly #attempts = new Map<ClientSession, Timer>()
   readonly #errors = new Map<Address, DialError>() // The last failure of each address.
   readonly #diagnoses = new Map<Address, { fault: DialFault; diagnosis: DialDiagnosis }>()
+  readonly #failedConnections = new WeakMap<RpcError, ClientSession>()
   #isDiagnosing = false
   readonly #pool: Pool | undefined
   #untriedAddresses: Address[] = [] // The current round has yet to try these.
@@ -175,12 +176,20 @@ export class Dialer {
     if (this.#waitingCalls.size === 0) this.#cancelBackoff()
   }
 
+  /** Records the connection on which a call failed, for `switchAddress`. */
+  recordFailure(error: RpcError, connection: ClientSession): void {
+    this.#failedConnections.set(error, connection)
+  }
+
   /**
-   * Directs later calls to the next address, unless the pool already balances them across several.
+   * Directs later calls away from the server that caused `failure`, or else from the current one.
+   * Many calls that fail on one server therefore cause only one switch.
    */
-  switchAddress(): void {
-    if (this.#currentConnection !== undefined && !this.#pool?.isBalancing)
-      this.#switchFrom(this.#currentConnection)
+  switchAddress(failure?: RpcError): void {
+    const connection = failure ? this.#failedConnections.get(failure) : this.#currentConnection
+    if (connection === undefined) return
+    if (failure !== undefined) this.#pool?.avoid(connection.address)
+    if (!this.#pool?.isBalancing) this.#switchFrom(connection)
   }
 
   /** Directs later calls to the next address. Calls in progress stay on `connection`. */

@@ -2,7 +2,8 @@
 // calls use the one connection that the channel's `Dialer` has established, so that a program that
 // makes few calls opens no extra connections. An unreachable address is skipped and retried later.
 // A stalled connection (one on which calls wait but no data arrives) gets no calls until it
-// receives data again, unless all usable connections are stalled.
+// receives data again, unless all usable connections are stalled. A server that could not serve a
+// call is avoided for a while in the same way.
 import type { Clock } from '../../../platform/clock.js'
 import type { Address } from '../address.js'
 import type { ClientSession } from './client-session.js'
@@ -12,6 +13,9 @@ const callsBeforeBalancing = 10
 
 /** The minimum interval between attempts to connect to one address. */
 const redialIntervalMs = 5000
+
+/** How long a server that could not serve a call gets no others, if there is an alternative. */
+const avoidanceMs = 5000
 
 interface PoolDeps {
   readonly addresses: readonly Address[]
@@ -24,6 +28,8 @@ interface PoolEntry {
   connection: ClientSession | undefined
   /** The earliest `clock.now()` time at which the address may be dialed again. */
   nextDialAt: number
+  /** The `clock.now()` time until which the address is avoided, if it is. */
+  avoidedUntil?: number | undefined
 }
 
 export class Pool {
@@ -53,6 +59,8 @@ export class Pool {
     this.#callCount++
     if (this.#callCount <= callsBeforeBalancing) return undefined
     let stalledConnection: ClientSession | undefined
+    // Of the avoided servers, the one whose failure is the oldest is the most likely to work.
+    let avoided: { connection: ClientSession; until: number } | undefined
     for (let visited = 0; visited < this.#entries.length; visited++) {
       this.#cursor = (this.#cursor + 1) % this.#entries.length
       const entry = this.#entries[this.#cursor]
@@ -60,10 +68,24 @@ export class Pool {
       if (!isAlive(entry)) this.#dial(entry)
       const { connection } = entry
       if (connection?.state !== 'ready' || !connection.hasCapacity) continue
-      if (!connection.isStalled) return connection
-      stalledConnection ??= connection
+      const until = this.#avoidedUntil(entry)
+      if (connection.isStalled) stalledConnection ??= connection
+      else if (until === undefined) return connection
+      else if (avoided === undefined || until < avoided.until) avoided = { connection, until }
     }
-    return stalledConnection
+    return avoided?.connection ?? stalledConnection
+  }
+
+  /** Prefers the other addresses for a while. */
+  avoid(address: Address): void {
+    const entry = this.#entries.find((candidate) => candidate.address === address)
+    if (entry !== undefined) entry.avoidedUntil = this.#deps.clock.now() + avoidanceMs
+  }
+
+  #avoidedUntil(entry: PoolEntry): number | undefined {
+    if (entry.avoidedUntil !== undefined && entry.avoidedUntil <= this.#deps.clock.now())
+      entry.avoidedUntil = undefined
+    return entry.avoidedUntil
   }
 
   /**

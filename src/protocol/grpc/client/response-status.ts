@@ -20,12 +20,12 @@ export function nonGrpcResponseError(headers: Headers): RpcError | undefined {
   if (headers['grpc-status'] !== undefined && isGrpcContentType(contentType)) return undefined
   if (httpStatus !== 200) {
     const details = `unexpected HTTP status code received from server: ${httpStatus}`
-    return new RpcError(statusFromHttp(httpStatus), details)
+    return new RpcError(statusFromHttp(httpStatus), details, { origin: 'http' })
   }
-  return new RpcError(
-    Status.unknown,
-    `transport: received unexpected content-type "${contentType}"`,
-  )
+  // Go's HTTP server sends an empty response if the gRPC server behind it has stopped.
+  const code = contentType === '' ? Status.unavailable : Status.unknown
+  const details = `transport: received unexpected content-type "${contentType}"`
+  return new RpcError(code, details, { origin: 'http' })
 }
 
 /**
@@ -38,7 +38,9 @@ export function errorFromTrailers(headers: Headers): RpcError | undefined {
   const message = headers['grpc-message']
   const details = message === undefined ? '' : percentDecode(message)
   if (statusText === undefined) {
-    return new RpcError(Status.internal, 'the server ended the call without a status')
+    return new RpcError(Status.internal, 'the server ended the call without a status', {
+      origin: 'stream',
+    })
   }
   const code = /^\d+$/.test(statusText) ? Number(statusText) : Status.unknown
   if (code === Status.ok) return undefined // For example, "00".
@@ -58,6 +60,7 @@ export function errorFromReset(
   const details = `stream terminated by RST_STREAM with error code: ${name}`
   return new RpcError(statusByErrorCode[code] ?? Status.internal, details, {
     unprocessed: hasNoResponse && code === errorCode.refusedStream,
+    origin: 'stream',
   })
 }
 
