@@ -19,6 +19,7 @@ import type { ConnectDeps, Connection, ConnectOptions, Watch } from './connectio
 import { ConnectionError } from './errors.js'
 import type { Guard } from './guard.js'
 import type { SeenRevision } from './seen-revision.js'
+import type { StreamPool } from './watch/stream-pool.js'
 
 export type * from './connection.js'
 
@@ -87,6 +88,8 @@ function createConnection(
   // Service clients are created on access, because a command uses few of them. The cast is needed
   // because `Connection` declares them with tsctl's message types instead of etcd3's.
   const client = (Client: new (on: ICallable<never>) => unknown) => new Client(callable) as never
+  const getDisconnectCount = () => channel?.disconnectCount ?? 0
+  let pool: StreamPool | undefined
   return {
     tls,
     guard,
@@ -126,11 +129,11 @@ function createConnection(
       yield* streamRange(calls, { range, endpointCount }, options)
     },
     watch(create, options) {
-      const disconnectCount = channel?.disconnectCount
-      const hasDisconnected = () => channel?.disconnectCount !== disconnectCount
+      const disconnectCount = getDisconnectCount()
       return createLazyWatch(async () => {
-        const { createWatch } = await import('./watch/watch-stream.js')
-        return createWatch({ calls, kv: client(KVClient), hasDisconnected }, create, options)
+        const { StreamPool, WatchSession } = await import('./watch/watch-session.js')
+        pool ??= new StreamPool({ calls, getDisconnectCount })
+        return new WatchSession({ pool, kv: client(KVClient), disconnectCount }, create, options)
       })
     },
     async *pastEvents(span, options) {
@@ -172,6 +175,7 @@ function createLazyWatch(load: () => Promise<Watch>): Watch {
       yield* await watch()
     },
     requestProgress: async () => (await watch()).requestProgress(),
+    fetchServerBugs: async () => (await watch()).fetchServerBugs?.(),
   }
 }
 

@@ -30,6 +30,7 @@ import type { StreamedOptions } from './server-stream.js'
 import type { Environment } from './system-authorities.js'
 import type { ChangeStream, ChangeStreamOptions } from './watch/change-stream.js'
 import type { PastOptions, PastSpan } from './watch/past-events.js'
+import type { ServerBugs } from './watch/server-bugs.js'
 import type { Baseline } from './watch/watch-history.js'
 
 /** The endpoints, credentials and limits of a connection. */
@@ -131,6 +132,8 @@ export interface Watch extends AsyncIterable<WatchResponse> {
    * notification arrives.
    */
   requestProgress(): Promise<void>
+  /** @internal Returns the bugs of the watch's member, or undefined while it is not running. */
+  fetchServerBugs?(): Promise<ServerBugs | undefined>
 }
 
 export interface WatchOptions {
@@ -140,7 +143,10 @@ export interface WatchOptions {
    * `canceled` response after some time without a leader, as etcdctl's does.
    */
   waitsForLeader?: boolean
-  /** What the consumer has read before the watch, which helps to detect a restore. */
+  /**
+   * What the consumer has read before the watch. It helps to detect a restore, and on old versions
+   * of etcd a compaction at the start revision. Set it whenever the watch follows a read.
+   */
   baseline?: Baseline | undefined
   /**
    * Called when the watch resumes on a new stream and has found no sign of a restore, with the
@@ -148,9 +154,11 @@ export interface WatchOptions {
    */
   onResume?: ((revision: bigint) => void) | undefined
   /** Called when a stream has ended and the watch is about to open another one. */
-  onInterrupt?: (() => void) | undefined
+  onInterrupt?: ((cause: unknown) => void) | undefined
   /** Called for each response of the running watch, including those that are not delivered. */
   onResponse?: (() => void) | undefined
+  /** Withholds a requested progress notification if the server may have sent it too early. */
+  needsExactProgress?: boolean
   /** The longest interval between the watch's own progress requests. Default: one minute. */
   maxProgressIntervalMs?: number
   /**

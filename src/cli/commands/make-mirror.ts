@@ -170,7 +170,9 @@ async function runMirror(
     startRevision = BigInt(await keyspace.revision()) + 1n
   }
   const watchRequest = { ...prefixRange(prefix), start_revision: String(startRevision) }
-  for await (const response of source.watch(watchRequest, { signal, waitsForLeader: true })) {
+  const baseline = options.fromRevision === 0n ? { revision: startRevision - 1n } : undefined
+  const watchOptions = { signal, waitsForLeader: true, baseline }
+  for await (const response of source.watch(watchRequest, watchOptions)) {
     for (const success of groupIntoTransactions(response.events, options)) await write(success)
     if (response.canceled) throw new Error(cancelReason(response))
   }

@@ -108,11 +108,11 @@ async function waitForCondition(
     progress.hasResponse = true
     if (isMet(kvs[0]?.value)) return true
     if (progress.isTimedOut) return false
-    const nextRevision = String(BigInt(header?.revision ?? '0') + 1n)
+    const revision = BigInt(header?.revision ?? '0')
     let isIncomplete = false
     for await (const response of connection.watch(
-      { key, start_revision: nextRevision },
-      { signal },
+      { key, start_revision: String(revision + 1n) },
+      { signal, baseline: { revision } },
     )) {
       for (const { type, kv } of response.events) {
         if (isMet(type === Event_EventType.DELETE ? undefined : kv?.value)) return true

@@ -4,9 +4,11 @@
 import { WatchRequest, type WatchResponse } from '../../protocol/etcd/gen/rpc.js'
 import { type ParsedWatchResponse, parseWatchResponse } from '../../protocol/etcd/watch-response.js'
 import { RpcError, Status } from '../../protocol/grpc/status.js'
-import type { Calls } from '../calls.js'
+import type { CallOptions, Calls } from '../calls.js'
 import { CompactedError, cancellationStatus } from '../errors.js'
 import { openEnd } from '../key-range.js'
+import { throwIfCompacted } from './compaction-check.js'
+import { fetchServerBugs, type ServerBugs } from './server-bugs.js'
 
 export interface ChangeStreamOptions {
   signal?: AbortSignal | undefined
@@ -54,18 +56,24 @@ export async function openChangeStream(
     // responses.
     stream.write(WatchRequest.encode(WatchRequest.fromPartial(request)).finish()).catch(() => {})
   }
+  const guard = new CatchUpGuard(calls, controller.signal)
   return {
     watch(id, from) {
+      guard.add(String(id), from)
       const allKeys = { key: openEnd, range_end: openEnd }
       const position = { watch_id: String(id), start_revision: String(from) }
       send({ create_request: { ...allKeys, ...position, fragment: isFragmented } })
     },
-    cancel: (id) => send({ cancel_request: { watch_id: String(id) } }),
+    cancel(id) {
+      guard.remove(String(id))
+      send({ cancel_request: { watch_id: String(id) } })
+    },
     async *answers() {
       try {
         for await (const message of stream) {
           const response = parseWatchResponse(message)
           throwIfCanceled(response.rest)
+          if (guard.isCatchingUp(response)) await guard.check(response)
           yield response
         }
         throw new RpcError(Status.unavailable, 'the stream has ended')
@@ -83,6 +91,55 @@ export async function openChangeStream(
         controller.abort()
       }
     },
+  }
+}
+
+const checkTimeoutMs = 10_000
+
+/**
+ * Protects the watches that catch up from the bug `hidesCompaction`: their events are accepted only
+ * if the revision before them can still be read.
+ */
+class CatchUpGuard {
+  readonly #calls: Calls
+  readonly #options: CallOptions
+  /** The next revision of each watch, and whether the server had already passed it. */
+  readonly #positions = new Map<string, { nextRevision: number; isBehind: boolean }>()
+  #bugs: ServerBugs | undefined
+  #checkedRevision = 0
+
+  constructor(calls: Calls, signal: AbortSignal) {
+    this.#calls = calls
+    this.#options = { signal, deadlineMs: checkTimeoutMs }
+  }
+
+  add(id: string, from: number): void {
+    this.#positions.set(id, { nextRevision: from, isBehind: false })
+  }
+
+  remove(id: string): void {
+    this.#positions.delete(id)
+  }
+
+  /** Records a response, and returns whether it must be passed to `check`. */
+  isCatchingUp({ rest, changes }: ParsedWatchResponse): boolean {
+    const position = this.#positions.get(rest.watch_id)
+    if (position === undefined || this.#bugs?.hidesCompaction === false) return false
+    const revision = Number(rest.header?.revision)
+    const { nextRevision, isBehind } = position
+    this.#checkedRevision = nextRevision - 1
+    const last = changes.at(-1)?.revision
+    if (last !== undefined) position.nextRevision = rest.fragment ? last : last + 1
+    position.isBehind = position.nextRevision <= revision
+    return last === undefined ? position.isBehind : isBehind || nextRevision < revision
+  }
+
+  /** Throws a CompactedError if the server may have omitted changes from the response. */
+  async check({ rest }: ParsedWatchResponse): Promise<void> {
+    this.#bugs ??= await fetchServerBugs(this.#calls, rest.header?.member_id, this.#options)
+    if (!this.#bugs.hidesCompaction) return
+    const position = { key: openEnd, revision: BigInt(this.#checkedRevision) }
+    await throwIfCompacted(this.#calls, position, this.#options)
   }
 }
 

@@ -4,8 +4,8 @@
 // and 31: is there another one before 50?
 //
 // An event at or after revision 50 settles it. Otherwise, whenever the stream is idle, a progress
-// notification is requested, which gives the revision up to which all events have been sent. Before
-// etcd 3.4.25 and 3.5.8, however, such a notification can overtake events.
+// notification is requested, which gives the revision up to which all events have been sent. With
+// the bugs in `server-bugs.ts`, however, such a notification can overtake events or never arrive.
 //
 // For those versions, probe watches are used instead. A probe watches all keys from the last
 // revision, so it is certain to receive an event; when it has, the next probe starts. All watches
@@ -18,13 +18,15 @@
 //   1       main watch: events 12, 13   probe 1
 //   2       probe 2                     main watch: events 31, 40
 //
+// A server with the bug `hidesCompaction` may omit compacted events without an error. Each response,
+// and the end, is then accepted only if the revision before it can still be read.
+//
 // A response contains all events of a revision, and of up to 1,000 revisions while the watch lags.
 // etcd can fragment it, but that takes quadratic time: 15 s for one deletion of 100,000 keys.
 // Fragments are therefore requested only after a response has exceeded the size limit.
 
 import {
   type DeepPartial,
-  StatusResponse,
   type WatchCreateRequest,
   WatchRequest,
   type WatchResponse,
@@ -35,9 +37,11 @@ import { type ParsedWatchResponse, parseWatchResponse } from '../../protocol/etc
 import type { ClientStream } from '../../protocol/grpc/client/channel.js'
 import { RpcError, Status } from '../../protocol/grpc/status.js'
 import type { CallStream, Calls } from '../calls.js'
-import { ContextError, cancellationError, cancellationStatus } from '../errors.js'
+import { CompactedError, ContextError, cancellationError, cancellationStatus } from '../errors.js'
 import { type KeyRange, openEnd } from '../key-range.js'
 import { pause, waitAtMost } from '../retry.js'
+import { throwIfCompacted } from './compaction-check.js'
+import { fetchServerBugs, type ServerBugs } from './server-bugs.js'
 
 export interface PastSpan {
   range: KeyRange
@@ -119,6 +123,7 @@ async function* readSpan(
     const isTimedOut = clock.now() - lastResponseAt > deadlineMs
     if (isTimedOut) throw new ContextError('deadlineExceeded', { cause })
   }
+  const callOptions = { signal, deadlineMs: Number.isFinite(deadlineMs) ? deadlineMs : undefined }
   let fragment = false
   while (!tracker.isDone) {
     const limit = fragment ? {} : { receiveMaxBytes: maxResponseBytes }
@@ -132,16 +137,22 @@ async function* readSpan(
         message.catch(() => {}) // The rejection is handled below, unless the span ends first.
         return message
       }
+      let bugs: ServerBugs | undefined
+      const checkCompaction = async (revision: number): Promise<void> => {
+        if (!bugs?.hidesCompaction) return
+        const position = { key: span.range.key, revision: BigInt(revision) }
+        await throwIfCompacted(calls, position, callOptions)
+      }
       tracker.start(stream, { fragment })
       for (let pending = next(); !tracker.isDone; ) {
         const received = await waitAtMost(pending, { clock, ms: idleMs })
         if (received?.done) break
         if (received === undefined) {
           throwIfEnded()
-          if (span.isLastKnown === true) continue
-          tracker.checkForEnd(stream, {
-            isProgressInOrder: await isProgressInOrder(calls, deadlineMs),
-          })
+          if (bugs === undefined) continue
+          // The event that would mark the end may have been omitted.
+          if (span.isLastKnown === true) await checkCompaction(tracker.completeRevision)
+          else tracker.checkForEnd(stream, { isProgressInOrder: !bugs.withholdsProgress })
           continue
         }
         const response = parseWatchResponse(received.value)
@@ -149,7 +160,13 @@ async function* readSpan(
           throwIfEnded()
           break
         }
+        if (!response.rest.canceled)
+          bugs ??= await fetchServerBugs(calls, response.rest.header?.member_id, callOptions)
+        const { completeRevision } = tracker
+        const hasEvents = tracker.hasEvents(response)
+        if (hasEvents) await checkCompaction(completeRevision)
         const changes = tracker.handleResponse(response, stream)
+        if (tracker.isDone && !hasEvents) await checkCompaction(completeRevision)
         if (changes.length > 0) yield changes
         // The time spent in the consumer does not count against the server.
         lastResponseAt = clock.now()
@@ -164,7 +181,8 @@ async function* readSpan(
         continue
       }
       if (signal.aborted) throwIfEnded(error)
-      if (!stream?.reportFailure(error) && !calls.recoverStream(error))
+      const isFinal = tracker.isDone || error instanceof CompactedError
+      if (isFinal || (!stream?.reportFailure(error) && !calls.recoverStream(error)))
         throw calls.convertError(error)
       throwIfEnded(error)
     } finally {
@@ -182,6 +200,8 @@ class SpanTracker {
   #nextRevision: number
   /** The number of events of `#nextRevision` that have already been delivered. */
   #deliveredCount = 0
+  /** Whether those are all events of `#nextRevision`. */
+  #isRevisionComplete = false
   /** The number of already delivered events that a new stream will send again. */
   #duplicateCount = 0
   /** The ID of the main watch on the current stream. */
@@ -209,11 +229,27 @@ class SpanTracker {
     return this.#isDone
   }
 
+  /** The last revision whose events have all been delivered. */
+  get completeRevision(): number {
+    return this.#nextRevision - (this.#isRevisionComplete ? 0 : 1)
+  }
+
+  /** Returns whether a response has events of the main watch. */
+  hasEvents({ rest, changes }: ParsedWatchResponse): boolean {
+    return changes.length > 0 && rest.watch_id === this.#watchId
+  }
+
   start(stream: ClientStream, { fragment }: { fragment: boolean }): void {
     this.#watchId = undefined
     this.#isProbePending = false
     this.#lastProbeId = undefined
     this.#probeEventCount = 0
+    // A complete revision is not requested again, because a compaction may have removed some of it.
+    if (this.#isRevisionComplete) {
+      this.#nextRevision++
+      this.#deliveredCount = 0
+      this.#isRevisionComplete = false
+    }
     this.#duplicateCount = this.#deliveredCount
     startWatch(stream, { ...this.#span.range, fragment }, this.#nextRevision)
   }
@@ -261,6 +297,7 @@ class SpanTracker {
       newChanges.push(change)
     }
     const last = changes.at(-1)?.revision ?? 0
+    this.#isRevisionComplete = !isFragment
     // All events of a revision are in one response, but that response may be fragmented.
     this.#isDone = last > to || (last === to && !isFragment)
     return newChanges
@@ -292,27 +329,4 @@ function send(stream: ClientStream, request: DeepPartial<WatchRequest>): void {
   // The write is not awaited: it only waits for buffer space, and a failure surfaces in the
   // responses.
   stream.write(WatchRequest.encode(WatchRequest.fromPartial(request)).finish()).catch(() => {})
-}
-
-/**
- * Returns whether the server's progress notifications never overtake events, judging by its
- * version. A server that does not report its version is treated as an old one.
- */
-async function isProgressInOrder(calls: Calls, deadlineMs: number): Promise<boolean> {
-  const options = Number.isFinite(deadlineMs) ? { deadlineMs } : {}
-  const path = '/etcdserverpb.Maintenance/Status'
-  const response = await calls.unary(path, Buffer.alloc(0), 'read', options).catch(() => undefined)
-  return hasOrderedProgress(response === undefined ? '' : StatusResponse.decode(response).version)
-}
-
-/**
- * Returns whether this etcd version sends a progress notification only after all events up to its
- * revision.
- */
-export function hasOrderedProgress(version: string): boolean {
-  const [major = 0, minor = 0, patch = 0] = version
-    .split('.')
-    .map((part) => Number.parseInt(part, 10))
-  if (major !== 3 || minor > 5) return major >= 3
-  return minor === 5 ? patch >= 8 : minor === 4 && patch >= 25
 }

@@ -2,7 +2,7 @@
 // remain views of the message bytes.
 
 import { parseChange } from './change.js'
-import { type Event, Event_EventType, KeyValue } from './gen/kv.js'
+import { Event, Event_EventType, KeyValue } from './gen/kv.js'
 import { WatchResponse } from './gen/rpc.js'
 import type { Change, KeyValueView } from './key-value-view.js'
 import { type FieldSpan, locateField } from './wire.js'
@@ -57,6 +57,11 @@ export class LazyEvent implements Event {
    */
   get change(): Change {
     return parseChange(this.#message, this.#from, this.#to)
+  }
+
+  /** Returns the event as a plain object. */
+  decode(): Event {
+    return Event.decode(this.#message.subarray(this.#from, this.#to))
   }
 
   get type(): Event_EventType {

@@ -3,9 +3,7 @@
 // this class also sends progress requests to the server.
 import type { CallOptions } from '../../connection/calls.js'
 import type { Connection, Watch } from '../../connection/connection.js'
-import { isTransientFailure } from '../../connection/failure-rules.js'
 import { waitAtMost } from '../../connection/retry.js'
-import { hasOrderedProgress } from '../../connection/watch/past-events.js'
 import { systemClock } from '../../platform/clock.js'
 
 /** The interval at which the cache expects a response from etcd. */
@@ -29,8 +27,6 @@ export class CacheProgress {
   /** `loaded` lasts from a complete read of the keys until the watch has been created. */
   #state: 'loaded' | 'watching' | 'disconnected' = 'disconnected'
   #confirmedAtMs = systemClock.now()
-  /** Undefined until the server's version is known. */
-  #isProgressOrdered: boolean | undefined
   #isRequesting = false
 
   constructor(deps: ProgressDeps) {
@@ -116,24 +112,13 @@ export class CacheProgress {
   }
 
   async #requestProgress(): Promise<void> {
-    this.#isProgressOrdered ??= await this.#fetchIsProgressOrdered()
-    if (this.#isProgressOrdered) return this.watch?.requestProgress()
-    // The progress notifications of an older server can arrive before earlier events, so the cached
-    // keys are compared with the server's instead.
+    const bugs = await this.watch?.fetchServerBugs?.()
+    if (bugs?.withholdsProgress === false) return this.watch?.requestProgress()
+    // The progress notifications of an older server can arrive before earlier events or not at all,
+    // so the cached keys are compared with the server's instead.
     const startRevision = this.#revision
     const revision = await this.#deps.fetchMatchingRevision()
     if (revision !== undefined && this.isWatching && this.#revision === startRevision)
       this.advanceTo(revision)
-  }
-
-  async #fetchIsProgressOrdered(): Promise<boolean> {
-    const { connection, call } = this.#deps
-    try {
-      return hasOrderedProgress((await connection.maintenance.status(call)).version)
-    } catch (error) {
-      if (isTransientFailure(error)) throw error
-      // The server may reveal its version only to root.
-      return false
-    }
   }
 }

@@ -264,6 +264,7 @@ export class Cache<T = string> {
         signal: this.#abortController.signal,
         waitsForLeader: true,
         decodesLate: true,
+        needsExactProgress: true,
         baseline: { ...baseline, matchesAt },
         maxProgressIntervalMs: heartbeatIntervalMs,
         onResponse: () => progress.confirm(),

@@ -252,12 +252,14 @@ test('requests fragments only after a response exceeds the receive limit', async
         for await (const message of stream) {
           const { create_request: create } = WatchRequest.decode(message)
           if (create === undefined) continue
-          requests.push(`from ${create.start_revision}, ${create.fragment ? 'fragments' : 'whole'}`)
+          requests.push(create.fragment ? 'fragments' : 'whole')
           const event = (revision: number, value = Buffer.alloc(0)) => ({
             events: [{ kv: { key, mod_revision: String(revision), value } }],
           })
           const responses = create.fragment
-            ? [event(2), { ...event(3), fragment: true }, event(4)]
+            ? [event(2), { ...event(3), fragment: true }, event(4)].slice(
+                Number(create.start_revision) - 2,
+              )
             : [event(2), event(3, large)]
           for (const response of [{ created: true }, ...responses]) {
             await stream.write(WatchResponse.encode(WatchResponse.fromPartial(response)).finish())
@@ -272,6 +274,6 @@ test('requests fragments only after a response exceeds the receive limit', async
     '3 k',
     '4 k',
   ])
-  expect(requests).toEqual(['from 2, whole', 'from 2, fragments'])
+  expect(requests).toEqual(['whole', 'fragments'])
   await connection.close()
 })

@@ -7,10 +7,9 @@ import { CacheProgress } from '../../../src/sdk/client/cache-progress.js'
 import { eventually } from '../../support/cluster.js'
 
 test('a rejected progress request is ignored, and the next poll sends another one', async () => {
-  const oldServer = { maintenance: { status: async () => ({ version: '3.4.0' }) } }
   let requestCount = 0
   const progress = new CacheProgress({
-    connection: oldServer as unknown as Connection,
+    connection: {} as Connection,
     key: Buffer.from('k'),
     call: {},
     async fetchMatchingRevision() {

@@ -184,7 +184,7 @@ async function* resumeWatch(
   let skipCount = checkpoint.extraEvents
   for await (const response of connection.watch(
     { ...createRequest, start_revision: startRevision },
-    { signal },
+    { signal, baseline: { revision } },
   )) {
     if (isHistoryChanged(response)) return { reason: 'the cluster was restored', isRestored: true }
     if (response.canceled && response.compact_revision !== '0') {

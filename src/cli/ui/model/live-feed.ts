@@ -102,6 +102,7 @@ export class LiveFeed {
       signal: this.#abortController.signal,
       waitsForLeader: true,
       decodesLate: true,
+      baseline: { revision: BigInt(this.#revision) },
     }
     try {
       for await (const response of connection.watch(createRequest, options)) {

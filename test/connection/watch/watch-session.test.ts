@@ -5,6 +5,7 @@ import type { Watch } from '../../../src/connection/connect.js'
 import {
   AuthenticateResponse,
   type DeepPartial,
+  StatusResponse,
   WatchRequest,
   WatchResponse,
 } from '../../../src/protocol/etcd/gen/rpc.js'
@@ -34,7 +35,12 @@ async function startWatchServer(...scripts: readonly Script[]) {
   let turn = 0
   const token = AuthenticateResponse.encode(AuthenticateResponse.fromPartial({ token: 't' }))
   const server = await startFakeServer({
-    unary: { 'Auth/Authenticate': respondInOrder(token.finish()) },
+    unary: {
+      'Auth/Authenticate': respondInOrder(token.finish()),
+      'Maintenance/Status': respondInOrder(
+        StatusResponse.encode(StatusResponse.fromPartial({ version: '3.7.0' })).finish(),
+      ),
+    },
     streams: {
       'Watch/Watch': async (stream) => {
         const script = scripts[turn++]
@@ -129,7 +135,7 @@ test('a progress notification for the watcher advances the resume revision, but 
   expect(server.creates.map((create) => create?.start_revision)).toEqual(['5', '21'])
 })
 
-test('an idle watch requests progress and trusts a reported revision only a second later', async () => {
+test('an idle watch requests progress and resumes after the reported revision', async () => {
   let revision = ''
   await using server = await startWatchServer(
     async (send, _stream, nextRequest) => {
@@ -161,7 +167,7 @@ test('an idle watch requests progress and trusts a reported revision only a seco
     clock.advance(10)
     await new Promise(setImmediate)
   }
-  expect(server.creates.map((create) => create?.start_revision)).toEqual(['0', '21'])
+  expect(server.creates.map((create) => create?.start_revision)).toEqual(['0', '31'])
   await connection.close()
   await finished
 })
@@ -180,7 +186,8 @@ test('a progress notification never lowers a start revision that is in the futur
     },
   )
   await using connection = await connected(server.endpoint)
-  await take(connection.watch({ key, start_revision: '100', progress_notify: true }), 3)
+  const watch = connection.watch({ key, start_revision: '100', progress_notify: true })
+  expect(await take(watch, 2)).toEqual(['created', '100'])
   expect(server.creates.map((create) => create?.start_revision)).toEqual(['100', '100'])
 })
 

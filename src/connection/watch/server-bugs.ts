@@ -1,0 +1,80 @@
+// This module knows which versions of etcd have bugs that lose changes of a watch, and finds out
+// whether a member is one of them. Every kind of watch consults it, so that the workarounds cost a
+// fixed server nothing. docs/guides/client.md lists the bugs for users.
+//
+// Three more bugs need no version: a member may repeat events or go back in time after it receives
+// a snapshot (etcd#15271), and a watch of a future revision may receive older events (etcd#20221).
+// `WatchSession` drops all events before its position.
+
+import { StatusResponse } from '../../protocol/etcd/gen/rpc.js'
+import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
+import type { CallOptions, Calls } from '../calls.js'
+import { isCanceledByCaller, isTransientFailure } from '../failure-rules.js'
+
+export interface ServerBugs {
+  /** The response to a progress request can overtake earlier events (etcd#15220). */
+  readonly sendsEarlyProgress: boolean
+  /**
+   * A progress request that arrives while a watch catches up suspends all responses to progress
+   * requests until the next event (etcd#17557).
+   */
+  readonly withholdsProgress: boolean
+  /**
+   * A watch that catches up can lose changes to a compaction without an error: the deletions of the
+   * compaction revision (etcd#18089, etcd#19179), or all compacted changes if the server's queue for
+   * the stream is full (etcd#17529, which was fixed earlier, in 3.4.31 and 3.5.13).
+   */
+  readonly hidesCompaction: boolean
+}
+
+/** Returns the bugs of a version. A text that is no version is assumed to have all of them. */
+export function bugsOfVersion(version: string): ServerBugs {
+  const [major = 0, minor = 0, patch = 0] = version
+    .split('.')
+    .map((part) => Number.parseInt(part, 10) || 0)
+  const isBefore = (fixedIn: Readonly<Record<number, number>>): boolean =>
+    major === 3 ? minor < 6 && patch < (fixedIn[minor] ?? Infinity) : major < 3
+  return {
+    sendsEarlyProgress: isBefore({ 4: 25, 5: 8 }),
+    withholdsProgress: isBefore({ 4: 31, 5: 13 }),
+    hidesCompaction: isBefore({ 4: 36, 5: 18 }),
+  }
+}
+
+const noBugs = bugsOfVersion('3.6.0')
+const allBugs = bugsOfVersion('')
+
+/** Calls are balanced across the endpoints, so it can take several to reach a certain member. */
+const maxStatusCalls = 10
+
+/**
+ * Returns the bugs of the member with this ID, which is taken from a response header. If no call
+ * reaches that member, it returns the bugs of all members that responded. Throws if the cluster is
+ * unavailable.
+ */
+export async function fetchServerBugs(
+  calls: Pick<Calls, 'unary'>,
+  memberId: string | undefined,
+  options: CallOptions,
+): Promise<ServerBugs> {
+  let found = noBugs
+  try {
+    for (let count = 0; count < maxStatusCalls; count++) {
+      const path = '/etcdserverpb.Maintenance/Status'
+      const message = await calls.unary(path, Buffer.alloc(0), 'read', options)
+      const { header, version } = StatusResponse.decode(message)
+      const bugs = bugsOfVersion(version)
+      if ((header?.member_id ?? '0') === (memberId ?? '0')) return bugs
+      found = {
+        sendsEarlyProgress: found.sendsEarlyProgress || bugs.sendsEarlyProgress,
+        withholdsProgress: found.withholdsProgress || bugs.withholdsProgress,
+        hidesCompaction: found.hidesCompaction || bugs.hidesCompaction,
+      }
+    }
+    return found
+  } catch (error) {
+    if (isTransientFailure(error) || isCanceledByCaller(error)) throw error
+    // Every version with one of the bugs reveals its status to all users.
+    return error instanceof EtcdError && error.code === 'permissionDenied' ? noBugs : allBugs
+  }
+}

@@ -1,0 +1,370 @@
+// `SharedStream` carries any number of watches on one gRPC stream, because servers and proxies limit
+// the streams of a connection. It reads responses as fast as they arrive and hands each to its
+// `Subscription`. It never reconnects: when it fails, all of its subscriptions end with the error.
+
+import type { Timer } from '../../platform/clock.js'
+import { type DeepPartial, WatchRequest, type WatchResponse } from '../../protocol/etcd/gen/rpc.js'
+import { decodeLazyWatchResponse } from '../../protocol/etcd/watch-response.js'
+import { Fifo } from '../../protocol/grpc/fifo.js'
+import { RpcError, Status } from '../../protocol/grpc/status.js'
+import type { CallStream, Calls } from '../calls.js'
+import type { WatchCreate } from '../connection.js'
+import { cancellationStatus } from '../errors.js'
+import { type CreationMark, ProgressTracker } from './progress-tracker.js'
+import type { ServerBugs } from './server-bugs.js'
+import { type BacklogTotal, Subscription } from './subscription.js'
+
+/** The `watch_id` of responses that belong to no watch: a rejected create, or requested progress. */
+const noWatchId = '-1'
+
+/** The first ID that the client chooses. A server that ignores it will not assign it by chance. */
+const firstChosenId = 1000
+
+/**
+ * The interval between progress requests is a thirtieth of the time since a watch was last added,
+ * but at least `minProgressIntervalMs` and at most the lowest `maxProgressIntervalMs` of a watch.
+ */
+const minProgressIntervalMs = 1000
+const defaultMaxProgressIntervalMs = 60_000
+
+/** The error with which the subscriptions of a stream end. */
+export class StreamFailure extends Error {
+  override readonly name = 'StreamFailure'
+  /** Whether a new stream may succeed. */
+  readonly isRecoverable: boolean
+  /** Whether the stream carried several watches, any of which may have caused the failure. */
+  readonly wasShared: boolean
+
+  constructor(cause: unknown, facts: { isRecoverable: boolean; wasShared: boolean }) {
+    super('the watch stream has failed', { cause })
+    this.isRecoverable = facts.isRecoverable
+    this.wasShared = facts.wasShared
+  }
+}
+
+export interface SharedStreamDeps {
+  readonly calls: Calls
+  readonly backlogTotal: BacklogTotal
+  fetchBugs(memberId: string | undefined): Promise<ServerBugs>
+}
+
+export interface SubscribeOptions {
+  /** How long the stream may be silent while the watch waits for its `created` response. */
+  readonly timeoutMs: number
+  readonly maxProgressIntervalMs?: number | undefined
+}
+
+interface Creation extends SubscribeOptions {
+  readonly subscription: Subscription
+  /** Whether it replaces the subscription's running watch; see `#replaceFutureWatches`. */
+  readonly isReplacement?: boolean
+}
+
+interface SentCreation extends Creation {
+  readonly chosenId: string
+  readonly requestCount: number
+}
+
+interface RunningWatch extends CreationMark {
+  readonly subscription: Subscription
+  readonly maxProgressIntervalMs: number
+  /** The start revision, until the watch has been considered for a replacement. */
+  startRevision: bigint
+}
+
+export class SharedStream {
+  readonly #deps: SharedStreamDeps
+  readonly #controller: AbortController
+  readonly #progress = new ProgressTracker()
+  readonly #watches = new Map<string, RunningWatch>()
+  readonly #unsentCreations = new Fifo<Creation>()
+  /** The server responds to create requests in order. */
+  readonly #sentCreations = new Fifo<SentCreation>()
+  #stream: CallStream | undefined
+  #failure: StreamFailure | undefined
+  #isRetired = false
+  /**
+   * Who assigns watch IDs. etcd accepts the client's, and responds to create requests in order.
+   * Proxies and other implementations do neither, and get one create request at a time.
+   */
+  #idSource: 'unknown' | 'probing' | 'client' | 'server' = 'unknown'
+  #nextId = firstChosenId
+  #memberId: string | undefined
+  /** The revision in the last response header that was not part of a catch-up. */
+  #revision = 0n
+  #bugs: ServerBugs | undefined
+  #messageCount = 0
+  #createTimer: Timer | undefined
+  #progressTimer: { timer: Timer; dueAtMs: number } | undefined
+  #lastAddedAtMs = 0
+
+  constructor(deps: SharedStreamDeps) {
+    this.#deps = deps
+    this.#controller = deps.calls.createController()
+    void this.#run()
+  }
+
+  /** Whether new watches may use the stream. Otherwise only the running ones continue. */
+  get acceptsWatches(): boolean {
+    return !this.#isRetired && this.#failure === undefined
+  }
+
+  /** Whether the server has responded, so that the stream's token may be older than the login's. */
+  get isEstablished(): boolean {
+    return this.#messageCount > 0
+  }
+
+  get hasToken(): boolean {
+    return this.#stream?.hasToken === true
+  }
+
+  /** Returns the bugs of the stream's member. Call it only after a `created` response. */
+  async fetchBugs(): Promise<ServerBugs> {
+    this.#bugs ??= await this.#deps.fetchBugs(this.#memberId)
+    return this.#bugs
+  }
+
+  subscribe(request: WatchCreate, options: SubscribeOptions): Subscription {
+    const subscription = new Subscription(request, this.#deps.backlogTotal, this.#unsubscribe)
+    if (this.acceptsWatches) {
+      this.#unsentCreations.push({ ...options, subscription })
+      this.#sendCreations()
+    } else subscription.end(this.#failure ?? retiredFailure())
+    return subscription
+  }
+
+  /** Requests progress for all watches. The server may never respond. */
+  requestProgress(): void {
+    // The version determines what later responses show. A failed lookup is repeated next time.
+    if (this.#bugs === undefined) this.fetchBugs().catch(() => {})
+    this.#replaceFutureWatches()
+    this.#progress.recordRequest(this.#deps.calls.clock.now())
+    this.#send({ progress_request: {} })
+  }
+
+  /** Makes new watches use another stream, including those that are waiting to be created. */
+  retire(): void {
+    this.#isRetired = true
+    this.#endCreations(retiredFailure())
+  }
+
+  /** Ends the stream. Any watches that remain resume on another one. */
+  close(): void {
+    this.#fail(retiredFailure())
+  }
+
+  async #run(): Promise<void> {
+    const { calls } = this.#deps
+    const { signal } = this.#controller
+    try {
+      this.#stream = await calls.stream('/etcdserverpb.Watch/Watch', { signal, needsLeader: true })
+      this.#sendCreations()
+      for await (const message of this.#stream) this.#receive(message)
+      // A watch ends properly only with a `canceled` response.
+      throw new RpcError(Status.unavailable, 'the server has ended the stream')
+    } catch (error) {
+      if (this.#failure !== undefined) return
+      const isRecoverable =
+        this.#stream?.reportFailure(error) === true || calls.recoverStream(error)
+      const watchCount =
+        this.#watches.size + this.#sentCreations.length + this.#unsentCreations.length
+      this.#fail(new StreamFailure(error, { isRecoverable, wasShared: watchCount > 1 }))
+    }
+  }
+
+  #fail(failure: StreamFailure): void {
+    if (this.#failure !== undefined) return
+    this.#failure = failure
+    this.#progressTimer?.timer.cancel()
+    this.#endCreations(failure)
+    for (const { subscription } of this.#watches.values()) subscription.end(failure)
+    this.#controller.abort()
+    this.#stream?.cancel()
+  }
+
+  /** Ends the subscriptions that wait for their `created` response. */
+  #endCreations(failure: StreamFailure): void {
+    this.#createTimer?.cancel()
+    const end = ({ subscription, isReplacement }: Creation): void => {
+      if (!isReplacement) subscription.end(failure)
+    }
+    for (let next = this.#unsentCreations.shift(); next; next = this.#unsentCreations.shift())
+      end(next)
+    for (let next = this.#sentCreations.shift(); next; next = this.#sentCreations.shift()) end(next)
+  }
+
+  readonly #unsubscribe = ({ id }: Subscription): void => {
+    // etcd also keeps a watch that it has canceled after a compaction, and then sends no progress.
+    if (id !== undefined && this.#watches.delete(id)) this.#cancel(id)
+  }
+
+  #cancel(id: string): void {
+    this.#send({ cancel_request: { watch_id: id } })
+  }
+
+  #send(request: DeepPartial<WatchRequest>): void {
+    if (this.#failure !== undefined) return
+    // The write is not awaited: it only waits for buffer space, and a failure surfaces in `#run`.
+    const message = WatchRequest.encode(WatchRequest.fromPartial(request)).finish()
+    this.#stream?.write(message).catch(() => {})
+  }
+
+  #sendCreations(): void {
+    if (this.#stream === undefined) return
+    while (this.#sentCreations.length === 0 || this.#idSource === 'client') {
+      const creation = this.#unsentCreations.shift()
+      if (creation === undefined) return
+      const { subscription, isReplacement } = creation
+      if (subscription.hasEnded) continue
+      const choosesId = this.#idSource === 'probing' || this.#idSource === 'client'
+      const chosenId = choosesId ? String(this.#nextId++) : '0'
+      this.#sentCreations.push({ ...creation, chosenId, requestCount: this.#progress.requestCount })
+      const start = isReplacement && { start_revision: '0' }
+      this.#send({ create_request: { ...subscription.request, ...start, watch_id: chosenId } })
+      this.#startCreateTimer(creation.timeoutMs)
+    }
+  }
+
+  /**
+   * Gives up on a server that does not respond to create requests. The transport does that for a
+   * new stream, unless the cause is a token from before a restore, which etcd may never reject.
+   */
+  #startCreateTimer(timeoutMs: number): void {
+    if (this.#createTimer !== undefined || !(this.isEstablished || this.hasToken)) return
+    const messageCount = this.#messageCount
+    this.#createTimer = this.#deps.calls.clock.after(timeoutMs, () => {
+      this.#createTimer = undefined
+      if (this.#messageCount > messageCount) this.#startCreateTimer(timeoutMs)
+      else if (this.#watches.size === 0) this.#stream?.abandon()
+      else this.retire()
+    })
+  }
+
+  #receive(message: Buffer): void {
+    this.#messageCount++
+    // A small message is copied, so that a backlog does not retain the socket's whole buffer.
+    const isSmallView = message.length < message.buffer.byteLength / 2
+    const response = decodeLazyWatchResponse(isSmallView ? Buffer.from(message) : message)
+    const { watch_id: id, events } = response
+    if (response.created) this.#receiveCreated(response)
+    else if (id !== noWatchId) {
+      if (events.length > 0 && this.#progress.needsEvents) {
+        const revision = BigInt(events[0]?.kv?.mod_revision ?? '0')
+        this.#progress.recordEvents(revision, this.#deps.calls.clock.now())
+      }
+      this.#watches.get(id)?.subscription.push(response, message.length)
+    } else if (!response.canceled) this.#receiveProgress(response)
+    else for (const { subscription } of this.#watches.values()) subscription.push(response, 0)
+  }
+
+  #receiveCreated(response: WatchResponse): void {
+    const creation = this.#sentCreations.shift()
+    this.#memberId ??= response.header?.member_id
+    this.#revision = BigInt(response.header?.revision ?? '0')
+    if (this.#sentCreations.length === 0) {
+      this.#createTimer?.cancel()
+      this.#createTimer = undefined
+    }
+    if (response.canceled) this.#receiveRejection(response, creation)
+    else if (creation === undefined) this.#cancel(response.watch_id)
+    else {
+      this.#learnIdSource(response.watch_id, creation.chosenId)
+      this.#addWatch(response, creation)
+    }
+    this.#sendCreations()
+  }
+
+  #receiveRejection(response: WatchResponse, creation: Creation | undefined): void {
+    const status = cancellationStatus(response)
+    // The server checks each watch with the token of the stream, which cannot be replaced.
+    if (this.#stream?.reportFailure(status)) {
+      const failure = new StreamFailure(status, { isRecoverable: true, wasShared: false })
+      if (!creation?.isReplacement) creation?.subscription.end(failure)
+      this.retire()
+    } else if (!creation?.isReplacement) creation?.subscription.push(response, 0)
+  }
+
+  #learnIdSource(id: string, chosenId: string): void {
+    // etcd counts from 0. kine does not, and never responds to a request with an ID.
+    if (this.#idSource === 'unknown') this.#idSource = id === '0' ? 'probing' : 'server'
+    else if (this.#idSource === 'probing') this.#idSource = id === chosenId ? 'client' : 'server'
+  }
+
+  #addWatch(created: WatchResponse, creation: SentCreation): void {
+    const { subscription, isReplacement, requestCount } = creation
+    const { maxProgressIntervalMs = defaultMaxProgressIntervalMs } = creation
+    const revision = this.#revision
+    const requestedStart = BigInt(subscription.request.start_revision ?? '0')
+    if (subscription.hasEnded || (isReplacement && revision >= requestedStart)) {
+      this.#cancel(created.watch_id)
+      return
+    }
+    this.#unsubscribe(subscription)
+    subscription.id = created.watch_id
+    const startRevision = isReplacement ? 0n : requestedStart
+    const watch = { subscription, requestCount, revision, startRevision, maxProgressIntervalMs }
+    this.#watches.set(created.watch_id, watch)
+    if (isReplacement) {
+      if (this.#sentCreations.length === 0) this.requestProgress()
+      return
+    }
+    this.#lastAddedAtMs = this.#deps.calls.clock.now()
+    this.#progress.recordCreation(startRevision, this.#lastAddedAtMs)
+    this.#scheduleProgress(minProgressIntervalMs)
+    subscription.push(created, 0)
+  }
+
+  /**
+   * etcd responds to no progress request of a stream while one of its watches starts in the future,
+   * as a watch after a read does until the next write. Such a watch is therefore replaced by one
+   * that starts now. Its reader drops the events before the start revision.
+   */
+  #replaceFutureWatches(): void {
+    if (this.#idSource !== 'client' || this.#watches.size < 2 || !this.acceptsWatches) return
+    for (const watch of this.#watches.values()) {
+      if (watch.startRevision <= this.#revision) continue
+      watch.startRevision = 0n
+      this.#unsentCreations.push({ ...watch, timeoutMs: replacementTimeoutMs, isReplacement: true })
+    }
+    this.#sendCreations()
+  }
+
+  #receiveProgress(response: WatchResponse): void {
+    const revision = BigInt(response.header?.revision ?? '0')
+    this.#revision = revision
+    const isOrdered = this.#bugs?.sendsEarlyProgress === false
+    const nowMs = this.#deps.calls.clock.now()
+    const watches = this.#watches
+    const progress = this.#progress.recordResponse({ revision, isOrdered, nowMs }, watches.values())
+    let isStillNeeded = false
+    for (const watch of watches.values()) {
+      if (this.#progress.covers(watch)) watch.subscription.pushProgress(response, progress)
+      else isStillNeeded ||= watch.subscription.pendingProgressCount > 0
+    }
+    if (isStillNeeded) this.requestProgress()
+  }
+
+  /** Sends a progress request within `delayMs`, so that idle watches stay resumable. */
+  #scheduleProgress(delayMs: number): void {
+    const { clock } = this.#deps.calls
+    const dueAtMs = clock.now() + delayMs
+    if (this.#progressTimer !== undefined && this.#progressTimer.dueAtMs <= dueAtMs) return
+    this.#progressTimer?.timer.cancel()
+    const timer = clock.after(delayMs, () => {
+      this.#progressTimer = undefined
+      let intervalMs = Math.max(minProgressIntervalMs, (clock.now() - this.#lastAddedAtMs) / 30)
+      for (const watch of this.#watches.values())
+        intervalMs = Math.min(intervalMs, watch.maxProgressIntervalMs)
+      this.requestProgress()
+      this.#scheduleProgress(intervalMs)
+    })
+    this.#progressTimer = { timer, dueAtMs }
+  }
+}
+
+const replacementTimeoutMs = 10_000
+
+function retiredFailure(): StreamFailure {
+  const cause = new RpcError(Status.unavailable, 'the watch stream is being replaced')
+  return new StreamFailure(cause, { isRecoverable: true, wasShared: false })
+}

@@ -1,0 +1,341 @@
+// `WatchSession` is a watch that survives reconnects. It is a series of subscriptions on shared
+// streams, each of which starts at the `WatchPosition` that the previous one has reached, so every
+// event is delivered exactly once.
+//
+// A subscription on a new stream delivers nothing until `WatchHistory` has checked that the cluster
+// was not restored in the meantime. If it was, the watch ends with a `canceled` response.
+//
+// A server with the bug `hidesCompaction` omits the deletions of the compaction revision. A watch
+// that catches up on such a server therefore starts one revision early and drops that revision's
+// events. If the next revision has been compacted, the server then reports the compaction.
+
+import { WatchResponse } from '../../protocol/etcd/gen/rpc.js'
+import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
+import { LazyEvent } from '../../protocol/etcd/watch-response.js'
+import { RpcError, Status } from '../../protocol/grpc/status.js'
+import type { KvClient } from '../codecs.js'
+import type { Watch, WatchCreate, WatchOptions } from '../connection.js'
+import { CompactedError, cancellationError } from '../errors.js'
+import { classifyFailure } from '../failure-rules.js'
+import { attemptTimeoutMs, pause, waitAtMost, withJitter } from '../retry.js'
+import { throwIfCompacted } from './compaction-check.js'
+import type { ServerBugs } from './server-bugs.js'
+import { type SharedStream, StreamFailure } from './shared-stream.js'
+import type { StreamPool } from './stream-pool.js'
+import type { Delivery, Subscription } from './subscription.js'
+import { WatchHistory } from './watch-history.js'
+import { revisionOf, WatchPosition } from './watch-position.js'
+
+export { StreamPool } from './stream-pool.js'
+
+/**
+ * The backoff between streams that fail immediately doubles up to this limit, to avoid flooding a
+ * dead server.
+ */
+const maxBackoffMs = 1000
+const minBackoffMs = 10
+
+/** etcd sends a watch that catches up the events of at most this many revisions at a time. */
+const revisionsPerBatch = 1000
+
+interface WatchDeps {
+  readonly pool: StreamPool
+  readonly kv: KvClient
+  /** The pool's disconnect count at the time when the consumer requested the watch. */
+  readonly disconnectCount: number
+}
+
+export class WatchSession implements Watch {
+  readonly #deps: WatchDeps
+  readonly #createRequest: WatchCreate
+  readonly #options: WatchOptions
+  readonly #history: WatchHistory
+  readonly #position: WatchPosition
+  #stream: SharedStream | undefined
+  #subscription: Subscription | undefined
+  /** Whether the current subscription has been created and has passed its checks. */
+  #isRunning = false
+  /** Whether the cluster behind the current stream is known to have the watch's history. */
+  #isHistoryChecked = false
+  /** Whether the watch has had to catch up on a stream whose server has `hidesCompaction`. */
+  #distrustsCompaction = false
+  /** Whether the consumer has received the `created` response, which is delivered only once. */
+  #isCreatedDelivered = false
+  #isInterrupted = false
+  /** Whether a progress request is waiting for the watch to be created. */
+  #isProgressDeferred = false
+  /** The number of streams that have ended since the server last responded to this watch. */
+  #failureCount = 0
+  /** The watches of a connection share a stream if they have the same group. */
+  #group = ''
+
+  constructor(deps: WatchDeps, create: WatchCreate, options: WatchOptions = {}) {
+    this.#deps = deps
+    this.#createRequest = create
+    this.#options = options
+    this.#history = new WatchHistory(create, options.baseline)
+    const isContinuation = options.baseline !== undefined
+    this.#position = new WatchPosition(BigInt(create.start_revision ?? '0'), { isContinuation })
+  }
+
+  async requestProgress(): Promise<void> {
+    const subscription = this.#isRunning ? this.#subscription : undefined
+    this.#isProgressDeferred = subscription === undefined || subscription.hasEnded
+    if (subscription === undefined || subscription.hasEnded) return
+    subscription.pendingProgressCount++
+    this.#stream?.requestProgress()
+  }
+
+  async fetchServerBugs(): Promise<ServerBugs | undefined> {
+    return this.#isRunning ? this.#stream?.fetchBugs() : undefined
+  }
+
+  async *[Symbol.asyncIterator](): AsyncGenerator<WatchResponse, void, undefined> {
+    const { calls } = this.#deps.pool
+    const controller = calls.createController(this.#options.signal)
+    const { signal } = controller
+    // The stream is released at once, because the consumer may never ask for another response.
+    signal.addEventListener('abort', () => this.#releaseStream(), { once: true })
+    try {
+      while (!signal.aborted) {
+        try {
+          const created = await this.#subscribe(signal)
+          if (signal.aborted) return
+          if (created !== undefined) yield created
+          if (created?.canceled) return
+          const subscription = this.#subscription
+          for (let next = await subscription?.next(); next; next = await subscription?.next()) {
+            const response = this.#accept(next)
+            if (response === undefined) continue
+            yield response
+            if (response.canceled) return
+          }
+        } catch (error) {
+          if (signal.aborted) return
+          const cause = error instanceof StreamFailure ? error.cause : error
+          this.#releaseStream()
+          if (!this.#mayResume(error, cause)) {
+            yield canceledResponse(calls.convertError(cause))
+            return
+          }
+          this.#isInterrupted = true
+          this.#options.onInterrupt?.(calls.convertError(cause))
+          await this.#backOff(signal)
+        }
+      }
+    } finally {
+      controller.abort()
+    }
+  }
+
+  /**
+   * Starts a subscription at the current position. Returns the response to deliver first, if there
+   * is one: the first `created` response, or the one that ends the watch.
+   */
+  async #subscribe(signal: AbortSignal): Promise<WatchResponse | undefined> {
+    const { pool } = this.#deps
+    const position = this.#position
+    let mayReplaceStream = true
+    while (!signal.aborted) {
+      this.#stream ??= pool.acquire(this.#group)
+      const stream = this.#stream
+      const hasOldToken = stream.isEstablished && stream.hasToken
+      const startsEarly = this.#distrustsCompaction && position.isContinuation
+      const start = position.nextRevision - (startsEarly ? 1n : 0n)
+      const created = (await this.#startSubscription(stream, start).next())?.response
+      if (created === undefined) continue
+      if (created.canceled) {
+        // Some versions of etcd report an expired token as a denied permission.
+        const isDenied = cancellationError(created).code === 'permissionDenied'
+        if (!(isDenied && hasOldToken && mayReplaceStream)) return created
+        mayReplaceStream = false
+        stream.retire()
+        this.#releaseStream()
+        continue
+      }
+      const revision = BigInt(created.header?.revision ?? '0')
+      const catchesUp = start > 0n && start <= revision
+      const bugs = catchesUp ? await this.#unlessAborted(stream.fetchBugs(), signal) : undefined
+      const isAtRisk = bugs?.hidesCompaction === true
+      this.#distrustsCompaction ||= isAtRisk
+      if (isAtRisk && position.isContinuation && !startsEarly) continue
+      await this.#checkHistory(created, signal)
+      const compaction = isAtRisk ? await this.#checkCompaction(created, start, signal) : undefined
+      if (compaction !== undefined && this.#skipCompaction(compaction)) continue
+      // As etcd does, report the creation first and the compaction after it.
+      if (compaction !== undefined) this.#subscription?.replaceBacklog(compaction)
+      return this.#acceptCreated(created, revision)
+    }
+    return undefined
+  }
+
+  #releaseStream(): void {
+    this.#closeSubscription()
+    if (this.#stream !== undefined) this.#deps.pool.release(this.#stream)
+    this.#stream = undefined
+    this.#isHistoryChecked = false
+    this.#distrustsCompaction = false
+  }
+
+  #startSubscription(stream: SharedStream, start: bigint): Subscription {
+    this.#closeSubscription()
+    this.#subscription = stream.subscribe(
+      { ...this.#createRequest, start_revision: String(start), progress_notify: true },
+      { timeoutMs: this.#timeoutMs, maxProgressIntervalMs: this.#options.maxProgressIntervalMs },
+    )
+    return this.#subscription
+  }
+
+  #closeSubscription(): void {
+    if ((this.#subscription?.pendingProgressCount ?? 0) > 0) this.#isProgressDeferred = true
+    this.#subscription?.close()
+    this.#subscription = undefined
+    this.#isRunning = false
+  }
+
+  #unlessAborted<T>(pending: Promise<T>, signal: AbortSignal): Promise<T | undefined> {
+    return waitAtMost(pending, { clock: this.#deps.pool.calls.clock, ms: undefined, signal })
+  }
+
+  get #timeoutMs(): number {
+    return attemptTimeoutMs(this.#failureCount + 1)
+  }
+
+  /**
+   * Throws an EtcdError if the cluster was restored. The check follows the creation of the watch,
+   * so that no restore can happen between the two without breaking the stream.
+   */
+  async #checkHistory({ header }: WatchResponse, signal: AbortSignal): Promise<void> {
+    const { pool, kv, disconnectCount } = this.#deps
+    if (this.#isHistoryChecked) return
+    const isFirst = !this.#isCreatedDelivered && this.#failureCount === 0
+    const isUninterrupted = isFirst && pool.getDisconnectCount() === disconnectCount
+    if (!isUninterrupted || this.#history.contradicts(header)) {
+      const options = { signal, deadlineMs: this.#timeoutMs }
+      const check = pool.runCheck(() =>
+        this.#history.hasChanged(this.#position.nextRevision - 1n, (request) =>
+          kv.range(request, options),
+        ),
+      )
+      if (await this.#unlessAborted(check, signal)) throw new EtcdError('historyChanged')
+    }
+    this.#isHistoryChecked = true
+  }
+
+  /**
+   * Returns the response that reports a compaction past `revision`, if there was one. The server
+   * may omit that response when many watches resume at once (etcd#17529).
+   */
+  async #checkCompaction(
+    created: WatchResponse,
+    revision: bigint,
+    signal: AbortSignal,
+  ): Promise<WatchResponse | undefined> {
+    const { pool } = this.#deps
+    const { key } = this.#createRequest
+    const options = { signal, deadlineMs: this.#timeoutMs }
+    try {
+      const check = pool.runCheck(() => throwIfCompacted(pool.calls, { key, revision }, options))
+      await this.#unlessAborted(check, signal)
+      return undefined
+    } catch (error) {
+      if (!(error instanceof CompactedError)) throw error
+      const compact_revision = String(error.compactRevision)
+      const header = { ...created.header, revision: '0' }
+      return WatchResponse.fromPartial({ header, canceled: true, compact_revision })
+    }
+  }
+
+  /** Returns whether the watch can continue in spite of the compaction that a response reports. */
+  #skipCompaction({ compact_revision }: WatchResponse): boolean {
+    if (compact_revision === '0' || !this.#position.skipTo(BigInt(compact_revision))) return false
+    // The check also finds most changes that the watch would miss if the presumption were wrong.
+    this.#isHistoryChecked = false
+    return true
+  }
+
+  #acceptCreated(created: WatchResponse, revision: bigint): WatchResponse | undefined {
+    this.#position.recordCreation(revision)
+    this.#recordResponse(created)
+    this.#isRunning = true
+    if (this.#isProgressDeferred) void this.requestProgress()
+    const isFirst = !this.#isCreatedDelivered
+    if (!isFirst && this.#isInterrupted) this.#options.onResume?.(this.#position.nextRevision - 1n)
+    this.#isCreatedDelivered = true
+    this.#isInterrupted = false
+    return isFirst ? { ...created, watch_id: watchId } : undefined
+  }
+
+  /** Updates the position, and returns the response for the consumer, if there is one. */
+  #accept({ response, progress, isRequested }: Delivery): WatchResponse | undefined {
+    const position = this.#position
+    if (progress !== undefined) {
+      position.recordProgress(progress)
+      this.#recordResponse(response)
+      const isUsable = progress.confirmedRevision !== undefined || !this.#options.needsExactProgress
+      return isRequested && isUsable ? response : undefined
+    }
+    response.watch_id = watchId
+    if (response.canceled) return this.#skipCompaction(response) ? undefined : response
+    if (response.events.length > 0) return this.#acceptEvents(response)
+    const revision = BigInt(response.header?.revision ?? '0')
+    const isOutdated = revision + 1n < position.nextRevision
+    position.recordProgress({ confirmedRevision: revision })
+    this.#recordResponse(response)
+    return this.#createRequest.progress_notify && !isOutdated ? response : undefined
+  }
+
+  #acceptEvents(response: WatchResponse): WatchResponse | undefined {
+    // The next batch is as much at risk as the first, so it gets a subscription of its own.
+    if (this.#distrustsCompaction && isFullBatch(response)) this.#subscription?.close()
+    response.events = this.#position.acceptEvents(response.events)
+    if (!this.#options.decodesLate)
+      response.events = response.events.map((event) =>
+        event instanceof LazyEvent ? event.decode() : event,
+      )
+    this.#recordResponse(response)
+    return response.events.length > 0 ? response : undefined
+  }
+
+  #recordResponse(response: WatchResponse): void {
+    this.#failureCount = 0
+    this.#history.record(response)
+    this.#options.onResponse?.()
+  }
+
+  #mayResume(error: unknown, cause: unknown): boolean {
+    const { calls } = this.#deps.pool
+    if (classifyFailure(cause) === 'noLeader' && !this.#options.waitsForLeader) return false
+    if (!(error instanceof StreamFailure)) return calls.recoverStream(cause)
+    const isTooLarge = cause instanceof RpcError && cause.code === Status.resourceExhausted
+    if (error.isRecoverable || !isTooLarge || !error.wasShared) return error.isRecoverable
+    // A message of one watch was too large, but which one is unknown. The watches of the stream are
+    // split in two until the one that fails is alone.
+    this.#group += calls.random.below(2)
+    return true
+  }
+
+  async #backOff(signal: AbortSignal): Promise<void> {
+    const { clock, random } = this.#deps.pool.calls
+    const ms = Math.min(minBackoffMs * 2 ** this.#failureCount++, maxBackoffMs)
+    // Ignore an abort here, because the loop of the iterator checks the signal.
+    await pause({ clock }, withJitter(ms, random), { signal }).catch(() => {})
+  }
+}
+
+/** The ID that the consumer sees, whatever the IDs of the subscriptions. */
+const watchId = '0'
+
+/** Returns whether the server may have cut a response short, and has more events to send. */
+function isFullBatch({ events, header }: WatchResponse): boolean {
+  if (events.length < revisionsPerBatch) return false
+  const last = revisionOf(events.at(-1))
+  const span = last - revisionOf(events[0]) + 1n
+  return span >= revisionsPerBatch && last < BigInt(header?.revision ?? '0')
+}
+
+/** Converts a stream failure into the final, `canceled` response of the watch. */
+function canceledResponse(error: unknown): WatchResponse {
+  if (!(error instanceof RpcError || error instanceof EtcdError)) throw error
+  return WatchResponse.fromPartial({ canceled: true, watch_id: '-1', cancel_reason: error.message })
+}
