@@ -184,9 +184,11 @@ async function runCommandLine(
  */
 async function tryExplainError(error: unknown, context: CommandContext): Promise<string> {
   if (!(error instanceof Error) || error instanceof UsageError) return ''
+  const { describeOutcome } = await import('./framework/unknown-outcome.js')
   const { explainError } = await import('./framework/explain-error.js')
   // A failure here must not hide the original error.
-  return explainError(error, context).catch(() => '')
+  const explanation = await explainError(error, context).catch(() => '')
+  return explanation + describeOutcome(error)
 }
 
 /**

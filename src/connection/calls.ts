@@ -15,8 +15,9 @@ import {
   isUnavailable,
   NoAddressError,
   withFailedCall,
+  withUnknownOutcome,
 } from './errors.js'
-import { chooseRecovery, statusOf } from './failure-rules.js'
+import { chooseRecovery, mayHaveBeenApplied, statusOf } from './failure-rules.js'
 import { LinkedAbortController } from './linked-abort.js'
 import type { AttemptOptions, Login, LoginDeps, Token } from './login.js'
 import { attemptTimeoutMs, waitAtMost, withRetry } from './retry.js'
@@ -35,6 +36,13 @@ export interface CallOptions {
   receiveMaxBytes?: number | undefined
   /** Marks a write as idempotent, so that it is retried like a read. */
   isRepeatable?: boolean | undefined
+  /** Retries without a limit on the attempts, for a step of a lock or an election. */
+  isLongLived?: boolean | undefined
+  /**
+   * Called when an attempt of a write may have been applied without a response, even if a later
+   * attempt succeeds. An operation of several calls needs this to report its own outcome.
+   */
+  onUnknownOutcome?: (() => void) | undefined
 }
 
 export interface CallDeps {
@@ -190,6 +198,11 @@ class Caller implements Calls {
       new LinkedAbortController(options.signal, this.#deps.signal)
     const signal = linked?.signal ?? options.signal ?? this.#deps.signal
     let attempt = 0
+    let isOutcomeUnknown = false
+    const recordUnknownOutcome = (): void => {
+      isOutcomeUnknown = true
+      options.onUnknownOutcome?.()
+    }
     const call = async (): Promise<Buffer> => {
       const token =
         this.#trustedToken() ??
@@ -201,6 +214,7 @@ class Caller implements Calls {
           metadata: { ...createMetadata(token.text, { needsLeader }), ...options.metadata },
           idempotent: effect === 'read',
           isRepeatable,
+          ...(effect === 'repeatable' && { onHedge: recordUnknownOutcome }),
           ...(options.receiveMaxBytes !== undefined && {
             receiveMaxBytes: options.receiveMaxBytes,
           }),
@@ -208,6 +222,7 @@ class Caller implements Calls {
           ...this.#timeLeft(this.#attemptDeadline({ effect, attempt, deadline })),
         })
       } catch (error) {
+        if (effect !== 'read' && mayHaveBeenApplied(error, { needsLeader })) recordUnknownOutcome()
         this.#login?.reportFailure(token, error)
         throw error
       }
@@ -216,12 +231,14 @@ class Caller implements Calls {
       return await withRetry(call, this.#retryDeps(), {
         isRepeatable,
         needsLeader,
+        isLongLived: options.isLongLived,
         deadline,
         signals: [options.signal, this.#closeController.signal],
         isTokenRenewable: this.isTokenRenewable,
       })
     } catch (error) {
-      throw withFailedCall({ path, request }, this.convertError(error, options))
+      const converted = withFailedCall({ path, request }, this.convertError(error, options))
+      throw isOutcomeUnknown ? withUnknownOutcome(converted) : converted
     } finally {
       linked?.abort()
     }

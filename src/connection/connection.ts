@@ -170,7 +170,8 @@ export interface WatchOptions {
 
 /**
  * A connection to an etcd cluster, with its services as typed messages and its streams as async
- * iterables.
+ * iterables. The members that are marked as internal serve tsctl's own commands, and programs
+ * should not use them.
  */
 export interface Connection {
   readonly kv: KvClient
@@ -183,11 +184,15 @@ export interface Connection {
    * ConnectionError if it fails.
    */
   login(options?: Pick<CallOptions, 'deadlineMs'>): Promise<void>
-  /** Returns the encoded RangeResponse, for responses that are too large to decode at once. */
+  /**
+   * Returns the encoded RangeResponse, for responses that are too large to decode at once.
+   * @internal Programs use `kv.range()`.
+   */
   rangeRaw(request: DeepPartial<RangeRequest>, options?: CallOptions): Promise<Buffer>
   /**
    * Reads many small ranges in one transaction and returns their encoded RangeResponses. Servers
    * limit the number of ranges, and may reject the call when the database is full.
+   * @internal Programs use `kv.txn()`.
    */
   manyRanges(
     requests: readonly DeepPartial<RangeRequest>[],
@@ -196,10 +201,14 @@ export interface Connection {
   /**
    * Streams a range in chunks. Each chunk is an encoded RangeResponse, and so is their
    * concatenation. Requires etcd 3.7 or later.
+   * @internal Programs use `Etcd.list()`.
    */
   rangeStream(request: DeepPartial<RangeRequest>, options?: CallOptions): AsyncIterable<Buffer>
   watch(create: WatchCreate, options?: WatchOptions): Watch
-  /** Yields the events of a key range between two past revisions. */
+  /**
+   * Yields the events of a key range between two past revisions.
+   * @internal Programs use `watch()` with a start revision.
+   */
   pastEvents(
     span: PastSpan,
     options?: PastOptions,
@@ -207,6 +216,7 @@ export interface Connection {
   /**
    * Opens a stream of every change to every key. Unlike `watch`, it does not reconnect: it fails
    * when its network connection breaks.
+   * @internal Programs use `watch()`.
    */
   changeStream(options: ChangeStreamOptions): Promise<ChangeStream>
   /**
@@ -216,14 +226,25 @@ export interface Connection {
    */
   keepAlive(leaseId: string, options?: KeepAliveOptions): AsyncIterable<LeaseKeepAliveResponse>
   snapshot(options?: StreamedOptions): AsyncIterable<SnapshotResponse>
+  /**
+   * The clock of the connection's timers.
+   * @internal
+   */
   readonly clock: Clock
-  /** The TLS settings, for HTTP requests to the same members. */
+  /**
+   * The TLS settings, for HTTP requests to the same members.
+   * @internal
+   */
   readonly tls: TlsSettings
-  /** The error of the last failed attempt to reach an endpoint, if any, for use in messages. */
+  /**
+   * The error of the last failed attempt to reach an endpoint, if any, for use in messages.
+   * @internal
+   */
   readonly lastConnectError: Error | undefined
   /**
    * The guard that checks every request against the rules in `ConnectOptions.guard`, if there are
    * any. Callers that plan many writes can consult it before the first one.
+   * @internal
    */
   readonly guard?: Guard | undefined
   /**

@@ -22,6 +22,8 @@ export class ConnectionError extends Error {
   readonly code: ConnectionErrorCode
   /** The CLI's exit code: 128 for invalid TLS settings, otherwise 2. */
   readonly exitCode: 2 | 128
+  /** True if the call was a write that etcd may have applied despite this error. */
+  readonly isOutcomeUnknown: boolean = false
 
   constructor(
     message: string,
@@ -40,6 +42,8 @@ export class ConnectionError extends Error {
 export class ContextError extends Error {
   override readonly name = 'ContextError'
   readonly code: 'deadlineExceeded' | 'canceled'
+  /** True if the call was a write that etcd may have applied despite this error. */
+  readonly isOutcomeUnknown: boolean = false
 
   constructor(code: 'deadlineExceeded' | 'canceled', options?: ErrorOptions) {
     super(code === 'canceled' ? 'context canceled' : 'context deadline exceeded', options)
@@ -97,6 +101,17 @@ export function withFailedCall(call: FailedCall, error: unknown): unknown {
 }
 
 export const failedCallOf = (error: Error): FailedCall | undefined => failedCalls.get(error)
+
+/** Sets `isOutcomeUnknown` on the error of a write that may have been applied, and returns it. */
+export function withUnknownOutcome<T>(error: T): T {
+  return error instanceof Error ? Object.assign(error, { isOutcomeUnknown: true }) : error
+}
+
+/** Returns whether `error`, or one of its causes, ended a write that may have been applied. */
+export const isOutcomeUnknown = (error: unknown): boolean =>
+  error instanceof Error &&
+  (('isOutcomeUnknown' in error && error.isOutcomeUnknown === true) ||
+    isOutcomeUnknown(error.cause))
 
 /** The client-side state that may explain why a call ended. */
 interface CallState {

@@ -33,7 +33,7 @@ export interface RequestTraits {
   readonly isRepeatable: boolean
   /** Whether the request instructs members without a leader to reject it. */
   readonly needsLeader?: boolean | undefined
-  /** Whether it is a stream that its owner opens again for as long as the program runs. */
+  /** Whether it belongs to an operation without a time limit, such as a watch or a lock. */
   readonly isLongLived?: boolean | undefined
   readonly endpointCount: number
 }
@@ -60,7 +60,7 @@ export function chooseRecovery(error: unknown, request: RequestTraits): Recovery
     case 'final':
       break
   }
-  // A stream also outlasts the failures that a call would report, unless they reject the request.
+  // A long-lived operation also outlasts the other failures that do not reject its request.
   const isBroken = status !== undefined && brokenStreamCodes.has(status.code)
   return isLongLived && isBroken ? 'switch' : 'giveUp'
 }
@@ -98,6 +98,35 @@ const stoppingTexts: ReadonlySet<string> = new Set([
   'etcdserver: server stopped',
 ])
 
+/** Returns whether a write may have been applied although this attempt failed. */
+export function mayHaveBeenApplied(
+  error: unknown,
+  { needsLeader }: Pick<RequestTraits, 'needsLeader'>,
+): boolean {
+  const status = statusOf(error)
+  if (status === undefined || status.unprocessed) return false
+  const kind = classifyFailure(status)
+  const name = etcdErrorCode(status.details)
+  if (kind === 'noLeader') return !needsLeader
+  if (kind === 'dropped' || kind === 'wrongMember' || name === 'unhealthy') return false
+  if (kind !== 'final' || status.origin === 'response') return true
+  // etcd applies the write that fills its database, and then reports that the database is full.
+  return name === undefined ? !rejectionCodes.has(status.code) : name === 'noSpace'
+}
+
+/** The status codes with which a server or a proxy declines a request without executing it. */
+const rejectionCodes: ReadonlySet<number> = new Set([
+  Status.invalidArgument,
+  Status.notFound,
+  Status.alreadyExists,
+  Status.permissionDenied,
+  Status.resourceExhausted,
+  Status.failedPrecondition,
+  Status.outOfRange,
+  Status.unimplemented,
+  Status.unauthenticated,
+])
+
 /** Returns the gRPC status behind an error, whether or not the error has been converted. */
 export function statusOf(error: unknown): RpcError | undefined {
   const status = error instanceof EtcdError ? error.cause : error
@@ -113,7 +142,8 @@ export const isTransientFailure = (error: unknown): boolean =>
 
 /**
  * Returns whether the program itself ended the operation, with a signal or by closing the
- * connection. The status Canceled alone does not show that, because servers and proxies send it too.
+ * connection. The status Canceled alone does not show that, because servers and proxies send it
+ * too.
  */
 export const isCanceledByCaller = (error: unknown): boolean =>
   error instanceof ContextError ? error.code === 'canceled' : statusOf(error)?.origin === 'caller'

@@ -1,7 +1,7 @@
-// This module retries a call for as long as the rules in `failure-rules.ts` allow, or its auth token
-// was rejected and can be renewed. Writes send the `hasleader` header, so that a member without a
-// leader rejects them before appending anything to its log. They wait for a leader until their
-// deadline.
+// This module retries a call for as long as the rules in `failure-rules.ts` allow, or its auth
+// token was rejected and can be renewed. Writes send the `hasleader` header, so that a member
+// without a leader rejects them before appending anything to its log. They wait for a leader until
+// their deadline.
 //
 // The number of attempts and the delay between them are those of etcd's Go client.
 
@@ -51,6 +51,8 @@ interface RetryOptions {
   isRepeatable: boolean
   /** Whether the call instructs members without a leader to reject it. */
   needsLeader?: boolean
+  /** Continues after `maxAttempts`, with the longest delay. */
+  isLongLived?: boolean | undefined
   deadline?: number | undefined
   /** Any of these signals cancels the retries. */
   signals?: readonly (AbortSignal | undefined)[]
@@ -64,11 +66,12 @@ export async function withRetry<T>(
   options: RetryOptions,
 ): Promise<T> {
   const { clock, random, endpointCount } = deps
-  const { deadline, isRepeatable, needsLeader, signals = [] } = options
+  const { deadline, isRepeatable, needsLeader, isLongLived, signals = [] } = options
   const isPastDeadline = () => deadline !== undefined && clock.now() >= deadline
   // With several endpoints, try a majority of them without a delay, because another one may respond
   // immediately.
   const attemptsPerDelay = Math.floor(endpointCount / 2) + 1
+  const traits = { isRepeatable, needsLeader, isLongLived, endpointCount }
   let leaderBackoffMs = retryDelayMs
   let previousError: unknown
   for (let attempt = 1; ; ) {
@@ -85,12 +88,14 @@ export async function withRetry<T>(
         if (!options.isTokenRenewable?.(error)) {
           // Any other error is not the outcome of an attempt, but for example a passed deadline.
           if (!(error instanceof RpcError)) throw error
-          const recovery = chooseRecovery(error, { isRepeatable, needsLeader, endpointCount })
+          const recovery = chooseRecovery(error, traits)
           if (recovery === 'giveUp') throw error
           if (recovery === 'switch') deps.switchAddress(error)
         }
-        if (attempt >= maxAttempts) throw error
-        if (attempt++ % attemptsPerDelay === 0) waitMs = retryDelayMs
+        if (attempt >= maxAttempts) {
+          if (!isLongLived) throw error
+          waitMs = maxLeaderBackoffMs
+        } else if (attempt++ % attemptsPerDelay === 0) waitMs = retryDelayMs
       }
       if (waitMs > 0 && !isPastDeadline()) {
         const stop = new LinkedAbortController(...signals)

@@ -4,6 +4,7 @@
 // command that undoes the result.
 //
 // The command exits with code 7 if the plan was not confirmed or keys were modified concurrently.
+
 import type { Connection } from '../../connection/connect.js'
 import type { KeyRange } from '../../connection/key-range.js'
 import { applyChanges, findDeniedKey } from '../../data/keyspace/apply.js'
@@ -29,6 +30,7 @@ import { formatKubernetesWarning, type KubernetesKeys } from './kubernetes-warni
 import type { ArgsDeclaration } from './parse.js'
 import { startProgressLine } from './progress-line.js'
 import { requireSingleCluster } from './single-cluster.js'
+import { markOutcomeReported } from './unknown-outcome.js'
 
 /** The flags that are shared by the commands that execute a plan. */
 export interface PlanFlags {
@@ -446,8 +448,10 @@ async function applyPlan(
   })
   const result = await pendingResult.catch(async (error) => {
     // The error of an interruption already says that the plan is incomplete.
-    if (hasUnconfirmed || (doneCount > 0 && error !== interruption.signal.reason))
+    if (hasUnconfirmed || (doneCount > 0 && error !== interruption.signal.reason)) {
       ctx.warn('some changes may have been applied; run the command again to finish\n')
+      markOutcomeReported(error)
+    }
     await undo?.finish(plan.otherCluster)
     throw error
   })

@@ -4,7 +4,7 @@
 // the command, but receives the fast path's result instead of sending the request again. Retries,
 // error messages and exit codes therefore have one implementation, and no write is sent twice.
 import type { Channel } from '../../protocol/grpc/client/channel.js'
-import { RpcError, type StatusCode } from '../../protocol/grpc/status.js'
+import { type ErrorOrigin, RpcError, type StatusCode } from '../../protocol/grpc/status.js'
 
 /**
  * A gRPC status. It is plain data instead of an `RpcError`, because the fast path is a separate
@@ -13,6 +13,8 @@ import { RpcError, type StatusCode } from '../../protocol/grpc/status.js'
 export interface CallStatus {
   readonly code: StatusCode
   readonly details: string
+  readonly origin?: ErrorOrigin | undefined
+  readonly httpStatus?: number | undefined
 }
 
 /** The outcome of the call that the fast path made to the gRPC method `path`. */
@@ -29,7 +31,8 @@ export function withFastPathResult(channel: Channel, result: FastPathResult): Ch
       if (isConsumed || path !== result.path) return channel.unary(path, request, options)
       isConsumed = true
       if ('response' in result) return Promise.resolve(result.response)
-      return Promise.reject(new RpcError(result.error.code, result.error.details))
+      const { code, details, origin, httpStatus } = result.error
+      return Promise.reject(new RpcError(code, details, { origin, httpStatus }))
     },
     stream: (path, options) => channel.stream(path, options),
     get lastConnectError() {

@@ -68,8 +68,9 @@ export async function* observeLeaders(
 ): AsyncGenerator<RangeResponse, void, undefined> {
   const prefix = queuePrefix(name)
   let last: KeyValue | undefined
-  while (!signal.aborted) {
-    const response = await connection.kv.range(oldestKeyRequest(prefix), { signal })
+  // Only the first read gives up on a cluster that keeps failing, which may be misconfigured.
+  for (let isLongLived = false; !signal.aborted; isLongLived = true) {
+    const response = await connection.kv.range(oldestKeyRequest(prefix), { signal, isLongLived })
     const [leader] = response.kvs
     const current =
       leader === undefined

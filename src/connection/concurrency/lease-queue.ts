@@ -90,7 +90,7 @@ export async function joinAndWait(
   signal: AbortSignal,
 ): Promise<QueueEntry | undefined> {
   const { name, session } = candidate
-  const entry = await joinQueue(connection, candidate, { signal })
+  const entry = await joinQueue(connection, candidate, { signal, isLongLived: true })
   const first = entry.isFirst ? entry : await waitUntilFirst(connection, { name, entry }, signal)
   return session.lost.aborted ? undefined : first
 }
@@ -124,7 +124,7 @@ export async function waitUntilFirst(
     max_create_revision: String(entry.createRevision),
   } as const
   for (;;) {
-    const { kvs, header } = await connection.kv.range(request, { signal })
+    const { kvs, header } = await connection.kv.range(request, { signal, isLongLived: true })
     const [own, predecessor] = kvs
     if (!isKeyOf(entry, own)) return undefined
     if (predecessor === undefined) return { ...entry, header, isFirst: true, kv: own }

@@ -6,9 +6,11 @@
 import { Event_EventType, type KeyValue } from '../../protocol/etcd/gen/kv.js'
 import type { ResponseHeader } from '../../protocol/etcd/gen/rpc.js'
 import { quoteGoString } from '../../protocol/etcd/quote.js'
+import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import type { CallOptions } from '../calls.js'
 import { compareAndSwap } from '../compare-and-swap.js'
 import type { Connection } from '../connection.js'
+import { ContextError } from '../errors.js'
 import { isCanceledByCaller } from '../failure-rules.js'
 import { LinkedAbortController } from '../linked-abort.js'
 import { pause } from '../retry.js'
@@ -38,7 +40,10 @@ export interface Registration {
   readonly isThere: boolean
   /** Updates the value: immediately, or when the key is next written if it is currently lost. */
   set(value: Buffer, call?: CallOptions): Promise<void>
-  /** Deletes the key. If etcd is unreachable, the key is deleted when its lease expires. */
+  /**
+   * Deletes the key. If that fails, it may be called again; otherwise the key is deleted when its
+   * lease expires.
+   */
   end(call?: CallOptions): Promise<void>
 }
 
@@ -60,12 +65,15 @@ export async function register(
   return registration
 }
 
-class KeyRegistration implements Registration {
+/** A registration that can be ended at any time, even while `start()` is running. */
+export class KeyRegistration implements Registration {
   readonly #connection: RegistrationConnection
   readonly #options: Omit<RegistrationOptions, 'call'>
   readonly #abortController = new AbortController()
   #value: Buffer
   #session: Session | undefined
+  /** The leases that the key may be attached to. A lost lease may survive the outage in etcd. */
+  readonly #leaseIds = new Set<string>()
   #isRegistered = false
   #maintainLoop: Promise<void> = Promise.resolve()
 
@@ -81,6 +89,10 @@ class KeyRegistration implements Registration {
 
   async start(call: CallOptions): Promise<void> {
     const session = await this.#openSession(call)
+    if (this.#abortController.signal.aborted) {
+      await this.end(call)
+      throw new ContextError('canceled')
+    }
     const { key, failsIfExists = false } = this.#options
     const { leaseId: lease } = session
     const newValue = { value: this.#value, lease }
@@ -98,7 +110,7 @@ class KeyRegistration implements Registration {
       this.#isRegistered = true
       this.#maintainLoop = this.#maintain(session, this.#afterWrite(newValue.value, header))
     } catch (error) {
-      await this.#endSession(session, call).catch(() => {})
+      await this.end(call).catch(() => {})
       throw error
     }
   }
@@ -121,39 +133,36 @@ class KeyRegistration implements Registration {
     const session = this.#session
     this.#session = undefined
     this.#isRegistered = false
-    if (session !== undefined) await this.#endSession(session, call)
+    await session?.close()
+    for (const leaseId of this.#leaseIds) {
+      await revokeLease(this.#connection, leaseId, call)
+      this.#leaseIds.delete(leaseId)
+    }
   }
 
   async #openSession(call: CallOptions): Promise<Session> {
     this.#session = await openSession(this.#connection, this.#options.ttlSeconds, call)
+    this.#leaseIds.add(this.#session.leaseId)
     return this.#session
   }
 
-  async #endSession(session: Session, call: CallOptions): Promise<void> {
-    await session.close()
-    if (session.lost.aborted) return
-    await revokeLease(this.#connection, session.leaseId, call)
-  }
-
   /**
-   * Writes the key unless another client owns it, that is, unless it is attached to neither our
-   * current nor our previous lease. Returns the state of the key.
+   * Writes the key unless another client owns it, that is, unless it is attached to none of our
+   * leases. Returns the state of the key.
    */
-  async #restoreKey(
-    session: Session,
-    { previousLeaseId, call }: { previousLeaseId: string; call: CallOptions },
-  ): Promise<KeyRead> {
+  async #restoreKey(session: Session, call: CallOptions): Promise<KeyRead> {
     const { leaseId: lease } = session
     let isOwnedByOther = false
     let value = this.#value
     const computeValue = (stored: KeyValue | undefined) => {
       const isOurs = stored?.lease === lease
-      isOwnedByOther = stored !== undefined && !isOurs && stored.lease !== previousLeaseId
+      isOwnedByOther = stored !== undefined && !this.#leaseIds.has(stored.lease)
       value = this.#value
       return isOwnedByOther || (isOurs && stored.value.equals(value)) ? undefined : { value, lease }
     }
     const write = { key: this.#options.key, computeValue, isRepeatable: true }
     const { header, isWritten, previous } = await compareAndSwap(this.#connection, write, call)
+    for (const leaseId of this.#leaseIds) if (leaseId !== lease) this.#leaseIds.delete(leaseId)
     this.#setRegistered(!isOwnedByOther)
     // `set` may have been called during the write.
     if (value !== this.#value) await this.set(this.#value, call)
@@ -177,19 +186,20 @@ class KeyRegistration implements Registration {
     const { signal } = this.#abortController
     const call = { signal, deadlineMs: attemptTimeoutMs }
     let state: KeyRead | undefined = firstState
-    for (let previousLeaseId = session.leaseId; !signal.aborted; ) {
+    while (!signal.aborted) {
       try {
         if (state !== undefined) await this.#waitUntilLost(session, state)
         if (session.lost.aborted) {
           this.#setRegistered(false)
           session = await this.#openSession(call)
         }
-        state = await this.#restoreKey(session, { previousLeaseId, call })
-        previousLeaseId = session.leaseId
+        state = await this.#restoreKey(session, call)
       } catch (error) {
         // etcd is unreachable or rejects the user, so the key is not known to exist.
         this.#setRegistered(false)
         if (isCanceledByCaller(error)) return
+        // The next renewal would report the loss too, but only after a third of the TTL.
+        if (error instanceof EtcdError && error.code === 'leaseNotFound') session.abandon()
         state = undefined
         await pause(this.#connection, retryDelayMs, { signal }).catch(() => {})
       }

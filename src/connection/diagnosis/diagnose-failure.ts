@@ -1,6 +1,7 @@
 // This module classifies a failure as an `Observation`: a symptom from the diagnosis table, with
 // the facts for its texts. Often the error itself is enough; if it is ambiguous, the port is
 // probed. The module is loaded only after a failure.
+
 import {
   DeleteRangeRequest,
   PutRequest,
@@ -16,6 +17,7 @@ import {
   type DialFault,
   type TlsOptions,
 } from '../../protocol/grpc/client/channel.js'
+import { RpcError } from '../../protocol/grpc/status.js'
 import { normalizePem, parseCertificates } from '../../protocol/grpc/tls/pem.js'
 import type { TlsSettings } from '../connection.js'
 import { parseEndpoints } from '../endpoints.js'
@@ -274,14 +276,11 @@ function diagnoseSingleError(error: Error, facts: Observation['facts']): readonl
   if (code === 'permissionDenied') return [diagnosePermissionDenied(error, facts)]
   const symptom = code === undefined ? undefined : symptomsByErrorCode[code]
   if (symptom !== undefined) return [{ symptom, facts }]
-  const [, status] =
-    /^unexpected HTTP status code received from server: (50[234])$/.exec(message) ?? []
-  if (status !== undefined) return [{ symptom: 'badGateway', facts: { ...facts, status } }]
-  if (
-    /unknown service etcdserverpb|^unexpected HTTP status code|unexpected content-type/.test(
-      message,
-    )
-  )
+  const httpStatus = error instanceof RpcError ? error.httpStatus : undefined
+  if (httpStatus !== undefined && [502, 503, 504].includes(httpStatus))
+    return [{ symptom: 'badGateway', facts: { ...facts, status: String(httpStatus) } }]
+  // The second condition is the response of a gRPC server that has other services.
+  if (httpStatus !== undefined || message.includes('unknown service etcdserverpb'))
     return [{ symptom: 'notEtcd', facts }]
   return []
 }

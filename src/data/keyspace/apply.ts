@@ -11,6 +11,8 @@
 
 import type { CallOptions } from '../../connection/calls.js'
 import type { Connection } from '../../connection/connection.js'
+import { isOutcomeUnknown } from '../../connection/errors.js'
+import { isTransientFailure } from '../../connection/failure-rules.js'
 import type {
   Compare,
   DeepPartial,
@@ -232,19 +234,19 @@ class ChangeWriter {
     }
     const { call, onProgress, onWritten, onUnconfirmed } = this.#options
     let isResponseLost = false
-    const onRetry = (): void => {
+    const onResponseLost = (): void => {
       isResponseLost = true
     }
     let commit: CommitInfo | undefined
     try {
-      const response = await sendWithRetry(this.#kv, request, { call, onRetry })
+      const response = await sendWithRetry(this.#kv, request, { call, onResponseLost })
       if (response.succeeded) commit = toCommitInfo(response)
       else if (isResponseLost) commit = await this.#findLostCommit(changes)
     } catch (error) {
       const code = error instanceof EtcdError ? error.code : undefined
       if (code === 'tooManyOps' || code === 'requestTooLarge') return 'tooLarge'
       // Only a rejection of the first attempt shows that nothing was written.
-      if (isResponseLost || code === undefined) onUnconfirmed(changes)
+      if (isResponseLost || isOutcomeUnknown(error)) onUnconfirmed(changes)
       if (code === 'permissionDenied') return 'denied'
       if (code === 'leaseNotFound' && this.#options.onLeaseEnded) return 'leaseEnded'
       throw error
@@ -294,25 +296,14 @@ const compareModRevision = ({ key, expectedModRevision }: PlannedChange): DeepPa
 async function sendWithRetry(
   kv: Connection['kv'],
   request: DeepPartial<TxnRequest>,
-  { call, onRetry }: { call: CallOptions; onRetry?: () => void },
+  { call, onResponseLost }: { call: CallOptions; onResponseLost?: () => void },
 ): Promise<TxnResponse> {
   for (let attempt = 1; ; attempt++) {
     try {
       return await kv.txn(request, call)
     } catch (error) {
-      if (attempt === attemptsMax || !isRetryable(error)) throw error
-      onRetry?.()
+      if (attempt === attemptsMax || !isTransientFailure(error)) throw error
+      if (isOutcomeUnknown(error)) onResponseLost?.()
     }
   }
-}
-
-/**
- * Returns whether the request may have been executed despite the error, or failed only because the
- * cluster briefly had no leader. 14 is the gRPC status UNAVAILABLE.
- */
-function isRetryable(error: unknown): boolean {
-  if (!(error instanceof Error)) return false
-  if (error instanceof EtcdError) return error.status === 14
-  const { code } = error as { code?: unknown }
-  return code === 14 || code === 'deadlineExceeded'
 }

@@ -12,6 +12,7 @@ import type { Clock } from '../../platform/clock.js'
 import type { DeepPartial, RangeRequest } from '../../protocol/etcd/gen/rpc.js'
 import type { Change, KeyValueView } from '../../protocol/etcd/key-value-view.js'
 import { summarizeRange } from '../../protocol/etcd/range-summary.js'
+import { toRevisionNumber } from '../../protocol/etcd/revision-number.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { readClusterChanges } from './cluster-changes.js'
 import { joinHistories } from './deleted/recorded-history.js'
@@ -383,7 +384,7 @@ class ClusterSource implements Source {
     const response = connection.rangeRaw({ ...this.#boundForKine(request), revision }, options)
     if (this.#revision === undefined) {
       const pinRevision = (message: Buffer): void => {
-        this.#revision = Number(summarizeRange(message).metadata.header?.revision)
+        this.#revision = toRevisionNumber(summarizeRange(message).metadata.header?.revision)
       }
       // A failure is reported below, to this caller only. The next request then pins the revision.
       this.#pinning = response

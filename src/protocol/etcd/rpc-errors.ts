@@ -3,7 +3,7 @@
 // looks up the name by the message. Other code can therefore test `EtcdError.code` instead of
 // matching error text.
 //
-// The table has the errors that etcd's own clients recognize, and three of tsctl's own. Each status
+// The table has the errors that etcd's own clients recognize, and four of tsctl's own. Each status
 // code is the one that etcd sends on the wire. For three errors, that differs from the code in
 // etcd's own list of errors.
 
@@ -85,6 +85,8 @@ const errorTable = {
   deadlineExceeded: [4, 'context deadline exceeded'],
   /** No server sends this: the client ends a watch with it when it detects a restore. */
   historyChanged: [9, 'history has changed: the cluster was restored or replaced'],
+  /** No server sends this: the client refuses a revision that a number cannot hold. */
+  revisionTooLarge: [11, 'revision is too large for this client'],
   /** The fallback for messages that are not in this table. */
   unknown: [2, 'unknown error'],
 } as const satisfies Record<string, readonly [code: number, text: string]>
@@ -103,6 +105,8 @@ export class EtcdError extends Error {
   readonly code: EtcdErrorCode
   /** The gRPC status code (1 to 16) that etcd sends with this error. */
   readonly status: number
+  /** True if the call was a write that etcd may have applied despite this error. */
+  readonly isOutcomeUnknown: boolean = false
 
   constructor(code: EtcdErrorCode, options?: ErrorOptions & { message?: string }) {
     super(options?.message ?? messagePrefix + errorTable[code][1], options)

@@ -263,5 +263,6 @@ function tooLargeError(subject: string, bytes: number, maxBytes: number): RpcErr
   // that was too large to send never reached the server, so that error is marked as unprocessed.
   const prefix = subject.startsWith('received') ? 'grpc: ' : ''
   const details = `${prefix}${subject} larger than max (${bytes} vs. ${maxBytes})`
-  return new RpcError(Status.resourceExhausted, details, { unprocessed: prefix === '' })
+  const options = prefix === '' ? ({ unprocessed: true, origin: 'request' } as const) : {}
+  return new RpcError(Status.resourceExhausted, details, options)
 }

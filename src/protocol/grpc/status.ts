@@ -55,9 +55,17 @@ export function isStatusCode(value: unknown): value is StatusCode {
 /**
  * What ended a call, where its status code does not show that. `caller`: the caller canceled it or
  * closed the channel. `stream`: the peer reset or ended the HTTP/2 stream without a status. `http`:
- * the response was not a gRPC response.
+ * the response was not a gRPC response. `request`: the request exceeds the sender's size limit.
+ * `response`: the client could not accept the response.
  */
-export type ErrorOrigin = 'caller' | 'stream' | 'http'
+export type ErrorOrigin = 'caller' | 'stream' | 'http' | 'request' | 'response'
+
+interface RpcErrorOptions {
+  unprocessed?: boolean
+  cause?: unknown
+  origin?: ErrorOrigin | undefined
+  httpStatus?: number | undefined
+}
 
 /** The error of a call that ended with a status other than OK. */
 export class RpcError extends Error {
@@ -71,18 +79,17 @@ export class RpcError extends Error {
    */
   readonly unprocessed: boolean
   readonly origin: ErrorOrigin | undefined
+  /** The HTTP status of a response that was not a gRPC response. */
+  readonly httpStatus: number | undefined
 
-  constructor(
-    code: StatusCode,
-    details: string,
-    options: { unprocessed?: boolean; cause?: unknown; origin?: ErrorOrigin } = {},
-  ) {
+  constructor(code: StatusCode, details: string, options: RpcErrorOptions = {}) {
     const cause = options.cause === undefined ? {} : { cause: options.cause }
     super(`rpc error: code = ${statusName(code)} desc = ${details}`, cause)
     this.code = code
     this.details = details
     this.unprocessed = options.unprocessed ?? false
     this.origin = options.origin
+    this.httpStatus = options.httpStatus
   }
 }
 

@@ -1,8 +1,10 @@
 // `Entry` is a key-value as the client library returns it. Its fields are strings and numbers, so
 // it prints, compares and serializes to JSON as expected; the raw bytes are available through
 // getters.
+
 import type { KeyValue } from '../../protocol/etcd/gen/kv.js'
 import { KeyValueView } from '../../protocol/etcd/key-value-view.js'
+import { toRevisionNumber } from '../../protocol/etcd/revision-number.js'
 import { parseJson } from './json-values.js'
 
 /** A key or value: a string (stored as UTF-8) or raw bytes. */
@@ -48,8 +50,8 @@ export class Entry {
       this.value = stored.value.toString()
     }
     const numbers = stored instanceof KeyValueView ? stored.numbers() : stored
-    this.createRevision = numbers.createRevision
-    this.modRevision = numbers.modRevision
+    this.createRevision = toRevisionNumber(numbers.createRevision)
+    this.modRevision = toRevisionNumber(numbers.modRevision)
     this.version = numbers.version
     this.lease = numbers.lease === 0n ? undefined : BigInt.asUintN(64, numbers.lease).toString(16)
   }
@@ -83,8 +85,8 @@ export interface StoredKey {
 export const toStoredKey = (kv: KeyValue): StoredKey => ({
   key: kv.key,
   value: kv.value,
-  createRevision: Number(kv.create_revision),
-  modRevision: Number(kv.mod_revision),
+  createRevision: toRevisionNumber(kv.create_revision),
+  modRevision: toRevisionNumber(kv.mod_revision),
   version: Number(kv.version),
   lease: kv.lease === '0' ? 0n : BigInt(kv.lease),
 })

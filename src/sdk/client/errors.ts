@@ -2,16 +2,15 @@
 // classes, each with a `code`:
 //
 //   class            meaning
-//   EtcdError        etcd rejected the request; it had no effect unless the message states
-//                    otherwise
+//   EtcdError        etcd responded with an error
 //   TimeoutError     no response arrived within the timeout, or a lock stayed held
 //   ConnectionError  the connection was lost, could not be established, or was closed
 //
 // The lower layers have more error classes and use the wording of etcd's Go client. Each is mapped
 // to one of the three, with a message that starts with the call (`put "a"`) and ends with advice
-// where there is any.
+// where there is any. `isOutcomeUnknown` says whether a write may have been applied nevertheless.
 
-import { ConnectionError, ContextError } from '../../connection/errors.js'
+import { ConnectionError, ContextError, withUnknownOutcome } from '../../connection/errors.js'
 import { isTransientFailure } from '../../connection/failure-rules.js'
 import { SourceError } from '../../data/keyspace/source.js'
 import { EtcdError, type EtcdErrorCode } from '../../protocol/etcd/rpc-errors.js'
@@ -30,6 +29,8 @@ export class TimeoutError extends Error {
    * not respond.
    */
   readonly isHeld: boolean
+  /** True if the call was a write that etcd may have applied despite this error. */
+  readonly isOutcomeUnknown: boolean = false
 
   constructor(message: string, { isHeld = false, ...options }: TimeoutErrorOptions = {}) {
     super(message, options)
@@ -59,6 +60,8 @@ export interface CallContext {
   label: string
   endpoints: readonly string[]
   timeoutMs: number
+  /** Whether an attempt of one of the call's writes may have been applied. */
+  isOutcomeUnknown?: boolean
 }
 
 const unknownOutcomeAdvice =
@@ -70,14 +73,10 @@ const adviceByCode: Partial<Record<EtcdErrorCode, string>> = {
   corrupt: 'run `tsctl doctor`',
   duplicateKey: 'a transaction may put each key once',
   historyChanged: 'read the keys again, for example with `initial: true`',
-  leaderChanged: unknownOutcomeAdvice,
   leaseNotFound: 'the lease has expired or was revoked: create a new one',
   noSpace: 'the database is full: run `tsctl doctor`, which explains how to free space',
   permissionDenied: 'the user needs a role with a permission for these keys',
   requestTooLarge: 'etcd limits a request to 1.5 MiB by default (--max-request-bytes)',
-  timeout: unknownOutcomeAdvice,
-  timeoutDueToConnectionLost: unknownOutcomeAdvice,
-  timeoutDueToLeaderFail: unknownOutcomeAdvice,
   tooManyOps: 'etcd limits a transaction to 128 operations by default (--max-txn-ops)',
   userEmpty: 'this etcd requires a user: set the `user` and `password` options',
 }
@@ -92,10 +91,24 @@ const convertedErrors = new WeakSet<object>()
  * Converts an error from the lower layers into a client error. Other errors are returned unchanged.
  */
 export function toClientError(error: unknown, call: CallContext): unknown {
-  if (error instanceof Error && convertedErrors.has(error)) return error
-  const converted = convertError(error, call)
+  const isConverted = error instanceof Error && convertedErrors.has(error)
+  const converted = isConverted ? error : convertError(error, call)
   if (converted instanceof Error) convertedErrors.add(converted)
-  return converted
+  const isOurs =
+    converted instanceof EtcdError ||
+    converted instanceof TimeoutError ||
+    converted instanceof ConnectionError
+  return isOurs && call.isOutcomeUnknown ? withUnknownOutcomeAdvice(converted) : converted
+}
+
+/** Sets `isOutcomeUnknown` on an error, and says the same in its message. */
+export function withUnknownOutcomeAdvice(error: EtcdError | TimeoutError | ConnectionError): Error {
+  if (error.isOutcomeUnknown) return error
+  const message = `${error.message}; ${unknownOutcomeAdvice}`
+  // The stack begins with the message, and is what Node prints for an uncaught error.
+  if (error.stack !== undefined) error.stack = error.stack.replace(error.message, () => message)
+  error.message = message
+  return withUnknownOutcome(error)
 }
 
 function convertError(error: unknown, call: CallContext): unknown {
@@ -108,15 +121,21 @@ function convertError(error: unknown, call: CallContext): unknown {
     return new ConnectionError(`${label}: ${inner.message}`, { code: inner.code, cause: inner })
   }
   if (!(inner instanceof RpcError)) return inner
-  const { code, details, unprocessed } = inner
-  if (code === Status.resourceExhausted && unprocessed) {
-    return etcdErrorWithAdvice('requestTooLarge', details, { label, cause: inner })
+  const { code, details, origin } = inner
+  if (origin === 'request') {
+    const advice = 'raise the option `maxRequestBytes`, if etcd accepts more (--max-request-bytes)'
+    const message = `${label}: ${details}; ${advice}`
+    return new EtcdError('requestTooLarge', { message, cause: inner })
   }
+  if (code === Status.resourceExhausted && inner.unprocessed)
+    return etcdErrorWithAdvice('tooManyRequests', details, { label, cause: inner })
+  // The server's gRPC library rejects a request that is far above the limit before etcd sees it.
+  if (origin === undefined && details.startsWith('grpc: received message larger than max'))
+    return etcdErrorWithAdvice('requestTooLarge', details, { label, cause: inner })
   if (code !== Status.unavailable && code !== Status.canceled) {
     return etcdErrorWithAdvice('unknown', details, { label, cause: inner })
   }
-  const message = `${label}: ${details}; ${unknownOutcomeAdvice}`
-  return new ConnectionError(message, { code: 'connectionLost', cause: inner })
+  return new ConnectionError(`${label}: ${details}`, { code: 'connectionLost', cause: inner })
 }
 
 /**
@@ -141,9 +160,6 @@ function etcdErrorWithAdvice(
   return new EtcdError(code, { message, cause: cause.cause ?? cause })
 }
 
-/** Matches the labels of calls that write. */
-const writeLabelPattern = /^(put|update|delete|transaction|proclaim)\b/
-
 /** Creates the error for a call that timed out. `cause` is the last failure, if there was one. */
 export function timeoutError(
   cause: unknown,
@@ -151,9 +167,8 @@ export function timeoutError(
 ): TimeoutError {
   // Unless the cause is a failure to connect, the request was sent and no response arrived.
   const isSent = !(cause instanceof Error) || cause instanceof RpcError
-  const outcomeWarning = writeLabelPattern.test(label) ? `; ${unknownOutcomeAdvice}` : ''
   const reason = isSent
-    ? `the connection is open, but the server does not respond${outcomeWarning}`
+    ? 'the connection is open, but the server does not respond'
     : describeConnectError(cause)
   const endpointList = endpoints.join(', ')
   const message = `${label}: no answer from ${endpointList} within ${timeoutMs / 1000} s: ${reason}`

@@ -13,12 +13,14 @@ import type { Connection, TlsSettings } from '../../connection/connection.js'
 import { parseEndpoints } from '../../connection/endpoints.js'
 import { LinkedAbortController } from '../../connection/linked-abort.js'
 import type { KeyValue } from '../../protocol/etcd/gen/kv.js'
+import { toRevisionNumber } from '../../protocol/etcd/revision-number.js'
 import { type Cache, type CacheSettings, openCache } from './cache.js'
 import type { CallReport } from './call-report.js'
 import { type Changes, type WatchSettings, watchChanges } from './changes.js'
 import { type Duration, parseDurationMs } from './duration.js'
 import { type Data, Entry, toBuffer, toStoredKey } from './entry.js'
 import { parseAndValidateJson, parseJson, type StandardSchema } from './json-values.js'
+import { exposeKeyRestorers } from './key-restorers.js'
 import { type Lease, openLease } from './lease.js'
 import { type CallSettings, ClientLink } from './link.js'
 import {
@@ -67,6 +69,8 @@ export interface EtcdOptions {
   tls?: { ca?: string; cert?: string; key?: string; serverName?: string }
   /** The timeout of each call that does not set its own. Default: 5 s. */
   timeout?: Duration
+  /** The size limit of a request. etcd has its own, --max-request-bytes. Default: 2 MiB. */
+  maxRequestBytes?: number
   /** Called after every attempt of every call, for tracing, metrics and logging. */
   onCall?: (call: CallReport) => void
 }
@@ -107,6 +111,7 @@ export class Etcd {
     const isMissing = target === undefined ? arguments.length > 0 : 'endpoints' in options
     if (isMissing && options.endpoints === undefined) warnAboutDefaultEndpoint()
     this.#link = createLink(options)
+    exposeKeyRestorers(this, this.#link.keyRestorers)
     this.#prefix = toBuffer(prefix)
   }
 
@@ -312,18 +317,22 @@ export class Etcd {
     { signal }: { signal?: AbortSignal } = {},
   ): AsyncGenerator<string, void, undefined> {
     const label = lazyCallLabel('observe', name)
-    // Fail if etcd is unreachable at the start, which is probably a configuration error. Later
-    // outages are tolerated.
-    await this.#link.call(label, { signal }, ({ kv }, options) =>
-      kv.range({ key: this.#fullKey(name), count_only: true }, options),
-    )
-    const connection = await this.#link.connection()
+    this.#link.checkOpen()
     const stop = new LinkedAbortController(signal, this.#link.closeSignal)
+    let isStarted = false
     try {
+      // Fail if etcd is unreachable at the start, which is probably a configuration error. Later
+      // outages are tolerated.
+      await this.#link.call(label, { signal }, ({ kv }, options) =>
+        kv.range({ key: this.#fullKey(name), count_only: true }, options),
+      )
+      isStarted = true
+      const connection = await this.#link.connection()
       for await (const { kvs } of observeLeaders(connection, this.#fullKey(name), stop.signal)) {
         yield kvs[0]?.value.toString() ?? ''
       }
     } catch (error) {
+      if (!isStarted && !this.#link.closeSignal.aborted) throw error
       if (!stop.signal.aborted) throw this.#link.convertError(error, { label })
     } finally {
       stop.abort()
@@ -404,7 +413,7 @@ function warnAboutDefaultEndpoint(): void {
 }
 
 const readRequestFields = ({ revision, serializable }: GetSettings) => ({
-  ...(revision && { revision: String(revision) }),
+  ...(revision && { revision: String(toRevisionNumber(revision)) }),
   ...(serializable && { serializable }),
 })
 
@@ -419,12 +428,16 @@ function createLink(options: EtcdOptions): ClientLink {
     insecureTransport: true,
   }
   checkEndpoints(list, settings)
+  const { maxRequestBytes } = options
+  if (maxRequestBytes !== undefined && !(Number.isInteger(maxRequestBytes) && maxRequestBytes > 0))
+    throw new TypeError(`maxRequestBytes must be a positive integer, not ${maxRequestBytes}`)
   return new ClientLink(
     {
       endpoints: list,
       tls: settings,
       user: user === undefined ? undefined : { name: user, password: password ?? '' },
       onCall,
+      ...(maxRequestBytes !== undefined && { maxSendBytes: maxRequestBytes }),
     },
     timeout === undefined ? defaultTimeoutMs : parseDurationMs(timeout),
   )

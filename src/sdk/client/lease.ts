@@ -1,11 +1,10 @@
 // This module implements `Etcd.lease()`: a lease that is kept alive while the program runs. The
 // lease expires, which deletes its keys, once the program has exited or has been unable to reach
 // the cluster for longer than the TTL.
-import type { CallOptions } from '../../connection/calls.js'
 import { openSession, revokeLease, type Session } from '../../connection/concurrency/session.js'
-import type { Connection } from '../../connection/connection.js'
 import { type Duration, parseTtlSeconds } from './duration.js'
-import type { CallSettings, ClientLink } from './link.js'
+import type { CallSettings, ClientLink, Release } from './link.js'
+import { createReleaser } from './releasing.js'
 
 /** A lease that is kept alive automatically. */
 export interface Lease {
@@ -13,7 +12,7 @@ export interface Lease {
   readonly id: string
   /** Aborted when the lease is lost. Any work that relies on its keys must then stop. */
   readonly lost: AbortSignal
-  /** Revokes the lease, which deletes its keys. */
+  /** Revokes the lease, which deletes its keys. If it fails, it can be called again. */
   revoke(): Promise<void>
   /** Calls `revoke()` at the end of an `await using` block. */
   [Symbol.asyncDispose](): Promise<void>
@@ -41,26 +40,18 @@ export async function holdSession(
   const session = await link.call(label, settings, (connection, options) =>
     openSession(connection, seconds, options),
   )
-  const revoke = (connection: Connection, options: CallOptions) =>
-    revokeLease(connection, session.leaseId, options)
-  const release = (connection: Connection, options: CallOptions): Promise<unknown> => {
+  // A lost lease is revoked too: etcd restarts every TTL after an outage, so it may still exist.
+  const revoke: Release = (connection, options) => {
     session.abandon()
-    return revoke(connection, options)
+    return revokeLease(connection, session.leaseId, options)
   }
-  if (revokeOnClose) link.releases.add(release)
-  let endPromise: Promise<void> | undefined
-  const end = async (): Promise<void> => {
-    link.releases.delete(release)
-    await session.close()
-    // There is nothing to revoke once the client is closed or the lease is lost.
-    if (session.lost.aborted || link.closeSignal.aborted) return
-    await link.call('revoke lease', {}, revoke)
-  }
+  if (revokeOnClose) link.releases.add(revoke)
+  const release = createReleaser(link, 'revoke lease', revoke)
   return {
     session,
-    end() {
-      endPromise ??= end()
-      return endPromise
+    async end() {
+      // Closing the session first keeps `lost` from being aborted.
+      await Promise.all([session.close(), release()])
     },
   }
 }

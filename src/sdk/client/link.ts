@@ -1,5 +1,6 @@
 // `ClientLink` is the state that all parts of an `Etcd` client share: the connection, the default
 // timeout, and the resources to release on close. The connection is created on the first call.
+
 import { setMaxListeners } from 'node:events'
 import type { CallOptions } from '../../connection/calls.js'
 import type { Connection } from '../../connection/connection.js'
@@ -8,11 +9,18 @@ import { SeenRevision } from '../../connection/seen-revision.js'
 import { systemClock } from '../../platform/clock.js'
 import type { KeyValue } from '../../protocol/etcd/gen/kv.js'
 import type { ResponseHeader } from '../../protocol/etcd/gen/rpc.js'
+import { toRevisionNumber } from '../../protocol/etcd/revision-number.js'
 import { type ClientOptions, openConnection } from './connect.js'
 import { type Duration, parseDurationMs } from './duration.js'
 import { type Data, Entry, toBuffer, toStoredKey } from './entry.js'
-import { type TimeoutError, timeoutError, toClientError } from './errors.js'
+import {
+  type TimeoutError,
+  timeoutError,
+  toClientError,
+  withUnknownOutcomeAdvice,
+} from './errors.js'
 import { type CallDeadline, KeyQueue } from './key-queue.js'
+import type { KeyRestorers } from './key-restorers.js'
 
 /** Options that every call accepts. */
 export interface CallSettings {
@@ -21,16 +29,21 @@ export interface CallSettings {
   /** Cancels the call when aborted. The call then throws the signal's reason. */
   signal?: AbortSignal | undefined
   /** Called with the metadata of the response, such as its revision. */
-  onAnswer?: ((metadata: Answer) => void) | undefined
+  onResponse?: ((metadata: ResponseMetadata) => void) | undefined
+  /** @deprecated Use `onResponse`. */
+  onAnswer?: ((metadata: ResponseMetadata) => void) | undefined
 }
 
-/** The metadata of a response, as passed to `onAnswer`. */
-export interface Answer {
+/** The metadata of a response, as passed to `onResponse`. */
+export interface ResponseMetadata {
   /** The revision of the whole store, which can be used like an ETag. */
   readonly revision: number
   /** The entries that a write replaced or deleted, if its `previous` option was set. */
   readonly previous: readonly Entry[]
 }
+
+/** @deprecated Use `ResponseMetadata`. */
+export type Answer = ResponseMetadata
 
 /** Releases a resource, such as a lock, that other clients may be waiting for. */
 export type Release = (connection: Connection, options: CallOptions) => Promise<unknown>
@@ -47,6 +60,12 @@ export class ClientLink {
   /** The functions that `close()` calls to release resources. */
   readonly releases = new Set<Release>()
   /**
+   * The functions that end the operations that write their key again when it is lost:
+   * registrations, and waits for a lock or a leadership. A test server calls them before it empties
+   * its store.
+   */
+  readonly keyRestorers: KeyRestorers = new Set()
+  /**
    * The full keys of the locks that are held. `Lock.key` is already a full key, so a prefixed
    * client must not prefix it again.
    */
@@ -58,6 +77,7 @@ export class ClientLink {
   readonly #closeController = new AbortController()
   #connecting: Promise<Connection> | undefined
   #connection: Connection | undefined
+  #closing: Promise<void> | undefined
 
   constructor(options: ClientOptions, timeoutMs: number) {
     this.#options = options
@@ -78,23 +98,34 @@ export class ClientLink {
     return Buffer.concat([prefix, toBuffer(key)])
   }
 
+  /** Whether etcd has ever responded to a call of this client. */
+  get hasReachedEtcd(): boolean {
+    return this.seenRevision.value > 0
+  }
+
   /** Aborted by `close()`. */
   get closeSignal(): AbortSignal {
     return this.#closeController.signal
   }
 
-  /** Records the revision of a response and calls the caller's `onAnswer`, if there is one. */
+  /** Records the revision of a response and calls the caller's `onResponse`, if there is one. */
   recordHeader(
     header: Pick<ResponseHeader, 'revision'> | undefined,
-    { onAnswer }: CallSettings,
+    { onResponse, onAnswer }: CallSettings,
     {
       stored,
       prefixLength,
     }: { stored: readonly KeyValue[]; prefixLength: number } = noPreviousEntries,
   ): void {
-    const revision = Number(header?.revision ?? 0)
-    this.seenRevision.record(revision)
-    onAnswer?.({ revision, previous: stored.map((kv) => new Entry(toStoredKey(kv), prefixLength)) })
+    // Only a cache depends on the exact value, and it refuses revisions that are too large.
+    this.seenRevision.record(Number(header?.revision ?? 0))
+    if (onResponse === undefined && onAnswer === undefined) return
+    const metadata = {
+      revision: toRevisionNumber(header?.revision),
+      previous: stored.map((kv) => new Entry(toStoredKey(kv), prefixLength)),
+    }
+    onResponse?.(metadata)
+    if (onAnswer !== onResponse) onAnswer?.(metadata)
   }
 
   /** Throws a ConnectionError with the code `closed` if the client has been closed. */
@@ -132,11 +163,16 @@ export class ClientLink {
   ): Promise<T> {
     if (signal !== undefined) prepareSignal(signal)
     const timeoutMs = this.resolveTimeoutMs(timeout)
+    let isOutcomeUnknown = false
+    const onUnknownOutcome = (): void => {
+      isOutcomeUnknown = true
+    }
     try {
-      const deadline = createDeadline(timeoutMs, { signal, isFixed: timeout !== undefined })
+      const isFixed = timeout !== undefined
+      const deadline = createDeadline(timeoutMs, { signal, isFixed, onUnknownOutcome })
       return await run(this.#connection ?? (await this.connection()), deadline)
     } catch (error) {
-      throw this.convertError(error, { label, signal, timeoutMs })
+      throw this.convertError(error, { label, signal, timeoutMs, isOutcomeUnknown })
     }
   }
 
@@ -147,14 +183,17 @@ export class ClientLink {
       label: string | (() => string)
       signal?: AbortSignal | undefined
       timeoutMs?: number | undefined
+      isOutcomeUnknown?: boolean
     },
   ): unknown {
     if (call.signal?.aborted && error instanceof ContextError) return call.signal.reason
-    if (this.#closeController.signal.aborted) return closedError()
+    const { isOutcomeUnknown = false } = call
+    if (this.#closeController.signal.aborted)
+      return isOutcomeUnknown ? withUnknownOutcomeAdvice(closedError()) : closedError()
     const { endpoints } = this.#options
     const label = typeof call.label === 'string' ? call.label : call.label()
     const timeoutMs = call.timeoutMs ?? this.#timeoutMs
-    const converted = toClientError(error, { label, endpoints, timeoutMs })
+    const converted = toClientError(error, { label, endpoints, timeoutMs, isOutcomeUnknown })
     // Capture the stack here, so that it leads from the call to the user's line that made it.
     if (converted instanceof Error && converted !== error)
       Error.captureStackTrace(converted, this.convertError)
@@ -171,7 +210,13 @@ export class ClientLink {
     return timeoutError(lastConnectError, { label, endpoints, timeoutMs })
   }
 
-  async close(): Promise<void> {
+  close(): Promise<void> {
+    this.#closing ??= this.#releaseAndClose()
+    return this.#closing
+  }
+
+  async #releaseAndClose(): Promise<void> {
+    // A listener of `closeSignal` may call `close()` again.
     if (this.#closeController.signal.aborted) return
     const connecting = this.#connecting
     this.#closeController.abort()
@@ -181,6 +226,19 @@ export class ClientLink {
     const options = { deadlineMs: releaseTimeoutMs }
     await Promise.allSettled([...this.releases].map((release) => release(connection, options)))
     await connection.close()
+  }
+}
+
+/**
+ * Runs `read` on the response to a write. If it throws, for example because the revision is too
+ * large, the error must not suggest that the write was rejected.
+ */
+export function afterWrite<T>({ onUnknownOutcome }: CallOptions, read: () => T): T {
+  try {
+    return read()
+  } catch (error) {
+    onUnknownOutcome?.()
+    throw error
   }
 }
 
@@ -201,11 +259,12 @@ function prepareSignal(signal: AbortSignal): void {
  */
 function createDeadline(
   timeoutMs: number,
-  { signal, isFixed }: { signal: AbortSignal | undefined; isFixed: boolean },
+  { signal, isFixed, onUnknownOutcome }: CallOptions & { isFixed: boolean },
 ): CallDeadline {
   let deadline = systemClock.now() + timeoutMs
   return {
     signal,
+    onUnknownOutcome,
     get deadlineMs() {
       return Math.max(0, deadline - systemClock.now())
     },

@@ -1,16 +1,17 @@
 // This module implements the client's reads of many keys: a prefix or a range, either streamed
 // completely or as one page.
 
-import { type KeyRange, openEnd, prefixRange } from '../../connection/key-range.js'
+import { fromKeyRange, type KeyRange, openEnd, prefixRange } from '../../connection/key-range.js'
 import { createClusterSource } from '../../data/keyspace/cluster-source.js'
 import { systemClock } from '../../platform/clock.js'
 import type { DeepPartial, RangeRequest } from '../../protocol/etcd/gen/rpc.js'
+import { toRevisionNumber } from '../../protocol/etcd/revision-number.js'
 import { type Data, Entry, type StoredKey, toBuffer, toStoredKey } from './entry.js'
 import type { CallSettings, ClientLink } from './link.js'
 
 /**
  * Selects keys by a prefix, or by a range from `from` (inclusive) to `to` (exclusive; by default
- * there is no upper bound).
+ * there is no upper bound). `from: ''` starts at the first key, and `to: ''` selects nothing.
  */
 export type Keys = Data | { readonly from: Data; readonly to?: Data }
 
@@ -58,8 +59,13 @@ export function toKeyRange(prefix: Buffer, keys: Keys): KeyRange {
   const withPrefix = (key: Data): Buffer => Buffer.concat([prefix, toBuffer(key)])
   if (!isKeyInterval(keys)) return prefixRange(withPrefix(keys))
   const end = keys.to === undefined ? prefixRange(prefix).range_end : withPrefix(keys.to)
-  return { key: withPrefix(keys.from), range_end: end }
+  // To etcd, an empty end means a single key, and an empty key is an error.
+  if (end.length === 0) return emptyRange
+  return { key: fromKeyRange(withPrefix(keys.from)).key, range_end: end }
 }
+
+/** A range without keys. Its bound is not NUL, which as an end means that there is no end. */
+const emptyRange: KeyRange = { key: Buffer.of(1), range_end: Buffer.of(1) }
 
 /**
  * Returns a function that builds the label of a call for error messages. It is lazy because most
@@ -81,7 +87,7 @@ export async function* listEntries(
   keys: Keys,
   { hasTotalTimeout, ...settings }: ListSettings & { hasTotalTimeout: boolean },
 ): AsyncGenerator<Entry, void, undefined> {
-  const { revision, signal, timeout, after, keysOnly } = settings
+  const { signal, timeout, after, keysOnly } = settings
   const timeoutMs = link.resolveTimeoutMs(timeout)
   const deadline = systemClock.now() + timeoutMs
   const callOptions = {
@@ -107,7 +113,7 @@ export async function* listEntries(
     }
     const source = createClusterSource(
       { connection, clock: systemClock, call: callOptions },
-      { name: 'the cluster', revision },
+      { name: 'the cluster', revision: settings.revision && toRevisionNumber(settings.revision) },
     )
     const detail = keysOnly ? 'keys' : 'values'
     for await (const pairs of source.keyValues(range, { detail })) {
@@ -130,7 +136,7 @@ function buildRangeRequest(range: KeyRange, settings: ListSettings): DeepPartial
   return {
     ...range,
     limit: String(limit ?? 0),
-    revision: String(revision ?? 0),
+    revision: String(toRevisionNumber(revision)),
     keys_only: keysOnly === true,
     serializable: serializable === true,
     // `sort_order` is 0 for none, 1 for ascending and 2 for descending. Ascending key order is the

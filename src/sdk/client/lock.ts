@@ -12,16 +12,19 @@ import {
   type QueueEntry,
   queuePrefix,
 } from '../../connection/concurrency/lease-queue.js'
+import { ConnectionError } from '../../connection/errors.js'
 import { LinkedAbortController } from '../../connection/linked-abort.js'
 import { pause } from '../../connection/retry.js'
 import { systemClock } from '../../platform/clock.js'
 import type { KeyValue } from '../../protocol/etcd/gen/kv.js'
+import { toRevisionNumber } from '../../protocol/etcd/revision-number.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { type Duration, parseDurationMs } from './duration.js'
 import { type Data, toBuffer } from './entry.js'
 import { isTransient, TimeoutError } from './errors.js'
 import { type HeldSession, holdSession } from './lease.js'
 import type { CallSettings, ClientLink } from './link.js'
+import { releaseInBackground } from './releasing.js'
 
 /** Options for `Etcd.lock()` and `Etcd.elect()`. */
 export interface LockSettings {
@@ -53,7 +56,7 @@ export interface Lock {
    * longer read the key. Any work that the lock protects must then stop.
    */
   readonly lost: AbortSignal
-  /** Releases the lock to the next waiter. */
+  /** Releases the lock to the next waiter. If it fails, it can be called again. */
   release(): Promise<void>
   /** Calls `release()` at the end of an `await using` block. */
   [Symbol.asyncDispose](): Promise<void>
@@ -87,7 +90,20 @@ interface Claim {
 interface AcquiredClaim extends HeldSession {
   label: string
   entry: QueueEntry
+  /** The fencing token. */
+  revision: number
 }
+
+const toAcquiredClaim = (
+  { label }: Claim,
+  held: HeldSession,
+  entry: QueueEntry,
+): AcquiredClaim => ({
+  ...held,
+  label,
+  entry,
+  revision: toRevisionNumber(entry.createRevision),
+})
 
 const createLockClaim = (name: Buffer): Claim => ({
   label: `lock ${JSON.stringify(name.toString())}`,
@@ -119,16 +135,16 @@ export async function tryLock(
     { label: claim.label, ttl, revokeOnClose: true },
     settings,
   )
-  const entry = await link
-    .call(claim.label, settings, (connection, options) =>
-      joinQueue(connection, { ...claim, session: heldSession.session }, options),
-    )
+  const acquired = await link
+    .call(claim.label, settings, async (connection, options) => {
+      const entry = await joinQueue(connection, { ...claim, session: heldSession.session }, options)
+      return toAcquiredClaim(claim, heldSession, entry)
+    })
     .catch((error) => {
-      releaseInBackground(heldSession)
+      void releaseInBackground(link, heldSession.end)
       throw error
     })
-  if (entry.isFirst && !heldSession.session.lost.aborted)
-    return createLock(link, { ...heldSession, label: claim.label, entry })
+  if (acquired.entry.isFirst && !heldSession.session.lost.aborted) return createLock(link, acquired)
   await heldSession.end()
   return undefined
 }
@@ -171,13 +187,21 @@ async function acquire(
   const stop = new LinkedAbortController(link.closeSignal, signal)
   const timer =
     timeoutMs === undefined ? undefined : systemClock.after(timeoutMs, () => stop.abort())
+  let cancelReason: Error | undefined
+  const cancel = async (reason: string): Promise<void> => {
+    cancelReason = new ConnectionError(`${claim.label}: ${reason}`, { code: 'closed' })
+    stop.abort()
+  }
+  link.keyRestorers.add(cancel)
   try {
     return await queueUntilFirst(link, claim, { ttl, timeoutMs, stopSignal: stop.signal })
   } catch (error) {
     if (signal?.aborted) throw signal.reason
     link.checkOpen()
+    if (cancelReason !== undefined) throw cancelReason
     throw stop.signal.aborted ? await waitTimeoutError(link, claim, timeoutMs ?? 0) : error
   } finally {
+    link.keyRestorers.delete(cancel)
     timer?.cancel()
     stop.abort()
   }
@@ -200,31 +224,25 @@ async function queueUntilFirst(
     signal: stopSignal,
     timeout: Math.min(link.resolveTimeoutMs(undefined), timeoutMs ?? Infinity),
   }
-  let hasReachedEtcd = false
   for (;;) {
     let heldSession: HeldSession | undefined
     try {
       heldSession = await holdSession(link, { label, ttl, revokeOnClose: true }, grantSettings)
-      hasReachedEtcd = true
       const entry = await waitForTurn(link, { claim, held: heldSession }, stopSignal)
-      if (entry !== undefined) return { ...heldSession, label, entry }
-      releaseInBackground(heldSession)
+      if (entry !== undefined) return toAcquiredClaim(claim, heldSession, entry)
+      void releaseInBackground(link, heldSession.end)
     } catch (error) {
-      releaseInBackground(heldSession)
+      if (heldSession !== undefined) void releaseInBackground(link, heldSession.end)
       if (stopSignal.aborted) throw error
       const converted = link.convertError(error, { label })
-      // If no lease has been granted yet, etcd was never reachable. That is probably a
-      // configuration error, so throw instead of retrying. Later, only transient errors are
-      // retried.
-      if (!hasReachedEtcd || !isTransient(converted)) throw converted
+      // A client that has never had a response is probably misconfigured, and must not wait
+      // forever.
+      const mayWait = timeoutMs !== undefined || link.hasReachedEtcd
+      if (!mayWait || !isTransient(converted)) throw converted
     }
     await pause({ clock: systemClock }, retryDelayMs, { signal: stopSignal }).catch(() => {})
   }
 }
-
-/** Revokes the lease without waiting, because an unreachable etcd would delay the result. */
-const releaseInBackground = (heldSession: HeldSession | undefined): void =>
-  void heldSession?.end().catch(() => {})
 
 /**
  * Resolves when the claim is first in the queue, or with undefined if its lease or key was lost
@@ -281,7 +299,7 @@ async function monitorKey(
 }
 
 function createLock(link: ClientLink, acquired: AcquiredClaim): Lock {
-  const { entry, session, end } = acquired
+  const { entry, session, revision, end } = acquired
   const key = entry.key.toString()
   link.lockKeys.add(key)
   const holding = new LinkedAbortController(link.closeSignal, session.lost)
@@ -293,7 +311,7 @@ function createLock(link: ClientLink, acquired: AcquiredClaim): Lock {
   }
   return {
     key,
-    revision: Number(entry.createRevision),
+    revision,
     lost: session.lost,
     release,
     [Symbol.asyncDispose]: release,

@@ -1,11 +1,12 @@
 // This module implements `Etcd.register()`: a key that exists for as long as the program runs, as
 // used for service discovery.
 
-import { register } from '../../connection/concurrency/registration.js'
+import { KeyRegistration } from '../../connection/concurrency/registration.js'
 import { warnOnError } from './callbacks.js'
 import { type Duration, parseTtlSeconds } from './duration.js'
 import { type Data, toBuffer } from './entry.js'
 import type { CallSettings, ClientLink, Release } from './link.js'
+import { createReleaser, releaseInBackground } from './releasing.js'
 
 /** Options for `Etcd.register()`. */
 export interface RegisterSettings extends CallSettings {
@@ -25,7 +26,7 @@ export interface Registration {
   readonly isThere: boolean
   /** Updates the value of the key. */
   set(value: Data): Promise<void>
-  /** Deletes the key and ends the registration. */
+  /** Deletes the key and ends the registration. If it fails, it can be called again. */
   release(): Promise<void>
   /** Calls `release()` at the end of an `await using` block. */
   [Symbol.asyncDispose](): Promise<void>
@@ -40,23 +41,28 @@ export async function registerKey(
 ): Promise<Registration> {
   const label = `register ${JSON.stringify(name)}`
   const seconds = parseTtlSeconds(ttl)
-  const registration = await link.call(label, settings, (connection, callOptions) => {
-    const options = { key, value: toBuffer(value), ttlSeconds: seconds, call: callOptions }
-    return register(connection, {
-      ...options,
-      ...(onChange && { onChange: warnOnError(onChange) }),
-    })
-  })
-  const releaseOnClose: Release = (_connection, callOptions) => registration.end(callOptions)
-  link.releases.add(releaseOnClose)
-  const release = async (): Promise<void> => {
-    link.releases.delete(releaseOnClose)
-    // Closing the client has already released the key.
-    if (link.closeSignal.aborted) return
-    await link.call(`release of ${label}`, {}, (_connection, callOptions) =>
-      registration.end(callOptions),
-    )
+  const options = {
+    key,
+    value: toBuffer(value),
+    ttlSeconds: seconds,
+    ...(onChange && { onChange: warnOnError(onChange) }),
   }
+  const { registration, release } = await link.call(label, settings, async (connection, call) => {
+    const registration = new KeyRegistration(connection, options)
+    const end: Release = (_connection, callOptions) => {
+      link.keyRestorers.delete(release)
+      return registration.end(callOptions)
+    }
+    const release = createReleaser(link, `release of ${label}`, end)
+    link.releases.add(end)
+    link.keyRestorers.add(release)
+    await registration.start(call).catch((error: unknown) => {
+      // The key may have been written, and an aborted signal has prevented its removal.
+      void releaseInBackground(link, release)
+      throw error
+    })
+    return { registration, release }
+  })
   return {
     key: name,
     get isThere() {

@@ -11,7 +11,7 @@ import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { type Data, type StoredKey, toBuffer, toStoredKey } from './entry.js'
 import { parseJson } from './json-values.js'
 import { type Lease, leaseIdToDecimal } from './lease.js'
-import type { ClientLink } from './link.js'
+import { afterWrite, type ClientLink } from './link.js'
 import type { RetrySettings } from './write.js'
 
 /** The reads and writes available to the function passed to `Etcd.transact()`. */
@@ -58,11 +58,12 @@ export async function transact<T>(
           ? link.writeQueue.runCallback(() => work(attempt))
           : work(attempt))
         const response = await attempt.commit({ retry, isRetry: start.isRetry })
-        if (response !== undefined) link.recordHeader(response.header, settings)
+        if (response !== undefined)
+          afterWrite(options, () => link.recordHeader(response.header, settings))
         return response?.succeeded === false ? await attempt.restartFrom(response) : { result }
       } catch (error) {
-        const isCompacted = error instanceof EtcdError && error.code === 'compacted'
-        if (!isCompacted) throw error
+        // Any other read of a compacted revision, which `work` has chosen, would fail again.
+        if (!isCompacted(error) || !attempt.isRevisionCompacted) throw error
         // The revision that this attempt reads at has been compacted, so start again at the current
         // one.
         return { ...firstStart, isRetry: true }
@@ -82,6 +83,9 @@ export async function transact<T>(
     return link.writeQueue.run(outcome.changedKey, options, () => runUntilCommitted(outcome))
   })
 }
+
+const isCompacted = (error: unknown): boolean =>
+  error instanceof EtcdError && error.code === 'compacted'
 
 /** What an attempt knows from the previous one. */
 interface AttemptStart {
@@ -118,11 +122,17 @@ class TransactionAttempt implements Transacting {
   /** The revision of all reads, or '0' before the first one. */
   #revision: string
   #firstRead: Promise<unknown> | undefined
+  #isRevisionCompacted = false
 
   constructor(deps: AttemptDeps, { prefetched, revision }: AttemptStart) {
     this.#deps = deps
     this.#prefetched = prefetched
     this.#revision = revision
+  }
+
+  /** Whether a read has failed because the revision of this attempt was compacted. */
+  get isRevisionCompacted(): boolean {
+    return this.#isRevisionCompacted
   }
 
   async get(key: Data): Promise<string | undefined> {
@@ -260,7 +270,10 @@ class TransactionAttempt implements Transacting {
     const request = { key: toKeyBytes(mapKey), revision: this.#revision }
     const pending = connection.kv.range(request, options)
     this.#firstRead ??= pending
-    const response = await pending
+    const response = await pending.catch((error: unknown) => {
+      this.#isRevisionCompacted ||= isCompacted(error)
+      throw error
+    })
     if (this.#revision === '0') this.#revision = response.header?.revision ?? '0'
     return firstKeyOf(response)
   }

@@ -3,9 +3,10 @@
 
 import { prefixRange } from '../../connection/key-range.js'
 import type { Compare, DeepPartial, RequestOp, TxnResponse } from '../../protocol/etcd/gen/rpc.js'
+import { toRevisionNumber } from '../../protocol/etcd/revision-number.js'
 import { type Data, Entry, toBuffer, toStoredKey } from './entry.js'
 import { type Lease, leaseIdToDecimal } from './lease.js'
-import type { CallSettings, ClientLink } from './link.js'
+import { afterWrite, type CallSettings, type ClientLink } from './link.js'
 
 /**
  * The field of a key that a condition compares. `version` and `createRevision` are 0 for a key that
@@ -75,7 +76,7 @@ export class Transaction {
       typeof value === 'number'
         ? field === 'value'
           ? { value: toBuffer(String(value)) }
-          : numberOperand(field, String(value))
+          : numberOperand(field, String(toRevisionNumber(value)))
         : field === 'value'
           ? { value: toBuffer(value) }
           : undefined
@@ -110,13 +111,20 @@ export class Transaction {
   /** Sends the transaction to etcd. Nothing is sent before this call. */
   async commit(settings: CallSettings = {}): Promise<TransactionResult> {
     const request = { compare: this.#compare, success: this.#success, failure: this.#failure }
-    const txnResponse = await this.#link.call('transaction', settings, ({ kv }, options) =>
-      kv.txn(request, options),
-    )
+    return this.#link.call('transaction', settings, async ({ kv }, options) => {
+      // A transaction that only reads has no outcome that could be unknown.
+      const isRead = [...this.#success, ...this.#failure].every((op) => 'request_range' in op)
+      const callOptions = isRead ? { ...options, onUnknownOutcome: undefined } : options
+      const response = await kv.txn(request, callOptions)
+      return afterWrite(callOptions, () => this.#toResult(response, settings))
+    })
+  }
+
+  #toResult(txnResponse: TxnResponse, settings: CallSettings): TransactionResult {
     this.#link.recordHeader(txnResponse.header, settings)
     return {
       succeeded: txnResponse.succeeded,
-      revision: Number(txnResponse.header?.revision ?? 0),
+      revision: toRevisionNumber(txnResponse.header?.revision),
       results: txnResponse.responses.map((response) => this.#toOperationResult(response)),
     }
   }

@@ -6,14 +6,15 @@ import { revokeLease } from '../../connection/concurrency/session.js'
 import type { Connection } from '../../connection/connection.js'
 import type { KeyRange } from '../../connection/key-range.js'
 import type { DeepPartial, PutRequest } from '../../protocol/etcd/gen/rpc.js'
+import { toRevisionNumber } from '../../protocol/etcd/revision-number.js'
 import { type Duration, parseTtlSeconds } from './duration.js'
 import { type Data, toBuffer } from './entry.js'
 import { type Lease, leaseIdToDecimal } from './lease.js'
-import type { CallSettings, ClientLink } from './link.js'
+import { afterWrite, type CallSettings, type ClientLink } from './link.js'
 
 /** Options for deletions. */
 export interface DeleteSettings extends CallSettings {
-  /** Passes the entries that were deleted or overwritten to `onAnswer`, as `previous`. */
+  /** Passes the entries that were deleted or overwritten to `onResponse`, as `previous`. */
   previous?: boolean
 }
 
@@ -71,7 +72,7 @@ export async function putKey(
   return link.call(label, settings, async (connection, options) => {
     const write = async () => {
       if (seconds !== undefined) {
-        const grant = await connection.lease.leaseGrant({ TTL: String(seconds) }, options)
+        const grant = await connection.lease.leaseGrant({ TTL: String(seconds) }, forLease(options))
         request.lease = grant.ID
       }
       if (!retry) return sendPut(connection, { request, compare }, options)
@@ -83,14 +84,20 @@ export async function putKey(
       ? link.writeQueue.run(key, options, write)
       : write())
     const stored = wantsPrevious && previous !== undefined ? [previous] : []
-    link.recordHeader(header, settings, { stored, prefixLength })
+    afterWrite(options, () => link.recordHeader(header, settings, { stored, prefixLength }))
     // Nothing was written, so the lease that was granted for this key is not needed.
     if (!isWritten && seconds !== undefined) {
-      await revokeLease(connection, request.lease, options)
+      await revokeLease(connection, request.lease, forLease(options))
     }
     return isWritten
   })
 }
+
+/** Returns the options for a call on the key's lease, whose outcome is not that of the write. */
+const forLease = (options: CallOptions): CallOptions => ({
+  ...options,
+  onUnknownOutcome: undefined,
+})
 
 async function sendPut(
   { kv }: Connection,
@@ -124,24 +131,19 @@ export async function updateKey(
   },
   { retry = false, ...settings }: RetrySettings,
 ): Promise<string | undefined> {
-  let hasRead = false
   let result: string | undefined
   const computeValue: CompareAndSwapParams['computeValue'] = async (stored) => {
-    hasRead = true
     const text = stored?.value.toString()
     const next = await link.writeQueue.runCallback(() => change(text))
     result = next ?? text
     return next === undefined ? undefined : { value: toBuffer(next), lease: stored?.lease ?? '0' }
   }
-  // Until the first read has succeeded, label the call as a read, so that an error message does not
-  // warn that a write may have been applied.
-  const currentLabel = () => (hasRead ? label() : `read for ${label()}`)
-  await link.call(currentLabel, settings, async (connection, options) => {
+  await link.call(label, settings, async (connection, options) => {
     const write = { key, computeValue, isRepeatable: retry }
     const { header } = await link.writeQueue.run(key, options, () =>
       compareAndSwap(connection, write, options),
     )
-    link.recordHeader(header, settings)
+    afterWrite(options, () => link.recordHeader(header, settings))
   })
   return result
 }
@@ -155,7 +157,7 @@ export async function deleteKeys(
   const request = { ...range, prev_kv: settings.previous === true }
   return link.call(label, settings, async ({ kv }, options) => {
     const { header, deleted: count, prev_kvs: stored } = await kv.deleteRange(request, options)
-    link.recordHeader(header, settings, { stored, prefixLength })
+    afterWrite(options, () => link.recordHeader(header, settings, { stored, prefixLength }))
     return Number(count)
   })
 }
@@ -169,7 +171,14 @@ function buildConditions(key: Buffer, { ifAbsent, ifRevision, ifValue }: PutSett
     ...(ifAbsent ? [{ key, target: 1, result: 0, create_revision: '0' } as const] : []),
     ...(ifRevision === undefined
       ? []
-      : [{ key, target: 2, result: 0, mod_revision: String(ifRevision) } as const]),
+      : [
+          {
+            key,
+            target: 2,
+            result: 0,
+            mod_revision: String(toRevisionNumber(ifRevision)),
+          } as const,
+        ]),
     ...(ifValue === undefined
       ? []
       : [{ key, target: 3, result: 0, value: toBuffer(ifValue) } as const]),

@@ -2,6 +2,7 @@
 // `etcd3` package, which the user must install. Each is loaded lazily.
 import type { Etcd3, IOptions } from 'etcd3'
 import type { Etcd, EtcdOptions } from '../client/client.js'
+import { type KeyRestorers, keyRestorersOf } from '../client/key-restorers.js'
 
 /** The address and credentials that a client needs to connect to a test server. */
 export interface ConnectionInfo {
@@ -44,6 +45,11 @@ export class ClientSet {
     })
     this.#clients.add(client)
     return client
+  }
+
+  /** Returns the operations of all clients that write their key again when it is lost. */
+  keyRestorers(): KeyRestorers {
+    return new Set([...this.#clients].flatMap((client) => [...keyRestorersOf(client)]))
   }
 
   async close(): Promise<void> {

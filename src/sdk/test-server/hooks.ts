@@ -3,7 +3,8 @@
 // that runner's hooks.
 import { preloadClient } from './client.js'
 import { startServer } from './library.js'
-import type { RunningServer, StartOptions } from './running-server.js'
+import { type EachTestHooks, registerResetHooks } from './reset-hooks.js'
+import { type RunningServer, ServerHandle, type StartOptions } from './running-server.js'
 
 /** The options for `useServer`. */
 export interface HookOptions extends StartOptions {
@@ -12,9 +13,8 @@ export interface HookOptions extends StartOptions {
 }
 
 /** The lifecycle hooks of a test runner. */
-export interface TestRunnerHooks {
+export interface TestRunnerHooks extends EachTestHooks {
   beforeAll(callback: () => Promise<void>): unknown
-  beforeEach(callback: () => Promise<void>): unknown
   afterAll(callback: () => Promise<void>): unknown
 }
 
@@ -33,7 +33,14 @@ export function registerServerHooks(hooks: TestRunnerHooks, options: HookOptions
     const [server] = await Promise.all([startServer(startOptions), preloadClient()])
     runningServer = server
   })
-  if (resetBeforeEach) hooks.beforeEach(async () => server().reset())
+  if (resetBeforeEach) {
+    registerResetHooks(hooks, {
+      findRestorers: () =>
+        runningServer instanceof ServerHandle ? runningServer.keyRestorers() : new Set(),
+      clearFaults: () => server().faults.clear(),
+      reset: () => server().reset(),
+    })
+  }
   hooks.afterAll(async () => {
     await runningServer?.stop()
     runningServer = undefined

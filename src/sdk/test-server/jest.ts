@@ -21,6 +21,7 @@ export function useServer(options: HookOptions = {}): RunningServer {
   const hooks: TestRunnerHooks = {
     beforeAll: globalHook('beforeAll'),
     beforeEach: globalHook('beforeEach'),
+    afterEach: findGlobalHook('afterEach'),
     afterAll: globalHook('afterAll'),
   }
   return registerServerHooks(hooks, options)
@@ -33,12 +34,19 @@ export function useServer(options: HookOptions = {}): RunningServer {
 export const useSharedServer = (): SharedServer =>
   registerSharedServerHooks({
     beforeEach: globalHook('beforeEach'),
+    afterEach: findGlobalHook('afterEach'),
     afterAll: globalHook('afterAll'),
   })
 
-function globalHook(name: keyof TestRunnerHooks): TestRunnerHooks[keyof TestRunnerHooks] {
+type Hook = TestRunnerHooks['beforeAll']
+
+function findGlobalHook(name: keyof TestRunnerHooks): Hook | undefined {
   const jestHook: unknown = Reflect.get(globalThis, name)
-  if (typeof jestHook !== 'function')
-    throw new Error(`${name}() is not defined: tsctl/jest must be used in a Jest test`)
-  return (callback) => jestHook(callback)
+  return typeof jestHook === 'function' ? (callback) => jestHook(callback) : undefined
+}
+
+function globalHook(name: keyof TestRunnerHooks): Hook {
+  const hook = findGlobalHook(name)
+  if (hook !== undefined) return hook
+  throw new Error(`${name}() is not defined: tsctl/jest must be used in a Jest test`)
 }

@@ -5,7 +5,7 @@
 //     import { useServer } from 'tsctl/node-test'
 //     const server = useServer()
 //     test('...', async () => { const client = await server.client() ... })
-import { after, before, beforeEach } from 'node:test'
+import { after, afterEach, before, beforeEach } from 'node:test'
 import { type HookOptions, registerServerHooks } from './hooks.js'
 import type { RunningServer } from './running-server.js'
 import { registerSharedServerHooks, type SharedServer } from './shared.js'
@@ -16,11 +16,11 @@ export type { SharedServer } from './shared.js'
 
 /** Provides a server for the tests of the current file, or of the enclosing describe() block. */
 export const useServer = (options: HookOptions = {}): RunningServer =>
-  registerServerHooks({ beforeAll: before, beforeEach, afterAll: after }, options)
+  registerServerHooks({ beforeAll: before, beforeEach, afterEach, afterAll: after }, options)
 
 /**
  * Connects to the server that all test files share. This file's keys are deleted before each of its
  * tests.
  */
 export const useSharedServer = (): SharedServer =>
-  registerSharedServerHooks({ beforeEach, afterAll: after })
+  registerSharedServerHooks({ beforeEach, afterEach, afterAll: after })

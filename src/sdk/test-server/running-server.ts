@@ -6,6 +6,7 @@ import type { LogLevel } from '../../platform/log.js'
 import type { ServerTls } from '../../protocol/grpc/server/server.js'
 import type { ServerConfig } from '../../server/config.js'
 import type { Etcd, EtcdOptions } from '../client/client.js'
+import type { KeyRestorers } from '../client/key-restorers.js'
 import { ClientSet, type ConnectionInfo, serverEnvironment } from './client.js'
 import type { Faults } from './faults.js'
 import { Shutdown } from './shutdown.js'
@@ -191,6 +192,11 @@ export class ServerHandle implements RunningServer {
   async reset(): Promise<void> {
     this.#checkRunning('reset()')
     await this.#deps.reset()
+  }
+
+  /** Returns the operations of the clients from `etcd()` that would outlast a reset. */
+  keyRestorers(): KeyRestorers {
+    return this.#clients.keyRestorers()
   }
 
   #connectionInfo(): ConnectionInfo {

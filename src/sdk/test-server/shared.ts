@@ -10,7 +10,9 @@
 import { systemEnvironment } from '../../platform/environment.js'
 import { systemRandom } from '../../platform/random.js'
 import type { Etcd } from '../client/client.js'
+import { keyRestorersOf } from '../client/key-restorers.js'
 import type { TestRunnerHooks } from './hooks.js'
+import { registerResetHooks } from './reset-hooks.js'
 
 /** A test file's handle to the server that it shares with other files. */
 export interface SharedServer {
@@ -26,20 +28,22 @@ export interface SharedServer {
  * Registers the hooks that delete this file's keys, and returns a handle for use inside tests and
  * hooks.
  */
-export function registerSharedServerHooks({
-  beforeEach,
-  afterAll,
-}: Omit<TestRunnerHooks, 'beforeAll'>): SharedServer {
+export function registerSharedServerHooks(hooks: Omit<TestRunnerHooks, 'beforeAll'>): SharedServer {
   const prefix = `tests-${systemRandom.bytes(8).toString('hex')}/`
   let clientPromise: Promise<Etcd> | undefined
   const etcd = (): Promise<Etcd> => {
     clientPromise ??= openClient(prefix)
     return clientPromise
   }
-  beforeEach(async () => {
-    await (await etcd()).deletePrefix('')
+  let openedClient: Etcd | undefined
+  registerResetHooks(hooks, {
+    findRestorers: () => (openedClient === undefined ? new Set() : keyRestorersOf(openedClient)),
+    async reset() {
+      openedClient = await etcd()
+      await openedClient.deletePrefix('')
+    },
   })
-  afterAll(async () => {
+  hooks.afterAll(async () => {
     const client = await clientPromise?.catch(() => undefined)
     await client?.deletePrefix('').catch(() => undefined)
     await client?.close()

@@ -3,7 +3,7 @@
 //     import { useServer } from 'tsctl/vitest'
 //     const server = useServer()
 //     test('...', async () => { const client = await server.client() ... })
-import { afterAll, beforeAll, beforeEach, expect, onTestFinished } from 'vitest'
+import { afterAll, afterEach, beforeAll, beforeEach, expect, onTestFinished } from 'vitest'
 import { type HookOptions, registerServerHooks } from './hooks.js'
 import { startServer as start } from './library.js'
 import type { RunningServer, StartOptions } from './running-server.js'
@@ -15,14 +15,14 @@ export type { SharedServer } from './shared.js'
 
 /** Provides a server for the tests of the current file, or of the enclosing describe() block. */
 export const useServer = (options: HookOptions = {}): RunningServer =>
-  registerServerHooks({ beforeAll, beforeEach, afterAll }, options)
+  registerServerHooks({ beforeAll, beforeEach, afterEach, afterAll }, options)
 
 /**
  * Connects to the server that all test files share. This file's keys are deleted before each of its
  * tests.
  */
 export const useSharedServer = (): SharedServer =>
-  registerSharedServerHooks({ beforeEach, afterAll })
+  registerSharedServerHooks({ beforeEach, afterEach, afterAll })
 
 /**
  * Starts a server for one test, which must stop it. Vitest terminates its workers without an exit

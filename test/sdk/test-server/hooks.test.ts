@@ -1,12 +1,15 @@
 // These tests cover `useServer()`, which provides one server for a whole test file. The vitest
 // entry point is tested directly. The node:test and jest entry points run in separate programs, the
 // latter with emulated jest globals.
+
 import { execFile } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import type { Registration } from '../../../src/sdk/client/client.js'
 import { type RunningServer, startServer, useServer } from '../../../src/sdk/test-server/vitest.js'
+import { eventually } from '../../support/cluster.js'
 
 const server = useServer()
 const ports = new Set<number>()
@@ -51,6 +54,32 @@ describe('a server of one test', () => {
         'started by the test "a server of one test > that forgets it"',
     ])
     await forgotten.stop()
+  })
+})
+
+describe('operations that write their keys again', () => {
+  const server = useServer()
+  let fromHook: Registration
+  let fromTest: Registration
+  let waiting: Promise<unknown>
+  beforeAll(async () => {
+    fromHook = await (await server.etcd()).register('from-hook', 'here')
+  })
+
+  test('are started by one test', async () => {
+    const etcd = await server.etcd()
+    fromTest = await etcd.register('from-test', 'here')
+    await etcd.lock('lock')
+    waiting = etcd.lock('lock').catch((error: unknown) => error)
+    server.faults.pause()
+  })
+
+  test('have ended in the next, unless a hook started them', async () => {
+    expect(await waiting).toMatchObject({ code: 'closed' })
+    const etcd = await server.etcd()
+    await eventually('the key of the hook', () => etcd.get(fromHook.key))
+    expect(fromTest.isThere).toBe(false)
+    expect([...(await etcd.getAll()).keys()]).toEqual(['from-hook'])
   })
 })
 

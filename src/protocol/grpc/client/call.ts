@@ -53,6 +53,8 @@ export interface CallOptions {
    * (receives no data) before the response arrives.
    */
   readonly isRepeatable?: boolean
+  /** Called when a unary call is sent to another server while the first may still execute it. */
+  readonly onHedge?: () => void
   /**
    * The number of this attempt, starting at 1, if the caller retries. The channel itself ignores
    * it; it is for wrappers that report each attempt.
@@ -278,7 +280,9 @@ export class Call implements WaitingCall, PendingCall, StreamReader, StreamOwner
   onData(chunk: Buffer): void {
     if (this.#isDone) return
     const error = this.#reader?.push(chunk)
-    if (error !== undefined) this.#finish(error, true)
+    if (error === undefined) return
+    const { code, details, cause } = error
+    this.#finish(new RpcError(code, details, { cause, origin: 'response' }), true)
   }
 
   onTrailers(headers: Headers): void {

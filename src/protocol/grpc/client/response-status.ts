@@ -20,12 +20,12 @@ export function nonGrpcResponseError(headers: Headers): RpcError | undefined {
   if (headers['grpc-status'] !== undefined && isGrpcContentType(contentType)) return undefined
   if (httpStatus !== 200) {
     const details = `unexpected HTTP status code received from server: ${httpStatus}`
-    return new RpcError(statusFromHttp(httpStatus), details, { origin: 'http' })
+    return new RpcError(statusFromHttp(httpStatus), details, { origin: 'http', httpStatus })
   }
   // Go's HTTP server sends an empty response if the gRPC server behind it has stopped.
   const code = contentType === '' ? Status.unavailable : Status.unknown
   const details = `transport: received unexpected content-type "${contentType}"`
-  return new RpcError(code, details, { origin: 'http' })
+  return new RpcError(code, details, { origin: 'http', httpStatus })
 }
 
 /**

@@ -72,6 +72,7 @@ class UnaryAttempt implements CallDelegate {
     this.#state.attempts ??= [this]
     const { attempts } = this.#state
     if (attempts.at(-1) !== this || attempts.length === maxAttempts) return
+    this.#state.options.onHedge?.()
     const nextAttempt = new UnaryAttempt(this.#state)
     attempts.push(nextAttempt)
     nextAttempt.start()

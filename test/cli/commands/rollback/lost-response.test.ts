@@ -122,6 +122,13 @@ test('the undo is called incomplete if no attempt gets a response', async () => 
   expect(stderr).toContain('1 key may have been changed without an undo: new/100')
 })
 
+test('a single write without a response is reported as possibly applied', async () => {
+  proxy.choose = (method) => (method === 'Put' ? { what: 'response' } : undefined)
+  const args = ['--endpoints', proxy.endpoint, 'put', 'new/100', 'value']
+  const { stderr } = await run(args, { connection: 'real' })
+  expect(stderr).toMatch(/^The request may have been applied\. .*\nError: /m)
+})
+
 test('a script is told that a plan without a response may have been applied', async () => {
   dropWritesOf('new/100', { what: 'response' }, Number.POSITIVE_INFINITY)
   const args = ['--endpoints', proxy.endpoint, 'copy', 'one', 'new']

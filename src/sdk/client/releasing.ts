@@ -1,0 +1,53 @@
+// This module releases what a client holds in etcd, such as the lease of a lock. A resource stays
+// in `ClientLink.releases` until etcd has confirmed its release, so that a release that failed or
+// is still in progress is completed by `close()`.
+import { pause } from '../../connection/retry.js'
+import { systemClock } from '../../platform/clock.js'
+import { isTransient } from './errors.js'
+import type { ClientLink, Release } from './link.js'
+
+/** The delay between attempts while etcd is unreachable. */
+const retryDelayMs = 500
+
+/**
+ * Returns a function that runs `release`. Concurrent calls share one attempt, a call after a
+ * failure tries again, and a call after a success or after `close()` does nothing.
+ */
+export function createReleaser(
+  link: ClientLink,
+  label: string,
+  release: Release,
+): () => Promise<void> {
+  let attempt: Promise<void> | undefined
+  const run = async (): Promise<void> => {
+    if (link.closeSignal.aborted) return
+    link.releases.add(release)
+    await link.call(label, {}, release)
+    link.releases.delete(release)
+  }
+  return () => {
+    attempt ??= run().catch((error: unknown) => {
+      attempt = undefined
+      throw error
+    })
+    return attempt
+  }
+}
+
+/**
+ * Releases a resource that the program never received, without making the caller wait. It continues
+ * through an outage, because etcd restarts the TTL of every lease afterwards.
+ */
+export async function releaseInBackground(
+  link: ClientLink,
+  release: () => Promise<void>,
+): Promise<void> {
+  for (;;) {
+    try {
+      return await release()
+    } catch (error) {
+      if (!isTransient(error)) return
+    }
+    await pause({ clock: systemClock }, retryDelayMs, { signal: link.closeSignal }).catch(() => {})
+  }
+}
