@@ -4,3 +4,9 @@
 /** Returns the scheme of `SCHEME://…` in lower case. A single letter is a Windows drive. */
 export const urlSchemeOf = (text: string): string | undefined =>
   /^([a-z][a-z\d+.-]+):\/\//i.exec(text)?.[1]?.toLowerCase()
+
+/** Throws RangeError if one of `paths` is a URL. The library supports only local files. */
+export function requireLocalPaths(...paths: readonly (string | undefined)[]): void {
+  const url = paths.find((path) => path !== undefined && urlSchemeOf(path) !== undefined)
+  if (url !== undefined) throw new RangeError(`${url} is a URL, but a local path is required`)
+}

@@ -12,7 +12,7 @@ import {
   type KeyDirectory,
 } from '../../data/keyspace/key-directory.js'
 import { type LeaseRule, type PlanItem, planRevert, planSync } from '../../data/keyspace/plan.js'
-import type { Source } from '../../data/keyspace/source.js'
+import { requireIntendedSource, type Source } from '../../data/keyspace/source.js'
 import { groupKeysBySpan, outerSpan } from '../../data/keyspace/span-keys.js'
 import { type RevisionSpan, restrictToKeys } from '../../data/keyspace/touched-keys.js'
 import type { UndoLog } from '../../data/keyspace/undo-log.js'
@@ -94,7 +94,7 @@ export const rollbackCommand = defineCommand({
         const savedChanges = await loadCompactedChanges(ctx, directory, to.changes)
         const states =
           savedChanges === undefined
-            ? await openStatesAroundRevisions(ctx, to.changes, { ranges, leases })
+            ? await openStatesAroundRevisions(ctx, to.changes, { ...options, ranges })
             : []
         const changes = () =>
           savedChanges?.planRevert(current, ranges, leases) ??
@@ -135,7 +135,7 @@ const needsPrefixMessage = (flag: string): string =>
 async function openStatesAroundRevisions(
   ctx: CommandContext,
   revisions: readonly RevisionRange[],
-  { ranges, leases }: { ranges: readonly KeyRange[]; leases: LeaseRule },
+  { ranges, leases, dryRun }: { ranges: readonly KeyRange[]; leases: LeaseRule; dryRun: boolean },
 ): Promise<readonly StatePair[]> {
   const connection = await ctx.connect()
   const options = { deadlineMs: ctx.globals.commandTimeoutMs }
@@ -148,6 +148,7 @@ async function openStatesAroundRevisions(
     const notices = source.notices?.filter((notice) => !printed.has(notice)) ?? []
     for (const notice of notices) printed.add(notice)
     printNotices(ctx, notices)
+    if (!dryRun) requireIntendedSource(source)
     if (leases === 'keep') await requireSameCluster(source, { connection, call: options })
     return source
   }

@@ -19,6 +19,7 @@ import {
   type SkipReason,
 } from '../../data/keyspace/plan.js'
 import type { Source } from '../../data/keyspace/source.js'
+import { requireIntendedSource } from '../../data/keyspace/source.js'
 import type { OtherCluster } from '../../data/keyspace/source-spec.js'
 import { belongsToKubernetes } from '../../data/kubernetes/recognize.js'
 import { changeColumns, createChangeWriter } from '../output/change-rows.js'
@@ -129,6 +130,7 @@ export async function executePlan(
 ): Promise<void> {
   if (flags.diff && !flags.dryRun) throw new UsageError('--diff needs --dry-run')
   if (flags.exitCode && !flags.dryRun) throw new UsageError('--exit-code needs --dry-run')
+  if (requested.source !== undefined && !flags.dryRun) requireIntendedSource(requested.source)
   await requireSingleCluster(ctx, requested.otherCluster)
   const plan = flags.leases === 'keep' ? await keepLeases(ctx, requested) : requested
   if (flags.dryRun) await printPlan(ctx, plan, flags)

@@ -10,6 +10,7 @@ import {
   parseBool,
   parseCsvList,
   parseGoDurationMs,
+  parseLocalPath,
   parseSafeInt,
   ValueError,
 } from './flag-values.js'
@@ -117,7 +118,7 @@ const stringKind = (defaultText = '') => ({
   default: defaultText,
 })
 
-const fileKind = { ...stringKind(), default: undefined }
+const fileKind = { ...stringKind(), parse: parseLocalPath, default: undefined }
 
 const durationKind = (defaultSeconds: number) => ({
   placeholder: 'duration',

@@ -50,7 +50,7 @@ const readBackupAccess = (spec: MomentSpec, deps: MomentDeps): Promise<StoredAcc
     await checkSnapshot(store, snapshot)
     const files = { open: () => store.open(snapshot.file) }
     await using database = await openSnapshot(`${store.name}/${snapshot.file}`, { files })
-    const { fallback = [], notices } = describeUsers(resolved)
+    const { fallback = [], notices } = await describeUsers(resolved)
     const state = await readDatabaseAccess(database)
     return { state, notices: [warnings, fallback, notices].flat() }
   })

@@ -9,8 +9,9 @@ import { isDiskFullError } from '../../platform/system-error.js'
 import type { Change } from '../../protocol/etcd/key-value-view.js'
 import { BucketError } from '../s3/errors.js'
 import { mayBeFatal, messageOf } from './agent-errors.js'
+import { findAccessChange, findAuthChange } from './auth-changes.js'
 import type { ChangeFeed } from './change-feed.js'
-import { fetchAuthState, fetchCompactRevision, fetchRevision } from './cluster-queries.js'
+import { fetchCompactRevision, fetchRevision } from './cluster-queries.js'
 import { indexFileName } from './file-names.js'
 import type { BackupPosition, Journal } from './journal.js'
 import { writeIndex } from './key-index.js'
@@ -43,7 +44,7 @@ const flushIntervalMs = 50
  */
 const maxBufferedBytes = 8 * 1024 * 1024
 const pollsPerCompactionCheck = 10
-const pollsPerAuthCheck = 60
+const authCheckIntervalMs = 60_000
 /**
  * If the cluster is ahead but no changes arrive for more than this many polls, the watched member
  * is taken to be partitioned.
@@ -72,7 +73,8 @@ export class BackupSession {
   /** Whether more changes of the last buffered revision may follow. */
   #isRevisionIncomplete = false
   #isSynced = true
-  #hasAuthChanged = false
+  /** A snapshot whose users and roles may not be the cluster's, and the reason. */
+  #outdated: { readonly file: string; readonly reason: string } | undefined
 
   constructor(deps: SessionDeps) {
     this.#deps = deps
@@ -98,6 +100,7 @@ export class BackupSession {
     const tasks = [
       this.#receiveChanges(feed),
       this.#pollRevision(compactRevision),
+      this.#pollAuth(),
       this.#syncPeriodically(),
       leases.run(this.#signal),
       this.#takeSnapshotsWhenDue(minSnapshotRevision),
@@ -158,8 +161,7 @@ export class BackupSession {
 
   /**
    * Polls the cluster's revision every second and records it with the time, so that times can be
-   * mapped to revisions. It also detects a stalled watch, and periodically checks for compactions
-   * and for changes to users and roles.
+   * mapped to revisions. It also detects a stalled watch, and periodically checks for compactions.
    */
   async #pollRevision(initialCompactRevision: number): Promise<void> {
     const { connection, clock, isFragmented } = this.#deps
@@ -180,17 +182,24 @@ export class BackupSession {
       if (pollCount % pollsPerCompactionCheck === 0) {
         compactRevision = await fetchCompactRevision(connection, compactRevision, this.#signal)
       }
-      // The first poll checks too, because users and roles may have changed between two sessions.
-      if (pollCount % pollsPerAuthCheck === 1) await this.#checkAuth()
     }
   }
 
-  async #checkAuth(): Promise<void> {
-    const auth = await fetchAuthState(this.#deps.connection, this.#signal)
-    const snapshotAuth = this.#position.snapshot?.auth
-    if (auth === undefined || snapshotAuth === undefined) return
-    this.#hasAuthChanged =
-      auth.isEnabled !== snapshotAuth.isEnabled || auth.revision !== snapshotAuth.revision
+  async #pollAuth(): Promise<void> {
+    const deps = { connection: this.#deps.connection, store: this.#readStore, signal: this.#signal }
+    const inherited = this.#position.snapshot
+    await this.#pause(pollIntervalMs)
+    for (let isFirst = true; ; isFirst = false) {
+      const { snapshot } = this.#position
+      if (snapshot !== undefined) {
+        const isUncompared = isFirst && snapshot.file === inherited?.file
+        const reason =
+          (await findAuthChange(deps, snapshot)) ??
+          (isUncompared ? await findAccessChange(deps, snapshot) : undefined)
+        if (reason !== undefined) this.#outdated = { file: snapshot.file, reason }
+      }
+      await this.#pause(authCheckIntervalMs)
+    }
   }
 
   async #syncPeriodically(): Promise<void> {
@@ -247,7 +256,7 @@ export class BackupSession {
     const { snapshot, pendingSnapshot, changedBytes } = this.#position
     if (pendingSnapshot !== undefined) return undefined
     if (snapshot === undefined) return 'there is no usable one'
-    if (this.#hasAuthChanged) return 'users or roles have changed'
+    if (this.#outdated?.file === snapshot.file) return this.#outdated.reason
     // Use the absolute difference: if the clock was ahead when the snapshot was taken, the
     // snapshot's time is in the future, which would delay the next snapshot.
     const ageMs = Math.abs(clock.wall() - snapshot.time)
@@ -272,7 +281,6 @@ export class BackupSession {
         throw new Error('the member that sent it is lagging')
       }
       await this.#journal.addSnapshot(snapshot)
-      this.#hasAuthChanged = false
       leases.noteSnapshot(snapshot.revision)
       log(`took a snapshot at revision ${snapshot.revision}, because ${reason}`)
       return true

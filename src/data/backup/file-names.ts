@@ -32,6 +32,10 @@ export function sequenceNumberOf(name: string): number | undefined {
   return digits === undefined ? undefined : Number(digits)
 }
 
+/** Returns the time in the name of a backup file, in milliseconds since the Unix epoch. */
+export const creationTimeOf = (name: string): number =>
+  Date.parse(name.replace(/^\d+-(....)(..)(..)T(..)(..)(..)Z.*/, '$1-$2-$3T$4:$5:$6Z'))
+
 /** Returns the kind of a backup file, or undefined for any other name. */
 export function fileKindOf(name: string): FileKind | undefined {
   const [, , kind, keys = kind] = fileNamePattern.exec(name) ?? []

@@ -8,6 +8,7 @@ import type { Change } from '../../protocol/etcd/key-value-view.js'
 import { messageOf } from './agent-errors.js'
 import { type BackupConnection, fetchLeaseTtl } from './cluster-queries.js'
 import type { Journal } from './journal.js'
+import { LeaseTracker } from './lease-tracker.js'
 import { type Moment, openMomentRecords } from './moment.js'
 import { changeAt, readChangeBlocks } from './records.js'
 import type { Store } from './store.js'
@@ -23,8 +24,6 @@ export interface LeaseRecorderDeps {
 
 /** A queue of this length takes a few megabytes, and a cluster serves it within a minute. */
 const defaultMaxPendingLeases = 100_000
-/** When more leases than this are known, they are forgotten, and requested again if they recur. */
-const maxKnownLeases = 100_000
 /** The number of concurrent requests, which is below the stream limits of common proxies. */
 const batchSize = 96
 /** How often an empty queue is checked. A lease that ends before its request has no TTL. */
@@ -35,9 +34,9 @@ export class LeaseRecorder {
   readonly #deps: LeaseRecorderDeps
   /** The leases whose TTL is not in the backup yet, oldest first. */
   readonly #pending = new Set<bigint>()
-  /** The leases whose TTL was written since the last snapshot. */
-  readonly #known = new Set<bigint>()
-  /** The highest revision with a lease that is neither pending nor known. */
+  /** Knows the leases that were queued since the last snapshot, and have not ended. */
+  readonly #tracker = new LeaseTracker()
+  /** The highest revision with a lease that did not fit into the queue. */
   #skippedRevision: number | undefined
   #isRecovered = false
 
@@ -52,15 +51,16 @@ export class LeaseRecorder {
 
   /** Queues the leases of changes that have been written, so that no TTL precedes its change. */
   add(changes: readonly Change[]): void {
-    for (const change of changes) this.#add(change)
+    for (const change of changes) {
+      const lease = this.#tracker.add(change)
+      if (lease !== undefined) this.#enqueue(lease, change.revision)
+    }
   }
 
-  #add({ revision, isDeletion, pair }: Change): void {
+  #enqueue(lease: bigint, revision: number): void {
     const { maxPendingLeases = defaultMaxPendingLeases } = this.#deps
-    const lease = isDeletion ? 0n : pair.lease
-    if (lease === 0n || this.#known.has(lease) || this.#pending.has(lease)) return
     if (this.#pending.size < maxPendingLeases) this.#pending.add(lease)
-    else this.#skip(revision)
+    else if (!this.#pending.has(lease)) this.#skip(revision)
   }
 
   #skip(revision: number): void {
@@ -68,25 +68,25 @@ export class LeaseRecorder {
   }
 
   /**
-   * Takes note of a snapshot. The known leases are forgotten, because a client may grant a lease
-   * again under the same ID, and readers of this snapshot do not see the TTLs before it.
+   * Takes note of a snapshot. The known leases are forgotten, because readers of this snapshot do
+   * not see the TTLs before it.
    */
   noteSnapshot(revision: number): void {
-    this.#known.clear()
+    this.#tracker.clear()
     if (revision >= (this.#skippedRevision ?? 0)) this.#skippedRevision = undefined
   }
 
   /** Forgets all leases, because their history has ended or written TTLs may have been lost. */
   reset(): void {
     this.#pending.clear()
-    this.#known.clear()
+    this.#tracker.clear()
     this.#skippedRevision = undefined
     this.#isRecovered = false
   }
 
   /**
-   * Queues the leases that have no TTL at `moment`, the end of the backup before this session. It
-   * reads the files only once after the start or a `reset`.
+   * Queues the leases whose TTL may be missing at `moment`, the end of the backup before this
+   * session. It reads the files only once after the start or a `reset`.
    */
   async recover(store: Store, moment: Moment | undefined, signal: AbortSignal): Promise<void> {
     if (moment !== undefined && !this.#isRecovered) {
@@ -105,14 +105,21 @@ export class LeaseRecorder {
     await using records = await openMomentRecords(store, moment, { isVerified: true })
     const recorded = await records.leaseTtls()
     const range = { after: moment.snapshot.revision, baseOffset: 0 }
+    const tracker = new LeaseTracker()
+    const seen = new Set<bigint>()
     for (const segment of moment.segments) {
       for await (const block of readChangeBlocks(store, segment, range)) {
         for (let index = 0; index < block.count; index++) {
           const change = changeAt(block, index)
-          if (!recorded.has(change.pair.lease)) this.#add(change)
+          const lease = tracker.add(change)
+          if (lease === undefined) continue
+          if (recorded.has(lease) && !seen.has(lease)) seen.add(lease)
+          else this.#enqueue(lease, change.revision)
         }
       }
     }
+    // The recorded TTL of these leases may be that of an earlier lease with the same ID.
+    for (const lease of tracker.leases) this.#enqueue(lease, moment.revision)
   }
 
   /** Requests and writes the queued TTLs until the signal is aborted. */
@@ -134,24 +141,26 @@ export class LeaseRecorder {
     const { connection, journal } = this.#deps
     const ttls = new Map<bigint, number>()
     const errors: unknown[] = []
+    // A lease leaves the queue before its request, so that a change during the request can queue it
+    // again.
+    const batch = firstOf(this.#pending, batchSize)
+    for (const lease of batch) this.#pending.delete(lease)
     const request = async (lease: bigint): Promise<void> => {
       try {
         const ttl = await fetchLeaseTtl(connection, lease, signal)
-        if (ttl === undefined) this.#pending.delete(lease)
-        else ttls.set(lease, ttl)
+        if (ttl !== undefined) ttls.set(lease, ttl)
       } catch (error) {
         errors.push(error)
-        this.#pending.delete(lease)
         this.#pending.add(lease)
       }
     }
-    await Promise.all(firstOf(this.#pending, batchSize).map(request))
+    await Promise.all(batch.map(request))
     if (ttls.size === 0) return errors
-    while (!(await journal.writeLeases(ttls))) await pause(this.#deps, idleMs, { signal })
-    if (this.#known.size > maxKnownLeases) this.#known.clear()
-    for (const lease of ttls.keys()) {
-      this.#pending.delete(lease)
-      this.#known.add(lease)
+    try {
+      while (!(await journal.writeLeases(ttls))) await pause(this.#deps, idleMs, { signal })
+    } catch (error) {
+      for (const lease of ttls.keys()) this.#pending.add(lease)
+      throw error
     }
     return errors
   }

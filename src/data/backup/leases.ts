@@ -18,14 +18,12 @@ export function encodeLeases(ttls: ReadonlyMap<bigint, number>): Buffer {
   return content
 }
 
-/** Adds the TTLs in a frame to `ttls`. Frames of other kinds are ignored. */
-export function decodeLeasesInto(
-  bytes: Buffer,
-  { kind, from, to }: Frame,
-  ttls: Map<bigint, number>,
-): void {
-  if (kind !== frameKind.leases) return
+/** Returns the leases in a frame with their TTLs. Frames of other kinds have none. */
+export function decodeLeases(bytes: Buffer, { kind, from, to }: Frame): [bigint, number][] {
+  const entries: [bigint, number][] = []
+  if (kind !== frameKind.leases) return entries
   for (let offset = from; offset < to; offset += leaseEntrySize) {
-    ttls.set(bytes.readBigInt64LE(offset), Number(bytes.readBigInt64LE(offset + 8)))
+    entries.push([bytes.readBigInt64LE(offset), Number(bytes.readBigInt64LE(offset + 8))])
   }
+  return entries
 }

@@ -1,6 +1,6 @@
 // This module recognizes, without I/O, that the files of two backups were copied into one location.
 // Their names then say nothing about which cluster is meant, or which of its states is the newest.
-import { sequenceNumberOf } from './file-names.js'
+import { indexedFileName, sequenceNumberOf } from './file-names.js'
 import { type Inventory, recordedExtents } from './inventory.js'
 import type { SegmentHeader } from './segment-header.js'
 
@@ -56,13 +56,19 @@ export interface HistoryBoundary {
 }
 
 /**
- * Returns the boundaries at which a history does not continue any readable segment. Histories
- * without a snapshot are ignored: they restore nothing, and the loser of a race leaves one behind.
+ * Returns the boundaries at which a history does not continue any readable segment. The loser
+ * of a race leaves a history without a snapshot behind, so such a history is ignored unless it is
+ * the only trace of its cluster.
  */
 export function findUnlinkedHistories({ starts }: Starts): HistoryBoundary[] {
   const all = [...starts].map(([name, { header }]) => ({ name, header }))
-  const withSnapshot = new Set(all.flatMap(({ header }) => (header.snapshot ? header.history : [])))
-  const segments = all.filter(({ header }) => withSnapshot.has(header.history))
+  const withSnapshot = all.flatMap(({ header }) => (header.snapshot ? header : []))
+  const histories = new Set(withSnapshot.map(({ history }) => history))
+  const clusters = new Set(withSnapshot.map(({ clusterId }) => clusterId))
+  const segments = all.filter(
+    ({ header }) =>
+      histories.has(header.history) || (clusters.size > 0 && !clusters.has(header.clusterId)),
+  )
   return segments.flatMap((later, index) => {
     const earlier = segments[index - 1]
     if (earlier === undefined || earlier.header.history === later.header.history) return []
@@ -71,12 +77,17 @@ export function findUnlinkedHistories({ starts }: Starts): HistoryBoundary[] {
 }
 
 /**
- * Returns the inventory without the segments of other histories. Segments without a readable header
+ * Returns the inventory without the files of other histories. Segments without a readable header
  * remain, because they may be the end of this history.
  */
 export function restrictToHistory(inventory: Inventory, history: string): Inventory {
+  const otherFiles = new Set(
+    [...inventory.starts].flatMap(([name, { header }]) =>
+      header.history === history ? [] : [name, header.snapshot?.file],
+    ),
+  )
   const isKept = ([name]: readonly [string, unknown]): boolean =>
-    (inventory.starts.get(name)?.header.history ?? history) === history
+    !otherFiles.has(indexedFileName(name))
   return {
     ...inventory,
     files: new Map([...inventory.files].filter(isKept)),

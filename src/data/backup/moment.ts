@@ -6,16 +6,16 @@ import { SnapshotError } from '../snapshot/errors.js'
 import type { RecordBlock } from '../snapshot/key-bucket.js'
 import { openRecords, type Records } from '../snapshot/records.js'
 import type { Chain } from './chain.js'
-import { frameKind, readFrameChunks, readFrameChunksUntilInvalid } from './frames.js'
+import { frameKind, readFrameChunks } from './frames.js'
 import { type KeyIndex, openIndex } from './key-index.js'
-import { decodeLeasesInto } from './leases.js'
+import { readMomentTtls } from './moment-leases.js'
 import { type Coverage, isRestorable } from './ranges.js'
 import { readChangeBlocks } from './records.js'
 import type { Segment } from './runs.js'
 import { decodeSample } from './samples.js'
 import type { SnapshotInfo } from './segment-header.js'
 import { checkSnapshot, hasRecordedRevisions, replacedText } from './snapshot-checks.js'
-import { isUnreadableError, type Store } from './store.js'
+import type { Store } from './store.js'
 import type { Position } from './timeline.js'
 
 /** The files needed to read one revision. */
@@ -157,11 +157,7 @@ export async function openMomentRecords(
     },
     async leaseTtls() {
       await checkDigestOnce()
-      return new Map([
-        ...(await readLaterLeaseTtls(store, moment)),
-        ...(await records.leaseTtls()),
-        ...(await readLeaseTtls(store, segments)),
-      ])
+      return readMomentTtls(store, moment, await records.leaseTtls())
     },
     close,
     [Symbol.asyncDispose]: close,
@@ -192,59 +188,6 @@ function assignBaseOffsets(start: number, segments: readonly Segment[]): Segment
  * files as adjacent.
  */
 const fileGap = 2 ** 30
-
-/** Returns the granted lease TTLs, in seconds, that the backup agent recorded in the segments. */
-async function readLeaseTtls(
-  store: Store,
-  segments: readonly Segment[],
-): Promise<Map<bigint, number>> {
-  const ttls = new Map<bigint, number>()
-  for (const { name, validSize } of segments) {
-    await using handle = await store.open(name)
-    for await (const chunk of readFrameChunks(handle, {
-      file: `${store.name}/${name}`,
-      end: validSize,
-    })) {
-      for (const frame of chunk.frames) decodeLeasesInto(chunk.bytes, frame, ttls)
-    }
-  }
-  return ttls
-}
-
-/**
- * The agent records a TTL soon after its change, or first of all after a restart. This many bytes
- * after a moment therefore hold its remaining TTLs.
- */
-const maxLaterLeaseBytes = 64 * 1024 * 1024
-
-/**
- * Returns the first TTL of each lease in the segments after a moment. The moment is restorable
- * without those segments, so only their intact parts are read.
- */
-async function readLaterLeaseTtls(
-  store: Store,
-  { segments, laterSegments = [] }: Moment,
-): Promise<Map<bigint, number>> {
-  const ttls = new Map<bigint, number>()
-  // Without changes, all keys and the TTLs of their leases come from the snapshot.
-  let bytesLeft = segments.length > 0 ? maxLaterLeaseBytes : 0
-  try {
-    for (const { name, validSize } of laterSegments) {
-      if (bytesLeft <= 0) break
-      await using handle = await store.open(name)
-      const end = Math.min(validSize, bytesLeft)
-      for await (const { bytes, frames } of readFrameChunksUntilInvalid(handle, { end })) {
-        const found = new Map<bigint, number>()
-        for (const frame of frames.toReversed()) decodeLeasesInto(bytes, frame, found)
-        for (const [lease, ttl] of found) if (!ttls.has(lease)) ttls.set(lease, ttl)
-      }
-      bytesLeft -= end
-    }
-  } catch (error) {
-    if (!isUnreadableError(error)) throw error
-  }
-  return ttls
-}
 
 /**
  * Returns the revision of the last compaction that the backup agent observed up to the moment, or

@@ -156,7 +156,12 @@ function findRanges(
   const openEnd = last.lossAfter?.isOpenEnded ? last.lossAfter : undefined
   if (from <= to || openEnd !== undefined) {
     const span = { from, to: openEnd ? undefined : to, fromTime, toTime: endTimeOf(last) }
-    ranges.push(toRange(span, findLoss({ from, to }) ?? last.lossAfter ?? unfinishedSnapshot))
+    // A lost segment may have had the header that names the snapshot.
+    const lost = segments.findLast(
+      ({ lossAfter, lastRevision }) => lossAfter && lastRevision >= from,
+    )
+    const loss = findLoss({ from, to }) ?? last.lossAfter ?? lost?.lossAfter
+    ranges.push(toRange(span, loss ?? unfinishedSnapshot))
   }
   return ranges
 }

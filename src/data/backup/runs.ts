@@ -6,12 +6,14 @@
 //     run 1                                       run 2, after a gap
 //     segment 1 ──► segment 3 ──► segment 4       segment 5 ──► segment 7
 //                   snapshot 2                                  snapshot 6
+
 import { missingFileText } from './bucket-layout.js'
 import { fileKindOf } from './file-names.js'
 import { type Inventory, recordedExtents, type SegmentStart } from './inventory.js'
 import { findMixedBackups } from './mixed-backups.js'
 import type { RevisionSample, SegmentExtent, SnapshotInfo } from './segment-header.js'
 import type { SegmentScan } from './segment-scan.js'
+import { findUnnamedSnapshots } from './unnamed-snapshots.js'
 
 /** Data that the backup agent wrote and that can no longer be read. */
 export interface Loss {
@@ -76,6 +78,7 @@ export function linkFiles(inventory: Inventory): LinkedFiles {
   }
   const problems = [
     ...findSegmentProblems(inventory, extents),
+    ...findLostHeaders(inventory, segments),
     ...findMixedBackups(inventory),
     ...[...lostSnapshots.values()].flatMap(
       ({ snapshot, cause }) => inventory.snapshotDamage.get(snapshot.file) ?? cause,
@@ -223,6 +226,16 @@ function findSegmentProblems(inventory: Inventory, extents: Extents): string[] {
     const missing = index === 0 ? undefined : findMissingPredecessor(name, inventory)
     return [missing, findLossIn(name, inventory, extents)].flatMap((loss) => loss?.cause ?? [])
   })
+}
+
+/** Describes the losses that only a snapshot shows, because no later segment is left. */
+function findLostHeaders(inventory: Inventory, segments: readonly Segment[]): string[] {
+  const isExplained = (file: string): boolean =>
+    segments.findLast(({ name }) => name < file)?.lossAfter !== undefined
+  const missing = missingFileText(inventory.location)
+  return findUnnamedSnapshots(inventory)
+    .filter(({ file, wasNamed }) => wasNamed && !isExplained(file))
+    .map(({ file }) => `the file of changes that follows ${file} ${missing}`)
 }
 
 function findLostSnapshots(

@@ -41,7 +41,7 @@ export const defaultTtlSeconds = 60
 
 /**
  * Writes the snapshot atomically: `target` appears only after all of it is on disk. Returns the
- * number of leases that got `defaultTtlSeconds`.
+ * number of leases that have keys and got `defaultTtlSeconds`.
  */
 export async function saveRecords(
   target: string,
@@ -49,11 +49,11 @@ export async function saveRecords(
   { files }: { files: Files },
 ): Promise<{ defaultTtlCount: number }> {
   const tempPath = `${target}.part`
-  const result = { defaultTtlCount: 0 }
+  const leases = new UsedLeases(await contents.records.leaseTtls())
   await files.remove(tempPath)
   try {
     const checking = contents.checkSource?.() ?? Promise.resolve()
-    const buckets = bucketStreams(contents, () => result.defaultTtlCount++)
+    const buckets = bucketStreams(contents, leases)
     await awaitBoth(checking, createDatabase(tempPath, buckets, { files }))
     const handle = await files.open(tempPath, 'write')
     try {
@@ -65,20 +65,45 @@ export async function saveRecords(
     }
     await files.rename(tempPath, target)
     await files.syncDir(path.dirname(target))
-    return result
+    return { defaultTtlCount: leases.countWithoutTtl() }
   } catch (error) {
     await files.remove(tempPath)
     throw error
   }
 }
 
-function bucketStreams(contents: SnapshotContents, onDefaultTtl: () => void): BucketStream[] {
+/** Collects the leases of the records that are saved. */
+class UsedLeases {
+  readonly ids = new Set<bigint>()
+  readonly ttls: ReadonlyMap<bigint, number>
+  /** The existing keys whose lease has no TTL, as latin1 strings. */
+  readonly #keysWithoutTtl = new Map<string, bigint>()
+
+  constructor(ttls: ReadonlyMap<bigint, number>) {
+    this.ttls = ttls
+  }
+
+  /** Takes note of the next record, whose key is at `start` to `end` of `bytes`. */
+  add(lease: bigint, bytes: Buffer, { start, end }: { start: number; end: number }): void {
+    if (lease !== 0n) this.ids.add(lease)
+    const lacksTtl = lease !== 0n && !this.ttls.has(lease)
+    if (!lacksTtl && this.#keysWithoutTtl.size === 0) return
+    const key = bytes.toString('latin1', start, end)
+    if (lacksTtl) this.#keysWithoutTtl.set(key, lease)
+    else this.#keysWithoutTtl.delete(key)
+  }
+
+  countWithoutTtl(): number {
+    return new Set(this.#keysWithoutTtl.values()).size
+  }
+}
+
+function bucketStreams(contents: SnapshotContents, leases: UsedLeases): BucketStream[] {
   const { settingsDatabase } = contents
-  const leases = new Set<bigint>()
   const generators: Readonly<Record<string, () => AsyncIterable<Iterable<Item>>>> = {
     alarm: () => noItems(),
     key: () => keyItems(contents, leases),
-    lease: () => leaseItems(contents, leases, onDefaultTtl),
+    lease: () => leaseItems(contents, leases),
     meta: () => metaItems(contents),
   }
   return bucketNames.map((name) => ({
@@ -93,7 +118,7 @@ async function* noItems(): AsyncGenerator<Item[]> {}
  * Yields the records up to the revision that survive the compaction, and adds their lease IDs to
  * `leases`.
  */
-async function* keyItems(contents: SnapshotContents, leases: Set<bigint>): AsyncGenerator<Item[]> {
+async function* keyItems(contents: SnapshotContents, leases: UsedLeases): AsyncGenerator<Item[]> {
   const { records, revision, compactRevision } = contents
   const latest = await findLatestOrdinals(records, Math.min(compactRevision, revision))
   let ordinal = 0
@@ -111,8 +136,7 @@ async function* keyItems(contents: SnapshotContents, leases: Set<bigint>): Async
         main > compactRevision || latest.get(block.bytes, key.start, key.end) === ordinal
       if (!isKept) continue
       items.push(itemAt(block, index))
-      const lease = leaseOf(block, index)
-      if (lease !== 0n) leases.add(lease)
+      leases.add(leaseOf(block, index), block.bytes, key)
     }
     yield items
   }
@@ -158,16 +182,13 @@ async function findLatestOrdinals(
 }
 
 async function* leaseItems(
-  { records, settingsDatabase }: SnapshotContents,
-  leases: ReadonlySet<bigint>,
-  onDefaultTtl: () => void,
+  { settingsDatabase }: SnapshotContents,
+  { ids, ttls }: UsedLeases,
 ): AsyncGenerator<Item[]> {
-  const ttls = await records.leaseTtls()
   // Also keep the database's leases that have no keys, since a client may still be using them.
   // Unused ones simply expire after the restore.
   const databaseLeases = [...(await readLeaseTtls(settingsDatabase)).keys()]
-  const items = [...new Set([...leases, ...databaseLeases])].map((id) => {
-    if (!ttls.has(id)) onDefaultTtl()
+  const items = [...new Set([...ids, ...databaseLeases])].map((id) => {
     const ttlSeconds = ttls.get(id) ?? defaultTtlSeconds
     return {
       key: encodeLeaseKey(id),

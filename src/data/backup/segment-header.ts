@@ -90,6 +90,8 @@ export interface SnapshotInfo {
 export interface AuthState {
   readonly isEnabled: boolean
   readonly revision: number
+  /** The result of `digestOfAccess`. Early tsctl releases did not record it. */
+  readonly digest?: string
 }
 
 /**
@@ -149,6 +151,7 @@ interface StoredSnapshotInfo {
 interface StoredAuthState {
   readonly isEnabled: boolean
   readonly revision: number
+  readonly digest?: string | undefined
 }
 
 /** Persisted format: the field `previous` of StoredSegmentHeader. */
@@ -181,7 +184,7 @@ function toStored(header: SegmentHeader): StoredSegmentHeader {
       time: snapshot.time,
       revision: snapshot.revision,
       compacted: snapshot.compactRevision,
-      auth: { isEnabled: snapshot.auth.isEnabled, revision: snapshot.auth.revision },
+      auth: copyAuthState(snapshot.auth),
       digest: snapshot.digest,
     },
     previous: previous && {
@@ -198,6 +201,13 @@ function toStored(header: SegmentHeader): StoredSegmentHeader {
     verifiedRevision: header.verifiedRevision,
   }
 }
+
+/** `AuthState` and `StoredAuthState` have the same fields, so this converts in both directions. */
+const copyAuthState = ({ isEnabled, revision, digest }: StoredAuthState): AuthState => ({
+  isEnabled,
+  revision,
+  ...(digest !== undefined && { digest }),
+})
 
 function fromStored(stored: StoredSegmentHeader): SegmentHeader {
   // Optional fields are assigned, not spread, so that the compiler checks their names.
@@ -218,7 +228,7 @@ function fromStored(stored: StoredSegmentHeader): SegmentHeader {
       time: snapshot.time,
       revision: snapshot.revision,
       compactRevision: snapshot.compacted,
-      auth: { isEnabled: snapshot.auth.isEnabled, revision: snapshot.auth.revision },
+      auth: copyAuthState(snapshot.auth),
       ...(snapshot.digest !== undefined && { digest: snapshot.digest }),
     }
   }

@@ -3,9 +3,9 @@
 // reliably.
 
 import { openDatabase } from '../../storage/bbolt/reader.js'
-import { authKey, decodeFlag, decodeUint64 } from '../../storage/schema.js'
 import { openRecords } from '../snapshot/records.js'
 import { receiveSnapshot } from '../snapshot/save.js'
+import { readAuthState } from './auth-state.js'
 import type { BackupConnection } from './cluster-queries.js'
 import type { SnapshotInfo } from './segment-header.js'
 import { readStoredDigest } from './snapshot-checks.js'
@@ -65,7 +65,8 @@ class BufferedWriter {
   }
 }
 
-async function readSnapshotMetadata(
+/** Reads only a few pages of the file. Throws SnapshotError or CorruptionError. */
+export async function readSnapshotMetadata(
   store: Store,
   name: string,
 ): Promise<Pick<SnapshotInfo, 'revision' | 'compactRevision' | 'auth' | 'digest'>> {
@@ -75,12 +76,7 @@ async function readSnapshotMetadata(
   await records.close()
   const { lastRevision: revision, compactRevision: compacted } = records
   await using database = await openDatabase(file, { files })
-  const enabled = await database.get('auth', authKey.enabled)
-  const authRevision = await database.get('auth', authKey.revision)
-  const auth = {
-    isEnabled: enabled !== undefined && decodeFlag(enabled) === true,
-    revision: (authRevision && decodeUint64(authRevision)) ?? 0,
-  }
+  const auth = await readAuthState(database)
   await using handle = await store.open(name)
   return { revision, compactRevision: compacted, auth, digest: await readStoredDigest(handle) }
 }

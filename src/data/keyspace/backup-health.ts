@@ -1,13 +1,15 @@
 // This module decides whether a continuous backup still protects its cluster. `status`, `doctor`
 // and both UIs show the result.
+import type { Connection } from '../../connection/connection.js'
 import type { Clock } from '../../platform/clock.js'
 import { type Chain, lastSegment, readChain } from '../backup/chain.js'
 import { type BackupConnection, fetchCompactRevision } from '../backup/cluster-queries.js'
 import { openStore, type StoreDeps } from '../backup/open-store.js'
 import { isRestorable } from '../backup/ranges.js'
 import { type BackupStatus, summarizeChain } from '../backup/status.js'
+import type { Store } from '../backup/store.js'
 import { maxClockSkewMs } from '../backup/timeline.js'
-import { findClusterMismatch } from './backup-identity.js'
+import { matchCluster } from './backup-identity.js'
 import { isBackup } from './backup-source.js'
 import { formatLocalTime } from './time-spec.js'
 
@@ -40,7 +42,7 @@ export interface BackupHealth {
 export interface BackupHealthDeps extends StoreDeps {
   readonly clock: Clock
   /** The cluster of the backup. If it is undefined or fails, only the files are judged. */
-  readonly connection: BackupConnection | undefined
+  readonly connection: (BackupConnection & Pick<Connection, 'kv'>) | undefined
 }
 
 /** Returns the health of the backup at `path`. A failure to read it is a result, not an error. */
@@ -54,10 +56,12 @@ export async function readBackupHealth(
   })
   // The compaction is queried before the files are read, so that a running agent has passed it.
   const compactRevision = await queryCompactRevision(deps)
+  let store: Store
   let chain: Chain
   try {
     if (!(await isBackup(path, deps.files))) return unreadable('there is no backup')
-    chain = await readChain(await openStore(path, deps))
+    store = await openStore(path, deps)
+    chain = await readChain(store)
   } catch (error) {
     if (error instanceof Error) return unreadable(error.message)
     throw error
@@ -65,7 +69,8 @@ export async function readBackupHealth(
   const now = deps.clock.wall()
   const status = summarizeChain(chain, { now, verification: undefined })
   if (status === undefined) return unreadable(chain.problems[0] ?? 'it has no changes yet')
-  const mismatch = compactRevision === undefined ? undefined : await findMismatch(deps, chain)
+  const mismatch =
+    compactRevision === undefined ? undefined : await findMismatch(deps, { store, chain })
   const { state, problem } = assess(status, { now, compactRevision, mismatch })
   const range = chain.histories.at(-1)?.ranges.findLast(isRestorable)
   const subject = `the backup in ${path}`
@@ -118,8 +123,13 @@ async function queryCompactRevision({ connection }: BackupHealthDeps): Promise<n
   return fetchCompactRevision(connection, -1, signal).catch(() => undefined)
 }
 
-async function findMismatch({ connection, clock }: BackupHealthDeps, chain: Chain) {
+async function findMismatch(
+  { connection, clock }: BackupHealthDeps,
+  backup: { store: Store; chain: Chain },
+) {
   if (connection === undefined) return undefined
   const signal = AbortSignal.timeout(clusterTimeoutMs)
-  return findClusterMismatch({ connection, clock }, chain, signal).catch(() => undefined)
+  const matching = matchCluster({ ...backup, connection, clock, signal }, { isQuick: true })
+  const match = await matching.catch(() => undefined)
+  return match?.kind === 'different' ? match.reason : undefined
 }

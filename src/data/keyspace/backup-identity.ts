@@ -1,18 +1,22 @@
 // This module checks that a backup is the one that the user means. Every reader uses it:
 //
 //     the location has the files of two backups      refused, unless the user names a history
-//     a context names another cluster's backup       a warning
+//     a context names another cluster's backup       a warning; commands that write refuse it
 //
-// The second case is not refused, because a cluster that was just restored also differs from its
-// backup, and reading that backup is how its keys are recovered. A backup that the user names by
-// its location is not compared with any cluster.
+// A cluster that was just restored also differs from its backup, and reading that backup is how its
+// keys are recovered, so it gets only the warning. A backup that the user names by its location is
+// not compared with any cluster.
 import type { Connection } from '../../connection/connection.js'
 import { ContextError } from '../../connection/errors.js'
+import { openEnd } from '../../connection/key-range.js'
 import type { Clock } from '../../platform/clock.js'
+import { CorruptionError } from '../../storage/errors.js'
 import { type Chain, lastSegment, toChain } from '../backup/chain.js'
+import { requestTimeoutMs } from '../backup/cluster-queries.js'
 import {
   fetchClusterPosition,
   findHistoryMismatch,
+  type RecordedPosition,
   recordedPositionOf,
 } from '../backup/history-checks.js'
 import {
@@ -22,6 +26,14 @@ import {
 } from '../backup/mixed-backups.js'
 import type { History } from '../backup/ranges.js'
 import { endTimeOf } from '../backup/runs.js'
+import type { Store } from '../backup/store.js'
+import { SnapshotError } from '../snapshot/errors.js'
+import {
+  compareFirstKeys,
+  compareLastPuts,
+  type EvidenceDeps,
+  isRestoredFrom,
+} from './key-evidence.js'
 import { SourceError } from './source.js'
 import { formatLocalTime } from './time-spec.js'
 
@@ -30,7 +42,7 @@ export interface BackupOwner {
   readonly clock: Clock
   /** How long a reader of the backup waits for a cluster that may be down. */
   readonly timeoutMs?: number | undefined
-  connect(): Promise<Pick<Connection, 'maintenance'>>
+  connect(): Promise<Pick<Connection, 'maintenance' | 'kv'>>
 }
 
 export interface SelectedBackup {
@@ -90,39 +102,92 @@ export function describeEarlierCluster(
   return [`${subject}, which is of cluster ${then}; the newest history is of cluster ${now}`]
 }
 
-/** A member that lags behind its leader matches the backup after a few attempts. */
+export interface ClusterCheckDeps extends EvidenceDeps {
+  readonly connection: Pick<Connection, 'maintenance' | 'kv'>
+  readonly clock: Clock
+}
+
+/** Whether a cluster continues the newest history of a backup. */
+export type ClusterMatch =
+  | { readonly kind: 'same' }
+  | { readonly kind: 'different' | 'unknown'; readonly reason: string }
+
+/** With `isQuick`, no snapshot is read, so the result is more often unknown. */
+export async function matchCluster(
+  deps: ClusterCheckDeps,
+  { isQuick = false }: { isQuick?: boolean } = {},
+): Promise<ClusterMatch> {
+  const segment = lastSegment(deps.chain)
+  if (segment === undefined) return { kind: 'unknown', reason: 'it has no readable changes' }
+  const reason = await findPositionMismatch(deps, recordedPositionOf(segment))
+  if (reason !== undefined) return { kind: 'different', reason }
+  try {
+    const recent = await compareLastPuts(deps)
+    const evidence = recent.kind === 'none' && !isQuick ? await compareFirstKeys(deps) : recent
+    if (evidence.kind === 'same') return evidence
+    return evidence.kind === 'different'
+      ? { kind: 'different', reason: `the cluster has other keys at revision ${evidence.revision}` }
+      : { kind: 'unknown', reason: 'the cluster ID is the same, but no key could be compared' }
+  } catch (error) {
+    if (!(error instanceof CorruptionError || error instanceof SnapshotError)) throw error
+    return { kind: 'unknown', reason: error.message }
+  }
+}
+
+/** A member reads its applied index before its revision, so one response may be inconsistent. */
 const statusAttemptsMax = 3
 
-/** Returns why the cluster does not continue the newest history of the backup, if it does not. */
-export async function findClusterMismatch(
-  deps: { connection: Pick<Connection, 'maintenance'> } & Omit<BackupOwner, 'connect'>,
-  chain: Chain,
-  signal?: AbortSignal,
+async function findPositionMismatch(
+  deps: ClusterCheckDeps,
+  recorded: RecordedPosition,
 ): Promise<string | undefined> {
-  const segment = lastSegment(chain)
-  if (segment === undefined) return undefined
-  const recorded = recordedPositionOf(segment)
-  const query = { revision: 0, recorded, maxAttempts: statusAttemptsMax, timeoutMs: deps.timeoutMs }
-  return findHistoryMismatch(recorded, await fetchClusterPosition(deps, query, signal))
+  const { connection, timeoutMs = requestTimeoutMs, signal } = deps
+  const compare = async (maxAttempts: number): Promise<string | undefined> => {
+    const query = { revision: 0, recorded, maxAttempts, timeoutMs }
+    return findHistoryMismatch(recorded, await fetchClusterPosition(deps, query, signal))
+  }
+  if ((await compare(1)) === undefined) return undefined
+  // A linearizable read makes a lagging member catch up, even if the user may not read the key.
+  await connection.kv.range({ key: openEnd }, { signal, deadlineMs: timeoutMs }).catch(() => {})
+  return compare(statusAttemptsMax)
+}
+
+export const describeUncheckedBackup = (path: string, reason: string): string =>
+  `could not check that ${path} is the backup of the context's cluster: ${reason}`
+
+export interface OwnerCheck {
+  readonly warnings: readonly string[]
+  /**
+   * Set if the backup is not that of the cluster, and the cluster was not restored from it either:
+   * why nothing may be written from it, and what to do.
+   */
+  readonly refusal?: string
 }
 
 /**
- * Returns a warning if the backup is not that of `owner`, or if that cannot be checked. A failure
- * is not an error, because a backup is needed most when its cluster is down.
+ * Checks that the backup is that of `owner`. A failure of the check is only a warning, because a
+ * backup is needed most when its cluster is down.
  */
 export async function checkBackupOwner(
-  chain: Chain,
+  { store, chain }: { store: Store; chain: Chain },
   { path, owner }: { path: string; owner: BackupOwner },
-): Promise<string[]> {
+): Promise<OwnerCheck> {
+  const unchecked = (reason: string) => ({ warnings: [describeUncheckedBackup(path, reason)] })
   try {
-    const connection = await owner.connect()
-    const mismatch = await findClusterMismatch({ ...owner, connection }, chain)
-    if (mismatch === undefined) return []
-    const advice = "unless the cluster was restored, the context names another cluster's backup"
-    return [`reading from ${path}, which belongs to another history: ${mismatch}; ${advice}`]
+    const deps = { ...owner, store, chain, connection: await owner.connect() }
+    const match = await matchCluster(deps)
+    if (match.kind === 'same') return { warnings: [] }
+    if (match.kind === 'unknown') return unchecked(match.reason)
+    const mismatch = `reading from ${path}, which belongs to another history: ${match.reason}`
+    if (await isRestoredFrom(deps).catch(() => false)) {
+      return { warnings: [`${mismatch}; the cluster seems to have been restored from it`] }
+    }
+    const cause = "unless the cluster was replaced, the context names another cluster's backup"
+    const advice = 'correct the context, or name the backup by its location'
+    const refusal = `${path} is not the backup of the context's cluster; ${advice}`
+    return { warnings: [`${mismatch}; ${cause}`], refusal }
   } catch (error) {
     if (!(error instanceof Error)) throw error
-    const reason = error instanceof ContextError ? 'the cluster does not respond' : error.message
-    return [`could not check that ${path} is the backup of the context's cluster: ${reason}`]
+    return unchecked(error instanceof ContextError ? 'the cluster does not respond' : error.message)
   }
 }

@@ -49,6 +49,8 @@ export interface ResolvedMoment {
   readonly warnings: readonly string[]
   /** The warnings, and the revision and time of the moment if the user named neither. */
   readonly notices: readonly string[]
+  /** See `Source.writeRefusal`. */
+  readonly writeRefusal?: string | undefined
 }
 
 export interface OpenMoment extends ResolvedMoment {
@@ -77,9 +79,9 @@ export async function withMoment<Result>(
   const store = await openStore(path, deps)
   const now = deps.clock.wall()
   const unverified = await readChain(store)
-  const ownerWarnings = owner
-    ? await checkBackupOwner(selectBackup(unverified, spec).chain, { path, owner })
-    : []
+  const { warnings: ownerWarnings = [], refusal: writeRefusal } = owner
+    ? await checkBackupOwner({ store, ...selectBackup(unverified, spec) }, { path, owner })
+    : {}
   for (let chain = unverified; ; ) {
     const { problems } = chain
     const selected = selectBackup(chain, spec)
@@ -87,7 +89,8 @@ export async function withMoment<Result>(
       .filter((problem) => !unverified.problems.includes(problem))
       .map((problem) => `${problem}; the moment is read from other files`)
     const warnings = [...ownerWarnings, ...selected.warnings, ...damage]
-    const resolved = await resolveMoment({ store, chain: selected.chain, now, warnings }, spec)
+    const backup = { store, chain: selected.chain, now, warnings }
+    const resolved = { ...(await resolveMoment(backup, spec)), writeRefusal }
     await check?.(resolved)
     try {
       return await read(resolved)

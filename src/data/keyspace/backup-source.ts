@@ -9,7 +9,7 @@ import { lastSegment } from '../backup/chain.js'
 import { findChangedKeys, readChangesBetween, segmentsBetween } from '../backup/changed-keys.js'
 import { readKeyHistory } from '../backup/key-history.js'
 import { hasBackupFiles, rejectHiddenBackup, type StoreDeps } from '../backup/open-store.js'
-import { findClusterMismatch } from './backup-identity.js'
+import { matchCluster } from './backup-identity.js'
 import {
   describeMissingChanges,
   type MomentSpec,
@@ -59,6 +59,7 @@ export async function openBackupSource(
 class BackupSource extends RecordsSource {
   readonly hasChangeTimes = true
   readonly notices: readonly string[]
+  readonly writeRefusal: string | undefined
   readonly #backup: OpenMoment
   readonly #clock: Clock
   /** Caches, for each running cluster, the keys that it has changed since the end of the backup. */
@@ -70,6 +71,7 @@ class BackupSource extends RecordsSource {
   constructor(name: string, backup: OpenMoment, clock: Clock) {
     super(name, backup.records, backup.moment.revision)
     this.notices = backup.notices
+    this.writeRefusal = backup.writeRefusal
     this.#backup = backup
     this.#clock = clock
   }
@@ -99,9 +101,9 @@ class BackupSource extends RecordsSource {
   }
 
   async isBackupOf(connection: Connection): Promise<boolean> {
-    const { chain, history } = this.#backup
+    const { store, chain, history } = this.#backup
     if (history !== chain.histories.at(-1)) return false
-    return (await findClusterMismatch({ connection, clock: this.#clock }, chain)) === undefined
+    return (await matchCluster({ store, chain, connection, clock: this.#clock })).kind === 'same'
   }
 
   changesUntil(range: KeyRange, to: number): AsyncIterable<readonly Change[]> | undefined {

@@ -7,15 +7,10 @@ import type { Connection } from '../../connection/connection.js'
 import type { KeyRange } from '../../connection/key-range.js'
 import type { Clock } from '../../platform/clock.js'
 import type { Change } from '../../protocol/etcd/key-value-view.js'
-import { lastSegment, readChain } from '../backup/chain.js'
-import {
-  fetchClusterPosition,
-  findHistoryMismatch,
-  recordedPositionOf,
-} from '../backup/history-checks.js'
+import { readChain } from '../backup/chain.js'
 import { readKeyHistory, selectRecentCoverages } from '../backup/key-history.js'
 import { openStore, type StoreDeps } from '../backup/open-store.js'
-import { selectBackup } from './backup-identity.js'
+import { describeUncheckedBackup, matchCluster, selectBackup } from './backup-identity.js'
 import { describeMissingChanges } from './backup-moment.js'
 import { isBackup } from './backup-source.js'
 import { type BackupHistoryRef, readBackupHistory } from './deleted/backup-history.js'
@@ -38,7 +33,7 @@ export interface ClusterBackup {
 }
 
 interface OlderChangesDeps extends ClusterBackup, StoreDeps {
-  readonly connection: Pick<Connection, 'maintenance'>
+  readonly connection: Pick<Connection, 'maintenance' | 'kv'>
   readonly clock: Clock
 }
 
@@ -54,10 +49,7 @@ const consequence = 'times and compacted changes are missing'
  * Opens the newest history of the backup. Warns and returns undefined if the backup is unavailable,
  * or if it no longer matches the cluster because the cluster was restored or replaced.
  */
-async function openMatchingBackup(
-  deps: OlderChangesDeps,
-  revision: number,
-): Promise<BackupHistoryRef | undefined> {
+async function openMatchingBackup(deps: OlderChangesDeps): Promise<BackupHistoryRef | undefined> {
   const { path, connection, clock, warn } = deps
   // A backup that is damaged, has a newer format or is unreachable causes a warning instead of an
   // error, because the cluster's own history is still available.
@@ -68,21 +60,20 @@ async function openMatchingBackup(
   if (backup === undefined) return undefined
   const { store, chain, warnings } = backup
   for (const warning of warnings) warn(warning)
-  const newest = lastSegment(chain)
   const history = chain.histories.at(-1)
-  if (newest === undefined || history === undefined) {
+  if (history === undefined) {
     const [problem = 'it has no changes yet'] = chain.problems
     warn(`${path} cannot be read, because ${problem}: ${consequence}`)
     return undefined
   }
-  const recorded = recordedPositionOf(newest)
-  const mismatch = findHistoryMismatch(
-    recorded,
-    await fetchClusterPosition({ connection, clock }, { revision, recorded }),
-  )
-  if (mismatch !== undefined) {
-    warn(`the backup in ${path} belongs to another history, because ${mismatch}: ${consequence}`)
+  const match = await matchCluster({ store, chain, connection, clock })
+  if (match.kind === 'different') {
+    const problem = `the backup in ${path} belongs to another history, because ${match.reason}`
+    warn(`${problem}: ${consequence}`)
     return undefined
+  }
+  if (match.kind === 'unknown' && history.coverages.length > 0) {
+    warn(describeUncheckedBackup(path, match.reason))
   }
   if (history.coverages.length > 0) return { path, store, chain, history }
   warn(`${path} cannot be read, because ${history.ranges.at(-1)?.cause}: ${consequence}`)
@@ -98,10 +89,7 @@ export async function readOlderHistory(
   revision: number,
 ): Promise<RecordedHistory> {
   const warnings: string[] = []
-  const backup = await openMatchingBackup(
-    { ...deps, warn: (text) => warnings.push(text) },
-    revision,
-  )
+  const backup = await openMatchingBackup({ ...deps, warn: (text) => warnings.push(text) })
   if (backup === undefined) return { spans: [], warnings }
   const history = readBackupHistory(backup, { revision, now: deps.clock.wall() })
   return { ...history, warnings: [...warnings, ...(history.warnings ?? [])] }
@@ -113,7 +101,7 @@ export async function readOlderChanges(
   range: KeyRange,
   revision: number,
 ): Promise<OlderChanges | undefined> {
-  const backup = await openMatchingBackup(deps, revision)
+  const backup = await openMatchingBackup(deps)
   if (backup === undefined) return undefined
   const { path, store, chain, history } = backup
   const { warn } = deps

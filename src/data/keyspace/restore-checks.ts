@@ -1,23 +1,22 @@
-// This module decides, without I/O, whether a moment of a backup gives the cluster that the user
-// asked for. The keys are exact, but two things can still be wrong:
+// This module decides whether a moment of a backup gives the cluster that the user asked for. The
+// keys are exact, but two things can still be wrong:
 //
 // - Each member is restored by a command of its own. If the commands select different revisions,
 //   the members form a cluster whose data differs, and Raft does not notice.
 // - Users and roles are recorded only in snapshots. If a snapshot is lost, another one leads to the
 //   same keys, but it may have other users, or no authentication at all.
+
+import { isSameAuth } from '../backup/auth-state.js'
 import { momentAt } from '../backup/moment.js'
 import { coverageOf, segmentsOf } from '../backup/ranges.js'
 import type { LostSnapshot } from '../backup/runs.js'
-import type { AuthState } from '../backup/segment-header.js'
 import type { MomentSpec, ResolvedMoment } from './backup-moment.js'
 import { SourceError } from './source.js'
 import { formatMoment } from './source-spec.js'
 import { formatLocalTime, isRelativeTime } from './time-spec.js'
+import { describeAuth, findUnknownUsers } from './unknown-users.js'
 
-type Selection = Pick<ResolvedMoment, 'chain' | 'history' | 'moment' | 'requestedTime'>
-
-const isSameAuth = (one: AuthState, other: AuthState): boolean =>
-  one.isEnabled === other.isEnabled && one.revision === other.revision
+type Selection = Pick<ResolvedMoment, 'store' | 'chain' | 'history' | 'moment' | 'requestedTime'>
 
 /**
  * Returns a spec that selects the same state on any machine and at any later time. That is the
@@ -56,14 +55,14 @@ export interface RestoredUsers {
   /** Sentences that say from when the users and roles are. */
   readonly notices: readonly string[]
   /**
-   * Set if the moment's own snapshot is lost and had other users: a sentence that says so. The
-   * restore then needs the user's consent.
+   * Set if the moment's own snapshot is lost and may have had other users: a sentence that says so.
+   * The restore then needs the user's consent.
    */
   readonly fallback: string | undefined
 }
 
 /** Describes the users and roles that a restore of the moment has. */
-export function describeUsers(selection: Selection): RestoredUsers {
+export async function describeUsers(selection: Selection): Promise<RestoredUsers> {
   const { snapshot } = selection.moment
   const snapshots = segmentsOf(selection.history.runs).flatMap(
     ({ header }) => header.snapshot ?? [],
@@ -81,11 +80,8 @@ export function describeUsers(selection: Selection): RestoredUsers {
   if (next !== undefined && !isSameAuth(next.auth, snapshot.auth)) {
     notices.push(`users or roles changed before the next snapshot, ${formatLocalTime(next.time)}`)
   }
-  return { notices, fallback: undefined }
+  return { notices, fallback: await findUnknownUsers(selection) }
 }
-
-const describeAuth = ({ isEnabled }: AuthState): string =>
-  `with authentication ${isEnabled ? 'enabled' : 'disabled'}`
 
 /** Returns the lost snapshot from which the moment would be read if it were intact. */
 function findLostSnapshot(selection: Selection): LostSnapshot | undefined {
@@ -117,7 +113,7 @@ export async function checkRestoredMoment(
   rules: RestoreRules,
 ): Promise<readonly string[]> {
   const memberWarnings = checkMemberMoment(selection, spec, rules)
-  const { notices, fallback } = describeUsers(selection)
+  const { notices, fallback } = await describeUsers(selection)
   if (fallback === undefined) return [...notices, ...memberWarnings]
   await rules.confirmUsers([fallback, ...notices])
   return memberWarnings

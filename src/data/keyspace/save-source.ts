@@ -22,7 +22,12 @@ import {
 import { isBackup } from './backup-source.js'
 import { checkRestoredMoment, type RestoreRules } from './restore-checks.js'
 import { damagedSnapshotMessage } from './snapshot-source.js'
-import { compactedRevisionMessage, futureRevisionMessage, SourceError } from './source.js'
+import {
+  compactedRevisionMessage,
+  futureRevisionMessage,
+  requireIntendedSource,
+  SourceError,
+} from './source.js'
 import { parseSourceSpec, type SourceSpec } from './source-spec.js'
 
 /**
@@ -101,6 +106,7 @@ export function saveMomentAsSnapshot(
 ): Promise<SavedMoment> {
   let restoreNotices: readonly string[] = []
   const check = async (resolved: ResolvedMoment): Promise<void> => {
+    requireIntendedSource(resolved)
     restoreNotices = await checkRestoredMoment(resolved, spec, rules)
   }
   const save = async (resolved: ResolvedMoment): Promise<SavedMoment> => {

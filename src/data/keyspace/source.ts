@@ -116,6 +116,11 @@ export interface Source {
   recordedHistory?(ranges: readonly KeyRange[]): Promise<RecordedHistory>
   /** Only for a backup: returns sentences that name the changes which `changes` leaves out. */
   describeMissingChanges?(): readonly string[]
+  /**
+   * Set for another cluster's backup that a context names by mistake: why its keys must not be
+   * written anywhere.
+   */
+  readonly writeRefusal?: string | undefined
   /** Only for a backup: returns whether the cluster continues the history that is read. */
   isBackupOf?(connection: Connection): Promise<boolean>
   /** Whether changes come with their times, as far as a backup has recorded them. */
@@ -253,3 +258,8 @@ export const compactedRevisionMessage = (
 /** Returns the error message for a revision that does not exist yet. */
 export const futureRevisionMessage = (name: string, revision: number, newest: number): string =>
   `${name}: revision ${revision} does not exist yet; the newest is ${newest}`
+
+/** Throws SourceError if the keys of `source` must not be written to a cluster or a snapshot. */
+export function requireIntendedSource({ writeRefusal }: Pick<Source, 'writeRefusal'>): void {
+  if (writeRefusal !== undefined) throw new SourceError(`nothing written: ${writeRefusal}`)
+}

@@ -1,7 +1,8 @@
 // This module is the public API for snapshot files. It binds the snapshot functions to the local
 // file system.
 
-import { systemFiles as files } from '../../platform/files.js'
+import { type Files, systemFiles as files } from '../../platform/files.js'
+import { requireLocalPaths } from '../../platform/url-scheme.js'
 import type { DeepPartial, RangeRequest, RangeResponse } from '../../protocol/etcd/gen/rpc.js'
 import { withUnpackedSnapshot } from './compressed.js'
 import { snapshotHashKv as hashKv, type SnapshotHashKv } from './hashkv.js'
@@ -40,49 +41,53 @@ export type {
  * Saves the stream from `connection.snapshot()`. A target file is either written completely or not
  * at all.
  */
-export const saveSnapshot = (
+export const saveSnapshot = async (
   blobs: AsyncIterable<SnapshotBlob>,
   target: string | SnapshotTarget,
-): Promise<SavedSnapshot> => save(blobs, target, { files })
+): Promise<SavedSnapshot> => {
+  if (typeof target === 'string') requireLocalPaths(target)
+  return save(blobs, target, { files })
+}
 
-/**
- * Checks a snapshot file and returns its hash, revision, key count and size, like `etcdutl snapshot
- * status`.
- */
+async function withLocalSnapshot<Result>(
+  file: string,
+  read: (unpacked: Files) => Promise<Result>,
+): Promise<Result> {
+  requireLocalPaths(file)
+  return withUnpackedSnapshot(file, { files }, read)
+}
+
 export const snapshotStatus = (
   file: string,
   options: { progress?: Progress } = {},
 ): Promise<SnapshotStatus> =>
-  withUnpackedSnapshot(file, { files }, (unpacked) => status(file, { files: unpacked, ...options }))
+  withLocalSnapshot(file, (unpacked) => status(file, { files: unpacked, ...options }))
 
-/** Checks the digest, pages and records of a snapshot file, and returns the problems found. */
 export const verifySnapshot = (
   file: string,
   options: { progress?: Progress } = {},
 ): Promise<SnapshotReport> =>
-  withUnpackedSnapshot(file, { files }, (unpacked) => verify(file, { files: unpacked, ...options }))
+  withLocalSnapshot(file, (unpacked) => verify(file, { files: unpacked, ...options }))
 
-/** Returns the hash that the HashKV RPC would return for the data in a snapshot file. */
 export const snapshotHashKv = (
   file: string,
   options: { revision?: number } = {},
 ): Promise<SnapshotHashKv> =>
-  withUnpackedSnapshot(file, { files }, (unpacked) => hashKv(file, { files: unpacked, ...options }))
+  withLocalSnapshot(file, (unpacked) => hashKv(file, { files: unpacked, ...options }))
 
-/** Serves a Range request from a snapshot file, at any revision that the file retains. */
-export const snapshotRange = (
+export const snapshotRange = async (
   file: string,
   request: DeepPartial<RangeRequest>,
-): Promise<RangeResponse> => range(file, request, { files })
+): Promise<RangeResponse> => {
+  requireLocalPaths(file)
+  return range(file, request, { files })
+}
 
-/**
- * Creates a data directory from a snapshot file. Omitted options have the same defaults as in
- * etcd's tools.
- */
-export const restoreSnapshot = (
+export const restoreSnapshot = async (
   file: string,
   options: Partial<RestoreOptions> & { signal?: AbortSignal } = {},
 ): Promise<RestoredMember> => {
   const { signal, ...rest } = options
+  requireLocalPaths(file, options.dataDir, options.walDir)
   return restore(file, { ...restoreDefaults, ...rest }, { files, ...(signal ? { signal } : {}) })
 }

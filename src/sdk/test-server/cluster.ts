@@ -18,6 +18,7 @@ import { systemClock } from '../../platform/clock.js'
 import { systemFiles } from '../../platform/files.js'
 import { createLineLog, type LogLevel, silentLog } from '../../platform/log.js'
 import { systemRandom } from '../../platform/random.js'
+import { requireLocalPaths } from '../../platform/url-scheme.js'
 import { resolveServerConfig, type ServerConfig } from '../../server/config.js'
 import type { Platform } from '../../server/platform.js'
 import { type Server, startServer } from '../../server/server.js'
@@ -159,6 +160,7 @@ interface Ports {
 
 /** Starts all members on the given ports. If that fails, it removes the data that it created. */
 async function startMembers(options: ClusterOptions, { client, peer }: Ports): Promise<Cluster> {
+  requireLocalPaths(options.dir)
   const parentDir = options.dir ?? (await mkdtemp(path.join(tmpdir(), 'tsctl-cluster-')))
   const names = peer.map((_, index) => `member-${index + 1}`)
   const peerUrl = (index: number) => `http://127.0.0.1:${peer[index]}`

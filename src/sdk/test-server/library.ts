@@ -16,6 +16,7 @@ import { systemEnvironment } from '../../platform/environment.js'
 import { systemFiles } from '../../platform/files.js'
 import { createLineLog, silentLog } from '../../platform/log.js'
 import { systemRandom } from '../../platform/random.js'
+import { requireLocalPaths } from '../../platform/url-scheme.js'
 import { toMilliseconds } from '../../protocol/etcd/duration.js'
 import type { ServerTls } from '../../protocol/grpc/server/server.js'
 import { resolveServerConfig, type ServerConfig } from '../../server/config.js'
@@ -45,6 +46,7 @@ export { type ShareOptions, shareServer } from './thread.js'
  */
 export async function startServer(options: StartOptions = {}): Promise<RunningServer> {
   const caller = startedBy()
+  if (typeof options.storage === 'object') requireLocalPaths(options.storage.dir)
   const server = options.thread ? await startInThread(options) : await startInCurrentThread(options)
   registerRunning(server, { port: server.port, startedBy: caller })
   return server

@@ -18,6 +18,7 @@ import { planImport, relocateInput } from '../../data/keyspace/import/plan-impor
 import { directoryRanges } from '../../data/keyspace/key-directory.js'
 import type { PlannedChange } from '../../data/keyspace/plan.js'
 import type { Files } from '../../platform/files.js'
+import { requireLocalPaths } from '../../platform/url-scheme.js'
 import type { ServerTls } from '../../protocol/grpc/server/server.js'
 import { connect } from '../client/connect.js'
 import type { KeysInput, LoadOptions } from './running-server.js'
@@ -87,6 +88,7 @@ async function readKeys(
   const entries = new Map<string, ImportEntry>()
   for (const item of inputs) {
     const spec: KeysInput = typeof item === 'string' ? { path: item } : item
+    requireLocalPaths(spec.path)
     const toPrefix = spec.toPrefix === undefined ? undefined : Buffer.from(spec.toPrefix)
     const separator = Buffer.from(spec.separator || '/')
     const acceptsPlainFolder = spec.files === true
@@ -123,6 +125,7 @@ async function readAccess(
 ): Promise<LoadedAccess | undefined> {
   if (access === undefined) return undefined
   if (password === '') throw new TypeError('the password of the loaded users must not be empty')
+  requireLocalPaths(access)
   const parsed = await parseAccessFile(await files.readFile(access), access, (message) =>
     warn(`Warning: ${message}\n`),
   )

@@ -2,11 +2,17 @@
 // backup.
 
 import type { ChainWriter } from '../../../src/data/backup/chain-writer.js'
-import type { SnapshotInfo } from '../../../src/data/backup/segment-header.js'
+import type { AuthState, SnapshotInfo } from '../../../src/data/backup/segment-header.js'
 import type { Records } from '../../../src/data/snapshot/records.js'
 import { KeyValue } from '../../../src/protocol/etcd/gen/kv.js'
 import { type Change, KeyValueView } from '../../../src/protocol/etcd/key-value-view.js'
-import { encodeRevision, metaKey } from '../../../src/storage/schema.js'
+import {
+  authKey,
+  encodeFlag,
+  encodeRevision,
+  encodeUint64,
+  metaKey,
+} from '../../../src/storage/schema.js'
 import { database, record, snapshotOf } from '../snapshot/snapshot-files.js'
 
 /** Returns a put of `value`, or a deletion if `value` is undefined. */
@@ -39,6 +45,8 @@ export const changesFrom = (from: number, ...texts: string[]): Change[] =>
     return change(from + at, key, value)
   })
 
+const noAuth = { isEnabled: false, revision: 0 }
+
 /**
  * Writes a snapshot file that contains the changes in `texts`, keyed by revision, and is compacted
  * at `compacted`.
@@ -46,7 +54,7 @@ export const changesFrom = (from: number, ...texts: string[]): Change[] =>
 export async function addSnapshot(
   writer: ChainWriter,
   texts: Record<number, string>,
-  { compacted = -1 }: { compacted?: number } = {},
+  { compacted = -1, auth = noAuth }: { compacted?: number; auth?: AuthState } = {},
 ): Promise<SnapshotInfo> {
   const records = Object.entries(texts).map(([revision, text]) => {
     const [key = '', value] = text.split('=')
@@ -56,7 +64,15 @@ export async function addSnapshot(
     compacted < 0
       ? []
       : [{ key: metaKey.finishedCompactRevision, value: encodeRevision(compacted, 0) }]
-  const bytes = await snapshotOf(database(records, meta))
+  const authItems = [
+    { key: authKey.enabled, value: encodeFlag(auth.isEnabled) },
+    { key: authKey.revision, value: encodeUint64(auth.revision) },
+  ]
+  const bytes = await snapshotOf(
+    database(records, meta).map((bucket) =>
+      bucket.name === 'auth' && auth.revision > 0 ? { ...bucket, items: authItems } : bucket,
+    ),
+  )
   const file = await writer.createFile('db')
   await file.append([bytes])
   await file.sync()
@@ -67,7 +83,7 @@ export async function addSnapshot(
     compactRevision: compacted,
     time: 0,
     revision: Math.max(1, ...Object.keys(texts).map(Number)),
-    auth: { isEnabled: false, revision: 0 },
+    auth,
   }
 }
 

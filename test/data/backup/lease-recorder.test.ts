@@ -37,6 +37,41 @@ test('a restarted agent fetches the TTLs that are missing, and until then a rest
   expect(countSnapshots(simulation)).toBe(1)
 })
 
+test.each(['running', 'killed'])(
+  'a lease ID that is granted again gets its new TTL: %s',
+  async (state) => {
+    const { cluster, start, idle, restore } = simulateAgent(await createFolder())
+    let stall = (): unknown => undefined
+    const kill = start({
+      alter({ lease }) {
+        stall = () => vi.spyOn(lease, 'leaseTimeToLive').mockReturnValue(new Promise(() => {}))
+      },
+    })
+    await idle(3)
+    cluster.put('a', { isLeased: true })
+    await idle(8)
+    if (state === 'killed') stall()
+    cluster.regrant()
+    await idle(1)
+    if (state === 'killed') {
+      kill()
+      start()
+    }
+    await idle(12)
+    expect(await restore()).toMatchObject({ leasesWithoutTtl: [], leasesWithOldTtl: [] })
+    expect((await restore({ revision: 2 }))?.leasesWithOldTtl).toEqual([1])
+  },
+)
+
+test('a restore does not mention a lease without a TTL that has no keys any more', async () => {
+  const { cluster, start, idle, restore } = simulateAgent(await createFolder())
+  start()
+  await idle(3)
+  for (const isLeased of [true, false]) cluster.put('a', { isLeased })
+  await idle(3)
+  expect((await restore())?.notices).not.toContainEqual(expect.stringContaining('TTL'))
+})
+
 test('a failed request is repeated without ending the session', async () => {
   const simulation = simulateAgent(await createFolder())
   const { start, idle, restore, logLines } = simulation
@@ -79,7 +114,7 @@ test('a full queue is drained without a pause, except while a revision is incomp
     clock: { ...systemClock, after },
     log() {},
   })
-  const write = (at: number) => ({ revision: at + 2, key: 'k', value: '', lease: at + 1 })
+  const write = (at: number) => ({ revision: at + 2, key: `k${at}`, value: '', lease: at + 1 })
   recorder.add(Array.from({ length: count }, (_, at) => toChange(write(at))))
   after.mockImplementationOnce((_, callback) => systemClock.after(0, callback))
   // The second pause ends the recorder.

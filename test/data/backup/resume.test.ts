@@ -150,6 +150,38 @@ test('a time is refused if its revision reached the backup only after a reconnec
   expect((await restore())?.matches).toEqual([cluster.position])
 })
 
+test('a restore that changes only the users is followed by a snapshot', async () => {
+  const { cluster, idle, restore, count } = await backUp(await createFolder())
+  const reconnect = async (): Promise<void> => {
+    cluster.restore(6, { isVisible: false, refill: 'none' })
+    await idle(20)
+  }
+  cluster.changeUsers()
+  await reconnect()
+  await reconnect()
+  expect(count('took a snapshot')).toBe(2)
+  cluster.replaceUsers()
+  await reconnect()
+  expect((await restore())?.users).toBe(cluster.users)
+})
+
+test('a snapshot is taken if the users cannot be compared', async () => {
+  const { kill, start, idle, count } = await backUp(await createFolder())
+  kill()
+  start({ alter: ({ auth }) => vi.spyOn(auth, 'userList').mockRejectedValue(new Error('busy')) })
+  await idle(10)
+  expect(count('because users and roles could not be compared (busy)')).toBe(1)
+})
+
+test('enabling authentication causes a snapshot on etcd 3.4, which has no AuthStatus', async () => {
+  const { cluster, idle, restore, count } = await backUp(await createFolder(), ({ auth }) => {
+    vi.spyOn(auth, 'authStatus').mockRejectedValue(new Error('unknown method AuthStatus'))
+  })
+  cluster.changeUsers()
+  await idle(62)
+  expect([count('took a snapshot'), (await restore())?.users]).toEqual([2, cluster.users])
+})
+
 const rejection = (code: 'authOldRevision' | 'permissionDenied') => new EtcdError(code)
 
 test.each(['authOldRevision', 'permissionDenied'] as const)(

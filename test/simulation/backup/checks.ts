@@ -127,7 +127,9 @@ export class BackupChecker {
     { path, chain }: { path: string; chain: Chain },
   ): Promise<void> {
     const { cluster, random } = this.#deps
-    const mayFallBack = cluster.users > 0 && chain.runs.at(-1)?.lostSnapshots.length
+    const endsWithSnapshot = chain.storedFiles.at(-1)?.name.includes('.db')
+    const hasLoss = chain.runs.at(-1)?.lostSnapshots.length || (this.isDamaged && endsWithSnapshot)
+    const mayFallBack = cluster.users > 0 && hasLoss
     if (mayFallBack || random(12) === 0) {
       if ((await checkUsers(reader, path))?.wasConsentAsked) this.counts.consents++
     }
@@ -143,7 +145,7 @@ export class BackupChecker {
       history === position.history && revision === position.revision
     if (!restored?.matches.some(isPresent)) return 'the keys'
     if (restored.users !== users) return 'the users'
-    const [lease] = restored.leasesWithoutTtl
+    const [lease] = [...restored.leasesWithoutTtl, ...restored.leasesWithOldTtl]
     return lease === undefined ? undefined : `the TTL of lease ${lease}`
   }
 

@@ -33,8 +33,8 @@ export interface RestoreOptions {
 
 const keyCount = 6
 
-/** Each lease has a TTL of its own, and none has the default of a restore. */
-export const ttlOfLease = (lease: number): number => 1000 + lease
+/** Each grant has a TTL of its own, and none has the default of a restore. */
+const firstTtlSeconds = 1000
 
 export class ModelCluster {
   readonly id: number
@@ -42,8 +42,9 @@ export class ModelCluster {
   compactRevision = -1
   /** The applied Raft index minus the revision. */
   appliedIndexOffset = 1000
-  /** The auth revision, which identifies the users and roles. At 0, authentication is disabled. */
+  /** A number that identifies the users and roles. At 0, authentication is disabled. */
   users = 0
+  authRevision = 0
   /** Called after each write and restore. */
   readonly listeners = new Set<() => void>()
   readonly #time: VirtualTime
@@ -56,6 +57,9 @@ export class ModelCluster {
   ]
   #lastLease = 0
   #lastUsers = 0
+  #lastTtl = firstTtlSeconds
+  /** The TTLs with which each lease ID was granted, oldest first. */
+  readonly #ttls = new Map<number, number[]>()
 
   constructor(time: VirtualTime, random: (limit: number) => number, { id = 1 } = {}) {
     this.id = id
@@ -77,6 +81,11 @@ export class ModelCluster {
     return leasesOf(this.writes)
   }
 
+  /** Returns the TTLs with which a lease ID was granted. The last is the current one. */
+  ttlsOf(lease: number): readonly number[] {
+    return this.#ttls.get(lease) ?? []
+  }
+
   /** Puts or deletes a random key. */
   write(): void {
     const key = `k${this.#random(keyCount)}`
@@ -86,11 +95,24 @@ export class ModelCluster {
     else this.put(key, { isLeased: this.#random(3) === 0 })
   }
 
+  /** Ends the lease of a key by deleting the key, and grants the same ID again with another TTL. */
+  regrant(): void {
+    const leased = liveWrites(this.writes).find(({ lease }) => lease !== 0)
+    if (leased === undefined) return
+    this.#append({ key: leased.key, value: undefined, lease: 0 })
+    this.#append({ key: leased.key, value: 'regranted', lease: this.#grant(leased.lease) })
+  }
+
+  #grant(lease: number): number {
+    this.#ttls.set(lease, [...this.ttlsOf(lease), ++this.#lastTtl])
+    return lease
+  }
+
   put(key: string, { isLeased }: { isLeased: boolean }): void {
     const { history, revision } = this.position
     // Values fill much of a snapshot, so that a flipped bit often hits one.
     const value = `${this.id}-${history}-${revision + 1}`.padEnd(this.#random(400), '.')
-    this.#append({ key, value, lease: isLeased ? ++this.#lastLease : 0 })
+    this.#append({ key, value, lease: isLeased ? this.#grant(++this.#lastLease) : 0 })
   }
 
   #append(write: Omit<Write, 'revision'>): void {
@@ -106,6 +128,12 @@ export class ModelCluster {
 
   changeUsers(): void {
     this.users = ++this.#lastUsers
+    this.authRevision++
+  }
+
+  /** Gives the cluster other users at the same auth revision, as a restore can. */
+  replaceUsers(): void {
+    if (this.users > 0) this.users = ++this.#lastUsers
   }
 
   /** Compacts at `revision`, or else at one of the last three revisions. */

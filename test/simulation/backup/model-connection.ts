@@ -4,6 +4,7 @@
 import { CompactedError } from '../../../src/connection/errors.js'
 import type { ChangeStream } from '../../../src/connection/watch/change-stream.js'
 import type { BackupConnection } from '../../../src/data/backup/cluster-queries.js'
+import { User } from '../../../src/protocol/etcd/gen/auth.js'
 import { KeyValue } from '../../../src/protocol/etcd/gen/kv.js'
 import { RangeResponse, WatchResponse } from '../../../src/protocol/etcd/gen/rpc.js'
 import { type Change, KeyValueView } from '../../../src/protocol/etcd/key-value-view.js'
@@ -12,7 +13,7 @@ import type { Item } from '../../../src/storage/bbolt/writer.js'
 import { crc32c } from '../../../src/storage/crc32c.js'
 import * as schema from '../../../src/storage/schema.js'
 import { blobsOf, snapshotOf } from '../../data/snapshot/snapshot-files.js'
-import { liveWrites, type ModelCluster, ttlOfLease, type Write } from './model-cluster.js'
+import { liveWrites, type ModelCluster, type Write } from './model-cluster.js'
 import type { SimulatedProcess } from './process.js'
 
 /** A cluster that was restored is unreachable for this long. */
@@ -79,14 +80,20 @@ export function connectToModel(
         await call()
         if (random(6) === 0) throw new EtcdError('noLeader')
         const exists = cluster.leases.includes(Number(ID))
-        return { grantedTTL: String(exists ? ttlOfLease(Number(ID)) : 0) }
+        return { grantedTTL: String(exists ? cluster.ttlsOf(Number(ID)).at(-1) : 0) }
       },
     },
     auth: {
-      roleList: call,
+      roleList: () => call().then(() => ({ roles: [] })),
+      userList: () => call().then(() => ({ users: userNames(cluster) })),
+      userGet: () => call().then(() => ({ roles: [] })),
+      async authenticate() {
+        await call()
+        throw new EtcdError(cluster.users > 0 ? 'authFailed' : 'authNotEnabled')
+      },
       async authStatus() {
         await call()
-        return { enabled: cluster.users > 0, authRevision: String(cluster.users) }
+        return { enabled: cluster.users > 0, authRevision: String(cluster.authRevision) }
       },
     },
   }
@@ -172,14 +179,19 @@ function hashOf({ writes: all, compactRevision, position }: ModelCluster, reques
     .reduce((crc, { key, value }) => crc32c(value, crc32c(key, crc)), crc32c(Buffer.from('key')))
 }
 
-function takeSnapshot({ writes, compactRevision, leases, users }: ModelCluster): Promise<Buffer> {
+/** The only user is named after `ModelCluster.users`. */
+const userNames = ({ users }: ModelCluster): string[] => (users > 0 ? [String(users)] : [])
+
+function takeSnapshot(cluster: ModelCluster): Promise<Buffer> {
+  const { writes, compactRevision, leases, users, authRevision } = cluster
   const { metaKey, authKey } = schema
   const kept = [
     ...liveWrites(writes.filter(({ revision }) => revision <= compactRevision)),
     ...writes.filter(({ revision }) => revision > compactRevision),
   ].sort((a, b) => a.revision - b.revision)
   const leaseItem = (lease: number): Item => {
-    const record = { id: BigInt(lease), ttlSeconds: ttlOfLease(lease), remainingTtlSeconds: 0 }
+    const ttlSeconds = cluster.ttlsOf(lease).at(-1) ?? 0
+    const record = { id: BigInt(lease), ttlSeconds, remainingTtlSeconds: 0 }
     return { key: schema.encodeLeaseKey(record.id), value: schema.encodeLease(record) }
   }
   const compaction = compactRevision > 0 && schema.encodeRevision(compactRevision, 0)
@@ -189,8 +201,12 @@ function takeSnapshot({ writes, compactRevision, leases, users }: ModelCluster):
     lease: leases.map(leaseItem),
     auth: [
       { key: authKey.enabled, value: schema.encodeFlag(users > 0) },
-      { key: authKey.revision, value: schema.encodeUint64(users) },
+      { key: authKey.revision, value: schema.encodeUint64(authRevision) },
     ],
+    authUsers: userNames(cluster).map((text) => {
+      const name = Buffer.from(text)
+      return { key: name, value: schema.encodeUser(User.create({ name })) }
+    }),
   }
   return snapshotOf(schema.bucketNames.map((name) => ({ name, items: buckets[name] ?? [] })))
 }

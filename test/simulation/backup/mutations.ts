@@ -79,6 +79,24 @@ export const backupMutations: readonly SourceMutation[] = [
     replacement: 'return',
   },
   {
+    name: 'a lost header hides a snapshot with other users',
+    file: 'keyspace/restore-checks.ts',
+    original: 'await findUnknownUsers(selection)',
+    replacement: 'undefined',
+  },
+  {
+    name: 'an equal auth revision stands for equal users',
+    file: 'backup/auth-changes.ts',
+    original: ' && digestOfAccess(access) === digest',
+    replacement: '',
+  },
+  {
+    name: 'a lease ID that is granted again keeps its TTL',
+    file: 'backup/lease-tracker.ts',
+    original: 'previous !== undefined && previous !== lease',
+    replacement: 'false',
+  },
+  {
     name: 'a restarted agent forgets to fetch TTLs',
     file: 'backup/lease-recorder.ts',
     original: 'await this.#addUnrecorded(store, moment)',

@@ -1,14 +1,16 @@
 // This module builds the snapshot file of a restore from a simulated backup, as `snapshot restore`
 // does, and checks what it has besides the keys: users, TTLs, and the same state for all members.
 import assert from 'node:assert'
+import { digestOfAccess } from '../../../src/data/backup/auth-state.js'
+import type { Chain } from '../../../src/data/backup/chain.js'
 import { segmentsOf } from '../../../src/data/backup/ranges.js'
 import { defaultTtlSeconds } from '../../../src/data/backup/save-records.js'
 import type { MomentSpec } from '../../../src/data/keyspace/backup-moment.js'
 import { saveMomentAsSnapshot } from '../../../src/data/keyspace/save-source.js'
+import { hasDigest } from '../../../src/data/snapshot/digest.js'
 import { openRecords } from '../../../src/data/snapshot/records.js'
 import { openDatabase } from '../../../src/storage/bbolt/reader.js'
-import { authKey, decodeUint64 } from '../../../src/storage/schema.js'
-import { leasesOf, ttlOfLease } from './model-cluster.js'
+import { leasesOf } from './model-cluster.js'
 import {
   assertState,
   modelHistoryOf,
@@ -19,14 +21,16 @@ import {
 } from './reads.js'
 
 export interface RestoredCluster extends ReadState {
-  /** The auth revision. */
-  readonly users: number | undefined
-  /** The auth revision of the newest snapshot that the history's headers name. */
-  readonly newestUsers: number | undefined
+  /** The value that `ModelCluster.users` had in the snapshot that was used. */
+  readonly users: number
+  /** Whether they are the users of the newest snapshot, even if that or its header is lost. */
+  readonly hasNewestUsers: boolean
   readonly wasConsentAsked: boolean
   readonly notices: readonly string[]
   /** The leases of existing keys that have the default TTL instead of their own. */
   readonly leasesWithoutTtl: readonly number[]
+  /** The leases of existing keys that have the TTL of an earlier grant of their ID. */
+  readonly leasesWithOldTtl: readonly number[]
 }
 
 const target = '/restored.db'
@@ -44,28 +48,51 @@ export async function restoreMember(
   const saving = saveMomentAsSnapshot(target, spec, reader, { memberCount, confirmUsers })
   const saved = await unlessRefused(saving)
   if (saved === undefined) return undefined
-  const { history, moment } = saved
+  const { chain, history, moment } = saved
   await using records = await openRecords(target, reader)
-  await using database = await openDatabase(target, reader)
   const writes = await readWrites(records)
   const ttls = await records.leaseTtls()
-  const leasesWithoutTtl = leasesOf(writes).filter((lease) => {
-    const ttl = ttls.get(BigInt(lease))
-    assert(ttl === ttlOfLease(lease) || ttl === defaultTtlSeconds, `lease ${lease} has TTL ${ttl}`)
-    return ttl === defaultTtlSeconds
+  const ttlOf = (lease: number): number => ttls.get(BigInt(lease)) ?? 0
+  const leasesWithoutTtl = leasesOf(writes).filter((lease) => ttlOf(lease) === defaultTtlSeconds)
+  const leasesWithOldTtl = leasesOf(writes).filter((lease) => {
+    const [ttl, granted] = [ttlOf(lease), reader.cluster.ttlsOf(lease)]
+    assert(granted.includes(ttl) || ttl === defaultTtlSeconds, `lease ${lease} has TTL ${ttl}`)
+    return granted.slice(0, -1).includes(ttl)
   })
-  const users = await database.get('auth', authKey.revision)
-  const snapshots = segmentsOf(history.runs).flatMap(({ header }) => header.snapshot ?? [])
+  const users = await readUsers(reader, target)
+  const named = segmentsOf(history.runs).findLast(({ header }) => header.snapshot)?.header.snapshot
+  const unnamed = findLaterSnapshot(chain, named?.file ?? '')
+  const hasNewestUsers =
+    unnamed === undefined
+      ? named?.auth.digest === digestOfUsers(users)
+      : users === (await readUsers(reader, `${spec.path}/${unnamed}`).catch(() => undefined))
   const position = { history: modelHistoryOf(history.id), revision: moment.revision }
   return {
     ...assertState(reader.cluster, position, writes),
-    users: users && decodeUint64(users),
-    newestUsers: snapshots.at(-1)?.auth.revision,
+    users,
+    hasNewestUsers,
     wasConsentAsked,
     notices: saved.restoreNotices,
     leasesWithoutTtl,
+    leasesWithOldTtl,
   }
 }
+
+async function readUsers(reader: Reader, file: string): Promise<number> {
+  await using database = await openDatabase(file, reader)
+  for await (const leaf of database.leaves('authUsers')) {
+    for (const { key } of leaf) return Number(key.toString())
+  }
+  return 0
+}
+
+const digestOfUsers = (users: number): string =>
+  digestOfAccess({ users: new Map(users > 0 ? [[String(users), []]] : []), roles: new Map() })
+
+/** Returns the newest whole snapshot file after the file `after`. */
+const findLaterSnapshot = ({ storedFiles }: Chain, after: string): string | undefined =>
+  storedFiles.findLast(({ name, size }) => name > after && name.endsWith('.db') && hasDigest(size))
+    ?.name
 
 /** The newest state has the users of the newest snapshot, unless the restore asks for consent. */
 export async function checkUsers(
@@ -74,10 +101,10 @@ export async function checkUsers(
 ): Promise<RestoredCluster | undefined> {
   const restored = await restoreMember(reader, { path })
   if (restored === undefined) return undefined
-  const { users, newestUsers, wasConsentAsked } = restored
+  const { users, hasNewestUsers, wasConsentAsked } = restored
   assert(
-    users === newestUsers || wasConsentAsked,
-    `a restore has users ${users} instead of ${newestUsers}, and does not ask`,
+    hasNewestUsers || wasConsentAsked,
+    `a restore has the old users ${users}, and does not ask`,
   )
   return restored
 }

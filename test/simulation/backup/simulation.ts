@@ -128,6 +128,7 @@ class BackupSimulation {
     compact: () => this.#cluster.compact(),
     restore: () => (this.#machine.random(2) === 0 ? this.#restore() : 'skipped'),
     changeUsers: () => this.#cluster.changeUsers(),
+    regrant: () => this.#cluster.regrant(),
     mixFiles: () => {
       this.#isMixtureDue = true
     },
@@ -153,6 +154,7 @@ class BackupSimulation {
     const refill = isRepeated ? 'none' : (refills[random(refills.length)] ?? 'none')
     const options = { isVisible: random(3) === 0, refill }
     this.#cluster.restore(revision, options)
+    if (random(2) === 0) this.#cluster.replaceUsers()
     this.#isWriting = !isRepeated
     return `to revision ${revision}, ${JSON.stringify(options)}`
   }

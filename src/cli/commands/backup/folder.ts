@@ -23,11 +23,12 @@ export const optionalFolderArg = (args: readonly string[], commandName: string) 
 
 /**
  * Returns `folder`, or else the backup that the context names, with a warning if that is not the
- * backup of the context's cluster.
+ * backup of the context's cluster. With `isStrict`, another cluster's backup is an error.
  */
 export async function folderOrDefault(
   ctx: CommandContext,
   folder: string | undefined,
+  { isStrict }: { isStrict: boolean },
 ): Promise<string> {
   if (folder !== undefined) return folder
   const { path, owner } = (await contextBackupSpec(ctx, { kind: 'cluster' })) ?? {}
@@ -35,8 +36,11 @@ export async function folderOrDefault(
     const advice = 'name the folder of the backup, or add it: context set NAME --backup FOLDER'
     throw new UsageError(advice)
   }
-  const chain = await readChain(await openBackupStore(ctx, path))
-  for (const warning of await checkBackupOwner(chain, { path, owner })) ctx.warn(`${warning}\n`)
+  const store = await openBackupStore(ctx, path)
+  const chain = await readChain(store)
+  const { warnings, refusal } = await checkBackupOwner({ store, chain }, { path, owner })
+  for (const warning of warnings) ctx.warn(`${warning}\n`)
+  if (isStrict && refusal !== undefined) throw new CommandError(refusal, { exitCode: 1 })
   return path
 }
 

@@ -30,7 +30,7 @@ export const pruneCommand = defineCommand({
   },
   async run(ctx, options) {
     const { keepForMs, isDryRun } = options
-    const folder = await folderOrDefault(ctx, options.folder)
+    const folder = await folderOrDefault(ctx, options.folder, { isStrict: !isDryRun })
     const store = await openBackupStore(ctx, folder)
     const plan = await planPrune(store, await readChain(store), {
       keepForMs,

@@ -66,7 +66,9 @@ export function formatRangesTable(chain: Chain, now: number): string {
     const { history, fromTime, toTime, from, to, state, cause } = row
     const isCurrent = row === newest && toTime <= now && now - toTime < maxClockSkewMs
     const startsHistory = history > 1 && index > 0 && rows[index - 1]?.history !== history
-    const note = startsHistory ? '; the cluster was restored or replaced' : ''
+    const note = startsHistory
+      ? '; the cluster was restored or replaced, or a file was damaged'
+      : ''
     return [
       String(history),
       formatLocalTime(fromTime),

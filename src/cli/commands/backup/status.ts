@@ -30,7 +30,7 @@ export const backupStatusCommand = defineCommand({
   },
   async run(ctx, options) {
     const { maxLagMs, listsRanges } = options
-    const folder = await folderOrDefault(ctx, options.folder)
+    const folder = await folderOrDefault(ctx, options.folder, { isStrict: maxLagMs !== undefined })
     const store = await openBackupStore(ctx, folder)
     const chain = await readChain(store)
     const now = ctx.clock.wall()
@@ -98,6 +98,8 @@ const columns: readonly Column<StatusRow>[] = [
   { name: 'problems', value: ({ problems }) => problems.length },
 ]
 
+const historyCauses = 'the cluster was restored, or a file was damaged'
+
 function formatStatusLines(row: StatusRow): string[] {
   const { cluster, revision, reachedSample, lagSeconds, lagRevisions, snapshots, verification } =
     row
@@ -120,7 +122,7 @@ function formatStatusLines(row: StatusRow): string[] {
     `snapshots    ${snapshots.length}${lastSnapshotSuffix}`,
     `size         ${humanSize(row.sizeBytes)} in ${storedFiles.length} files`,
     `compared     ${verifiedText ?? 'never: see backup verify --live'}`,
-    ...(histories.length > 1 ? [`histories    ${histories.length}: the cluster was restored`] : []),
+    ...(histories.length > 1 ? [`histories    ${histories.length}: ${historyCauses}`] : []),
     ...row.gaps.map(({ from, to }) => `gap          revisions ${from} to ${to} are lost`),
     ...row.problems.map((problem) => `problem      ${problem}`),
   ]

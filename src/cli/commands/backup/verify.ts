@@ -2,6 +2,7 @@
 // previous one and the recorded changes. With --live, it also compares the backup with the cluster.
 import { pause } from '../../../connection/retry.js'
 import type { Store } from '../../../data/backup/store.js'
+import { findUnnamedSnapshots } from '../../../data/backup/unnamed-snapshots.js'
 import { writeVerification } from '../../../data/backup/verification-record.js'
 import { compareWithCluster, verifyBackup } from '../../../data/backup/verify.js'
 import { type CommandContext, CommandError, defineCommand } from '../../framework/command.js'
@@ -17,7 +18,7 @@ export const verifyCommand = defineCommand({
   options: ({ live }, args) => ({ folder: optionalFolderArg(args, 'verify'), isLive: live }),
   async run(ctx, options) {
     const { isLive } = options
-    const folder = await folderOrDefault(ctx, options.folder)
+    const folder = await folderOrDefault(ctx, options.folder, { isStrict: false })
     const store = await openBackupStore(ctx, folder)
     const { clock } = ctx
     let step = folder
@@ -30,6 +31,10 @@ export const verifyCommand = defineCommand({
       progress.stop(),
     )
     for (const problem of problems) await ctx.write(`${problem}\n`)
+    for (const { file, wasNamed } of findUnnamedSnapshots(chain.inventory)) {
+      const causes = 'the agent has not recorded it, or the file of changes after it is lost'
+      if (!wasNamed) ctx.warn(`${file} is not used: ${causes}\n`)
+    }
     const snapshots = `${snapshotCount} snapshot${snapshotCount === 1 ? '' : 's'}`
     const rebuiltText = `${comparedCount} made again from the changes`
     // Scripts read the released wording, so only a terminal gets the clearer one.

@@ -17,7 +17,7 @@ export async function confirmOtherUsers(
   for (const warning of warnings) ctx.warn(`${warning}\n`)
   if (yes) return
   if (!ctx.isInteractive) {
-    const problem = 'the users and roles would not be those of the moment'
+    const problem = 'the users and roles may not be those of the moment'
     throw new CommandError(`nothing written: ${problem}; use --yes to accept them`, { exitCode: 7 })
   }
   if (await ctx.confirm('Continue with these users and roles?')) return

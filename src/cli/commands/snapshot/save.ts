@@ -46,6 +46,10 @@ export const saveCommand = defineCommand({
   },
   async run(ctx, { file, from, yes }) {
     if (parseObjectLocation(file) === undefined) await checkTargetPath(ctx, file)
+    if (/\.(gz|tgz|zip|zst|xz|bz2)$/i.test(file)) {
+      const advice = 'to compress a snapshot, use: snapshot save - | gzip > FILE'
+      ctx.warn(`${file} is not compressed, despite its name; ${advice}\n`)
+    }
     if (from !== undefined) {
       const { saveSourceAsSnapshot } = await import('../../../data/keyspace/save-source.js')
       const spec = await resolveStoredSpec(ctx, from)

@@ -3,7 +3,7 @@
 
 import { readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import path from 'node:path'
-import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { ContextError } from '../../../../src/connection/errors.js'
 import { systemClock } from '../../../../src/platform/clock.js'
 import {
@@ -81,7 +81,6 @@ test('a backup of another history is not read without a warning', async () => {
     'export /app --from @h1',
     `diff /app --from ${time}`,
     'auth export --from @h1',
-    `snapshot save ${other.dir}/saved.db --from ${time}`,
     'backup status',
     'backup prune --keep-for 1d --dry-run',
   ]
@@ -94,6 +93,62 @@ test('a backup of another history is not read without a warning', async () => {
   expect(named).toEqual({ code: 0, stdout: 'in-snapshot\n', stderr: '' })
   const { stderr } = await otherCli('find /app --deleted --since 1h')
   expect(stderr).toContain('Error: the backup in B belongs to another history')
+})
+
+describe.each([
+  ['that has all revisions', false],
+  ['that has compacted them', true],
+])('the backup of a twin with the same cluster ID, %s', (_, isCompacted) => {
+  test('is named by readers, and refused by commands that write', async () => {
+    await using twin = await startBackedUpCluster()
+    for (let count = 0; count < 12; count++) await twin.put('/app/twin', String(count))
+    if (isCompacted) await twin.compact()
+    // The Raft index must not give the twin away.
+    for (let count = 0; count < 3; count++) await twin.connection.lease.leaseGrant({ TTL: '60' })
+    const twinCli = await createContextCli({ ...twin, folder: cluster.folder })
+    const warning = expect.stringContaining('the cluster has other keys at revision')
+    for (const line of ['get /app/old --from @h1:2', 'rollback /app --deleted --yes']) {
+      expect(await twinCli(line), line).toMatchObject({ code: 0, stderr: warning })
+    }
+    const writers = [
+      'rollback /app --from @h1:2 --yes',
+      'rollback /app --deleted --from @h1 --yes',
+      'copy /app /old --from @h1:2',
+      `snapshot save ${twin.dir}/saved.db --from @h1`,
+      'backup status --max-lag 1h',
+      'backup prune --keep-for 1d',
+      ...(isCompacted ? ['rollback /app --changes 4 --yes'] : []),
+    ]
+    for (const line of writers) {
+      const stderr = expect.stringContaining("B is not the backup of the context's cluster")
+      expect(await twinCli(line), line).toMatchObject({ code: 1, stderr })
+    }
+    const named = `rollback /app --from ${cluster.folder}@2 --yes`
+    expect((await twinCli(`${named} --leases keep`)).stderr).toContain('only within one cluster')
+    expect(await twin.revision()).toBe(13)
+    expect((await twinCli(named)).code).toBe(0)
+  })
+})
+
+test('a cluster that was restored from the backup gets its keys, with a warning', async () => {
+  await using restored = await startBackedUpCluster()
+  await restored.put('/app/old', 'in-snapshot')
+  const restoredCli = await createContextCli({ ...restored, folder: cluster.folder })
+  const stderr = expect.stringContaining('seems to have been restored from it')
+  expect(await restoredCli('rollback /app --from @h1:3 --yes')).toMatchObject({ code: 0, stderr })
+  expect((await restoredCli('get /app/old --print-value-only')).stdout).toBe('in-changes\n')
+})
+
+test('a reader says so if the cluster has no key left to compare', async () => {
+  await using twin = await startBackedUpCluster()
+  for (let count = 0; count < 12; count++) await twin.put('/app/twin', String(count))
+  await twin.delete('/app/twin')
+  await twin.compact()
+  for (let count = 0; count < 3; count++) await twin.connection.lease.leaseGrant({ TTL: '60' })
+  const twinCli = await createContextCli({ ...twin, folder: cluster.folder })
+  for (const line of ['get /app/old --from @h1:2', 'find /app --deleted']) {
+    expect((await twinCli(line)).stderr, line).toContain('no key could be compared')
+  }
 })
 
 test('the backup of a cluster that cannot be asked is read, with a warning', async () => {

@@ -27,7 +27,7 @@ afterEach(async () => {
   await rm(dir, { recursive: true })
 })
 
-const noUsers = { isEnabled: false, revision: 1 }
+const noUsers = { isEnabled: false, revision: 0 }
 const withUsers = { isEnabled: true, revision: 4 }
 
 interface BackupOptions {
@@ -59,7 +59,7 @@ async function writeBackup(name: string, options: BackupOptions = {}): Promise<s
   const texts: Record<number, string> = { 2: `key=${cluster}2` }
   for (const [index, auth] of auths.entries()) {
     const after = 2 + index
-    const snapshot = { ...(await addSnapshot(writer, texts)), time, auth }
+    const snapshot = { ...(await addSnapshot(writer, texts, { auth })), time, auth }
     const sample = { time, revision: after, compactRevision: -1 }
     const header = { history: cluster, historyNumber, clusterId: cluster }
     await writer.startSegment({ ...header, after, snapshot, sample })
@@ -143,6 +143,7 @@ describe('users and roles', () => {
 
   test.each([
     { lose: rm, auths: [noUsers, withUsers] },
+    { lose: rm, auths: ['one', 'other'].map((digest) => ({ ...withUsers, digest })) },
     { lose: damage, auths: [withUsers, { ...withUsers, revision: 5 }] },
     { lose: rm, auths: [{ ...withUsers, isEnabled: false }, withUsers] },
   ])('a fallback past a snapshot with other users needs --yes: %#', async ({ lose, auths }) => {
@@ -156,6 +157,60 @@ describe('users and roles', () => {
       expect(await cli(`snapshot ${line} --yes`)).toMatchObject(accepted)
     }
     expect(await valueIn('D/new')).toBe('a4')
+  })
+
+  describe('after the loss of the header that names a snapshot', () => {
+    const damageHeader = async (file: string) =>
+      writeFile(file, (await readFile(file)).fill('X', 60, 64))
+    const asks = (text: string) => ({ code: 7, stderr: expect.stringContaining(text) })
+
+    test.each([rm, damageHeader])('its other users need --yes: %#', async (lose) => {
+      const [, , , header = ''] = await writeBackup('b', { auths: [noUsers, withUsers] })
+      await lose(header)
+      expect(await restore('D/b@h1:3')).toMatchObject(asks('with authentication enabled'))
+      expect((await cli('auth export --from D/b@h1:3')).stderr).toContain('it has other users')
+      expect((await restore('D/b@h1:2')).code).toBe(0)
+    })
+
+    test('its equal users need no confirmation', async () => {
+      const [, , , header = ''] = await writeBackup('b')
+      await rm(header)
+      expect((await restore('D/b')).code).toBe(0)
+    })
+
+    test.each([
+      [withUsers, 7],
+      [noUsers, 0],
+    ])('and of that snapshot, the next snapshot decides: %#', async (auth, code) => {
+      const files = await writeBackup('b', { auths: [noUsers, auth, auth] })
+      for (const file of files.slice(2, 4)) await rm(file)
+      expect((await restore('D/b@h1:3')).code).toBe(code)
+    })
+
+    test('verify names the snapshot, and fails if its index shows the loss', async () => {
+      const [, , snapshot = '', header = ''] = await writeBackup('b')
+      await rm(header)
+      const stderr = expect.stringContaining(`${path.basename(snapshot)} is not used`)
+      expect(await cli('backup verify D/b')).toMatchObject({ code: 0, stderr })
+      await writeFile(`${snapshot}.keys`, '')
+      const stdout = expect.stringContaining(`follows ${path.basename(snapshot)} is missing`)
+      expect(await cli('backup verify D/b')).toMatchObject({ code: 1, stdout })
+      await rm(snapshot)
+      expect(await restore('D/b')).toMatchObject(asks('which is lost too'))
+    })
+
+    test('the newest state is refused with the damage as its cause', async () => {
+      const [, , , header = ''] = await writeBackup('b', { auths: [noUsers, noUsers] })
+      const store = createFolderStore(path.join(dir, 'b'), systemFiles)
+      const writer = new ChainWriter(store, await readChain(store), () => start + 5 * minuteMs)
+      await writer.startSegment({ history: 'a', historyNumber: 1, clusterId: 'a', after: 4 })
+      await writer.append(changesFrom(5, 'key=a5'), { isComplete: true })
+      await writer.close()
+      await damageHeader(header)
+      expect((await restore('D/b')).stderr).toContain(
+        `restored: ${path.basename(header)} is damaged`,
+      )
+    })
   })
 
   test('a terminal is asked', async () => {
@@ -210,6 +265,20 @@ describe('two backups in one folder', () => {
     expect(await valueIn('D/b@h2:4')).toBe('b4')
   })
 
+  test('are refused if one of them has no snapshot yet', async () => {
+    await writeBackup('b')
+    const store = createFolderStore(path.join(dir, 'other'), systemFiles)
+    await mkdir(store.name)
+    const writer = new ChainWriter(store, await readChain(store), () => other.startTime)
+    await writer.startSegment({ history: 'b', historyNumber: 1, clusterId: 'b', after: 1 })
+    await writer.close()
+    await copyInto(
+      'b',
+      (await readdir(store.name)).map((name) => path.join(store.name, name)),
+    )
+    expect((await restore('D/b')).stderr).toContain('belong to different backups')
+  })
+
   test('that could also be one backup with a lost file get a warning', async () => {
     await writeBackup('b')
     await copyInto('b', (await writeBackup('other', { ...longer, historyNumber: 2 })).slice(4))
@@ -226,4 +295,10 @@ describe('two backups in one folder', () => {
       stderr: expect.stringContaining('of cluster a; the newest history is of cluster b'),
     })
   })
+})
+
+test('a file that is named like an archive is saved with a warning', async () => {
+  await writeBackup('b')
+  const stderr = expect.stringContaining('D/new.db.gz is not compressed')
+  expect(await cli('snapshot save D/new.db.gz --from D/b')).toMatchObject({ code: 0, stderr })
 })
