@@ -38,7 +38,7 @@ export type HistoryVerdict =
    */
   | { readonly kind: 'disjoint'; readonly revision: number }
   /** The keys differ, or the backup is too damaged for a comparison. */
-  | { readonly kind: 'rejected'; readonly reason: string }
+  | { readonly kind: 'rejected'; readonly reason: string; readonly isAfterDamage?: boolean }
 
 /**
  * HashKV delays the writes of a member. After each request, the next one waits this many times as
@@ -121,6 +121,7 @@ interface ExpectedHash extends ClusterHash {
 const notComparable = (revision: number): HistoryVerdict => ({
   kind: 'rejected',
   reason: `the backup cannot restore revision ${revision} to compare it with the cluster`,
+  isAfterDamage: true,
 })
 
 /**

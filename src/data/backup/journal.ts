@@ -74,7 +74,7 @@ export interface BackupPosition extends RecordedPosition {
 
 /** How a cluster relates to the end of the backup. */
 export type Continuity =
-  | { readonly isSameHistory: false }
+  | { readonly isSameHistory: false; readonly isAfterDamage?: boolean | undefined }
   | {
       readonly isSameHistory: true
       /** Whether the cluster can still send all changes after the backup's last revision. */
@@ -141,7 +141,8 @@ export class Journal {
     return this.#enqueue(async () => {
       const position = this.#position
       if (position === undefined || !continuity.isSameHistory) {
-        return this.#startSegment(this.#startOfHistory(cluster))
+        const isAfterDamage = !continuity.isSameHistory && continuity.isAfterDamage === true
+        return this.#startSegment(this.#startOfHistory(cluster), { isAfterDamage })
       }
       const { hasAllRevisions, verifiedRevision } = continuity
       const voidsSamples =
@@ -309,7 +310,7 @@ export class Journal {
   }
 
   /** Starts a segment at `position`, which replaces the current position only if that succeeds. */
-  async #startSegment(position: BackupPosition): Promise<void> {
+  async #startSegment(position: BackupPosition, { isAfterDamage = false } = {}): Promise<void> {
     this.#observeClock()
     const { lastRevision: after, sample, verifiedRevision, pendingSnapshot: snapshot } = position
     const { jumpMs: clockJumpMs } = this.#wallClock
@@ -323,6 +324,7 @@ export class Journal {
       appliedIndexOffset: position.appliedIndexOffset,
       ...(sample && { sample }),
       ...(verifiedRevision !== undefined && { verifiedRevision }),
+      ...(isAfterDamage && { isAfterDamage }),
       ...(snapshot && { snapshot }),
       ...(clockJumpMs !== 0 && { clockJumpMs }),
       ...(uploadIntervalMs !== undefined && { uploadIntervalMs }),

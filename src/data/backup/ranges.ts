@@ -83,6 +83,10 @@ export function findHistories(allRuns: readonly Run[], inventory: Inventory): Hi
 
 export const segmentsOf = (runs: readonly Run[]): Segment[] => runs.flatMap((run) => run.segments)
 
+/** Returns whether the history began because of damage to the backup, and not with a restore. */
+export const isAfterDamage = ({ runs }: History): boolean =>
+  runs[0]?.segments[0]?.header.isAfterDamage === true
+
 const highest = (values: readonly number[]): number => values.reduce((a, b) => Math.max(a, b), 0)
 
 /**

@@ -29,17 +29,22 @@ export interface Resumption {
   readonly chain: Chain | undefined
 }
 
+/** Why a history cannot be continued. */
+interface Rejection {
+  readonly reason: string
+  readonly isAfterDamage?: boolean
+}
+
 export async function resumeBackup(deps: ResumeDeps): Promise<Resumption> {
   const { position } = deps.journal
   const outcome = position && (await continueHistory(deps, position))
-  return outcome !== undefined && 'feed' in outcome ? outcome : startHistory(deps, outcome?.reason)
+  return outcome !== undefined && 'feed' in outcome ? outcome : startHistory(deps, outcome)
 }
 
-/** Returns the reason if the history cannot be continued. */
 async function continueHistory(
   deps: ResumeDeps,
   position: BackupPosition,
-): Promise<Resumption | { reason: string }> {
+): Promise<Resumption | Rejection> {
   const { connection, journal, verifier, store, signal, log } = deps
   const { lastRevision, sample } = position
   const recorded = { ...position, lastRevision: Math.max(lastRevision, sample?.revision ?? 0) }
@@ -74,14 +79,18 @@ async function continueHistory(
   return { feed, compactRevision, minSnapshotRevision, chain }
 }
 
-/** `reason` is undefined for the first history of a backup. */
-async function startHistory(deps: ResumeDeps, reason: string | undefined): Promise<Resumption> {
+/** `rejection` is undefined for the first history of a backup. */
+async function startHistory(
+  deps: ResumeDeps,
+  rejection: Rejection | undefined,
+): Promise<Resumption> {
+  const { reason, isAfterDamage } = rejection ?? {}
   const { connection, journal, signal, log } = deps
   const revision = await fetchRevision(connection, signal)
   const cluster = await fetchClusterPosition(deps, { revision, recorded: undefined }, signal)
   const compactRevision = await fetchCompactRevision(connection, -1, signal)
   const feed = await openChangeFeed(deps, cluster.revision + 1)
   log(reason ? `${reason}: begins a new history` : `begins at revision ${cluster.revision}`)
-  await journal.resume(cluster, { isSameHistory: false })
+  await journal.resume(cluster, { isSameHistory: false, isAfterDamage })
   return { feed, compactRevision, minSnapshotRevision: cluster.revision, chain: undefined }
 }

@@ -47,6 +47,11 @@ export interface SegmentHeader {
    * restore may have given those revisions to other changes.
    */
   readonly verifiedRevision?: number
+  /**
+   * Set in the first segment of a history that began because the previous one was too damaged to be
+   * compared with the cluster.
+   */
+  readonly isAfterDamage?: boolean
 }
 
 /** The part of a segment that is valid. Any bytes beyond it are ignored. */
@@ -127,6 +132,7 @@ interface StoredSegmentHeader {
   readonly uploadIntervalMs?: number | undefined
   readonly file?: string | undefined
   readonly verifiedRevision?: number | undefined
+  readonly isAfterDamage?: boolean | undefined
 }
 
 /** Persisted format: the field `heard` of StoredSegmentHeader. */
@@ -199,6 +205,7 @@ function toStored(header: SegmentHeader): StoredSegmentHeader {
     uploadIntervalMs: header.uploadIntervalMs,
     file: header.file,
     verifiedRevision: header.verifiedRevision,
+    isAfterDamage: header.isAfterDamage,
   }
 }
 
@@ -243,6 +250,7 @@ function fromStored(stored: StoredSegmentHeader): SegmentHeader {
   if (stored.uploadIntervalMs !== undefined) header.uploadIntervalMs = stored.uploadIntervalMs
   if (stored.file !== undefined) header.file = stored.file
   if (stored.verifiedRevision !== undefined) header.verifiedRevision = stored.verifiedRevision
+  if (stored.isAfterDamage !== undefined) header.isAfterDamage = stored.isAfterDamage
   return header
 }
 

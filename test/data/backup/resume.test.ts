@@ -1,5 +1,6 @@
 // Tests when a backup agent continues a history after a restart or a reconnect, on simulated time.
 import { expect, test, vi } from 'vitest'
+import { formatRangesTable } from '../../../src/cli/commands/backup/ranges.js'
 import type { BackupConnection } from '../../../src/data/backup/cluster-queries.js'
 import { EtcdError } from '../../../src/protocol/etcd/rpc-errors.js'
 import type { ModelCluster } from '../../simulation/backup/model-cluster.js'
@@ -125,12 +126,13 @@ test('a reconnect costs one hash, also with changes that are not uploaded yet', 
 
 test('a backup that is too damaged for the comparison starts a new history', async () => {
   const storage = await createFolder()
-  const { cluster, kill, start, idle, restore, lastFile, count } = await backUp(storage)
+  const { cluster, kill, start, idle, restore, lastFile, count, readBackup } = await backUp(storage)
   kill()
   await storage.write(await lastFile('.db'), undefined)
   start()
   await idle(8)
   expect(count('to compare it with the cluster: begins a new history')).toBe(1)
+  expect(formatRangesTable(await readBackup(), 0)).toContain('was too damaged to continue')
   expect((await restore())?.matches).toEqual([cluster.position])
 })
 

@@ -1,7 +1,9 @@
 // This module prints the ranges of a backup: what can be restored, and why the rest cannot.
+
 import type { Chain } from '../../../data/backup/chain.js'
 import type { ClockJump } from '../../../data/backup/clock-jumps.js'
 import type { BackupRange, RangeState } from '../../../data/backup/ranges.js'
+import { isAfterDamage } from '../../../data/backup/ranges.js'
 import { maxClockSkewMs } from '../../../data/backup/timeline.js'
 import { formatLocalTime } from '../../../data/keyspace/time-spec.js'
 import type { CommandContext } from '../../framework/command.js'
@@ -58,6 +60,11 @@ const stateNames: Readonly<Record<RangeRow['state'], string>> = {
   clockJump: 'unreliable clock',
 }
 
+const describeHistoryStart = ({ histories }: Chain, number: number): string =>
+  histories.some((history) => history.number === number && isAfterDamage(history))
+    ? 'the previous history was too damaged to continue'
+    : 'the cluster was restored or replaced'
+
 /** Formats the ranges as aligned columns, with local times. */
 export function formatRangesTable(chain: Chain, now: number): string {
   const rows = toRows(chain)
@@ -66,9 +73,7 @@ export function formatRangesTable(chain: Chain, now: number): string {
     const { history, fromTime, toTime, from, to, state, cause } = row
     const isCurrent = row === newest && toTime <= now && now - toTime < maxClockSkewMs
     const startsHistory = history > 1 && index > 0 && rows[index - 1]?.history !== history
-    const note = startsHistory
-      ? '; the cluster was restored or replaced, or a file was damaged'
-      : ''
+    const note = startsHistory ? `; ${describeHistoryStart(chain, history)}` : ''
     return [
       String(history),
       formatLocalTime(fromTime),

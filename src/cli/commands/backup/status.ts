@@ -1,6 +1,8 @@
 // `backup status [folder]` prints how current and complete a backup is. With --max-lag, it exits
 // with 1 if the backup has fallen behind or cannot be restored, for use in monitoring.
+
 import { readChain } from '../../../data/backup/chain.js'
+import { type History, isAfterDamage } from '../../../data/backup/ranges.js'
 import { type BackupStatus, summarizeChain } from '../../../data/backup/status.js'
 import { readVerification } from '../../../data/backup/verification-record.js'
 import { formatLocalTime } from '../../../data/keyspace/time-spec.js'
@@ -98,7 +100,12 @@ const columns: readonly Column<StatusRow>[] = [
   { name: 'problems', value: ({ problems }) => problems.length },
 ]
 
-const historyCauses = 'the cluster was restored, or a file was damaged'
+function describeHistoryStarts(histories: readonly History[]): string {
+  const causes = histories
+    .slice(1)
+    .map((one) => (isAfterDamage(one) ? 'the backup was damaged' : 'the cluster was restored'))
+  return `${histories.length}: ${[...new Set(causes)].join(', and ')}`
+}
 
 function formatStatusLines(row: StatusRow): string[] {
   const { cluster, revision, reachedSample, lagSeconds, lagRevisions, snapshots, verification } =
@@ -122,7 +129,7 @@ function formatStatusLines(row: StatusRow): string[] {
     `snapshots    ${snapshots.length}${lastSnapshotSuffix}`,
     `size         ${humanSize(row.sizeBytes)} in ${storedFiles.length} files`,
     `compared     ${verifiedText ?? 'never: see backup verify --live'}`,
-    ...(histories.length > 1 ? [`histories    ${histories.length}: ${historyCauses}`] : []),
+    ...(histories.length > 1 ? [`histories    ${describeHistoryStarts(histories)}`] : []),
     ...row.gaps.map(({ from, to }) => `gap          revisions ${from} to ${to} are lost`),
     ...row.problems.map((problem) => `problem      ${problem}`),
   ]
