@@ -35,7 +35,7 @@ const slowestFiles = [
   'conformance/cluster-partition.test.ts',
   'docs/programs.test.ts',
   'backup/chaos.test.ts',
-  'backup/restored.test.ts',
+  'backup/agent/restored.test.ts',
   'conformance/cluster-leaderless.test.ts',
 ]
 

@@ -1,7 +1,7 @@
 // Runs the procedure of the disaster recovery guide for three members: each is restored from the
 // same backup by a command of its own, while the backup grows, and etcd is started on the results.
 import { expect, test } from 'vitest'
-import { createFolderStore } from '../../src/data/backup/store.js'
+import { createFolderStore } from '../../src/data/backup/store/store.js'
 import { systemFiles } from '../../src/platform/files.js'
 import { run } from '../cli/framework/run.js'
 import { startTestAgent } from '../data/backup/test-agent.js'

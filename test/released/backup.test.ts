@@ -9,11 +9,17 @@ import { cp, mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/pr
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
-import { finishedFiles, readChain } from '../../src/data/backup/chain.js'
-import { openIndex } from '../../src/data/backup/key-index.js'
-import { decodeSegmentHeader, encodeSegmentHeader } from '../../src/data/backup/segment-header.js'
-import { createFolderStore } from '../../src/data/backup/store.js'
-import { readVerification, writeVerification } from '../../src/data/backup/verification-record.js'
+import { finishedFiles, readChain } from '../../src/data/backup/chain/chain.js'
+import { openIndex } from '../../src/data/backup/format/key-index.js'
+import {
+  decodeSegmentHeader,
+  encodeSegmentHeader,
+} from '../../src/data/backup/format/segment-header.js'
+import {
+  readVerification,
+  writeVerification,
+} from '../../src/data/backup/format/verification-record.js'
+import { createFolderStore } from '../../src/data/backup/store/store.js'
 import { systemFiles } from '../../src/platform/files.js'
 import { currentProcessOwner } from '../../src/storage/dir-lock.js'
 import { run } from '../cli/framework/run.js'

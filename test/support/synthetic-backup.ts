@@ -2,11 +2,11 @@
 // chosen by a test or a screenshot script.
 
 import { openEnd } from '../../src/connection/key-range.js'
-import { readChain } from '../../src/data/backup/chain.js'
-import { ChainWriter } from '../../src/data/backup/chain-writer.js'
-import { fetchClusterPosition } from '../../src/data/backup/history-checks.js'
-import { createFolderStore } from '../../src/data/backup/store.js'
-import { takeSnapshot } from '../../src/data/backup/take-snapshot.js'
+import { ChainWriter } from '../../src/data/backup/agent/chain-writer.js'
+import { takeSnapshot } from '../../src/data/backup/agent/take-snapshot.js'
+import { readChain } from '../../src/data/backup/chain/chain.js'
+import { fetchClusterPosition } from '../../src/data/backup/cluster/history-checks.js'
+import { createFolderStore } from '../../src/data/backup/store/store.js'
 import { createClusterSource } from '../../src/data/keyspace/cluster-source.js'
 import { systemClock } from '../../src/platform/clock.js'
 import { systemFiles } from '../../src/platform/files.js'

@@ -16,8 +16,8 @@ const slowImports = [
 export const exhaustiveFiles = [
   'cli/output/raw-range.test.ts',
   'cli/output/row-list.test.ts',
-  'data/backup/chain.test.ts',
-  'data/backup/key-index.test.ts',
+  'data/backup/chain/chain.test.ts',
+  'data/backup/format/key-index.test.ts',
   'data/keyspace/export-file.test.ts',
   'data/keyspace/key-lookup.test.ts',
   'data/keyspace/list-directory.test.ts',

@@ -11,22 +11,22 @@ import { ContextError } from '../../connection/errors.js'
 import { openEnd } from '../../connection/key-range.js'
 import type { Clock } from '../../platform/clock.js'
 import { CorruptionError } from '../../storage/errors.js'
-import { type Chain, lastSegment, toChain } from '../backup/chain.js'
-import { requestTimeoutMs } from '../backup/cluster-queries.js'
+import { type Chain, lastSegment, toChain } from '../backup/chain/chain.js'
+import {
+  findMixedBackups,
+  findUnlinkedHistories,
+  restrictToHistory,
+} from '../backup/chain/mixed-backups.js'
+import type { History } from '../backup/chain/ranges.js'
+import { endTimeOf } from '../backup/chain/runs.js'
+import { requestTimeoutMs } from '../backup/cluster/cluster-queries.js'
 import {
   fetchClusterPosition,
   findHistoryMismatch,
   type RecordedPosition,
   recordedPositionOf,
-} from '../backup/history-checks.js'
-import {
-  findMixedBackups,
-  findUnlinkedHistories,
-  restrictToHistory,
-} from '../backup/mixed-backups.js'
-import type { History } from '../backup/ranges.js'
-import { endTimeOf } from '../backup/runs.js'
-import type { Store } from '../backup/store.js'
+} from '../backup/cluster/history-checks.js'
+import type { Store } from '../backup/store/store.js'
 import { SnapshotError } from '../snapshot/errors.js'
 import {
   compareFirstKeys,

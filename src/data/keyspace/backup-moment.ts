@@ -2,18 +2,23 @@
 // of a continuous backup. If the moment is not restorable, the error names the cause and the
 // nearest moments that are.
 import type { Clock } from '../../platform/clock.js'
-import { type Chain, readChain, verifyFiles } from '../backup/chain.js'
-import { findMissingChanges } from '../backup/key-history.js'
-import { filesOf, type Moment, momentAt, openMomentRecords } from '../backup/moment.js'
-import { openStore, type StoreDeps } from '../backup/open-store.js'
-import { type BackupRange, formatRevisions, type History, isRestorable } from '../backup/ranges.js'
-import type { Store } from '../backup/store.js'
+import { type Chain, readChain, verifyFiles } from '../backup/chain/chain.js'
+import {
+  type BackupRange,
+  formatRevisions,
+  type History,
+  isRestorable,
+} from '../backup/chain/ranges.js'
+import { findMissingChanges } from '../backup/read/key-history.js'
+import { filesOf, type Moment, momentAt, openMomentRecords } from '../backup/read/moment.js'
 import {
   type Position,
   revisionAtTime,
   type TimeLookup,
   timeOfRevision,
-} from '../backup/timeline.js'
+} from '../backup/read/timeline.js'
+import { openStore, type StoreDeps } from '../backup/store/open-store.js'
+import type { Store } from '../backup/store/store.js'
 import type { Records } from '../snapshot/records.js'
 import {
   type BackupOwner,

@@ -5,10 +5,14 @@ import type { KeyRange } from '../../connection/key-range.js'
 import type { Clock } from '../../platform/clock.js'
 import type { Files } from '../../platform/files.js'
 import type { Change } from '../../protocol/etcd/key-value-view.js'
-import { lastSegment } from '../backup/chain.js'
-import { findChangedKeys, readChangesBetween, segmentsBetween } from '../backup/changed-keys.js'
-import { readKeyHistory } from '../backup/key-history.js'
-import { hasBackupFiles, rejectHiddenBackup, type StoreDeps } from '../backup/open-store.js'
+import { lastSegment } from '../backup/chain/chain.js'
+import {
+  findChangedKeys,
+  readChangesBetween,
+  segmentsBetween,
+} from '../backup/read/changed-keys.js'
+import { readKeyHistory } from '../backup/read/key-history.js'
+import { hasBackupFiles, rejectHiddenBackup, type StoreDeps } from '../backup/store/open-store.js'
 import { matchCluster } from './backup-identity.js'
 import {
   describeMissingChanges,

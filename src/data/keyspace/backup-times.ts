@@ -2,11 +2,11 @@
 // snapshots are, and at which times the cluster was observed at which revisions. The UIs draw their
 // timeline from the summary.
 
-import { readChain, verifyFiles } from '../backup/chain.js'
-import { openStore, type StoreDeps } from '../backup/open-store.js'
-import { type BackupRange, segmentsOf } from '../backup/ranges.js'
-import type { Segment } from '../backup/runs.js'
-import type { RevisionSample } from '../backup/segment-header.js'
+import { readChain, verifyFiles } from '../backup/chain/chain.js'
+import { type BackupRange, segmentsOf } from '../backup/chain/ranges.js'
+import type { Segment } from '../backup/chain/runs.js'
+import type { RevisionSample } from '../backup/format/segment-header.js'
+import { openStore, type StoreDeps } from '../backup/store/open-store.js'
 import { selectBackup } from './backup-identity.js'
 
 export interface BackupTimes {

@@ -14,18 +14,18 @@ import { openEnd } from '../../connection/key-range.js'
 import type { PastSpan } from '../../connection/watch/past-events.js'
 import type { Clock } from '../../platform/clock.js'
 import type { Change } from '../../protocol/etcd/key-value-view.js'
-import { type Chain, lastSegment } from '../backup/chain.js'
+import { type Chain, lastSegment } from '../backup/chain/chain.js'
 import {
   fetchClusterPosition,
   findHistoryMismatch,
   recordedPositionOf,
-} from '../backup/history-checks.js'
+} from '../backup/cluster/history-checks.js'
 import {
   checksumsAfter,
   checksumsEqual,
   readLastRevisionChecksums,
-} from '../backup/last-revision-checksums.js'
-import type { Store } from '../backup/store.js'
+} from '../backup/cluster/last-revision-checksums.js'
+import type { Store } from '../backup/store/store.js'
 import type { Latin1Keys, LiveCluster } from './source.js'
 import { findChangedKeysByWatch } from './touched-keys.js'
 

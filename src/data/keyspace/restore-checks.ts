@@ -6,10 +6,10 @@
 // - Users and roles are recorded only in snapshots. If a snapshot is lost, another one leads to the
 //   same keys, but it may have other users, or no authentication at all.
 
-import { isSameAuth } from '../backup/auth-state.js'
-import { momentAt } from '../backup/moment.js'
-import { coverageOf, segmentsOf } from '../backup/ranges.js'
-import type { LostSnapshot } from '../backup/runs.js'
+import { coverageOf, segmentsOf } from '../backup/chain/ranges.js'
+import type { LostSnapshot } from '../backup/chain/runs.js'
+import { isSameAuth } from '../backup/format/auth-state.js'
+import { momentAt } from '../backup/read/moment.js'
 import type { MomentSpec, ResolvedMoment } from './backup-moment.js'
 import { SourceError } from './source.js'
 import { formatMoment } from './source-spec.js'

@@ -2,14 +2,14 @@
 // from which it is read, although no header says so. A segment header is the only record of a
 // snapshot, so the loss of a segment can hide the snapshot that enabled authentication.
 import { CorruptionError } from '../../storage/errors.js'
-import { isSameAuth } from '../backup/auth-state.js'
-import { creationTimeOf, fileKindOf, sequenceNumberOf } from '../backup/file-names.js'
-import type { Inventory } from '../backup/inventory.js'
-import { segmentsOf } from '../backup/ranges.js'
-import type { AuthState } from '../backup/segment-header.js'
-import { isUnreadableError, type Store } from '../backup/store.js'
-import { readSnapshotMetadata } from '../backup/take-snapshot.js'
-import { findUnnamedSnapshots } from '../backup/unnamed-snapshots.js'
+import { readSnapshotMetadata } from '../backup/agent/take-snapshot.js'
+import type { Inventory } from '../backup/chain/inventory.js'
+import { segmentsOf } from '../backup/chain/ranges.js'
+import { findUnnamedSnapshots } from '../backup/chain/unnamed-snapshots.js'
+import { isSameAuth } from '../backup/format/auth-state.js'
+import type { AuthState } from '../backup/format/segment-header.js'
+import { creationTimeOf, fileKindOf, sequenceNumberOf } from '../backup/store/file-names.js'
+import { isUnreadableError, type Store } from '../backup/store/store.js'
 import { SnapshotError } from '../snapshot/errors.js'
 import type { ResolvedMoment } from './backup-moment.js'
 

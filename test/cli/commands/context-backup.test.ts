@@ -1,8 +1,8 @@
 // Tests the commands that use the backup of the context, and what a terminal gets in addition.
 import { writeFile } from 'node:fs/promises'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { readChain } from '../../../src/data/backup/chain.js'
-import { createFolderStore } from '../../../src/data/backup/store.js'
+import { readChain } from '../../../src/data/backup/chain/chain.js'
+import { createFolderStore } from '../../../src/data/backup/store/store.js'
 import { systemClock } from '../../../src/platform/clock.js'
 import { systemFiles } from '../../../src/platform/files.js'
 import {

@@ -1,8 +1,8 @@
 // Test helpers that build changes as a watch delivers them, and matching snapshot files for a
 // backup.
 
-import type { ChainWriter } from '../../../src/data/backup/chain-writer.js'
-import type { AuthState, SnapshotInfo } from '../../../src/data/backup/segment-header.js'
+import type { ChainWriter } from '../../../src/data/backup/agent/chain-writer.js'
+import type { AuthState, SnapshotInfo } from '../../../src/data/backup/format/segment-header.js'
 import type { Records } from '../../../src/data/snapshot/records.js'
 import { KeyValue } from '../../../src/protocol/etcd/gen/kv.js'
 import { type Change, KeyValueView } from '../../../src/protocol/etcd/key-value-view.js'

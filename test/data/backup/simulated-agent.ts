@@ -1,10 +1,13 @@
 // A test helper that runs backup agents against the simulation's model cluster, on simulated time.
-import { type BackupAgentDeps, runBackupAgent } from '../../../src/data/backup/backup-agent.js'
-import { readChain } from '../../../src/data/backup/chain.js'
-import type { BackupConnection } from '../../../src/data/backup/cluster-queries.js'
-import { lockStore } from '../../../src/data/backup/lock.js'
-import { newestMoment } from '../../../src/data/backup/moment.js'
-import { openStore } from '../../../src/data/backup/open-store.js'
+import {
+  type BackupAgentDeps,
+  runBackupAgent,
+} from '../../../src/data/backup/agent/backup-agent.js'
+import { readChain } from '../../../src/data/backup/chain/chain.js'
+import type { BackupConnection } from '../../../src/data/backup/cluster/cluster-queries.js'
+import { newestMoment } from '../../../src/data/backup/read/moment.js'
+import { lockStore } from '../../../src/data/backup/store/lock.js'
+import { openStore } from '../../../src/data/backup/store/open-store.js'
 import type { MomentSuffix } from '../../../src/data/keyspace/source-spec.js'
 import { ModelCluster } from '../../simulation/backup/model-cluster.js'
 import { connectToModel } from '../../simulation/backup/model-connection.js'

@@ -2,9 +2,12 @@
 // log.
 
 import type { Connection } from '../../../src/connection/connect.js'
-import { type BackupAgentDeps, runBackupAgent } from '../../../src/data/backup/backup-agent.js'
-import { readChain } from '../../../src/data/backup/chain.js'
-import type { Store } from '../../../src/data/backup/store.js'
+import {
+  type BackupAgentDeps,
+  runBackupAgent,
+} from '../../../src/data/backup/agent/backup-agent.js'
+import { readChain } from '../../../src/data/backup/chain/chain.js'
+import type { Store } from '../../../src/data/backup/store/store.js'
 import { systemClock } from '../../../src/platform/clock.js'
 import { systemRandom } from '../../../src/platform/random.js'
 

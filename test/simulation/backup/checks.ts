@@ -1,11 +1,11 @@
 // `BackupChecker` holds the invariants of the backup simulation. After every step it gets a copy of
 // all files, and checks reads, `verify` and the retention against the model.
 import assert from 'node:assert'
-import type { Chain } from '../../../src/data/backup/chain.js'
-import { openStore } from '../../../src/data/backup/open-store.js'
-import { isRestorable } from '../../../src/data/backup/ranges.js'
-import { maxSampleAgeMs } from '../../../src/data/backup/timeline.js'
-import { type VerifyResult, verifyBackup } from '../../../src/data/backup/verify.js'
+import type { Chain } from '../../../src/data/backup/chain/chain.js'
+import { isRestorable } from '../../../src/data/backup/chain/ranges.js'
+import { type VerifyResult, verifyBackup } from '../../../src/data/backup/maintenance/verify.js'
+import { maxSampleAgeMs } from '../../../src/data/backup/read/timeline.js'
+import { openStore } from '../../../src/data/backup/store/open-store.js'
 import { hasDigest } from '../../../src/data/snapshot/digest.js'
 import type { Damage } from './damage.js'
 import type { ModelCluster, ModelPosition } from './model-cluster.js'

@@ -1,9 +1,10 @@
 // This module damages one file or object of a simulated backup, and says what a reader can know of
 // that.
-import { groupObjectsByFile } from '../../../src/data/backup/bucket-layout.js'
-import { type Chain, finishedFiles } from '../../../src/data/backup/chain.js'
-import { fileKindOf } from '../../../src/data/backup/file-names.js'
-import { segmentsOf } from '../../../src/data/backup/ranges.js'
+
+import { type Chain, finishedFiles } from '../../../src/data/backup/chain/chain.js'
+import { segmentsOf } from '../../../src/data/backup/chain/ranges.js'
+import { groupObjectsByFile } from '../../../src/data/backup/store/bucket-layout.js'
+import { fileKindOf } from '../../../src/data/backup/store/file-names.js'
 import type { Contents, Storage } from './storage.js'
 
 export interface Damage {

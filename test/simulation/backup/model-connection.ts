@@ -3,7 +3,7 @@
 
 import { CompactedError } from '../../../src/connection/errors.js'
 import type { ChangeStream } from '../../../src/connection/watch/change-stream.js'
-import type { BackupConnection } from '../../../src/data/backup/cluster-queries.js'
+import type { BackupConnection } from '../../../src/data/backup/cluster/cluster-queries.js'
 import { User } from '../../../src/protocol/etcd/gen/auth.js'
 import { KeyValue } from '../../../src/protocol/etcd/gen/kv.js'
 import { RangeResponse, WatchResponse } from '../../../src/protocol/etcd/gen/rpc.js'

@@ -12,25 +12,25 @@ export interface SourceMutation {
 export const backupMutations: readonly SourceMutation[] = [
   {
     name: 'damage in the newest segment counts as an interrupted write',
-    file: 'backup/frames.ts',
+    file: 'backup/format/frames.ts',
     original: 'isDamaged: isComplete || laterChunks.length > 0',
     replacement: 'isDamaged: false',
   },
   {
     name: 'a snapshot is used without the changes that were made while it was taken',
-    file: 'backup/ranges.ts',
+    file: 'backup/chain/ranges.ts',
     original: 'after <= revision && revision <= lastRevision',
     replacement: 'revision <= lastRevision',
   },
   {
     name: 'a folder ignores the parts that were copied from a bucket',
-    file: 'backup/store.ts',
+    file: 'backup/store/store.ts',
     original: 'if (stat?.isFile)',
     replacement: 'if (stat?.isFile && !/\\d{12}$/.test(name))',
   },
   {
     name: 'a time after a jump of the clock gives the state before the jump',
-    file: 'backup/timeline.ts',
+    file: 'backup/read/timeline.ts',
     original: 'time - sample.time > maxSampleAgeMs || isSuperseded) continue',
     replacement: `isSuperseded) continue
       if (next?.revision === sample.revision) return { kind: 'found', ...sample }
@@ -38,31 +38,31 @@ export const backupMutations: readonly SourceMutation[] = [
   },
   {
     name: 'the values of a snapshot are read without its digest',
-    file: 'backup/moment.ts',
+    file: 'backup/read/moment.ts',
     original: 'isVerified ? Promise.resolve() : undefined',
     replacement: 'Promise.resolve()',
   },
   {
     name: 'follow removes every snapshot that no header names',
-    file: 'backup/journal.ts',
+    file: 'backup/agent/journal.ts',
     original: ' || hasDigest(size)) continue',
     replacement: ') continue; await store.remove(name)',
   },
   {
     name: 'prune relies on a snapshot without verifying it',
-    file: 'backup/prune.ts',
+    file: 'backup/maintenance/prune.ts',
     original: 'files?.length ? [file] : []',
     replacement: '[]',
   },
   {
     name: 'prune trusts the time of each snapshot',
-    file: 'backup/retention.ts',
+    file: 'backup/maintenance/retention.ts',
     original: 'if (hasRecentTime || (ages[index] ?? 0) < keepForMs) break',
     replacement: 'if (time > now - keepForMs) continue',
   },
   {
     name: 'a history continues without evidence about the whole state',
-    file: 'backup/history-verifier.ts',
+    file: 'backup/agent/history-verifier.ts',
     original: 'if (hash === expected.hash) return',
     replacement: 'return',
   },
@@ -86,31 +86,31 @@ export const backupMutations: readonly SourceMutation[] = [
   },
   {
     name: 'an equal auth revision stands for equal users',
-    file: 'backup/auth-changes.ts',
+    file: 'backup/agent/auth-changes.ts',
     original: ' && digestOfAccess(access) === digest',
     replacement: '',
   },
   {
     name: 'a lease ID that is granted again keeps its TTL',
-    file: 'backup/lease-tracker.ts',
+    file: 'backup/format/lease-tracker.ts',
     original: 'previous !== undefined && previous !== lease',
     replacement: 'false',
   },
   {
     name: 'a restarted agent forgets to fetch TTLs',
-    file: 'backup/lease-recorder.ts',
+    file: 'backup/agent/lease-recorder.ts',
     original: 'await this.#addUnrecorded(store, moment)',
     replacement: '',
   },
   {
     name: 'any error of a TTL request counts as an expired lease',
-    file: 'backup/cluster-queries.ts',
+    file: 'backup/cluster/cluster-queries.ts',
     original: " && error.code === 'leaseNotFound'",
     replacement: '',
   },
   {
     name: 'a rejected token ends the agent',
-    file: 'backup/agent-errors.ts',
+    file: 'backup/agent/agent-errors.ts',
     original: 'if (isFatalStoreError(error)) throw error',
     replacement: 'if (mayBeFatal(error)) throw error',
   },

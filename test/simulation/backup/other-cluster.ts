@@ -1,10 +1,10 @@
 // This module mixes the files of another cluster's backup into a copy of the simulated one, and
 // checks that no read passes that cluster's keys off as ours.
 import assert from 'node:assert'
-import { runBackupAgent } from '../../../src/data/backup/backup-agent.js'
-import { lastSegment } from '../../../src/data/backup/chain.js'
-import { openMomentRecords } from '../../../src/data/backup/moment.js'
-import { openStore } from '../../../src/data/backup/open-store.js'
+import { runBackupAgent } from '../../../src/data/backup/agent/backup-agent.js'
+import { lastSegment } from '../../../src/data/backup/chain/chain.js'
+import { openMomentRecords } from '../../../src/data/backup/read/moment.js'
+import { openStore } from '../../../src/data/backup/store/open-store.js'
 import { type MomentSpec, withMoment } from '../../../src/data/keyspace/backup-moment.js'
 import { VirtualTime } from '../virtual-time.js'
 import { ModelCluster } from './model-cluster.js'

@@ -2,8 +2,8 @@
 // A read must return the model's state, or be refused with a cause.
 import assert from 'node:assert'
 import { openEnd } from '../../../src/connection/key-range.js'
-import { openMomentRecords } from '../../../src/data/backup/moment.js'
-import { changeAt } from '../../../src/data/backup/records.js'
+import { changeAt } from '../../../src/data/backup/format/records.js'
+import { openMomentRecords } from '../../../src/data/backup/read/moment.js'
 import {
   type MomentDeps,
   type MomentSpec,

@@ -1,10 +1,10 @@
 // This module builds the snapshot file of a restore from a simulated backup, as `snapshot restore`
 // does, and checks what it has besides the keys: users, TTLs, and the same state for all members.
 import assert from 'node:assert'
-import { digestOfAccess } from '../../../src/data/backup/auth-state.js'
-import type { Chain } from '../../../src/data/backup/chain.js'
-import { segmentsOf } from '../../../src/data/backup/ranges.js'
-import { defaultTtlSeconds } from '../../../src/data/backup/save-records.js'
+import type { Chain } from '../../../src/data/backup/chain/chain.js'
+import { segmentsOf } from '../../../src/data/backup/chain/ranges.js'
+import { digestOfAccess } from '../../../src/data/backup/format/auth-state.js'
+import { defaultTtlSeconds } from '../../../src/data/backup/read/save-records.js'
 import type { MomentSpec } from '../../../src/data/keyspace/backup-moment.js'
 import { saveMomentAsSnapshot } from '../../../src/data/keyspace/save-source.js'
 import { hasDigest } from '../../../src/data/snapshot/digest.js'

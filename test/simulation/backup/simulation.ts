@@ -2,11 +2,11 @@
 // the readers are the real ones; the cluster, the clock and the folder or bucket are simulated.
 // Each step applies one fault or lets time pass, and `BackupChecker` then checks all invariants.
 import assert from 'node:assert'
-import { runBackupAgent } from '../../../src/data/backup/backup-agent.js'
-import { type Chain, readChain } from '../../../src/data/backup/chain.js'
-import { lockStore } from '../../../src/data/backup/lock.js'
-import { openStore } from '../../../src/data/backup/open-store.js'
-import { planPrune, removePrunedFiles } from '../../../src/data/backup/prune.js'
+import { runBackupAgent } from '../../../src/data/backup/agent/backup-agent.js'
+import { type Chain, readChain } from '../../../src/data/backup/chain/chain.js'
+import { planPrune, removePrunedFiles } from '../../../src/data/backup/maintenance/prune.js'
+import { lockStore } from '../../../src/data/backup/store/lock.js'
+import { openStore } from '../../../src/data/backup/store/open-store.js'
 import { seededRandom } from '../../support/fake-files.js'
 import { VirtualTime } from '../virtual-time.js'
 import { BackupChecker } from './checks.js'

@@ -1,7 +1,7 @@
 // This module provides the two places of a simulated backup, a folder and a bucket, behind one
 // interface through which the simulation copies and damages their contents.
-import { BucketStore } from '../../../src/data/backup/bucket-store.js'
-import type { StoreDeps } from '../../../src/data/backup/open-store.js'
+import { BucketStore } from '../../../src/data/backup/store/bucket-store.js'
+import type { StoreDeps } from '../../../src/data/backup/store/open-store.js'
 import { FakeBucket, noBucket } from '../../support/fake-bucket.js'
 import { FakeFiles } from '../../support/fake-files.js'
 import type { SimulatedProcess } from './process.js'

@@ -1,9 +1,9 @@
 // This module validates and opens the backup directory, which is the only argument of the `backup`
 // subcommands.
 
-import { readChain } from '../../../data/backup/chain.js'
-import { hasBackupFiles, openStore } from '../../../data/backup/open-store.js'
-import type { Store } from '../../../data/backup/store.js'
+import { readChain } from '../../../data/backup/chain/chain.js'
+import { hasBackupFiles, openStore } from '../../../data/backup/store/open-store.js'
+import type { Store } from '../../../data/backup/store/store.js'
 import { checkBackupOwner } from '../../../data/keyspace/backup-identity.js'
 import { isBackup } from '../../../data/keyspace/backup-source.js'
 import { parseS3Location } from '../../../data/s3/location.js'

@@ -2,8 +2,8 @@
 // `BackupMonitor`, so a scrape reads no files.
 
 import { createServer, type Server } from 'node:http'
-import { lastSegment } from '../../../data/backup/chain.js'
-import type { BackupStatus } from '../../../data/backup/status.js'
+import { lastSegment } from '../../../data/backup/chain/chain.js'
+import type { BackupStatus } from '../../../data/backup/maintenance/status.js'
 import { CommandError, UsageError } from '../../framework/command.js'
 
 interface Metric {

@@ -1,8 +1,12 @@
 // `backup prune [folder]` removes the snapshots and changes that only states before the retention
 // period need, and says why it keeps the rest.
 import path from 'node:path'
-import { readChain } from '../../../data/backup/chain.js'
-import { type PruneResult, planPrune, removePrunedFiles } from '../../../data/backup/prune.js'
+import { readChain } from '../../../data/backup/chain/chain.js'
+import {
+  type PruneResult,
+  planPrune,
+  removePrunedFiles,
+} from '../../../data/backup/maintenance/prune.js'
 import { parseS3Location } from '../../../data/s3/location.js'
 import {
   type CommandContext,

@@ -1,10 +1,10 @@
 // This module prints the ranges of a backup: what can be restored, and why the rest cannot.
 
-import type { Chain } from '../../../data/backup/chain.js'
-import type { ClockJump } from '../../../data/backup/clock-jumps.js'
-import type { BackupRange, RangeState } from '../../../data/backup/ranges.js'
-import { isAfterDamage } from '../../../data/backup/ranges.js'
-import { maxClockSkewMs } from '../../../data/backup/timeline.js'
+import type { Chain } from '../../../data/backup/chain/chain.js'
+import type { ClockJump } from '../../../data/backup/chain/clock-jumps.js'
+import type { BackupRange, RangeState } from '../../../data/backup/chain/ranges.js'
+import { isAfterDamage } from '../../../data/backup/chain/ranges.js'
+import { maxClockSkewMs } from '../../../data/backup/read/timeline.js'
 import { formatLocalTime } from '../../../data/keyspace/time-spec.js'
 import type { CommandContext } from '../../framework/command.js'
 import type { Column } from '../../output/column.js'

@@ -1,10 +1,10 @@
 // `backup status [folder]` prints how current and complete a backup is. With --max-lag, it exits
 // with 1 if the backup has fallen behind or cannot be restored, for use in monitoring.
 
-import { readChain } from '../../../data/backup/chain.js'
-import { type History, isAfterDamage } from '../../../data/backup/ranges.js'
-import { type BackupStatus, summarizeChain } from '../../../data/backup/status.js'
-import { readVerification } from '../../../data/backup/verification-record.js'
+import { readChain } from '../../../data/backup/chain/chain.js'
+import { type History, isAfterDamage } from '../../../data/backup/chain/ranges.js'
+import { readVerification } from '../../../data/backup/format/verification-record.js'
+import { type BackupStatus, summarizeChain } from '../../../data/backup/maintenance/status.js'
 import { formatLocalTime } from '../../../data/keyspace/time-spec.js'
 import { CommandError, defineCommand } from '../../framework/command.js'
 import { parseLongDurationMs } from '../../framework/flag-values.js'

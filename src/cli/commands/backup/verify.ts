@@ -1,10 +1,10 @@
 // `backup verify [folder]` reads a whole backup, and checks each snapshot by rebuilding it from the
 // previous one and the recorded changes. With --live, it also compares the backup with the cluster.
 import { pause } from '../../../connection/retry.js'
-import type { Store } from '../../../data/backup/store.js'
-import { findUnnamedSnapshots } from '../../../data/backup/unnamed-snapshots.js'
-import { writeVerification } from '../../../data/backup/verification-record.js'
-import { compareWithCluster, verifyBackup } from '../../../data/backup/verify.js'
+import { findUnnamedSnapshots } from '../../../data/backup/chain/unnamed-snapshots.js'
+import { writeVerification } from '../../../data/backup/format/verification-record.js'
+import { compareWithCluster, verifyBackup } from '../../../data/backup/maintenance/verify.js'
+import type { Store } from '../../../data/backup/store/store.js'
 import { type CommandContext, CommandError, defineCommand } from '../../framework/command.js'
 import { startProgressLine } from '../../framework/progress-line.js'
 import { folderOrDefault, openBackupStore, optionalFolderArg } from './folder.js'

@@ -3,8 +3,9 @@
 // checks look for data that bugs in etcd releases left in the files. The effect of each bug was
 // confirmed by starting later versions of etcd on an affected directory. "The log" is the member's
 // write-ahead log (WAL), which a snapshot does not have.
-import { fileKindOf } from '../../../data/backup/file-names.js'
-import { verifyBackup } from '../../../data/backup/verify.js'
+
+import { verifyBackup } from '../../../data/backup/maintenance/verify.js'
+import { fileKindOf } from '../../../data/backup/store/file-names.js'
 import { isBackup } from '../../../data/keyspace/backup-source.js'
 import {
   type DatabaseInfo,

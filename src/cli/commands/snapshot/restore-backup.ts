@@ -1,7 +1,7 @@
 // This module prepares `snapshot restore` for a moment of a continuous backup: it saves the moment
 // as a snapshot file, describes it, and bases --bump-revision on all that the backup knows.
-import { highestRevisionOf } from '../../../data/backup/chain.js'
-import { openMomentRecords } from '../../../data/backup/moment.js'
+import { highestRevisionOf } from '../../../data/backup/chain/chain.js'
+import { openMomentRecords } from '../../../data/backup/read/moment.js'
 import {
   describeEarlierHistory,
   type MomentSpec,

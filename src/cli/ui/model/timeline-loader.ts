@@ -4,7 +4,11 @@
 
 import { CompactedError } from '../../../connection/errors.js'
 import { openEnd } from '../../../connection/key-range.js'
-import { type BackupRange, formatRevisions, isRestorable } from '../../../data/backup/ranges.js'
+import {
+  type BackupRange,
+  formatRevisions,
+  isRestorable,
+} from '../../../data/backup/chain/ranges.js'
 import type { BackupTimes } from '../../../data/keyspace/backup-times.js'
 import type { Source } from '../../../data/keyspace/source.js'
 import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'

@@ -1,10 +1,10 @@
 // This module presents the restorable ranges of one history of a backup as a `RecordedHistory`.
-import { type Chain, finishedFiles, verifyFiles } from '../../backup/chain.js'
-import { readKeyHistory, selectExtending } from '../../backup/key-history.js'
-import { momentAt, momentFrom, openMomentRecords } from '../../backup/moment.js'
-import { type Coverage, type History, segmentsOf } from '../../backup/ranges.js'
-import type { Store } from '../../backup/store.js'
-import { revisionAtTime } from '../../backup/timeline.js'
+import { type Chain, finishedFiles, verifyFiles } from '../../backup/chain/chain.js'
+import { type Coverage, type History, segmentsOf } from '../../backup/chain/ranges.js'
+import { readKeyHistory, selectExtending } from '../../backup/read/key-history.js'
+import { momentAt, momentFrom, openMomentRecords } from '../../backup/read/moment.js'
+import { revisionAtTime } from '../../backup/read/timeline.js'
+import type { Store } from '../../backup/store/store.js'
 import { describeEarlierHistory, explainMissingTime } from '../backup-moment.js'
 import { RecordsSource, toInterval } from '../snapshot-source.js'
 import {

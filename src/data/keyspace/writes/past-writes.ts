@@ -1,7 +1,7 @@
 // This module counts the writes in a past period from the changes in a continuous backup. A period
 // that reaches beyond what the backup knows is shortened, so that the rates stay correct.
-import { type History, segmentsOf } from '../../backup/ranges.js'
-import { revisionAtTime, type TimedPosition, timeOfRevision } from '../../backup/timeline.js'
+import { type History, segmentsOf } from '../../backup/chain/ranges.js'
+import { revisionAtTime, type TimedPosition, timeOfRevision } from '../../backup/read/timeline.js'
 import {
   explainMissingTime,
   type MomentDeps,

@@ -7,10 +7,13 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { parseFollowOptions } from '../../../../src/cli/commands/backup/follow.js'
 import { parseMetricsAddress, serveMetrics } from '../../../../src/cli/commands/backup/metrics.js'
 import type { Connection } from '../../../../src/connection/connect.js'
-import { readChain } from '../../../../src/data/backup/chain.js'
-import { fileKindOf, indexedFileName } from '../../../../src/data/backup/file-names.js'
-import { type BackupStatus, summarizeChain } from '../../../../src/data/backup/status.js'
-import { createFolderStore } from '../../../../src/data/backup/store.js'
+import { readChain } from '../../../../src/data/backup/chain/chain.js'
+import {
+  type BackupStatus,
+  summarizeChain,
+} from '../../../../src/data/backup/maintenance/status.js'
+import { fileKindOf, indexedFileName } from '../../../../src/data/backup/store/file-names.js'
+import { createFolderStore } from '../../../../src/data/backup/store/store.js'
 import { type Clock, systemClock } from '../../../../src/platform/clock.js'
 import { systemFiles as files } from '../../../../src/platform/files.js'
 import { startTestAgent } from '../../../data/backup/test-agent.js'
@@ -179,7 +182,7 @@ test('prune removes the oldest files and leaves a valid backup', async () => {
 })
 
 test('follow rejects a folder that is locked or contains other files', async () => {
-  const { lockFolder } = await import('../../../../src/data/backup/lock.js')
+  const { lockFolder } = await import('../../../../src/data/backup/store/lock.js')
   const { unlock } = await lockFolder(folder, files, {
     clock: systemClock,
     signal: new AbortController().signal,

@@ -2,7 +2,7 @@
 // the context.
 import { expect, test } from 'vitest'
 import { prefixRange } from '../../../../src/connection/key-range.js'
-import { createFolderStore } from '../../../../src/data/backup/store.js'
+import { createFolderStore } from '../../../../src/data/backup/store/store.js'
 import { type Files, systemFiles } from '../../../../src/platform/files.js'
 import { startTestAgent } from '../../../data/backup/test-agent.js'
 import { open } from '../../../data/keyspace/sample-history.js'

@@ -2,7 +2,7 @@
 import { mkdir, mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
-import { createFolderStore } from '../../../../src/data/backup/store.js'
+import { createFolderStore } from '../../../../src/data/backup/store/store.js'
 import { systemFiles } from '../../../../src/platform/files.js'
 import { startEmbedded } from '../../../support/embedded.js'
 import { startTestAgent } from '../../backup/test-agent.js'

@@ -1,0 +1,56 @@
+// This module decides which errors end the backup agent: those that a retry cannot fix. An operator
+// then has to intervene, for example by granting permissions or stopping a second agent.
+import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
+import { BucketError } from '../../s3/errors.js'
+import type { BackupConnection } from '../cluster/cluster-queries.js'
+import { NewerFormatError } from '../format/segment-header.js'
+import { SecondWriterError } from '../store/store.js'
+
+export const messageOf = (error: unknown): string =>
+  error instanceof Error ? error.message : String(error)
+
+const accessErrorCodes: ReadonlySet<string> = new Set([
+  'authFailed',
+  'authOldRevision',
+  'permissionDenied',
+  'userEmpty',
+])
+
+const isAccessError = (error: unknown): error is EtcdError =>
+  error instanceof EtcdError && accessErrorCodes.has(error.code)
+
+function isFatalStoreError(error: unknown): boolean {
+  if (error instanceof BucketError) return !error.isTransient
+  return error instanceof SecondWriterError || error instanceof NewerFormatError
+}
+
+/** Returns whether a task must not retry after `error`, but leave it to `throwIfFatal`. */
+export const mayBeFatal = (error: unknown): boolean =>
+  isAccessError(error) || isFatalStoreError(error)
+
+/**
+ * The deadline of the request that tests the agent's access. It passes before the connection runs
+ * out of attempts, so roles that change continuously cause a timeout instead of an access error.
+ */
+const accessTestTimeoutMs = 2000
+
+/**
+ * Throws if a retry cannot fix `error`. An access error alone does not show that: every change of a
+ * role invalidates all JWTs, and etcd 3.4 rejects a watch with such a token as "permission denied".
+ * A request that needs the root role decides, because the connection logs in again for it.
+ */
+export async function throwIfFatal(
+  error: unknown,
+  { connection, signal }: { connection: Pick<BackupConnection, 'auth'>; signal: AbortSignal },
+): Promise<void> {
+  if (isFatalStoreError(error)) throw error
+  if (!isAccessError(error)) return
+  try {
+    await connection.auth.roleList({ signal, deadlineMs: accessTestTimeoutMs })
+  } catch (cause) {
+    if (!isAccessError(cause)) return
+    if (cause.code !== 'permissionDenied') throw cause
+    const problem = 'a backup reads the whole cluster, so it needs a user with the root role'
+    throw new Error(problem, { cause })
+  }
+}

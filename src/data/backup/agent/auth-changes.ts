@@ -1,0 +1,58 @@
+// This module determines whether the cluster's users and roles are still those of a snapshot. No
+// watch reports them, so the backup agent polls.
+import { isAuthEnabled } from '../../../connection/auth-status.js'
+import { readClusterAccess } from '../../access/cluster-access.js'
+import {
+  type BackupConnection,
+  fetchAuthState,
+  requestTimeoutMs,
+} from '../cluster/cluster-queries.js'
+import { digestOfAccess, isSameAuth } from '../format/auth-state.js'
+import type { SnapshotInfo } from '../format/segment-header.js'
+import type { Store } from '../store/store.js'
+import { messageOf } from './agent-errors.js'
+import { readSnapshotMetadata } from './take-snapshot.js'
+
+interface AuthCheckDeps {
+  readonly connection: BackupConnection
+  readonly store: Store
+  readonly signal: AbortSignal
+}
+
+const changedReason = 'users or roles have changed'
+
+/** Returns the reason for a new snapshot, if the cluster's AuthStatus shows one. */
+export async function findAuthChange(
+  { connection, signal }: AuthCheckDeps,
+  { auth }: SnapshotInfo,
+): Promise<string | undefined> {
+  const current = await fetchAuthState(connection, signal)
+  if (current !== undefined) return isSameAuth(current, auth) ? undefined : changedReason
+  // etcd 3.4 has no AuthStatus, so a login is attempted instead. With authentication enabled, each
+  // attempt would leave a warning in the member's log.
+  if (auth.isEnabled) return undefined
+  const isEnabled = await isAuthEnabled(connection.auth, { signal, deadlineMs: requestTimeoutMs })
+  return isEnabled ? 'authentication was enabled' : undefined
+}
+
+/**
+ * Like `findAuthChange`, but compares every user and role, with one request for each. This is
+ * needed after a reconnect, because the cluster may have been restored.
+ */
+export async function findAccessChange(
+  { connection, store, signal }: AuthCheckDeps,
+  { file, auth }: SnapshotInfo,
+): Promise<string | undefined> {
+  try {
+    const digest = auth.digest ?? (await readSnapshotMetadata(store, file)).auth.digest
+    const access = await readClusterAccess(connection.auth, {
+      signal,
+      deadlineMs: requestTimeoutMs,
+    })
+    const isSame = access.isEnabled === auth.isEnabled && digestOfAccess(access) === digest
+    return isSame ? undefined : changedReason
+  } catch (error) {
+    if (signal.aborted) throw error
+    return `users and roles could not be compared (${messageOf(error)})`
+  }
+}

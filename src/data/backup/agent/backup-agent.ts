@@ -1,0 +1,76 @@
+// This module is the backup agent behind `backup follow`: it keeps a backup of a cluster up to date
+// until its signal is aborted.
+//
+// The agent works in sessions. When a `BackupSession` fails with an error that is not fatal, the
+// next one resumes where the backup ends. A `BackupMonitor` checks the files meanwhile.
+
+import { LinkedAbortController } from '../../../connection/linked-abort.js'
+import { pause } from '../../../connection/retry.js'
+import { LargeAnswerError } from '../../../connection/watch/change-stream.js'
+import { messageOf, throwIfFatal } from './agent-errors.js'
+import { BackupSession, RestartSession, type SessionDeps } from './backup-session.js'
+import { HistoryVerifier } from './history-verifier.js'
+import { Journal, type JournalDeps } from './journal.js'
+import { LeaseRecorder, type LeaseRecorderDeps } from './lease-recorder.js'
+import { BackupMonitor, type MonitorDeps } from './monitor.js'
+
+export interface BackupAgentDeps
+  extends JournalDeps,
+    MonitorDeps,
+    Pick<SessionDeps, 'connection' | 'snapshotEveryMs'>,
+    Pick<LeaseRecorderDeps, 'maxPendingLeases'> {
+  /** Called once the backup is open, so that the caller can read its status. */
+  onOpen?(monitor: Pick<BackupMonitor, 'status'>): void
+}
+
+/**
+ * The initial delay between sessions. The delay doubles, up to `maxRetryMs`, for as long as
+ * sessions make no progress.
+ */
+const minRetryMs = 100
+const maxRetryMs = 5000
+
+/**
+ * Runs the backup agent. Resolves when the signal is aborted, and throws errors that a retry cannot
+ * fix.
+ */
+export async function runBackupAgent(agentDeps: BackupAgentDeps): Promise<void> {
+  const abortController = new LinkedAbortController(agentDeps.signal)
+  const deps = { ...agentDeps, signal: abortController.signal }
+  const journal = await Journal.open(deps)
+  const monitor = new BackupMonitor(journal, deps)
+  deps.onOpen?.(monitor)
+  const tasks = [runSessions(deps, journal), ...monitor.start()]
+  try {
+    await Promise.race(tasks)
+  } catch (error) {
+    if (!agentDeps.signal.aborted) throw error
+  } finally {
+    abortController.abort()
+    await Promise.allSettled(tasks)
+    await journal.close()
+  }
+}
+
+async function runSessions(deps: BackupAgentDeps, journal: Journal): Promise<void> {
+  const { signal, clock, log } = deps
+  const verifier = new HistoryVerifier()
+  const leases = new LeaseRecorder({ ...deps, journal })
+  let retryMs = minRetryMs
+  let isFragmented = false
+  while (!signal.aborted) {
+    const startPosition = journal.position
+    try {
+      await new BackupSession({ ...deps, journal, verifier, leases, isFragmented }).run()
+    } catch (error) {
+      if (signal.aborted) return
+      await throwIfFatal(error, deps)
+      isFragmented = error instanceof LargeAnswerError
+      if (journal.position?.lastRevision !== startPosition?.lastRevision) retryMs = minRetryMs
+      const isPlanned = isFragmented || error instanceof RestartSession
+      if (!isPlanned) log(`${messageOf(error)}: tries again`)
+      await pause({ clock }, retryMs, { signal }).catch(() => {})
+      retryMs = Math.min(2 * retryMs, maxRetryMs)
+    }
+  }
+}

@@ -1,0 +1,448 @@
+// `Journal` tracks what the backup agent has written to a backup and where it has to resume. Writes
+// run one at a time, in order. If the disk is full they wait for free space, so nothing is dropped.
+//
+// A history is the life of a cluster between two restores. A segment is a file of changes, and a
+// run is a sequence of segments with no revisions missing. If the agent misses revisions, it starts
+// a new run in the same history. A sample records the cluster's revision at a point in time.
+
+import { pause } from '../../../connection/retry.js'
+import type { Clock } from '../../../platform/clock.js'
+import type { Random } from '../../../platform/random.js'
+import { isDiskFullError } from '../../../platform/system-error.js'
+import type { Change } from '../../../protocol/etcd/key-value-view.js'
+import { hasDigest } from '../../snapshot/digest.js'
+import {
+  type Chain,
+  type FinishedFile,
+  finishedFiles,
+  highestRevisionOf,
+  lastSegment,
+  readChain,
+  toFinishedFile,
+} from '../chain/chain.js'
+import { maxClockStepMs } from '../chain/clock-jumps.js'
+import { segmentsOf } from '../chain/ranges.js'
+import {
+  type ClusterPosition,
+  type RecordedPosition,
+  recordedPositionOf,
+} from '../cluster/history-checks.js'
+import type { RevisionSample, SnapshotInfo } from '../format/segment-header.js'
+import { newestMoment } from '../read/moment.js'
+import { fileKindOf, type StoredFile } from '../store/file-names.js'
+import { type AppendOnlyFile, removeIfAllowed, type Store } from '../store/store.js'
+import { ChainWriter, LostWritesError } from './chain-writer.js'
+import { type BackupProgress, UploadProgress } from './upload-progress.js'
+import type { ChangeBatch } from './watch-lanes.js'
+
+export interface JournalDeps {
+  readonly store: Store
+  readonly clock: Clock
+  readonly random: Random
+  readonly signal: AbortSignal
+  /** Logs a message for the operator. */
+  log(text: string): void
+}
+
+/** The point at which a backup ends: its history and its last complete revision. */
+export interface BackupPosition extends RecordedPosition {
+  readonly history: string
+  readonly historyNumber: number
+  /** The highest revision of the histories before this one. */
+  readonly earlierRevision: number
+  /** The highest revision of all histories. */
+  readonly highestRevision: number
+  /** The current run starts with the first revision after this one. */
+  readonly runAfterRevision: number
+  readonly sample: RevisionSample | undefined
+  /** The header field of the same name, which is repeated for as long as `sample` is. */
+  readonly verifiedRevision: number | undefined
+  /** The snapshot from which the present state can be restored, if there is one. */
+  readonly snapshot: SnapshotInfo | undefined
+  /** The number of bytes of changes written since `snapshot` was taken. */
+  readonly changedBytes: number
+  /**
+   * The state of the last segment. It is `closed` until `resume`, and `discarded` if it may be
+   * damaged, so that the next write needs a new one.
+   */
+  readonly segment: 'closed' | 'open' | 'discarded'
+  /** The revision of which only some changes have been written, if there is one. */
+  readonly incompleteRevision: number | undefined
+  /** A completed snapshot that the header of the next segment will name. */
+  readonly pendingSnapshot: SnapshotInfo | undefined
+}
+
+/** How a cluster relates to the end of the backup. */
+export type Continuity =
+  | { readonly isSameHistory: false; readonly isAfterDamage?: boolean | undefined }
+  | {
+      readonly isSameHistory: true
+      /** Whether the cluster can still send all changes after the backup's last revision. */
+      readonly hasAllRevisions: boolean
+      /** The last revision that the backup can restore without the cluster's further changes. */
+      readonly verifiedRevision: number
+    }
+
+/** The response to a poll of the cluster. `sentAt` is a time on the monotonic clock. */
+export interface PollResult extends Omit<RevisionSample, 'time'> {
+  readonly sentAt: number
+}
+
+/**
+ * The size above which a new segment is started. It is large enough to keep the number of files
+ * low, and small enough for one segment to be read quickly.
+ */
+export const maxSegmentBytes = 64 * 1024 * 1024
+const diskFullRetryMs = 1000
+const historyIdBytes = 8
+
+export class Journal {
+  /** Finished files that may not have a `KeyIndex` yet. */
+  readonly unindexedFiles: FinishedFile[]
+  readonly #deps: JournalDeps
+  readonly #writer: ChainWriter
+  readonly #progress = new UploadProgress()
+  /** Only tasks of `#queue` replace the position, so none of them overwrites another's change. */
+  #position: BackupPosition | undefined
+  #queue: Promise<unknown> = Promise.resolve()
+  /**
+   * The wall clock minus the monotonic clock at the last write, and the sum of the wall clock's
+   * jumps since the open segment was started.
+   */
+  #wallClock: { readonly offsetMs: number; readonly jumpMs: number }
+
+  static async open(deps: JournalDeps): Promise<Journal> {
+    const { store } = deps
+    const chain = await readChain(store)
+    await removeUnfinishedSnapshots(store, chain)
+    return new Journal(deps, chain)
+  }
+
+  private constructor(deps: JournalDeps, chain: Chain) {
+    this.#deps = deps
+    this.#writer = new ChainWriter(deps.store, chain, deps.clock.wall)
+    this.#position = positionOf(chain)
+    this.unindexedFiles = recentFiles(chain)
+    this.#wallClock = { offsetMs: deps.clock.wall() - deps.clock.now(), jumpMs: 0 }
+  }
+
+  /** The position at which the backup ends. Undefined before the first history is started. */
+  get position(): BackupPosition | undefined {
+    return this.#position
+  }
+
+  /** The progress that readers can see now, or undefined before the first revision sample. */
+  get progress(): BackupProgress | undefined {
+    return this.#progress.visibleAt(this.#writer.uploadedSize)
+  }
+
+  /** Resumes where the backup ends, or starts a new history or run. */
+  resume(cluster: ClusterPosition, continuity: Continuity): Promise<void> {
+    return this.#enqueue(async () => {
+      const position = this.#position
+      if (position === undefined || !continuity.isSameHistory) {
+        const isAfterDamage = !continuity.isSameHistory && continuity.isAfterDamage === true
+        return this.#startSegment(this.#startOfHistory(cluster), { isAfterDamage })
+      }
+      const { hasAllRevisions, verifiedRevision } = continuity
+      const voidsSamples =
+        position.verifiedRevision === undefined &&
+        (position.sample?.revision ?? 0) > verifiedRevision
+      const next = {
+        ...position,
+        ...(voidsSamples && { verifiedRevision }),
+        ...(!hasAllRevisions && startOfRun(cluster)),
+        appliedIndexOffset: cluster.appliedIndexOffset,
+        // A snapshot that no header names yet was not compared with the cluster.
+        pendingSnapshot: undefined,
+      }
+      const isWritable = next.segment !== 'closed' && next.incompleteRevision === undefined
+      if (isWritable && hasAllRevisions && !voidsSamples) this.#position = next
+      else await this.#startSegment(next)
+    })
+  }
+
+  #startOfHistory(cluster: ClusterPosition): BackupPosition {
+    const { clock, random } = this.#deps
+    const { historyNumber = 0, highestRevision = 0 } = this.#position ?? {}
+    return {
+      ...startOfRun(cluster),
+      history: random.bytes(historyIdBytes).toString('hex'),
+      historyNumber: historyNumber + 1,
+      earlierRevision: highestRevision,
+      highestRevision,
+      sample: { time: clock.wall(), revision: cluster.revision, compactRevision: -1 },
+      verifiedRevision: undefined,
+      segment: 'closed',
+      incompleteRevision: undefined,
+    }
+  }
+
+  /**
+   * Resolves when the batch is written, but not yet synced. If `isComplete` is false, all changes
+   * in the batch must belong to one revision.
+   */
+  write({ changes, isComplete }: ChangeBatch): Promise<void> {
+    return this.#enqueue(async () => {
+      const position = await this.#rotateIfDue()
+      // After an incomplete batch, this one may either continue its revision or start the next one.
+      checkConsecutive(position.incompleteRevision ?? position.lastRevision, changes)
+      const sizeBefore = this.#writer.size
+      await this.#retryWhileFull(() => this.#writer.append(changes, { isComplete }))
+      const { lastRevision, size } = this.#writer
+      this.#position = {
+        ...position,
+        lastRevision,
+        highestRevision: Math.max(position.highestRevision, lastRevision),
+        changedBytes: position.changedBytes + size - sizeBefore,
+        incompleteRevision: isComplete ? undefined : changes.at(-1)?.revision,
+      }
+      await this.#rotateIfDue()
+    })
+  }
+
+  writeSample({ sentAt, revision, compactRevision }: PollResult): Promise<void> {
+    return this.#enqueue(async () => {
+      const position = await this.#rotateIfDue()
+      const highestRevision = Math.max(position.highestRevision, revision)
+      if (position.incompleteRevision !== undefined) {
+        this.#position = { ...position, highestRevision }
+        return
+      }
+      const time = Math.round(sentAt + this.#wallClock.offsetMs)
+      const sample = { time, revision, compactRevision }
+      await this.#retryWhileFull(() => this.#writer.appendSample(sample))
+      this.#position = { ...position, highestRevision, sample, verifiedRevision: undefined }
+      this.#progress.add(sample, { lastRevision: position.lastRevision, size: this.#writer.size })
+    })
+  }
+
+  /** Returns false, and writes nothing, while a revision is incomplete. */
+  writeLeases(ttls: ReadonlyMap<bigint, number>): Promise<boolean> {
+    return this.#enqueue(async () => {
+      const { incompleteRevision } = await this.#rotateIfDue()
+      if (incompleteRevision !== undefined) return false
+      await this.#retryWhileFull(() => this.#writer.appendLeases(ttls))
+      return true
+    })
+  }
+
+  /** Makes the written data durable, except in a bucket, which uploads it at its own interval. */
+  async sync(): Promise<void> {
+    if (this.#deps.store.uploadIntervalMs === undefined) await this.publish()
+  }
+
+  /** Makes the written data durable and visible to readers, also in a bucket. */
+  publish(): Promise<void> {
+    return this.#enqueue(() => this.#writer.sync())
+  }
+
+  createSnapshotFile(): Promise<AppendOnlyFile> {
+    return this.#enqueue(async () => {
+      // The changes that arrive during the snapshot must not go to a discarded segment.
+      await this.#rotateIfDue()
+      return this.#writer.createFile('db')
+    })
+  }
+
+  /** Records a completed snapshot in the header of a new segment, as soon as one can be started. */
+  addSnapshot(snapshot: SnapshotInfo): Promise<void> {
+    return this.#enqueue(async () => {
+      this.#position = { ...this.#requiredPosition, pendingSnapshot: snapshot }
+      await this.#rotateIfDue()
+    })
+  }
+
+  /**
+   * Stops using `snapshot`, because it or the changes after it are damaged, so that the agent takes
+   * a new snapshot. Does nothing if there already is a newer snapshot.
+   */
+  discardSnapshot(snapshot: SnapshotInfo): Promise<void> {
+    return this.#enqueue(async () => {
+      const position = this.#position
+      if (position?.snapshot?.file !== snapshot.file) return
+      const segment = position.segment === 'closed' ? 'closed' : 'discarded'
+      this.#position = { ...position, snapshot: undefined, segment }
+    })
+  }
+
+  /** Throws SecondWriterError if `files`, a recent listing, has a file of another agent. */
+  checkIsOnlyWriter(files: readonly StoredFile[]): Promise<void> {
+    return this.#enqueue(async () => this.#writer.checkIsOnlyWriter(files))
+  }
+
+  close(): Promise<void> {
+    return this.#queue.then(() => this.#writer.close())
+  }
+
+  get #requiredPosition(): BackupPosition {
+    const position = this.#position
+    if (position !== undefined && position.segment !== 'closed') return position
+    throw new Error('resume() must be called first')
+  }
+
+  /** Starts a new segment if one is needed and possible, and returns the position afterwards. */
+  async #rotateIfDue(): Promise<BackupPosition> {
+    this.#observeClock()
+    const position = this.#requiredPosition
+    const isDue =
+      position.pendingSnapshot !== undefined ||
+      position.segment === 'discarded' ||
+      this.#wallClock.jumpMs !== 0 ||
+      this.#writer.size > maxSegmentBytes
+    if (isDue && position.incompleteRevision === undefined) await this.#startSegment(position)
+    return this.#requiredPosition
+  }
+
+  /**
+   * Detects a jump of the wall clock. The jump starts a new segment and is recorded in its header,
+   * so that the times within each segment are in order, and readers need only the headers to find a
+   * time.
+   */
+  #observeClock(): void {
+    const { clock, log } = this.#deps
+    const offsetMs = clock.wall() - clock.now()
+    const stepMs = Math.round(offsetMs - this.#wallClock.offsetMs)
+    const isJump = Math.abs(stepMs) > maxClockStepMs
+    this.#wallClock = { offsetMs, jumpMs: this.#wallClock.jumpMs + (isJump ? stepMs : 0) }
+    if (!isJump) return
+    log(`the clock was set ${stepMs > 0 ? 'forward' : 'back'} by ${Math.abs(stepMs) / 1000} s`)
+  }
+
+  /** Starts a segment at `position`, which replaces the current position only if that succeeds. */
+  async #startSegment(position: BackupPosition, { isAfterDamage = false } = {}): Promise<void> {
+    this.#observeClock()
+    const { lastRevision: after, sample, verifiedRevision, pendingSnapshot: snapshot } = position
+    const { jumpMs: clockJumpMs } = this.#wallClock
+    const { uploadIntervalMs } = this.#deps.store
+    const header = {
+      history: position.history,
+      historyNumber: position.historyNumber,
+      earlierRevision: position.earlierRevision,
+      clusterId: position.clusterId,
+      after,
+      appliedIndexOffset: position.appliedIndexOffset,
+      ...(sample && { sample }),
+      ...(verifiedRevision !== undefined && { verifiedRevision }),
+      ...(isAfterDamage && { isAfterDamage }),
+      ...(snapshot && { snapshot }),
+      ...(clockJumpMs !== 0 && { clockJumpMs }),
+      ...(uploadIntervalMs !== undefined && { uploadIntervalMs }),
+    }
+    const previous = await this.#retryWhileFull(() => this.#writer.startSegment(header))
+    this.#progress.finishSegment()
+    if (previous !== undefined)
+      this.unindexedFiles.push({ name: previous.file, size: previous.size })
+    if (snapshot !== undefined) this.unindexedFiles.push(toFinishedFile(snapshot))
+    this.#wallClock = { ...this.#wallClock, jumpMs: 0 }
+    this.#position = {
+      ...position,
+      ...(snapshot && { snapshot, changedBytes: 0 }),
+      highestRevision: Math.max(position.highestRevision, after, snapshot?.revision ?? 0),
+      segment: 'open',
+      incompleteRevision: undefined,
+      pendingSnapshot: undefined,
+    }
+  }
+
+  #enqueue<T>(task: () => Promise<T>): Promise<T> {
+    const result = this.#queue.then(task).catch((error) => {
+      if (error instanceof LostWritesError && this.#position !== undefined) {
+        const { lastRevision } = this.#writer
+        this.#position = { ...this.#position, lastRevision, segment: 'closed' }
+        this.#progress.dropPending()
+      }
+      throw error
+    })
+    this.#queue = result.catch(() => {})
+    return result
+  }
+
+  async #retryWhileFull<T>(task: () => Promise<T>): Promise<T> {
+    const { clock, signal, store, log } = this.#deps
+    for (let isLogged = false; ; isLogged = true) {
+      try {
+        const result = await task()
+        if (isLogged) log(`there is room in ${store.name} again: continues`)
+        return result
+      } catch (error) {
+        if (!isDiskFullError(error)) throw error
+        if (!isLogged) log(`no room left in ${store.name}: waits for some, and loses nothing`)
+        await pause({ clock }, diskFullRetryMs, { signal })
+      }
+    }
+  }
+}
+
+/**
+ * Throws if a revision was skipped. Revisions are consecutive, so a gap means that changes are
+ * missing.
+ */
+function checkConsecutive(previousRevision: number, changes: readonly Change[]): void {
+  let last = previousRevision
+  for (const { revision } of changes) {
+    if (revision > last + 1) throw new Error(`revision ${last + 1} did not come, but ${revision}`)
+    last = revision
+  }
+}
+
+/**
+ * Removes the snapshots that an agent was writing when it was killed. No header names them, and
+ * they lack the digest at the end of a complete snapshot. Any other file is left for `prune`,
+ * because the header that names it may have been lost.
+ */
+async function removeUnfinishedSnapshots(store: Store, chain: Chain): Promise<void> {
+  const segments = segmentsOf(chain.runs)
+  const named = new Set(segments.map(({ header }) => header.snapshot?.file))
+  for (const { name, size } of chain.storedFiles) {
+    if (fileKindOf(name) !== 'db' || named.has(name) || hasDigest(size)) continue
+    const index = segments.findLastIndex((segment) => segment.name < name)
+    const areLaterHeadersIntact = index >= 0 && segments.slice(index).every((one) => !one.lossAfter)
+    if (areLaterHeadersIntact) await removeIfAllowed(store, name)
+  }
+}
+
+/** Returns the finished files that the present state needs. They may still lack an index. */
+function recentFiles(chain: Chain): FinishedFile[] {
+  const moment = newestMoment(chain)
+  if (moment === undefined) return []
+  const { snapshot } = moment
+  const segments = chain.runs.at(-1)?.segments.filter((one) => one.lastRevision > snapshot.revision)
+  return finishedFiles([{ snapshots: [snapshot], segments: segments ?? [] }])
+}
+
+/** Returns the fields of a position at which a new run starts. */
+const startOfRun = ({ clusterId, revision, appliedIndexOffset }: ClusterPosition) => ({
+  clusterId,
+  appliedIndexOffset,
+  runAfterRevision: revision,
+  lastRevision: revision,
+  changedBytes: 0,
+  snapshot: undefined,
+  pendingSnapshot: undefined,
+})
+
+function positionOf(chain: Chain): BackupPosition | undefined {
+  const run = chain.runs.at(-1)
+  const segment = lastSegment(chain)
+  if (run === undefined || segment === undefined) return undefined
+  const moment = newestMoment(chain)
+  return {
+    ...recordedPositionOf(segment),
+    history: run.history,
+    historyNumber: chain.histories.at(-1)?.number ?? 0,
+    earlierRevision: Math.max(
+      segment.header.earlierRevision ?? 0,
+      highestRevisionOf({ histories: chain.histories.slice(0, -1) }),
+    ),
+    highestRevision: highestRevisionOf(chain),
+    runAfterRevision: run.after,
+    sample: segment.lastSample,
+    verifiedRevision: segment.scan?.samples.length ? undefined : segment.header.verifiedRevision,
+    snapshot: moment?.snapshot,
+    changedBytes: moment?.segments.reduce((sum, { validSize }) => sum + validSize, 0) ?? 0,
+    segment: 'closed',
+    incompleteRevision: undefined,
+    pendingSnapshot: undefined,
+  }
+}

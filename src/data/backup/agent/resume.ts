@@ -1,0 +1,96 @@
+// This module starts a session of the backup agent: it decides where the backup continues, and
+// opens the watch there.
+//
+//     the cluster                                    the backup continues with
+//     has the same keys at the end of the backup     the next revision
+//     has compacted changes that the backup lacks    a new run and a snapshot, after a gap
+//     has another ID, position or keys               a new history and a snapshot
+//     cannot be compared with a damaged backup       a new history and a snapshot
+import { type Chain, readChain } from '../chain/chain.js'
+import { fetchCompactRevision, fetchRevision } from '../cluster/cluster-queries.js'
+import { fetchClusterPosition, findHistoryMismatch } from '../cluster/history-checks.js'
+import { type ChangeFeed, openChangeFeed } from './change-feed.js'
+import type { HistoryVerifier, VerifierDeps } from './history-verifier.js'
+import type { BackupPosition, Journal } from './journal.js'
+
+export interface ResumeDeps extends VerifierDeps {
+  readonly journal: Journal
+  readonly verifier: HistoryVerifier
+  log(text: string): void
+}
+
+export interface Resumption {
+  /** The changes after the journal's position. */
+  readonly feed: ChangeFeed
+  readonly compactRevision: number
+  /** A snapshot must have at least this revision, or it would be combined with unusable changes. */
+  readonly minSnapshotRevision: number
+  /** The files before the session, or undefined if the session starts a new history. */
+  readonly chain: Chain | undefined
+}
+
+/** Why a history cannot be continued. */
+interface Rejection {
+  readonly reason: string
+  readonly isAfterDamage?: boolean
+}
+
+export async function resumeBackup(deps: ResumeDeps): Promise<Resumption> {
+  const { position } = deps.journal
+  const outcome = position && (await continueHistory(deps, position))
+  return outcome !== undefined && 'feed' in outcome ? outcome : startHistory(deps, outcome)
+}
+
+async function continueHistory(
+  deps: ResumeDeps,
+  position: BackupPosition,
+): Promise<Resumption | Rejection> {
+  const { connection, journal, verifier, store, signal, log } = deps
+  const { lastRevision, sample } = position
+  const recorded = { ...position, lastRevision: Math.max(lastRevision, sample?.revision ?? 0) }
+  const revision = await fetchRevision(connection, signal)
+  const cluster = await fetchClusterPosition(deps, { revision, recorded }, signal)
+  const reason = findHistoryMismatch(recorded, cluster)
+  if (reason !== undefined) return { reason }
+  const compactRevision = await fetchCompactRevision(connection, -1, signal)
+  const hasAllRevisions = compactRevision <= lastRevision
+  // The feed is opened before the comparison, so that a restore after the comparison ends the feed.
+  const feedAfter = hasAllRevisions ? lastRevision : cluster.revision
+  const feed = await openChangeFeed(deps, feedAfter + 1)
+  await journal.publish()
+  const chain = await readChain(store)
+  const verdict = await verifier.verify(deps, { chain, position })
+  if (verdict.kind === 'rejected') {
+    feed.close()
+    return verdict
+  }
+  // If the compaction came after `feedAfter` was chosen, the feed's changes would directly follow a
+  // state that was not compared with the cluster.
+  if (verdict.kind === 'disjoint' && feedAfter <= verdict.revision) {
+    throw new Error('changes were compacted meanwhile')
+  }
+  const missing = `revisions ${lastRevision + 1} to ${compactRevision}`
+  if (hasAllRevisions) log(`continues after revision ${lastRevision}`)
+  else log(`${missing} were compacted: takes a snapshot`)
+  const verifiedRevision = verdict.revision
+  await journal.resume(cluster, { isSameHistory: true, hasAllRevisions, verifiedRevision })
+  const isVerifiedRun = verdict.kind === 'same' && hasAllRevisions
+  const minSnapshotRevision = isVerifiedRun ? position.runAfterRevision : cluster.revision
+  return { feed, compactRevision, minSnapshotRevision, chain }
+}
+
+/** `rejection` is undefined for the first history of a backup. */
+async function startHistory(
+  deps: ResumeDeps,
+  rejection: Rejection | undefined,
+): Promise<Resumption> {
+  const { reason, isAfterDamage } = rejection ?? {}
+  const { connection, journal, signal, log } = deps
+  const revision = await fetchRevision(connection, signal)
+  const cluster = await fetchClusterPosition(deps, { revision, recorded: undefined }, signal)
+  const compactRevision = await fetchCompactRevision(connection, -1, signal)
+  const feed = await openChangeFeed(deps, cluster.revision + 1)
+  log(reason ? `${reason}: begins a new history` : `begins at revision ${cluster.revision}`)
+  await journal.resume(cluster, { isSameHistory: false, isAfterDamage })
+  return { feed, compactRevision, minSnapshotRevision: cluster.revision, chain: undefined }
+}

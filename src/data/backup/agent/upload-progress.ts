@@ -1,0 +1,55 @@
+// `UploadProgress` tracks how much of a backup its readers can see. In a bucket, that lags behind
+// what the agent has written until the next upload.
+import type { RevisionSample } from '../format/segment-header.js'
+
+/**
+ * The part of the backup's position that readers of the store can already see. `reachedSample` is
+ * the newest sample whose revision is among the stored changes, so the backup is complete up to
+ * that sample's time.
+ */
+export interface BackupProgress {
+  readonly lastRevision: number
+  readonly sample: RevisionSample | undefined
+  readonly reachedSample: RevisionSample | undefined
+}
+
+/**
+ * The maximum length of `#pending`, which grows during an outage of the object storage. At the
+ * limit, each new entry replaces the newest one.
+ */
+const maxPending = 1000
+
+export class UploadProgress {
+  #visible: BackupProgress | undefined
+  /** Entries that become visible once `size` bytes of the current segment have been uploaded. */
+  readonly #pending: { size: number; progress: BackupProgress }[] = []
+
+  /** Returns the progress once `uploadedSize` bytes of the current segment have been uploaded. */
+  visibleAt(uploadedSize: number): BackupProgress | undefined {
+    while ((this.#pending[0]?.size ?? Number.POSITIVE_INFINITY) <= uploadedSize) {
+      this.#visible = this.#pending.shift()?.progress
+    }
+    return this.#visible
+  }
+
+  /** Adds a sample that ends at byte `size` of the current segment. */
+  add(
+    sample: RevisionSample,
+    { lastRevision, size }: { lastRevision: number; size: number },
+  ): void {
+    const previous = this.#pending.at(-1)?.progress ?? this.#visible
+    const reachedSample = sample.revision <= lastRevision ? sample : previous?.reachedSample
+    if (this.#pending.length === maxPending) this.#pending.pop()
+    this.#pending.push({ size, progress: { lastRevision, sample, reachedSample } })
+  }
+
+  /** Makes all entries visible, because their segment is completely stored. */
+  finishSegment(): void {
+    this.#visible = this.#pending.splice(0).at(-1)?.progress ?? this.#visible
+  }
+
+  /** Drops the entries that are not visible, because their bytes were lost. */
+  dropPending(): void {
+    this.#pending.length = 0
+  }
+}

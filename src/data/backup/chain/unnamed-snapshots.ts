@@ -1,0 +1,23 @@
+// This module finds, without I/O, the snapshots that no readable segment header names. Such a
+// snapshot is never restored. Either the agent was stopped before it could write the header, or the
+// segment with the header is lost.
+import { hasDigest } from '../../snapshot/digest.js'
+import { fileKindOf, indexedFileName, indexFileName } from '../store/file-names.js'
+import type { Inventory } from './inventory.js'
+
+export interface UnnamedSnapshot {
+  readonly file: string
+  /** Whether it has a key index, which the agent writes only after the header. */
+  readonly wasNamed: boolean
+}
+
+/** Returns the finished snapshots without a header, also those of which only the index is left. */
+export function findUnnamedSnapshots({ files, starts }: Inventory): UnnamedSnapshot[] {
+  const named = new Set([...starts.values()].map(({ header }) => header.snapshot?.file))
+  // Older files may be left over from an interrupted pruning.
+  const [oldestSegment = ''] = starts.keys()
+  return [...new Set([...files.keys()].map(indexedFileName))]
+    .filter((file) => fileKindOf(file) === 'db' && file > oldestSegment && !named.has(file))
+    .map((file) => ({ file, wasNamed: files.has(indexFileName(file)) }))
+    .filter(({ file, wasNamed }) => wasNamed || hasDigest(files.get(file)?.size ?? 0))
+}

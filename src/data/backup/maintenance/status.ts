@@ -1,0 +1,83 @@
+// This module summarizes the chain of a backup, and decides whether the backup is healthy.
+import { type Chain, lastSegment } from '../chain/chain.js'
+import { findMixedBackups } from '../chain/mixed-backups.js'
+import { type BackupRange, formatRevisions, isRestorable, segmentsOf } from '../chain/ranges.js'
+import type { RevisionSample, SnapshotInfo } from '../format/segment-header.js'
+import type { Verification } from '../format/verification-record.js'
+import { maxClockSkewMs } from '../read/timeline.js'
+
+export interface BackupStatus {
+  readonly chain: Chain
+  readonly cluster: string
+  /** The last revision in the backup. */
+  readonly revision: number
+  /** The newest poll of the cluster that the backup has caught up with, if there is one. */
+  readonly reachedSample: RevisionSample | undefined
+  /** The number of revisions by which the cluster was ahead when it was last polled. */
+  readonly lagRevisions: number
+  /** The intact snapshots, oldest first. */
+  readonly snapshots: readonly SnapshotInfo[]
+  /** The lost ranges between the restorable ranges of the newest history. */
+  readonly gaps: readonly BackupRange[]
+  readonly sizeBytes: number
+  /** The last successful comparison of the backup with its cluster, if there has been one. */
+  readonly verification: Verification | undefined
+  /** Why the backup does not protect the cluster's present state, or undefined if it does. */
+  readonly failure: string | undefined
+  /** Descriptions of missing and damaged files, and of the failure. */
+  readonly problems: readonly string[]
+}
+
+/** Returns the status at the time `now`, or undefined if the backup has no readable segment. */
+export function summarizeChain(
+  chain: Chain,
+  { now, verification }: { now: number; verification: Verification | undefined },
+): BackupStatus | undefined {
+  const segment = lastSegment(chain)
+  if (segment === undefined) return undefined
+  const { lastRevision: revision, lastSample } = segment
+  const { ranges = [] } = chain.histories.at(-1) ?? {}
+  return {
+    chain,
+    cluster: segment.header.clusterId,
+    revision,
+    reachedSample: findReachedSample(chain),
+    lagRevisions: Math.max(0, (lastSample?.revision ?? 0) - revision),
+    snapshots: chain.runs.flatMap(({ snapshots }) => snapshots),
+    gaps: ranges.slice(1, -1).filter((range) => !isRestorable(range)),
+    sizeBytes: chain.storedFiles.reduce((sum, { size }) => sum + size, 0),
+    verification,
+    failure: findFailure(chain, now),
+    problems: findAllProblems(chain, now),
+  }
+}
+
+function findReachedSample({ histories }: Chain): RevisionSample | undefined {
+  const segments = segmentsOf(histories.at(-1)?.runs ?? [])
+  const lastRevision = segments.at(-1)?.lastRevision ?? 0
+  const isReached = ({ revision }: RevisionSample): boolean => revision <= lastRevision
+  for (const { scan, header } of segments.toReversed()) {
+    const sample = [header.sample ?? [], scan?.samples ?? []].flat().findLast(isReached)
+    if (sample !== undefined) return sample
+  }
+  return undefined
+}
+
+/** Returns why the newest state cannot be restored or cannot be trusted to be current. */
+function findFailure(chain: Chain, now: number): string | undefined {
+  const [mixture] = findMixedBackups(chain.inventory)
+  if (mixture !== undefined) return mixture
+  const end = chain.histories.at(-1)?.ranges.at(-1)
+  if (end === undefined) return 'nothing can be restored: no file of changes can be read'
+  if (!isRestorable(end)) return `${formatRevisions(end)} cannot be restored: ${end.cause}`
+  if (end.toTime - now <= maxClockSkewMs) return undefined
+  const time = new Date(end.toTime).toISOString()
+  return `the newest time in the backup, ${time}, is in the future: a clock is wrong`
+}
+
+/** Returns the chain's problems, and its failure unless one of them already explains that. */
+export function findAllProblems(chain: Chain, now: number): string[] {
+  const failure = findFailure(chain, now)
+  const isExplained = failure === undefined || chain.problems.some((one) => failure.endsWith(one))
+  return isExplained ? [...chain.problems] : [...chain.problems, failure]
+}

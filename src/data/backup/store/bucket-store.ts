@@ -1,0 +1,238 @@
+// `BucketStore` stores a backup in an S3 bucket. Objects cannot be appended to, so a segment (a
+// file of changes) consists of several part objects followed by an end marker that names the next
+// segment. See `groupObjectsByFile` for the layout.
+
+import type { FileHandle } from '../../../platform/files.js'
+import type { Bucket } from '../../s3/bucket.js'
+import { BucketError, isRefusal } from '../../s3/errors.js'
+import type { Upload } from '../../s3/upload.js'
+import {
+  type BucketFile,
+  endMarkerName,
+  endMarkerSize,
+  groupObjectsByFile,
+  isBackupObject,
+  partName,
+  placeholderSegmentName,
+} from './bucket-layout.js'
+import {
+  fileKindOf,
+  formatFileName,
+  nextSequenceNumber,
+  type StoredFile,
+  sequenceNumberOf,
+} from './file-names.js'
+import { ObjectReader } from './object-reader.js'
+import { SegmentUploader, type UploadOptions } from './segment-uploader.js'
+import { type AppendOnlyFile, SecondWriterError, type Store } from './store.js'
+
+const copyChunkBytes = 8 * 1024 * 1024
+
+export class BucketStore implements Store {
+  readonly name: string
+  readonly uploadIntervalMs: number | undefined
+  readonly #bucket: Bucket
+  readonly #keyPrefix: string
+  readonly #uploadOptions: UploadOptions | undefined
+  /** The files found by the last full listing. */
+  #listedFiles: readonly BucketFile[] = []
+  /** The segments that this store has created, oldest first. */
+  readonly #writtenSegments: SegmentUploader[] = []
+  #isConditionalWriteVerified = false
+
+  /** `uploadOptions` is only needed for writing segments. */
+  constructor(bucket: Bucket, prefix: string, uploadOptions?: UploadOptions) {
+    this.name = prefix === '' ? bucket.name : `${bucket.name}/${prefix}`
+    this.#bucket = bucket
+    this.#keyPrefix = prefix === '' ? '' : `${prefix}/`
+    this.#uploadOptions = uploadOptions
+    this.uploadIntervalMs = uploadOptions?.intervalMs
+  }
+
+  async list(): Promise<readonly StoredFile[]> {
+    return (await this.#listFiles('')).filter(({ name }) => name !== placeholderSegmentName)
+  }
+
+  async open(name: string): Promise<FileHandle> {
+    const reload = (): Promise<BucketFile> => this.#findFile(name)
+    // A file without an end marker may have grown since it was listed.
+    const cached = this.#listedFiles.find((file) => file.name === name && file.hasEndMarker)
+    return new ObjectReader(this.#bucket, cached ?? (await reload()), reload)
+  }
+
+  async create(name: string): Promise<AppendOnlyFile> {
+    if (fileKindOf(name) !== 'changes') {
+      return new UploadedFile(name, this.#bucket.createUpload(`${this.#keyPrefix}${name}`))
+    }
+    if (this.#uploadOptions === undefined) throw new Error('open for reading only')
+    const segmentName = await this.#writeEndMarker(name)
+    const file = new SegmentUploader(
+      this.#bucket,
+      this.#keyPrefix,
+      segmentName,
+      this.#uploadOptions,
+    )
+    this.#writtenSegments.push(file)
+    return file
+  }
+
+  async remove(name: string): Promise<void> {
+    const file = (await this.#listFiles(name)).find((candidate) => candidate.name === name)
+    const [first, ...others] = (file?.objects ?? []).map(({ objectName }) => objectName)
+    // Remove the object at offset 0 last, because later parts without it would look like damage.
+    await this.#bucket.remove(others)
+    if (first !== undefined) await this.#bucket.remove([first])
+  }
+
+  /** Returns the last segment, unless there is none or it has an end marker. */
+  async findOpenSegment(): Promise<StoredFile | undefined> {
+    await this.list()
+    const last = this.#lastSegment
+    return last?.hasEndMarker ? undefined : last
+  }
+
+  /**
+   * Cleans up after a backup agent that was killed: aborts its uploads and merges the parts of its
+   * segments.
+   */
+  async cleanUp(): Promise<void> {
+    const logRefusal = (error: unknown): void => {
+      if (!isRefusal(error)) throw error
+      this.#uploadOptions?.log(`${error.message}: continues without cleaning up`)
+    }
+    const isOwn = (name: string): boolean => isBackupObject(name, this.#keyPrefix)
+    await this.#bucket.abortUploads(isOwn).catch(logRefusal)
+    await this.#mergeLeftoverParts().catch(logRefusal)
+  }
+
+  async #mergeLeftoverParts(): Promise<void> {
+    for (const file of this.#listedFiles) {
+      const unmergedParts = file.objects.filter(({ offset }) => offset > 0 && offset < file.size)
+      if (fileKindOf(file.name) !== 'changes' || unmergedParts.length === 0) continue
+      // The first object is already complete if only the deletion failed last time.
+      if (file.objects[0]?.size !== file.size) await this.#rewriteAsOneObject(file)
+      await this.#bucket.remove(unmergedParts.map(({ objectName }) => objectName))
+    }
+  }
+
+  async #rewriteAsOneObject({ name, size }: BucketFile): Promise<void> {
+    const upload = this.#bucket.createUpload(`${this.#keyPrefix}${name}`)
+    const handle = await this.open(name)
+    for (let offset = 0; offset < size; offset += copyChunkBytes) {
+      const chunk = Buffer.alloc(Math.min(copyChunkBytes, size - offset))
+      await upload.append([chunk.subarray(0, await handle.read(chunk, offset))])
+    }
+    await upload.finish()
+  }
+
+  /**
+   * Waits for pending uploads and writes the end marker of the last segment, so that the next
+   * backup agent need not wait to see whether this one is still running.
+   */
+  async close(): Promise<void> {
+    await Promise.all(this.#writtenSegments.map(({ settled }) => settled))
+    const nowMs = this.#uploadOptions?.clock.wall() ?? 0
+    await this.#writeEndMarker(
+      formatFileName(nextSequenceNumber(await this.list()), nowMs, 'changes'),
+    )
+  }
+
+  /** Lists the files whose names start with `namePrefix`. */
+  async #listFiles(namePrefix: string): Promise<readonly BucketFile[]> {
+    const files = groupObjectsByFile(
+      await this.#bucket.list(`${this.#keyPrefix}${namePrefix}`),
+      this.#keyPrefix,
+    )
+    if (namePrefix === '') this.#listedFiles = files
+    return files
+  }
+
+  async #findFile(name: string): Promise<BucketFile> {
+    const stored = (await this.#listFiles(name)).find((file) => file.name === name)
+    if (stored !== undefined) return stored
+    throw new BucketError(`${this.name}/${name} is not there`, { code: 'ENOENT' })
+  }
+
+  /**
+   * Writes `nextName` into the end marker of the last segment, and returns the name of the next
+   * segment. If another writer has already written the marker, the name in that marker is returned
+   * instead of `nextName`. The segment of that name belongs to whichever writer creates it first.
+   */
+  async #writeEndMarker(nextName: string): Promise<string> {
+    const lastWritten = this.#writtenSegments.findLast(({ uploadedSize }) => uploadedSize > 0)
+    const marker = lastWritten
+      ? partName(lastWritten.name, lastWritten.uploadedSize)
+      : endMarkerName(this.#lastSegment)
+    const object = `${this.#keyPrefix}${marker}`
+    if (await this.#createIfAbsent(object, nextName)) {
+      if (!this.#isConditionalWriteVerified && (await this.#createIfAbsent(object, ''))) {
+        // The marker is now empty, which would block the next agent. Remove or restore it.
+        await this.#bucket
+          .remove([object])
+          .catch(() => this.#bucket.write(object, Buffer.from(nextName)))
+        const problem = 'lets a second writer overwrite what the first one wrote'
+        const advice = 'use a server with conditional writes (If-None-Match), or --single-writer'
+        throw new BucketError(`${this.#bucket.name} ${problem}: ${advice}`, { code: 'ENOTSUP' })
+      }
+      this.#isConditionalWriteVerified = true
+      return nextName
+    }
+    const content = await this.#bucket.read(object, 0, endMarkerSize + 1)
+    if (content.length !== endMarkerSize) throw new SecondWriterError(this.name)
+    // The marker has no checksum. A damaged marker must not stop the agent, or make it reuse the
+    // sequence number of an existing file.
+    const recordedName = content.toString()
+    const number = sequenceNumberOf(recordedName)
+    const isPlausible =
+      fileKindOf(recordedName) === 'changes' && number === sequenceNumberOf(nextName)
+    return isPlausible || lastWritten ? recordedName : nextName
+  }
+
+  get #lastSegment(): BucketFile | undefined {
+    return this.#listedFiles.findLast(({ name }) => fileKindOf(name) === 'changes')
+  }
+
+  async #createIfAbsent(object: string, text: string): Promise<boolean> {
+    try {
+      await this.#bucket.write(object, Buffer.from(text), { ifAbsent: true })
+      return true
+    } catch (error) {
+      if (error instanceof BucketError && error.code === 'EEXIST') return false
+      throw error
+    }
+  }
+}
+
+/**
+ * A file that is sent as one upload. The file appears in the bucket when `sync` is called, and
+ * `sync` must not be called a second time.
+ */
+class UploadedFile implements AppendOnlyFile {
+  readonly name: string
+  #size = 0
+  readonly #upload: Upload
+  #isUploaded = false
+
+  constructor(name: string, upload: Upload) {
+    this.name = name
+    this.#upload = upload
+  }
+
+  get size(): number {
+    return this.#size
+  }
+
+  async append(parts: readonly Uint8Array[]): Promise<void> {
+    await this.#upload.append(parts)
+    for (const { length } of parts) this.#size += length
+  }
+
+  async sync(): Promise<void> {
+    await this.#upload.finish()
+    this.#isUploaded = true
+  }
+
+  async close(): Promise<void> {
+    if (!this.#isUploaded) await this.#upload.abort()
+  }
+}

@@ -1,0 +1,95 @@
+// Tests the journal of a backup: when changes arrive in fragments, only complete revisions count as
+// written.
+import { expect, test } from 'vitest'
+import { Journal } from '../../../../src/data/backup/agent/journal.js'
+import { readChain } from '../../../../src/data/backup/chain/chain.js'
+import { BucketStore } from '../../../../src/data/backup/store/bucket-store.js'
+import { createFolderStore } from '../../../../src/data/backup/store/store.js'
+import { systemClock } from '../../../../src/platform/clock.js'
+import { systemRandom } from '../../../../src/platform/random.js'
+import type { Change } from '../../../../src/protocol/etcd/key-value-view.js'
+import { FakeBucket } from '../../../support/fake-bucket.js'
+import { FakeFiles, seededRandom } from '../../../support/fake-files.js'
+import { changesFrom } from '../changes.js'
+
+test('a fragmented revision counts once it is complete or the next one arrives, and a gap is detected', async () => {
+  const files = new FakeFiles({ random: seededRandom(1) })
+  await files.makeDir('/backup')
+  const store = createFolderStore('/backup', files)
+  const { signal } = new AbortController()
+  const deps = { store, signal, clock: systemClock, random: systemRandom, log: () => {} }
+  const journal = await Journal.open(deps)
+  await journal.resume(
+    { clusterId: 'c', revision: 4, appliedIndexOffset: 0 },
+    { isSameHistory: false },
+  )
+  const lastWritten = async () =>
+    (await readChain(store)).runs.at(-1)?.segments.at(-1)?.lastRevision
+  const [five, six, seven, eight] = changesFrom(5, 'a=5', 'b=6', 'c=7', 'd=8')
+  const lastAfter = async (change: Change | undefined, isWhole: boolean) => {
+    await journal.write({ changes: change ? [change] : [], isComplete: isWhole })
+    return [journal.position?.lastRevision, await lastWritten()]
+  }
+  expect(await lastAfter(five, true)).toEqual([5, 5])
+  expect(await lastAfter(six, false)).toEqual([5, 5])
+  expect(await lastAfter(six, true)).toEqual([6, 6])
+  expect(await lastAfter(seven, false)).toEqual([6, 6])
+  // No further fragment of revision 7 arrived, so revision 8 completes it.
+  expect(await lastAfter(eight, true)).toEqual([8, 8])
+  const [later] = changesFrom(10, 'f=10')
+  await expect(lastAfter(later, true)).rejects.toThrow('revision 9 did not come, but 10')
+  await journal.close()
+})
+
+test('the position of a backup in a bucket advances only after the upload', async () => {
+  let triggerUpload = (): void => {}
+  const clock: typeof systemClock = {
+    ...systemClock,
+    now: () => 0,
+    wall: () => 0,
+    after(_delayMs, callback) {
+      triggerUpload = callback
+      return { cancel: () => {} }
+    },
+  }
+  const deps = { clock, signal: new AbortController().signal, log: () => {} }
+  const bucket = new FakeBucket({ random: seededRandom(1) }).newClient()
+  const store = new BucketStore(bucket, 'prod', { ...deps, intervalMs: 5000 })
+  const journal = await Journal.open({ ...deps, store, random: systemRandom })
+  await journal.resume(
+    { clusterId: 'c', revision: 4, appliedIndexOffset: 0 },
+    { isSameHistory: false },
+  )
+  for (const [at, revision] of [5, 6].entries()) {
+    await journal.write({ changes: changesFrom(revision, 'a=1'), isComplete: true })
+    await journal.writeSample({ sentAt: at, revision, compactRevision: 0 })
+    expect(journal.progress?.lastRevision).toBe([undefined, 5][at])
+    triggerUpload()
+    while (journal.progress?.lastRevision !== revision) await new Promise(setImmediate)
+    expect(journal.progress.reachedSample?.time).toBe(at)
+  }
+  await journal.close()
+})
+
+test('a snapshot that is discarded while a segment starts stays discarded', async () => {
+  const files = new FakeFiles({ random: seededRandom(1) })
+  await files.makeDir('/backup')
+  const store = createFolderStore('/backup', files)
+  const { signal } = new AbortController()
+  const deps = { store, signal, clock: systemClock, random: systemRandom, log: () => {} }
+  const journal = await Journal.open(deps)
+  const cluster = { clusterId: 'c', revision: 4, appliedIndexOffset: 0 }
+  await journal.resume(cluster, { isSameHistory: false })
+  const auth = { isEnabled: false, revision: 0 }
+  const snapshot = { file: 'a.db', size: 0, revision: 4, compactRevision: -1, time: 0, auth }
+  await journal.addSnapshot(snapshot)
+  // An incomplete revision makes `resume` start a segment, which syncs the previous one.
+  await journal.write({ changes: changesFrom(5, 'a=5'), isComplete: false })
+  let discarding: Promise<void> | undefined
+  files.onSync = () => {
+    discarding ??= journal.discardSnapshot(snapshot)
+  }
+  await journal.resume(cluster, { isSameHistory: true, hasAllRevisions: true, verifiedRevision: 4 })
+  await discarding
+  expect(journal.position).toMatchObject({ snapshot: undefined, segment: 'discarded' })
+})
