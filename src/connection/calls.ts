@@ -90,6 +90,11 @@ export interface CallStream extends ClientStream {
   reportFailure(error: unknown): boolean
 }
 
+export interface RecoveredFailure {
+  readonly error: Error
+  readonly atMs: number
+}
+
 /** Sends encoded RPCs over a connection, handling authentication, deadlines and retries. */
 export interface Calls {
   unary(
@@ -117,6 +122,8 @@ export interface Calls {
    * endpoint if they say so, and returns whether to open a new stream. `error` may be converted.
    */
   recoverStream(error: unknown): boolean
+  /** Returns the last failure for which `recoverStream` returned true. */
+  getLastStreamFailure(): RecoveredFailure | undefined
   /** Converts a transport error into the error to report. */
   convertError(error: unknown, options?: CallOptions): unknown
   /**
@@ -161,6 +168,7 @@ class Caller implements Calls {
   /** The token of a connection without a user. */
   readonly #fixedToken: Token
   readonly #closeController: AbortController
+  #lastStreamFailure: RecoveredFailure | undefined
 
   constructor(deps: CallDeps) {
     this.clock = deps.clock
@@ -376,7 +384,15 @@ class Caller implements Calls {
     const { endpointCount } = this.#deps
     const recovery = chooseRecovery(error, { isRepeatable: true, isLongLived: true, endpointCount })
     if (recovery === 'switch') this.switchAddress(error)
-    return recovery !== 'giveUp'
+    if (recovery === 'giveUp') return false
+    const converted = this.convertError(error)
+    if (converted instanceof Error)
+      this.#lastStreamFailure = { error: converted, atMs: this.clock.now() }
+    return true
+  }
+
+  getLastStreamFailure(): RecoveredFailure | undefined {
+    return this.#lastStreamFailure
   }
 
   convertError(error: unknown, { signal }: CallOptions = {}): unknown {

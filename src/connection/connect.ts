@@ -156,6 +156,9 @@ function createConnection(
     get lastConnectError() {
       return channel?.lastConnectError
     },
+    get lastStreamFailure() {
+      return calls.getLastStreamFailure()
+    },
     async close() {
       calls.close()
       await channel?.close()

@@ -13,8 +13,8 @@ import type {
   WatchResponse,
 } from '../protocol/etcd/gen/rpc.js'
 import type { Change } from '../protocol/etcd/key-value-view.js'
-import type { Channel, TlsOptions } from '../protocol/grpc/client/channel.js'
-import type { CallOptions } from './calls.js'
+import type { Channel } from '../protocol/grpc/client/channel.js'
+import type { CallOptions, RecoveredFailure } from './calls.js'
 import type {
   AuthClient,
   ClusterClient,
@@ -106,11 +106,6 @@ export interface ConnectDeps {
   logsInLazily?: boolean
   /** Receives the revision of each response of the service clients. */
   seenRevision?: SeenRevision
-  /**
-   * Creates a function that rereads the TLS files before each dial, for programs that run for
-   * longer than a certificate is valid.
-   */
-  createTlsReloader?: (tls: TlsSettings, first: TlsOptions) => () => TlsOptions
   /** Wraps the channel, for example to observe the calls. */
   wrapChannel?: ((channel: Channel) => Channel) | undefined
   /** Cancels every call and stream of the connection when aborted. */
@@ -241,6 +236,8 @@ export interface Connection {
    * @internal
    */
   readonly lastConnectError: Error | undefined
+  /** @internal The last failure after which a watch or a keep-alive opened a new stream. */
+  readonly lastStreamFailure?: RecoveredFailure | undefined
   /**
    * The guard that checks every request against the rules in `ConnectOptions.guard`, if there are
    * any. Callers that plan many writes can consult it before the first one.

@@ -113,6 +113,7 @@ export function withGuard(calls: Calls, { refusal }: Guard, onWrite?: () => void
     login: (options) => calls.login(options),
     isTokenRenewable: (error) => calls.isTokenRenewable(error),
     switchAddress: (failure) => calls.switchAddress(failure),
+    getLastStreamFailure: () => calls.getLastStreamFailure(),
     recoverStream: (error) => calls.recoverStream(error),
     convertError: (error, options) => calls.convertError(error, options),
     createController: (...signals) => calls.createController(...signals),

@@ -1,7 +1,7 @@
 // This module reads and validates the PEM files of --cert, --key and --cacert before dialing, and
 // reports problems with etcdctl's error texts. It is loaded only when TLS is used.
 import { createPrivateKey, X509Certificate } from 'node:crypto'
-import { readFileSync } from 'node:fs'
+import { readFileSync, statSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { formatSystemError } from '../platform/system-error.js'
 import type { TlsOptions } from '../protocol/grpc/client/channel.js'
@@ -137,9 +137,9 @@ const tlsError = (message: string, cause?: unknown): ConnectionError =>
   new ConnectionError(message, { exitCode: 128, ...(cause !== undefined && { cause }) })
 
 /**
- * Returns a function that rereads the TLS files before each dial, since certificates are renewed
- * while programs run. That function returns the same object as before if the files are unchanged or
- * unusable (for example, a new key whose certificate has not been written yet).
+ * Returns a function that rereads the TLS files before each dial but the first, since certificates
+ * are renewed while programs run. That function returns the same object as before if the files are
+ * unchanged or unusable (for example, a new key whose certificate has not been written yet).
  */
 export function createTlsReloader(
   { cert, key, cacert: ca }: TlsSettings,
@@ -147,16 +147,20 @@ export function createTlsReloader(
 ): () => TlsOptions {
   const files = Object.entries({ cert, key, ca }).filter(([, file]) => isFile(file))
   let current = initial
+  let dialCount = 0
   return () => {
+    if (dialCount++ === 0) return current
     try {
-      const contents = files.map(
+      // A pipe, such as /dev/stdin, can be read only once.
+      const regularFiles = files.filter(([, file = '']) => statSync(file).isFile())
+      const contents = regularFiles.map(
         ([name, file = '']) => [name, normalizePem(readFileSync(file))] as const,
       )
       const hasChanged = contents.some(
         ([name, text]) => text !== current[name as 'cert' | 'key' | 'ca'],
       )
       const next: TlsOptions = { ...current, ...Object.fromEntries(contents) }
-      if (hasChanged && isMatchingKeyPair(next)) current = next
+      if (hasChanged && isUsable(next)) current = next
     } catch {
       // A file is half written or briefly missing, so keep the previous options.
     }
@@ -168,7 +172,8 @@ export function createTlsReloader(
 const isFile = (file: string | undefined): boolean =>
   file !== undefined && !file.includes('-----BEGIN ')
 
-function isMatchingKeyPair({ cert, key }: TlsOptions): boolean {
+function isUsable({ cert, key, ca }: TlsOptions): boolean {
+  if (typeof ca === 'string' && parseCertificates(ca).length === 0) return false
   if (cert === undefined || key === undefined) return true
   return new X509Certificate(cert).checkPrivateKey(createPrivateKey(key))
 }

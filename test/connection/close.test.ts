@@ -7,6 +7,7 @@ import { systemRandom } from '../../src/platform/random.js'
 import {
   LeaseKeepAliveResponse,
   RangeResponse,
+  WatchRequest,
   WatchResponse,
 } from '../../src/protocol/etcd/gen/rpc.js'
 import { createManualClock } from '../support/manual-clock.js'
@@ -14,7 +15,6 @@ import { connected, defaults, failure } from './connecting.js'
 import { respondInOrder, startFakeServer, status, untilAborted } from './fake-server.js'
 
 const key = Buffer.from('k')
-const created = WatchResponse.encode(WatchResponse.fromPartial({ created: true })).finish()
 const renewed = LeaseKeepAliveResponse.encode(
   LeaseKeepAliveResponse.fromPartial({ ID: '5', TTL: '60' }),
 ).finish()
@@ -28,8 +28,12 @@ function startQuietServer() {
     unary: { 'KV/Range': (_request, call) => untilAborted(call).then(() => Buffer.alloc(0)) },
     streams: {
       'Watch/Watch': async (stream) => {
-        await stream.write(created)
-        await untilAborted(stream)
+        let watchCount = 0
+        for await (const message of stream) {
+          if (WatchRequest.decode(message).create_request === undefined) continue
+          const created = WatchResponse.fromPartial({ created: true, watch_id: `${watchCount++}` })
+          await stream.write(WatchResponse.encode(created).finish())
+        }
       },
       'Lease/LeaseKeepAlive': async (stream) => {
         await stream.write(renewed)

@@ -7,7 +7,7 @@ import path from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { createChannel } from '../../src/connection/channel.js'
 import type { TlsSettings } from '../../src/connection/connect.js'
-import { readTlsOptions } from '../../src/connection/tls.js'
+import { createTlsReloader, readTlsOptions } from '../../src/connection/tls.js'
 import { systemClock } from '../../src/platform/clock.js'
 import { systemRandom } from '../../src/platform/random.js'
 import { rawServer } from '../protocol/grpc/harness.js'
@@ -31,6 +31,18 @@ beforeAll(async () => {
   await writeFile(inDir('both.crt'), (await readFile(key, 'utf8')) + (await readFile(crt, 'utf8')))
 })
 afterAll(() => rm(dir, { recursive: true }))
+
+test('a replaced file is used from the next dial on, unless it is incomplete', async () => {
+  const cacert = inDir('renewed.crt')
+  await writeFile(cacert, await readFile(ca))
+  const first = await readTlsOptions({ ...none, cacert })
+  const reload = createTlsReloader({ ...none, cacert }, first)
+  expect(reload()).toBe(first)
+  await writeFile(cacert, '')
+  expect(reload()).toBe(first)
+  await writeFile(cacert, await readFile(crt))
+  expect(reload().ca).toBe(await readFile(crt, 'utf8'))
+})
 
 test('reads the files and keeps the other settings', async () => {
   const options = { ...none, cert: crt, key, cacert: ca, serverName: 'x', insecureSkipVerify: true }

@@ -22,7 +22,7 @@ import {
   UsageError,
 } from '../framework/command.js'
 import { catchInterrupts, waitForAbort } from '../framework/interrupts.js'
-import { scheduleWaitingNotice } from '../framework/waiting-notice.js'
+import { reportOutages, scheduleWaitingNotice } from '../framework/waiting-notice.js'
 
 export interface ElectOptions {
   name: string
@@ -39,6 +39,7 @@ export const electCommand = defineCommand({
   options: parseElectOptions,
   async run(ctx, { name, proposal }) {
     const connection = await ctx.connect()
+    using _outages = reportOutages(ctx, connection)
     if (proposal === undefined) return runListen(ctx, connection, argToBytes(name))
     const session = await openSession(connection, defaultSessionTtlSeconds)
     try {

@@ -150,6 +150,8 @@ async function runKeepAlive(ctx: CommandContext, { leaseId, once }: KeepAliveOpt
     return
   }
   const connection = await ctx.connect()
+  const { reportOutages } = await import('../framework/waiting-notice.js')
+  using _outages = reportOutages(ctx, connection)
   let pendingCount = 0
   for await (const response of connection.keepAlive(leaseId, { signal: ctx.signal })) {
     // Renewal must not wait for a slow reader of standard output, so lines are dropped while the

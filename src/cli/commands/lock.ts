@@ -22,7 +22,7 @@ import {
 } from '../framework/command.js'
 import { parseSafeInt } from '../framework/flag-values.js'
 import { catchInterrupts, type InterruptHandler, waitForAbort } from '../framework/interrupts.js'
-import { scheduleWaitingNotice } from '../framework/waiting-notice.js'
+import { reportOutages, scheduleWaitingNotice } from '../framework/waiting-notice.js'
 
 export interface LockOptions {
   name: string
@@ -49,6 +49,7 @@ export const lockCommand = defineCommand({
   async run(ctx, options) {
     const { name, command, ttlSeconds } = options
     const connection = await ctx.connect()
+    using _outages = reportOutages(ctx, connection)
     if (ttlSeconds <= 0) {
       ctx.warn(`--ttl=${ttlSeconds} is not positive: ${defaultSessionTtlSeconds} is used instead\n`)
     }

@@ -14,6 +14,7 @@ import { argToBytes, type CommandContext, defineCommand, UsageError } from '../f
 import { resolveCredentials } from '../framework/connect-options.js'
 import { parseInt64, parseUint64 } from '../framework/flag-values.js'
 import type { ArgsDeclaration, FlagsOf } from '../framework/parse.js'
+import { reportOutages } from '../framework/waiting-notice.js'
 
 interface MirrorOptions {
   prefix: Buffer
@@ -70,6 +71,8 @@ export const makeMirrorCommand = defineCommand({
   async run(ctx, options) {
     const destination = await connectToDestination(ctx, options)
     const source = await ctx.connect({ isSpread: true })
+    using _sourceOutages = reportOutages(ctx, source, 'the source')
+    using _destinationOutages = reportOutages(ctx, destination, 'the destination')
     const { failure, report, stop } = startProgressReports(ctx)
     try {
       await Promise.race([runMirror(ctx, { source, destination, report }, options.mirror), failure])

@@ -14,6 +14,7 @@ import {
   UsageError,
 } from '../framework/command.js'
 import { parseShortDurationMs } from '../framework/flag-values.js'
+import { reportOutages } from '../framework/waiting-notice.js'
 
 export interface WaitOptions {
   key: string
@@ -63,6 +64,7 @@ export const waitCommand = defineCommand({
     }
     const signal = new LinkedAbortController(ctx.signal, timeoutController.signal).signal
     const connection = await ctx.connect()
+    using _outages = reportOutages(ctx, connection)
     try {
       if (await waitForCondition(connection, options, { signal, progress })) return
     } catch (error) {

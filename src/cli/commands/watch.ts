@@ -3,9 +3,10 @@
 // watch.
 //
 //   watch [flags] <key> [range_end] [-- command args…]
+
 import type { WatchResponse } from '../../protocol/etcd/gen/rpc.js'
 import { CommandError, defineCommand, UsageError } from '../framework/command.js'
-import { scheduleWaitingNotice } from '../framework/waiting-notice.js'
+import { reportOutages, scheduleWaitingNotice } from '../framework/waiting-notice.js'
 import {
   declareWatchFlags,
   followWatch,
@@ -34,6 +35,7 @@ export const watchCommand = defineCommand({
     const { createRequest, command, resumable, withTime } = options.watch
     if (withTime) checkFormatSupportsTime(ctx.globals.writeOut)
     const connection = await ctx.connect()
+    using _outages = reportOutages(ctx, connection)
     const isSimpleWatch = !Object.values(resumable).some(
       (option) => option !== undefined && option !== false,
     )

@@ -18,8 +18,8 @@
 //   1       main watch: events 12, 13   probe 1
 //   2       probe 2                     main watch: events 31, 40
 //
-// A server with the bug `hidesCompaction` may omit compacted events without an error. Each response,
-// and the end, is then accepted only if the revision before it can still be read.
+// A server with the bug `hidesCompaction` may omit compacted events without an error. Each
+// response, and the end, is then accepted only if the revision before it can still be read.
 //
 // A response contains all events of a revision, and of up to 1,000 revisions while the watch lags.
 // etcd can fragment it, but that takes quadratic time: 15 s for one deletion of 100,000 keys.

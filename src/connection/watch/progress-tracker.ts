@@ -4,9 +4,9 @@
 //
 // - The `created` response of a watch can overtake a progress response that the server built before
 //   that watch existed. A response therefore covers a watch only if it is certainly younger.
-// - With the bug `sendsEarlyProgress`, a response says nothing about pending events. Its revision is
-//   then only presumed, and only if the stream delivers no event up to it for a whole second before
-//   a later request is sent. The server sends pending events every 100 ms.
+// - With the bug `sendsEarlyProgress`, a response says nothing about pending events. Its revision
+//   is then only presumed, and only if the stream delivers no event up to it for a whole second
+//   before a later request is sent. The server sends pending events every 100 ms.
 
 import type { Progress } from './subscription.js'
 

@@ -6,8 +6,9 @@
 // a snapshot (etcd#15271), and a watch of a future revision may receive older events (etcd#20221).
 // `WatchSession` drops all events before its position.
 
-import { StatusResponse } from '../../protocol/etcd/gen/rpc.js'
+import { ResponseHeader } from '../../protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
+import { type FieldSpan, locateField } from '../../protocol/etcd/wire.js'
 import type { CallOptions, Calls } from '../calls.js'
 import { isCanceledByCaller, isTransientFailure } from '../failure-rules.js'
 
@@ -21,8 +22,8 @@ export interface ServerBugs {
   readonly withholdsProgress: boolean
   /**
    * A watch that catches up can lose changes to a compaction without an error: the deletions of the
-   * compaction revision (etcd#18089, etcd#19179), or all compacted changes if the server's queue for
-   * the stream is full (etcd#17529, which was fixed earlier, in 3.4.31 and 3.5.13).
+   * compaction revision (etcd#18089, etcd#19179), or all compacted changes if the server's queue
+   * for the stream is full (etcd#17529, which was fixed earlier, in 3.4.31 and 3.5.13).
    */
   readonly hidesCompaction: boolean
 }
@@ -62,7 +63,7 @@ export async function fetchServerBugs(
     for (let count = 0; count < maxStatusCalls; count++) {
       const path = '/etcdserverpb.Maintenance/Status'
       const message = await calls.unary(path, Buffer.alloc(0), 'read', options)
-      const { header, version } = StatusResponse.decode(message)
+      const { header, version } = decodeStatus(message)
       const bugs = bugsOfVersion(version)
       if ((header?.member_id ?? '0') === (memberId ?? '0')) return bugs
       found = {
@@ -77,4 +78,21 @@ export async function fetchServerBugs(
     // Every version with one of the bugs reveals its status to all users.
     return error instanceof EtcdError && error.code === 'permissionDenied' ? noBugs : allBugs
   }
+}
+
+const headerTag = 0x0a
+const versionTag = 0x12
+
+/** Decodes two fields of a StatusResponse, whose codec would slow down the start of `watch`. */
+function decodeStatus(message: Buffer): { header: ResponseHeader | undefined; version: string } {
+  const field: FieldSpan = { tag: 0, from: 0, to: 0 }
+  let header: ResponseHeader | undefined
+  let version = ''
+  for (let offset = 0; offset < message.length; offset = field.to) {
+    locateField(message, offset, message.length, field)
+    const bytes = message.subarray(field.from, field.to)
+    if (field.tag === headerTag) header = ResponseHeader.decode(bytes)
+    if (field.tag === versionTag) version = bytes.toString()
+  }
+  return { header, version }
 }

@@ -1,6 +1,7 @@
-// `SharedStream` carries any number of watches on one gRPC stream, because servers and proxies limit
-// the streams of a connection. It reads responses as fast as they arrive and hands each to its
-// `Subscription`. It never reconnects: when it fails, all of its subscriptions end with the error.
+// `SharedStream` carries any number of watches on one gRPC stream, because servers and proxies
+// limit the streams of a connection. It reads responses as fast as they arrive and hands each to
+// its `Subscription`. It never reconnects: when it fails, all of its subscriptions end with the
+// error.
 
 import type { Timer } from '../../platform/clock.js'
 import { type DeepPartial, WatchRequest, type WatchResponse } from '../../protocol/etcd/gen/rpc.js'
@@ -14,7 +15,9 @@ import { type CreationMark, ProgressTracker } from './progress-tracker.js'
 import type { ServerBugs } from './server-bugs.js'
 import { type BacklogTotal, Subscription } from './subscription.js'
 
-/** The `watch_id` of responses that belong to no watch: a rejected create, or requested progress. */
+/**
+ * The `watch_id` of responses that belong to no watch: a rejected create, or requested progress.
+ */
 const noWatchId = '-1'
 
 /** The first ID that the client chooses. A server that ignores it will not assign it by chance. */

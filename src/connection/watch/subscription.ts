@@ -1,6 +1,6 @@
 // A `Subscription` is one watch on a `SharedStream`, with the responses that its reader has not
-// taken yet. The stream never waits for a reader. Instead, a subscription whose backlog is too large
-// ends, and the reader creates another one from its position when it has taken the backlog.
+// taken yet. The stream never waits for a reader. Instead, a subscription whose backlog is too
+// large ends, and the reader creates another one from its position when it has taken the backlog.
 
 import type { WatchResponse } from '../../protocol/etcd/gen/rpc.js'
 import { Fifo } from '../../protocol/grpc/fifo.js'
@@ -49,7 +49,9 @@ export class Subscription {
   readonly #backlog = new Fifo<Delivery>()
   #backlogBytes = 0
   #fragments: Delivery[] = []
-  /** Progress that the reader did not request. It follows the backlog, and only the newest counts. */
+  /**
+   * Progress that the reader did not request. It follows the backlog, and only the newest counts.
+   */
   #lastProgress: Delivery | undefined
   #end: { error: unknown } | undefined
   #wakeReader: (() => void) | undefined

@@ -7,10 +7,11 @@
 //     the store is at revision 5000, and the watch starts at 1
 //     response: header 5000, events 1 … 1000      resume at 1001, not at 5001
 //
-// All events of a revision are in one response, so the last event's revision + 1 is safe. The header
-// is safe in the `created` response of a watch without a start revision, and in a periodic progress
-// notification, which the server sends only when no events are pending. Those come every ten
-// minutes, but history may be compacted every five, so the stream also requests progress itself.
+// All events of a revision are in one response, so the last event's revision + 1 is safe. The
+// header is safe in the `created` response of a watch without a start revision, and in a periodic
+// progress notification, which the server sends only when no events are pending. Those come every
+// ten minutes, but history may be compacted every five, so the stream also requests progress
+// itself.
 
 import type { Event } from '../../protocol/etcd/gen/kv.js'
 import type { Progress } from './subscription.js'
@@ -28,7 +29,9 @@ export class WatchPosition {
     this.#isContinuation = isContinuation
   }
 
-  /** The first revision that the consumer has not seen, or 0 for "now" until the server names it. */
+  /**
+   * The first revision that the consumer has not seen, or 0 for "now" until the server names it.
+   */
   get nextRevision(): bigint {
     return this.#nextRevision
   }

@@ -1,6 +1,7 @@
 // This module defines the contents of a `Cache` at one revision, and compares them with the
 // server's keys without reading any values.
 
+import { isUtf8 } from 'node:buffer'
 import type { PackedMap } from './packed-map.js'
 import type { PackedValue } from './packed-page.js'
 
@@ -8,7 +9,7 @@ export interface CacheContents<T> {
   readonly entries: PackedMap<T>
   /**
    * The keys that exist but have never had a valid value (one that the cache's `parse` or `schema`
-   * accepts), with their modification revisions.
+   * accepts) or are not UTF-8, with their modification revisions.
    */
   readonly invalidKeys: Map<string, number>
   readonly revision: number
@@ -28,6 +29,21 @@ export interface CacheUpdate<T> {
   /** Undefined if the value is invalid or the key was deleted. */
   readonly parsed: PackedValue<T> | undefined
 }
+
+/** A lone surrogate, with which no text that was decoded from UTF-8 begins. */
+const binaryKeyMarker = '\udc00'
+
+/**
+ * Returns the text of a key. Keys that are not UTF-8 would lose their differences in decoding, so
+ * each of them gets a unique name for `invalidKeys` instead, which `isBinaryKey` recognizes.
+ */
+export function cacheKeyOf(bytes: Buffer, from: number, to: number): string {
+  const text = bytes.toString('utf8', from, to)
+  if (!text.includes('\ufffd') || isUtf8(bytes.subarray(from, to))) return text
+  return binaryKeyMarker + bytes.toString('latin1', from, to)
+}
+
+export const isBinaryKey = (key: string): boolean => key.startsWith(binaryKeyMarker)
 
 /**
  * Stores a put in the contents. If the new value is invalid, the key keeps its value from
@@ -58,7 +74,7 @@ export function matchesSummary(
   { keyCount, newestKeys }: RangeSummary,
 ): boolean {
   if (entries.size + invalidKeys.size !== keyCount) return false
-  const revisionOf = (key: string) => entries.revisionOf(key) || invalidKeys.get(key)
+  const revisionOf = (key: string) => invalidKeys.get(key) ?? entries.revisionOf(key)
   if (newestKeys.some(({ key, modRevision }) => revisionOf(key) !== modRevision)) return false
   // The cache must not have more recently modified keys than the summary lists, so compare their
   // numbers. Keys at the oldest listed revision are not counted, because the summary may list only

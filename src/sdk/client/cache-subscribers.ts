@@ -16,6 +16,7 @@ type NextResult<T> = IteratorResult<CacheChange<T>, void>
 
 export class CacheSubscribers<T> {
   readonly #subscribers = new Set<Subscriber<T>>()
+  #isClosed = false
 
   /** Whether there are any subscribers, so that callers can skip building changes. */
   get hasSubscribers(): boolean {
@@ -36,7 +37,7 @@ export class CacheSubscribers<T> {
     }
     this.#subscribers.add(subscriber)
     signal?.addEventListener('abort', unsubscribe)
-    if (signal?.aborted) unsubscribe()
+    if (signal?.aborted || this.#isClosed) unsubscribe()
     return {
       next: () => subscriber.next(),
       async return() {
@@ -54,6 +55,7 @@ export class CacheSubscribers<T> {
   }
 
   close(): void {
+    this.#isClosed = true
     for (const subscriber of this.#subscribers) subscriber.close()
     this.#subscribers.clear()
   }

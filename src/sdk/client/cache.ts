@@ -15,7 +15,14 @@ import { systemClock } from '../../platform/clock.js'
 import type { WatchResponse } from '../../protocol/etcd/gen/rpc.js'
 import type { KeyValueView } from '../../protocol/etcd/key-value-view.js'
 import { LazyEvent } from '../../protocol/etcd/watch-response.js'
-import { applyPut, type CacheContents, type CacheUpdate, matchesSummary } from './cache-contents.js'
+import {
+  applyPut,
+  type CacheContents,
+  type CacheUpdate,
+  cacheKeyOf,
+  isBinaryKey,
+  matchesSummary,
+} from './cache-contents.js'
 import { CacheProgress, heartbeatIntervalMs } from './cache-progress.js'
 import { type CacheChange, CacheSubscribers } from './cache-subscribers.js'
 import { emitWarning, warnOnError } from './callbacks.js'
@@ -34,8 +41,9 @@ export interface CacheSettings<T = string> extends CallSettings {
   /** Converts the text of each value. It is ignored if `schema` is set. */
   parse?: (value: string, key: string) => T
   /**
-   * Called when a value cannot be parsed, in which case the cache keeps the previous value, or when
-   * updating the cache fails. Default: emits a process warning.
+   * Called when a value cannot be parsed, in which case the cache keeps the previous value, when a
+   * key is left out because it is not UTF-8, or when updating the cache fails. Default: emits a
+   * process warning.
    */
   onError?: (error: unknown) => void
 }
@@ -249,6 +257,7 @@ export class Cache<T = string> {
       baseline = undefined
     }
     heartbeat.cancel()
+    this.#subscribers.close()
   }
 
   /** Applies watch events until the cache is closed or has to be loaded again. */
@@ -304,6 +313,11 @@ export class Cache<T = string> {
   #apply(updates: readonly CacheUpdate<T>[]): void {
     const contents = { entries: this.#entries, invalidKeys: this.#invalidKeys }
     for (const { key, isDeletion, modRevision, parsed } of updates) {
+      if (isBinaryKey(key)) {
+        if (isDeletion) this.#invalidKeys.delete(key)
+        else this.#invalidKeys.set(key, modRevision)
+        continue
+      }
       const shouldNotify =
         this.#subscribers.hasSubscribers && (isDeletion ? this.has(key) : parsed !== undefined)
       const previous = shouldNotify ? this.get(key) : undefined
@@ -353,7 +367,8 @@ export class Cache<T = string> {
         const key = this.#keyOf(pair)
         const parsed = await this.#parseValue(key, pair)
         const { modRevision } = pair
-        applyPut(copy, { key, modRevision, parsed, previousEntries: this.#entries })
+        if (isBinaryKey(key)) copy.invalidKeys.set(key, modRevision)
+        else applyPut(copy, { key, modRevision, parsed, previousEntries: this.#entries })
       }
     }
     const revision = await source.revision()
@@ -367,15 +382,19 @@ export class Cache<T = string> {
   }
 
   #keyOf({ bytes, keyFrom, keyTo }: KeyValueView): string {
-    return bytes.toString('utf8', keyFrom + this.#deps.prefixLength, keyTo)
+    return cacheKeyOf(bytes, keyFrom + this.#deps.prefixLength, keyTo)
   }
 
   /** Returns the value in the form in which it is stored, or undefined if it is invalid. */
-  async #parseValue(
-    key: string,
-    { value: text }: KeyValueView,
-  ): Promise<PackedValue<T> | undefined> {
-    const { parse, onError } = this.#deps
+  async #parseValue(key: string, pair: KeyValueView): Promise<PackedValue<T> | undefined> {
+    const { parse, onError, label } = this.#deps
+    if (isBinaryKey(key)) {
+      const problem = `the key with the bytes ${pair.key.toString('hex')} is not valid UTF-8`
+      const remedy = 'it is left out; use list() and watch() for binary keys'
+      if (!this.#invalidKeys.has(key)) onError(new TypeError(`${label}: ${problem}: ${remedy}`))
+      return undefined
+    }
+    const text = pair.value
     if (parse === undefined) return { text }
     try {
       return { value: await parse(text.toString(), key) }
@@ -400,7 +419,7 @@ export class Cache<T = string> {
     const request = { ...range, ...newestFirst, revision: String(revision) }
     const { kvs, count, header } = await connection.kv.range(request, this.#call)
     const newestKeys = kvs.map(({ key, mod_revision }) => {
-      return { key: key.toString('utf8', prefixLength), modRevision: Number(mod_revision) }
+      return { key: cacheKeyOf(key, prefixLength, key.length), modRevision: Number(mod_revision) }
     })
     const contents = { entries: this.#entries, invalidKeys: this.#invalidKeys }
     const isMatch = matchesSummary(contents, { keyCount: Number(count), newestKeys })

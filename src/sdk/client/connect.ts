@@ -9,7 +9,6 @@ import {
   type Channel,
   createObservedChannel,
 } from '../../connection/observed-channel.js'
-import { createTlsReloader } from '../../connection/tls.js'
 import { systemClock } from '../../platform/clock.js'
 import { systemEnvironment } from '../../platform/environment.js'
 import { systemRandom } from '../../platform/random.js'
@@ -49,7 +48,7 @@ export async function openConnection(
   }
   const wrapChannel = onCall && ((channel: Channel) => withCallReports(channel, onCall))
   const system = { clock: systemClock, random: systemRandom, env: systemEnvironment }
-  const deps = { ...system, ...clientDeps, signal, wrapChannel, createTlsReloader }
+  const deps = { ...system, ...clientDeps, signal, wrapChannel }
   return connectWith({ ...defaults, ...options }, deps)
 }
 

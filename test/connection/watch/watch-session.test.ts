@@ -30,7 +30,9 @@ type Script = (
  * Starts a server that runs the next script for each new stream. `creates` records the create
  * request of each stream.
  */
-async function startWatchServer(...scripts: readonly Script[]) {
+const startWatchServer = (...scripts: readonly Script[]) => startVersion('3.7.0', ...scripts)
+
+async function startVersion(version: string, ...scripts: readonly Script[]) {
   const creates: WatchRequest['create_request'][] = []
   let turn = 0
   const token = AuthenticateResponse.encode(AuthenticateResponse.fromPartial({ token: 't' }))
@@ -38,7 +40,7 @@ async function startWatchServer(...scripts: readonly Script[]) {
     unary: {
       'Auth/Authenticate': respondInOrder(token.finish()),
       'Maintenance/Status': respondInOrder(
-        StatusResponse.encode(StatusResponse.fromPartial({ version: '3.7.0' })).finish(),
+        StatusResponse.encode(StatusResponse.fromPartial({ version })).finish(),
       ),
     },
     streams: {
@@ -189,6 +191,52 @@ test('a progress notification never lowers a start revision that is in the futur
   const watch = connection.watch({ key, start_revision: '100', progress_notify: true })
   expect(await take(watch, 2)).toEqual(['created', '100'])
   expect(server.creates.map((create) => create?.start_revision)).toEqual(['100', '100'])
+})
+
+test('an old server’s progress does not move the position, however late it is repeated', async () => {
+  let isCut = false
+  await using server = await startVersion(
+    '3.4.23',
+    async (send, _stream, nextRequest) => {
+      await send(created('10'))
+      while ((await nextRequest()).progress_request !== undefined && !isCut)
+        await send({ header: { revision: '90' }, watch_id: '-1' })
+      await failStream()
+    },
+    (_send, stream) => untilAborted(stream),
+  )
+  const { connection, clock } = await onManualClock(server.endpoint, { keepaliveTimeMs: 0 })
+  await using _closing = connection
+  const watch = connection.watch({ key })
+  const responses = watch[Symbol.asyncIterator]()
+  await responses.next()
+  for (let count = 0; count < 5; count++) {
+    clock.advance(1000)
+    await watch.requestProgress()
+    await responses.next()
+  }
+  isCut = true
+  const finished = responses.next()
+  await watch.requestProgress()
+  while (server.creates.length < 2) {
+    clock.advance(10)
+    await new Promise(setImmediate)
+  }
+  expect(server.creates.map((create) => create?.start_revision)).toEqual(['0', '11'])
+  await connection.close()
+  await finished
+})
+
+test('drops events that are repeated or precede the start revision', async () => {
+  await using server = await startWatchServer(async (send, stream) => {
+    await send(created('2'))
+    for (const revisions of [['3'], ['4', '5', '6'], ['5', '6'], ['6', '7']])
+      await send({ events: events(...revisions) })
+    await untilAborted(stream)
+  })
+  await using connection = await connected(server.endpoint)
+  const watch = connection.watch({ key, start_revision: '5' })
+  expect(await take(watch, 3)).toEqual(['created', '5 6', '7'])
 })
 
 test('joins fragments, and requests an incomplete response again', async () => {

@@ -20,6 +20,32 @@ onBothServers((on) => {
     expect(verification).toMatchObject({ restores: 1, wrongKeys: 0, gaps: 0 })
   })
 
+  test('keys that are not UTF-8 are left out and reported, and the cache stays current', async () => {
+    const key = (id: number) => Buffer.concat([Buffer.from('binary/'), Buffer.of(id)])
+    await on.etcd.put(key(0x80), 'a')
+    await on.etcd.put('binary/\ufffd', 'valid')
+    const errors: unknown[] = []
+    await using cache = await on.etcd.cache('binary/', { onError: (error) => errors.push(error) })
+    await on.etcd.put(key(0x81), 'b')
+    await on.etcd.put(key(0x81), 'c')
+    await on.etcd.delete(key(0x80))
+    await on.etcd.put('elsewhere', '')
+    await cache.reaches()
+    expect([...cache]).toEqual([['binary/\ufffd', 'valid']])
+    expect(errors.map((error) => /792f(..) is not valid/.exec(String(error))?.[1])).toEqual([
+      '80',
+      '81',
+    ])
+  })
+
+  test('the changes of a closed cache end', async () => {
+    const cache = await on.etcd.cache('closed/')
+    const pending = cache.changes().next()
+    await cache.close()
+    const results = await Promise.all([pending, cache.changes().next()])
+    expect(results.map(({ done }) => done)).toEqual([true, true])
+  })
+
   test('the cache returns the client’s own writes as typed values and reports the changes', async () => {
     const app = on.etcd.prefix('typed/')
     await app.putJson('a', 1)

@@ -1,5 +1,6 @@
 // `backup follow <folder>` runs the backup agent, which takes a snapshot and then records every
 // change until it is stopped.
+
 import type { Server } from 'node:http'
 import { pause } from '../../../connection/retry.js'
 import { runBackupAgent } from '../../../data/backup/agent/backup-agent.js'
@@ -10,6 +11,7 @@ import { isOutage } from '../../../data/s3/errors.js'
 import { forSingleWriter } from '../../../data/s3/single-writer.js'
 import { type CommandContext, defineCommand, UsageError } from '../../framework/command.js'
 import { parseLongDurationMs } from '../../framework/flag-values.js'
+import { reportOutages } from '../../framework/waiting-notice.js'
 import { requireFolderArg } from './folder.js'
 import { parseMetricsAddress, serveMetrics } from './metrics.js'
 
@@ -95,10 +97,13 @@ async function follow(
     let monitor: Pick<BackupMonitor, 'status'> | undefined
     const getStatus = () => monitor?.status
     metricsServer = options.metrics && (await serveMetrics(getStatus, options.metrics))
+    const readStore = await openStore(folder, ctx)
+    const connection = await ctx.connect()
+    using _outages = reportOutages({ clock, warn: (line) => log(line.trimEnd()) }, connection)
     await runBackupAgent({
       store,
-      readStore: await openStore(folder, ctx),
-      connection: await ctx.connect(),
+      readStore,
+      connection,
       clock,
       random,
       signal,

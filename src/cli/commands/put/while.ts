@@ -4,6 +4,7 @@
 import { register } from '../../../connection/concurrency/registration.js'
 import { runInForeground, throwIfFailed } from '../../framework/child-process.js'
 import { argToBytes, type CommandContext } from '../../framework/command.js'
+import { reportOutages } from '../../framework/waiting-notice.js'
 import { displayText } from '../../output/display-text.js'
 
 export interface PutWhileOptions {
@@ -19,6 +20,7 @@ export async function putWhile(ctx: CommandContext, options: PutWhileOptions): P
   const { value, ttlSeconds, command } = options
   const budget = ctx.startCommandTimeout()
   const connection = await ctx.connect()
+  using _outages = reportOutages(ctx, connection)
   const key = argToBytes(options.key)
   const name = displayText(key)
   const registration = await register(connection, {

@@ -14,6 +14,7 @@ import {
   ParseError,
   parseCommandLine,
 } from '../../framework/parse.js'
+import { reportOutages } from '../../framework/waiting-notice.js'
 import {
   declareWatchFlags,
   followWatch,
@@ -26,6 +27,7 @@ import {
 
 export async function runInteractiveWatch(ctx: CommandContext, environment: WatchEnvironment) {
   const connection = await ctx.connect()
+  using _outages = reportOutages(ctx, connection)
   const sessionEnd = new AbortController()
   const signal = new LinkedAbortController(ctx.signal, sessionEnd.signal).signal
   const watches = new Set<Watch>()
