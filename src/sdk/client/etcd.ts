@@ -111,7 +111,7 @@ export class Etcd {
     const isMissing = target === undefined ? arguments.length > 0 : 'endpoints' in options
     if (isMissing && options.endpoints === undefined) warnAboutDefaultEndpoint()
     this.#link = createLink(options)
-    exposeKeyRestorers(this, this.#link.keyRestorers)
+    exposeKeyRestorers(this, () => this.#link.keyRestorers)
     this.#prefix = toBuffer(prefix)
   }
 

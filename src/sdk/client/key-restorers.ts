@@ -7,9 +7,10 @@ export type KeyRestorers = Set<(reason: string) => Promise<void>>
 
 const property = Symbol.for('tsctl.keyRestorers')
 
-export function exposeKeyRestorers(client: object, restorers: KeyRestorers): void {
-  Object.defineProperty(client, property, { value: restorers })
+/** Makes the operations of `owner`, a client or a server with clients, available. */
+export function exposeKeyRestorers(owner: object, get: () => KeyRestorers): void {
+  Object.defineProperty(owner, property, { get })
 }
 
-export const keyRestorersOf = (client: object): KeyRestorers =>
-  Reflect.get(client, property) ?? new Set()
+export const keyRestorersOf = (owner: object): KeyRestorers =>
+  Reflect.get(owner, property) ?? new Set()

@@ -1,10 +1,11 @@
 // This module provides one server for all tests in a file: it is started before the first test,
 // reset before each one and stopped after the last. The entry point for each test runner supplies
 // that runner's hooks.
+import { keyRestorersOf } from '../client/key-restorers.js'
 import { preloadClient } from './client.js'
 import { startServer } from './library.js'
 import { type EachTestHooks, registerResetHooks } from './reset-hooks.js'
-import { type RunningServer, ServerHandle, type StartOptions } from './running-server.js'
+import type { RunningServer, StartOptions } from './running-server.js'
 
 /** The options for `useServer`. */
 export interface HookOptions extends StartOptions {
@@ -35,8 +36,7 @@ export function registerServerHooks(hooks: TestRunnerHooks, options: HookOptions
   })
   if (resetBeforeEach) {
     registerResetHooks(hooks, {
-      findRestorers: () =>
-        runningServer instanceof ServerHandle ? runningServer.keyRestorers() : new Set(),
+      findRestorers: () => keyRestorersOf(server()),
       clearFaults: () => server().faults.clear(),
       reset: () => server().reset(),
     })

@@ -6,7 +6,7 @@ import type { LogLevel } from '../../platform/log.js'
 import type { ServerTls } from '../../protocol/grpc/server/server.js'
 import type { ServerConfig } from '../../server/config.js'
 import type { Etcd, EtcdOptions } from '../client/client.js'
-import type { KeyRestorers } from '../client/key-restorers.js'
+import { exposeKeyRestorers } from '../client/key-restorers.js'
 import { ClientSet, type ConnectionInfo, serverEnvironment } from './client.js'
 import type { Faults } from './faults.js'
 import { Shutdown } from './shutdown.js'
@@ -157,6 +157,7 @@ export class ServerHandle implements RunningServer {
     const { endpoint, ca, faults, clock } = deps
     this.endpoint = endpoint
     this.hosts = endpoint
+    exposeKeyRestorers(this, () => this.#clients.keyRestorers())
     this.port = Number(new URL(endpoint).port)
     this.ca = ca
     this.rootPassword = deps.auth?.rootPassword
@@ -192,11 +193,6 @@ export class ServerHandle implements RunningServer {
   async reset(): Promise<void> {
     this.#checkRunning('reset()')
     await this.#deps.reset()
-  }
-
-  /** Returns the operations of the clients from `etcd()` that would outlast a reset. */
-  keyRestorers(): KeyRestorers {
-    return this.#clients.keyRestorers()
   }
 
   #connectionInfo(): ConnectionInfo {

@@ -116,8 +116,17 @@ describe('with other runners', () => {
   }
 
   const tests = `
-    test('puts', async () => { await (await server.client()).put('a').value('1') })
+    let registration, waiting
+    test('puts', async () => {
+      await (await server.client()).put('a').value('1')
+      const etcd = await server.etcd()
+      registration = await etcd.register('b', '1')
+      await etcd.lock('lock')
+      waiting = etcd.lock('lock').catch(({ code }) => code)
+    })
     test('finds nothing', async () => {
+      assert.equal(await waiting, 'closed')
+      assert.equal(registration.isThere, false)
       assert.equal(await (await server.client()).get('a').string(), null)
     })`
 
