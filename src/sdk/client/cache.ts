@@ -14,6 +14,7 @@ import { createClusterSource } from '../../data/keyspace/cluster-source.js'
 import { systemClock } from '../../platform/clock.js'
 import type { WatchResponse } from '../../protocol/etcd/gen/rpc.js'
 import type { KeyValueView } from '../../protocol/etcd/key-value-view.js'
+import { toRevisionNumber } from '../../protocol/etcd/revision-number.js'
 import { LazyEvent } from '../../protocol/etcd/watch-response.js'
 import {
   applyPut,
@@ -285,8 +286,8 @@ export class Cache<T = string> {
         if (needsReread(response)) return
         if (response.canceled) throw cancellationError(response)
         if (response.created) onStart()
-        this.#apply(await this.#parseEvents(response))
         const revision = deliveredRevision(response)
+        this.#apply(await this.#parseEvents(response))
         if (revision !== undefined) progress.advanceTo(revision)
       }
     } finally {
@@ -419,17 +420,20 @@ export class Cache<T = string> {
     const request = { ...range, ...newestFirst, revision: String(revision) }
     const { kvs, count, header } = await connection.kv.range(request, this.#call)
     const newestKeys = kvs.map(({ key, mod_revision }) => {
-      return { key: cacheKeyOf(key, prefixLength, key.length), modRevision: Number(mod_revision) }
+      return {
+        key: cacheKeyOf(key, prefixLength, key.length),
+        modRevision: toRevisionNumber(mod_revision),
+      }
     })
     const contents = { entries: this.#entries, invalidKeys: this.#invalidKeys }
     const isMatch = matchesSummary(contents, { keyCount: Number(count), newestKeys })
-    return isMatch ? Number(header?.revision) : undefined
+    return isMatch ? toRevisionNumber(header?.revision) : undefined
   }
 }
 
 /** Returns the revision up to which a response shows that all events have been delivered. */
 function deliveredRevision({ events, created, header }: WatchResponse): number | undefined {
   const last = events.at(-1)
-  if (last instanceof LazyEvent) return last.change.pair.modRevision
-  return created ? undefined : Number(header?.revision ?? 0)
+  if (last instanceof LazyEvent) return toRevisionNumber(last.change.pair.modRevision)
+  return created ? undefined : toRevisionNumber(header?.revision)
 }

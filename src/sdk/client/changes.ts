@@ -10,6 +10,7 @@ import { type Checkpoint, parseCheckpoint } from '../../connection/watch/watch-c
 import { type Baseline, BaselineBuilder } from '../../connection/watch/watch-history.js'
 import { createClusterSource } from '../../data/keyspace/cluster-source.js'
 import { systemClock } from '../../platform/clock.js'
+import { toRevisionNumber } from '../../protocol/etcd/revision-number.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { type Change, type ChangeBatch, eventChanges, initialChanges } from './change.js'
 import type { Duration } from './duration.js'
@@ -196,8 +197,8 @@ class WatchReader {
     const checkpoint = this.#checkpoint
     // The read is within the range, because the user may not be allowed to read any other key.
     const { header } = await connection.kv.range({ key: range.key, count_only: true }, call)
-    const revision = Number(checkpoint?.revision ?? header?.revision)
-    if (revision > Number(header?.revision)) throw new EtcdError('historyChanged')
+    const revision = toRevisionNumber(checkpoint?.revision ?? header?.revision)
+    if (revision > toRevisionNumber(header?.revision)) throw new EtcdError('historyChanged')
     yield noChanges
     const deps = { connection, clock: systemClock, call }
     const source = createClusterSource(deps, { name: 'the cluster', revision })
@@ -218,7 +219,8 @@ class WatchReader {
   ): AsyncGenerator<ChangeBatch, void, undefined> {
     const { range, prefixLength, label } = this.#target
     const { previous, fromRevision } = this.#settings
-    const start = baseline === undefined ? fromRevision : Number(baseline.revision) + 1
+    const first = baseline === undefined ? fromRevision : baseline.revision + 1n
+    const start = first === undefined ? undefined : toRevisionNumber(first)
     const create: WatchCreate = { ...range, prev_kv: previous === true }
     if (start !== undefined) create.start_revision = String(start)
     const skip = { revision: start ?? 0, count: this.#checkpoint?.extraEvents ?? 0 }
@@ -232,6 +234,8 @@ class WatchReader {
       for await (const response of connection.watch(create, options)) {
         startTimer.cancel()
         if (response.canceled) throw cancellationError(response)
+        // No event is newer than the header, so this check covers the revisions of all of them.
+        toRevisionNumber(response.header?.revision)
         yield eventChanges(response.events, { prefixLength, skip })
       }
     } finally {

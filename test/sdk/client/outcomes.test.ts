@@ -1,6 +1,6 @@
 // Tests what the client reports and leaves behind when a call fails, is aborted or is refused.
 import { expect, test } from 'vitest'
-import { RangeResponse, TxnResponse } from '../../../src/protocol/etcd/gen/rpc.js'
+import { RangeResponse, TxnResponse, WatchResponse } from '../../../src/protocol/etcd/gen/rpc.js'
 import { Etcd, type ResponseMetadata } from '../../../src/sdk/client/client.js'
 import { startServer } from '../../../src/sdk/test-server/library.js'
 import { failure } from '../../connection/connecting.js'
@@ -209,6 +209,13 @@ test('revisions that a number cannot hold are refused', async () => {
       'Lease/LeaseGrant': respondInOrder(Buffer.of(0x10, 5, 0x18, 60)),
       'Lease/LeaseRevoke': respondInOrder(Buffer.alloc(0)),
     },
+    streams: {
+      'Watch/Watch': async (stream) => {
+        const created = WatchResponse.fromPartial({ header, created: true })
+        await stream.write(WatchResponse.encode(created).finish())
+        await untilAborted(stream)
+      },
+    },
   })
   await using etcd = new Etcd({ endpoints: server.endpoint, ...patient })
   const refused = { code: 'revisionTooLarge', message: expect.stringContaining('--bump-revision') }
@@ -216,6 +223,8 @@ test('revisions that a number cannot hold are refused', async () => {
   expect(await failure(etcd.entry('a'))).toMatchObject(refused)
   expect(await failure(etcd.getAll())).toMatchObject(refused)
   expect(await failure(etcd.get('a', { onResponse() {} }))).toMatchObject(refused)
+  expect(await failure(etcd.cache())).toMatchObject(refused)
+  expect(await failure(etcd.watch().next())).toMatchObject(refused)
   expect(await failure(etcd.lock('lock'))).toMatchObject(refused)
   const write = etcd.txn().then((t) => t.put('a', '2'))
   expect(await failure(write.commit())).toMatchObject({ ...refused, isOutcomeUnknown: true })

@@ -146,11 +146,11 @@ onBothServers((on) => {
     expect(await read({ from: 'c' }, { serializable: true })).toEqual(['cc', 'dd'])
     expect(await list.count({ from: 'b' })).toBe(3)
     const previousValues: unknown[] = []
-    const onAnswer = ({ previous }: { previous: readonly { value: string }[] }) =>
+    const onResponse = ({ previous }: { previous: readonly { value: string }[] }) =>
       previousValues.push(previous.map(({ value }) => value))
-    await list.put('a', '1', { previous: true, onAnswer })
-    await list.put('a', '2', { previous: true, onAnswer, ifValue: '1' })
-    await list.deletePrefix('', { previous: true, onAnswer })
+    await list.put('a', '1', { previous: true, onResponse })
+    await list.put('a', '2', { previous: true, onResponse, ifValue: '1' })
+    await list.deletePrefix('', { previous: true, onResponse })
     expect(previousValues).toEqual([['z'], ['1'], ['2', 'b', 'c', 'd']])
   })
 

@@ -55,7 +55,9 @@ export async function verifyCache(options: CacheVerificationOptions): Promise<Ca
 
     const compare = async (): Promise<void> => {
       let revision = 0
-      const all = await etcd.getAll('live/', { onAnswer: (response) => ({ revision } = response) })
+      const all = await etcd.getAll('live/', {
+        onResponse: (response) => ({ revision } = response),
+      })
       await cache.reaches(revision, longTimeout)
       findings.comparisons++
       findings.wrongKeys += countDifferences(all, cache)
@@ -139,7 +141,7 @@ async function changeKeys(
 
 async function compact(etcd: Etcd): Promise<void> {
   let revision = 0
-  await etcd.get(permanentKey, { onAnswer: (response) => ({ revision } = response) })
+  await etcd.get(permanentKey, { onResponse: (response) => ({ revision } = response) })
   const { kv } = await etcd.services()
   await kv.compact({ revision: String(revision) })
 }
