@@ -1,5 +1,6 @@
 // This module warns that a write may have been applied although its command failed.
 import { isOutcomeUnknown } from '../../connection/errors.js'
+import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 
 const reportedErrors = new WeakSet<object>()
 
@@ -8,8 +9,16 @@ export function markOutcomeReported(error: unknown): void {
   if (error instanceof Error) reportedErrors.add(error)
 }
 
+/**
+ * etcd applies only the writes in flight when its database fills, and rejects all later ones with
+ * the same error. A warning for each of them would distract from the remedy.
+ */
+const isDatabaseFull = (error: unknown): boolean =>
+  error instanceof Error &&
+  ((error instanceof EtcdError && error.code === 'noSpace') || isDatabaseFull(error.cause))
+
 /** Returns the warning for `error` as a line, or '' if none is needed. */
 export const describeOutcome = (error: Error): string =>
-  isOutcomeUnknown(error) && !reportedErrors.has(error)
+  isOutcomeUnknown(error) && !reportedErrors.has(error) && !isDatabaseFull(error)
     ? 'The request may have been applied. Check that before you run the command again.\n'
     : ''
