@@ -17,6 +17,15 @@ export class ByteStrings {
     this.ends = new Uint32Array(entriesMax)
   }
 
+  /** Returns a copy with a larger capacity. */
+  enlarged(capacity: { entriesMax: number; bytesMax: number }): ByteStrings {
+    const copy = new ByteStrings(capacity)
+    copy.#usedBytes = this.bytes.copy(copy.bytes, 0, 0, this.#usedBytes)
+    copy.starts.set(this.starts)
+    copy.ends.set(this.ends)
+    return copy
+  }
+
   /** It includes the strings that were replaced since the last call of `keepOnly`. */
   get usedBytes(): number {
     return this.#usedBytes

@@ -42,6 +42,12 @@ export interface WindowOptions {
 /** The window has one entry for this many bytes. An entry takes about as many again. */
 const bytesPerEntry = 56
 
+/**
+ * The capacity until the window is first full. Allocating the whole limit makes V8 collect all
+ * garbage several times, and most searches find few keys.
+ */
+const initialBytesMax = 256 * 1024
+
 /** The share of its entries and bytes that a full window keeps. */
 const keptShare = 0.75
 
@@ -55,6 +61,17 @@ const unknownSize = 2 ** 32 - 1
 
 const noBytes = Buffer.alloc(0)
 
+const capacityOf = (bytesMax: number): { bytesMax: number; entriesMax: number } => ({
+  bytesMax,
+  entriesMax: Math.ceil(bytesMax / bytesPerEntry),
+})
+
+/** Copies `column` to the start of `larger`, and returns that. */
+function copiedTo<T extends Uint32Array | Float64Array>(larger: T, column: T): T {
+  larger.set(column)
+  return larger
+}
+
 export class DeletionWindow {
   readonly withValues: boolean
   /** Contains at least the window's keys. */
@@ -62,27 +79,30 @@ export class DeletionWindow {
   #requested: KeyRange = { key: noBytes, range_end: noBytes }
   /** `end` is the lowest key that was dropped. It and all higher keys are outside the window. */
   #kept: { from: Buffer; end: Buffer | undefined } = { from: noBytes, end: undefined }
+  readonly #bytesMax: number
   #count = 0
-  readonly #keys: ByteStrings
+  #keys: ByteStrings
   /** The fields of the last KeyValue that follow its key. */
-  readonly #states: ByteStrings
+  #states: ByteStrings
   /** The size of the last value, or `unknownSize` while the last state is unknown. */
-  readonly #valueSizes: Uint32Array
+  #valueSizes: Uint32Array
   /** `Deletion.revisionBefore`, negated for a gap. It is NaN if the key exists again. */
-  readonly #revisions: Float64Array
+  #revisions: Float64Array
   /** The end of `Deletion.time`, or 0 if there is none. */
-  readonly #times: Float64Array
-  readonly #timeWidthsMs: Uint32Array
+  #times: Float64Array
+  #timeWidthsMs: Uint32Array
   /** A hash table of the entries' IDs plus 1. */
-  readonly #slots: Uint32Array
+  #slots: Uint32Array
   readonly #hash = new KeyHash()
   #sorted: LazySortedKeys | undefined
 
   constructor({ bytesMax, withValues }: WindowOptions) {
-    const entriesMax = Math.ceil(bytesMax / bytesPerEntry)
+    const capacity = capacityOf(Math.min(bytesMax, initialBytesMax))
+    const { entriesMax } = capacity
     this.withValues = withValues
-    this.#keys = new ByteStrings({ entriesMax, bytesMax })
-    this.#states = new ByteStrings({ entriesMax, bytesMax })
+    this.#bytesMax = bytesMax
+    this.#keys = new ByteStrings(capacity)
+    this.#states = new ByteStrings(capacity)
     this.#valueSizes = new Uint32Array(entriesMax)
     this.#revisions = new Float64Array(entriesMax)
     this.#times = new Float64Array(entriesMax)
@@ -270,6 +290,7 @@ export class DeletionWindow {
       this.#count + needed.entries <= Math.ceil(share * this.#revisions.length) &&
       this.#keys.usedBytes + this.#states.usedBytes + needed.bytes <=
         share * this.#keys.bytes.length
+    if (!fits(1) && this.#keys.bytes.length < this.#bytesMax) this.#enlarge()
     if (fits(1)) return false
     // Freeing the keys that exist again and the replaced states may be enough.
     this.#keepOnly(() => true)
@@ -279,6 +300,20 @@ export class DeletionWindow {
     }
     if (fits(1)) return true
     throw new SourceError(`a deleted key or its value is too large: ${needed.bytes} bytes`)
+  }
+
+  /** Allocates the full capacity. The entries keep their IDs. */
+  #enlarge(): void {
+    const capacity = capacityOf(this.#bytesMax)
+    const { entriesMax } = capacity
+    this.#keys = this.#keys.enlarged(capacity)
+    this.#states = this.#states.enlarged(capacity)
+    this.#valueSizes = copiedTo(new Uint32Array(entriesMax), this.#valueSizes)
+    this.#revisions = copiedTo(new Float64Array(entriesMax), this.#revisions)
+    this.#times = copiedTo(new Float64Array(entriesMax), this.#times)
+    this.#timeWidthsMs = copiedTo(new Uint32Array(entriesMax), this.#timeWidthsMs)
+    this.#slots = new Uint32Array(2 * entriesMax)
+    this.#indexEntries()
   }
 
   #dropHighestKeys(): void {
@@ -306,10 +341,15 @@ export class DeletionWindow {
     this.#keys.keepOnly(ids)
     this.#states.keepOnly(ids)
     this.#count = count
-    this.#sorted = undefined
     this.#slots.fill(0)
+    this.#indexEntries()
+  }
+
+  /** Enters all entries into the hash table, which must be empty, and discards their order. */
+  #indexEntries(): void {
+    this.#sorted = undefined
     const { bytes, starts, ends } = this.#keys
-    for (let id = 0; id < count; id++) {
+    for (let id = 0; id < this.#count; id++) {
       this.#slots[this.#findSlot(bytes, starts[id] ?? 0, ends[id] ?? 0)] = id + 1
     }
   }
