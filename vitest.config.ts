@@ -59,6 +59,21 @@ const timeoutMs = process.env.CI ? 300_000 : 30_000
 // The tests provide their own CAs.
 delete process.env.NODE_EXTRA_CA_CERTS
 
+// Starting a process copies the page tables of the worker. With huge pages for glibc's allocator,
+// that takes a fifth of the time.
+process.env.GLIBC_TUNABLES ??= 'glibc.malloc.hugetlb=1'
+
+/** V8's defaults suit a long-running server. A worker runs much code, and most of it briefly. */
+const workerFlags = [
+  // Larger heaps need fewer collections, and no core is free for the collector's own threads.
+  ...['--min-semi-space-size=32', '--max-semi-space-size=32', '--initial-old-space-size=512'],
+  '--single-threaded-gc',
+  // The optimizing compiler would take a sixth of the processor time.
+  '--max-inlined-bytecode-size-cumulative=200',
+  // Later versions of V8 do not have this flag.
+  ...(process.versions.v8.startsWith('11.3.') ? ['--interrupt-budget=150000'] : []),
+]
+
 /** Watch mode must import the source itself, so that vitest sees which tests an edit affects. */
 const isSingleRun =
   process.argv.includes('run') && !process.argv.some((arg) => /^(-w|--watch)$/.test(arg))
@@ -81,13 +96,7 @@ export default defineConfig(({ mode }) => ({
     // Five workers suit two cores, because tests spend half of their time waiting for a deadline,
     // the disk or another process.
     maxWorkers: mode === 'unit' ? 3 : 5,
-    // Larger heaps need fewer collections, and no core is free for the collector's own threads.
-    execArgv: [
-      '--min-semi-space-size=32',
-      '--max-semi-space-size=32',
-      '--initial-old-space-size=512',
-      '--single-threaded-gc',
-    ],
+    execArgv: workerFlags,
     testTimeout: timeoutMs,
     hookTimeout: timeoutMs,
     sequence: { sequencer: LongestFirst },

@@ -116,6 +116,7 @@ export function inMemoryFiles(bytes: Uint8Array): Files {
     ...systemFiles,
     open: async (_, mode) => (mode === 'read' ? handle : rejectWrite()),
     exists: async () => true,
+    stat: async () => undefined,
   }
 }
 
