@@ -6,8 +6,10 @@ import path from 'node:path'
 import { type Browser, chromium } from 'playwright-core'
 import { describe } from 'vitest'
 
-const program =
-  process.env.CHROMIUM ?? findOnPath(['chromium', 'chromium-browser', 'google-chrome'])
+/** The headless shell comes first, because it needs two thirds of the processor time. */
+const programNames = ['chromium-headless-shell', 'chromium', 'chromium-browser', 'google-chrome']
+
+const program = process.env.CHROMIUM ?? findOnPath(programNames)
 
 function findOnPath(names: readonly string[]): string | undefined {
   const folders = (process.env.PATH ?? '').split(path.delimiter)
