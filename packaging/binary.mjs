@@ -12,7 +12,7 @@ import fs from 'node:fs'
 import path from 'node:path'
 import { parseArgs } from 'node:util'
 import spawn from 'cross-spawn'
-import { bundleCli, chunkGroup, commonGroup, replacedImport } from './cli-bundle.mjs'
+import { bundleCli, chunkGroup, cliGroups, replacedImport } from './cli-bundle.mjs'
 import { licenses } from './licenses.mjs'
 import { root } from './options.mjs'
 import { codeOrders } from './order.mjs'
@@ -69,7 +69,7 @@ const bunVariants = [
 const chunkGroups = [
   chunkGroup('start', ['src/cli/fast-path/start.ts']),
   chunkGroup('fast-path', ['src/cli/fast-path/run.ts']),
-  commonGroup(['src/cli/executable-cli.ts']),
+  ...cliGroups(['src/cli/executable-cli.ts']),
 ]
 
 function bundle(dir) {

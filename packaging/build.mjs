@@ -13,7 +13,7 @@
 import { isAscii } from 'node:buffer'
 import fs from 'node:fs'
 import path from 'node:path'
-import { bundleCli, commonGroup } from './cli-bundle.mjs'
+import { bundleCli, cliGroups } from './cli-bundle.mjs'
 import { buildEntryPoints } from './entry-points.mjs'
 import { common, commonJs, root } from './options.mjs'
 import { writePage } from './page.mjs'
@@ -68,7 +68,7 @@ async function bundleForNode(input, codeSplitting) {
 
 function bundle() {
   return Promise.all([
-    bundleForNode({ main: 'src/cli/main.ts' }, { groups: [commonGroup()] }),
+    bundleForNode({ main: 'src/cli/main.ts' }, { groups: cliGroups() }),
     bundleForNode({ 'fast-path': 'src/cli/fast-path/start.ts' }, true),
     writePage(path.join(staging, 'page.cjs')),
     buildEntryPoints({

@@ -32,10 +32,18 @@ export function chunkGroup(name, modules) {
   return { name, test: (id) => files.includes(path.normalize(id)) }
 }
 
-/** Returns the group of the common chunk, which also has the modules in `moreModules`. */
-export function commonGroup(moreModules = []) {
+/**
+ * Returns the groups of the full CLI: the common chunk, which also has the modules in
+ * `moreModules`, and chunks for modules that short commands always load together.
+ */
+export function cliGroups(moreModules = []) {
   const { name, test } = chunkGroup('common', [...commonModules, ...moreModules])
-  return { name, test: (id) => test(id) || id.startsWith(lazyPrefix) }
+  return [
+    { name, test: (id) => test(id) || id.startsWith(lazyPrefix) },
+    ...['auth', 'cluster', 'lease', 'maintenance'].map((service) =>
+      chunkGroup(`${service}-codecs`, [`src/connection/codecs/${service}.ts`]),
+    ),
+  ]
 }
 
 /**

@@ -11,28 +11,9 @@ import { createRequire } from 'node:module'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { PassThrough, Readable } from 'node:stream'
+import { commandInput, fastPathCommands, shortCommands } from './typical-commands.mjs'
 
 const { cacheFolder, createChunkLoader } = createRequire(import.meta.url)('../bin/chunk-loader.js')
-
-const fastPathCommands = ['put k v', 'get k', 'del other', 'member list']
-
-/** The commands of etcdctl that scripts and reports use, in each kind of output. */
-const shortCommands = [
-  ...fastPathCommands,
-  'version',
-  ...['--prefix', '--keys-only', '-w json', '-w fields', '-w table'].map((flag) => `get k ${flag}`),
-  'put k v --prev-kv',
-  'del other --prefix',
-  ...['lease grant 60', 'lease list', 'lease timetolive 1'],
-  ...['user list', 'role list', 'auth status', 'alarm list'],
-  ...['member list', 'endpoint health', 'endpoint status'].flatMap((line) => [
-    line,
-    `${line} -w json`,
-    `${line} -w table`,
-  ]),
-  'watch k --rev=1 --count=1',
-  'txn',
-]
 
 const longerCommands = [
   ...['ls', 'du', 'find k', 'history k', 'status', 'export k', 'help get'],
@@ -108,7 +89,7 @@ async function runCli({ main, processArgs, processIo }, args, overrides = {}) {
   const stderr = new PassThrough()
   const code = await main(args, {
     ...processIo(),
-    stdin: Readable.from([Buffer.from('\n\n\n')]),
+    stdin: Readable.from([Buffer.from(commandInput)]),
     stdout: new PassThrough().resume(),
     stderr,
     env: { ETCDCTL_COMMAND_TIMEOUT: '60s' },

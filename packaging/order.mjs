@@ -6,27 +6,7 @@
 import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import path from 'node:path'
-
-/**
- * The most common commands come first, and so does their code. The first four use the fast path.
- */
-const commands = [
-  'get k',
-  'put k v',
-  'del k',
-  'member list',
-  'get k --prefix',
-  'get k -w json',
-  'put k v --prev-kv',
-  'watch k --rev=1 --count=1',
-  'lease grant 60',
-  'lease list',
-  'endpoint health',
-  'get k --user=root:password',
-  'endpoint status',
-  'user list',
-  'member list --write-out=table',
-]
+import { commandInput, shortCommands } from './typical-commands.mjs'
 
 /**
  * Runs each command with `executable` and returns the paths of the order files that it writes to
@@ -41,10 +21,11 @@ export async function codeOrders(executable, folder) {
   try {
     const [line] = await Promise.race([once(server.stdout, 'data'), stopped])
     const ETCDCTL_ENDPOINTS = String(line).trim().split(' ').at(-1)
-    return commands.map((command, index) => {
+    return shortCommands.map((command, index) => {
       const file = path.join(folder, `${index}.order`)
       const recordingEnv = { ...env, ETCDCTL_ENDPOINTS, BUN_BYTECODE_ORDER_OUT: file }
-      execFileSync(executable, command.split(' '), { env: recordingEnv, timeout: 60_000 })
+      const options = { env: recordingEnv, input: commandInput, timeout: 60_000 }
+      execFileSync(executable, command.split(' '), options)
       return file
     })
   } finally {

@@ -421,6 +421,17 @@ function exitOnSignals(): void {
   }
 }
 
+/** Ignores the signals that would not end etcdctl, until the process exits. */
+function ignoreSignalsAsGoDoes(): void {
+  if (process.listeners('SIGUSR1').includes(ignore)) return
+  // nohup starts a process with SIGHUP ignored, but Node restores the default action. Ignore it
+  // again if no stream is a terminal, as is the case under nohup.
+  const hasTerminal = [0, 1, 2].some((stream) => isatty(stream))
+  const hangup = hasTerminal ? [] : (['SIGHUP'] as const)
+  // Go programs ignore SIGUSR1 and SIGUSR2. Node would open its debugger, or exit.
+  for (const signal of ['SIGUSR1', 'SIGUSR2', ...hangup] as const) process.on(signal, ignore)
+}
+
 /** Returns the `Io` of the current process. Its streams are opened lazily. */
 export function processIo(fromEntryPoint: Pick<Io, 'fastPathResult' | 'setV8Flag'> = {}): Io {
   if (process.pid === 1) exitOnSignals()
@@ -447,16 +458,8 @@ export function processIo(fromEntryPoint: Pick<Io, 'fastPathResult' | 'setV8Flag
     onInterrupt,
     stayAwake() {
       const timer = setInterval(() => undefined, 2 ** 30)
-      // nohup starts a process with SIGHUP ignored, but Node restores the default action. Ignore it
-      // again if no stream is a terminal, as is the case under nohup.
-      const hasTerminal = [0, 1, 2].some((stream) => isatty(stream))
-      const hangup = hasTerminal ? [] : (['SIGHUP'] as const)
-      // Go programs ignore SIGUSR1 and SIGUSR2. Node would open its debugger, or exit.
-      const stopIgnoring = listenForSignals(['SIGUSR1', 'SIGUSR2', ...hangup], ignore)
-      return () => {
-        clearInterval(timer)
-        stopIgnoring()
-      }
+      ignoreSignalsAsGoDoes()
+      return () => clearInterval(timer)
     },
   }
 }
