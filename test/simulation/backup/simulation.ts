@@ -300,10 +300,26 @@ class BackupSimulation {
    * users and TTLs. It takes no periodic snapshot, which would hide what the agent has forgotten.
    */
   async #checkRecovery(): Promise<void> {
-    const { time, random } = this.#machine
+    const { random } = this.#machine
     for (const { process } of this.#agents) process.lifetime.end()
     if (random(2) === 0) this.#cluster.write()
     this.#isWriting = false
+    await this.#awaitRestorablePresent()
+    if (random(3) > 0) return
+    // Neither of these changes shows in a lease ID or in the auth revision.
+    if (random(2) === 0) {
+      this.#cluster.regrant()
+      await this.#awaitRestorablePresent()
+      this.#cluster.regrant()
+    } else {
+      this.#cluster.restore(this.#cluster.position.revision, { isVisible: false, refill: 'none' })
+      this.#cluster.replaceUsers()
+    }
+    await this.#awaitRestorablePresent()
+  }
+
+  async #awaitRestorablePresent(): Promise<void> {
+    const { time } = this.#machine
     let missing: string | undefined
     for (const deadline = time.now + recoveryMs; time.now < deadline; ) {
       if (this.#liveAgents.length === 0) this.#startAgent({ snapshotEveryMs: dayMs })
