@@ -7,13 +7,18 @@ import { encodeRangeRequest } from '../codecs/kv.js'
 import { CompactedError } from '../errors.js'
 import { isCanceledByCaller, isTransientFailure } from '../failure-rules.js'
 
-/**
- * Throws a CompactedError if `revision` can no longer be read. `key` is any key that the user may
- * read.
- */
+interface CompactionQuery {
+  /** Any key that the user may read. */
+  readonly key: Buffer
+  readonly revision: bigint
+  /** The revision of an earlier compaction, if one is known, which saves reads. */
+  readonly knownCompactRevision?: bigint | undefined
+}
+
+/** Throws a CompactedError if `revision` can no longer be read. */
 export async function throwIfCompacted(
   calls: Pick<Calls, 'unary'>,
-  { key, revision }: { key: Buffer; revision: bigint },
+  { key, revision, knownCompactRevision = 0n }: CompactionQuery,
   options: CallOptions,
 ): Promise<void> {
   const isCompacted = async (at: bigint): Promise<boolean> => {
@@ -27,14 +32,15 @@ export async function throwIfCompacted(
       return error instanceof EtcdError && error.code === 'compacted'
     }
   }
-  if (revision < 1n || !(await isCompacted(revision))) return
+  const isKnown = revision < knownCompactRevision
+  if (revision < 1n || !(isKnown || (await isCompacted(revision)))) return
   // The error of a read does not name the compaction revision, so it is found by bisection. A read
   // of a future revision counts as not compacted.
-  let compacted = revision
-  let kept = revision + 1n
-  while (await isCompacted(kept)) {
+  let compacted = isKnown ? knownCompactRevision - 1n : revision
+  let kept = compacted + 1n
+  for (let step = 16n; await isCompacted(kept); step *= 16n) {
     compacted = kept
-    kept += 15n * (kept - revision)
+    kept += step
   }
   while (kept - compacted > 1n) {
     const middle = (compacted + kept) / 2n

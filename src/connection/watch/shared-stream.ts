@@ -95,6 +95,7 @@ export class SharedStream {
   #memberId: string | undefined
   /** The revision in the last response header that was not part of a catch-up. */
   #revision = 0n
+  #compactRevision = 0n
   #bugs: ServerBugs | undefined
   #messageCount = 0
   #createTimer: Timer | undefined
@@ -115,6 +116,11 @@ export class SharedStream {
   /** Whether the server has responded, so that the stream's token may be older than the login's. */
   get isEstablished(): boolean {
     return this.#messageCount > 0
+  }
+
+  /** The last compaction revision that the member has reported to any watch, or 0. */
+  get compactRevision(): bigint {
+    return this.#compactRevision
   }
 
   get hasToken(): boolean {
@@ -249,6 +255,7 @@ export class SharedStream {
     const isSmallView = message.length < message.buffer.byteLength / 2
     const response = decodeLazyWatchResponse(isSmallView ? Buffer.from(message) : message)
     const { watch_id: id, events } = response
+    if (response.compact_revision !== '0') this.#compactRevision = BigInt(response.compact_revision)
     if (response.created) this.#receiveCreated(response)
     else if (id !== noWatchId) {
       if (events.length > 0 && this.#progress.needsEvents) {

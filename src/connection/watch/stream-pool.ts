@@ -12,7 +12,7 @@ import type { BacklogTotal } from './subscription.js'
 const maxRetiredStreams = 8
 
 /** Thousands of watches resume at once after an outage, and must leave streams for other calls. */
-const maxConcurrentChecks = 16
+const maxConcurrentChecks = 32
 
 const statusTimeoutMs = 5000
 

@@ -159,9 +159,9 @@ export class WatchSession implements Watch {
       const isAtRisk = bugs?.hidesCompaction === true
       this.#distrustsCompaction ||= isAtRisk
       if (isAtRisk && position.isContinuation && !startsEarly) continue
-      await this.#checkHistory(created, signal)
       const compaction = isAtRisk ? await this.#checkCompaction(created, start, signal) : undefined
       if (compaction !== undefined && this.#skipCompaction(compaction)) continue
+      await this.#checkHistory(created, signal)
       // As etcd does, report the creation first and the compaction after it.
       if (compaction !== undefined) this.#subscription?.replaceBacklog(compaction)
       return this.#acceptCreated(created, revision)
@@ -233,9 +233,13 @@ export class WatchSession implements Watch {
   ): Promise<WatchResponse | undefined> {
     const { pool } = this.#deps
     const { key } = this.#createRequest
+    const stream = this.#stream
     const options = { signal, deadlineMs: this.#timeoutMs }
     try {
-      const check = pool.runCheck(() => throwIfCompacted(pool.calls, { key, revision }, options))
+      const check = pool.runCheck(() => {
+        const query = { key, revision, knownCompactRevision: stream?.compactRevision }
+        return throwIfCompacted(pool.calls, query, options)
+      })
       await this.#unlessAborted(check, signal)
       return undefined
     } catch (error) {
