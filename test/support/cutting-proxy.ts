@@ -24,12 +24,15 @@ export interface CuttingProxy {
   resume(): void
   /** Leaves the open connections open, but forwards nothing more on them. */
   stall(): void
+  /** Discards what the server sends on the open connections, but still forwards the requests. */
+  discardResponses(): void
   [Symbol.asyncDispose](): Promise<void>
 }
 
 export async function startCuttingProxy(options: CuttingProxyOptions): Promise<CuttingProxy> {
   const { target, nextLimitBytes = () => undefined } = options
   const sockets = new Set<net.Socket>()
+  const muted = new WeakSet<net.Socket>()
   let connectionCount = 0
   let isRefusing = false
 
@@ -39,8 +42,8 @@ export async function startCuttingProxy(options: CuttingProxyOptions): Promise<C
     const upstream = net.connect(target)
     let left = nextLimitBytes() ?? Number.POSITIVE_INFINITY
     const cutBoth = (): void => {
-      client.resetAndDestroy()
-      upstream.resetAndDestroy()
+      reset(client)
+      reset(upstream)
     }
     for (const socket of [client, upstream]) {
       sockets.add(socket)
@@ -52,6 +55,7 @@ export async function startCuttingProxy(options: CuttingProxyOptions): Promise<C
     }
     client.pipe(upstream)
     upstream.on('data', (data) => {
+      if (muted.has(upstream)) return
       // The bytes up to the limit are still delivered, so the cut falls inside a frame.
       const forwarded = data.subarray(0, Math.min(left, data.length))
       left -= forwarded.length
@@ -64,7 +68,7 @@ export async function startCuttingProxy(options: CuttingProxyOptions): Promise<C
   })
 
   const cut = (): void => {
-    for (const socket of sockets) socket.resetAndDestroy()
+    for (const socket of sockets) reset(socket)
   }
   server.listen(0, '127.0.0.1')
   await once(server, 'listening')
@@ -81,6 +85,9 @@ export async function startCuttingProxy(options: CuttingProxyOptions): Promise<C
     stall() {
       for (const socket of sockets) socket.unpipe().pause()
     },
+    discardResponses() {
+      for (const socket of sockets) muted.add(socket)
+    },
     resume() {
       isRefusing = false
     },
@@ -90,6 +97,15 @@ export async function startCuttingProxy(options: CuttingProxyOptions): Promise<C
       await once(server, 'close')
     },
   }
+}
+
+/**
+ * Node cannot reset a socket that is being shut down. It would stay open, and the process would
+ * never finish exiting.
+ */
+function reset(socket: net.Socket): void {
+  if (socket.writableEnded) socket.destroy()
+  else socket.resetAndDestroy()
 }
 
 /** Returns a deterministic generator (mulberry32) of integers in [0, limit). */
