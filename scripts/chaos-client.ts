@@ -1,11 +1,12 @@
-// This script runs programs that use the client library against a cluster with authentication,
-// while members are killed and frozen, connections are cut, the cluster is restored, and passwords
-// and permissions change. With `--program etcd`, it uses the etcd on the PATH.
+// This script runs programs that use the client library, and the commands `watch --state` and
+// `lock`, against a cluster with one fault in each round. It needs the build. With
+// `--program etcd`, it uses the etcd on the PATH.
 //
 //     npx tsx scripts/chaos-client.ts --program etcd --tokens jwt --rounds 200 --seed 1
+//     npx tsx scripts/chaos-client.ts --program etcd --rounds 10 --faults learner,removal
 import '../test/support/aws-isolation.mjs'
-import { parseArgs } from 'node:util'
-import { faultNames, runClientChaos } from '../test/sdk/client/chaos.js'
+import { inspect, parseArgs } from 'node:util'
+import { type FaultName, faults, type Round, runClientChaos } from '../test/sdk/client/chaos/run.js'
 import { seededRandom } from '../test/support/cutting-proxy.js'
 
 const { values } = parseArgs({
@@ -15,21 +16,44 @@ const { values } = parseArgs({
     members: { type: 'string', default: '3' },
     rounds: { type: 'string', default: '200' },
     seed: { type: 'string', default: '1' },
+    verbose: { type: 'boolean', default: false },
+    faults: { type: 'string', default: Object.keys(faults).join(',') },
   },
 })
 
 const print = (line: string): void => void process.stdout.write(`${line}\n`)
+const seed = Number(values.seed)
+const random = seededRandom(seed)
+const isFaultName = (name: string): name is FaultName => Object.hasOwn(faults, name)
 
-const random = seededRandom(Number(values.seed))
-const drawFault = () => faultNames[random(faultNames.length)] ?? 'kill'
-const errorCounts = await runClientChaos({
+const faultNames = values.faults.split(',').map((name) => {
+  if (isFaultName(name)) return name
+  throw new Error(`unknown fault ${name}; the faults are ${Object.keys(faults).join(', ')}`)
+})
+
+/** Every fault is drawn once before any is drawn again, so that all occur equally often. */
+const undrawn: FaultName[] = []
+
+function drawRound(): Round {
+  if (undrawn.length === 0) undrawn.push(...faultNames)
+  const [fault = 'kill'] = undrawn.splice(random(undrawn.length), 1)
+  // A quarter of the faults outlast the leases (2 s), and some of those the tokens (3 s).
+  const durationMs = random(4) === 0 ? 2000 + random(1500) : random(800)
+  const lockCommand = (['holds', 'competes', undefined] as const)[random(3)]
+  return { fault, durationMs, lockCommand, checksWatchCommand: true }
+}
+
+const counts = await runClientChaos({
   program: values.program === 'etcd' ? 'etcd' : 'tsctl',
   tokens: values.tokens === 'jwt' ? 'jwt' : 'simple',
   memberCount: Number(values.members),
-  faults: Array.from({ length: Number(values.rounds) }, drawFault),
-  // Some faults outlast the tokens (3 s) and the leases (2 s).
-  maxFaultMs: 3500,
-  random,
+  rounds: Array.from({ length: Number(values.rounds) }, drawRound),
+  seed,
   log: print,
+  isVerbose: values.verbose,
+}).catch((error: Error) => {
+  print(`${error.message}\n--- cause\n${inspect(error.cause)}`)
+  process.exit(1)
 })
-print(`all checks passed; errors reported to the programs: ${JSON.stringify(errorCounts)}`)
+for (const name of Object.keys(counts).sort()) print(`${String(counts[name]).padStart(7)} ${name}`)
+print(`all checks passed in ${Math.round(performance.now() / 1000)} s`)
