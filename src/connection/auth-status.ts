@@ -3,6 +3,7 @@
 import { EtcdError } from '../protocol/etcd/rpc-errors.js'
 import type { CallOptions } from './calls.js'
 import type { Connection } from './connection.js'
+import { isTransientFailure } from './failure-rules.js'
 
 /**
  * Returns whether authentication is enabled, or undefined if that is unknown. etcd 3.4 has no
@@ -19,7 +20,7 @@ export async function isAuthEnabled(
     const rejection = await auth
       .authenticate({ name: '', password: '' }, callOptions)
       .catch((error) => error)
-    if (!(rejection instanceof EtcdError)) return undefined
+    if (!(rejection instanceof EtcdError) || isTransientFailure(rejection)) return undefined
     return rejection.code !== 'authNotEnabled'
   }
 }
