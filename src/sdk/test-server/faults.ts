@@ -126,6 +126,7 @@ export class FaultInjector implements Faults {
   }
 
   #wait(ms: number, signal: AbortSignal): Promise<void> {
+    if (signal.aborted) return Promise.resolve()
     return new Promise((resolve) => {
       const timer = this.#clock.after(ms, resolve)
       timer.hold?.()
