@@ -30,11 +30,11 @@ const budgets: readonly [command: string, kilobytes: number, files: number][] = 
   ['get k -w json', 325, 9],
   ['put k v --prev-kv', 310, 7],
   ['del other --prefix', 305, 7],
-  ['watch k --rev=1 --count=1', 340, 18],
+  ['watch k --rev=1 --count=1', 335, 13],
   ['lease grant 60', 305, 7],
   ['role list', 325, 8],
   ['endpoint health', 315, 8],
-  ['member list -w table', 380, 14],
+  ['member list -w table', 380, 12],
   ['endpoint status -w table', 365, 11],
   ['ls', 330, 17],
 ]

@@ -15,7 +15,6 @@ import {
   formatCheckpoint,
   parseCheckpoint,
 } from '../../../connection/watch/watch-checkpoint.js'
-import { createClusterSource } from '../../../data/keyspace/cluster-source.js'
 import type { Source } from '../../../data/keyspace/source.js'
 import { type Event, Event_EventType } from '../../../protocol/etcd/gen/kv.js'
 import { WatchCreateRequest_FilterType, WatchResponse } from '../../../protocol/etcd/gen/rpc.js'
@@ -232,7 +231,7 @@ async function* listExistingKeys(
 ): AsyncGenerator<WatchStep, number, undefined> {
   const { since = 0n, after } = list ?? {}
   const { key, range_end: end = Buffer.alloc(0) } = params.createRequest
-  const source = createSourceAt(
+  const source = await createSourceAt(
     ctx,
     params,
     after === undefined ? undefined : Number(listingRevision),
@@ -286,16 +285,17 @@ async function* listExistingKeys(
 
 async function fetchCurrentRevision(ctx: CommandContext, params: WatchParams): Promise<number> {
   const { key, range_end: end = Buffer.alloc(0) } = params.createRequest
-  const source = createSourceAt(ctx, params, undefined)
+  const source = await createSourceAt(ctx, params, undefined)
   await source.countKeys([{ key, range_end: end }])
   return source.revision()
 }
 
-function createSourceAt(
+async function createSourceAt(
   ctx: CommandContext,
   params: WatchParams,
   revision: number | undefined,
-): Source {
+): Promise<Source> {
+  const { createClusterSource } = await import('../../../data/keyspace/cluster-source.js')
   const { connection, signal } = params
   const call = { deadlineMs: ctx.globals.commandTimeoutMs, signal }
   return createClusterSource(
