@@ -37,9 +37,9 @@ const undrawn: FaultName[] = []
 function drawRound(): Round {
   if (undrawn.length === 0) undrawn.push(...faultNames)
   const [fault = 'kill'] = undrawn.splice(random(undrawn.length), 1)
-  // A quarter of the faults outlast the leases (2 s), and some of those the tokens (3 s).
-  const durationMs = random(4) === 0 ? 2000 + random(1500) : random(800)
-  const lockCommand = (['holds', 'competes', undefined] as const)[random(3)]
+  // A fifth of the faults outlast the leases (2 s), and some of those the tokens (3 s).
+  const durationMs = random(5) === 0 ? 2000 + random(1500) : random(600)
+  const lockCommand = random(2) === 0 ? undefined : random(2) === 0 ? 'holds' : 'competes'
   return { fault, durationMs, lockCommand, checksWatchCommand: true }
 }
 

@@ -45,6 +45,8 @@ async function tryCompaction(
   await watchCommand.verify()
   if ((await scene.fetchRevision()) > seenRevision) return false
   return cluster.whileDisconnected(async () => {
+    // A write of a program may have been on its way.
+    if ((await scene.fetchRevision()) > seenRevision) return false
     const deletions = holderKeys.map((key) => ({ request_delete_range: { key } }))
     const revision = await data.write([['doomed', undefined]], deletions)
     if (killsWatch) await watchCommand.kill()

@@ -41,7 +41,7 @@ export const learner: Fault = {
     let rejectionCount = 0
     await journal.waitFor('a request to the learner', async () => {
       await using etcd = scene.createClient({
-        endpoints: [`https://${address}`, ...cluster.endpoints],
+        endpoints: [...new Set([`https://${address}`, ...cluster.endpoints])],
         onCall({ member, error }) {
           if (member === address && error !== undefined) rejectionCount++
         },
@@ -90,7 +90,7 @@ export const restore: Fault = {
       return true
     })
     await changeKeys(context, 10)
-    await delay(durationMs)
+    await delay(durationMs / 4)
     const lostRevision = await scene.fetchRevision()
     await cluster.whileDisconnected(async () => {
       await cluster.restore(file)

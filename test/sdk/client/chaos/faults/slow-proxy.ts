@@ -8,10 +8,8 @@ import { WatchResponse } from '../../../../../src/protocol/etcd/gen/rpc.js'
 
 export interface SlowProxy extends AsyncDisposable {
   readonly endpoint: string
-  /** The delay after each watch response. */
-  delayMs: number
-  /** Called after each watch response. If it returns true, the connections are closed. */
-  breaksAfter(response: WatchResponse): boolean
+  /** Each watch response waits for this. `break` closes the connections after the response. */
+  onResponse(response: WatchResponse): Promise<'continue' | 'break'>
 }
 
 const messageHeaderBytes = 5
@@ -26,12 +24,13 @@ export async function startSlowProxy(connect: () => http2.ClientHttp2Session): P
   }
   const forwardWatch = async (from: http2.ClientHttp2Stream, to: http2.ServerHttp2Stream) => {
     for await (const message of splitMessages(from)) {
+      const response = WatchResponse.decode(message.subarray(messageHeaderBytes))
+      const action = await proxy.onResponse(response)
       to.write(message)
-      if (proxy.breaksAfter(WatchResponse.decode(message.subarray(messageHeaderBytes)))) {
+      if (action === 'break') {
         await delay(breakDelayMs)
         return breakConnections()
       }
-      if (proxy.delayMs > 0) await delay(proxy.delayMs)
     }
     to.end()
   }
@@ -64,8 +63,7 @@ export async function startSlowProxy(connect: () => http2.ClientHttp2Session): P
   await once(server.listen(0, '127.0.0.1'), 'listening')
   const proxy: SlowProxy = {
     endpoint: `http://127.0.0.1:${(server.address() as net.AddressInfo).port}`,
-    delayMs: 0,
-    breaksAfter: () => false,
+    onResponse: async () => 'continue',
     async [Symbol.asyncDispose]() {
       server.close()
       breakConnections()

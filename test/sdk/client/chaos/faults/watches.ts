@@ -1,5 +1,7 @@
 // These faults give watches a backlog, and start more watches than a connection has streams.
 import assert from 'node:assert/strict'
+import { setTimeout as delay } from 'node:timers/promises'
+import { Event_EventType } from '../../../../../src/protocol/etcd/gen/kv.js'
 import { streamLimit } from '../cluster.js'
 import { Reader } from '../programs/reader.js'
 import { changesAfter, checkDelivery, type KeyChange } from '../records/history.js'
@@ -38,14 +40,16 @@ export const slowReader: Fault = {
   },
 }
 
-/** The slow link breaks after this time, unless progress responses have overtaken its events. */
-const slowLinkMs = 3300
+/** The backlog lasts for two of the client's progress requests, which are a second apart. */
+const slowLinkJobs = { count: 110, sizeBytes: 8192 }
+const slowLinkDelayMs = 30
 /** Two progress responses that are this far apart could pass for a proof that no event is left. */
 const progressGapMs = 1050
 
 /**
- * Lets a backlog build up in the server, behind a slow link that then breaks. Some versions send
- * progress responses ahead of the backlog (etcd#15220); the break then directly follows one.
+ * Lets a backlog build up in the server, behind a slow link that breaks before its end. Some
+ * versions send progress responses ahead of the backlog (etcd#15220); the break then directly
+ * follows the second.
  */
 export const slowLink: Fault = {
   async inject({ scene }) {
@@ -55,23 +59,33 @@ export const slowLink: Fault = {
     await using etcd = scene.createClient({ endpoints: [proxy.endpoint], tls: {} })
     await using reader = new Reader('the reader on the slow link', { scene, etcd, ledger })
     await reader.verify()
-    const untilMs = performance.now() + slowLinkMs
-    let firstProgressMs = Infinity
-    proxy.delayMs = 35
-    proxy.breaksAfter = ({ events, created }) => {
-      if (proxy.delayMs === 0) return false
-      const nowMs = performance.now()
-      const isProgress = events.length === 0 && !created
-      if (isProgress) {
-        journal.count('progress responses on a slow link')
-        firstProgressMs = Math.min(firstProgressMs, nowMs)
+    // An event shows that the watch has been created, and is not catching up in batches.
+    await ledger.writeMarker()
+    await reader.verify()
+    let jobCount = 0
+    let overtakingCount = 0
+    let progressMs = 0
+    const writing = writeJobs(ledger, slowLinkJobs)
+    proxy.onResponse = async ({ events, header }) => {
+      // The link waits for the writes, so that there is a backlog however slow they are.
+      await writing
+      await delay(slowLinkDelayMs)
+      if (events.length > 0) {
+        jobCount += events.filter(({ type }) => type === Event_EventType.PUT).length
+        if (jobCount < slowLinkJobs.count - 10) return 'continue'
+      } else {
+        const overtakesAll = Number(header?.revision) >= ledger.revision
+        if (overtakesAll) await delay(Math.max(0, progressMs + progressGapMs - performance.now()))
+        progressMs = performance.now()
+        if (!overtakesAll) return 'continue'
+        journal.count('progress responses ahead of a backlog')
+        if (++overtakingCount < 2) return 'continue'
       }
-      if (nowMs < (isProgress ? firstProgressMs + progressGapMs : untilMs)) return false
-      proxy.delayMs = 0
-      journal.count('links broken with a backlog')
-      return true
+      proxy.onResponse = async () => 'continue'
+      journal.count('slow links broken')
+      return 'break'
     }
-    await writeJobs(ledger, { count: 120, sizeBytes: 4096 })
+    await writing
     await reader.verify()
   },
 }

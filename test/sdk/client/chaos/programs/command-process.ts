@@ -5,11 +5,11 @@ import { programArgv } from '../../../../support/program.js'
 import { appUser, type Scene } from '../scene.js'
 
 export class CommandProcess {
-  stderr = ''
   /** Whether the process has exited and all of its output has been read. */
   hasEnded = false
   readonly ended: Promise<void>
   readonly #child: ChildProcess
+  #stderr = ''
 
   /** `onLine` receives each complete line of standard output. */
   constructor(scene: Scene, args: readonly string[], onLine: (line: string) => void) {
@@ -38,7 +38,7 @@ export class CommandProcess {
       for (const line of lines) onLine(line)
     })
     child.stderr.setEncoding('utf8').on('data', (text: string) => {
-      this.stderr += text
+      this.#stderr += text
       journal.note(`tsctl ${args[0]}: ${text.trim()}`)
     })
     this.ended = once(child, 'close').then(([code, signal]) => {
@@ -50,6 +50,14 @@ export class CommandProcess {
   /** The exit code, or null if the process is running or was killed. */
   get exitCode(): number | null {
     return this.#child.exitCode
+  }
+
+  /** The lines of standard error that give the reason for an exit, without the notices. */
+  get errorText(): string {
+    const lines = this.#stderr
+      .split('\n')
+      .filter((line) => /^(Error:|watch was canceled)/.test(line))
+    return lines.join(' ')
   }
 
   async kill(): Promise<void> {

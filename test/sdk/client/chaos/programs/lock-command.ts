@@ -54,9 +54,10 @@ export class LockCommand implements AsyncDisposable {
     writeSync(this.#pipe, '\n')
     await journal.settle('tsctl lock to end', process.ended)
     if (process.exitCode === 0) return assert(hadLock, 'tsctl lock succeeded without its command')
-    const { stderr } = process
-    const [code] = Object.entries(exitReasons).find(([, text]) => text.test(stderr)) ?? []
-    journal.reportError('tsctl lock', Object.assign(new Error(stderr), { code }), ['leaseNotFound'])
+    const { errorText } = process
+    const [code] = Object.entries(exitReasons).find(([, text]) => text.test(errorText)) ?? []
+    const error = Object.assign(new Error(errorText), { code })
+    journal.reportError('tsctl lock', error, ['leaseNotFound'])
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -94,11 +94,10 @@ export class WatchCommand implements AsyncDisposable {
   }
 
   /** Checks that a fault explains the exit of a process, and returns the code of its error. */
-  #checkExit({ exitCode, stderr }: CommandProcess): string | undefined {
+  #checkExit({ exitCode, errorText }: CommandProcess): string | undefined {
     assert(exitCode !== 0, `${name} ended without an error`)
-    const lastLines = stderr.trim().split('\n').slice(-3).join(' ')
-    const [code] = Object.entries(exitReasons).find(([, text]) => text.test(lastLines)) ?? []
-    const error = Object.assign(new Error(lastLines), { code })
+    const [code] = Object.entries(exitReasons).find(([, text]) => text.test(errorText)) ?? []
+    const error = Object.assign(new Error(errorText), { code })
     // As etcdctl does, the command exits during an election that takes long.
     this.#scene.journal.reportError(name, error, ['noLeader'])
     return code
