@@ -47,6 +47,7 @@ const counts = await runClientChaos({
   program: values.program === 'etcd' ? 'etcd' : 'tsctl',
   tokens: values.tokens === 'jwt' ? 'jwt' : 'simple',
   memberCount: Number(values.members),
+  programNames: ['a', 'b', 'c'],
   rounds: Array.from({ length: Number(values.rounds) }, drawRound),
   seed,
   log: print,

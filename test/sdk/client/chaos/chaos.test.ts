@@ -19,7 +19,7 @@ describeWithEtcd('programs and commands with a user', () => {
       return { fault, durationMs: 100, checksWatchCommand }
     })
     const options = { program: 'etcd', memberCount: 1, tokens, rounds, seed: 1 } as const
-    const counts = await runClientChaos(options)
+    const counts = await runClientChaos({ ...options, programNames: ['a', 'b'] })
     expect(counts['error historyChanged']).toBeGreaterThan(0)
   })
 })

@@ -50,6 +50,7 @@ export interface Round {
 }
 
 export interface ClientChaosOptions extends ChaosClusterOptions {
+  programNames: readonly string[]
   rounds: readonly Round[]
   seed: number
   log?: (line: string) => void
@@ -75,7 +76,7 @@ export async function runClientChaos(options: ClientChaosOptions): Promise<Recor
   const { journal } = scene
   if (options.isVerbose) journal.onNote = log
   await using watchCommand = new WatchCommand(scene)
-  const programs = ['a', 'b', 'c'].map((name) => new ChaosProgram(name, scene))
+  const programs = options.programNames.map((name) => new ChaosProgram(name, scene))
   const participants = { scene, programs, watchCommand }
   let step = 'the start'
   process.on('unhandledRejection', journal.fail)

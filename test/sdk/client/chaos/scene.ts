@@ -24,6 +24,8 @@ export class Scene {
   readonly data: Ledger
   readonly locks = new LockRecord()
   readonly writes = new WriteRecord()
+  /** While this is set, the programs begin no write, lock or campaign. */
+  isQuiet = false
   compactedRevision = 0
   /** Whether the server omits a deletion at the compaction revision (etcd#18089). */
   dropsCompactedDeletion = true

@@ -23,9 +23,11 @@ export const compaction: Fault = {
     locking.catch(journal.fail)
     await journal.waitFor('two waiters', async () => (await scene.readKeys(`${name}/`)).length > 3)
     const killsWatch = random(3) === 0
+    scene.isQuiet = true
     await journal.waitFor('a revision without other writes', () =>
       tryCompaction(context, { holderKeys, killsWatch }),
     )
+    scene.isQuiet = false
     const lock = await journal.settle('a program to get the free lock', locking)
     await lock.release().catch((error) => journal.reportError('a release', error, ['timeout']))
     assert(await command.acquire(), 'tsctl lock has ended without the free lock')

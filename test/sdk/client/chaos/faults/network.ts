@@ -1,6 +1,7 @@
 // These faults break the programs' connections, and kill the command `watch`.
 import assert from 'node:assert/strict'
 import { setTimeout as delay } from 'node:timers/promises'
+import { eventually } from '../../../../support/cluster.js'
 import { changeKeys, disconnect, type Fault, pick } from './fault.js'
 
 export const cut: Fault = { inject: disconnect }
@@ -12,6 +13,8 @@ export const lostResponse: Fault = {
     const program = pick(programs, random)
     const settings = { retry: random(2) === 0, timeout: '1s' } as const
     await journal.waitFor('a write whose response is lost', async () => {
+      // The program must have reconnected after an attempt that did not succeed.
+      await eventually('a connection', () => program.etcd.count(scene.data.prefix))
       let writtenKey = ''
       let hasEnded = false
       let isApplied = false

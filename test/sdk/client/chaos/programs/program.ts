@@ -4,6 +4,7 @@ import assert from 'node:assert/strict'
 import { setTimeout as delay } from 'node:timers/promises'
 import { isDeepStrictEqual } from 'node:util'
 import type { Cache, Etcd, Lock, Registration } from '../../../../../src/sdk/client/client.js'
+import { eventually } from '../../../../support/cluster.js'
 import type { WriteOutcome } from '../records/write-record.js'
 import { type Scene, sharedLock } from '../scene.js'
 import { Reader } from './reader.js'
@@ -58,7 +59,10 @@ export class ChaosProgram implements AsyncDisposable {
     const timeout = '60s'
     const onError = (error: unknown): void => this.#report('cache', error)
     this.#cache = await etcd.cache(scene.data.prefix, { onError, timeout })
-    this.#registration = await etcd.register(workerPrefix + name, 'here', { ttl, timeout })
+    // On a busy machine, the lease can expire before the key is written.
+    this.#registration = await eventually('a registration', () =>
+      etcd.register(workerPrefix + name, 'here', { ttl, timeout }),
+    )
     this.reader = new Reader(`the watch of ${name}`, { scene, etcd, ledger: scene.data })
     this.#loops = [
       this.#repeat('lock', () => this.#holdLock()),
@@ -169,7 +173,7 @@ export class ChaosProgram implements AsyncDisposable {
   async #repeat(feature: string, task: () => Promise<unknown>): Promise<void> {
     const { signal } = this.#stop
     while (!signal.aborted) {
-      await task().catch((error) => this.#report(feature, error))
+      if (!this.#scene.isQuiet) await task().catch((error) => this.#report(feature, error))
       await delay(taskIntervalMs, undefined, { signal }).catch(() => {})
     }
   }
