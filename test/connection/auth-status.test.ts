@@ -2,9 +2,9 @@
 import { expect, test } from 'vitest'
 import { isAuthEnabled } from '../../src/connection/auth-status.js'
 import { convertCallError } from '../../src/connection/errors.js'
-import { RpcError, Status } from '../../src/protocol/grpc/status.js'
+import { RpcError, Status, type StatusCode } from '../../src/protocol/grpc/status.js'
 
-const rejectWith = (code, text) => async () => {
+const rejectWith = (code: StatusCode, text: string) => async () => {
   const state = { aborted: false, lastConnectError: undefined }
   throw convertCallError(new RpcError(code, text), state)
 }
@@ -19,5 +19,5 @@ test.each([
     authStatus: rejectWith(Status.unimplemented, 'unknown method AuthStatus'),
     authenticate: rejectWith(code, `etcdserver: ${text}`),
   }
-  expect(await isAuthEnabled(auth, {})).toBe(expected)
+  expect(await isAuthEnabled(auth as never, {})).toBe(expected)
 })
