@@ -6,6 +6,7 @@
 import type { Connection, ConnectOptions } from '../../connection/connect.js'
 import { cancelReason } from '../../connection/errors.js'
 import { prefixRange } from '../../connection/key-range.js'
+import { isCausedBySlowReader } from '../../connection/watch/slow-reader.js'
 import { splitIntoTransactions } from '../../data/keyspace/apply.js'
 import { createClusterSource } from '../../data/keyspace/cluster-source.js'
 import { type Event, Event_EventType, type KeyValue } from '../../protocol/etcd/gen/kv.js'
@@ -153,7 +154,7 @@ interface MirrorDeps {
  * lease ID is meaningless in another cluster.
  */
 async function runMirror(
-  { clock, signal }: CommandContext,
+  { clock, signal, warn }: CommandContext,
   { source, destination, report }: MirrorDeps,
   options: MirrorOptions,
 ): Promise<void> {
@@ -177,6 +178,7 @@ async function runMirror(
   const watchOptions = { signal, waitsForLeader: true, baseline }
   for await (const response of source.watch(watchRequest, watchOptions)) {
     for (const success of groupIntoTransactions(response.events, options)) await write(success)
+    if (isCausedBySlowReader(response)) warn('the destination fell behind the source\n')
     if (response.canceled) throw new Error(cancelReason(response))
   }
 }

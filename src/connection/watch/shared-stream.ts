@@ -1,7 +1,7 @@
 // `SharedStream` carries any number of watches on one gRPC stream, because servers and proxies
-// limit the streams of a connection. It reads responses as fast as they arrive and hands each to
-// its `Subscription`. It never reconnects: when it fails, all of its subscriptions end with the
-// error.
+// limit the streams of a connection. It hands each response to its `Subscription`, and waits for a
+// slow reader only while no other watch would be delayed. It never reconnects: when it fails, all
+// of its subscriptions end with the error.
 
 import type { Timer } from '../../platform/clock.js'
 import { type DeepPartial, WatchRequest, type WatchResponse } from '../../protocol/etcd/gen/rpc.js'
@@ -13,7 +13,7 @@ import type { WatchCreate } from '../connection.js'
 import { cancellationStatus } from '../errors.js'
 import { type CreationMark, ProgressTracker } from './progress-tracker.js'
 import type { ServerBugs } from './server-bugs.js'
-import { type BacklogTotal, Subscription } from './subscription.js'
+import { type BacklogTotal, Subscription, type SubscriptionObserver } from './subscription.js'
 
 /**
  * The `watch_id` of responses that belong to no watch: a rejected create, or requested progress.
@@ -101,6 +101,15 @@ export class SharedStream {
   #createTimer: Timer | undefined
   #progressTimer: { timer: Timer; dueAtMs: number } | undefined
   #lastAddedAtMs = 0
+  /** Set while the stream is paused. Calling it makes the stream check whether to read on. */
+  #wake: (() => void) | undefined
+  readonly #observer: SubscriptionObserver = {
+    onEnd: (subscription) => {
+      this.#unsubscribe(subscription)
+      this.#wake?.()
+    },
+    onRead: () => this.#wake?.(),
+  }
 
   constructor(deps: SharedStreamDeps) {
     this.#deps = deps
@@ -134,18 +143,19 @@ export class SharedStream {
   }
 
   subscribe(request: WatchCreate, options: SubscribeOptions): Subscription {
-    const subscription = new Subscription(request, this.#deps.backlogTotal, this.#unsubscribe)
+    const subscription = new Subscription(request, this.#deps.backlogTotal, this.#observer)
     if (this.acceptsWatches) {
       this.#unsentCreations.push({ ...options, subscription })
       this.#sendCreations()
+      this.#wake?.()
     } else subscription.end(this.#failure ?? retiredFailure())
     return subscription
   }
 
   /** Requests progress for all watches. The server may never respond. */
   requestProgress(): void {
-    // The version determines what later responses show. A failed lookup is repeated next time.
-    if (this.#bugs === undefined) this.fetchBugs().catch(() => {})
+    // The version determines what later responses show.
+    this.#prefetchBugs()
     this.#replaceFutureWatches()
     this.#progress.recordRequest(this.#deps.calls.clock.now())
     this.#send({ progress_request: {} })
@@ -155,6 +165,7 @@ export class SharedStream {
   retire(): void {
     this.#isRetired = true
     this.#endCreations(retiredFailure())
+    this.#repeatProgressRequest()
   }
 
   /** Ends the stream. Any watches that remain resume on another one. */
@@ -168,17 +179,50 @@ export class SharedStream {
     try {
       this.#stream = await calls.stream('/etcdserverpb.Watch/Watch', { signal, needsLeader: true })
       this.#sendCreations()
-      for await (const message of this.#stream) this.#receive(message)
+      for await (const message of this.#stream) {
+        this.#receive(message)
+        for (let slow = this.#findSlowReader(); slow; slow = this.#findSlowReader())
+          await this.#pauseFor(slow)
+      }
       // A watch ends properly only with a `canceled` response.
       throw new RpcError(Status.unavailable, 'the server has ended the stream')
     } catch (error) {
       if (this.#failure !== undefined) return
       const isRecoverable =
         this.#stream?.reportFailure(error) === true || calls.recoverStream(error)
-      const watchCount =
-        this.#watches.size + this.#sentCreations.length + this.#unsentCreations.length
-      this.#fail(new StreamFailure(error, { isRecoverable, wasShared: watchCount > 1 }))
+      this.#fail(new StreamFailure(error, { isRecoverable, wasShared: this.#watchCount > 1 }))
     }
+  }
+
+  /** Starts the lookup of the version. If it fails, the next call repeats it. */
+  #prefetchBugs(): void {
+    if (this.#bugs === undefined) this.fetchBugs().catch(() => {})
+  }
+
+  /**
+   * Returns the subscription for which the stream should stop reading. It must be the only one, so
+   * a new watch ends the pause, and no create request can time out during it.
+   */
+  #findSlowReader(): Subscription | undefined {
+    if (this.#watchCount !== 1) return undefined
+    const [watch] = this.#watches.values()
+    if (!watch?.subscription.isSlow) return undefined
+    this.#prefetchBugs()
+    // An old server can lose the events of a congested stream without an error. This also excludes
+    // the servers whose progress is presumed from the silence of the stream.
+    return this.#bugs?.hidesCompaction === false ? watch.subscription : undefined
+  }
+
+  async #pauseFor(subscription: Subscription): Promise<void> {
+    subscription.hasPausedStream = true
+    await new Promise<void>((resolve) => {
+      this.#wake = resolve
+    })
+    this.#wake = undefined
+  }
+
+  get #watchCount(): number {
+    return this.#watches.size + this.#sentCreations.length + this.#unsentCreations.length
   }
 
   #fail(failure: StreamFailure): void {
@@ -191,18 +235,16 @@ export class SharedStream {
     this.#stream?.cancel()
   }
 
-  /** Ends the subscriptions that wait for their `created` response. */
+  /** Ends the subscriptions that wait for a `created` response, including that of a replacement. */
   #endCreations(failure: StreamFailure): void {
     this.#createTimer?.cancel()
-    const end = ({ subscription, isReplacement }: Creation): void => {
-      if (!isReplacement) subscription.end(failure)
+    for (const creations of [this.#unsentCreations, this.#sentCreations]) {
+      for (let next = creations.shift(); next; next = creations.shift())
+        next.subscription.end(failure)
     }
-    for (let next = this.#unsentCreations.shift(); next; next = this.#unsentCreations.shift())
-      end(next)
-    for (let next = this.#sentCreations.shift(); next; next = this.#sentCreations.shift()) end(next)
   }
 
-  readonly #unsubscribe = ({ id }: Subscription): void => {
+  #unsubscribe({ id }: Subscription): void {
     // etcd also keeps a watch that it has canceled after a compaction, and then sends no progress.
     if (id !== undefined && this.#watches.delete(id)) this.#cancel(id)
   }
@@ -289,9 +331,21 @@ export class SharedStream {
     // The server checks each watch with the token of the stream, which cannot be replaced.
     if (this.#stream?.reportFailure(status)) {
       const failure = new StreamFailure(status, { isRecoverable: true, wasShared: false })
-      if (!creation?.isReplacement) creation?.subscription.end(failure)
+      creation?.subscription.end(failure)
       this.retire()
-    } else if (!creation?.isReplacement) creation?.subscription.push(response, 0)
+    } else if (creation?.isReplacement) {
+      // The watch starts over, which tells an outdated token from a revoked permission.
+      creation.subscription.end(retiredFailure())
+      this.#repeatProgressRequest()
+    } else creation?.subscription.push(response, 0)
+  }
+
+  /** Repeats a reader's progress request, which a watch that has just ended may have blocked. */
+  #repeatProgressRequest(): void {
+    if (this.#sentCreations.length > 0) return
+    const watches = [...this.#watches.values()]
+    if (watches.some(({ subscription }) => subscription.pendingProgressCount > 0))
+      this.requestProgress()
   }
 
   #learnIdSource(id: string, chosenId: string): void {
@@ -327,14 +381,17 @@ export class SharedStream {
   /**
    * etcd responds to no progress request of a stream while one of its watches starts in the future,
    * as a watch after a read does until the next write. Such a watch is therefore replaced by one
-   * that starts now. Its reader drops the events before the start revision.
+   * that starts now. Its reader drops the events before the start revision. If this stream cannot
+   * create the replacement, the watch resumes on another one.
    */
   #replaceFutureWatches(): void {
-    if (this.#idSource !== 'client' || this.#watches.size < 2 || !this.acceptsWatches) return
+    if (this.#idSource !== 'client' || this.#watches.size < 2) return
     for (const watch of this.#watches.values()) {
       if (watch.startRevision <= this.#revision) continue
       watch.startRevision = 0n
-      this.#unsentCreations.push({ ...watch, timeoutMs: replacementTimeoutMs, isReplacement: true })
+      const replacement = { ...watch, timeoutMs: replacementTimeoutMs, isReplacement: true }
+      if (this.acceptsWatches) this.#unsentCreations.push(replacement)
+      else watch.subscription.end(retiredFailure())
     }
     this.#sendCreations()
   }
@@ -365,7 +422,8 @@ export class SharedStream {
       let intervalMs = Math.max(minProgressIntervalMs, (clock.now() - this.#lastAddedAtMs) / 30)
       for (const watch of this.#watches.values())
         intervalMs = Math.min(intervalMs, watch.maxProgressIntervalMs)
-      this.requestProgress()
+      // During a pause, the responses would displace events from the server's queue.
+      if (this.#wake === undefined) this.requestProgress()
       this.#scheduleProgress(intervalMs)
     })
     this.#progressTimer = { timer, dueAtMs }

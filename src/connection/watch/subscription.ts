@@ -1,17 +1,25 @@
 // A `Subscription` is one watch on a `SharedStream`, with the responses that its reader has not
-// taken yet. The stream never waits for a reader. Instead, a subscription whose backlog is too
-// large ends, and the reader creates another one from its position when it has taken the backlog.
+// taken yet. If the backlogs of a connection are too large, a subscription is suspended: it ends,
+// and the reader creates another one from its position when it has taken the backlog. That is the
+// last resort, because the position may have been compacted by then.
 
 import type { WatchResponse } from '../../protocol/etcd/gen/rpc.js'
 import { Fifo } from '../../protocol/grpc/fifo.js'
 import type { WatchCreate } from '../connection.js'
 
-/** The backlog above which a subscription ends, if another response with events arrives. */
-const maxBacklogBytes = 4 * 1024 * 1024
+const mebibyte = 1024 * 1024
 
-/** The limit that applies instead while all backlogs of a connection exceed `maxTotalBytes`. */
-const reducedBacklogBytes = 16 * 1024
-const maxTotalBytes = 64 * 1024 * 1024
+/** A reader with a larger backlog counts as slow. */
+const slowBacklogBytes = 4 * mebibyte
+
+/**
+ * Returns the backlog above which a subscription is suspended, for the total of all backlogs. Slow
+ * readers are suspended first, which leaves some capacity for the bursts of the others.
+ */
+function backlogLimitBytes(totalBytes: number): number {
+  if (totalBytes <= 64 * mebibyte) return Infinity
+  return totalBytes <= 80 * mebibyte ? slowBacklogBytes : 16 * 1024
+}
 
 /** The memory of a decoded response in addition to its bytes. */
 const overheadBytes = 512
@@ -38,14 +46,24 @@ export interface Delivery {
   readonly sizeBytes: number
 }
 
+export interface SubscriptionObserver {
+  /** Called once, when the subscription accepts no more responses. */
+  onEnd(subscription: Subscription): void
+  /** Called when the reader has taken a response. */
+  onRead(): void
+}
+
 export class Subscription {
   readonly request: WatchCreate
   /** The ID of the watch on the stream, or undefined until the server has created it. */
   id: string | undefined
   /** The number of the reader's progress requests that have no response yet. */
   pendingProgressCount = 0
+  /** Whether the stream has ever stopped reading because of this subscription's backlog. */
+  hasPausedStream = false
+  #isSuspended = false
   readonly #total: BacklogTotal
-  readonly #onEnd: (subscription: Subscription) => void
+  readonly #observer: SubscriptionObserver
   readonly #backlog = new Fifo<Delivery>()
   #backlogBytes = 0
   #fragments: Delivery[] = []
@@ -56,26 +74,31 @@ export class Subscription {
   #end: { error: unknown } | undefined
   #wakeReader: (() => void) | undefined
 
-  /** `onEnd` is called once, when the subscription accepts no more responses. */
-  constructor(
-    request: WatchCreate,
-    total: BacklogTotal,
-    onEnd: (subscription: Subscription) => void,
-  ) {
+  constructor(request: WatchCreate, total: BacklogTotal, observer: SubscriptionObserver) {
     this.request = request
     this.#total = total
-    this.#onEnd = onEnd
+    this.#observer = observer
   }
 
   get hasEnded(): boolean {
     return this.#end !== undefined
   }
 
+  get isSlow(): boolean {
+    return this.#backlogBytes > slowBacklogBytes
+  }
+
+  /** Whether the subscription has ended because of its backlog. */
+  get isSuspended(): boolean {
+    return this.#isSuspended
+  }
+
   /** Adds a response of this watch, or a fragment of one. */
   push(response: WatchResponse, sizeBytes: number): void {
-    const limitBytes = this.#total.sizeBytes > maxTotalBytes ? reducedBacklogBytes : maxBacklogBytes
-    if (this.#backlogBytes > limitBytes) this.end()
-    else if (response.fragment) this.#fragments.push({ response, sizeBytes })
+    if (this.#backlogBytes > backlogLimitBytes(this.#total.sizeBytes)) {
+      this.#isSuspended = true
+      this.end()
+    } else if (response.fragment) this.#fragments.push({ response, sizeBytes })
     else if (this.#fragments.length === 0) this.#enqueue({ response, sizeBytes })
     else this.#enqueue(joinFragments(this.#fragments.splice(0), { response, sizeBytes }))
     if (response.canceled) this.end()
@@ -97,7 +120,7 @@ export class Subscription {
     if (this.#end !== undefined) return
     this.#end = { error }
     this.#fragments = []
-    this.#onEnd(this)
+    this.#observer.onEnd(this)
     this.#wake()
   }
 
@@ -122,6 +145,7 @@ export class Subscription {
       const delivery = this.#backlog.shift()
       if (delivery !== undefined) {
         this.#addBytes(-delivery.sizeBytes - overheadBytes)
+        this.#observer.onRead()
         return delivery
       }
       const progress = this.#lastProgress

@@ -21,6 +21,7 @@ import { attemptTimeoutMs, pause, waitAtMost, withJitter } from '../retry.js'
 import { throwIfCompacted } from './compaction-check.js'
 import type { ServerBugs } from './server-bugs.js'
 import { type SharedStream, StreamFailure } from './shared-stream.js'
+import { markCausedBySlowReader } from './slow-reader.js'
 import type { StreamPool } from './stream-pool.js'
 import type { Delivery, Subscription } from './subscription.js'
 import { WatchHistory } from './watch-history.js'
@@ -62,6 +63,8 @@ export class WatchSession implements Watch {
   /** Whether the consumer has received the `created` response, which is delivered only once. */
   #isCreatedDelivered = false
   #isInterrupted = false
+  /** Whether a subscription was suspended for its backlog, and the watch has not caught up since. */
+  #isReaderBehind = false
   /** Whether a progress request is waiting for the watch to be created. */
   #isProgressDeferred = false
   /** The number of streams that have ended since the server last responded to this watch. */
@@ -188,6 +191,7 @@ export class WatchSession implements Watch {
 
   #closeSubscription(): void {
     if ((this.#subscription?.pendingProgressCount ?? 0) > 0) this.#isProgressDeferred = true
+    if (this.#subscription?.isSuspended) this.#isReaderBehind = true
     this.#subscription?.close()
     this.#subscription = undefined
     this.#isRunning = false
@@ -275,18 +279,26 @@ export class WatchSession implements Watch {
     const position = this.#position
     if (progress !== undefined) {
       position.recordProgress(progress)
+      this.#isReaderBehind = false
       this.#recordResponse(response)
       const isUsable = progress.confirmedRevision !== undefined || !this.#options.needsExactProgress
       return isRequested && isUsable ? response : undefined
     }
     response.watch_id = watchId
-    if (response.canceled) return this.#skipCompaction(response) ? undefined : response
+    if (response.canceled) return this.#acceptCancellation(response)
     if (response.events.length > 0) return this.#acceptEvents(response)
     const revision = BigInt(response.header?.revision ?? '0')
     const isOutdated = revision + 1n < position.nextRevision
     position.recordProgress({ confirmedRevision: revision })
     this.#recordResponse(response)
     return this.#createRequest.progress_notify && !isOutdated ? response : undefined
+  }
+
+  #acceptCancellation(response: WatchResponse): WatchResponse | undefined {
+    if (this.#skipCompaction(response)) return undefined
+    const wasSlow = this.#isReaderBehind || this.#subscription?.hasPausedStream
+    if (wasSlow && response.compact_revision !== '0') markCausedBySlowReader(response)
+    return response
   }
 
   #acceptEvents(response: WatchResponse): WatchResponse | undefined {

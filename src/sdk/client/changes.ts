@@ -3,9 +3,10 @@
 // and the watch starts at the next revision so that nothing is missed.
 
 import type { Connection, WatchCreate } from '../../connection/connection.js'
-import { cancellationError } from '../../connection/errors.js'
+import { cancellationError, cancelReason } from '../../connection/errors.js'
 import type { KeyRange } from '../../connection/key-range.js'
 import { LinkedAbortController } from '../../connection/linked-abort.js'
+import { isCausedBySlowReader, slowReaderMessage } from '../../connection/watch/slow-reader.js'
 import { type Checkpoint, parseCheckpoint } from '../../connection/watch/watch-checkpoint.js'
 import { type Baseline, BaselineBuilder } from '../../connection/watch/watch-history.js'
 import { createClusterSource } from '../../data/keyspace/cluster-source.js'
@@ -233,6 +234,10 @@ class WatchReader {
     try {
       for await (const response of connection.watch(create, options)) {
         startTimer.cancel()
+        if (isCausedBySlowReader(response)) {
+          const message = `${slowReaderMessage}: ${cancelReason(response)}`
+          throw new EtcdError('compacted', { message })
+        }
         if (response.canceled) throw cancellationError(response)
         // No event is newer than the header, so this check covers the revisions of all of them.
         toRevisionNumber(response.header?.revision)

@@ -1,13 +1,14 @@
 // Tests that the watches of a connection share a stream without disturbing each other.
 import { expect, test } from 'vitest'
 import type { Connection, ConnectOptions, Watch } from '../../../src/connection/connect.js'
-import { WatchRequest, type WatchResponse } from '../../../src/protocol/etcd/gen/rpc.js'
+import { isCausedBySlowReader } from '../../../src/connection/watch/slow-reader.js'
+import { WatchRequest, WatchResponse } from '../../../src/protocol/etcd/gen/rpc.js'
 import { startEmbedded } from '../../support/embedded.js'
 import { connected } from '../connecting.js'
 
-/** Opens a connection that counts its streams and records the start revision of each watch. */
+/** Opens a connection that counts streams and responses, and records where each watch starts. */
 async function observed(endpoint: string, options: Partial<ConnectOptions> = {}) {
-  const log = { streamCount: 0, starts: [] as string[] }
+  const log = { streamCount: 0, responseCount: 0, starts: [] as string[] }
   const connection = await connected(endpoint, options, {
     wrapChannel: (channel) =>
       Object.assign(Object.create(channel), {
@@ -20,6 +21,15 @@ async function observed(endpoint: string, options: Partial<ConnectOptions> = {})
             if (create) log.starts.push(`${create.key} ${create.start_revision}`)
             return write(message)
           }
+          const messages = stream[Symbol.asyncIterator]()
+          stream[Symbol.asyncIterator] = () => ({
+            async next() {
+              const result = await messages.next()
+              if (!result.done && WatchResponse.decode(result.value).watch_id !== '-1')
+                log.responseCount++
+              return result
+            },
+          })
           return stream
         },
       }),
@@ -49,20 +59,57 @@ test('many watches use one stream, and each receives its own events', async () =
   expect(connection.log.streamCount).toBe(1)
 })
 
-test('a reader that falls behind delays no other, and continues from its position', async () => {
+const putMegabyte = ({ kv }: Connection) =>
+  kv.put({ key: bytes('k'), value: Buffer.alloc(1024 * 1024) })
+
+/** Reads until the watch has delivered the revision or was canceled, and returns the response. */
+async function readUpTo(next: () => Promise<WatchResponse>, revision: number) {
+  for (let expected = 2; ; ) {
+    const response = await next()
+    for (const { kv } of response.events) expect(kv?.mod_revision).toBe(String(expected++))
+    if (response.canceled || expected > revision) return response
+  }
+}
+
+test('slow readers delay no other, and are suspended only beyond the budget', async () => {
+  await using server = await startEmbedded({ storage: 'memory' })
+  await using connection = await observed(server.endpoint)
+  const slow = await Promise.all([1, 2, 3, 4].map(() => watchKey(connection, 'k')))
+  const fast = await watchKey(connection, 'k')
+  for (let count = 0; count < 19; count++) {
+    await putMegabyte(connection)
+    expect(keysOf(await fast())).toEqual(['k'])
+  }
+  const [resumed = fast, compacted = fast] = slow
+  expect((await readUpTo(resumed, 20)).canceled).toBe(false)
+  expect(connection.log.starts.slice(5)).toEqual([expect.stringMatching(/^k 1[89]$/)])
+  await connection.kv.compact({ revision: '20' })
+  const last = await readUpTo(compacted, 20)
+  expect([last.compact_revision, isCausedBySlowReader(last)]).toEqual(['20', true])
+  expect(connection.log.streamCount).toBe(1)
+})
+
+test('the stream waits for its only reader, until another watch needs it', async () => {
+  await using server = await startEmbedded({ storage: 'memory' })
+  await using connection = await observed(server.endpoint)
+  const watch = connection.watch({ key: bytes('k') })
+  const slow = await start(watch)
+  await watch.fetchServerBugs?.()
+  for (let count = 0; count < 12; count++) await putMegabyte(connection)
+  expect(connection.log.responseCount).toBe(5)
+  await watchKey(connection, 'other')
+  await connection.kv.compact({ revision: '13' })
+  expect((await readUpTo(slow, 13)).canceled).toBe(false)
+  expect(connection.log).toMatchObject({ streamCount: 1, starts: ['k 0', 'other 0'] })
+})
+
+test('a stream that waits for its only reader continues when that reads', async () => {
   await using server = await startEmbedded({ storage: 'memory' })
   await using connection = await observed(server.endpoint)
   const slow = await watchKey(connection, 'k')
-  const fast = await watchKey(connection, 'k')
-  for (let count = 0; count < 8; count++) {
-    await connection.kv.put({ key: bytes('k'), value: Buffer.alloc(1_000_000) })
-    expect(keysOf(await fast())).toEqual(['k'])
-  }
-  const revisions: string[] = []
-  while (revisions.length < 8)
-    revisions.push(...(await slow()).events.map(({ kv }) => kv?.mod_revision ?? ''))
-  expect(revisions.join(' ')).toBe('2 3 4 5 6 7 8 9')
-  expect(connection.log).toEqual({ streamCount: 1, starts: ['k 0', 'k 0', 'k 7'] })
+  for (let count = 0; count < 8; count++) await putMegabyte(connection)
+  await connection.kv.compact({ revision: '9' })
+  expect((await readUpTo(slow, 9)).canceled).toBe(false)
 })
 
 test('a watch of a future revision blocks no progress, and receives no earlier event', async () => {
@@ -93,13 +140,38 @@ test('a response that is too large ends only its own watch', async () => {
   expect(keysOf(change)).toEqual(['small'])
 })
 
-test('after the token has become invalid, new watches get a new stream', async () => {
-  await using server = await startEmbedded({ storage: 'memory', config: { bcryptCost: 4 } })
-  const user = { name: 'root', password: 'secret' }
+const user = { name: 'root', password: 'secret' }
+
+async function startWithAuth() {
+  const server = await startEmbedded({ storage: 'memory', config: { bcryptCost: 4 } })
   await using setup = await connected(server.endpoint)
   await setup.auth.userAdd(user)
   await setup.auth.userGrantRole({ user: 'root', role: 'root' })
   await setup.auth.authEnable()
+  return server
+}
+
+test.each(['is retired', 'rejects the replacement'])(
+  'a watch of a future revision leaves a stream that %s',
+  async (state) => {
+    await using server = await startWithAuth()
+    await using connection = await connected(server.endpoint, { user })
+    const key = bytes('future')
+    const idle = connection.watch({ key: bytes('idle') })
+    const nextOfIdle = await start(idle)
+    const future = (await start(connection.watch({ key, start_revision: '3' })))()
+    await connection.auth.userChangePassword(user)
+    if (state === 'is retired') await watchKey(connection, 'other')
+    await connection.kv.put({ key })
+    await idle.requestProgress()
+    expect((await nextOfIdle()).header?.revision).toBe('2')
+    await connection.kv.put({ key })
+    expect((await future).events.map(({ kv }) => kv?.mod_revision)).toEqual(['3'])
+  },
+)
+
+test('after the token has become invalid, new watches get a new stream', async () => {
+  await using server = await startWithAuth()
   await using connection = await observed(server.endpoint, { user })
   const older = await watchKey(connection, 'k')
   await connection.auth.userChangePassword(user)

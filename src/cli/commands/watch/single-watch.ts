@@ -5,6 +5,7 @@
 import type { WatchCreate } from '../../../connection/connect.js'
 import { cancelReason } from '../../../connection/errors.js'
 import { prefixRange } from '../../../connection/key-range.js'
+import { isCausedBySlowReader, slowReaderMessage } from '../../../connection/watch/slow-reader.js'
 import type { WatchResponse } from '../../../protocol/etcd/gen/rpc.js'
 import {
   argToBytes,
@@ -175,6 +176,7 @@ export async function followWatch(
     isCanceled ||= watchResponse.canceled
     onResponse?.(watchResponse)
     if (watchResponse.created && !watchResponse.canceled) continue
+    if (isCausedBySlowReader(watchResponse)) ctx.warn(`${slowReaderMessage}\n`)
     if (watchResponse.canceled) ctx.warn(`watch was canceled (${cancelReason(watchResponse)})\n`)
     const response = toPrintableResponse(watchResponse)
     const time = withTime ? { time: await formatReceiveTime(ctx.clock.wall()) } : {}
