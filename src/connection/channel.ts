@@ -53,7 +53,7 @@ export async function createChannel(
     addresses,
     isSpread: options.isSpread === true,
     ...(tlsOptions && { tls: tlsOptions }),
-    getCurrentTls: tlsOptions && (await import('./tls.js')).createTlsReloader(tls, tlsOptions),
+    ...(tlsOptions && (await import('./tls.js')).createTlsReloader(tls, tlsOptions)),
     sendMaxBytes,
     receiveMaxBytes,
     keepaliveTimeoutMs,

@@ -136,19 +136,29 @@ function wrongPemError(pem: string, kind: PemKind, file: string): ConnectionErro
 const tlsError = (message: string, cause?: unknown): ConnectionError =>
   new ConnectionError(message, { exitCode: 128, ...(cause !== undefined && { cause }) })
 
+export interface TlsReloader {
+  /**
+   * Returns the same object as before if the files are unchanged or unusable (for example, a new
+   * key whose certificate has not been written yet).
+   */
+  getCurrentTls(): TlsOptions
+  /** Describes why the last call of `getCurrentTls` could not use the files, if it could not. */
+  getTlsProblem(): string | undefined
+}
+
 /**
- * Returns a function that rereads the TLS files before each dial but the first, since certificates
- * are renewed while programs run. That function returns the same object as before if the files are
- * unchanged or unusable (for example, a new key whose certificate has not been written yet).
+ * Rereads the TLS files before each dial but the first, since certificates are renewed while
+ * programs run.
  */
 export function createTlsReloader(
   { cert, key, cacert: ca }: TlsSettings,
   initial: TlsOptions,
-): () => TlsOptions {
+): TlsReloader {
   const files = Object.entries({ cert, key, ca }).filter(([, file]) => isFile(file))
   let current = initial
+  let problem: string | undefined
   let dialCount = 0
-  return () => {
+  const getCurrentTls = (): TlsOptions => {
     if (dialCount++ === 0) return current
     try {
       // A pipe, such as /dev/stdin, can be read only once.
@@ -160,20 +170,29 @@ export function createTlsReloader(
         ([name, text]) => text !== current[name as 'cert' | 'key' | 'ca'],
       )
       const next: TlsOptions = { ...current, ...Object.fromEntries(contents) }
-      if (hasChanged && isUsable(next)) current = next
-    } catch {
-      // A file is half written or briefly missing, so keep the previous options.
+      if (hasChanged) current = checkUsable(next)
+      problem = undefined
+    } catch (error) {
+      // A file may be half written or briefly missing, so keep the previous options.
+      const names = files.map(([, file]) => file).join(', ')
+      const reason = (error as Error).message
+      problem = `the previous TLS files are in use, because ${names} cannot be reloaded: ${reason}`
     }
     return current
   }
+  return { getCurrentTls, getTlsProblem: () => problem }
 }
 
 /** Returns whether a setting is a path rather than PEM text. */
 const isFile = (file: string | undefined): boolean =>
   file !== undefined && !file.includes('-----BEGIN ')
 
-function isUsable({ cert, key, ca }: TlsOptions): boolean {
-  if (typeof ca === 'string' && parseCertificates(ca).length === 0) return false
-  if (cert === undefined || key === undefined) return true
-  return new X509Certificate(cert).checkPrivateKey(createPrivateKey(key))
+/** Returns the options, or throws if they cannot be used. */
+function checkUsable(options: TlsOptions): TlsOptions {
+  const { cert, key, ca } = options
+  if (typeof ca === 'string' && parseCertificates(ca).length === 0)
+    throw new Error('the CA file has no certificate')
+  if (cert === undefined || key === undefined) return options
+  if (new X509Certificate(cert).checkPrivateKey(createPrivateKey(key))) return options
+  throw new Error('the key does not match the certificate')
 }

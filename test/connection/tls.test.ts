@@ -11,8 +11,9 @@ import { createTlsReloader, readTlsOptions } from '../../src/connection/tls.js'
 import { systemClock } from '../../src/platform/clock.js'
 import { systemRandom } from '../../src/platform/random.js'
 import { rawServer } from '../protocol/grpc/harness.js'
+import { freePorts } from '../support/free-ports.js'
 import { tlsFixture } from '../support/tls-fixture.js'
-import { defaults, failure } from './connecting.js'
+import { connected, defaults, failure } from './connecting.js'
 
 const none: TlsSettings = { insecureSkipVerify: false, insecureTransport: true }
 const crt = tlsFixture('client.crt')
@@ -36,12 +37,26 @@ test('a replaced file is used from the next dial on, unless it is incomplete', a
   const cacert = inDir('renewed.crt')
   await writeFile(cacert, await readFile(ca))
   const first = await readTlsOptions({ ...none, cacert })
-  const reload = createTlsReloader({ ...none, cacert }, first)
+  const { getCurrentTls: reload, getTlsProblem } = createTlsReloader({ ...none, cacert }, first)
   expect(reload()).toBe(first)
   await writeFile(cacert, '')
   expect(reload()).toBe(first)
+  expect(getTlsProblem()).toContain(`${cacert} cannot be reloaded: the CA file has no certificate`)
   await writeFile(cacert, await readFile(crt))
   expect(reload().ca).toBe(await readFile(crt, 'utf8'))
+  expect(getTlsProblem()).toBeUndefined()
+})
+
+test('a failure to connect names the files that could not be reloaded', async () => {
+  const cacert = inDir('removed.crt')
+  await writeFile(cacert, await readFile(ca))
+  const endpoints = (await freePorts(1)).map((port) => `https://127.0.0.1:${port}`)
+  await using connection = await connected(endpoints, { tls: { ...none, cacert } })
+  await rm(cacert)
+  connection.kv.range({ key: Buffer.from('k') }).catch(() => {})
+  await expect
+    .poll(() => connection.lastConnectError?.message, { timeout: 20_000 })
+    .toMatch(/refused \(the previous TLS files are in use, because .*removed.crt cannot be/)
 })
 
 test('reads the files and keeps the other settings', async () => {

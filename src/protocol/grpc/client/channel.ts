@@ -85,6 +85,7 @@ export function openChannel(options: ChannelOptions): DialingChannel {
     clock,
     random,
     diagnose: options.diagnose,
+    getTlsProblem: options.getTlsProblem,
     lookup: options.lookup,
     ...keepalive,
   })

@@ -54,6 +54,12 @@ export class DialError extends Error {
     this.fault = fault
     this.reason = reason
   }
+
+  /** Returns a copy whose reason ends with `note`. */
+  withNote(note: string): DialError {
+    const { address, fault, reason, usesTls, cause } = this
+    return new DialError(address, { fault, reason: `${reason} (${note})`, usesTls }, { cause })
+  }
 }
 
 /** Classifies a socket, TLS or HTTP/2 error and wraps it in a `DialError`. */

@@ -63,6 +63,8 @@ export interface DialerOptions extends Omit<ClientSessionOptions, 'address' | 'h
    * wait until their deadline.
    */
   readonly diagnose?: DialDiagnoser | undefined
+  /** Returns a problem with the local TLS settings, which is added to the reason of a failure. */
+  readonly getTlsProblem?: (() => string | undefined) | undefined
 }
 
 export class Dialer {
@@ -331,8 +333,10 @@ export class Dialer {
   #onAttemptFailed(connection: ClientSession, error: unknown): void {
     this.#attempts.get(connection)?.cancel()
     this.#attempts.delete(connection)
-    const { tls } = this.#options
-    this.#errors.set(connection.address, toDialError(connection.address, error, tls !== undefined))
+    const { tls, getTlsProblem } = this.#options
+    const failure = toDialError(connection.address, error, tls !== undefined)
+    const problem = getTlsProblem?.()
+    this.#errors.set(connection.address, problem ? failure.withNote(problem) : failure)
     if (this.#untriedAddresses.length > 0) {
       this.#tryNext()
       return
