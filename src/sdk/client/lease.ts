@@ -4,7 +4,7 @@
 import { openSession, revokeLease, type Session } from '../../connection/concurrency/session.js'
 import { type Duration, parseTtlSeconds } from './duration.js'
 import type { CallSettings, ClientLink, Release } from './link.js'
-import { createReleaser } from './releasing.js'
+import { createDisposer, createReleaser } from './releasing.js'
 
 /** A lease that is kept alive automatically. */
 export interface Lease {
@@ -70,7 +70,7 @@ export async function openLease(
     id: leaseIdToHex(session.leaseId),
     lost: session.lost,
     revoke: end,
-    [Symbol.asyncDispose]: end,
+    [Symbol.asyncDispose]: createDisposer(link, end),
   }
 }
 

@@ -75,6 +75,7 @@ export class ClientLink {
   readonly #options: ClientOptions
   readonly #timeoutMs: number
   readonly #closeController = new AbortController()
+  readonly #completedByClose = new Set<Release>()
   #connecting: Promise<Connection> | undefined
   #connection: Connection | undefined
   #closing: Promise<void> | undefined
@@ -215,6 +216,12 @@ export class ClientLink {
     return this.#closing
   }
 
+  /** Waits for `close()` to finish, and returns whether it has completed `release`. */
+  async wasCompletedByClose(release: Release): Promise<boolean> {
+    await this.#closing
+    return this.#completedByClose.has(release)
+  }
+
   async #releaseAndClose(): Promise<void> {
     // A listener of `closeSignal` may call `close()` again.
     if (this.#closeController.signal.aborted) return
@@ -224,7 +231,11 @@ export class ClientLink {
     const connection = await connecting?.catch(() => undefined)
     if (connection === undefined) return
     const options = { deadlineMs: releaseTimeoutMs }
-    await Promise.allSettled([...this.releases].map((release) => release(connection, options)))
+    const complete = async (release: Release): Promise<void> => {
+      await release(connection, options)
+      this.#completedByClose.add(release)
+    }
+    await Promise.allSettled([...this.releases].map(complete))
     await connection.close()
   }
 }

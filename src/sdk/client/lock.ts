@@ -24,7 +24,7 @@ import { type Data, toBuffer } from './entry.js'
 import { isTransient, TimeoutError } from './errors.js'
 import { type HeldSession, holdSession } from './lease.js'
 import type { CallSettings, ClientLink } from './link.js'
-import { releaseInBackground } from './releasing.js'
+import { createDisposer, releaseInBackground } from './releasing.js'
 
 /** Options for `Etcd.lock()` and `Etcd.elect()`. */
 export interface LockSettings {
@@ -314,6 +314,6 @@ function createLock(link: ClientLink, acquired: AcquiredClaim): Lock {
     revision,
     lost: session.lost,
     release,
-    [Symbol.asyncDispose]: release,
+    [Symbol.asyncDispose]: createDisposer(link, release),
   }
 }

@@ -6,7 +6,7 @@ import { warnOnError } from './callbacks.js'
 import { type Duration, parseTtlSeconds } from './duration.js'
 import { type Data, toBuffer } from './entry.js'
 import type { CallSettings, ClientLink, Release } from './link.js'
-import { createReleaser, releaseInBackground } from './releasing.js'
+import { createDisposer, createReleaser, releaseInBackground } from './releasing.js'
 
 /** Options for `Etcd.register()`. */
 export interface RegisterSettings extends CallSettings {
@@ -71,6 +71,6 @@ export async function registerKey(
     set: (newValue) =>
       link.call(label, {}, (_, callOptions) => registration.set(toBuffer(newValue), callOptions)),
     release,
-    [Symbol.asyncDispose]: release,
+    [Symbol.asyncDispose]: createDisposer(link, release),
   }
 }

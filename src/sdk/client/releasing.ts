@@ -1,6 +1,7 @@
 // This module releases what a client holds in etcd, such as the lease of a lock. A resource stays
 // in `ClientLink.releases` until etcd has confirmed its release, so that a release that failed or
 // is still in progress is completed by `close()`.
+import { ConnectionError } from '../../connection/errors.js'
 import { pause } from '../../connection/retry.js'
 import { systemClock } from '../../platform/clock.js'
 import { isTransient } from './errors.js'
@@ -11,7 +12,8 @@ const retryDelayMs = 500
 
 /**
  * Returns a function that runs `release`. Concurrent calls share one attempt, a call after a
- * failure tries again, and a call after a success or after `close()` does nothing.
+ * failure tries again, and a call after a success does nothing. After `close()`, it throws unless
+ * `close()` has released the resource.
  */
 export function createReleaser(
   link: ClientLink,
@@ -20,7 +22,11 @@ export function createReleaser(
 ): () => Promise<void> {
   let attempt: Promise<void> | undefined
   const run = async (): Promise<void> => {
-    if (link.closeSignal.aborted) return
+    if (link.closeSignal.aborted) {
+      if (await link.wasCompletedByClose(release)) return
+      const message = `${label}: this client is closed; the lease remains until its TTL expires`
+      throw new ConnectionError(message, { code: 'closed' })
+    }
     link.releases.add(release)
     await link.call(label, {}, release)
     link.releases.delete(release)
@@ -33,6 +39,15 @@ export function createReleaser(
     return attempt
   }
 }
+
+/**
+ * Returns the function for the end of an `await using` block. It does nothing after `close()`, so
+ * that a shutdown does not make every open block throw.
+ */
+export const createDisposer =
+  (link: ClientLink, release: () => Promise<void>) => async (): Promise<void> => {
+    if (!link.closeSignal.aborted) await release()
+  }
 
 /**
  * Releases a resource that the program never received, without making the caller wait. It continues

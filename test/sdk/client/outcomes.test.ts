@@ -240,3 +240,17 @@ test('onResponse and its deprecated alias get the same metadata', async () => {
   await (await server.etcd(patient)).put('a', '1', settings)
   expect(received).toEqual(Array(2).fill({ revision: 2, previous: [] }))
 })
+
+test('a release after close() succeeds only if close() has revoked the lease', async () => {
+  await using server = await startServer()
+  const [etcd, failing] = [await server.etcd(patient), await server.etcd(patient)]
+  const released = await etcd.lock('a')
+  await using lease = await etcd.lease('60s')
+  await using kept = await failing.lock('b')
+  void etcd.close()
+  await released.release()
+  expect(await failure(lease.revoke())).toMatchObject({ code: 'closed' })
+  server.faults.fail('LeaseRevoke', denied)
+  await failing.close()
+  expect((await failure(kept.release())).message).toContain('remains until its TTL expires')
+})
