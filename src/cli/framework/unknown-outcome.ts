@@ -11,14 +11,16 @@ export function markOutcomeReported(error: unknown): void {
 
 /**
  * etcd applies only the writes in flight when its database fills, and rejects all later ones with
- * the same error. A warning for each of them would distract from the remedy.
+ * the same error. The usual warning would overstate the risk for those.
  */
 const isDatabaseFull = (error: unknown): boolean =>
   error instanceof Error &&
   ((error instanceof EtcdError && error.code === 'noSpace') || isDatabaseFull(error.cause))
 
 /** Returns the warning for `error` as a line, or '' if none is needed. */
-export const describeOutcome = (error: Error): string =>
-  isOutcomeUnknown(error) && !reportedErrors.has(error) && !isDatabaseFull(error)
-    ? 'The request may have been applied. Check that before you run the command again.\n'
-    : ''
+export function describeOutcome(error: Error): string {
+  if (!isOutcomeUnknown(error) || reportedErrors.has(error)) return ''
+  return isDatabaseFull(error)
+    ? 'If this request is the one that filled the database, it may have been applied.\n'
+    : 'The request may have been applied. Check that before you run the command again.\n'
+}
