@@ -267,4 +267,6 @@ export interface KeepAliveOptions {
    * determines when the lease counts as lost, instead of `ttlSeconds`. Each renewal extends it.
    */
   life?: LeaseExpiry | undefined
+  /** Called with the error of each renewal that failed and will be retried. */
+  onError?: ((error: unknown) => void) | undefined
 }

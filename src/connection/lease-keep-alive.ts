@@ -42,7 +42,7 @@ type KeepAliveLoopOptions = Omit<KeepAliveOptions, 'once' | 'deadlineMs'> & {
 export async function* keepLeaseAlive(
   calls: Calls,
   leaseId: string,
-  { signal, dialTimeoutMs, ttlSeconds, life: callerExpiry }: KeepAliveLoopOptions,
+  { signal, dialTimeoutMs, ttlSeconds, life: callerExpiry, onError }: KeepAliveLoopOptions,
 ): AsyncGenerator<LeaseKeepAliveResponse, void, undefined> {
   const { clock } = calls
   const firstResponseMs = dialTimeoutMs > 0 ? dialTimeoutMs + 1000 : defaultFirstResponseMs
@@ -69,6 +69,7 @@ export async function* keepLeaseAlive(
         if (!(error instanceof RpcError)) throw error
         if (!calls.isTokenRenewable(error) && !calls.recoverStream(error))
           calls.switchAddress(error)
+        onError?.(calls.convertError(error))
       }
       const delayMs = startedAt + Math.min(retryDelayMs, ttlMs / minStreamsPerTtl) - clock.now()
       if (delayMs > 0) await pause({ clock }, delayMs, { signal: stopSignal }).catch(() => {})

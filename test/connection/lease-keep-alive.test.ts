@@ -1,10 +1,17 @@
 // Tests lease renewal (keepalive) with a manual clock and a scripted server.
 import { expect, test } from 'vitest'
-import { LeaseKeepAliveRequest, LeaseKeepAliveResponse } from '../../src/protocol/etcd/gen/rpc.js'
+import { openSession } from '../../src/connection/concurrency/session.js'
+import {
+  LeaseGrantResponse,
+  LeaseKeepAliveRequest,
+  LeaseKeepAliveResponse,
+} from '../../src/protocol/etcd/gen/rpc.js'
 import type { ServerStream } from '../../src/protocol/grpc/server/server.js'
 import type { ManualClock } from '../support/manual-clock.js'
 import { connected, defaults, failure, onManualClock } from './connecting.js'
 import { startFakeServer, status, untilAborted } from './fake-server.js'
+
+const grant = LeaseGrantResponse.fromPartial({ ID: '5', TTL: '60' })
 
 type Script = (stream: ServerStream, renewals: AsyncIterator<Buffer>) => Promise<void>
 
@@ -16,6 +23,7 @@ async function startLeaseServer(...scripts: readonly Script[]) {
   const requestedIds: string[] = []
   let turn = 0
   const server = await startFakeServer({
+    unary: { 'Lease/LeaseGrant': () => LeaseGrantResponse.encode(grant).finish() },
     streams: {
       'Lease/LeaseKeepAlive': async (stream) => {
         const requests = async function* () {
@@ -44,6 +52,7 @@ const respondWithTtl =
   }
 
 const lost = status('unavailable', 'connection lost')
+const denied = status('permissionDenied', 'etcdserver: permission denied')
 const noLeader = status('unavailable', 'etcdserver: no leader')
 
 test('sends a renewal after every third of the TTL', async () => {
@@ -224,4 +233,14 @@ test('an abort stops the renewals without an error', async () => {
     controller.abort()
   }
   expect(renewals).toBe(1)
+})
+
+test('the loss of a session has the last error of a renewal as its cause', async () => {
+  await using server = await startLeaseServer(() => Promise.reject(denied))
+  const { connection, clock } = await onManualClock(server.endpoint)
+  await using _closing = connection
+  const session = await openSession(connection, 60)
+  await untilTimerPending(clock, 500)
+  clock.advance(60_000)
+  expect(session.lost.reason.cause).toMatchObject({ code: 'permissionDenied' })
 })

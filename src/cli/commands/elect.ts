@@ -22,7 +22,11 @@ import {
   UsageError,
 } from '../framework/command.js'
 import { catchInterrupts, waitForAbort } from '../framework/interrupts.js'
-import { reportOutages, scheduleWaitingNotice } from '../framework/waiting-notice.js'
+import {
+  createSessionErrorReporter,
+  reportOutages,
+  scheduleWaitingNotice,
+} from '../framework/waiting-notice.js'
 
 export interface ElectOptions {
   name: string
@@ -40,8 +44,9 @@ export const electCommand = defineCommand({
   async run(ctx, { name, proposal }) {
     const connection = await ctx.connect()
     using _outages = reportOutages(ctx, connection)
-    if (proposal === undefined) return runListen(ctx, connection, argToBytes(name))
-    const session = await openSession(connection, defaultSessionTtlSeconds)
+    if (proposal === undefined) return await runListen(ctx, connection, argToBytes(name))
+    const onError = createSessionErrorReporter(ctx)
+    const session = await openSession(connection, defaultSessionTtlSeconds, { onError })
     try {
       const candidacy = createCandidacy(connection, session, argToBytes(name))
       await runCampaign(ctx, { connection, session, candidacy }, argToBytes(proposal))

@@ -150,10 +150,14 @@ async function runKeepAlive(ctx: CommandContext, { leaseId, once }: KeepAliveOpt
     return
   }
   const connection = await ctx.connect()
-  const { reportOutages } = await import('../framework/waiting-notice.js')
+  const { createSessionErrorReporter, reportOutages } = await import(
+    '../framework/waiting-notice.js'
+  )
   using _outages = reportOutages(ctx, connection)
+  const reportError = createSessionErrorReporter(ctx)
+  const onError = (error: unknown) => reportError(error, 'renewal')
   let pendingCount = 0
-  for await (const response of connection.keepAlive(leaseId, { signal: ctx.signal })) {
+  for await (const response of connection.keepAlive(leaseId, { signal: ctx.signal, onError })) {
     // Renewal must not wait for a slow reader of standard output, so lines are dropped while the
     // queue is full. Write errors are ignored here: if the output is closed, `ctx.signal` ends the
     // loop and the CLI's entry point reports the reason.

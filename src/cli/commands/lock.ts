@@ -22,7 +22,11 @@ import {
 } from '../framework/command.js'
 import { parseSafeInt } from '../framework/flag-values.js'
 import { catchInterrupts, type InterruptHandler, waitForAbort } from '../framework/interrupts.js'
-import { reportOutages, scheduleWaitingNotice } from '../framework/waiting-notice.js'
+import {
+  createSessionErrorReporter,
+  reportOutages,
+  scheduleWaitingNotice,
+} from '../framework/waiting-notice.js'
 
 export interface LockOptions {
   name: string
@@ -56,6 +60,7 @@ export const lockCommand = defineCommand({
     const session = await openSession(
       connection,
       ttlSeconds > 0 ? ttlSeconds : defaultSessionTtlSeconds,
+      { onError: createSessionErrorReporter(ctx) },
     )
     const interrupts = catchInterrupts(ctx)
     const mutex = createMutex(connection, session, argToBytes(name))

@@ -1,6 +1,8 @@
 // This module prints the notices of a command that waits, because a silent command looks hung: what
-// it is waiting for, and when it cannot reach its cluster. Each appears only after a short delay.
+// it is waiting for, when it cannot reach its cluster, and when it cannot keep its lease or key.
+import type { SessionErrorListener, SessionTask } from '../../connection/concurrency/session.js'
 import type { Connection } from '../../connection/connection.js'
+import { isTransientFailure } from '../../connection/failure-rules.js'
 import type { CommandContext } from './command.js'
 
 const noticeDelayMs = 400
@@ -34,17 +36,44 @@ export function reportOutages(
   connection: Pick<Connection, 'lastConnectError' | 'lastStreamFailure'>,
   clusterName = 'the cluster',
 ): Disposable {
-  let failedCheckCount = 0
+  let outage: { checkCount: number; startMs: number; isReported: boolean } | undefined
   const timer = clock.every(checkIntervalMs, () => {
     const { lastConnectError, lastStreamFailure: failure } = connection
     const isFailing = failure !== undefined && clock.now() - failure.atMs < streamRetryMs
     const cause = lastConnectError ?? (isFailing ? failure.error : undefined)
     if (cause === undefined) {
-      if (failedCheckCount >= checksBeforeNotice) warn(`reconnected to ${clusterName}\n`)
-      failedCheckCount = 0
-    } else if (++failedCheckCount === checksBeforeNotice) {
-      warn(`${clusterName} is unavailable, retrying: ${cause.message}\n`)
+      if (outage?.isReported) warn(`reconnected to ${clusterName}\n`)
+      outage = undefined
+      return
     }
+    const failedAtMs = isFailing ? failure.atMs : clock.now()
+    outage ??= { checkCount: 0, startMs: failedAtMs, isReported: false }
+    if (++outage.checkCount < checksBeforeNotice || outage.isReported) return
+    // Several streams may each fail once within a short time, and continue on another member.
+    if (lastConnectError === undefined && failedAtMs - outage.startMs < streamRetryMs) return
+    outage.isReported = true
+    warn(`${clusterName} is unavailable, retrying: ${cause.message}\n`)
   })
   return { [Symbol.dispose]: () => timer.cancel() }
+}
+
+const taskDescriptions: Record<SessionTask, string> = {
+  renewal: 'renew the lease',
+  keyCheck: 'check that the key still exists',
+}
+
+/**
+ * Returns a listener that prints the errors that waiting does not resolve, such as a rejected
+ * login. It does not repeat an error, and leaves the transient ones to `reportOutages`.
+ */
+export function createSessionErrorReporter({
+  warn,
+}: Pick<CommandContext, 'warn'>): SessionErrorListener {
+  const lastMessages = new Map<SessionTask, string>()
+  return (error, task) => {
+    if (!(error instanceof Error) || isTransientFailure(error)) return
+    if (lastMessages.get(task) === error.message) return
+    lastMessages.set(task, error.message)
+    warn(`Warning: cannot ${taskDescriptions[task]}, retrying: ${error.message}\n`)
+  }
 }

@@ -165,7 +165,9 @@ export async function monitorHolderKey(
       const message = `${label}: its key no longer exists`
       return session.abandon(new EtcdError('keyNotFound', { message }))
     } catch (error) {
-      if (!signal.aborted) onError?.(error)
+      if (signal.aborted) return
+      session.onError?.(error, 'keyCheck')
+      onError?.(error)
       await pause(connection, recheckDelayMs, { signal }).catch(() => {})
     }
   }

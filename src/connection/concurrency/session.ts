@@ -21,7 +21,15 @@ export interface Session {
   close(): Promise<void>
   /** Stops renewing immediately and aborts `lost`, with `reason` if one is given. */
   abandon(reason?: unknown): void
+  /** The listener that was passed to `openSession`. */
+  readonly onError?: SessionErrorListener | undefined
 }
+
+/** The background work of a session: renewing its lease, and checking the key of a holder. */
+export type SessionTask = 'renewal' | 'keyCheck'
+
+/** Receives each failure of a task. The task is retried until the session is lost. */
+export type SessionErrorListener = (error: unknown, task: SessionTask) => void
 
 /** The default session TTL of etcd's Go client. */
 export const defaultSessionTtlSeconds = 60
@@ -30,23 +38,34 @@ export const defaultSessionTtlSeconds = 60
 export async function openSession(
   { lease, keepAlive, clock }: Pick<Connection, 'lease' | 'keepAlive' | 'clock'>,
   ttlSeconds: number,
-  grantOptions: CallOptions = {},
+  { onError, ...grantOptions }: CallOptions & { onError?: SessionErrorListener } = {},
 ): Promise<Session> {
   const sentAt = readClocks(clock)
   const { ID: leaseId, TTL } = await lease.leaseGrant({ TTL: String(ttlSeconds) }, grantOptions)
   const expiry = new LeaseExpiry(clock, Number(TTL) * 1000, sentAt)
   const lostController = new AbortController()
   const closeController = new AbortController()
+  /** The last failure since the last successful renewal. */
+  let renewalError: unknown
   const checkExpiry = (): void => {
     if (expiry.isOver && !closeController.signal.aborted)
-      lostController.abort(leaseLostError(leaseId, expiry))
+      lostController.abort(leaseLostError(leaseId, expiry, renewalError))
   }
   expiry.signal.addEventListener('abort', checkExpiry)
   const runKeepAlive = async (): Promise<void> => {
-    const options = { signal: closeController.signal, ttlSeconds: Number(TTL), life: expiry }
+    const options = {
+      signal: closeController.signal,
+      ttlSeconds: Number(TTL),
+      life: expiry,
+      onError(error: unknown): void {
+        renewalError = error
+        onError?.(error, 'renewal')
+      },
+    }
     try {
       for await (const _renewal of keepAlive(leaseId, options)) {
         // The responses are not needed, because `keepAlive` extends `expiry` itself.
+        renewalError = undefined
       }
     } catch {
       // The reason does not matter: a lease that is not renewed counts as lost.
@@ -56,6 +75,7 @@ export async function openSession(
   const keepAliveLoop = runKeepAlive()
   return {
     leaseId,
+    onError,
     lost: withUpdateOnRead(lostController, checkExpiry),
     async close() {
       checkExpiry()
@@ -85,10 +105,12 @@ export async function revokeLease(
   }
 }
 
-const leaseLostError = (id: string, { hasTtlElapsed }: LeaseExpiry): EtcdError => {
+const leaseLostError = (id: string, { hasTtlElapsed }: LeaseExpiry, cause: unknown): EtcdError => {
   const hexId = BigInt.asUintN(64, BigInt(id)).toString(16)
   const reason = hasTtlElapsed
     ? 'not renewed in time'
     : 'it was revoked, the cluster was restored without it, or the client was closed'
-  return new EtcdError('leaseNotFound', { message: `lease ${hexId} is lost: ${reason}` })
+  const hasCause = hasTtlElapsed && cause !== undefined
+  const message = `lease ${hexId} is lost: ${reason}`
+  return new EtcdError('leaseNotFound', { message, ...(hasCause && { cause }) })
 }

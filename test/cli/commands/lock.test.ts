@@ -45,18 +45,20 @@ test('rejects a non-numeric TTL with the error message of Go', async () => {
   )
 })
 
+async function* silentStream(_request: unknown, { signal }: { signal: AbortSignal }) {
+  if (!signal.aborted) await new Promise((resolve) => signal.addEventListener('abort', resolve))
+}
+
 /** Returns a fake connection on which the lock is free, and the list of keys deleted through it. */
 function freeLock(kv: Record<string, () => Promise<unknown>>) {
   const deleted: string[] = []
-  const first = { response_range: { kvs: [{ create_revision: '5' }] } }
+  const first = { response_range: { kvs: [{ key: Buffer.from('n/1f'), create_revision: '5' }] } }
   const responses = [{ response_put: {} }, first]
   const connection = () => ({
     clock: systemClock,
     lease: { leaseGrant: async () => ({ ID: '31', TTL: '10' }) },
-    async *keepAlive(_id: string, { signal }: { signal: AbortSignal }) {
-      if (signal.aborted) return
-      await new Promise((resolve) => signal.addEventListener('abort', resolve))
-    },
+    keepAlive: silentStream,
+    watch: silentStream,
     kv: {
       txn: async () => ({ header: { revision: '5' }, succeeded: true, responses }),
       deleteRange: async ({ key }: { key: Buffer }) => void deleted.push(key.toString()),
