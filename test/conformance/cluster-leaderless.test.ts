@@ -51,7 +51,8 @@ function defineTests(program: Program): void {
       ['put', 'short', 'v', '--command-timeout=1s', `--endpoints=${member.endpoint}`],
       { connection: 'real' },
     )
-    expect(stderr).toBe(
+    // The deadline may pass while an attempt still waits for its rejection.
+    expect(stderr.replace(/^The request may have been applied.*\n/m, '')).toBe(
       'only 1 of 2 members answer, too few for a majority; start these again: m2\n' +
         'Error: context deadline exceeded\n',
     )

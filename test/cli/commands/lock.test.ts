@@ -357,7 +357,8 @@ function lockTests(startServer: () => Promise<RunningServer>): void {
     const pid = await waitForPid(readyFile)
     proxy.refuse()
     expect(await lock.code).toBe(1)
-    expect(lock.stderr()).toBe('Error: session expired\n')
+    // The notice of the outage is due at about the time when the lease expires.
+    expect(lock.stderr()).toMatch(/^(the cluster is unavailable.*\n)?Error: session expired\n$/)
     expect(isAlive(pid)).toBe(false)
   })
 

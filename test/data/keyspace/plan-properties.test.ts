@@ -4,6 +4,7 @@
 import fc from 'fast-check'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { Connection } from '../../../src/connection/connect.js'
+import { withUnknownOutcome } from '../../../src/connection/errors.js'
 import { EtcdError } from '../../../src/protocol/etcd/rpc-errors.js'
 import { run } from '../../cli/framework/run.js'
 import { type EmbeddedServer, startEmbedded } from '../../support/embedded.js'
@@ -218,7 +219,7 @@ test('a lost response neither stops a plan nor causes a duplicate write', async 
       const args = ['rollback', '', '--from', String(targetRevision), '--prune']
       const { code } = await tsctl(args, async (...call) => {
         const response = await real.kv.txn(...call)
-        if (count++ === lostIndex) throw new EtcdError('timeout')
+        if (count++ === lostIndex) throw withUnknownOutcome(new EtcdError('timeout'))
         return response
       })
       expect(code).toBe(0)
