@@ -17,6 +17,7 @@ export interface OpenedChannel {
   channel: Channel | undefined
   problems: readonly string[]
   endpointCount: number
+  getStreamLimit(): number | undefined
 }
 
 const defaultMaxSendBytes = 2 * 1024 * 1024
@@ -46,7 +47,8 @@ export async function createChannel(
     )
   }
   const endpointInfo = { problems, endpointCount: addresses.length }
-  if (addresses.length === 0) return { channel: undefined, ...endpointInfo }
+  if (addresses.length === 0)
+    return { channel: undefined, ...endpointInfo, getStreamLimit: () => undefined }
 
   const tlsOptions = secure ? await addSystemAuthorities(files, deps) : undefined
   const channel = openChannel({
@@ -63,7 +65,8 @@ export async function createChannel(
     keepaliveTimeMs: keepaliveTimeMs > 0 ? Math.max(keepaliveTimeMs, minKeepaliveTimeMs) : 0,
     ...(options.givesUp && { diagnose: createDialDiagnoser(tlsOptions, deps) }),
   })
-  return { channel: deps.wrapChannel?.(channel) ?? channel, ...endpointInfo }
+  const getStreamLimit = () => channel.streamLimit
+  return { channel: deps.wrapChannel?.(channel) ?? channel, ...endpointInfo, getStreamLimit }
 }
 
 const readTlsFiles = async (tls: TlsSettings): Promise<TlsOptions> =>

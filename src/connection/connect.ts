@@ -18,6 +18,7 @@ import { findMethodCodec, loadMethodCodec } from './codecs.js'
 import type { ConnectDeps, Connection, ConnectOptions, Watch } from './connection.js'
 import { ConnectionError } from './errors.js'
 import type { Guard } from './guard.js'
+import type { LeaseKeeper } from './lease-keep-alive.js'
 import type { SeenRevision } from './seen-revision.js'
 import type { StreamPool } from './watch/stream-pool.js'
 
@@ -81,7 +82,7 @@ interface ConnectionSettings {
 
 function createConnection(
   calls: Calls,
-  { channel, endpointCount }: OpenedChannel,
+  { channel, endpointCount, getStreamLimit }: OpenedChannel,
   { dialTimeoutMs, tls, guard, seenRevision }: ConnectionSettings,
 ): Connection {
   const callable = createCallable(calls, seenRevision)
@@ -90,6 +91,7 @@ function createConnection(
   const client = (Client: new (on: ICallable<never>) => unknown) => new Client(callable) as never
   const getDisconnectCount = () => channel?.disconnectCount ?? 0
   let pool: StreamPool | undefined
+  let keeper: LeaseKeeper | undefined
   return {
     tls,
     guard,
@@ -144,9 +146,10 @@ function createConnection(
       return (await import('./watch/change-stream.js')).openChangeStream(calls, options)
     },
     async *keepAlive(leaseId, { once, ...options } = {}) {
-      const { keepLeaseAlive, renewLeaseOnce } = await import('./lease-keep-alive.js')
+      const { LeaseKeeper, renewLeaseOnce } = await import('./lease-keep-alive.js')
+      keeper ??= new LeaseKeeper({ calls, dialTimeoutMs, getStreamLimit })
       if (once) yield await renewLeaseOnce(calls, leaseId, options)
-      else yield* keepLeaseAlive(calls, leaseId, { ...options, dialTimeoutMs })
+      else yield* keeper.keepAlive(leaseId, options)
     },
     async *snapshot(options) {
       const { streamSnapshot } = await import('./server-stream.js')

@@ -1,8 +1,8 @@
-// This module keeps one lease alive. It sends a renewal immediately and then every third of the
-// TTL, opening new streams as needed. A renewal that gets no response in time is retried on another
-// member, if there is one. The lease counts as lost when a response has no TTL left, or when the
-// last successful renewal was sent a full TTL ago, since the server may then have expired it. For
-// example, with a TTL of 60 s:
+// This module keeps leases alive. It renews a lease immediately and then every third of its TTL, on
+// the shared streams of a `RenewalQueue`. A renewal that gets no response in time is retried on
+// another member, if there is one. The lease counts as lost when a response has no TTL left, or
+// when the last successful renewal was sent a full TTL ago, since the server may then have expired
+// it. For example, with a TTL of 60 s:
 //
 //   time   event
 //    0 s   a renewal succeeds
@@ -14,16 +14,20 @@ import { EtcdError, etcdErrorCode } from '../protocol/etcd/rpc-errors.js'
 import { RpcError, Status } from '../protocol/grpc/status.js'
 import type { CallOptions, Calls } from './calls.js'
 import type { KeepAliveOptions } from './connection.js'
-import { type ClockReading, LeaseExpiry, readClocks } from './lease-expiry.js'
+import { LeaseExpiry } from './lease-expiry.js'
+import {
+  isRenewalDenied,
+  keepAlivePath,
+  type RenewalOptions,
+  RenewalQueue,
+} from './renewal-queue.js'
 import { pause } from './retry.js'
 
-const keepAlivePath = '/etcdserverpb.Lease/LeaseKeepAlive'
-
-/** The minimum time between the starts of two streams. */
+/** The minimum time between two retries for a lease. */
 const retryDelayMs = 500
 
 /** A short TTL shortens that time, so that there is time to try every member. */
-const minStreamsPerTtl = 10
+const minAttemptsPerTtl = 10
 
 /**
  * A member must respond to a renewal within this time, or within a third of the TTL if that is
@@ -34,51 +38,91 @@ const maxRenewalTimeoutMs = 2000
 /** The timeout of the first response if neither `ttlSeconds` nor `dialTimeoutMs` sets one. */
 const defaultFirstResponseMs = 5000
 
-type KeepAliveLoopOptions = Omit<KeepAliveOptions, 'once' | 'deadlineMs'> & {
+/** The limit on the keep-alive streams of a connection, if the server allows many more. */
+const maxStreams = 16
+
+/** The share of the server's stream limit that renewals may use. The rest is for other calls. */
+const maxShareOfStreams = 1 / 4
+
+interface LeaseKeeperDeps {
+  calls: Calls
   dialTimeoutMs: number
+  /** Returns the server's limit on concurrent streams, if it is known. */
+  getStreamLimit(): number | undefined
 }
 
-/** Yields the response to every renewal. Ends when the lease is lost or the signal is aborted. */
-export async function* keepLeaseAlive(
-  calls: Calls,
-  leaseId: string,
-  { signal, dialTimeoutMs, ttlSeconds, life: callerExpiry, onError }: KeepAliveLoopOptions,
-): AsyncGenerator<LeaseKeepAliveResponse, void, undefined> {
-  const { clock } = calls
-  const firstResponseMs = dialTimeoutMs > 0 ? dialTimeoutMs + 1000 : defaultFirstResponseMs
-  let ttlMs = ttlSeconds === undefined ? firstResponseMs : ttlSeconds * 1000
-  const expiry = callerExpiry ?? new LeaseExpiry(clock, ttlMs)
-  const controller = calls.createController(expiry.signal, signal)
-  const stopSignal = controller.signal
-  try {
-    while (!expiry.isOver && !stopSignal.aborted) {
-      const startedAt = clock.now()
-      try {
-        const options = { signal: stopSignal, timeoutMs: renewalTimeoutMs(ttlMs) }
-        for await (const { response, sentAt } of sendRenewals(calls, leaseId, options)) {
+/** Keeps the leases of one connection alive. */
+export class LeaseKeeper {
+  readonly #deps: LeaseKeeperDeps
+  readonly #queue: RenewalQueue
+  /** Retries the leases that were denied, because each denial ends the stream that carries it. */
+  readonly #deniedQueue: RenewalQueue
+  #leaseCount = 0
+
+  constructor(deps: LeaseKeeperDeps) {
+    this.#deps = deps
+    this.#queue = new RenewalQueue(deps.calls, () => {
+      const share = Math.floor((deps.getStreamLimit() ?? 0) * maxShareOfStreams)
+      return Math.max(1, Math.min(share, maxStreams))
+    })
+    this.#deniedQueue = new RenewalQueue(deps.calls, () => 1)
+  }
+
+  /** Yields the response to every renewal. Ends when the lease is lost or the signal is aborted. */
+  async *keepAlive(
+    leaseId: string,
+    { signal, ttlSeconds, life, onError }: Omit<KeepAliveOptions, 'once' | 'deadlineMs'>,
+  ): AsyncGenerator<LeaseKeepAliveResponse, void, undefined> {
+    const { calls, dialTimeoutMs } = this.#deps
+    const { clock } = calls
+    const firstResponseMs = dialTimeoutMs > 0 ? dialTimeoutMs + 1000 : defaultFirstResponseMs
+    let ttlMs = ttlSeconds === undefined ? firstResponseMs : ttlSeconds * 1000
+    const expiry = life ?? new LeaseExpiry(clock, ttlMs)
+    const controller = calls.createController(expiry.signal, signal)
+    const stopSignal = controller.signal
+    let queue = this.#queue
+    let earliestRetryAtMs = clock.now() + retryIntervalMs(ttlMs)
+    this.#leaseCount++
+    try {
+      while (!expiry.isOver && !stopSignal.aborted) {
+        let nextAtMs: number
+        try {
+          const options = { signal: stopSignal, timeoutMs: renewalTimeoutMs(ttlMs) }
+          const { response, sentAt } = await queue.renew(leaseId, options)
           ttlMs = Number(response.TTL) * 1000
           if (ttlMs <= 0) return
           expiry.renew(ttlMs, sentAt)
           if (expiry.isOver) return
+          queue = this.#queue
+          // Schedule from the time of the request, so that a slow consumer does not delay the next
+          // renewal.
+          nextAtMs = sentAt.now + ttlMs / 3
           yield response
+        } catch (error) {
+          if (stopSignal.aborted) return
+          // Retry after any RPC error (no leader, no server, an invalid token), since it may clear
+          // before the lease expires.
+          if (!(error instanceof RpcError)) throw error
+          if (isRenewalDenied(error)) queue = this.#deniedQueue
+          onError?.(calls.convertError(error))
+          nextAtMs = Math.max(earliestRetryAtMs, clock.now())
+          earliestRetryAtMs = nextAtMs + retryIntervalMs(ttlMs)
         }
-      } catch (error) {
-        if (stopSignal.aborted) return
-        // Retry after any RPC error (no leader, no server, an invalid token), since it may clear
-        // before the lease expires.
-        if (!(error instanceof RpcError)) throw error
-        if (!calls.isTokenRenewable(error) && !calls.recoverStream(error))
-          calls.switchAddress(error)
-        onError?.(calls.convertError(error))
+        const delayMs = nextAtMs - clock.now()
+        if (delayMs > 0) await pause({ clock }, delayMs, { signal: stopSignal }).catch(() => {})
       }
-      const delayMs = startedAt + Math.min(retryDelayMs, ttlMs / minStreamsPerTtl) - clock.now()
-      if (delayMs > 0) await pause({ clock }, delayMs, { signal: stopSignal }).catch(() => {})
+    } finally {
+      expiry.end()
+      controller.abort()
+      if (--this.#leaseCount === 0) {
+        this.#queue.closeStreams()
+        this.#deniedQueue.closeStreams()
+      }
     }
-  } finally {
-    expiry.end()
-    controller.abort()
   }
 }
+
+const retryIntervalMs = (ttlMs: number): number => Math.min(retryDelayMs, ttlMs / minAttemptsPerTtl)
 
 const renewalTimeoutMs = (ttlMs: number): number => Math.min(ttlMs / 3, maxRenewalTimeoutMs)
 
@@ -101,7 +145,7 @@ export async function renewLeaseOnce(
 async function retryRenewal(
   calls: Calls,
   leaseId: string,
-  { signal, deadlineMs }: Omit<RenewalOptions, 'timeoutMs'>,
+  { signal, deadlineMs }: Omit<SingleRenewalOptions, 'timeoutMs'>,
 ): Promise<LeaseKeepAliveResponse> {
   const { clock } = calls
   const deadline = deadlineMs === undefined ? undefined : clock.now() + deadlineMs
@@ -114,7 +158,8 @@ async function retryRenewal(
       throw lastServerError
     try {
       const options = { signal, deadlineMs: remainingMs, timeoutMs }
-      for await (const { response } of sendRenewals(calls, leaseId, options)) {
+      const response = await sendRenewal(calls, leaseId, options)
+      if (response !== undefined) {
         if (Number(response.TTL) <= 0) throw new EtcdError('leaseNotFound')
         return response
       }
@@ -130,47 +175,26 @@ async function retryRenewal(
   }
 }
 
-interface RenewalOptions extends Pick<CallOptions, 'deadlineMs'> {
-  signal: AbortSignal
-  /** The timeout of each response. */
-  timeoutMs: number
-}
+type SingleRenewalOptions = RenewalOptions & Pick<CallOptions, 'deadlineMs'>
 
-interface Renewal {
-  response: LeaseKeepAliveResponse
-  sentAt: ClockReading
-}
-
-/** Sends renewals on one stream and yields their responses. */
-async function* sendRenewals(
+/** Sends one renewal on a stream of its own. Returns undefined if the server ends the stream. */
+async function sendRenewal(
   calls: Calls,
   leaseId: string,
-  { timeoutMs, ...options }: RenewalOptions,
-): AsyncGenerator<Renewal, void, undefined> {
-  const { clock } = calls
+  { timeoutMs, ...options }: SingleRenewalOptions,
+): Promise<LeaseKeepAliveResponse | undefined> {
   const stream = await calls.stream(keepAlivePath, { ...options, needsLeader: true })
-  const responses = stream[Symbol.asyncIterator]()
-  const request = LeaseKeepAliveRequest.encode({ ID: leaseId }).finish()
+  const timer = calls.clock.after(timeoutMs, () => stream.abandon())
   try {
-    for (;;) {
-      const sentAt = readClocks(clock)
-      // The write is not awaited: it only waits for buffer space, and a failure surfaces in the
-      // iteration.
-      stream.write(request).catch(() => {})
-      const timer = clock.after(timeoutMs, () => stream.abandon())
-      const { done, value } = await responses.next().finally(() => timer.cancel())
-      if (done) return
-      const response = LeaseKeepAliveResponse.decode(value)
-      yield { response, sentAt }
-      // Schedule from the time of the request, so that a slow consumer does not delay the next
-      // renewal.
-      const nextAt = sentAt.now + (Number(response.TTL) * 1000) / 3
-      await pause(calls, nextAt - clock.now(), { signal: options.signal })
-    }
+    // The write is not awaited: it only waits for buffer space, and a failure surfaces in the read.
+    stream.write(LeaseKeepAliveRequest.encode({ ID: leaseId }).finish()).catch(() => {})
+    const { done, value } = await stream[Symbol.asyncIterator]().next()
+    return done ? undefined : LeaseKeepAliveResponse.decode(value)
   } catch (error) {
     stream.reportFailure(error)
     throw error
   } finally {
+    timer.cancel()
     stream.cancel()
   }
 }

@@ -21,6 +21,7 @@ type Unary = (request: Buffer, call: ServerCall) => Uint8Array | Promise<Uint8Ar
 
 export interface FakeHandlers {
   unary?: Readonly<Record<string, Unary>>
+  maxConcurrentStreams?: number
   streams?: Readonly<Record<string, (stream: ServerStream) => Promise<void>>>
 }
 
@@ -28,7 +29,11 @@ export interface FakeHandlers {
  * Starts a fake server. Handlers are keyed by the method path after `/etcdserverpb.`, such as
  * `KV/Range`.
  */
-export async function startFakeServer({ unary, streams }: FakeHandlers): Promise<FakeServer> {
+export async function startFakeServer({
+  unary,
+  streams,
+  ...limits
+}: FakeHandlers): Promise<FakeServer> {
   const calls: ServerCall[] = []
   const handlers = new Map()
   for (const [path, handle] of Object.entries(unary ?? {})) {
@@ -47,6 +52,7 @@ export async function startFakeServer({ unary, streams }: FakeHandlers): Promise
   }
   const server = createGrpcServer({
     handlers,
+    ...limits,
     receiveMaxBytes: 2 ** 21,
     keepalive: { minTimeMs: 0, permitWithoutStream: true, timeMs: 0, timeoutMs: 0 },
     log: silentLog,

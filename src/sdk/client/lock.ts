@@ -12,7 +12,7 @@ import {
   type QueueEntry,
   queuePrefix,
 } from '../../connection/concurrency/lease-queue.js'
-import { ConnectionError } from '../../connection/errors.js'
+import { ConnectionError, ContextError } from '../../connection/errors.js'
 import { LinkedAbortController } from '../../connection/linked-abort.js'
 import { pause } from '../../connection/retry.js'
 import { systemClock } from '../../platform/clock.js'
@@ -268,13 +268,15 @@ async function waitTimeoutError(
   link: ClientLink,
   { label, name }: Claim,
   ms: number,
-): Promise<Error> {
+): Promise<unknown> {
   const connection = await link.connection()
   const request = oldestKeyRequest(queuePrefix(name))
   try {
     await connection.kv.range(request, { deadlineMs: probeTimeoutMs })
     return new TimeoutError(`${label}: another client holds it`, { isHeld: true })
-  } catch {
+  } catch (error) {
+    if (error instanceof ContextError && error.cause !== undefined)
+      return link.convertError(error, { label, timeoutMs: ms })
     return link.createTimeoutError(label, ms, connection)
   }
 }

@@ -62,6 +62,8 @@ export interface Channel {
 /** A `Channel` that also exposes the state of its connection. */
 export interface DialingChannel extends Channel {
   readonly everConnected: boolean
+  /** The limit on concurrent streams of the server that was reached last, if any was. */
+  readonly streamLimit: number | undefined
   /** The formatted address of the current connection, if there is one. */
   readonly peerAddress: string | undefined
 }
@@ -101,6 +103,9 @@ export function openChannel(options: ChannelOptions): DialingChannel {
     },
     get everConnected() {
       return dialer.everConnected
+    },
+    get streamLimit() {
+      return dialer.streamLimit
     },
     get peerAddress() {
       return dialer.currentConnection?.name

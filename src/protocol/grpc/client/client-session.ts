@@ -173,6 +173,15 @@ export class ClientSession {
     return this.acceptsCalls && this.#http2?.hasCapacity === true
   }
 
+  /** The server's limit on concurrent streams. */
+  get streamLimit(): number {
+    return this.#http2?.maxConcurrentStreams ?? Number.POSITIVE_INFINITY
+  }
+
+  get isAtStreamLimit(): boolean {
+    return (this.#http2?.streamCount ?? 0) >= this.streamLimit
+  }
+
   /**
    * Whether the connection can still be used for new calls. It becomes false even before the
    * draining or close event is emitted.

@@ -71,6 +71,7 @@ export class Dialer {
   #everConnected = false
   #isClosed = false
   #disconnectCount = 0
+  #streamLimit: number | undefined
   readonly #options: DialerOptions
   readonly #waitingCalls = new Set<WaitingCall>()
   readonly #connections = new Set<ClientSession>() // All connections that are not closed.
@@ -108,6 +109,10 @@ export class Dialer {
     return this.#disconnectCount
   }
 
+  get streamLimit(): number | undefined {
+    return this.#streamLimit
+  }
+
   get isClosed(): boolean {
     return this.#isClosed
   }
@@ -125,11 +130,16 @@ export class Dialer {
   }
 
   /**
-   * The error to report as the cause when a call times out without a connection. It is like
-   * `lastError`, but if `diagnose` is set, an attempt that is still pending also counts as a
-   * failure.
+   * The error to report as the cause when a call times out before it is sent. It names the stream
+   * limit if that was reached. Otherwise it is like `lastError`, but if `diagnose` is set, an
+   * attempt that is still pending also counts as a failure.
    */
   get timeoutCause(): Error | undefined {
+    const current = this.#currentConnection
+    if (current?.isAtStreamLimit) {
+      const limit = `its limit of ${current.streamLimit} streams (--max-concurrent-streams)`
+      return new Error(`${current.name}: the call was not sent, since other calls fill ${limit}`)
+    }
     if (this.#options.diagnose === undefined) return this.lastError
     const errors = new Map(this.#errors)
     for (const connection of this.#attempts.keys()) {
@@ -325,6 +335,7 @@ export class Dialer {
     this.#endRound()
     this.#errors.clear()
     this.#everConnected = true
+    this.#streamLimit = connection.streamLimit
     this.#currentConnection = connection
     this.#pool?.add(connection)
     this.#startWaitingCalls(connection)

@@ -87,6 +87,10 @@ export class ClientConnection implements Http2Endpoint, StreamPolicy {
     return this.#phase === 'over'
   }
 
+  get maxConcurrentStreams(): number {
+    return this.#maxConcurrentStreams
+  }
+
   get streamCount(): number {
     return this.#streams.size
   }

@@ -269,7 +269,8 @@ describe('calls that the server did not process', () => {
     const expiringCall = failure(channel.unary('/t.S/M', hello, { deadlineMs: 1000 }))
     const last = channel.unary('/t.S/M', hello)
     clock.advance(1000)
-    expect(await expiringCall).toMatchObject({ code: 4, unprocessed: true })
+    const cause = { message: expect.stringContaining('limit of 1 streams') }
+    expect(await expiringCall).toMatchObject({ code: 4, unprocessed: true, cause })
     sendResponse(stream, 'first')
     expect(String(await first)).toBe('first')
     expect(String(await last)).toBe('2')
