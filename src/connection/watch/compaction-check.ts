@@ -2,10 +2,10 @@
 // needed for servers with the bug `hidesCompaction`, whose watches do not always report that.
 
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
+import { RpcError, Status } from '../../protocol/grpc/status.js'
 import type { CallOptions, Calls } from '../calls.js'
 import { encodeRangeRequest } from '../codecs/kv.js'
 import { CompactedError } from '../errors.js'
-import { isCanceledByCaller, isTransientFailure } from '../failure-rules.js'
 
 interface CompactionQuery {
   /** Any key that the user may read. */
@@ -15,7 +15,10 @@ interface CompactionQuery {
   readonly knownCompactRevision?: bigint | undefined
 }
 
-/** Throws a CompactedError if `revision` can no longer be read. */
+/**
+ * Throws a CompactedError if `revision` can no longer be read, and the error of a read if that
+ * leaves the question open.
+ */
 export async function throwIfCompacted(
   calls: Pick<Calls, 'unary'>,
   { key, revision, knownCompactRevision = 0n }: CompactionQuery,
@@ -23,13 +26,19 @@ export async function throwIfCompacted(
 ): Promise<void> {
   const isCompacted = async (at: bigint): Promise<boolean> => {
     const range = { key: key.length > 0 ? key : Buffer.of(0), revision: String(at) }
-    const request = encodeRangeRequest({ ...range, count_only: true, serializable: true })
+    // The read is linearizable, because a member that lags, or the cache of a proxy, may not know
+    // the compaction yet.
+    const request = encodeRangeRequest({ ...range, count_only: true })
     try {
       await calls.unary('/etcdserverpb.KV/Range', request, 'read', options)
       return false
     } catch (error) {
-      if (isTransientFailure(error) || isCanceledByCaller(error)) throw error
-      return error instanceof EtcdError && error.code === 'compacted'
+      const code = error instanceof EtcdError ? error.code : undefined
+      if (code === 'compacted') return true
+      // A server that does not implement the read is not etcd, and does not have its bug.
+      const isUnimplemented = error instanceof RpcError && error.code === Status.unimplemented
+      if (code === 'futureRevision' || isUnimplemented) return false
+      throw error
     }
   }
   const isKnown = revision < knownCompactRevision

@@ -117,18 +117,28 @@ export class WatchHistory {
 
   /**
    * Returns whether the cluster's history differs from the one that the watch has delivered up to
-   * `revision`. Throws if the cluster is unavailable.
+   * `revision`. `created` is the header with which the new stream has created the watch. Throws if
+   * the cluster is unavailable.
    */
-  async hasChanged(revision: bigint, read: ReadRange): Promise<boolean> {
+  async hasChanged(
+    revision: bigint,
+    created: ResponseHeader | undefined,
+    read: ReadRange,
+  ): Promise<boolean> {
     if (this.#revision === 0n) return false
-    const current = await unlessRejected(read({ key: this.#create.key, count_only: true }))
-    if (this.contradicts(current?.header)) return true
+    // A member can only lag behind its cluster, so a header that agrees needs no confirmation.
+    if (created === undefined || this.contradicts(created)) {
+      const current = await unlessRejected(read({ key: this.#create.key, count_only: true }))
+      if (this.contradicts(current?.header)) return true
+    }
     // The remaining checks do not apply to a watch with filters, which has not received all
     // changes, or to a watch that starts in the future or at the first revision, which has no
     // earlier revisions to compare.
     if (this.#create.filters?.length || revision < 1n || revision > this.#revision) return false
     if (await this.#isLastChangeMissing(revision, read)) return true
-    if (await this.#hasUnseenChanges(revision, read)) return true
+    // The state of a single key has just been compared, so it cannot have other changes.
+    const isCompared = !this.#create.range_end?.length && this.#lastChanged !== undefined
+    if (!isCompared && (await this.#hasUnseenChanges(revision, read))) return true
     const matchesAt = this.#baseline?.matchesAt
     return matchesAt !== undefined && (await unlessRejected(matchesAt(revision))) === false
   }

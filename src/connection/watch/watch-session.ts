@@ -9,7 +9,7 @@
 // that catches up on such a server therefore starts one revision early and drops that revision's
 // events. If the next revision has been compacted, the server then reports the compaction.
 
-import { WatchResponse } from '../../protocol/etcd/gen/rpc.js'
+import { type ResponseHeader, WatchResponse } from '../../protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { LazyEvent } from '../../protocol/etcd/watch-response.js'
 import { RpcError, Status } from '../../protocol/grpc/status.js'
@@ -63,7 +63,7 @@ export class WatchSession implements Watch {
   /** Whether the consumer has received the `created` response, which is delivered only once. */
   #isCreatedDelivered = false
   #isInterrupted = false
-  /** Whether a subscription was suspended for its backlog, and the watch has not caught up since. */
+  /** Whether the watch was suspended for its backlog, and has not caught up since. */
   #isReaderBehind = false
   /** Whether a progress request is waiting for the watch to be created. */
   #isProgressDeferred = false
@@ -164,9 +164,11 @@ export class WatchSession implements Watch {
       if (isAtRisk && position.isContinuation && !startsEarly) continue
       const compaction = isAtRisk ? await this.#checkCompaction(created, start, signal) : undefined
       if (compaction !== undefined && this.#skipCompaction(compaction)) continue
-      await this.#checkHistory(created, signal)
+      const header = isEchoedHeader(created.header, start) ? undefined : created.header
+      await this.#checkHistory(header, signal)
       // As etcd does, report the creation first and the compaction after it.
       if (compaction !== undefined) this.#subscription?.replaceBacklog(compaction)
+      this.#recordResponse({ ...created, header })
       return this.#acceptCreated(created, revision)
     }
     return undefined
@@ -209,15 +211,16 @@ export class WatchSession implements Watch {
    * Throws an EtcdError if the cluster was restored. The check follows the creation of the watch,
    * so that no restore can happen between the two without breaking the stream.
    */
-  async #checkHistory({ header }: WatchResponse, signal: AbortSignal): Promise<void> {
+  async #checkHistory(header: ResponseHeader | undefined, signal: AbortSignal): Promise<void> {
     const { pool, kv, disconnectCount } = this.#deps
     if (this.#isHistoryChecked) return
     const isFirst = !this.#isCreatedDelivered && this.#failureCount === 0
+    const isSuspect = header === undefined || this.#history.contradicts(header)
     const isUninterrupted = isFirst && pool.getDisconnectCount() === disconnectCount
-    if (!isUninterrupted || this.#history.contradicts(header)) {
+    if (!isUninterrupted || isSuspect) {
       const options = { signal, deadlineMs: this.#timeoutMs }
       const check = pool.runCheck(() =>
-        this.#history.hasChanged(this.#position.nextRevision - 1n, (request) =>
+        this.#history.hasChanged(this.#position.nextRevision - 1n, header, (request) =>
           kv.range(request, options),
         ),
       )
@@ -264,7 +267,6 @@ export class WatchSession implements Watch {
 
   #acceptCreated(created: WatchResponse, revision: bigint): WatchResponse | undefined {
     this.#position.recordCreation(revision)
-    this.#recordResponse(created)
     this.#isRunning = true
     if (this.#isProgressDeferred) void this.requestProgress()
     const isFirst = !this.#isCreatedDelivered
@@ -341,6 +343,13 @@ export class WatchSession implements Watch {
 
 /** The ID that the consumer sees, whatever the IDs of the subscriptions. */
 const watchId = '0'
+
+/**
+ * Returns whether a `created` header says nothing about the cluster. When etcd's gRPC proxy adds a
+ * watch to one that it already has, it sends a header with only the requested start revision.
+ */
+const isEchoedHeader = (header: ResponseHeader | undefined, start: bigint): boolean =>
+  header?.cluster_id === '0' && header.member_id === '0' && header.revision === String(start)
 
 /** Returns whether the server may have cut a response short, and has more events to send. */
 function isFullBatch({ events, header }: WatchResponse): boolean {

@@ -4,13 +4,17 @@
 import type { CallOptions } from '../../connection/calls.js'
 import type { Connection, Watch } from '../../connection/connection.js'
 import { waitAtMost } from '../../connection/retry.js'
-import { systemClock } from '../../platform/clock.js'
+import type { Clock } from '../../platform/clock.js'
 
 /** The interval at which the cache expects a response from etcd. */
 export const heartbeatIntervalMs = 1000
 
+/** etcd's gRPC proxy ignores progress requests, so the cache waits only this long. */
+const progressTimeoutMs = 250
+
 interface ProgressDeps {
   readonly connection: Connection
+  readonly clock: Clock
   /** A key that the user may read. */
   readonly key: Buffer
   readonly call: CallOptions
@@ -26,11 +30,14 @@ export class CacheProgress {
   #revision = 0
   /** `loaded` lasts from a complete read of the keys until the watch has been created. */
   #state: 'loaded' | 'watching' | 'disconnected' = 'disconnected'
-  #confirmedAtMs = systemClock.now()
+  #confirmedAtMs: number
   #isRequesting = false
+  /** The time of the first progress request since the watch's last response. */
+  #requestedAtMs: number | undefined
 
   constructor(deps: ProgressDeps) {
     this.#deps = deps
+    this.#confirmedAtMs = deps.clock.now()
   }
 
   get revision(): number {
@@ -50,14 +57,14 @@ export class CacheProgress {
   }
 
   get ageMs(): number {
-    return systemClock.now() - this.#confirmedAtMs
+    return this.#deps.clock.now() - this.#confirmedAtMs
   }
 
   /** Records that all keys were loaded at `revision`, which may be lower after a restore. */
   reset(revision: number): void {
     this.#revision = revision
     this.#state = 'loaded'
-    this.#confirmedAtMs = systemClock.now()
+    this.#confirmedAtMs = this.#deps.clock.now()
   }
 
   advanceTo(revision: number): void {
@@ -68,7 +75,8 @@ export class CacheProgress {
   /** Records a response that shows that the cache is still in sync with the cluster. */
   confirm(): void {
     this.#state = 'watching'
-    this.#confirmedAtMs = systemClock.now()
+    this.#requestedAtMs = undefined
+    this.#confirmedAtMs = this.#deps.clock.now()
     for (const wake of this.#waiters) wake()
   }
 
@@ -84,21 +92,27 @@ export class CacheProgress {
     })
     this.#waiters.add(wake)
     this.#request(() => this.#requestProgress())
-    await waitAtMost(woken, { clock: systemClock, ms, signal }).catch(() => {})
+    await waitAtMost(woken, { clock: this.#deps.clock, ms, signal }).catch(() => {})
     this.#waiters.delete(wake)
   }
 
   /**
    * Confirms the cache with a read if the watch is silent. etcd does not respond to the progress
-   * requests of a watch until the cluster has reached its start revision.
+   * requests of a watch until the cluster has reached its start revision, and its proxy never does.
    */
   checkSilence(): void {
-    if (this.ageMs < 1.5 * heartbeatIntervalMs) return
+    if (!this.#isSilent) return
     this.#request(async () => {
       const { connection, key, call } = this.#deps
       const { header } = await connection.kv.range({ key, count_only: true }, call)
-      if (this.isWatching && Number(header?.revision) === this.#revision) this.confirm()
+      if (!this.isWatching) return
+      if (Number(header?.revision) === this.#revision) this.confirm()
+      else if (this.#isSilent) await this.#compareWithServer()
     })
+  }
+
+  get #isSilent(): boolean {
+    return this.ageMs >= 1.5 * heartbeatIntervalMs
   }
 
   /** Runs one request at a time. A failure only means that the cache is not confirmed. */
@@ -113,12 +127,21 @@ export class CacheProgress {
 
   async #requestProgress(): Promise<void> {
     const bugs = await this.watch?.fetchServerBugs?.()
-    if (bugs?.withholdsProgress === false) return this.watch?.requestProgress()
-    // The progress notifications of an older server can arrive before earlier events or not at all,
-    // so the cached keys are compared with the server's instead.
+    // The progress notifications of an older server can arrive before earlier events or not at all.
+    if (bugs?.withholdsProgress !== false) return this.#compareWithServer()
+    this.#requestedAtMs ??= this.#deps.clock.now()
+    const isOverdue = this.#deps.clock.now() - this.#requestedAtMs >= progressTimeoutMs
+    return isOverdue ? this.#compareWithServer() : this.watch?.requestProgress()
+  }
+
+  /** Advances to the server's revision if the cached keys match the server's. */
+  async #compareWithServer(): Promise<void> {
+    this.#requestedAtMs = undefined
     const startRevision = this.#revision
     const revision = await this.#deps.fetchMatchingRevision()
-    if (revision !== undefined && this.isWatching && this.#revision === startRevision)
-      this.advanceTo(revision)
+    if (revision === undefined || revision < startRevision) return
+    if (!this.isWatching || this.#revision !== startRevision) return
+    this.advanceTo(revision)
+    this.confirm()
   }
 }

@@ -29,6 +29,7 @@ import { type CacheChange, CacheSubscribers } from './cache-subscribers.js'
 import { emitWarning, warnOnError } from './callbacks.js'
 import { parseAndValidateJson, type StandardSchema } from './json-values.js'
 import type { CallSettings, ClientLink } from './link.js'
+import { checkWatchable } from './list.js'
 import { PackedMap } from './packed-map.js'
 import type { PackedValue } from './packed-page.js'
 
@@ -84,6 +85,7 @@ export async function openCache<T>(
   target: CacheTarget,
   { schema, parse, onError = emitWarning, timeout, signal }: CacheSettings<T>,
 ): Promise<Cache<T>> {
+  checkWatchable(target)
   const parseWithSchema =
     schema && ((value: string, key: string) => parseAndValidateJson(key, value, schema))
   const timeoutMs = link.resolveTimeoutMs(timeout)
@@ -116,6 +118,7 @@ export class Cache<T = string> {
     this.#call = { signal: this.#abortController.signal, deadlineMs: deps.timeoutMs }
     this.#progress = new CacheProgress({
       connection: deps.connection,
+      clock: systemClock,
       key: deps.range.key,
       call: this.#call,
       fetchMatchingRevision: () => this.#fetchMatchingRevision(0n),

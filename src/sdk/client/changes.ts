@@ -17,6 +17,7 @@ import { type Change, type ChangeBatch, eventChanges, initialChanges } from './c
 import type { Duration } from './duration.js'
 import { TimeoutError } from './errors.js'
 import type { ClientLink } from './link.js'
+import { checkWatchable } from './list.js'
 
 /** Options for `Etcd.watch()` and `Etcd.watchKey()`. */
 export interface WatchSettings {
@@ -170,6 +171,7 @@ class WatchReader {
     // Throw on a closed client; otherwise a program that restarts a watch whenever it ends would
     // loop forever.
     this.#link.checkOpen()
+    checkWatchable(this.#target)
     const stop = new LinkedAbortController(this.#link.closeSignal, signal)
     this.#stop = stop
     try {

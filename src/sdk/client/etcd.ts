@@ -30,6 +30,7 @@ import {
   lazyCallLabel,
   listEntries,
   toKeyRange,
+  toReadableRange,
 } from './list.js'
 import {
   acquireLock,
@@ -172,14 +173,15 @@ export class Etcd {
 
   /** Returns the number of keys with a prefix or in a range. */
   async count(keys: Keys = '', settings: GetSettings = {}): Promise<number> {
-    const range = { ...toKeyRange(this.#prefix, keys), ...readRequestFields(settings) }
+    const { range, isEmpty } = toReadableRange(toKeyRange(this.#prefix, keys))
+    const request = { ...range, ...readRequestFields(settings), count_only: true }
     const { count, header } = await this.#link.call(
       lazyCallLabel('count', keys),
       settings,
-      ({ kv }, options) => kv.range({ ...range, count_only: true }, options),
+      ({ kv }, options) => kv.range(request, options),
     )
     this.#link.recordHeader(header, settings)
-    return Number(count)
+    return isEmpty ? 0 : Number(count)
   }
 
   /**

@@ -59,13 +59,32 @@ export function toKeyRange(prefix: Buffer, keys: Keys): KeyRange {
   const withPrefix = (key: Data): Buffer => Buffer.concat([prefix, toBuffer(key)])
   if (!isKeyInterval(keys)) return prefixRange(withPrefix(keys))
   const end = keys.to === undefined ? prefixRange(prefix).range_end : withPrefix(keys.to)
-  // To etcd, an empty end means a single key, and an empty key is an error.
-  if (end.length === 0) return emptyRange
-  return { key: fromKeyRange(withPrefix(keys.from)).key, range_end: end }
+  const { key } = fromKeyRange(withPrefix(keys.from))
+  if (end.equals(openEnd) || key.compare(end) < 0) return { key, range_end: end }
+  // To etcd, an empty end means a single key. It permits a range without keys only if its bounds
+  // are strictly inside a granted range, so both are placed directly after `from`.
+  const bound = Buffer.concat([key, Buffer.of(0)])
+  return { key: bound, range_end: bound }
 }
 
-/** A range without keys. Its bound is not NUL, which as an end means that there is no end. */
-const emptyRange: KeyRange = { key: Buffer.of(1), range_end: Buffer.of(1) }
+/** Returns whether a range from `toKeyRange` can contain no key. */
+const isEmptyRange = ({ key, range_end }: KeyRange): boolean =>
+  key.equals(range_end) && !range_end.equals(openEnd)
+
+/** Throws for a range from `toKeyRange` that can contain no key, which etcd refuses to watch. */
+export function checkWatchable({ range, label }: { range: KeyRange; label: string }): void {
+  if (!isEmptyRange(range)) return
+  throw new TypeError(`${label}: the range is empty: \`to\` must come after \`from\``)
+}
+
+/**
+ * Returns the range to read for one from `toKeyRange`, and whether to discard the result. A user
+ * who may read only the key `from` may read no empty range, so that key is read in its place.
+ */
+export function toReadableRange(range: KeyRange): { range: KeyRange; isEmpty: boolean } {
+  if (!isEmptyRange(range)) return { range, isEmpty: false }
+  return { range: { key: range.key.subarray(0, -1), range_end: Buffer.alloc(0) }, isEmpty: true }
+}
 
 /**
  * Returns a function that builds the label of a call for error messages. It is lazy because most
@@ -100,15 +119,16 @@ export async function* listEntries(
   try {
     const connection = await link.connection()
     const afterKey = after === undefined ? undefined : link.fullKey(prefix, after)
-    const range = rangeAfter(toKeyRange(prefix, keys), afterKey, settings)
+    const { range: selected, isEmpty } = toReadableRange(toKeyRange(prefix, keys))
+    const range = isEmpty ? selected : rangeAfter(selected, afterKey, settings)
     if (range === undefined) return
-    if (needsSingleRequest(settings)) {
+    if (isEmpty || needsSingleRequest(settings)) {
       const { kvs, header } = await connection.kv.range(
         buildRangeRequest(range, settings),
         callOptions,
       )
       link.recordHeader(header, settings)
-      for (const kv of kvs) yield toEntry(toStoredKey(kv))
+      if (!isEmpty) for (const kv of kvs) yield toEntry(toStoredKey(kv))
       return
     }
     const source = createClusterSource(

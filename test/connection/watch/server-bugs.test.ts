@@ -65,6 +65,17 @@ test.each([11, 12, 26, 27, 123_456])('reads find the compaction revision %i', as
   await expect(check).rejects.toMatchObject({ compactRevision: expected })
 })
 
+test('a read that is rejected does not rule out a compaction', async () => {
+  const check = (code: 'permissionDenied' | 'futureRevision') =>
+    throwIfCompacted(
+      { unary: () => Promise.reject(new EtcdError(code)) },
+      { key, revision: 9n },
+      {},
+    )
+  await expect(check('permissionDenied')).rejects.toMatchObject({ code: 'permissionDenied' })
+  await expect(check('futureRevision')).resolves.toBeUndefined()
+})
+
 /** Returns 'delete' or 'compacted', whichever a watch reports first. */
 async function firstOutcome(responses: ReturnType<Watch[typeof Symbol.asyncIterator]>) {
   for (;;) {

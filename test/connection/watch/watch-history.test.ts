@@ -5,7 +5,7 @@ import type { Connection } from '../../../src/connection/connect.js'
 import { isHistoryChanged } from '../../../src/connection/errors.js'
 import { prefixRange } from '../../../src/connection/key-range.js'
 import { WatchHistory } from '../../../src/connection/watch/watch-history.js'
-import { ResponseHeader, WatchResponse } from '../../../src/protocol/etcd/gen/rpc.js'
+import { RangeResponse, ResponseHeader, WatchResponse } from '../../../src/protocol/etcd/gen/rpc.js'
 import { startCuttingProxy } from '../../support/cutting-proxy.js'
 import { startEmbedded } from '../../support/embedded.js'
 import { connected } from '../connecting.js'
@@ -84,4 +84,22 @@ test.each([
   const history = new WatchHistory(watched, undefined)
   history.record(WatchResponse.fromPartial({ header }))
   expect(history.contradicts({ ...header, ...change })).toBe(expected)
+})
+
+test.each([
+  ['5', false],
+  ['7', true],
+])('one read checks a single key, here of revision %s', async (mod_revision, expected) => {
+  const key = Buffer.from('k')
+  const header = ResponseHeader.fromPartial({ cluster_id: '7', revision: '50' })
+  const history = new WatchHistory({ key }, undefined)
+  history.record(
+    WatchResponse.fromPartial({ header, events: [{ kv: { key, mod_revision: '5' } }] }),
+  )
+  let readCount = 0
+  const hasChanged = await history.hasChanged(50n, header, async () => {
+    readCount++
+    return RangeResponse.fromPartial({ header, kvs: [{ key, mod_revision }] })
+  })
+  expect([hasChanged, readCount]).toEqual([expected, 1])
 })

@@ -5,6 +5,8 @@ import type { Watch } from '../../../src/connection/connect.js'
 import {
   AuthenticateResponse,
   type DeepPartial,
+  RangeRequest,
+  RangeResponse,
   StatusResponse,
   WatchRequest,
   WatchResponse,
@@ -39,6 +41,13 @@ async function startVersion(version: string, ...scripts: readonly Script[]) {
   const server = await startFakeServer({
     unary: {
       'Auth/Authenticate': respondInOrder(token.finish()),
+      // The cluster is at revision 4. Its history is unreadable, which is inconclusive.
+      'KV/Range': (request) => {
+        if (RangeRequest.decode(request).revision !== '0') throw status('unimplemented', 'history')
+        return RangeResponse.encode(
+          RangeResponse.fromPartial({ header: { revision: '4' } }),
+        ).finish()
+      },
       'Maintenance/Status': respondInOrder(
         StatusResponse.encode(StatusResponse.fromPartial({ version })).finish(),
       ),
@@ -225,6 +234,23 @@ test('an old server’s progress does not move the position, however late it is 
   expect(server.creates.map((create) => create?.start_revision)).toEqual(['0', '11'])
   await connection.close()
   await finished
+})
+
+test('the start revision in a proxy’s header is not taken for the cluster’s', async () => {
+  await using server = await startWatchServer(
+    async (send) => {
+      await send(created('5'))
+      await failStream()
+    },
+    async (send, stream) => {
+      await send(created('4'))
+      await send({ events: events('5') })
+      await untilAborted(stream)
+    },
+  )
+  await using connection = await connected(server.endpoint)
+  const watch = connection.watch({ key, start_revision: '5' }, { baseline: { revision: 4n } })
+  expect(await take(watch, 2)).toEqual(['created', '5'])
 })
 
 test('drops events that are repeated or precede the start revision', async () => {

@@ -1,15 +1,19 @@
-// This test checks that a failed request behind `Cache.reaches()` is no unhandled rejection, which
-// would end the user's program and which fails the test run.
+// These tests check how a cache confirms its revision when its requests fail or get no response. An
+// unhandled rejection would end the user's program, and fails the test run.
 import { expect, test } from 'vitest'
 import type { Connection } from '../../../src/connection/connection.js'
+import { bugsOfVersion } from '../../../src/connection/watch/server-bugs.js'
+import { systemClock } from '../../../src/platform/clock.js'
 import { EtcdError } from '../../../src/protocol/etcd/rpc-errors.js'
 import { CacheProgress } from '../../../src/sdk/client/cache-progress.js'
 import { eventually } from '../../support/cluster.js'
+import { createManualClock } from '../../support/manual-clock.js'
 
 test('a rejected progress request is ignored, and the next poll sends another one', async () => {
   let requestCount = 0
   const progress = new CacheProgress({
     connection: {} as Connection,
+    clock: systemClock,
     key: Buffer.from('k'),
     call: {},
     async fetchMatchingRevision() {
@@ -24,3 +28,30 @@ test('a rejected progress request is ignored, and the next poll sends another on
   })
   expect([progress.revision, requestCount]).toEqual([7, 2])
 })
+
+test.each(['reaches()', 'the heartbeat'])(
+  '%s compares the keys if progress requests get no response',
+  async (caller) => {
+    const clock = createManualClock()
+    const kv = { range: async () => ({ header: { revision: '7' } }) }
+    const progress = new CacheProgress({
+      connection: { kv } as unknown as Connection,
+      clock,
+      key: Buffer.from('k'),
+      call: {},
+      fetchMatchingRevision: async () => 7,
+    })
+    progress.watch = {
+      requestProgress: async () => {},
+      fetchServerBugs: async () => bugsOfVersion('3.7.0'),
+      async *[Symbol.asyncIterator]() {},
+    }
+    progress.confirm()
+    await eventually('the revision advances', async () => {
+      clock.advance(1000)
+      if (caller === 'reaches()') void progress.poll(1, undefined)
+      else progress.checkSilence()
+      return progress.revision === 7 || undefined
+    })
+  },
+)

@@ -165,6 +165,33 @@ test.each(['', 'prefix/'])('empty bounds of a range, with the prefix "%s"', asyn
   expect(await etcd.count({ from: 'a', to: '\0' })).toBe(prefix === '' ? 2 : 0)
 })
 
+test('an empty range needs only the permission for `from`, and cannot be watched', async () => {
+  await using server = await startServer()
+  const root = await server.etcd(patient)
+  await root.put('one', '')
+  const { auth } = await root.services()
+  await auth.roleAdd({ name: 'app' })
+  for (const [key = '', end = ''] of [['one'], ['a/', 'a0']]) {
+    const perm = { permType: 2 as const, key: Buffer.from(key), range_end: Buffer.from(end) }
+    await auth.roleGrantPermission({ name: 'app', perm })
+  }
+  for (const name of ['root', 'app']) {
+    await auth.userAdd({ name, password: 'secret' })
+    await auth.userGrantRole({ user: name, role: name })
+  }
+  await auth.authEnable()
+  const etcd = await server.etcd({ ...patient, user: 'app', password: 'secret' })
+  for (const from of ['one', 'a/', 'a/1']) {
+    expect(await etcd.count({ from, to: '' })).toBe(0)
+    expect((await etcd.getAll({ from, to: '' })).size).toBe(0)
+  }
+  expect(await etcd.prefix('a/').deletePrefix({ from: '', to: '' })).toBe(0)
+  for (const to of ['', 'a/0', 'a/1']) {
+    await expect(etcd.watch({ from: 'a/1', to }).ready()).rejects.toThrow('the range is empty')
+    await expect(etcd.cache({ from: 'a/1', to })).rejects.toThrow('the range is empty')
+  }
+})
+
 test('maxRequestBytes allows larger writes, and each limit names its setting', async () => {
   await using server = await startServer({ limits: { requestBytes: 3_000_000 } })
   const put = async (sizeBytes: number, options: { maxRequestBytes?: number } = {}) =>
