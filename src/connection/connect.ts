@@ -42,7 +42,8 @@ export async function connect(options: ConnectOptions, deps: ConnectDeps): Promi
   const { guard, calls } = await applyGuard(unguardedCalls, options)
   const { dialTimeoutMs, tls } = options
   const { seenRevision } = deps
-  const connection = createConnection(calls, channel, { dialTimeoutMs, tls, guard, seenRevision })
+  const settings = { dialTimeoutMs, tls, guard, seenRevision, userName: options.user?.name }
+  const connection = createConnection(calls, channel, settings)
   if (deps.logsInLazily) return connection
   try {
     await connection.login({ deadlineMs: dialTimeoutMs > 0 ? dialTimeoutMs : undefined })
@@ -78,12 +79,13 @@ interface ConnectionSettings {
   tls: ConnectOptions['tls']
   guard: Guard | undefined
   seenRevision: SeenRevision | undefined
+  userName: string | undefined
 }
 
 function createConnection(
   calls: Calls,
   { channel, endpointCount, getStreamLimit }: OpenedChannel,
-  { dialTimeoutMs, tls, guard, seenRevision }: ConnectionSettings,
+  { dialTimeoutMs, tls, guard, seenRevision, userName }: ConnectionSettings,
 ): Connection {
   const callable = createCallable(calls, seenRevision)
   // Service clients are created on access, because a command uses few of them. The cast is needed
@@ -95,6 +97,7 @@ function createConnection(
   return {
     tls,
     guard,
+    userName,
     get kv() {
       return client(KVClient)
     },

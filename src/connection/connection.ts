@@ -231,6 +231,8 @@ export interface Connection {
    * @internal
    */
   readonly tls: TlsSettings
+  /** @internal The user who logs in with a password, if any. */
+  readonly userName?: string | undefined
   /**
    * The error of the last failed attempt to reach an endpoint, if any, for use in messages.
    * @internal

@@ -3,7 +3,6 @@
 // current state of the cluster that the global flags describe.
 
 import type { Connection } from '../../connection/connect.js'
-import { openEnd } from '../../connection/key-range.js'
 import { coveredDirectory, type KeyDirectory } from '../../data/keyspace/key-directory.js'
 import { openSource } from '../../data/keyspace/open-source.js'
 import { type Source, SourceError } from '../../data/keyspace/source.js'
@@ -15,7 +14,6 @@ import {
   type SourceSpec,
 } from '../../data/keyspace/source-spec.js'
 import { isTimeSpec } from '../../data/keyspace/time-spec.js'
-import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { displayText } from '../output/display-text.js'
 import { argToBytes, type CommandContext, UsageError } from './command.js'
 import { contextBackupSpec } from './context-backup.js'
@@ -69,11 +67,28 @@ export async function resolveStoredSpec(
   ctx: CommandContext,
   spec: SourceSpec,
 ): Promise<SourceSpec> {
-  if (spec.kind === 'path' && (await ctx.files.exists(spec.path))) return spec
+  if (spec.kind === 'path' && (await ctx.files.exists(spec.path))) {
+    await rejectHiddenContext(ctx, spec)
+    return spec
+  }
   const resolved = (await resolveSourceSpec(ctx, spec)) ?? spec
   const backup = await contextBackupSpec(ctx, resolved)
   const moment = parseMoment(formatMoment(resolved) ?? '')
   return backup === undefined || moment === undefined ? resolved : { ...backup, ...moment }
+}
+
+/** Throws if a path that has the name of a context cannot have the moment that follows it. */
+async function rejectHiddenContext(
+  ctx: CommandContext,
+  spec: SourceSpec & { kind: 'path' },
+): Promise<void> {
+  const { path, time, history } = spec
+  if ((time ?? history) === undefined || !(await ctx.hasContext(path))) return
+  const { isBackup } = await import('../../data/keyspace/backup-source.js')
+  const backup = await contextBackupSpec(ctx, { kind: 'cluster', context: path })
+  if (backup === undefined || (await isBackup(path, ctx.files))) return
+  const advice = `run the command in another folder, or name ${backup.path}@${formatMoment(spec)}`
+  throw new SourceError(`./${path} hides the context ${path}, and is not a backup; ${advice}`)
 }
 
 /** Connects to the cluster that `spec` names, or to the current cluster if it names no other. */
@@ -102,21 +117,9 @@ export async function openCommandSource(
     return openSpec(ctx, { ...backup, history, ...(revision && { revision }) })
   }
   const cluster = await openSpec(ctx, resolvedSpec, backup.path)
-  if (revision === undefined || !(await isRevisionCompacted(cluster))) return cluster
+  if (revision === undefined || !(await cluster.isCompacted?.())) return cluster
   await cluster.close()
   return openSpec(ctx, { ...backup, revision })
-}
-
-/** Returns whether the cluster has compacted the revision of `source`. */
-async function isRevisionCompacted(source: Source): Promise<boolean> {
-  try {
-    await source.countKeys([{ key: openEnd, range_end: Buffer.alloc(0) }])
-    return false
-  } catch (error) {
-    const { cause } = error as Error
-    if (cause instanceof EtcdError && cause.code === 'compacted') return true
-    throw error
-  }
 }
 
 function openSpec(ctx: CommandContext, spec: SourceSpec, backupPath?: string): Promise<Source> {

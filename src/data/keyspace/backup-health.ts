@@ -42,7 +42,7 @@ export interface BackupHealth {
 export interface BackupHealthDeps extends StoreDeps {
   readonly clock: Clock
   /** The cluster of the backup. If it is undefined or fails, only the files are judged. */
-  readonly connection: (BackupConnection & Pick<Connection, 'kv'>) | undefined
+  readonly connection: (BackupConnection & Pick<Connection, 'kv' | 'userName'>) | undefined
 }
 
 /** Returns the health of the backup at `path`. A failure to read it is a result, not an error. */

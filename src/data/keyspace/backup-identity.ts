@@ -4,13 +4,14 @@
 //     a context names another cluster's backup       a warning; commands that write refuse it
 //
 // A cluster that was just restored also differs from its backup, and reading that backup is how its
-// keys are recovered, so it gets only the warning. A backup that the user names by its location is
-// not compared with any cluster.
+// keys are recovered. A backup is therefore refused only on evidence that it is another cluster's.
+// A backup that the user names by its location is not compared with any cluster.
 import type { Connection } from '../../connection/connection.js'
 import { ContextError } from '../../connection/errors.js'
 import { openEnd } from '../../connection/key-range.js'
 import type { Clock } from '../../platform/clock.js'
 import { CorruptionError } from '../../storage/errors.js'
+import { isBeingWritten } from '../backup/chain/activity.js'
 import { type Chain, lastSegment, toChain } from '../backup/chain/chain.js'
 import {
   findMixedBackups,
@@ -32,17 +33,19 @@ import {
   compareFirstKeys,
   compareLastPuts,
   type EvidenceDeps,
-  isRestoredFrom,
+  findOriginEvidence,
 } from './key-evidence.js'
 import { SourceError } from './source.js'
 import { formatLocalTime } from './time-spec.js'
+
+export type CheckedConnection = EvidenceDeps['connection'] & Pick<Connection, 'maintenance'>
 
 /** The cluster whose context names a backup. */
 export interface BackupOwner {
   readonly clock: Clock
   /** How long a reader of the backup waits for a cluster that may be down. */
   readonly timeoutMs?: number | undefined
-  connect(): Promise<Pick<Connection, 'maintenance' | 'kv'>>
+  connect(): Promise<CheckedConnection>
 }
 
 export interface SelectedBackup {
@@ -103,14 +106,20 @@ export function describeEarlierCluster(
 }
 
 export interface ClusterCheckDeps extends EvidenceDeps {
-  readonly connection: Pick<Connection, 'maintenance' | 'kv'>
+  readonly connection: CheckedConnection
   readonly clock: Clock
 }
 
 /** Whether a cluster continues the newest history of a backup. */
 export type ClusterMatch =
   | { readonly kind: 'same' }
-  | { readonly kind: 'different' | 'unknown'; readonly reason: string }
+  | { readonly kind: 'unknown'; readonly reason: string }
+  | {
+      readonly kind: 'different'
+      readonly reason: string
+      /** Whether the ID, the revision or the Raft index differ as they do after a restore. */
+      readonly isRestorePlausible: boolean
+    }
 
 /** With `isQuick`, no snapshot is read, so the result is more often unknown. */
 export async function matchCluster(
@@ -120,14 +129,16 @@ export async function matchCluster(
   const segment = lastSegment(deps.chain)
   if (segment === undefined) return { kind: 'unknown', reason: 'it has no readable changes' }
   const reason = await findPositionMismatch(deps, recordedPositionOf(segment))
-  if (reason !== undefined) return { kind: 'different', reason }
+  if (reason !== undefined) return { kind: 'different', reason, isRestorePlausible: true }
   try {
     const recent = await compareLastPuts(deps)
     const evidence = recent.kind === 'none' && !isQuick ? await compareFirstKeys(deps) : recent
     if (evidence.kind === 'same') return evidence
-    return evidence.kind === 'different'
-      ? { kind: 'different', reason: `the cluster has other keys at revision ${evidence.revision}` }
-      : { kind: 'unknown', reason: 'the cluster ID is the same, but no key could be compared' }
+    if (evidence.kind === 'none') {
+      return { kind: 'unknown', reason: 'the cluster ID is the same, but no key could be compared' }
+    }
+    const difference = `the cluster has other keys at revision ${evidence.revision}`
+    return { kind: 'different', reason: difference, isRestorePlausible: false }
   } catch (error) {
     if (!(error instanceof CorruptionError || error instanceof SnapshotError)) throw error
     return { kind: 'unknown', reason: error.message }
@@ -157,10 +168,9 @@ export const describeUncheckedBackup = (path: string, reason: string): string =>
 
 export interface OwnerCheck {
   readonly warnings: readonly string[]
-  /**
-   * Set if the backup is not that of the cluster, and the cluster was not restored from it either:
-   * why nothing may be written from it, and what to do.
-   */
+  /** Set if the cluster does not continue the backup, so that it is not backed up: a sentence. */
+  readonly mismatch?: string
+  /** Set if the backup is that of another cluster: why nothing may be written, and what to do. */
   readonly refusal?: string
 }
 
@@ -178,16 +188,46 @@ export async function checkBackupOwner(
     const match = await matchCluster(deps)
     if (match.kind === 'same') return { warnings: [] }
     if (match.kind === 'unknown') return unchecked(match.reason)
-    const mismatch = `reading from ${path}, which belongs to another history: ${match.reason}`
-    if (await isRestoredFrom(deps).catch(() => false)) {
-      return { warnings: [`${mismatch}; the cluster seems to have been restored from it`] }
+    const { isOtherCluster, explanation } = await explainMismatch(deps, match)
+    const subject = `reading from ${path}, which belongs to another history`
+    const warnings = [`${subject}: ${match.reason}; ${explanation}`]
+    if (!isOtherCluster) {
+      const advice = 'start `backup follow` for it, or correct the context'
+      return { warnings, mismatch: `the context's cluster is not backed up in ${path}; ${advice}` }
     }
-    const cause = "unless the cluster was replaced, the context names another cluster's backup"
     const advice = 'correct the context, or name the backup by its location'
     const refusal = `${path} is not the backup of the context's cluster; ${advice}`
-    return { warnings: [`${mismatch}; ${cause}`], refusal }
+    return { warnings, mismatch: refusal, refusal }
   } catch (error) {
-    if (!(error instanceof Error)) throw error
-    return unchecked(error instanceof ContextError ? 'the cluster does not respond' : error.message)
+    return unchecked(describeFailure(error))
   }
+}
+
+function describeFailure(error: unknown): string {
+  if (!(error instanceof Error)) throw error
+  return error instanceof ContextError ? 'the cluster does not respond' : error.message
+}
+
+/** Decides whether a cluster that does not continue the backup may have been restored from it. */
+async function explainMismatch(
+  deps: ClusterCheckDeps,
+  { isRestorePlausible }: { isRestorePlausible: boolean },
+): Promise<{ isOtherCluster: boolean; explanation: string }> {
+  const origin = await findOriginEvidence(deps).catch(
+    (error) => ({ kind: 'none', cause: describeFailure(error) }) as const,
+  )
+  if (origin.kind === 'foreignKey' || (origin.kind === 'sharedKey' && !isRestorePlausible)) {
+    const explanation =
+      "unless the cluster was replaced, the context names another cluster's backup"
+    return { isOtherCluster: true, explanation }
+  }
+  if (await isBeingWritten(deps).catch(() => false)) {
+    return { isOtherCluster: true, explanation: 'another cluster is still being backed up there' }
+  }
+  const explanation =
+    origin.kind === 'none'
+      ? `could not check whether the cluster was restored from it: ${origin.cause}`
+      : 'they share a key, but a restore from this backup cannot be told from a clone, ' +
+        'or from another cluster with the same first writes'
+  return { isOtherCluster: false, explanation }
 }

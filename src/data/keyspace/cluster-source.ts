@@ -152,8 +152,33 @@ class ClusterSource implements Source {
   }
 
   async revision(): Promise<number> {
-    if (this.#revision === undefined) await this.#range({ key: openEnd })
+    if (this.#revision === undefined) await this.#probe(this.#range)
     return this.#revision ?? 0
+  }
+
+  async isCompacted(): Promise<boolean> {
+    try {
+      await this.#probe(this.#range)
+      return false
+    } catch (error) {
+      if (error instanceof SourceError && isEtcdError(error.cause, 'compacted')) return true
+      // The caller's own reads report a compaction then.
+      if (isEtcdError(error, 'permissionDenied')) return false
+      throw error
+    }
+  }
+
+  /** Calls `read` for a key that the user may read, when the key itself does not matter. */
+  async #probe(read: (request: DeepPartial<RangeRequest>) => Promise<Buffer>): Promise<Buffer> {
+    try {
+      return await read({ key: openEnd })
+    } catch (error) {
+      if (!isEtcdError(error, 'permissionDenied')) throw error
+      const { fetchPermittedRanges } = await import('./permitted-ranges.js')
+      const [range] = await fetchPermittedRanges(this.connection, this.#deps.call)
+      if (range === undefined) throw error
+      return read({ key: range.key, count_only: true })
+    }
   }
 
   /**
@@ -457,8 +482,12 @@ class ClusterSource implements Source {
     }
     if (error.code !== 'futureRevision') return error
     const { connection, call } = this.#deps
-    const newest = summarizeRange(await connection.rangeRaw({ key: openEnd }, call)).metadata.header
+    const response = await this.#probe((request) => connection.rangeRaw(request, call))
+    const newest = summarizeRange(response).metadata.header
     const problem = futureRevisionMessage(this.name, revision, Number(newest?.revision))
     return new SourceError(problem, { cause: error })
   }
 }
+
+const isEtcdError = (error: unknown, code: EtcdError['code']): boolean =>
+  error instanceof EtcdError && error.code === code

@@ -3,14 +3,18 @@
 // would take minutes, so a key's history uses only the newest part. To read the whole backup, the
 // user names it with --from.
 
-import type { Connection } from '../../connection/connection.js'
 import type { KeyRange } from '../../connection/key-range.js'
 import type { Clock } from '../../platform/clock.js'
 import type { Change } from '../../protocol/etcd/key-value-view.js'
 import { readChain } from '../backup/chain/chain.js'
 import { readKeyHistory, selectRecentCoverages } from '../backup/read/key-history.js'
 import { openStore, type StoreDeps } from '../backup/store/open-store.js'
-import { describeUncheckedBackup, matchCluster, selectBackup } from './backup-identity.js'
+import {
+  type CheckedConnection,
+  describeUncheckedBackup,
+  matchCluster,
+  selectBackup,
+} from './backup-identity.js'
 import { describeMissingChanges } from './backup-moment.js'
 import { isBackup } from './backup-source.js'
 import { type BackupHistoryRef, readBackupHistory } from './deleted/backup-history.js'
@@ -33,7 +37,7 @@ export interface ClusterBackup {
 }
 
 interface OlderChangesDeps extends ClusterBackup, StoreDeps {
-  readonly connection: Pick<Connection, 'maintenance' | 'kv'>
+  readonly connection: CheckedConnection
   readonly clock: Clock
 }
 

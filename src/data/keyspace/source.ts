@@ -123,6 +123,8 @@ export interface Source {
   readonly writeRefusal?: string | undefined
   /** Only for a backup: returns whether the cluster continues the history that is read. */
   isBackupOf?(connection: Connection): Promise<boolean>
+  /** Returns whether a running cluster has compacted the revision of this source. */
+  isCompacted?(): Promise<boolean>
   /** Whether changes come with their times, as far as a backup has recorded them. */
   readonly hasChangeTimes?: boolean
   /**

@@ -23,12 +23,12 @@ export const optionalFolderArg = (args: readonly string[], commandName: string) 
 
 /**
  * Returns `folder`, or else the backup that the context names, with a warning if that is not the
- * backup of the context's cluster. With `isStrict`, another cluster's backup is an error.
+ * backup of the context's cluster. `failsOn` names the result of that check that is an error.
  */
 export async function folderOrDefault(
   ctx: CommandContext,
   folder: string | undefined,
-  { isStrict }: { isStrict: boolean },
+  { failsOn }: { failsOn: 'mismatch' | 'refusal' | undefined },
 ): Promise<string> {
   if (folder !== undefined) return folder
   const { path, owner } = (await contextBackupSpec(ctx, { kind: 'cluster' })) ?? {}
@@ -38,9 +38,10 @@ export async function folderOrDefault(
   }
   const store = await openBackupStore(ctx, path)
   const chain = await readChain(store)
-  const { warnings, refusal } = await checkBackupOwner({ store, chain }, { path, owner })
-  for (const warning of warnings) ctx.warn(`${warning}\n`)
-  if (isStrict && refusal !== undefined) throw new CommandError(refusal, { exitCode: 1 })
+  const check = await checkBackupOwner({ store, chain }, { path, owner })
+  for (const warning of check.warnings) ctx.warn(`${warning}\n`)
+  const problem = failsOn && check[failsOn]
+  if (problem !== undefined) throw new CommandError(problem, { exitCode: 1 })
   return path
 }
 

@@ -34,7 +34,9 @@ export const pruneCommand = defineCommand({
   },
   async run(ctx, options) {
     const { keepForMs, isDryRun } = options
-    const folder = await folderOrDefault(ctx, options.folder, { isStrict: !isDryRun })
+    const folder = await folderOrDefault(ctx, options.folder, {
+      failsOn: isDryRun ? undefined : 'refusal',
+    })
     const store = await openBackupStore(ctx, folder)
     const plan = await planPrune(store, await readChain(store), {
       keepForMs,

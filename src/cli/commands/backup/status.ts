@@ -32,7 +32,9 @@ export const backupStatusCommand = defineCommand({
   },
   async run(ctx, options) {
     const { maxLagMs, listsRanges } = options
-    const folder = await folderOrDefault(ctx, options.folder, { isStrict: maxLagMs !== undefined })
+    const folder = await folderOrDefault(ctx, options.folder, {
+      failsOn: maxLagMs === undefined ? undefined : 'mismatch',
+    })
     const store = await openBackupStore(ctx, folder)
     const chain = await readChain(store)
     const now = ctx.clock.wall()

@@ -18,7 +18,7 @@ export const verifyCommand = defineCommand({
   options: ({ live }, args) => ({ folder: optionalFolderArg(args, 'verify'), isLive: live }),
   async run(ctx, options) {
     const { isLive } = options
-    const folder = await folderOrDefault(ctx, options.folder, { isStrict: false })
+    const folder = await folderOrDefault(ctx, options.folder, { failsOn: undefined })
     const store = await openBackupStore(ctx, folder)
     const { clock } = ctx
     let step = folder

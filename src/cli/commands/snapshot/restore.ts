@@ -153,7 +153,10 @@ async function withSnapshotFile<T>(
   const existingEntries = await ctx.files.list(target).catch(() => [])
   // The restore will reject a non-empty data directory, so do not write a temporary file first.
   if (existingEntries.length > 0) return work(file, restore)
-  if (backupSpec === undefined) return withObjectKeptOpen(ctx, file, () => work(file, restore))
+  if (backupSpec === undefined) {
+    await rejectContextName(ctx, file)
+    return withObjectKeptOpen(ctx, file, () => work(file, restore))
+  }
   const tempFile = `${target}.snapshot`
   if (await ctx.files.exists(tempFile))
     throw new CommandError(`${tempFile} already exists`, { exitCode: 1 })
@@ -165,6 +168,21 @@ async function withSnapshotFile<T>(
   } finally {
     await ctx.files.remove(tempFile)
   }
+}
+
+/** Throws if `file` does not exist and names a context, as `--from` would accept. */
+async function rejectContextName(ctx: CommandContext, file: string): Promise<void> {
+  const [, name = file, moment = ''] = /^(.+)(@[^@]*)$/.exec(file) ?? []
+  if (parseS3Location(file) !== undefined || (await ctx.files.exists(file).catch(() => true)))
+    return
+  if (!(await ctx.hasContext(name))) return
+  const { contextBackupSpec } = await import('../../framework/context-backup.js')
+  const backup = await contextBackupSpec(ctx, { kind: 'cluster', context: name })
+  const advice = backup
+    ? `name its backup: ${backup.path}${moment}`
+    : 'name a snapshot file or the location of a backup'
+  const problem = `${name} is a context, which \`snapshot restore\` does not read`
+  throw new CommandError(`${problem}; ${advice}`, { exitCode: 1 })
 }
 
 /**

@@ -6,6 +6,7 @@ import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { ContextError } from '../../../../src/connection/errors.js'
 import { systemClock } from '../../../../src/platform/clock.js'
+import { systemFiles } from '../../../../src/platform/files.js'
 import {
   type BackedUpCluster,
   startBackedUpCluster,
@@ -16,6 +17,9 @@ let cluster: BackedUpCluster
 let cli: ContextCli
 /** A time at which the agent was running. */
 let recordedTime = 0
+
+/** An hour later, the backup has evidently stopped, so no command waits for its next sample. */
+const later = { clock: { ...systemClock, wall: () => systemClock.wall() + 3_600_000 } }
 
 beforeAll(async () => {
   cluster = await startBackedUpCluster()
@@ -85,7 +89,7 @@ test('a backup of another history is not read without a warning', async () => {
     'backup prune --keep-for 1d --dry-run',
   ]
   for (const line of readers) {
-    const { stderr } = await otherCli(line)
+    const { stderr } = await otherCli(line, later)
     expect(stderr.match(/from B, which belongs to another history/g), line).toHaveLength(1)
     expect((await cli(line)).stderr, line).not.toContain('another history')
   }
@@ -130,13 +134,72 @@ describe.each([
   })
 })
 
-test('a cluster that was restored from the backup gets its keys, with a warning', async () => {
+test.each([
+  ['unchanged keys', ['in-snapshot'], 'cannot be told from a clone'],
+  ['rewritten keys', ['in-snapshot', 'new'], 'cannot be told from a clone'],
+  ['no keys', [], 'could not check whether the cluster was restored from it: the cluster has no'],
+])('a restored cluster with %s gets its keys, with a warning', async (_, values, warning) => {
   await using restored = await startBackedUpCluster()
-  await restored.put('/app/old', 'in-snapshot')
+  for (const value of values) await restored.put('/app/old', value)
+  if (values.length > 1) await restored.compact()
   const restoredCli = await createContextCli({ ...restored, folder: cluster.folder })
-  const stderr = expect.stringContaining('seems to have been restored from it')
-  expect(await restoredCli('rollback /app --from @h1:3 --yes')).toMatchObject({ code: 0, stderr })
+  const stderr = expect.stringContaining(warning)
+  const probe = { code: 1, stderr: expect.stringContaining('is not backed up in B') }
+  expect(await restoredCli('backup status --max-lag 1d', later)).toMatchObject(probe)
+  const rollback = await restoredCli('rollback /app --from @h1:3 --yes', later)
+  expect(rollback).toMatchObject({ code: 0, stderr })
   expect((await restoredCli('get /app/old --print-value-only')).stdout).toBe('in-changes\n')
+})
+
+test('the backup of a clone is refused while it is being written', async () => {
+  await using staging = await startBackedUpCluster()
+  await using prod = await startBackedUpCluster()
+  for (const one of [staging, prod]) await one.put('/app/schema', '1')
+  await staging.put('/app/db', 'staging')
+  const prodCli = await createContextCli({ ...prod, folder: staging.folder })
+  await staging.record(async () => {
+    const stderr = expect.stringContaining('another cluster is still being backed up there')
+    expect(await prodCli('rollback /app --from @h1 --yes')).toMatchObject({ code: 1, stderr })
+  })
+  // The last sample is recent, but none follows.
+  const after: typeof systemClock.after = (ms, callback) =>
+    systemClock.after(ms === 500 ? 0 : ms, callback)
+  const clock = { ...systemClock, after }
+  expect((await prodCli('rollback /app --from @h1 --yes', { clock })).code).toBe(0)
+})
+
+test('a user who may read only a prefix gets compacted revisions, and may keep leases', async () => {
+  await using own = await startBackedUpCluster()
+  await own.put('/app/a', 'good')
+  await own.record(async () => {
+    await own.put('/app/a', 'bad')
+    for (let count = 0; count < 17; count++) await own.put('/other', String(count))
+  })
+  await own.compact()
+  const ownCli = await createContextCli(own)
+  const setUp = [
+    'role add app',
+    'role grant-permission app readwrite /app/ --prefix',
+    'user add app:pw',
+    'user grant-role app app',
+    'user add root:pw',
+    'auth enable',
+  ]
+  for (const line of setUp) await ownCli(line)
+  expect(await ownCli('--user app:pw rollback /app/ --from 2 --leases keep --dry-run')).toEqual({
+    code: 0,
+    stdout: '~ /app/a\n',
+    stderr: '',
+  })
+  expect((await ownCli('--user app:pw ls /app/ --from 99')).stderr).toContain('revision 99')
+})
+
+test('the snapshot commands say what to use in place of a context that they cannot read', async () => {
+  const restore = await cli(`snapshot restore prod@1s --data-dir ${cluster.dir}/new`)
+  expect(restore).toMatchObject({ code: 1, stderr: expect.stringContaining('its backup: B@1s') })
+  const files = { ...systemFiles, exists: async (file: string) => file === 'prod' }
+  const { stderr } = await cli(`snapshot save ${cluster.dir}/new.db --from prod@1s`, { files })
+  expect(stderr).toMatch(/\.\/prod hides the context prod, .* B@1s/)
 })
 
 test('a reader says so if the cluster has no key left to compare', async () => {
