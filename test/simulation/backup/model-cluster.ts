@@ -103,6 +103,12 @@ export class ModelCluster {
     this.#append({ key: leased.key, value: 'regranted', lease: this.#grant(leased.lease) })
   }
 
+  /** Writes a key again with its lease. */
+  renew(key: string): void {
+    const lease = liveWrites(this.writes).find((write) => write.key === key)?.lease ?? 0
+    this.#append({ key, value: 'renewed', lease })
+  }
+
   #grant(lease: number): number {
     this.#ttls.set(lease, [...this.ttlsOf(lease), ++this.#lastTtl])
     return lease

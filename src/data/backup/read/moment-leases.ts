@@ -1,18 +1,14 @@
 // This module reads the TTLs of the leases at a moment of a backup. They come from the snapshot and
-// from the frames that the agent wrote some time after each lease's first change. A lease ID that
-// was granted again has several TTLs, and only then are the changes read to choose among them.
+// from the frames that the agent wrote some time after each lease's first change.
 
+import { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
+import type { Records } from '../../snapshot/records.js'
 import type { Segment } from '../chain/runs.js'
-import {
-  type Frame,
-  type FrameChunk,
-  readFrameChunks,
-  readFrameChunksUntilInvalid,
-} from '../format/frames.js'
-import { LeaseTracker } from '../format/lease-tracker.js'
+import { type FrameChunk, readFrameChunks, readFrameChunksUntilInvalid } from '../format/frames.js'
 import { decodeLeases } from '../format/leases.js'
-import { ChangeBlock, changeAt } from '../format/records.js'
+import { ChangeBlock, changeAt, isDeletionAt, revisionAt } from '../format/records.js'
 import { isUnreadableError, type Store } from '../store/store.js'
+import { LeaseGrants, type Ttls } from './lease-grants.js'
 
 /** The fields of a `Moment` on which its TTLs depend. */
 interface LeaseQuery {
@@ -22,56 +18,54 @@ interface LeaseQuery {
   readonly laterSegments?: readonly Segment[]
 }
 
-type Ttls = ReadonlyMap<bigint, number>
-
-/** Returns the granted TTLs in seconds. `snapshotTtls` are those of the moment's snapshot. */
+/** Returns the granted TTLs in seconds. `snapshot` has the records of the moment's snapshot. */
 export async function readMomentTtls(
   store: Store,
   moment: LeaseQuery,
-  snapshotTtls: Ttls,
+  snapshot: Records,
 ): Promise<Ttls> {
-  const ttls = new Map(snapshotTtls)
-  let isAmbiguous = false
-  for await (const { bytes, frames } of readChunks(store, moment)) {
-    for (const [lease, ttl] of frames.flatMap((frame) => decodeLeases(bytes, frame))) {
-      if (!ttls.has(lease)) ttls.set(lease, ttl)
-      else if (ttls.get(lease) !== ttl) isAmbiguous = true
-    }
-  }
-  return isAmbiguous ? new Map([...ttls, ...(await replayTtls(store, moment))]) : ttls
+  const snapshotTtls = await snapshot.leaseTtls()
+  const ttls = await replayTtls(store, moment, new LeaseGrants(snapshotTtls, new Map()))
+  // These leases got a key without a TTL after it. Their keys in the snapshot may show that they
+  // have not ended in between. That is rare, so the snapshot is read only then.
+  const doubtful = new Set([...snapshotTtls.keys()].filter((lease) => !ttls.has(lease)))
+  if (doubtful.size === 0) return ttls
+  const keys = await readLeasedKeys(snapshot, doubtful)
+  return replayTtls(store, moment, new LeaseGrants(snapshotTtls, keys))
 }
 
-/**
- * Returns for each lease the TTL that was written last before the moment. If the lease may have
- * been granted again since then, it is the next TTL instead.
- */
-async function replayTtls(store: Store, moment: LeaseQuery): Promise<Ttls> {
-  const ttls = new Map<bigint, number>()
-  const tracker = new LeaseTracker()
-  /** The leases that were new up to the moment, and whose TTL has not followed yet. */
-  const awaited = new Set<bigint>()
-  let revision = 0
-  for await (const chunk of readChunks(store, moment)) {
-    for (const frame of chunk.frames) {
-      for (const change of changesIn(chunk, frame, { after: moment.snapshot.revision })) {
-        revision = change.revision
-        const lease = tracker.add(change)
-        if (lease === undefined) continue
-        if (revision <= moment.revision) awaited.add(lease)
-        else awaited.delete(lease)
-      }
-      const isBeforeMoment = revision > 0 && revision <= moment.revision
-      for (const [lease, ttl] of decodeLeases(chunk.bytes, frame)) {
-        if (awaited.delete(lease) || isBeforeMoment) ttls.set(lease, ttl)
+async function replayTtls(store: Store, moment: LeaseQuery, grants: LeaseGrants): Promise<Ttls> {
+  const range = { after: moment.snapshot.revision, baseOffset: 0, file: '' }
+  for await (const { bytes, position, frames } of readChunks(store, moment)) {
+    const pair = new KeyValueView(bytes, 0, 0)
+    for (const frame of frames) {
+      for (const [lease, ttl] of decodeLeases(bytes, frame)) grants.addTtl(lease, ttl)
+      if (!grants.needsChanges) continue
+      const block = new ChangeBlock({ bytes, position, frames: [frame] }, range)
+      for (let index = 0; index < block.count; index++) {
+        if (revisionAt(block, index) > moment.revision) grants.passRevision()
+        pair.move(block.valueStart(index), block.valueEnd(index))
+        grants.addChange(pair, isDeletionAt(block, index) ? 0n : pair.lease)
       }
     }
   }
-  return ttls
+  return grants.finish()
 }
 
-function changesIn(chunk: FrameChunk, frame: Frame, { after }: { after: number }) {
-  const block = new ChangeBlock({ ...chunk, frames: [frame] }, { after, baseOffset: 0, file: '' })
-  return Array.from({ length: block.count }, (_, index) => changeAt(block, index))
+/** Returns the keys that have one of `leases` at the end of the snapshot, as latin1 strings. */
+async function readLeasedKeys(
+  snapshot: Records,
+  leases: ReadonlySet<bigint>,
+): Promise<Map<string, bigint>> {
+  const leaseByKey = new Map<string, bigint>()
+  for await (const block of snapshot.blocks()) {
+    for (let index = 0; index < block.count; index++) {
+      const { pair } = changeAt(block, index)
+      if (leases.has(pair.lease)) leaseByKey.set(pair.key.toString('latin1'), pair.lease)
+      else if (leaseByKey.size > 0) leaseByKey.delete(pair.key.toString('latin1'))
+    }
+  }
+  return leaseByKey
 }
 
 /**

@@ -157,7 +157,7 @@ export async function openMomentRecords(
     },
     async leaseTtls() {
       await checkDigestOnce()
-      return readMomentTtls(store, moment, await records.leaseTtls())
+      return readMomentTtls(store, moment, records)
     },
     close,
     [Symbol.asyncDispose]: close,

@@ -63,6 +63,37 @@ test.each(['running', 'killed'])(
   },
 )
 
+test('a grant that ended while no agent ran does not get the TTL of another grant', async () => {
+  const { cluster, start, idle, restore } = simulateAgent(await createFolder())
+  cluster.put('in-snapshot', { isLeased: true })
+  const kill = start()
+  await idle(5)
+  kill()
+  cluster.regrant()
+  cluster.put('in-snapshot', { isLeased: false })
+  cluster.put('new', { isLeased: true })
+  cluster.regrant()
+  start()
+  await idle(15)
+  const notices = expect.arrayContaining([expect.stringContaining('1 lease gets a TTL of 60')])
+  expect(await restore({ revision: 4 })).toMatchObject({ leasesWithoutTtl: [1], notices })
+  expect(await restore({ revision: 6 })).toMatchObject({ leasesWithoutTtl: [2], notices })
+  expect(await restore()).toMatchObject({ leasesWithoutTtl: [], leasesWithOldTtl: [] })
+})
+
+test('a lease that has kept a key of the snapshot keeps its TTL', async () => {
+  const { cluster, start, idle, restore } = simulateAgent(await createFolder())
+  cluster.put('a', { isLeased: true })
+  const kill = start()
+  await idle(5)
+  kill()
+  cluster.renew('a')
+  cluster.put('a', { isLeased: false })
+  start()
+  await idle(15)
+  expect(await restore({ revision: 3 })).toMatchObject({ leasesWithoutTtl: [] })
+})
+
 test('a restore does not mention a lease without a TTL that has no keys any more', async () => {
   const { cluster, start, idle, restore } = simulateAgent(await createFolder())
   start()
