@@ -58,6 +58,12 @@ export interface ResolvedMoment {
   readonly writeRefusal?: string | undefined
 }
 
+/** The parts of a `ResolvedMoment` that say which files it is read from. */
+export type MomentSelection = Pick<
+  ResolvedMoment,
+  'store' | 'chain' | 'history' | 'moment' | 'requestedTime'
+>
+
 export interface OpenMoment extends ResolvedMoment {
   readonly records: Records
 }

@@ -11,15 +11,13 @@ import type { AuthState } from '../backup/format/segment-header.js'
 import { creationTimeOf, fileKindOf, sequenceNumberOf } from '../backup/store/file-names.js'
 import { isUnreadableError, type Store } from '../backup/store/store.js'
 import { SnapshotError } from '../snapshot/errors.js'
-import type { ResolvedMoment } from './backup-moment.js'
-
-type Selection = Pick<ResolvedMoment, 'store' | 'chain' | 'history' | 'moment' | 'requestedTime'>
+import type { MomentSelection } from './backup-moment.js'
 
 export const describeAuth = ({ isEnabled }: AuthState): string =>
   `with authentication ${isEnabled ? 'enabled' : 'disabled'}`
 
 /** Returns a sentence that says why the users may differ, or undefined if they cannot. */
-export async function findUnknownUsers(selection: Selection): Promise<string | undefined> {
+export async function findUnknownUsers(selection: MomentSelection): Promise<string | undefined> {
   const { history, moment } = selection
   const { snapshot } = moment
   // A snapshot that is later than the moment stands in for any earlier one of its history.
@@ -29,7 +27,7 @@ export async function findUnknownUsers(selection: Selection): Promise<string | u
 }
 
 async function compareUnnamedSnapshots(
-  { store, chain, history, moment, requestedTime: time }: Selection,
+  { store, chain, history, moment, requestedTime: time }: MomentSelection,
   after: string,
 ): Promise<string | undefined> {
   const lastName = segmentsOf(history.runs).at(-1)?.name ?? ''
@@ -59,7 +57,7 @@ const readIfIntact = (store: Store, file: string) =>
   })
 
 /** Describes a loss before the moment that may include both a snapshot and its header. */
-function findLostHeader(selection: Selection, after: string): string | undefined {
+function findLostHeader(selection: MomentSelection, after: string): string | undefined {
   const { chain, history, moment, requestedTime = Number.POSITIVE_INFINITY } = selection
   const { inventory } = chain
   const segments = segmentsOf(history.runs)

@@ -68,7 +68,7 @@ export const backupMutations: readonly SourceMutation[] = [
   },
   {
     name: 'each member resolves a relative time anew',
-    file: 'keyspace/restore-checks.ts',
+    file: 'keyspace/member-moment.ts',
     original: '!isRelativeTime(spec.time)',
     replacement: 'true',
   },

@@ -4,7 +4,7 @@ import { type CommandContext, CommandError } from '../../framework/command.js'
 /** The declaration of --yes. */
 export const yesFlag = [
   '--yes',
-  'accept the users and roles of another snapshot, if one of the backup is lost',
+  'accept users and roles that may not be those of the moment of a backup',
   false,
 ] as const
 

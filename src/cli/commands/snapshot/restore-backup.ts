@@ -1,7 +1,9 @@
 // This module prepares `snapshot restore` for a moment of a continuous backup: it saves the moment
 // as a snapshot file, describes it, and bases --bump-revision on all that the backup knows.
-import { highestRevisionOf } from '../../../data/backup/chain/chain.js'
+import { isBeingWritten } from '../../../data/backup/chain/activity.js'
+import { highestRevisionOf, readChain } from '../../../data/backup/chain/chain.js'
 import { openMomentRecords } from '../../../data/backup/read/moment.js'
+import { openStore } from '../../../data/backup/store/open-store.js'
 import {
   describeEarlierHistory,
   type MomentSpec,
@@ -12,7 +14,7 @@ import { saveMomentAsSnapshot } from '../../../data/keyspace/save-source.js'
 import { formatLocalTime } from '../../../data/keyspace/time-spec.js'
 import { KeyReader } from '../../../data/snapshot/key-reader.js'
 import { parseInitialMembers, type RestoreOptions } from '../../../data/snapshot/restore.js'
-import type { CommandContext } from '../../framework/command.js'
+import { type CommandContext, CommandError } from '../../framework/command.js'
 import { startProgressLine } from '../../framework/progress-line.js'
 import { confirmOtherUsers } from './confirm-users.js'
 
@@ -37,6 +39,7 @@ export async function prepareRestore(
     progress = await startProgress()
   }
   try {
+    if (memberCount > 1 && restore.bumpRevision > 0) await requireStoppedBackup(ctx, spec)
     const saved = await saveMomentAsSnapshot(tempFile, spec, ctx, { memberCount, confirmUsers })
     const summary = await summarize(saved, spec)
     const bump = raiseBump(restore, saved, { memberCount })
@@ -47,6 +50,15 @@ export async function prepareRestore(
   } finally {
     progress.stop()
   }
+}
+
+/** A bump is counted from the end of the backup, which must be the same for every member. */
+async function requireStoppedBackup(ctx: CommandContext, { path }: MomentSpec): Promise<void> {
+  const store = await openStore(path, ctx)
+  if (!(await isBeingWritten({ store, chain: await readChain(store), clock: ctx.clock }))) return
+  const problem = `${path} is still being written, so --bump-revision could differ between members`
+  const advice = 'stop `backup follow` until all members are restored'
+  throw new CommandError(`nothing restored: ${problem}; ${advice}`, { exitCode: 1 })
 }
 
 async function summarize(saved: ResolvedMoment, { path }: MomentSpec): Promise<string> {

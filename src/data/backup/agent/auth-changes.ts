@@ -21,18 +21,29 @@ interface AuthCheckDeps {
 
 const changedReason = 'users or roles have changed'
 
-/** Returns the reason for a new snapshot, if the cluster's AuthStatus shows one. */
+interface AuthObservation {
+  /** Undefined if the cluster did not report it. */
+  readonly isEnabled: boolean | undefined
+  /** The reason for a new snapshot, if there is one. */
+  readonly reason: string | undefined
+}
+
+/** Compares the cluster's AuthStatus with a snapshot. */
 export async function findAuthChange(
   { connection, signal }: AuthCheckDeps,
   { auth }: SnapshotInfo,
-): Promise<string | undefined> {
+): Promise<AuthObservation> {
   const current = await fetchAuthState(connection, signal)
-  if (current !== undefined) return isSameAuth(current, auth) ? undefined : changedReason
+  if (current !== undefined) {
+    const reason = isSameAuth(current, auth) ? undefined : changedReason
+    return { isEnabled: current.isEnabled, reason }
+  }
   // etcd 3.4 has no AuthStatus, so a login is attempted instead. With authentication enabled, each
   // attempt would leave a warning in the member's log.
-  if (auth.isEnabled) return undefined
-  const isEnabled = await isAuthEnabled(connection.auth, { signal, deadlineMs: requestTimeoutMs })
-  return isEnabled ? 'authentication was enabled' : undefined
+  const isEnabled = auth.isEnabled
+    ? undefined
+    : await isAuthEnabled(connection.auth, { signal, deadlineMs: requestTimeoutMs })
+  return { isEnabled, reason: isEnabled ? 'authentication was enabled' : undefined }
 }
 
 /**

@@ -44,7 +44,12 @@ const flushIntervalMs = 50
  */
 const maxBufferedBytes = 8 * 1024 * 1024
 const pollsPerCompactionCheck = 10
-const authCheckIntervalMs = 60_000
+const authCheckIntervalMs = 3000
+/**
+ * A series of changes to users and roles causes one snapshot in this time. Enabling authentication
+ * does not wait, because until its snapshot a restore gives a cluster that anyone can read.
+ */
+const minAuthSnapshotIntervalMs = 60_000
 /**
  * If the cluster is ahead but no changes arrive for more than this many polls, the watched member
  * is taken to be partitioned.
@@ -75,6 +80,8 @@ export class BackupSession {
   #isSynced = true
   /** A snapshot whose users and roles may not be the cluster's, and the reason. */
   #outdated: { readonly file: string; readonly reason: string } | undefined
+  /** The last time at which authentication was seen to be disabled, on the wall clock. */
+  #authDisabledAt: number | undefined
 
   constructor(deps: SessionDeps) {
     this.#deps = deps
@@ -186,17 +193,24 @@ export class BackupSession {
   }
 
   async #pollAuth(): Promise<void> {
-    const deps = { connection: this.#deps.connection, store: this.#readStore, signal: this.#signal }
+    const { connection, clock } = this.#deps
+    const deps = { connection, store: this.#readStore, signal: this.#signal }
     const inherited = this.#position.snapshot
+    let nextSnapshotAt = Number.NEGATIVE_INFINITY
     await this.#pause(pollIntervalMs)
     for (let isFirst = true; ; isFirst = false) {
       const { snapshot } = this.#position
-      if (snapshot !== undefined) {
+      if (snapshot !== undefined && snapshot.file !== this.#outdated?.file) {
+        const sentAt = clock.wall()
+        const { isEnabled, reason: change } = await findAuthChange(deps, snapshot)
+        if (isEnabled === false) this.#authDisabledAt = sentAt
         const isUncompared = isFirst && snapshot.file === inherited?.file
-        const reason =
-          (await findAuthChange(deps, snapshot)) ??
-          (isUncompared ? await findAccessChange(deps, snapshot) : undefined)
-        if (reason !== undefined) this.#outdated = { file: snapshot.file, reason }
+        const reason = change ?? (isUncompared ? await findAccessChange(deps, snapshot) : undefined)
+        const isDue = clock.now() >= nextSnapshotAt || (isEnabled && !snapshot.auth.isEnabled)
+        if (reason !== undefined && isDue) {
+          this.#outdated = { file: snapshot.file, reason }
+          nextSnapshotAt = clock.now() + minAuthSnapshotIntervalMs
+        }
       }
       await this.#pause(authCheckIntervalMs)
     }
@@ -280,7 +294,9 @@ export class BackupSession {
         await removeIfAllowed(store, snapshot.file)
         throw new Error('the member that sent it is lagging')
       }
-      await this.#journal.addSnapshot(snapshot)
+      const isFirstWithAuth = snapshot.auth.isEnabled && !this.#position.snapshot?.auth.isEnabled
+      const authDisabledAt = isFirstWithAuth ? this.#authDisabledAt : undefined
+      await this.#journal.addSnapshot({ ...snapshot, ...(authDisabledAt && { authDisabledAt }) })
       leases.noteSnapshot(snapshot.revision)
       log(`took a snapshot at revision ${snapshot.revision}, because ${reason}`)
       return true

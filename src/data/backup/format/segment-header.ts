@@ -84,6 +84,11 @@ export interface SnapshotInfo {
   /** The time at which the snapshot was completed, in milliseconds since the Unix epoch. */
   readonly time: number
   readonly auth: AuthState
+  /**
+   * Set if authentication is enabled in this snapshot and not in the previous one: the last time at
+   * which the agent saw it disabled, if it did.
+   */
+  readonly authDisabledAt?: number
   /** The SHA-256 at the end of the file, in hexadecimal. Early tsctl releases did not record it. */
   readonly digest?: string
 }
@@ -150,6 +155,7 @@ interface StoredSnapshotInfo {
   readonly revision: number
   readonly compacted: number
   readonly auth: StoredAuthState
+  readonly authDisabledAt?: number | undefined
   readonly digest?: string | undefined
 }
 
@@ -191,6 +197,7 @@ function toStored(header: SegmentHeader): StoredSegmentHeader {
       revision: snapshot.revision,
       compacted: snapshot.compactRevision,
       auth: copyAuthState(snapshot.auth),
+      authDisabledAt: snapshot.authDisabledAt,
       digest: snapshot.digest,
     },
     previous: previous && {
@@ -236,6 +243,7 @@ function fromStored(stored: StoredSegmentHeader): SegmentHeader {
       revision: snapshot.revision,
       compactRevision: snapshot.compacted,
       auth: copyAuthState(snapshot.auth),
+      ...(snapshot.authDisabledAt !== undefined && { authDisabledAt: snapshot.authDisabledAt }),
       ...(snapshot.digest !== undefined && { digest: snapshot.digest }),
     }
   }

@@ -99,8 +99,10 @@ describe('several members', () => {
   })
 
   test.each([
-    ['D/b', 'D/b@h1:4'],
-    ['D/b@h1', 'D/b@h1:4'],
+    ['D/b', 'D/b@2026-12-23T14:03:00.000Z'],
+    ['D/b@h1:4', 'D/b@2026-12-23T14:03:00.000Z'],
+    ['D/b@2026-12-23T14:03:00.000Z', undefined],
+    ['D/b@2026-12-23T14:01:00.000Z', undefined],
     ['D/b@2026-12-23T14:01', 'D/b@h1:3'],
     ['D/b@14:01', 'D/b@h1:3'],
     ['D/b@h1:3', undefined],
@@ -117,6 +119,29 @@ describe('several members', () => {
     expect((await restore(`${exact} ${members}`)).stderr).toMatch(
       /authentication enabled\nusers or roles changed before the next snapshot, .* 14:02:00\n$/,
     )
+  })
+
+  test('a revision is not exact while a snapshot is being written', async () => {
+    await writeBackup('b')
+    await writeFile(path.join(dir, 'b', '00000005-20261223T140230Z.db'), '')
+    expect((await restore(`D/b@h1:3 ${members} --yes`)).stderr).toContain('members from D/b@2026')
+  })
+
+  test('a bump is refused while the backup is being written', async () => {
+    await writeBackup('b')
+    const wall = () => start + 3 * minuteMs + 1000
+    const store = createFolderStore(path.join(dir, 'b'), systemFiles)
+    const writer = new ChainWriter(store, await readChain(store), wall)
+    await writer.startSegment({ history: 'a', historyNumber: 1, clusterId: 'a', after: 4 })
+    const after: typeof systemClock.after = (ms, callback) =>
+      systemClock.after(ms === 500 ? 0 : ms, async () => {
+        await writer.appendSample({ time: wall(), revision: 4, compactRevision: -1 })
+        callback()
+      })
+    const line = `D/b@h1:3 ${members} --bump-revision 100 --mark-compacted`
+    const result = await restore(line, { clock: { ...systemClock, wall, after } })
+    await writer.close()
+    expect(result).toMatchObject({ code: 1, stderr: expect.stringContaining('being written') })
   })
 
   test('a bump names the revision that all members must have', async () => {
@@ -213,6 +238,13 @@ describe('users and roles', () => {
     })
   })
 
+  test('a moment that may follow the enabling of authentication needs --yes', async () => {
+    await writeBackup('b', { auths: [noUsers, withUsers] })
+    const stderr = expect.stringContaining('authentication was enabled between')
+    expect(await restore('D/b@14:01')).toMatchObject({ code: 7, stderr })
+    expect(await restore('D/b@14:01 --yes')).toMatchObject({ code: 0, stderr })
+  })
+
   test('a terminal is asked', async () => {
     const [, , newer = ''] = await writeBackup('b', { auths: [noUsers, withUsers] })
     await rm(newer)
@@ -222,7 +254,7 @@ describe('users and roles', () => {
 
   test.each([
     ['it had the same users', 'D/b', noUsers],
-    ['it is later than the moment', 'D/b@14:01', withUsers],
+    ['it is later than the moment', 'D/b@14:01', { ...noUsers, revision: 1 }],
   ])('a lost snapshot needs no confirmation if %s', async (_, source, auth) => {
     const [, , newer = ''] = await writeBackup('b', { auths: [noUsers, auth] })
     await rm(newer)

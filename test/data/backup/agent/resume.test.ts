@@ -180,8 +180,31 @@ test('enabling authentication causes a snapshot on etcd 3.4, which has no AuthSt
     vi.spyOn(auth, 'authStatus').mockRejectedValue(new Error('unknown method AuthStatus'))
   })
   cluster.changeUsers()
-  await idle(62)
+  await idle(8)
   expect([count('took a snapshot'), (await restore())?.users]).toEqual([2, cluster.users])
+})
+
+test('a restore asks only for a moment after authentication was last seen disabled', async () => {
+  const { cluster, idle, restore, wall } = await backUp(await createFolder())
+  const now = () => ({ time: new Date(wall()).toISOString() })
+  const before = now()
+  await idle(5)
+  cluster.changeUsers()
+  const after = now()
+  await idle(8)
+  expect(await restore(before)).toMatchObject({ users: 0, wasConsentAsked: false })
+  expect(await restore(after)).toMatchObject({ users: 0, wasConsentAsked: true })
+})
+
+test('a series of changes to users causes one snapshot a minute', async () => {
+  const { cluster, idle, restore, count } = await backUp(await createFolder())
+  for (let change = 0; change < 5; change++) {
+    cluster.changeUsers()
+    await idle(10)
+  }
+  expect(count('because users or roles have changed')).toBe(1)
+  await idle(20)
+  expect((await restore())?.users).toBe(cluster.users)
 })
 
 const rejection = (code: 'authOldRevision' | 'permissionDenied') => new EtcdError(code)
