@@ -6,6 +6,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { Connection } from '../../../src/connection/connect.js'
 import { withUnknownOutcome } from '../../../src/connection/errors.js'
 import { EtcdError } from '../../../src/protocol/etcd/rpc-errors.js'
+import { RpcError, Status } from '../../../src/protocol/grpc/status.js'
 import { run } from '../../cli/framework/run.js'
 import { type EmbeddedServer, startEmbedded } from '../../support/embedded.js'
 import { open } from './sample-history.js'
@@ -216,10 +217,11 @@ test('a lost response neither stops a plan nor causes a duplicate write', async 
       const before = await readState()
       await executeWrites(later)
       let count = 0
+      const cause = new RpcError(Status.unavailable, 'etcdserver: request timed out')
       const args = ['rollback', '', '--from', String(targetRevision), '--prune']
       const { code } = await tsctl(args, async (...call) => {
         const response = await real.kv.txn(...call)
-        if (count++ === lostIndex) throw withUnknownOutcome(new EtcdError('timeout'))
+        if (count++ === lostIndex) throw withUnknownOutcome(new EtcdError('timeout', { cause }))
         return response
       })
       expect(code).toBe(0)

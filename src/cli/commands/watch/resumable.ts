@@ -181,15 +181,17 @@ async function* resumeWatch(
     return { reason, isRestored: true }
   }
   let skipCount = checkpoint.extraEvents
+  let deliveredRevision = String(revision)
   for await (const response of connection.watch(
     { ...createRequest, start_revision: startRevision },
     { signal, baseline: { revision } },
   )) {
     if (isHistoryChanged(response)) return { reason: 'the cluster was restored', isRestored: true }
     if (response.canceled && response.compact_revision !== '0') {
-      const reason = `changes after revision ${revision} were compacted`
+      const reason = `changes after revision ${deliveredRevision} were compacted`
       return { reason, isRestored: await wasRestored(ctx, params) }
     }
+    deliveredRevision = response.events.at(-1)?.kv?.mod_revision ?? deliveredRevision
     const alreadyHandled = response.events
       .slice(0, skipCount)
       .filter((event) => revisionOf(event) === startRevision)
