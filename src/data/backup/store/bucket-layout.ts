@@ -68,9 +68,10 @@ export const isBackupObject = (objectName: string, keyPrefix: string): boolean =
 /** Returns the object name of the end marker of `segment`, whether or not the marker exists yet. */
 export function endMarkerName(segment: BucketFile | undefined): string {
   if (segment === undefined) return partName(placeholderSegmentName, 0)
-  // The highest of these offsets is the segment's size, unless a part is missing or truncated.
+  // The highest of these offsets is the segment's size, unless a part is missing or truncated. A
+  // part that was truncated to nothing still occupies the name of its offset.
   const ends = segment.objects.map(
-    (part) => part.offset + (isEndMarker(part, segment.name) ? 0 : part.size),
+    (part) => part.offset + (isEndMarker(part, segment.name) ? 0 : Math.max(part.size, 1)),
   )
   return partName(segment.name, Math.max(1, ...ends))
 }

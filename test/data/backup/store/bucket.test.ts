@@ -121,6 +121,23 @@ test('consolidates the parts that a killed agent left, and keeps unrelated objec
   )
 })
 
+test('an agent continues a backup whose last part was truncated to nothing', async () => {
+  const bucket = createBucket()
+  const write = async (after: number): Promise<void> => {
+    const writer = await writerOf(storeIn(bucket))
+    await writer.startSegment({ history, clusterId: cluster, after })
+    await writer.sync()
+    await writer.append(changesFrom(after + 1, 'k=v'), { isComplete: true })
+    await writer.sync()
+  }
+  await write(1)
+  const lastPart = [...bucket.objects.keys()].findLast((name) => /changes\.\d+$/.test(name))
+  bucket.objects.set(lastPart ?? '', Buffer.alloc(0))
+  expect(await lastRevisionIn(bucket)).toBe(1)
+  await write(1)
+  expect(await lastRevisionIn(bucket)).toBe(2)
+})
+
 test('a reader sees all synced data while parts are being merged', async () => {
   const bucket = createBucket()
   const writer = await writerOf(storeIn(bucket))
