@@ -11,7 +11,7 @@
 // where there is any. `isOutcomeUnknown` says whether a write may have been applied nevertheless.
 
 import { ConnectionError, ContextError, withUnknownOutcome } from '../../connection/errors.js'
-import { isTransientFailure } from '../../connection/failure-rules.js'
+import { classifyFailure, isTransientFailure } from '../../connection/failure-rules.js'
 import { SourceError } from '../../data/keyspace/source.js'
 import { EtcdError, type EtcdErrorCode } from '../../protocol/etcd/rpc-errors.js'
 import { DialError } from '../../protocol/grpc/client/channel.js'
@@ -133,7 +133,9 @@ function convertError(error: unknown, call: CallContext): unknown {
   if (origin === undefined && details.startsWith('grpc: received message larger than max'))
     return etcdErrorWithAdvice('requestTooLarge', details, { label, cause: inner })
   if (code !== Status.unavailable && code !== Status.canceled) {
-    return etcdErrorWithAdvice('unknown', details, { label, cause: inner })
+    // A stopping member sends the errors of its Raft library, for which etcd defines no code.
+    const isStopping = code === Status.unknown && classifyFailure(inner) === 'memberFailed'
+    return etcdErrorWithAdvice(isStopping ? 'stopped' : 'unknown', details, { label, cause: inner })
   }
   return new ConnectionError(`${label}: ${details}`, { code: 'connectionLost', cause: inner })
 }

@@ -27,7 +27,7 @@ test('the outcome is unknown if any attempt of a write may have been applied', a
   const { faults } = server
   const etcd = await server.etcd(patient)
   faults.fail('Put', stopped)
-  expect(await failure(etcd.put('a', '1'))).toMatchObject(unknownOutcome)
+  expect(await failure(etcd.put('a', '1'))).toMatchObject({ ...unknownOutcome, code: 'stopped' })
   faults.fail('Put', denied)
   expect(await failure(etcd.put('a', '1'))).toMatchObject(knownOutcome)
   faults.fail('Txn', stopped)
