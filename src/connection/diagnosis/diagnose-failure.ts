@@ -97,6 +97,9 @@ export async function diagnoseDialError(
   // The probe alone is not enough, because its handshake may time out on a busy machine.
   if (tlsProbe.isTls || certificateFaults.has(fault)) {
     if (!usesTls) return { symptom: 'speaksTls', facts }
+    if (fault === 'hungUp' && (await acceptsClient(address, tlsProbe, deps))) {
+      return { symptom: 'hungUp', facts }
+    }
     return diagnoseCertificate(failure, tlsProbe, { facts, deps })
   }
   // Byte 3 of an HTTP/2 frame is its type. If the server speaks plaintext HTTP/2 and the client
@@ -108,6 +111,21 @@ export async function diagnoseDialError(
   const overHttp =
     reply.startsWith('HTTP/1') && (await diagnoseOverHttp(address, withoutTls(deps), facts))
   return overHttp || diagnoseReply(reply, facts)
+}
+
+/**
+ * Returns whether a server that closed a connection has no objection to this client. A member that
+ * restarts closes connections too, so only a probe can show that a certificate is refused.
+ */
+async function acceptsClient(
+  address: Address,
+  anonymousProbe: TlsProbeResult,
+  { tls: client, ...deps }: DiagnoseDeps,
+): Promise<boolean> {
+  if (anonymousProbe.acceptsClient) return true
+  if (client?.cert === undefined) return false
+  const probe = await probeTls(address, { ...deps, serverName: client.serverName, client })
+  return probe.acceptsClient
 }
 
 const withoutTls = (deps: DiagnoseDeps): DiagnoseDeps => ({ ...deps, tls: undefined })
@@ -186,7 +204,7 @@ function diagnoseReply(reply: string, facts: Observation['facts']): Observation 
 
 function diagnoseCertificate(
   { fault }: DialError,
-  { certificate, allowsAnonymous }: TlsProbeResult,
+  { certificate }: TlsProbeResult,
   { facts, deps: { tls, clock } }: { facts: Observation['facts']; deps: DiagnoseDeps },
 ): Observation {
   const dayOf = (date: string): string => new Date(date).toISOString().slice(0, 10)
@@ -215,7 +233,6 @@ function diagnoseCertificate(
     }
     case 'certificateRefused':
     case 'hungUp': {
-      if (allowsAnonymous && fault === 'hungUp') return { symptom: 'hungUp', facts }
       if (tls?.cert === undefined) return { symptom: 'certificateMissing', facts }
       const [clientCertificate] = parseCertificates(normalizePem(Buffer.from(tls.cert)))
       const isExpired =

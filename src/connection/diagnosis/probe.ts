@@ -4,7 +4,7 @@ import type { X509Certificate } from 'node:crypto'
 import net, { type LookupFunction } from 'node:net'
 import tls from 'node:tls'
 import type { Clock } from '../../platform/clock.js'
-import type { Address } from '../../protocol/grpc/client/channel.js'
+import type { Address, TlsOptions } from '../../protocol/grpc/client/channel.js'
 
 /**
  * The timeout of a probe. Servers that respond at all do so immediately, so it only has to cover
@@ -68,30 +68,38 @@ export interface TlsProbeResult {
   readonly isTls: boolean
   /** The server's certificate, linked to any issuer certificates that it sent. */
   readonly certificate: X509Certificate | undefined
-  /** False if the server rejected the client for having no certificate. */
-  readonly allowsAnonymous: boolean
+  /** False if the server rejected the client for its certificate, or for having none. */
+  readonly acceptsClient: boolean
+}
+
+interface TlsProbeOptions extends ProbeDeps {
+  readonly serverName?: string | undefined
+  /** Presents this client certificate, and therefore verifies the server as a real dial does. */
+  readonly client?: TlsOptions
 }
 
 /**
- * Attempts a TLS handshake that accepts any server certificate and presents no client certificate.
+ * Attempts a TLS handshake. By default it accepts any server certificate and presents no client
+ * certificate.
  */
 export function probeTls(
   address: Address,
-  { clock, lookup, serverName }: ProbeDeps & { serverName?: string | undefined },
+  { clock, lookup, serverName, client }: TlsProbeOptions,
 ): Promise<TlsProbeResult> {
   return new Promise((resolve) => {
     let certificate: X509Certificate | undefined
     const name = serverName ?? ('path' in address ? 'localhost' : address.host)
     const socket = tls.connect({
       ...socketOptions(address, lookup),
-      rejectUnauthorized: false,
+      ...(client && { ca: client.ca, cert: client.cert, key: client.key }),
+      rejectUnauthorized: client !== undefined && client.insecureSkipVerify !== true,
       ALPNProtocols: ['h2'],
       ...(net.isIP(name) === 0 && { servername: name }),
     })
-    const finish = (isTls: boolean, allowsAnonymous: boolean): void => {
+    const finish = (isTls: boolean, acceptsClient: boolean): void => {
       timer.cancel()
       socket.destroy()
-      resolve({ isTls, certificate, allowsAnonymous })
+      resolve({ isTls, certificate, acceptsClient })
     }
     const timer = clock.after(probeTimeoutMs, () => finish(certificate !== undefined, true))
     timer.hold?.()
@@ -101,11 +109,14 @@ export function probeTls(
     })
     // Any data in reply means that the server has accepted the client.
     socket.once('data', () => finish(true, true))
+    // A server that runs on Node rejects a certificate by closing the connection without an alert.
+    const finishWithoutAlert = (): void =>
+      finish(certificate !== undefined, client === undefined || certificate === undefined)
     socket.on('error', (error: NodeJS.ErrnoException) => {
-      const isAlert = /_ALERT_/.test(error.code ?? '')
-      finish(isAlert || certificate !== undefined, !isAlert)
+      if (/_ALERT_/.test(error.code ?? '')) finish(true, false)
+      else finishWithoutAlert()
     })
-    socket.on('close', () => finish(certificate !== undefined, true))
+    socket.on('close', finishWithoutAlert)
   })
 }
 
