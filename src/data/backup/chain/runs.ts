@@ -219,8 +219,11 @@ function findSegmentProblems(inventory: Inventory, extents: Extents): string[] {
   const names = segmentNames(inventory)
   // An agent that was replaced while suspended may upload a part of a segment that was pruned
   // meanwhile. Such a file lacks its first part, so its size is 0, and it sorts before all other
-  // segments.
-  const oldest = names.findIndex((name) => inventory.files.get(name)?.size !== 0)
+  // segments. A finished segment that is merely empty was truncated.
+  const oldest = names.findIndex((name) => {
+    const { size, lacksFirstPart } = inventory.files.get(name) ?? {}
+    return size !== 0 || (!lacksFirstPart && extents.has(name))
+  })
   return names.slice(Math.max(oldest, 0)).flatMap((name, index) => {
     // The predecessor of the oldest segment was removed by pruning.
     const missing = index === 0 ? undefined : findMissingPredecessor(name, inventory)

@@ -120,6 +120,7 @@ function assembleFile(name: string, objects: readonly ObjectPart[]): BucketFile 
         objects,
         hasEndMarker: endMarker !== undefined,
         missingPartName: partName(name, size),
+        lacksFirstPart: parts.length === 0,
       }
     }
     if (part === endMarker) break

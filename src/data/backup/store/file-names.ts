@@ -15,6 +15,8 @@ export interface StoredFile {
    * bytes is missing although later ones exist.
    */
   readonly missingPartName?: string
+  /** Whether the missing part is the first one. */
+  readonly lacksFirstPart?: boolean
 }
 
 const fileNamePattern = /^(\d{8})-\d{8}T\d{6}Z\.(db|changes|(?:db|changes)\.(keys))$/
