@@ -17,7 +17,7 @@ import {
   withFailedCall,
   withUnknownOutcome,
 } from './errors.js'
-import { chooseRecovery, mayHaveBeenApplied, statusOf } from './failure-rules.js'
+import { chooseRecovery, classifyFailure, mayHaveBeenApplied, statusOf } from './failure-rules.js'
 import { LinkedAbortController } from './linked-abort.js'
 import type { AttemptOptions, Login, LoginDeps, Token } from './login.js'
 import { attemptTimeoutMs, waitAtMost, withRetry } from './retry.js'
@@ -377,7 +377,9 @@ class Caller implements Calls {
   }
 
   readonly switchAddress = (failure?: unknown): void => {
-    if (this.#deps.endpointCount > 1) this.#deps.channel?.switchAddress(statusOf(failure))
+    if (this.#deps.endpointCount <= 1) return
+    const keepsRejecting = classifyFailure(failure) === 'wrongMember'
+    this.#deps.channel?.switchAddress(statusOf(failure), { keepsRejecting })
   }
 
   recoverStream(error: unknown): boolean {

@@ -41,7 +41,7 @@ export function withFastPathResult(channel: Channel, result: FastPathResult): Ch
     get disconnectCount() {
       return channel.disconnectCount
     },
-    switchAddress: () => channel.switchAddress(),
+    switchAddress: (failure, options) => channel.switchAddress(failure, options),
     close: () => channel.close(),
   }
 }

@@ -8,6 +8,7 @@ import { SecureDialer } from '../tls/secure-dial.js'
 import type { CallOptions } from './call.js'
 import { type ClientStream, StreamingCall } from './client-stream.js'
 import { Dialer, type DialerOptions } from './dialer.js'
+import type { AvoidOptions } from './pool.js'
 import { sendUnaryCall } from './unary-call.js'
 
 export type { Address, TlsOptions } from '../address.js'
@@ -54,7 +55,7 @@ export interface Channel {
    * connection. `failure` is the error of a call, and identifies the address to leave; the default
    * is the current one.
    */
-  switchAddress(failure?: RpcError): void
+  switchAddress(failure?: RpcError, options?: AvoidOptions): void
   /** Closes all connections immediately. Calls in progress fail with status Canceled. */
   close(): Promise<void>
 }
@@ -110,7 +111,7 @@ export function openChannel(options: ChannelOptions): DialingChannel {
     get peerAddress() {
       return dialer.currentConnection?.name
     },
-    switchAddress: (failure) => dialer.switchAddress(failure),
+    switchAddress: (failure, avoidance) => dialer.switchAddress(failure, avoidance),
     close: () => dialer.close(),
   }
 }

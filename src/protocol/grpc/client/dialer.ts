@@ -12,7 +12,7 @@ import { closingError, RpcError, Status } from '../status.js'
 import { backoffMs } from './backoff.js'
 import { ClientSession, type ClientSessionOptions, type SessionObserver } from './client-session.js'
 import { DialError, type DialFault, toDialError } from './dial-error.js'
-import { Pool } from './pool.js'
+import { type AvoidOptions, Pool } from './pool.js'
 
 /**
  * The delay between the attempts of a round. It is long enough for a healthy server on the other
@@ -197,10 +197,10 @@ export class Dialer {
    * Directs later calls away from the server that caused `failure`, or else from the current one.
    * Many calls that fail on one server therefore cause only one switch.
    */
-  switchAddress(failure?: RpcError): void {
+  switchAddress(failure?: RpcError, options?: AvoidOptions): void {
     const connection = failure ? this.#failedConnections.get(failure) : this.#currentConnection
     if (connection === undefined) return
-    if (failure !== undefined) this.#pool?.avoid(connection.address)
+    if (failure !== undefined) this.#pool?.avoid(connection.address, options)
     if (!this.#pool?.isBalancing) this.#switchFrom(connection)
   }
 

@@ -3,7 +3,8 @@
 // makes few calls opens no extra connections. An unreachable address is skipped and retried later.
 // A stalled connection (one on which calls wait but no data arrives) gets no calls until it
 // receives data again, unless all usable connections are stalled. A server that could not serve a
-// call is avoided for a while in the same way.
+// call is avoided for a while in the same way. It is still preferred to a stalled one, unless it
+// would reject the next call too.
 import type { Clock } from '../../../platform/clock.js'
 import type { Address } from '../address.js'
 import type { ClientSession } from './client-session.js'
@@ -16,6 +17,11 @@ const redialIntervalMs = 5000
 
 /** How long a server that could not serve a call gets no others, if there is an alternative. */
 const avoidanceMs = 5000
+
+export interface AvoidOptions {
+  /** Whether the server will go on rejecting such calls, because of its role or its state. */
+  readonly keepsRejecting?: boolean
+}
 
 interface PoolDeps {
   readonly addresses: readonly Address[]
@@ -30,6 +36,8 @@ interface PoolEntry {
   nextDialAt: number
   /** The `clock.now()` time until which the address is avoided, if it is. */
   avoidedUntil?: number | undefined
+  /** Whether the reason for the last avoidance is a lasting one. */
+  keepsRejecting?: boolean | undefined
 }
 
 export class Pool {
@@ -59,6 +67,7 @@ export class Pool {
     this.#callCount++
     if (this.#callCount <= callsBeforeBalancing) return undefined
     let stalledConnection: ClientSession | undefined
+    let rejectingConnection: ClientSession | undefined
     // Of the avoided servers, the one whose failure is the oldest is the most likely to work.
     let avoided: { connection: ClientSession; until: number } | undefined
     for (let visited = 0; visited < this.#entries.length; visited++) {
@@ -71,15 +80,18 @@ export class Pool {
       const until = this.#avoidedUntil(entry)
       if (connection.isStalled) stalledConnection ??= connection
       else if (until === undefined) return connection
+      else if (entry.keepsRejecting) rejectingConnection ??= connection
       else if (avoided === undefined || until < avoided.until) avoided = { connection, until }
     }
-    return avoided?.connection ?? stalledConnection
+    return avoided?.connection ?? stalledConnection ?? rejectingConnection
   }
 
   /** Prefers the other addresses for a while. */
-  avoid(address: Address): void {
+  avoid(address: Address, { keepsRejecting }: AvoidOptions = {}): void {
     const entry = this.#entries.find((candidate) => candidate.address === address)
-    if (entry !== undefined) entry.avoidedUntil = this.#deps.clock.now() + avoidanceMs
+    if (entry === undefined) return
+    entry.avoidedUntil = this.#deps.clock.now() + avoidanceMs
+    entry.keepsRejecting = keepsRejecting
   }
 
   #avoidedUntil(entry: PoolEntry): number | undefined {
