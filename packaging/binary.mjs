@@ -68,7 +68,7 @@ const bunVariants = [
 /** The entry point and the fast path come first, because they must not load the common chunk. */
 const chunkGroups = [
   chunkGroup('start', ['src/cli/fast-path/start.ts']),
-  chunkGroup('fast-path', ['src/cli/fast-path/run.ts']),
+  chunkGroup('fast-path', ['src/cli/fast-path/run.ts', 'src/cli/fast-path/member-list.ts']),
   ...cliGroups(['src/cli/executable-cli.ts']),
 ]
 
