@@ -6,10 +6,8 @@ import path from 'node:path'
 import { type Browser, chromium } from 'playwright-core'
 import { describe } from 'vitest'
 
-/** The headless shell comes first, because it needs two thirds of the processor time. */
-const programNames = ['chromium-headless-shell', 'chromium', 'chromium-browser', 'google-chrome']
-
-const program = process.env.CHROMIUM ?? findOnPath(programNames)
+const program =
+  process.env.CHROMIUM ?? findOnPath(['chromium', 'chromium-browser', 'google-chrome'])
 
 function findOnPath(names: readonly string[]): string | undefined {
   const folders = (process.env.PATH ?? '').split(path.delimiter)
