@@ -37,6 +37,9 @@ const slowestFiles = [
   'backup/chaos.test.ts',
   'backup/agent/restored.test.ts',
   'conformance/cluster-leaderless.test.ts',
+  'client/chaos/chaos.test.ts',
+  'simulation/backup/simulation.test.ts',
+  'raft/random-network.test.ts',
 ]
 
 class LongestFirst extends BaseSequencer {

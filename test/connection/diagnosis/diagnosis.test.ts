@@ -105,7 +105,8 @@ async function checkExplanation(scenario: Scenario, setup: ScenarioSetup): Promi
     })
     return ''
   }
-  const [line = '', last, ...more] = result.stderr.split('\n')
+  const stderr = result.stderr.replace(/^If this request is the one that filled .*\n/m, '')
+  const [line = '', last, ...more] = stderr.split('\n')
   expect(line).toMatch(explanationPattern(get))
   expect(line).not.toMatch(unfilledPlaceholder)
   expect(last).toMatch(/^Error: /)
