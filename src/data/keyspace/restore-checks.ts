@@ -1,4 +1,4 @@
-// This module decides whether a moment of a backup gives the cluster that the user asked for. The
+// This module decides whether a moment of a backup gives the cluster that the user intends. The
 // keys are exact, but two things can still be wrong:
 //
 // - The members of one cluster may get different states (`member-moment.ts`).
