@@ -1,0 +1,16 @@
+// Tests the quick situations of `top` and `doctor` on etcd. scripts/check-situations.ts runs all of
+// them, also on the bundled server.
+import { test } from 'vitest'
+import { describeWithEtcd } from '../../support/real-etcd.js'
+import { situations } from '../../support/situations/all-situations.js'
+import { checkSituation } from '../../support/situations/check-situation.js'
+import { runInProcess } from '../../support/situations/command-runners.js'
+
+describeWithEtcd('a situation gives its finding, which its remedy removes', () => {
+  for (const situation of situations.filter(({ isQuick }) => isQuick)) {
+    test(`${situation.args[0]}: ${situation.name}`, async () => {
+      const options = { program: 'etcd', runner: runInProcess, isMachineBusy: true } as const
+      await checkSituation(situation, options)
+    })
+  }
+})

@@ -1,0 +1,5 @@
+// This module lists the situations of `top` and `doctor`.
+import { doctorSituations } from './doctor-situations.js'
+import type { Situation } from './situation.js'
+
+export const situations: readonly Situation[] = [...doctorSituations]
