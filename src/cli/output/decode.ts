@@ -3,7 +3,7 @@
 // and the simple format gets human-readable text. The module is loaded lazily.
 
 import { decryptValue, type EncryptionKeys } from '../../data/kubernetes/encryption.js'
-import { isEncrypted } from '../../data/kubernetes/envelope.js'
+import { describeEncryptionHeader, isEncrypted } from '../../data/kubernetes/envelope.js'
 import { isJsonObject, type Json, parseExactJson } from '../../data/kubernetes/json.js'
 import {
   decodeKubernetesObject,
@@ -149,16 +149,11 @@ function parseObject(bytes: Uint8Array): Json | undefined {
   return startsWithBracket ? parseExactJson(bufferView(bytes).toString()) : undefined
 }
 
-const encryptedPrefix = 'k8s:enc:'
-
 /** Describes a value that is encrypted or damaged. Returns undefined for any other value. */
 function describeUnreadable(bytes: Uint8Array): string | undefined {
-  const buffer = bufferView(bytes)
   if (isEncrypted(bytes)) {
-    // An encrypted value starts with `k8s:enc:PROVIDER:VERSION:KEY_NAME:`.
-    const header = buffer.toString('latin1', encryptedPrefix.length, encryptedPrefix.length + 300)
-    const [provider = '', version = '', key = ''] = header.split(':')
-    return `encrypted by Kubernetes: provider ${provider} ${version}, key ${key}`
+    const { provider, version, keyName } = describeEncryptionHeader(bytes)
+    return `encrypted by Kubernetes: provider ${provider} ${version}, key ${keyName}`
   }
   if (!isKubernetesObject(bytes)) return undefined
   try {

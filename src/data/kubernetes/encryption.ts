@@ -7,7 +7,7 @@
 // The providers aescbc, aesgcm and secretbox are supported. kms is not, because it needs an
 // external service.
 import { createDecipheriv } from 'node:crypto'
-import { encryptedPrefix } from './envelope.js'
+import { describeEncryptionHeader, encryptedPrefix } from './envelope.js'
 import { openSecretbox } from './secretbox.js'
 
 interface EncryptionKey {
@@ -67,31 +67,28 @@ export function decryptValue(
   etcdKey: Buffer,
   encryptionKeys: EncryptionKeys,
 ): Buffer {
-  const header = value.toString('latin1', encryptedPrefix.length, encryptedPrefix.length + 300)
-  const [provider = '', version = '', name = ''] = header.split(':')
-  if (provider === 'kms') {
-    const advice = 'only the API server, which asks that service, can read it'
-    throw new RangeError(`it is encrypted by the key service ${name} (kms ${version}): ${advice}`)
+  // Only the configuration tells where a name with colons ends. Several keys may match, because
+  // each `resources` entry has its own keys, and one name may be the start of another.
+  let isNameKnown = false
+  for (const { provider, name, secret } of encryptionKeys) {
+    const header = Buffer.from(`${encryptedPrefix}${provider}:v1:${name}:`)
+    if (!header.equals(value.subarray(0, header.length))) continue
+    const plaintext = decrypters[provider](value.subarray(header.length), secret, etcdKey)
+    if (plaintext !== undefined) return plaintext
+    isNameKnown ||= name === describeEncryptionHeader(value).keyName
   }
-  const problem = `it is encrypted by ${provider} with the key ${name}`
-  const candidates = encryptionKeys.filter(
-    (candidate) => candidate.provider === provider && candidate.name === name,
-  )
+  const { provider, version, keyName } = describeEncryptionHeader(value)
+  if (provider === 'kms') {
+    const service = `the key service ${keyName} (kms ${version})`
+    const advice = 'only the API server, which calls that service, can read it'
+    throw new RangeError(`it is encrypted by ${service}: ${advice}`)
+  }
+  const problem = `it is encrypted by ${provider} with the key ${keyName}`
   if (encryptionKeys.length === 0) {
     throw new RangeError(`${problem}; --encryption-provider-config names the file that has it`)
   }
-  if (candidates.length === 0)
-    throw new RangeError(`${problem}, which the configuration does not have`)
-  const ciphertext = value.subarray(
-    encryptedPrefix.length + `${provider}:${version}:${name}:`.length,
-  )
-  // Try every candidate, because each `resources` entry of the configuration has its own encryption
-  // keys, and two of them may have the same name.
-  for (const { provider: candidate, secret } of candidates) {
-    const plaintext = decrypters[candidate](ciphertext, secret, etcdKey)
-    if (plaintext !== undefined) return plaintext
-  }
-  throw new RangeError(`${problem}, and the one of that name in the configuration is another`)
+  if (!isNameKnown) throw new RangeError(`${problem}, which the configuration does not have`)
+  throw new RangeError(`${problem}, and the configuration has a different secret for that name`)
 }
 
 type Decrypt = (ciphertext: Buffer, secret: Buffer, etcdKey: Buffer) => Buffer | undefined

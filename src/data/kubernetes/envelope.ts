@@ -15,6 +15,19 @@ const startsWith = (value: Uint8Array, prefix: Buffer): boolean =>
 export const isProtobuf = (value: Uint8Array): boolean => startsWith(value, protobufMagic)
 export const isEncrypted = (value: Uint8Array): boolean => startsWith(value, encryptedPrefix)
 
+/**
+ * Reads `k8s:enc:PROVIDER:VERSION:KEY_NAME:` for a message. A key's name may contain colons, and
+ * nothing marks its end, so the name is taken to continue while the bytes look like one.
+ */
+export function describeEncryptionHeader(value: Uint8Array) {
+  const header = String.fromCharCode(...value.subarray(encryptedPrefix.length, headerBytesMax))
+  const [, provider = '', version = '', keyName = ''] =
+    /^([^:]*):?([^:]*):?([^:]*(?::[\w.+-]+(?=:))*)/.exec(header) ?? []
+  return { provider, version, keyName }
+}
+
+const headerBytesMax = 300
+
 /** The payload of a protobuf field: a nested message, a string, or the bytes of a number. */
 export interface RawField {
   readonly bytes: Uint8Array

@@ -42,6 +42,14 @@ test('decrypts each provider, selecting the key by name', () => {
   expect(decryptValue(encrypted('aesgcm', 'new'), key, keys)).toEqual(plain)
 })
 
+test.each(['aescbc', 'aesgcm'] as const)('%s finds a key whose name has colons', (provider) => {
+  const names = ['key-2026-03-04T05', 'key-2026-03-04T05:06:07Z', 'clé: 2']
+  const rotated = names.map((name, index) => ({ provider, name, secret: Buffer.alloc(32, index) }))
+  for (const encryptionKey of rotated) {
+    expect(decryptValue(encryptValue(encryptionKey, { key, plain }), key, rotated)).toEqual(plain)
+  }
+})
+
 test('secretbox matches the NaCl test vector', () => {
   // This is the example from NaCl's own tests (secretbox.c), with the nonce prepended as in
   // Kubernetes.
@@ -60,8 +68,9 @@ test('secretbox matches the NaCl test vector', () => {
 test.each([
   ['k8s:enc:kms:v2:vault:x', 'by the key service vault (kms v2)'],
   ['k8s:enc:aescbc:v1:gone:x', 'by aescbc with the key gone, which the configuration does not'],
-  ['k8s:enc:aesgcm:v1:old:x', 'the one of that name in the configuration is another'],
-  ['k8s:enc:secretbox:v1:old:x', 'is another'],
+  ['k8s:enc:aesgcm:v1:old:x', 'has a different secret for that name'],
+  ['k8s:enc:secretbox:v1:old:x', 'has a different secret for that name'],
+  ['k8s:enc:aescbc:v1:old:05:06Z:\x01:', 'with the key old:05:06Z, which the configuration'],
 ])('%s cannot be decrypted, and the error gives the reason', (value, reason) => {
   expect(() => decryptValue(Buffer.from(value), key, keys)).toThrow(reason)
 })
