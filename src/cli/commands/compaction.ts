@@ -1,6 +1,7 @@
 // `compaction <revision>` discards the history of all keys before a revision.
 
 import type { KvClient } from '../../connection/codecs.js'
+import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { argToBytes, type CommandContext, defineCommand, UsageError } from '../framework/command.js'
 import { parseDecimalInt64, parseInt64, ValueError } from '../framework/flag-values.js'
 import { requireSingleCluster } from '../framework/single-cluster.js'
@@ -28,7 +29,15 @@ export const compactionCommand = defineCommand({
     const revision =
       keep === undefined ? requestedRevision : await computeRevisionForKeep(ctx, kv, keep)
     if (revision === undefined) return
-    await kv.compact({ revision: String(revision), physical }, ctx.startCommandTimeout()())
+    try {
+      await kv.compact({ revision: String(revision), physical }, ctx.startCommandTimeout()())
+    } catch (error) {
+      // --keep names a goal, which an earlier compaction has reached. With --physical, the server
+      // sends this error only after that compaction has finished.
+      const isCompacted = error instanceof EtcdError && error.code === 'compacted'
+      if (keep === undefined || !isCompacted) throw error
+      return ctx.warn(`nothing to compact: the history before ${revision} is already discarded\n`)
+    }
     await ctx.write(`compacted revision ${revision}\n`)
   },
 })

@@ -30,7 +30,14 @@ import {
 } from '../errors.js'
 import { diagnose, type Observation, type Symptom } from './diagnosis.js'
 import { diagnoseOverHttp } from './http-probe.js'
-import { http2Hello, type ProbeDeps, probeReply, probeTls, type TlsProbeResult } from './probe.js'
+import {
+  http2Hello,
+  isHttp2Reply,
+  type ProbeDeps,
+  probeReply,
+  probeTls,
+  type TlsProbeResult,
+} from './probe.js'
 
 /** A dial error with its diagnosis attached. It keeps the message of the original error. */
 class EndpointError extends Error {
@@ -102,15 +109,44 @@ export async function diagnoseDialError(
     }
     return diagnoseCertificate(failure, tlsProbe, { facts, deps })
   }
-  // Byte 3 of an HTTP/2 frame is its type. If the server speaks plaintext HTTP/2 and the client
-  // used TLS, the client has the wrong scheme. If the client used plaintext too, it is configured
-  // correctly, and the server merely closed one connection.
-  const isHttp2 = (await greeting)?.[3] === settingsFrameType
-  if (isHttp2) return { symptom: usesTls ? 'speaksPlain' : 'hungUp', facts }
+  // If the server speaks plaintext HTTP/2 and the client used TLS, the client has the wrong scheme.
+  // If the client used plaintext too, it is configured correctly, and the server merely closed one
+  // connection.
+  if (isHttp2Reply(await greeting)) return { symptom: usesTls ? 'speaksPlain' : 'hungUp', facts }
   const reply = await probeProtocol(address, deps)
   const overHttp =
     reply.startsWith('HTTP/1') && (await diagnoseOverHttp(address, withoutTls(deps), facts))
   return overHttp || diagnoseReply(reply, facts)
+}
+
+/**
+ * Diagnoses the failure of an HTTP/1.1 request, such as one for /metrics. Unlike a gRPC call, it
+ * may go to any HTTP server, and it fails on a port that works for gRPC.
+ */
+export async function diagnoseHttpError(
+  failure: DialError,
+  deps: DiagnoseDeps,
+): Promise<Observation> {
+  const { address, fault, cause } = failure
+  const facts = dialErrorFacts(failure)
+  // An HTTP client reports the reply of a plaintext server to its TLS handshake as `tlsFailed`.
+  if (fault === 'noTls' || fault === 'tlsFailed') {
+    const { isTls } = await probeTls(address, { ...deps, serverName: deps.tls?.serverName })
+    const isPlain = !isTls && (await probeProtocol(address, deps)).startsWith('HTTP/1')
+    if (isPlain) return { symptom: 'speaksPlain', facts }
+  }
+  // A gRPC server closes the connection, or sends HTTP/2 frames that the HTTP parser rejects.
+  const isUnparsable = cause instanceof Error && 'code' in cause && /^HPE_/.test(String(cause.code))
+  if ((fault === 'hungUp' || isUnparsable) && (await speaksHttp2(address, deps))) {
+    return { symptom: 'grpcOnly', facts }
+  }
+  return diagnoseDialError(failure, deps)
+}
+
+async function speaksHttp2(address: Address, { tls, ...deps }: DiagnoseDeps): Promise<boolean> {
+  if (tls === undefined) return isHttp2Reply(await probeReply(address, http2Hello, deps))
+  const probe = await probeTls(address, { ...deps, serverName: tls.serverName, client: tls })
+  return probe.speaksHttp2
 }
 
 /**
@@ -159,9 +195,6 @@ const certificateFaults: ReadonlySet<DialFault> = new Set([
   ...(['wrongPurpose', 'wrongName', 'certificateRefused'] as const),
 ])
 
-/** The type of the SETTINGS frame, which an HTTP/2 server sends first. */
-const settingsFrameType = 4
-
 function dialErrorFacts({ address, reason }: DialError): Record<string, string> {
   if ('path' in address) {
     const { path } = address
@@ -169,7 +202,8 @@ function dialErrorFacts({ address, reason }: DialError): Record<string, string> 
   }
   const { host, port } = address
   const displayHost = host.includes(':') ? `[${host}]` : host
-  return { where: `${displayHost}:${port}`, host: displayHost, port: String(port), detail: reason }
+  const where = `${displayHost}:${port}`
+  return { where, host: displayHost, address: host, port: String(port), detail: reason }
 }
 
 const versionRequest = 'GET /version HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n'

@@ -31,7 +31,7 @@ export const endpointDiagnoses = {
     ),
     noRoute: transient(
       'there is no route from here to {where}',
-      'check VPN and routes: ip route get {host}',
+      'check the VPN and the routes of this machine',
     ),
   }),
   ...atStep('tcp', {
@@ -41,7 +41,7 @@ export const endpointDiagnoses = {
     ),
     noAnswer: transient(
       '{where} does not answer: the machine is down, or a firewall is in the way',
-      'open the port for this machine, and try: nc -vz {host} {port}',
+      'open the port for this machine, and try: nc -vz {address} {port}',
     ),
     other: transient(
       '{where} cannot be reached: {detail}',
@@ -69,7 +69,7 @@ export const endpointDiagnoses = {
     ),
     noNames: permanent(
       'the certificate of {where} names no host',
-      'create one with the extension subjectAltName={host}',
+      'create one whose extension subjectAltName contains {host}',
     ),
     wrongPurpose: permanent(
       'the certificate of {where} is for clients, not for servers',
@@ -149,6 +149,11 @@ export const endpointDiagnoses = {
     badGateway: transient(
       '{where} is a proxy that cannot reach the server behind it (HTTP status {status})',
       'start that server, or correct its address in the settings of the proxy',
+    ),
+    grpcOnly: warning(
+      '{where} serves only gRPC, and no HTTP paths such as /metrics',
+      "name the member's --listen-metrics-urls (k3s and RKE2: http://127.0.0.1:2381) with " +
+        '--metrics-endpoints',
     ),
     noHttp2OverTls: permanent(
       '{where} speaks TLS, but not HTTP/2',

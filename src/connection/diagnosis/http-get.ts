@@ -12,6 +12,18 @@ import type { TlsSettings } from '../connection.js'
 import { parseEndpoints } from '../endpoints.js'
 import type { Environment } from '../system-authorities.js'
 import { readTlsOptions, withAuthorities } from '../tls.js'
+import type { Symptom } from './diagnosis.js'
+
+/** A request that got no response, with the diagnosed cause as its message. */
+export class HttpGetError extends Error {
+  override readonly name = 'HttpGetError'
+  readonly symptom: Symptom
+
+  constructor(diagnosis: { symptom: Symptom; cause: string }, cause: Error) {
+    super(diagnosis.cause, { cause })
+    this.symptom = diagnosis.symptom
+  }
+}
 
 interface HttpGetOptions {
   tls: TlsSettings
@@ -44,15 +56,15 @@ export async function httpGet(
     // closed the connection. Pass no error in that case, which is how `toDialError` recognizes a
     // closed connection.
     const fault = error.code === 'ERR_SOCKET_CLOSED' ? undefined : error
-    const [{ diagnoseDialError }, { diagnose }] = await Promise.all([
+    const [{ diagnoseHttpError }, { diagnose }] = await Promise.all([
       import('./diagnose-failure.js'),
       import('./diagnosis.js'),
     ])
-    const observation = await diagnoseDialError(toDialError(address, fault, secure), {
+    const observation = await diagnoseHttpError(toDialError(address, fault, secure), {
       clock,
       tls: tlsOptions,
     })
-    return new Error(diagnose(observation).cause, { cause: error })
+    return new HttpGetError(diagnose(observation), error)
   }
   return new Promise((resolve, reject) => {
     const get = secure ? https.get : http.get

@@ -29,6 +29,12 @@ export const http2Hello = Buffer.concat([
   Buffer.from([0, 0, 0, 4, 0, 0, 0, 0, 0]),
 ])
 
+/** The type of the SETTINGS frame, which an HTTP/2 server sends first. */
+const settingsFrameType = 4
+
+/** Returns whether a reply to `http2Hello` is HTTP/2. Byte 3 of a frame is its type. */
+export const isHttp2Reply = (reply: Buffer | undefined): boolean => reply?.[3] === settingsFrameType
+
 /** Sends `hello` and returns the first bytes of the reply, or an empty buffer if there is none. */
 export function probeReply(
   address: Address,
@@ -70,6 +76,8 @@ export interface TlsProbeResult {
   readonly certificate: X509Certificate | undefined
   /** False if the server rejected the client for its certificate, or for having none. */
   readonly acceptsClient: boolean
+  /** Whether the server replied to the HTTP/2 preface as an HTTP/2 server does. */
+  readonly speaksHttp2: boolean
 }
 
 interface TlsProbeOptions extends ProbeDeps {
@@ -96,10 +104,10 @@ export function probeTls(
       ALPNProtocols: ['h2'],
       ...(net.isIP(name) === 0 && { servername: name }),
     })
-    const finish = (isTls: boolean, acceptsClient: boolean): void => {
+    const finish = (isTls: boolean, acceptsClient: boolean, reply?: Buffer): void => {
       timer.cancel()
       socket.destroy()
-      resolve({ isTls, certificate, acceptsClient })
+      resolve({ isTls, certificate, acceptsClient, speaksHttp2: isHttp2Reply(reply) })
     }
     const timer = clock.after(probeTimeoutMs, () => finish(certificate !== undefined, true))
     timer.hold?.()
@@ -108,7 +116,7 @@ export function probeTls(
       socket.write(http2Hello)
     })
     // Any data in reply means that the server has accepted the client.
-    socket.once('data', () => finish(true, true))
+    socket.once('data', (reply: Buffer) => finish(true, true, reply))
     // A server that runs on Node rejects a certificate by closing the connection without an alert.
     const finishWithoutAlert = (): void =>
       finish(certificate !== undefined, client === undefined || certificate === undefined)

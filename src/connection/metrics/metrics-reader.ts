@@ -5,7 +5,7 @@ import type { Clock } from '../../platform/clock.js'
 import type { Member } from '../../protocol/etcd/gen/rpc.js'
 import type { TlsSettings } from '../connection.js'
 import { hasNoId } from '../diagnosis/cluster-view.js'
-import { httpGet } from '../diagnosis/http-get.js'
+import { HttpGetError, httpGet } from '../diagnosis/http-get.js'
 import { waitAtMost } from '../retry.js'
 import type { Environment } from '../system-authorities.js'
 import { type MemberMetrics, parseMemberMetrics } from './member-metrics.js'
@@ -44,6 +44,12 @@ type Scrape = MetricsSample | { readonly problem: string }
 
 /** A member with --metrics=extensive sends about 1 MB. */
 const responseBytesMax = 16_000_000
+
+/** The scheme that a port needs, by the way in which a request with the other one fails. */
+const schemesBySymptom: Readonly<Record<string, string>> = {
+  speaksPlain: 'http',
+  speaksTls: 'https',
+}
 
 export class MetricsReader {
   readonly #options: MetricsReaderOptions
@@ -142,10 +148,22 @@ export class MetricsReader {
       if (metrics === undefined) return { problem: `${url}/metrics has no metrics of etcd` }
       return { metrics, atMs, memberTime: Date.parse(response.date ?? '') || undefined, endpoint }
     } catch (error) {
+      const scheme = error instanceof HttpGetError ? schemesBySymptom[error.symptom] : undefined
+      if (scheme !== undefined && this.#allowsEitherScheme(endpoint)) {
+        return await this.#scrape(`${scheme}://${endpoint}`, signal)
+      }
       return { problem: error instanceof Error ? error.message : String(error) }
     } finally {
       controller.abort()
     }
+  }
+
+  /**
+   * A metrics port often has no TLS although the client port has, so the TLS settings do not
+   * determine its scheme. The request carries no password or token.
+   */
+  #allowsEitherScheme(endpoint: string): boolean {
+    return this.#options.metricsEndpoints.includes(endpoint) && !/^(https?|unixs?):/i.test(endpoint)
   }
 }
 

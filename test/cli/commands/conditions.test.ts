@@ -55,3 +55,13 @@ test('compaction --keep counts back from the newest revision', async () => {
   expect(await tsctl('get', 'c', '--rev', String(revision - 1))).toMatch(/compacted$/)
   expect(await tsctl('compaction', '--keep', '1000000')).toMatch(/^0 \| nothing to compact/)
 })
+
+test('a cluster that is already compacted is an error only without --keep', async () => {
+  await tsctl('put', 'c', '5')
+  const [, revision = ''] = /revision (\d+)/.exec(await tsctl('compaction', '--keep', '0')) ?? []
+  for (const keep of ['0', '1']) {
+    const result = await tsctl('compaction', '--keep', keep, '--physical')
+    expect(result).toMatch(/^0 \| nothing to compact: .* already discarded$/)
+  }
+  expect(await tsctl('compaction', revision)).toMatch(/^1 \| Error: .* has been compacted$/)
+})

@@ -175,7 +175,8 @@ describe('the diagnosis table', () => {
 
   test('has a test scenario for nearly every problem', () => {
     const coveredProblems = new Set(scenarios.flatMap(({ get, doctor }) => [get, doctor]))
-    // The first two need a real network, and the last is the fallback for unknown errors.
+    // The first two need a real network, and the third is the fallback for unknown errors.
+    // `grpcOnly` is tested in doctor/metrics-port.test.ts.
     // The problems of a backup are tested in backup-health.test.ts and context-backup.test.ts.
     // Those that come from metrics are tested in doctor/metrics.test.ts.
     const otherSteps: readonly string[] = ['backup', ...metricSteps]
@@ -184,6 +185,7 @@ describe('the diagnosis table', () => {
       'noRoute',
       'noAnswer',
       'other',
+      'grpcOnly',
     ])
   })
 })

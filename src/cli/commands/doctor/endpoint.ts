@@ -58,7 +58,8 @@ export async function checkEndpoint(
   const portProbe = hasAddress ? await probeEndpointPort(ctx, endpoint, probeDeps) : undefined
   const failedStepIndex =
     connectFailure === undefined ? lastStepIndex + 1 : stepIndex(connectFailure)
-  const transportSteps = portProbe === undefined ? [] : transportFindings(endpoint, portProbe)
+  const transportSteps =
+    portProbe === undefined ? [] : transportFindings(endpoint, portProbe, ctx.clock.wall())
   const findings = transportSteps.filter(
     ({ step }) => diagnosisSteps.indexOf(step) < failedStepIndex,
   )
@@ -100,6 +101,7 @@ async function probeEndpointPort(
 function transportFindings(
   endpoint: string,
   { address, isSecure, portInfo }: PortProbe,
+  now: number,
 ): Finding[] {
   const ok = (step: DiagnosisStep, description: string): Finding =>
     okFinding(step, description, endpoint)
@@ -116,7 +118,7 @@ function transportFindings(
   if (connectMs !== undefined) findings.push(ok('tcp', `connected in ${connectMs.toFixed(1)} ms`))
   findings.push(
     ok('tls', isSecure ? describeCertificateChain(portInfo) : 'not used'),
-    ...checkCertificateExpiry(endpoint, portInfo),
+    ...checkCertificateExpiry(endpoint, portInfo, now),
   )
   findings.push(ok('http2', 'spoken'))
   return findings
@@ -140,12 +142,12 @@ const formatDate = (date: string): string => new Date(date).toISOString().slice(
  */
 const expiryWarningMs = 30 * 24 * 60 * 60 * 1000
 
-function checkCertificateExpiry(endpoint: string, { chain, clock }: PortInfo): Finding[] {
+function checkCertificateExpiry(endpoint: string, { chain }: PortInfo, now: number): Finding[] {
   const [earliestExpiry] = chain
     .map(({ validTo }) => validTo)
     .sort((a, b) => Date.parse(a) - Date.parse(b))
-  if (earliestExpiry === undefined || clock === undefined) return []
-  if (Date.parse(earliestExpiry) - clock.localMs > expiryWarningMs) return []
+  if (earliestExpiry === undefined) return []
+  if (Date.parse(earliestExpiry) - now > expiryWarningMs) return []
   return [
     problemFinding(
       { symptom: 'expiresSoon', facts: { where: endpoint, date: formatDate(earliestExpiry) } },

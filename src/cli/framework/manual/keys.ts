@@ -111,6 +111,7 @@ $ tsctl compaction 3
 - older revisions can no longer be read
 $ tsctl get a --rev 2
 * A revision that is already compacted or in the future is an error, with exit code 1.
+* With --keep, a cluster that is already compacted that far is not an error.
 
 # watch
 Prints changes to a key, a range or, with --prefix, all keys that begin with KEY, until it is
