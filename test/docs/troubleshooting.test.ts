@@ -32,6 +32,7 @@ const fixedPlaceholders: Readonly<Record<string, string>> = {
   client: 'HOST:PORT',
   voter: 'HOST:PORT',
   tsctl: 'tsctl',
+  defrag: 'tsctl defrag --cluster',
   root: 'tsctl --user root',
   anyone: 'tsctl',
   what: 'read or write KEY',

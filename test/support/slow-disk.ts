@@ -20,18 +20,25 @@ export async function startServerWithDisk(disk: { syncMs: number }): Promise<Emb
   return startEmbedded({ files, dataDir: '/data', config: { name: 'a' } })
 }
 
-/** Starts three processes, of which strace delays each fdatasync of `m2` by 80 ms. */
+/**
+ * Runs a command with each fdatasync delayed by 80 ms. With -D the command stays the direct child,
+ * so that stopping it also ends strace.
+ */
+export const slowSyncWrapper: readonly string[] = [
+  ...['strace', '-D', '-f', '--seccomp-bpf', '-o', '/dev/null', '-e', 'trace=fdatasync'],
+  ...['-e', 'inject=fdatasync:delay_enter=80ms'],
+]
+
+/** Starts three processes, of which `m2` has a slow disk. */
 export async function startClusterWithSlowMember(program: Program): Promise<ProcessCluster> {
   const ports = await freePorts(6)
-  // With -D the member stays the direct child, so that stopping it also ends strace.
-  const strace = ['strace', '-D', '-f', '--seccomp-bpf', '-o', '/dev/null', '-e', 'trace=fdatasync']
   return startProcessCluster({
     programs: [program, program, program],
     locationOf: (at) => ({
       endpoint: `127.0.0.1:${ports[at]}`,
       clientUrl: `http://127.0.0.1:${ports[at]}`,
       peerUrl: `http://127.0.0.1:${ports[at + 3]}`,
-      within: at === 1 ? [...strace, '-e', 'inject=fdatasync:delay_enter=80ms'] : [],
+      within: at === 1 ? slowSyncWrapper : [],
     }),
   })
 }

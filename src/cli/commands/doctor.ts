@@ -5,32 +5,25 @@
 
 import { detectMixedClusters } from '../../connection/diagnosis/cluster-view.js'
 import { diagnosisSteps } from '../../connection/diagnosis/diagnosis.js'
-import {
-  type CommandContext,
-  CommandError,
-  defineCommand,
-  UsageError,
-} from '../framework/command.js'
+import { type CommandContext, defineCommand, UsageError } from '../framework/command.js'
 import { parseShortDurationMs } from '../framework/flag-values.js'
 import { metricsEndpointsFlag } from '../framework/metrics-flag.js'
 import { parseSourceFlag, resolveSourceSpec, withSource } from '../framework/sources.js'
-import type { Column } from '../output/column.js'
 import { checkBackup } from './doctor/backup.js'
 import { checkCluster } from './doctor/cluster.js'
 import { checkEndpoint } from './doctor/endpoint.js'
 import { checkFiles } from './doctor/files.js'
-import { type Finding, okFileFinding, problemFinding, withRemedy } from './doctor/finding.js'
-import { checkMember, getUpgradeAdvice } from './doctor/member.js'
-import { type MetricsOptions, metricSteps } from './doctor/metrics.js'
+import {
+  type Finding,
+  okFileFinding,
+  problemFinding,
+  runCheck,
+  withRemedy,
+} from './doctor/finding.js'
+import { getUpgradeAdvice } from './doctor/member.js'
+import type { MetricsOptions } from './doctor/metrics.js'
+import { type FindingRow, reportFindings } from './doctor/report.js'
 import { checkStoredTypes } from './doctor/stored-types.js'
-
-/** The fields that `Finding` and `FileFinding` have in common, as they are printed. */
-type FindingRow = Pick<Finding, 'result' | 'seen' | 'isIncomplete'> & {
-  readonly step: string
-  readonly endpoint?: string
-  readonly problem?: string
-  readonly remedy?: string
-}
 
 export const doctorCommand = defineCommand({
   declareArgs: (command) =>
@@ -72,46 +65,13 @@ export const doctorCommand = defineCommand({
     const findings: readonly FindingRow[] = await (from === undefined
       ? runAllChecks(ctx, checks)
       : checkSource(ctx, from))
-    const paint = await ctx.loadPaint()
-    const isForReader = ctx.terminalWidth !== undefined && ctx.globals.writeOut === 'simple'
-    // The checks of files describe them, so they are of interest even if they pass.
-    const isBrief = isForReader && !printsAll && from === undefined
-    // Scripts from before the metrics were read get no new lines and no new exit code from a
-    // cluster that works, unless they ask for them.
-    const isMeasured = checks.durationMs !== undefined
-    const rows = findings.filter((row) => {
-      if (row.result !== 'ok' || row.step === 'backup' || printsAll) return true
-      if (row.isIncomplete && (isForReader || checks.metricsEndpoints.length > 0)) return true
-      return !isBrief && (isMeasured || !isFromMetrics(row))
+    await reportFindings(ctx, findings, {
+      strict,
+      printsAll,
+      isOfCluster: from === undefined,
+      isMeasured: checks.durationMs !== undefined,
+      hasMetricsEndpoints: checks.metricsEndpoints.length > 0,
     })
-    const failsStrictly = findings.some(
-      (row) => strict && row.result === 'warning' && (isMeasured || !isFromMetrics(row)),
-    )
-    await ctx.printRows(columns, [rows], (out, row) => {
-      const { step, endpoint = '', result, seen, remedy } = row
-      const mentionsEndpoint = seen.includes(endpoint.replace(/^https?:\/\//, ''))
-      const endpointPrefix = mentionsEndpoint ? '' : `${endpoint}: `
-      const label = paint(resultStyles[result], resultLabels[result].padEnd(8))
-      out.styled(label).text(` ${step.padEnd(14)} ${endpointPrefix}${seen}\n`)
-      if (remedy !== undefined) out.text(`${' '.repeat(24)}${remedy}\n`)
-    })
-    const count = (result: Finding['result']): number =>
-      findings.filter((finding) => finding.result === result).length
-    const [failureCount, warningCount] = [count('failure'), count('warning')]
-    if (failureCount === 0 && !failsStrictly) {
-      if (strict && isMeasured && findings.some(({ isIncomplete }) => isIncomplete)) {
-        const remedy = 'give the URLs that serve them with --metrics-endpoints'
-        const message = `a disk was not measured, because its member's metrics are missing`
-        throw new CommandError(`${message}; ${remedy}`, { exitCode: 1 })
-      }
-      if (!isForReader) return
-      const verdict = warningCount === 0 ? 'No problems' : formatCount(warningCount, 'warning')
-      const passed = `${formatCount(count('ok'), 'check') || 'no check'} passed`
-      const line = `${verdict}; ${passed}${isBrief ? ' (--all lists them)' : ''}`
-      return ctx.write(`${paint(warningCount === 0 ? 'good' : 'changed', line)}\n`)
-    }
-    const parts = [formatCount(failureCount, 'failure'), formatCount(warningCount, 'warning')]
-    throw new CommandError(parts.filter((part) => part !== '').join(', '), { exitCode: 1 })
   },
 })
 
@@ -121,7 +81,8 @@ export const doctorCommand = defineCommand({
  */
 const defaultTimeoutMs = 1000
 
-const isFromMetrics = ({ step }: FindingRow): boolean => metricSteps.some((it) => it === step)
+/** A slow login is waited for this long, so that it is measured and the other checks can run. */
+const slowLoginTimeoutMsMin = 15_000
 
 /**
  * Runs the checks of --from: on the Kubernetes objects if `from` names a cluster, and otherwise on
@@ -134,12 +95,6 @@ async function checkSource(ctx: CommandContext, from: string): Promise<readonly 
   return findings.length > 0 ? findings : [okFileFinding('kubernetes', 'no objects of Kubernetes')]
 }
 
-const resultStyles = { ok: 'good', warning: 'changed', failure: 'bad' } as const
-const resultLabels = { ok: 'ok', warning: 'warning', failure: 'FAILURE' }
-
-const formatCount = (count: number, noun: string): string =>
-  count === 0 ? '' : `${count} ${noun}${count === 1 ? '' : 's'}`
-
 /** Runs the checks of endpoints, cluster, members and backup. The findings are in step order. */
 export async function runAllChecks(
   ctx: CommandContext,
@@ -151,7 +106,7 @@ export async function runAllChecks(
 ): Promise<readonly Finding[]> {
   const findings = await collectFindings(ctx, options)
   const isClusterUp = findings.some(({ step, result }) => step === 'quorum' && result !== 'failure')
-  const backupFindings = await checkBackup(ctx, { isClusterUp })
+  const backupFindings = await runCheck('backup', {}, () => checkBackup(ctx, { isClusterUp }))
   return [...findings, ...backupFindings].map((finding) => withRemedy(finding, ctx))
 }
 
@@ -159,7 +114,16 @@ async function collectFindings(
   ctx: CommandContext,
   options: MetricsOptions,
 ): Promise<readonly Finding[]> {
-  const probeDeps = { open: ctx.connect, clock: ctx.clock, timeoutMs: options.timeoutMs }
+  const probeDeps = {
+    open: ctx.connect,
+    clock: ctx.clock,
+    timeoutMs: options.timeoutMs,
+    slowLoginTimeoutMs: Math.max(
+      slowLoginTimeoutMsMin,
+      options.timeoutMs,
+      ctx.globals.dialTimeoutMs,
+    ),
+  }
   const endpoints = await ctx.endpoints()
   const reports = await Promise.all(
     endpoints.map((endpoint) => checkEndpoint(ctx, endpoint, probeDeps)),
@@ -176,26 +140,12 @@ async function collectFindings(
   const downgradedFindings = endpointFindings.map((finding) =>
     finding.result === 'failure' ? { ...finding, result: 'warning' as const } : finding,
   )
-  const cluster = await checkCluster(ctx, reachedReports, { probeDeps, metrics: options })
+  const clusterFindings = await checkCluster(ctx, reachedReports, { probeDeps, metrics: options })
   const upgrades = reachedReports.flatMap(({ endpoint, view }) =>
     getUpgradeAdvice(endpoint, view.result?.status.version ?? ''),
   )
-  return sortByStep([
-    ...downgradedFindings,
-    ...upgrades,
-    ...cluster.findings,
-    ...reachedReports.flatMap((report) => checkMember(report, cluster.quotas)),
-  ])
+  return sortByStep([...downgradedFindings, ...upgrades, ...clusterFindings])
 }
 
 const sortByStep = (findings: readonly Finding[]): readonly Finding[] =>
   [...findings].sort((a, b) => diagnosisSteps.indexOf(a.step) - diagnosisSteps.indexOf(b.step))
-
-const columns: readonly Column<FindingRow>[] = [
-  { name: 'step', isLeftAligned: true, value: ({ step }) => step },
-  { name: 'endpoint', isLeftAligned: true, value: ({ endpoint }) => endpoint || undefined },
-  { name: 'result', isLeftAligned: true, value: ({ result }) => result },
-  { name: 'problem', isLeftAligned: true, isOptional: true, value: ({ problem }) => problem },
-  { name: 'seen', isLeftAligned: true, value: ({ seen }) => seen },
-  { name: 'remedy', isLeftAligned: true, isOptional: true, value: ({ remedy }) => remedy },
-]

@@ -5,20 +5,26 @@
 
 import {
   assessQuorum,
-  diagnoseNoSpaceAlarm,
   diagnoseUnformedCluster,
   isVoter,
 } from '../../connection/diagnosis/cluster-health.js'
 import {
   type EndpointView,
+  isLoginTimeout,
+  type MemberView,
   queryEndpoints,
   queryKnownMembers,
 } from '../../connection/diagnosis/cluster-view.js'
+import {
+  diagnoseNoSpaceAlarm,
+  type MemberQuotas,
+  spacesOf,
+} from '../../connection/diagnosis/database-space.js'
 import { diagnoseError, refineObservation } from '../../connection/diagnosis/diagnose-failure.js'
 import { formatExplanation, type Observation } from '../../connection/diagnosis/diagnosis.js'
 import type { CommandContext } from './command.js'
 import { tlsSettingsFromFlags } from './connect-options.js'
-import { formatSuggestedCommand, quoteForLocalShell } from './suggested-command.js'
+import { formatSuggestedCommand, quoteForLocalShell, settingsAsUser } from './suggested-command.js'
 
 /**
  * The timeout of each probe. It is short because the user has already waited for the command to
@@ -96,7 +102,8 @@ async function addDetails(
       settings: tlsSettingsFromFlags(globals),
     })
   }
-  if (symptom.symptom === 'noSpace') return diagnoseNoSpaceAlarm(await probeMembers(endpoints, ctx))
+  if (symptom.symptom === 'noSpace')
+    return diagnoseFullDatabase(endpoints, ctx).catch(() => symptom)
   if (symptom.symptom === 'learnerOnly') {
     const voter = (await probeMembers(endpoints, ctx)).find(isVoter)?.member.clientURLs[0]
     return voter === undefined ? symptom : { ...symptom, facts: { ...symptom.facts, voter } }
@@ -104,19 +111,54 @@ async function addDetails(
   return withGrantCommand(symptom, ctx)
 }
 
+/** Reading the keys for longer would delay the error too much; `doctor` takes more time. */
+const keysTimeoutMs = 2000
+
+async function diagnoseFullDatabase(
+  endpoints: readonly string[],
+  ctx: CommandContext,
+): Promise<Observation> {
+  const [members, connection, { DatabaseRemedies }] = await Promise.all([
+    probeMembers(endpoints, ctx),
+    ctx.connect(),
+    import('./database-remedies.js'),
+  ])
+  const quotas = await readQuotas(ctx, { endpoints, members })
+  const alarm = diagnoseNoSpaceAlarm(members, quotas)
+  const remedies = new DatabaseRemedies({ ctx, connection, members, timeoutMs: keysTimeoutMs })
+  const [space] = spacesOf(members, quotas)
+  const isFull = alarm.symptom === 'noSpace'
+  return remedies.withCommands(isFull ? await remedies.withCause(alarm, space) : alarm)
+}
+
+/** Reads the quotas that the members' statuses lack from their metrics. */
+async function readQuotas(
+  { env, clock, globals }: CommandContext,
+  { endpoints, members }: { endpoints: readonly string[]; members: readonly MemberView[] },
+): Promise<MemberQuotas> {
+  const older = members.filter(({ result }) => result?.status.dbSizeQuota === '0')
+  if (older.length === 0) return new Map()
+  const { MetricsReader } = await import('../../connection/metrics/metrics-reader.js')
+  const options = { env, clock, tls: tlsSettingsFromFlags(globals), timeoutMs: keysTimeoutMs }
+  const reader = new MetricsReader({ ...options, endpoints, metricsEndpoints: [] })
+  const readings = await reader.read(older.map(({ member }) => member))
+  return new Map(readings.map(({ id, sample }) => [id, sample?.metrics.quotaBytes]))
+}
+
 function probeMembers(endpoints: readonly string[], { connect: open, clock }: CommandContext) {
   const probeDeps = { open, clock, timeoutMs: probeTimeoutMs }
   return queryKnownMembers(queryEndpoints(endpoints, probeDeps), probeDeps)
 }
 
-const hasCode = (error: unknown, codes: ReadonlySet<string>): boolean =>
+/** Returns whether `error` or one of its causes has one of `codes`. */
+export const hasCode = (error: unknown, codes: ReadonlySet<string>): boolean =>
   error instanceof Error &&
   (('code' in error && codes.has(String(error.code))) ||
     (error instanceof AggregateError && error.errors.some((inner) => hasCode(inner, codes))) ||
     hasCode(error.cause, codes))
 
 /** The codes of errors that mean that the cluster did not respond in time. */
-const timeoutCodes: ReadonlySet<string> = new Set([
+export const timeoutCodes: ReadonlySet<string> = new Set([
   'deadlineExceeded',
   'noLeader',
   'timeout',
@@ -143,16 +185,22 @@ async function diagnoseMembers(
   const probeDeps = { open: ctx.connect, clock: ctx.clock, timeoutMs: probeTimeoutMs }
   const endpointProbes = queryEndpoints(endpoints, probeDeps)
   const members = await queryKnownMembers(endpointProbes, probeDeps)
+  // The probe's own login has less time than the command's, so its timeout shows only slowness.
+  const slowness: Observation = {
+    symptom: isLoginTimeout(error) ? 'loginTimeout' : 'tooSlow',
+    facts,
+  }
   if (members.length === 0) {
     const views = await Promise.all(endpointProbes.values())
     const symptoms = [...diagnoseUnformedCluster(views), ...endpointSymptoms(views, facts)]
-    return symptoms.length > 0 ? symptoms : errorSymptoms
+    if (symptoms.length === 0) return errorSymptoms
+    return symptoms.map((it) => (it.symptom === 'loginTimeout' ? slowness : it))
   }
   const [reason] = assessQuorum(members).observations.filter(({ isTolerated }) => !isTolerated)
   if (reason !== undefined) return [{ ...reason, facts: { ...facts, ...reason.facts } }]
   // If the error was "no leader", the cluster has elected one since, because it now has a quorum.
   // That error then needs no explanation.
-  return hasCode(error, noLeaderCodes) ? [] : [{ symptom: 'tooSlow', facts }]
+  return hasCode(error, noLeaderCodes) ? [] : [slowness]
 }
 
 const endpointSymptoms = (
@@ -168,8 +216,10 @@ const endpointSymptoms = (
  */
 export function withCommandFacts(observation: Observation, ctx: CommandContext): Observation {
   const root = rootCommand(ctx)
+  const tsctl = observation.facts.tsctl ?? formatSuggestedCommand([], ctx)
   const facts = {
-    tsctl: formatSuggestedCommand([], ctx),
+    tsctl,
+    defrag: `${tsctl} defrag --cluster`,
     root,
     anyone: formatSuggestedCommand([], settingsAsUser('', ctx)),
     grant: `${root} role grant-permission ROLE readwrite KEY`,
@@ -180,17 +230,6 @@ export function withCommandFacts(observation: Observation, ctx: CommandContext):
 
 const rootCommand = (ctx: CommandContext): string =>
   formatSuggestedCommand([], settingsAsUser('root', ctx))
-
-/** Returns the settings of the same cluster with a different user. */
-function settingsAsUser(
-  user: string,
-  { settings, env }: CommandContext,
-): Pick<CommandContext, 'settings' | 'env'> {
-  const all = settings.all.map((setting) =>
-    setting.flag.key === 'user' ? { ...setting, value: user, origin: 'flag' as const } : setting,
-  )
-  return { settings: { ...settings, all }, env }
-}
 
 /** Adds the command that grants the missing permission to a "permission denied" symptom. */
 async function withGrantCommand(symptom: Observation, ctx: CommandContext): Promise<Observation> {

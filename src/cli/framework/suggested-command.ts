@@ -29,6 +29,17 @@ export function formatSuggestedCommand(
   return ['tsctl', ...cluster, ...bucket, ...args].map(quoteForLocalShell).join(' ')
 }
 
+/** Returns the settings of the same cluster with a different user. */
+export function settingsAsUser(
+  user: string,
+  { settings, env }: CommandContext,
+): Pick<CommandContext, 'settings' | 'env'> {
+  const all = settings.all.map((setting) =>
+    setting.flag.key === 'user' ? { ...setting, value: user, origin: 'flag' as const } : setting,
+  )
+  return { settings: { ...settings, all }, env }
+}
+
 const fileKeys: readonly GlobalFlagKey[] = ['cacert', 'cert', 'key']
 const identityKeys: readonly GlobalFlagKey[] = [
   ...(['insecureTransport', 'insecureSkipTlsVerify', 'user'] as const),

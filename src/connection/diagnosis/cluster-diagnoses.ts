@@ -3,7 +3,18 @@
 // for them. Each entry has two texts, a cause and a remedy. `diagnose` fills in their `{name}`
 // placeholders, such as {where} for the endpoint. {tsctl}, {root} and {anyone} stand for a tsctl
 // command line for this cluster: as the current user, as root, and without a user.
-import { atStep, permanent, transient, warning } from './diagnosis-entry.js'
+// {defrag} stands for the command that defragments every member.
+import { atStep, permanent, transient, variant, warning } from './diagnosis-entry.js'
+
+/** On a large database, compacting and defragmenting take longer than the default 5 seconds. */
+const longTimeout = '--command-timeout 10m'
+const compactAll = `{tsctl} compaction --keep 0 --physical ${longTimeout}`
+const defragAndDisarm = `{defrag} ${longTimeout} && {tsctl} alarm disarm`
+const rollingDefrag = '{tsctl} defrag --cluster --rolling'
+const checkKeys = 'if current keys fill it (`du` shows their size), delete some'
+const reduceKeys =
+  'a compaction alone frees too little, so delete keys (`du` lists the largest) or restart the ' +
+  'members with a larger --quota-backend-bytes'
 
 export const clusterDiagnoses = {
   ...atStep('login', {
@@ -24,6 +35,16 @@ export const clusterDiagnoses = {
     invalidAuthToken: permanent(
       'the cluster does not accept this token; it may have expired',
       'get a new one, or log in with --user=NAME instead of --auth-jwt-token',
+    ),
+    loginTimeout: transient(
+      '{where} responds, but the login of user {user} does not finish in time',
+      'allow more time with --dial-timeout=30s; logins queue up if clients log in for every ' +
+        'request instead of keeping their token',
+    ),
+    slowLogin: warning(
+      'a login takes {ms} ms at {where}',
+      'let clients keep their token instead of logging in for every request, or start the ' +
+        'members with a lower --bcrypt-cost and set the passwords again',
     ),
     authOff: warning(
       'authentication is off: everybody may do everything, and --user has no effect',
@@ -70,11 +91,22 @@ export const clusterDiagnoses = {
       '{count} of {total} members answer, but they have no leader',
       'check that they can reach each other at their peer URLs: {peers}',
     ),
+    loginWithoutLeader: variant(
+      'noLeader',
+      transient(
+        '{where} has no leader, so no user can log in',
+        'start the other members, and check that they can reach each other at their peer URLs',
+      ),
+    ),
   }),
   ...atStep('read', {
     tooSlow: transient(
       'the cluster works, but did not answer in time',
-      'allow more time with --command-timeout=30s, and find out what is slow: {tsctl} doctor',
+      'allow more time with --command-timeout=30s, and find out what is slow: {tsctl} top',
+    ),
+    checkFailed: transient(
+      'the check failed with an unexpected error: {detail}',
+      'look for that error in the logs of the members and of any proxy in front of them',
     ),
     slowRead: warning(
       'a read takes {ms} ms at {where}',
@@ -124,23 +156,65 @@ export const clusterDiagnoses = {
   ...atStep('quota', {
     quotaNearlyFull: warning(
       'the database of {where} takes {percent}% of its quota',
-      'make room; this removes all but the newest 1,000 revisions: ' +
-        '{tsctl} compaction --keep 1000 --physical && {tsctl} defrag --cluster',
+      `${checkKeys}; then make room, which removes all history: ` +
+        `${compactAll} && ${rollingDefrag}`,
+    ),
+    nearlyFullOfKeys: variant(
+      'quotaNearlyFull',
+      warning(
+        'the database of {where} takes {percent}% of its quota, mainly for current keys ({usage})',
+        `${reduceKeys}; then make room, which removes all history: ` +
+          `${compactAll} && ${rollingDefrag}`,
+      ),
+    ),
+    nearlyFullOfHistory: variant(
+      'quotaNearlyFull',
+      warning(
+        'the database of {where} takes {percent}% of its quota, much of it for old revisions',
+        `make room, which removes all history: ${compactAll} && ${rollingDefrag}`,
+      ),
+    ),
+    nearlyFullOfFreePages: variant(
+      'quotaNearlyFull',
+      warning(
+        'the database of {where} takes {percent}% of its quota, much of it for free pages',
+        `make room, which pauses one member at a time: ${rollingDefrag}`,
+      ),
     ),
   }),
   ...atStep('fragmentation', {
     fragmented: warning(
       '{percent}% of the database file of {where} is free space',
-      'free it in a quiet hour, because members do not answer meanwhile: ' +
-        '{tsctl} defrag --cluster --rolling',
+      `free it in a quiet hour, because members do not answer meanwhile: ${rollingDefrag}`,
     ),
   }),
   ...atStep('alarms', {
     noSpace: permanent(
       'the database is full, and the cluster refuses writes',
-      'delete keys if history is not what fills it; then make room, which removes all history: ' +
-        '{tsctl} compaction --keep 0 --physical && {tsctl} defrag --cluster && ' +
-        '{tsctl} alarm disarm',
+      `${checkKeys}; then make room, which removes all history: ` +
+        `${compactAll} && ${defragAndDisarm}`,
+    ),
+    fullOfKeys: variant(
+      'noSpace',
+      permanent(
+        'the database is full of current keys ({usage}), and the cluster refuses writes',
+        `${reduceKeys}; then make room, which removes all history: ` +
+          `${compactAll} && ${defragAndDisarm}`,
+      ),
+    ),
+    fullOfHistory: variant(
+      'noSpace',
+      permanent(
+        'the database is full of old revisions and their free pages, and the cluster refuses writes',
+        `make room, which removes all history: ${compactAll} && ${defragAndDisarm}`,
+      ),
+    ),
+    fullOfFreePages: variant(
+      'noSpace',
+      permanent(
+        'the database is full of free pages, and the cluster refuses writes',
+        `make room, which removes no data: ${defragAndDisarm}`,
+      ),
     ),
     alarmLeft: permanent(
       'the database has room, but the alarm NOSPACE is still on, so the cluster refuses writes',
@@ -153,7 +227,7 @@ export const clusterDiagnoses = {
     memoryFull: permanent(
       'the memory of {member} is full, and the cluster refuses writes',
       'start it with more memory, or delete keys; then remove all history and allow writes ' +
-        'again: {tsctl} compaction --keep 0 --physical && {tsctl} alarm disarm',
+        `again: ${compactAll} && {tsctl} alarm disarm`,
     ),
     corrupt: permanent(
       'members hold different data (alarm CORRUPT)',

@@ -100,7 +100,7 @@ export function describeTolerance(spareVoters: number): string {
 }
 
 /** Returns a member's name, or its peer URLs if it has no name yet. */
-const memberLabel = ({ member: { name, peerURLs } }: MemberView): string =>
+export const memberLabel = ({ member: { name, peerURLs } }: MemberView): string =>
   name || peerURLs.join(', ')
 
 interface QuorumState {
@@ -124,23 +124,6 @@ const diagnoseFullDisks = (voters: readonly MemberView[]): readonly Observation[
       facts: { member: memberLabel(view) },
       ...(voters.length > 2 && { isTolerated: true }),
     }))
-
-/** A database that is smaller than this fraction of its quota counts as having free space. */
-const nearlyFullFraction = 0.95
-
-/** Determines why the NOSPACE alarm is raised, because each cause has a different remedy. */
-export function diagnoseNoSpaceAlarm(views: readonly MemberView[]): Observation {
-  const memoryFullView = views.find((view) => reportedProblem(view) === 'memoryFull')
-  if (memoryFullView !== undefined)
-    return { symptom: 'memoryFull', facts: { member: memberLabel(memoryFullView) } }
-  // Servers report their quota only from etcd 3.6 on, so an older one never counts as having free
-  // space.
-  const hasFreeSpace = views.every(({ result }) => {
-    const { dbSize = '0', dbSizeQuota = '0' } = result?.status ?? {}
-    return Number(dbSize) < nearlyFullFraction * Number(dbSizeQuota)
-  })
-  return { symptom: hasFreeSpace && views.length > 0 ? 'alarmLeft' : 'noSpace', facts: {} }
-}
 
 /** Determines whether the members have a quorum and a leader. */
 export function assessQuorum(views: readonly MemberView[]): QuorumState {

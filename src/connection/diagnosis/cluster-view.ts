@@ -5,10 +5,10 @@
 
 import type { Clock } from '../../platform/clock.js'
 import type { Member, StatusResponse } from '../../protocol/etcd/gen/rpc.js'
-import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
+import { EtcdError, etcdErrorCode } from '../../protocol/etcd/rpc-errors.js'
 import { DialError } from '../../protocol/grpc/client/channel.js'
 import type { Connection, ConnectOptions } from '../connection.js'
-import { ContextError } from '../errors.js'
+import { ConnectionError, ContextError, serverMessageOf } from '../errors.js'
 import { diagnose, type Observation } from './diagnosis.js'
 
 /** Opens a separate connection with the given options overridden. */
@@ -19,7 +19,25 @@ export interface StatusQueryDeps {
   readonly clock: Clock
   /** The timeout of each request and of the login. */
   readonly timeoutMs: number
+  /** The timeout of a second attempt to log in, if the first timed out although there is a leader. */
+  readonly slowLoginTimeoutMs?: number
 }
+
+/** The member responds, but a login there has timed out. */
+export class LoginTimeoutError extends Error {
+  override readonly name = 'LoginTimeoutError'
+  /** A login needs a leader, so without one it is not merely slow. */
+  readonly hasLeader: boolean
+
+  constructor({ hasLeader }: { hasLeader: boolean }, cause: unknown) {
+    super(hasLeader ? 'the login does not finish in time' : 'no leader, so no login', { cause })
+    this.hasLeader = hasLeader
+  }
+}
+
+/** Opening a connection waits for nothing but the login, so only that can time out. */
+export const isLoginTimeout = (error: unknown): boolean =>
+  error instanceof ConnectionError && error.code === 'notConnected' && isTimeout(error.cause)
 
 export interface StatusResult {
   readonly status: StatusResponse
@@ -37,6 +55,8 @@ export interface EndpointView {
   readonly error: unknown
   /** The member list as this endpoint knows it. */
   readonly members: readonly Member[]
+  /** The time that it took to log in, if the status needs a user. */
+  readonly loginMs?: number
 }
 
 /** The result of querying one member through any of its endpoints. */
@@ -61,21 +81,49 @@ export async function queryEndpoint(
   endpoint: string,
   deps: StatusQueryDeps,
 ): Promise<EndpointView> {
-  const anonymousView = await fetchEndpointStatus(endpoint, deps, {
-    user: undefined,
-    token: undefined,
-  })
+  const anonymousView = await fetchEndpointStatus(endpoint, deps, anonymous)
   // With authentication enabled, Status requires a user. Log in only in that case, because a login
   // needs a leader.
   const needsUser =
     anonymousView.error instanceof EtcdError && anonymousView.error.code === 'userEmpty'
-  return needsUser ? fetchEndpointStatus(endpoint, deps, {}) : anonymousView
+  if (!needsUser) return anonymousView
+  let view = await fetchEndpointStatus(endpoint, deps, {})
+  if (!isLoginTimeout(view.error)) return view
+  const hasLeader = await reportsLeader(endpoint, deps)
+  if (hasLeader && deps.slowLoginTimeoutMs !== undefined) {
+    view = await fetchEndpointStatus(endpoint, deps, { dialTimeoutMs: deps.slowLoginTimeoutMs })
+    if (!isLoginTimeout(view.error)) return view
+  }
+  return { ...view, error: new LoginTimeoutError({ hasLeader }, view.error) }
 }
+
+const anonymous = { user: undefined, token: undefined }
+
+/**
+ * Returns false if the member says that it has no leader. It rejects a call that requires one before
+ * it checks the user, so this needs no login.
+ */
+async function reportsLeader(endpoint: string, { open, timeoutMs }: StatusQueryDeps) {
+  const connection = await open({ endpoints: [endpoint], ...anonymous })
+  try {
+    await connection.maintenance.status({ deadlineMs: timeoutMs, metadata: { hasleader: 'true' } })
+    return true
+  } catch (error) {
+    return !isNoLeader(error)
+  } finally {
+    await connection.close()
+  }
+}
+
+/** A call that was retried until its deadline has the last rejection among its causes. */
+const isNoLeader = (error: unknown): boolean =>
+  error instanceof Error &&
+  (etcdErrorCode(serverMessageOf(error) ?? error.message) === 'noLeader' || isNoLeader(error.cause))
 
 async function fetchEndpointStatus(
   endpoint: string,
   { open, clock, timeoutMs }: StatusQueryDeps,
-  credentials: Partial<ConnectOptions>,
+  overrides: Partial<ConnectOptions>,
 ): Promise<EndpointView> {
   const abortController = new AbortController()
   const callOptions = { deadlineMs: timeoutMs, signal: abortController.signal }
@@ -87,7 +135,9 @@ async function fetchEndpointStatus(
     if (isPortClosed(connection?.lastConnectError)) abortController.abort()
   })
   try {
-    connection = await open({ endpoints: [endpoint], dialTimeoutMs: timeoutMs, ...credentials })
+    const openedAtMs = clock.now()
+    connection = await open({ endpoints: [endpoint], dialTimeoutMs: timeoutMs, ...overrides })
+    const login = connection.userName === undefined ? {} : { loginMs: clock.now() - openedAtMs }
     const { maintenance, cluster } = connection
     membersPromise = cluster.memberList({ linearizable: false }, callOptions).then(
       ({ members }) => members,
@@ -99,7 +149,7 @@ async function fetchEndpointStatus(
     const status = await maintenance.status(callOptions).catch(() => firstStatus)
     const roundTripMs = Math.round((clock.now() - start) * 1000) / 1000
     const result = { status, roundTripMs, endpoint }
-    return { endpoint, result, error: undefined, members: await membersPromise }
+    return { endpoint, result, error: undefined, members: await membersPromise, ...login }
   } catch (thrown) {
     const error = abortController.signal.aborted ? connection?.lastConnectError : thrown
     // An etcd proxy serves its member list even if the cluster behind it is down.
@@ -198,7 +248,9 @@ async function queryMember(
     return { member, result, problem: undefined, isResponding: true }
   } catch {
     const views = await Promise.all(advertisedViews)
-    const isResponding = views.some(({ error }) => error instanceof EtcdError)
+    const isResponding = views.some(
+      ({ error }) => error instanceof EtcdError || error instanceof LoginTimeoutError,
+    )
     const reason = findPermanentProblem(views[0]?.error)
     const problem = reason === undefined ? describeProblem(views, deps) : diagnose(reason).cause
     const isTimedOut = isTimeout(views[0]?.error)

@@ -28,6 +28,7 @@ import {
   failedCallOf,
   NoAddressError,
 } from '../errors.js'
+import { LoginTimeoutError } from './cluster-view.js'
 import { diagnose, type Observation, type Symptom } from './diagnosis.js'
 import { diagnoseOverHttp } from './http-probe.js'
 import {
@@ -306,6 +307,9 @@ export function diagnoseError(error: unknown, facts: Observation['facts']): read
 
 function diagnoseSingleError(error: Error, facts: Observation['facts']): readonly Observation[] {
   if (error instanceof EndpointError) return [error.observation]
+  if (error instanceof LoginTimeoutError) {
+    return [{ symptom: error.hasLeader ? 'loginTimeout' : 'loginWithoutLeader', facts }]
+  }
   if (error instanceof AggregateError)
     return error.errors.flatMap((inner) => diagnoseError(inner, facts))
   if (error instanceof DialError) {

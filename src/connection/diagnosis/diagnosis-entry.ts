@@ -40,6 +40,8 @@ export interface DiagnosisEntry {
   readonly isPermanent?: true
   /** Set if the cluster works despite the problem. */
   readonly isWarning?: true
+  /** For a special case of another entry: the key of that entry, which scripts see as `problem`. */
+  readonly variantOf?: string
 }
 
 const entryFactory =
@@ -52,6 +54,12 @@ export const transient = entryFactory({})
 export const permanent = entryFactory({ isPermanent: true })
 /** Defines a problem that does not stop the cluster from working, from its cause and remedy. */
 export const warning = entryFactory({ isWarning: true })
+
+/** Marks an entry as a special case of the entry `problem`. */
+export const variant = (
+  problem: string,
+  entry: Omit<DiagnosisEntry, 'step'>,
+): Omit<DiagnosisEntry, 'step'> => ({ ...entry, variantOf: problem })
 
 /** Assigns a group of entries to a step. */
 export function atStep<Code extends string>(

@@ -285,7 +285,7 @@ export const clusterScenarios: readonly Scenario[] = [
     },
   },
   ...onBothServers(
-    { name: 'a full database', args: ['put', 'k', 'v'], get: 'noSpace', doctor: 'noSpace' },
+    { name: 'a full database', args: ['put', 'k', 'v'], get: 'fullOfHistory', doctor: 'noSpace' },
     (start) => async (resources) => {
       const { endpoint } = await start(resources, 8_000_000)
       await fillHistory(endpoint, 12_000_000)
@@ -363,11 +363,6 @@ export const clusterScenarios: readonly Scenario[] = [
     async setUp(resources) {
       const { endpoint } = await startBundled(resources, 9_200_000)
       await fillHistory(endpoint, 7_000_000)
-      // The remedy keeps the latest thousand revisions, so the large values must be older than
-      // those.
-      await using connection = await connected(endpoint)
-      const put = { key: Buffer.from('large') }
-      await Promise.all(Array.from({ length: 1001 }, () => connection.kv.put(put)))
       return { flags: endpointFlags(endpoint) }
     },
   },

@@ -130,7 +130,9 @@ async function checkDoctorFinding(scenario: Scenario, setup: ScenarioSetup): Pro
     remedy: expect.stringMatching(/./),
   })
   expect(`${finding?.seen} ${finding?.remedy}`).not.toMatch(unfilledPlaceholder)
-  expect({ code: result.code, stderr: result.stderr }, `${result.stdout}`).toEqual({
+  // A fake member has no metrics.
+  const stderr = result.stderr.replace(/^not measured: .*\n/, '')
+  expect({ code: result.code, stderr }, `${result.stdout}`).toEqual({
     code: isWarning ? 0 : 1,
     stderr: isWarning ? '' : expect.stringMatching(/^Error: \d+ failures?(, \d+ warnings?)?\n$/),
   })
@@ -158,8 +160,8 @@ describe('the diagnosis table', () => {
 
   test('describes the side effects of a disruptive command before suggesting it', () => {
     const announced: readonly (readonly [RegExp, RegExp])[] = [
-      [/ compaction /, /remove/],
-      [/ defrag /, /make room|members do not answer meanwhile|remove/],
+      [/\} compaction /, /remove/],
+      [/ \{?defrag\b/, /make room|members do not answer meanwhile|remove/],
       [/ alarm disarm/, /switch the alarm off|allow writes again|make room|add it again/],
       [/ auth enable/, /locks out every client without a user/],
       [/ passwd /, /set a new one/],
@@ -176,16 +178,23 @@ describe('the diagnosis table', () => {
   test('has a test scenario for nearly every problem', () => {
     const coveredProblems = new Set(scenarios.flatMap(({ get, doctor }) => [get, doctor]))
     // The first two need a real network, and the third is the fallback for unknown errors.
-    // `grpcOnly` is tested in doctor/metrics-port.test.ts.
+    // The others are tested in test/cli/commands/doctor/, as are the variants for a full database.
     // The problems of a backup are tested in backup-health.test.ts and context-backup.test.ts.
     // Those that come from metrics are tested in doctor/metrics.test.ts.
     const otherSteps: readonly string[] = ['backup', ...metricSteps]
-    const clusterSigns = signs.filter((sign) => !otherSteps.includes(diagnosisTable[sign].step))
+    const clusterSigns = signs.filter((sign) => {
+      const { step, variantOf = '' } = diagnosisTable[sign]
+      return !otherSteps.includes(step) && !['noSpace', 'quotaNearlyFull'].includes(variantOf)
+    })
     expect(clusterSigns.filter((sign) => !coveredProblems.has(sign))).toEqual([
       'noRoute',
       'noAnswer',
       'other',
       'grpcOnly',
+      'loginTimeout',
+      'slowLogin',
+      'loginWithoutLeader',
+      'checkFailed',
     ])
   })
 })

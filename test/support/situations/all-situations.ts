@@ -1,5 +1,6 @@
 // This module lists the situations of `top` and `doctor`.
+import { doctorDatabaseSituations } from './doctor-database-situations.js'
 import { doctorSituations } from './doctor-situations.js'
 import type { Situation } from './situation.js'
 
-export const situations: readonly Situation[] = [...doctorSituations]
+export const situations: readonly Situation[] = [...doctorSituations, ...doctorDatabaseSituations]

@@ -1,12 +1,8 @@
-// This module has the `doctor` checks that concern the whole cluster: quorum, leader, login,
-// permissions, alarms, history, and read and write latency. Each runs once, over the same
-// connection that any other command would use.
+// This module runs the `doctor` checks of a cluster whose endpoints were reached. It checks the
+// quorum and the leader itself, and then runs the other checks so that none can end another.
 
-import { isAuthEnabled } from '../../../connection/auth-status.js'
-import type { Connection } from '../../../connection/connect.js'
 import {
   assessQuorum,
-  diagnoseNoSpaceAlarm,
   diagnoseUnformedCluster,
 } from '../../../connection/diagnosis/cluster-health.js'
 import {
@@ -16,25 +12,43 @@ import {
   queryKnownMembers,
   type StatusQueryDeps,
 } from '../../../connection/diagnosis/cluster-view.js'
-import { diagnoseError } from '../../../connection/diagnosis/diagnose-failure.js'
-import type { Observation } from '../../../connection/diagnosis/diagnosis.js'
-import { serverMessageOf } from '../../../connection/errors.js'
-import { GuardError } from '../../../connection/guard.js'
-import type { StatusResponse } from '../../../protocol/etcd/gen/rpc.js'
-import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
+import {
+  diagnoseNoSpaceAlarm,
+  type MemberQuotas,
+  spacesOf,
+} from '../../../connection/diagnosis/database-space.js'
+import type { DiagnosisStep, Observation } from '../../../connection/diagnosis/diagnosis.js'
 import type { CommandContext } from '../../framework/command.js'
+import { DatabaseRemedies } from '../../framework/database-remedies.js'
 import type { EndpointReport } from './endpoint.js'
-import { type Finding, okFinding, problemFinding } from './finding.js'
-import { type MetricsOptions, type MetricsResult, startMetricsCheck } from './metrics.js'
+import { type Finding, okFinding, problemFinding, runCheck, unmeasuredFinding } from './finding.js'
+import { checkMember } from './member.js'
+import { type MetricsOptions, startMetricsCheck } from './metrics.js'
+import {
+  type ClusterCheckDeps,
+  checkAlarms,
+  checkHistory,
+  checkLatency,
+  checkLogin,
+  sendTestWrite,
+} from './requests.js'
 
-/** Runs the cluster-wide checks. `reports` are those of the endpoints that were reached. */
+interface ClusterCheckOptions {
+  readonly probeDeps: Required<StatusQueryDeps>
+  readonly metrics: MetricsOptions
+}
+
+/** Checks the cluster and its members. `reports` are those of the endpoints that were reached. */
 export async function checkCluster(
   ctx: CommandContext,
   reports: readonly EndpointReport[],
-  { probeDeps, metrics }: { probeDeps: StatusQueryDeps; metrics: MetricsOptions },
-): Promise<{ findings: readonly Finding[]; quotas?: MetricsResult['quotas'] }> {
+  options: ClusterCheckOptions,
+): Promise<readonly Finding[]> {
+  const { probeDeps } = options
+  const checkMembersAlone = async (): Promise<Finding[]> =>
+    (await Promise.all(reports.map((report) => checkMember(report, { quotas: new Map() })))).flat()
   const [rejection] = reports.flatMap(({ rejections }) => rejections)
-  if (rejection !== undefined) return { findings: [problemFinding(rejection)] }
+  if (rejection !== undefined) return [problemFinding(rejection), ...(await checkMembersAlone())]
   const views = reports.map(({ view }) => view)
   const members = await queryKnownMembers(indexEndpointViews(views), probeDeps)
   const { voterCount, respondingCount, toleratedFailureCount, leaderName, ...quorum } =
@@ -42,7 +56,7 @@ export async function checkCluster(
   const symptoms = members.length === 0 ? diagnoseUnformedCluster(views) : quorum.observations
   const findings: Finding[] = []
   if (members.length > 0 && voterCount === 0 && symptoms.length === 0) {
-    findings.push(okFinding('quorum', 'this server does not list its members'))
+    findings.push(unmeasuredFinding('quorum', 'this server does not list its members'))
   } else if (respondingCount === voterCount && voterCount > 0) {
     const toleratedText = toleratedFailureCount === 0 ? 'none' : String(toleratedFailureCount)
     findings.push(
@@ -54,56 +68,108 @@ export async function checkCluster(
   const facts = { where: reports.map(({ endpoint }) => endpoint).join(', '), user }
   findings.push(...symptoms.map((symptom) => problemFinding(withDefaultFacts(symptom, facts))))
   // Without a quorum or a leader, the remaining checks cannot succeed.
-  if (findings.some(({ result }) => result === 'failure')) return { findings }
-  try {
-    const connection = await ctx.connect()
-    const deps = { ctx, connection, facts, members }
-    const metricsDeps = {
-      connection,
-      // A member that is down is a finding already, and would only cost another timeout.
-      members: members.filter(({ isResponding }) => isResponding).map(({ member }) => member),
-      sendTestWrite: () => probeRequests.write(connection, { deadlineMs: requestTimeoutMs }),
-    }
-    const finishMetricsCheck = await startMetricsCheck(ctx, metricsDeps, metrics)
-    const findingGroups = await Promise.all([
-      checkLogin(deps),
-      checkAlarms(deps),
-      checkHistory(
-        connection,
-        views.find(({ result: response }) => response)?.result?.status,
-        probeDeps.timeoutMs,
-      ),
-    ])
-    // Run the timed requests alone and on the established connection, so that their latency is
-    // accurate.
-    const latencyFindings = [
-      ...(await checkLatency(deps, 'read')),
-      ...(await checkLatency(deps, 'write')),
-    ]
-    const { findings: metricFindings, quotas } = await finishMetricsCheck()
-    const all = [...findings, ...findingGroups.flat(), ...latencyFindings, ...metricFindings]
-    return { findings: await recheckAfterTimeout(all, reports, probeDeps), quotas }
-  } catch (error) {
-    const all = mergeErrorFindings(findings, findingsForError(error, facts))
-    return { findings: await recheckAfterTimeout(all, reports, probeDeps) }
+  if (findings.some(({ result }) => result === 'failure')) {
+    return [...findings, ...(await checkMembersAlone())]
   }
+  let isConnected = false
+  const requestFindings = await runCheck('login', facts, async () => {
+    const startMs = ctx.clock.now()
+    const connection = await ctx.connect({ dialTimeoutMs: probeDeps.slowLoginTimeoutMs })
+    isConnected = true
+    // The connection shares the login of a status query, if that needed one.
+    const loginMs = Math.max(ctx.clock.now() - startMs, ...views.map((view) => view.loginMs ?? 0))
+    const cluster = { reports, members, loginMs }
+    return checkWithRequests({ ctx, connection, facts }, cluster, options).finally(() =>
+      connection.close(),
+    )
+  })
+  const memberFindings = isConnected ? [] : await checkMembersAlone()
+  const all = mergeFindings([...findings, ...requestFindings, ...memberFindings])
+  return recheckAfterTimeout(all, reports, probeDeps)
+}
+
+interface ReachedCluster {
+  readonly reports: readonly EndpointReport[]
+  readonly members: readonly MemberView[]
+  readonly loginMs: number
+}
+
+/** The time for reading the keys of a full database, after which a lower bound has to do. */
+const keysTimeoutMs = 20_000
+
+/** The steps whose remedies maintain the database, which only root may do. */
+const maintenanceSteps: readonly DiagnosisStep[] = ['quota', 'fragmentation', 'alarms', 'history']
+
+async function checkWithRequests(
+  deps: ClusterCheckDeps,
+  { reports, members, loginMs }: ReachedCluster,
+  { metrics }: ClusterCheckOptions,
+): Promise<readonly Finding[]> {
+  const { ctx, connection, facts } = deps
+  const metricsDeps = {
+    connection,
+    // A member that is down is a finding already, and would only cost another timeout.
+    members: members.filter(({ isResponding }) => isResponding).map(({ member }) => member),
+    sendTestWrite: () => sendTestWrite(connection),
+  }
+  const { quotas, finish } = await startMetricsCheck(ctx, metricsDeps, metrics)
+  const remedies = new DatabaseRemedies({ ctx, connection, members, timeoutMs: keysTimeoutMs })
+  const status = reports.find(({ view }) => view.result)?.view.result?.status
+  const findings = [
+    await Promise.all([
+      runCheck('login', facts, () => checkLogin(deps, loginMs)),
+      runCheck('history', facts, () => checkHistory(connection, status)),
+    ]),
+    // The timed requests run alone and on the established connection, so that their latency is
+    // accurate.
+    await runCheck('read', facts, () => checkLatency(deps, 'read')),
+    await runCheck('write', facts, () => checkLatency(deps, 'write')),
+    await runCheck('disk', facts, finish),
+    // These come last, because they may read all keys, which would disturb the measurements.
+    await runCheck('alarms', facts, () =>
+      checkAlarms(deps, () => explainNoSpace(members, quotas, remedies)),
+    ),
+    await Promise.all(reports.map((report) => checkMember(report, { quotas, remedies }))),
+  ].flat(2)
+  return Promise.all(
+    findings.map(async (finding) =>
+      finding.observation !== undefined && maintenanceSteps.includes(finding.step)
+        ? { ...finding, observation: await remedies.withCommands(finding.observation) }
+        : finding,
+    ),
+  )
+}
+
+async function explainNoSpace(
+  members: readonly MemberView[],
+  quotas: MemberQuotas,
+  remedies: DatabaseRemedies,
+): Promise<Observation> {
+  const alarm = diagnoseNoSpaceAlarm(members, quotas)
+  if (alarm.symptom !== 'noSpace') return alarm
+  return remedies.withCause(alarm, spacesOf(members, quotas)[0])
 }
 
 /**
- * Appends `errorFindings`, which describe a failed request, to `findings`. If both lists report a
- * full disk, nothing is appended. Instead, the earlier finding, which names the member, is raised
- * to a failure.
+ * Keeps one finding of a problem that has made several checks fail. A member's own report of its
+ * full disk names the member, so it replaces those of failed requests, and becomes a failure.
  */
-function mergeErrorFindings(
-  findings: readonly Finding[],
-  errorFindings: readonly Finding[],
-): Finding[] {
+function mergeFindings(findings: readonly Finding[]): Finding[] {
   const isDiskFull = ({ problem }: Finding): boolean => problem === 'diskFull'
-  if (!findings.some(isDiskFull) || !errorFindings.some(isDiskFull))
-    return [...findings, ...errorFindings]
-  return findings.map((finding) =>
-    isDiskFull(finding) ? { ...finding, result: 'failure' } : finding,
-  )
+  const isFailedRequest = (finding: Finding): boolean =>
+    isDiskFull(finding) && finding.observation?.facts.member === undefined
+  const isReported = findings.some((finding) => isDiskFull(finding) && !isFailedRequest(finding))
+  const merged =
+    isReported && findings.some(isFailedRequest)
+      ? findings
+          .filter((finding) => !isFailedRequest(finding))
+          .map((finding) =>
+            isDiskFull(finding) ? { ...finding, result: 'failure' as const } : finding,
+          )
+      : findings
+  const keyOf = ({ step, endpoint, seen }: Finding): string =>
+    JSON.stringify([step, endpoint, seen])
+  return [...new Map(merged.map((finding) => [keyOf(finding), finding])).values()]
 }
 
 const withDefaultFacts = (symptom: Observation, facts: Observation['facts']): Observation => ({
@@ -133,180 +199,4 @@ async function recheckAfterTimeout(
   if (reasons.length === 0) return findings
   const others = findings.filter(({ problem, step }) => problem !== 'tooSlow' && step !== 'leader')
   return [...others, ...reasons]
-}
-
-interface ClusterCheckDeps {
-  readonly ctx: CommandContext
-  readonly connection: Connection
-  readonly facts: Observation['facts']
-  readonly members: readonly MemberView[]
-}
-
-/**
- * Converts an error to findings. The connection works, so an unrecognized error without a server
- * message is treated as a timeout.
- */
-function findingsForError(error: unknown, facts: Observation['facts']): Finding[] {
-  const symptoms = diagnoseError(error, facts)
-  if (symptoms.length > 0) return symptoms.map((symptom) => problemFinding(symptom))
-  const detail = serverMessageOf(error)
-  if (detail === undefined) return [problemFinding({ symptom: 'tooSlow', facts })]
-  return [problemFinding({ symptom: 'other', facts: { ...facts, detail } })]
-}
-
-/**
- * Returns whether `error` means that the server does not implement the request. Kine, which
- * emulates etcd for Kubernetes, returns such errors for requests that Kubernetes does not use.
- */
-const isUnsupported = (error: unknown): boolean =>
-  /not supported|unsupported|not implemented/.test(serverMessageOf(error) ?? '')
-
-async function checkLogin({ connection, facts }: ClusterCheckDeps): Promise<Finding[]> {
-  const callOptions = { deadlineMs: requestTimeoutMs }
-  const { auth } = connection
-  const { user: name = '' } = facts
-  const isEnabled = await isAuthEnabled(auth, callOptions)
-  if (isEnabled === undefined) return [okFinding('login', 'this version does not say')]
-  if (!isEnabled) {
-    return name === ''
-      ? [okFinding('login', 'not needed')]
-      : [problemFinding({ symptom: 'authOff', facts })]
-  }
-  const login = okFinding('login', name === '' ? 'accepted' : `accepted as ${name}`)
-  if (name === '') return [login]
-  try {
-    const { roles } = await auth.userGet({ name }, callOptions)
-    if (roles.includes('root')) return [login, okFinding('permissions', 'all, by the role root')]
-    const responses = await Promise.all(roles.map((role) => auth.roleGet({ role }, callOptions)))
-    const count = responses.reduce((sum, { perm }) => sum + perm.length, 0)
-    if (count === 0) return [login, problemFinding({ symptom: 'permissionDenied', facts })]
-    return [login, okFinding('permissions', `${count}, by the roles ${roles.join(', ')}`)]
-  } catch (error) {
-    return [login, ...findingsForError(error, facts)]
-  }
-}
-
-/** A key that is not expected to exist. No check writes it. */
-const probeKey = Buffer.from('\0tsctl doctor')
-
-/** etcd itself logs a request as slow above this duration. */
-const slowMs = 100
-
-/**
- * The requests whose latency is measured. The write is a transaction whose condition is always
- * false (a version below zero). It contains a delete rather than a put, so it passes the quota
- * check and raises no alarm even if the database is full. Because it could write, it goes through
- * the Raft log.
- */
-const probeRequests = {
-  read: ({ kv }: Connection, callOptions: { deadlineMs: number }) =>
-    kv.range({ key: probeKey }, callOptions),
-  write: ({ kv }: Connection, callOptions: { deadlineMs: number }) =>
-    kv.txn(
-      {
-        compare: [{ key: probeKey, target: compareVersion, result: compareLess, version: '0' }],
-        success: [{ request_delete_range: { key: probeKey } }],
-      },
-      callOptions,
-    ),
-}
-
-/** The value of Compare.CompareTarget.VERSION in etcd's protobuf API. */
-const compareVersion = 0
-/** The value of Compare.CompareResult.LESS in etcd's protobuf API. */
-const compareLess = 2
-
-/**
- * The timeout of the login, alarm and latency requests. Waiting longer would only confirm that the
- * cluster is slow.
- */
-const requestTimeoutMs = 5000
-
-async function checkLatency(
-  { ctx, connection, facts }: ClusterCheckDeps,
-  operation: 'read' | 'write',
-) {
-  const startMs = ctx.clock.now()
-  try {
-    await probeRequests[operation](connection, { deadlineMs: requestTimeoutMs })
-  } catch (error) {
-    if (error instanceof GuardError)
-      return [okFinding(operation, 'not tried: the context forbids it')]
-    const symptoms = diagnoseError(error, facts)
-    // An unsupported request is not a problem. A request that fails with "permission denied" is
-    // timed like a successful one, because it went through consensus before it was rejected.
-    if (isUnsupported(error))
-      return [okFinding(operation, `this server does not take it: ${serverMessageOf(error)}`)]
-    if (!symptoms.some(({ symptom }) => symptom === 'permissionDenied'))
-      return findingsForError(error, facts)
-  }
-  const ms = (ctx.clock.now() - startMs).toFixed(1)
-  if (Number(ms) <= slowMs) return [okFinding(operation, `${ms} ms`)]
-  const latencySymptom = operation === 'read' ? 'slowRead' : 'slowWrite'
-  return [problemFinding({ symptom: latencySymptom, facts: { ...facts, ms } })]
-}
-
-/**
- * Reports the active alarms. In etcd's protobuf enums, alarm action 0 is GET, alarm type 1 is
- * NOSPACE, and alarm type 2 is CORRUPT.
- */
-async function checkAlarms({ connection, facts, members }: ClusterCheckDeps): Promise<Finding[]> {
-  const callOptions = { deadlineMs: requestTimeoutMs }
-  const response = await connection.maintenance.alarm({ action: 0 }, callOptions).catch((error) => {
-    if (!isUnsupported(error)) throw error
-    return undefined
-  })
-  if (response === undefined) return [okFinding('alarms', 'this server has none')]
-  const alarmTypes = new Set(response.alarms.map(({ alarm }) => alarm))
-  const findings: Finding[] = []
-  if (alarmTypes.has(1)) findings.push(problemFinding(diagnoseNoSpaceAlarm(members)))
-  if (alarmTypes.has(2)) findings.push(problemFinding({ symptom: 'corrupt', facts }))
-  return findings.length > 0 ? findings : [okFinding('alarms', 'none')]
-}
-
-/**
- * The distances back from the current revision at which `checkHistory` tries a read, to estimate
- * how much history is retained.
- */
-const historyDepths = [10_000, 100_000, 1_000_000, 10_000_000]
-
-/**
- * The number of retained revisions that causes a warning. Kubernetes writes this many in a day or
- * two, and normally compacts every five minutes.
- */
-const longHistoryRevisions = 1_000_000
-
-async function checkHistory(
-  { kv }: Connection,
-  status: StatusResponse | undefined,
-  deadlineMs: number,
-): Promise<Finding[]> {
-  const currentRevision = Number(status?.header?.revision ?? 0)
-  const isRetained = async (count: number): Promise<boolean | undefined> => {
-    if (count >= currentRevision) return false
-    const request = {
-      key: Buffer.from('\0'),
-      revision: String(currentRevision - count),
-      serializable: true,
-    }
-    try {
-      await kv.range(request, { deadlineMs })
-      return true
-    } catch (error) {
-      return error instanceof EtcdError && error.code === 'compacted' ? false : undefined
-    }
-  }
-  const responses = await Promise.all(historyDepths.map(isRetained))
-  if (responses.includes(undefined)) return [okFinding('history', 'this user may not see it')]
-  const deepestRetained = historyDepths.findLast((_, index) => responses[index]) ?? 0
-  if (deepestRetained >= longHistoryRevisions) {
-    return [
-      problemFinding({
-        symptom: 'longHistory',
-        facts: { count: deepestRetained.toLocaleString('en') },
-      }),
-    ]
-  }
-  const upperBound = historyDepths.find((count) => count > deepestRetained) ?? deepestRetained
-  return [okFinding('history', `fewer than ${upperBound.toLocaleString('en')} old revisions`)]
 }

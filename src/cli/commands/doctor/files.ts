@@ -15,9 +15,10 @@ import {
 } from '../../../data/snapshot/examine.js'
 import type { CommandContext } from '../../framework/command.js'
 import { withSource } from '../../framework/sources.js'
+import { formatSuggestedCommand } from '../../framework/suggested-command.js'
 import { humanSize } from '../../output/numbers.js'
 import { openBackupStore } from '../backup/folder.js'
-import { type FileFinding, okFileFinding } from './finding.js'
+import { type FileFinding, okFileFinding, runFileCheck } from './finding.js'
 import { checkStoredTypes } from './stored-types.js'
 
 /** Checks the data directory, snapshot file or backup at `path`. */
@@ -31,9 +32,14 @@ export async function checkFiles(ctx: CommandContext, path: string): Promise<Fil
   findings.push(...checkVersions(database))
   if (wal === undefined) findings.push(...checkSnapshotMembers(database))
   else if (!('problem' in wal)) findings.push(...checkUpgradeProblems(database, wal))
-  if (findings.some(({ result }) => result === 'failure')) return findings
-  const from = { kind: 'path', path } as const
-  return [...findings, ...(await withSource(ctx, from, (source) => checkStoredTypes(ctx, source)))]
+  if (findings.some(({ problem }) => problem === 'damagedDatabase')) {
+    ctx.warn('Kubernetes objects were not examined, because the database is damaged\n')
+    return findings
+  }
+  const objectFindings = await runFileCheck('kubernetes', () =>
+    withSource(ctx, { kind: 'path', path }, (source) => checkStoredTypes(ctx, source)),
+  )
+  return [...findings, ...objectFindings]
 }
 
 /** Verifies a whole `backup follow` directory, and then checks its newest snapshot. */
@@ -45,25 +51,30 @@ async function checkBackup(ctx: CommandContext, path: string): Promise<FileFindi
     wall: ctx.clock.wall,
   })
   const [firstProblem] = problems
-  if (firstProblem !== undefined) {
-    const remedy = 'backup verify lists all; what lies before and behind can still be restored'
-    const description = `${firstProblem}; ${problems.length} in all`
-    return [
-      { step: 'database', result: 'failure', problem: 'damagedBackup', seen: description, remedy },
-    ]
-  }
+  const rebuiltText = `${comparedCount} made again from the changes`
+  const backupFinding: FileFinding =
+    firstProblem === undefined
+      ? okFileFinding('database', `sound, ${snapshotCount} snapshots, ${rebuiltText}`)
+      : {
+          step: 'database',
+          result: 'failure',
+          problem: 'damagedBackup',
+          seen: `${firstProblem}; ${problems.length} in all`,
+          remedy:
+            'the moments before and after the damage can still be restored; list all problems: ' +
+            formatSuggestedCommand(['backup', 'verify', path], ctx),
+        }
   const newestSnapshot = (await files.list(path))
     .filter((name) => fileKindOf(name) === 'db')
     .sort()
     .at(-1)
-  const rebuiltText = `${comparedCount} made again from the changes`
-  const intactFinding = okFileFinding(
-    'database',
-    `sound, ${snapshotCount} snapshots, ${rebuiltText}`,
-  )
-  if (newestSnapshot === undefined) return [intactFinding]
-  const [, ...others] = await checkFiles(ctx, `${path}/${newestSnapshot}`)
-  return [intactFinding, ...others]
+  if (newestSnapshot === undefined) return [backupFinding]
+  const snapshotFindings = await runFileCheck('version', async () => {
+    // The verification of the backup has covered the integrity of this snapshot.
+    const [, ...others] = await checkFiles(ctx, `${path}/${newestSnapshot}`)
+    return others
+  })
+  return [backupFinding, ...snapshotFindings]
 }
 
 function* checkIntegrity(
@@ -99,8 +110,8 @@ function* checkIntegrity(
       seen: wal.problem,
       remedy:
         'remove the member and add it again. If it is the last one, create a new one from ' +
-        'its database: ' +
-        `snapshot restore ${file} --skip-hash-check loses the changes that only the log has`,
+        'its database, which loses the changes that only the log has: ' +
+        formatSuggestedCommand(['snapshot', 'restore', file, '--skip-hash-check']),
     }
   } else if (database !== undefined && database.consistentIndex > wal.lastIndex) {
     yield {

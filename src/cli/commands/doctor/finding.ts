@@ -1,14 +1,22 @@
 // This module defines a finding: the result of one `doctor` check, with a remedy if there is a
 // problem.
 
+import { isLoginTimeout } from '../../../connection/diagnosis/cluster-view.js'
+import { diagnoseError } from '../../../connection/diagnosis/diagnose-failure.js'
 import {
   type DiagnosisStep,
   diagnose,
   type Observation,
-  type Symptom,
 } from '../../../connection/diagnosis/diagnosis.js'
+import { serverMessageOf } from '../../../connection/errors.js'
 import type { CommandContext } from '../../framework/command.js'
-import { withCommandFacts, withLoginCause } from '../../framework/explain-error.js'
+import { errorMessage } from '../../framework/endpoints.js'
+import {
+  hasCode,
+  timeoutCodes,
+  withCommandFacts,
+  withLoginCause,
+} from '../../framework/explain-error.js'
 import { quoteForLocalShell } from '../../framework/suggested-command.js'
 
 export interface Finding {
@@ -17,7 +25,7 @@ export interface Finding {
   readonly endpoint: string
   readonly result: 'ok' | 'warning' | 'failure'
   /** A stable identifier of the problem, for scripts. */
-  readonly problem?: Symptom
+  readonly problem?: string
   /** A description of what the check observed. */
   readonly seen: string
   readonly remedy?: string
@@ -34,11 +42,38 @@ export const okFinding = (step: DiagnosisStep, description: string, endpoint = '
   seen: description,
 })
 
+/** The result of a check that has nothing to measure. `reason` says why. */
+export const unmeasuredFinding = (step: DiagnosisStep, reason: string, endpoint = ''): Finding => ({
+  ...okFinding(step, reason, endpoint),
+  isIncomplete: true,
+})
+
 /** Converts an observed problem to a warning or a failure, with its cause. */
 export function problemFinding(observation: Observation, endpoint = ''): Finding {
-  const { step, symptom: problem, cause: description, isWarning } = diagnose(observation)
+  const { step, symptom, variantOf, cause: description, isWarning } = diagnose(observation)
   const result = isWarning || observation.isTolerated ? 'warning' : 'failure'
-  return { step, endpoint, result, problem, seen: description, observation }
+  return { step, endpoint, result, problem: variantOf ?? symptom, seen: description, observation }
+}
+
+/**
+ * Runs the check of one step. If it throws, the error becomes its finding, so that the other checks
+ * still report theirs.
+ */
+export async function runCheck(
+  step: DiagnosisStep,
+  facts: Observation['facts'],
+  check: () => Promise<readonly Finding[]>,
+): Promise<readonly Finding[]> {
+  try {
+    return await check()
+  } catch (error) {
+    const observations = diagnoseError(error, facts)
+    if (observations.length > 0) return observations.map((it) => problemFinding(it))
+    if (isLoginTimeout(error)) return [problemFinding({ symptom: 'loginTimeout', facts })]
+    if (hasCode(error, timeoutCodes)) return [problemFinding({ symptom: 'tooSlow', facts })]
+    const detail = serverMessageOf(error) ?? errorMessage(error)
+    return [{ ...problemFinding({ symptom: 'checkFailed', facts: { detail } }), step }]
+  }
 }
 
 /** Adds the remedy for a finding's problem, with commands that name the cluster of `ctx`. */
@@ -58,6 +93,8 @@ export interface FileFinding {
   readonly problem?: string
   readonly seen: string
   readonly remedy?: string
+  /** Whether the check has passed only because something could not be examined. */
+  readonly isIncomplete?: boolean
 }
 
 export const okFileFinding = (step: FileFinding['step'], description: string): FileFinding => ({
@@ -65,3 +102,16 @@ export const okFileFinding = (step: FileFinding['step'], description: string): F
   result: 'ok',
   seen: description,
 })
+
+/** Like `runCheck`, for a check of `doctor --from`. */
+export async function runFileCheck(
+  step: FileFinding['step'],
+  check: () => Promise<readonly FileFinding[]>,
+): Promise<readonly FileFinding[]> {
+  try {
+    return await check()
+  } catch (error) {
+    const seen = `the check failed: ${errorMessage(error)}`
+    return [{ step, result: 'failure', problem: 'checkFailed', seen }]
+  }
+}

@@ -1,10 +1,16 @@
 // This module has the `doctor` checks for one member's quota, fragmentation, clock and upgrade
 // path.
+import {
+  type DatabaseSpace,
+  type MemberQuotas,
+  spaceOf,
+} from '../../../connection/diagnosis/database-space.js'
+import type { Observation } from '../../../connection/diagnosis/diagnosis.js'
 import { quotaWarningPercent } from '../../../connection/metrics/assess-metrics.js'
-import { hexId, humanSize } from '../../output/numbers.js'
+import type { DatabaseRemedies } from '../../framework/database-remedies.js'
+import { humanSize } from '../../output/numbers.js'
 import type { EndpointReport } from './endpoint.js'
-import { type Finding, okFinding, problemFinding } from './finding.js'
-import type { MetricsResult } from './metrics.js'
+import { type Finding, okFinding, problemFinding, unmeasuredFinding } from './finding.js'
 
 /** Fragmentation is not reported for databases smaller than this. */
 const fragmentedBytesMin = 100_000_000
@@ -18,49 +24,45 @@ const fragmentedPercent = 50
  */
 const clockSkewMsMax = 5000
 
-export function checkMember(
+/** `remedies` is absent if the cluster serves no requests. */
+export async function checkMember(
   { endpoint, view, port }: EndpointReport,
-  quotas: MetricsResult['quotas'] | undefined,
-): readonly Finding[] {
+  { quotas, remedies }: { quotas: MemberQuotas; remedies?: DatabaseRemedies },
+): Promise<readonly Finding[]> {
   if (view.result === undefined) return []
-  const { status } = view.result
-  const [sizeBytes, inUseBytes, quotaBytes] = [
-    status.dbSize,
-    status.dbSizeInUse,
-    status.dbSizeQuota,
-  ].map(Number)
-  const quotaInMetrics = quotas?.get(hexId(status.header?.member_id ?? '0'))
+  const space = spaceOf(view.result.status, quotas)
   return [
-    checkQuota(endpoint, sizeBytes ?? 0, quotaBytes || (quotaInMetrics ?? 0)),
-    checkFragmentation(endpoint, sizeBytes ?? 0, inUseBytes ?? 0),
+    await checkQuota(endpoint, space, remedies),
+    checkFragmentation(endpoint, space),
     checkClock(endpoint, port?.clock),
   ]
 }
 
-function checkQuota(endpoint: string, sizeBytes: number, quotaBytes: number): Finding {
-  if (quotaBytes === 0)
-    return okFinding(
-      'quota',
-      `${humanSize(sizeBytes)}; this version does not say its quota`,
-      endpoint,
-    )
+async function checkQuota(
+  endpoint: string,
+  space: DatabaseSpace,
+  remedies: DatabaseRemedies | undefined,
+): Promise<Finding> {
+  const { sizeBytes, quotaBytes } = space
+  const size = humanSize(sizeBytes)
+  if (quotaBytes === undefined) {
+    return unmeasuredFinding('quota', `${size}; this version does not say its quota`, endpoint)
+  }
+  if (!Number.isFinite(quotaBytes)) return okFinding('quota', `${size}, without a quota`, endpoint)
   const percent = Math.round((100 * sizeBytes) / quotaBytes)
   if (percent < quotaWarningPercent) {
-    return okFinding(
-      'quota',
-      `${humanSize(sizeBytes)} of ${humanSize(quotaBytes)}, ${percent}%`,
-      endpoint,
-    )
+    return okFinding('quota', `${size} of ${humanSize(quotaBytes)}, ${percent}%`, endpoint)
   }
-  return problemFinding(
-    { symptom: 'quotaNearlyFull', facts: { where: endpoint, percent: String(percent) } },
-    endpoint,
-  )
+  const facts = { where: endpoint, percent: String(percent) }
+  const observation: Observation = { symptom: 'quotaNearlyFull', facts }
+  return problemFinding((await remedies?.withCause(observation, space)) ?? observation, endpoint)
 }
 
-function checkFragmentation(endpoint: string, sizeBytes: number, inUseBytes: number): Finding {
-  if (inUseBytes === 0) return okFinding('fragmentation', 'this server does not say', endpoint)
-  const percent = sizeBytes === 0 ? 0 : Math.round((100 * (sizeBytes - inUseBytes)) / sizeBytes)
+function checkFragmentation(endpoint: string, { sizeBytes, inUseBytes }: DatabaseSpace): Finding {
+  if (inUseBytes <= 0 || inUseBytes > sizeBytes) {
+    return unmeasuredFinding('fragmentation', 'this server does not say', endpoint)
+  }
+  const percent = Math.round((100 * (sizeBytes - inUseBytes)) / sizeBytes)
   if (sizeBytes < fragmentedBytesMin || percent < fragmentedPercent) {
     return okFinding('fragmentation', `${percent}% of ${humanSize(sizeBytes)} is free`, endpoint)
   }
@@ -74,7 +76,7 @@ function checkClock(
   endpoint: string,
   clock: { serverMs: number; localMs: number } | undefined,
 ): Finding {
-  if (clock === undefined) return okFinding('clock', 'the port does not say', endpoint)
+  if (clock === undefined) return unmeasuredFinding('clock', 'the port does not say', endpoint)
   const differenceMs = Math.abs(clock.serverMs - clock.localMs)
   if (differenceMs <= clockSkewMsMax) return okFinding('clock', 'the same as here', endpoint)
   const seconds = String(Math.round(differenceMs / 1000))

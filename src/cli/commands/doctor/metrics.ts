@@ -6,6 +6,7 @@
 // member sync once. Only if that looks slow does `doctor` take the time to measure more syncs.
 
 import type { Connection } from '../../../connection/connect.js'
+import type { MemberQuotas } from '../../../connection/diagnosis/database-space.js'
 import {
   assessMetrics,
   formatRoughDuration,
@@ -38,10 +39,10 @@ export interface MetricsOptions {
   readonly durationMs: number | undefined
 }
 
-export interface MetricsResult {
-  readonly findings: readonly Finding[]
-  /** The quota of each member by its ID in hexadecimal. Before 3.6, only the metrics have it. */
-  readonly quotas: ReadonlyMap<string, number | undefined>
+export interface MetricsCheck {
+  readonly quotas: MemberQuotas
+  /** Takes the further samples, and returns the findings. */
+  finish(): Promise<readonly Finding[]>
 }
 
 /** The steps whose findings come from metrics. */
@@ -58,12 +59,12 @@ interface MetricsCheckDeps {
   sendTestWrite(): Promise<unknown>
 }
 
-/** Takes the first sample, and returns the function that completes the check. */
+/** Takes the first sample. It never rejects. */
 export async function startMetricsCheck(
   ctx: CommandContext,
   { connection, members, sendTestWrite }: MetricsCheckDeps,
   { durationMs, ...options }: MetricsOptions,
-): Promise<() => Promise<MetricsResult>> {
+): Promise<MetricsCheck> {
   const { env, clock } = ctx
   const endpoints = await ctx.endpoints()
   const reader = new MetricsReader({ ...options, endpoints, tls: connection.tls, env, clock })
@@ -73,7 +74,7 @@ export async function startMetricsCheck(
   const silent = first.filter(({ sample }) => sample === undefined)
   const responding = members.filter(({ ID }) => !silent.some(({ id }) => id === hexId(ID)))
   const sample = async (): Promise<MemberPeriod[]> => tracker.advance(await reader.read(responding))
-  return async () => {
+  const finish = async (): Promise<readonly Finding[]> => {
     if (silent.length === first.length) return summarize(first, clock.wall())
     let periods = await sample()
     const measure = async (ms: number): Promise<void> => {
@@ -90,6 +91,8 @@ export async function startMetricsCheck(
     const others = silent.filter(({ id }) => !periods.some((period) => period.id === id))
     return summarize([...periods, ...others], clock.wall())
   }
+  const quotas = new Map(first.map(({ id, sample }) => [id, sample?.metrics.quotaBytes]))
+  return { quotas, finish }
 }
 
 /** A write returns when a majority has synced it, so a slow member may still be busy with it. */
@@ -106,16 +109,19 @@ const isSuspicious = (periods: readonly MemberPeriod[]): boolean =>
   isAnyStillSyncing(periods) ||
   periods.some((period) => period.slowWatchersMin > 0 || looksSlow(period))
 
-function summarize(periods: readonly MemberPeriod[], now: number): MetricsResult {
+function summarize(periods: readonly MemberPeriod[], now: number): Finding[] {
   const problems = assessMetrics(periods, now).map((observation) => problemFinding(observation))
   const passed = metricSteps
     .filter((step) => !problems.some((finding) => finding.step === step))
     .map((step) => ({
       ...okFinding(step, describeStep(step, periods, now)),
-      isIncomplete: step === 'disk' && periods.some(({ sample }) => sample === undefined),
+      isIncomplete: periods.some(
+        ({ sample }) =>
+          sample === undefined ||
+          (step === 'watchers' && sample.metrics.slowWatchers === undefined),
+      ),
     }))
-  const quotas = new Map(periods.map(({ id, sample }) => [id, sample?.metrics.quotaBytes]))
-  return { findings: [...problems, ...passed], quotas }
+  return [...problems, ...passed]
 }
 
 /** Describes the figures of a step that has passed, and names the members that were not checked. */
@@ -130,14 +136,17 @@ function describeStep(
   }
   const descriptions = periods.map(({ name, sample, problem }) => {
     if (sample === undefined) return `${name}: no metrics${step === 'disk' ? ` (${problem})` : ''}`
-    const { counts, roundTrips, watchers = 0 } = sample.metrics
+    const { counts, roundTrips, watchers = 'an unknown number', slowWatchers } = sample.metrics
     const roundTripsToAll = [...roundTrips.values()].reduce(addHistograms, [])
     const uptime = formatRoughDuration(uptimeMs(sample, now))
     const figures = {
       disk: `syncs since its start ${p99(counts.fsync)}`,
       peers: periods.length === 1 ? 'no peers' : `round trips ${p99(roundTripsToAll)}`,
       elections: `${counts.leaderChanges ?? 0} in ${uptime}`,
-      watchers: `${watchers}, none stays behind`,
+      watchers:
+        slowWatchers === undefined
+          ? 'no plausible count of slow watchers'
+          : `${watchers}, none stays behind`,
     }
     return `${name}: ${figures[step]}`
   })

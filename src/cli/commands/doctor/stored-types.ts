@@ -1,10 +1,12 @@
 // This module finds Kubernetes objects that are stored in an API version that a later Kubernetes
 // removes. After that upgrade, Kubernetes can neither read them nor list other objects of their
-// kind. Writing an object again stores it in the current version.
+// kind. Writing an object again stores it in the current version. Malformed objects have the
+// same effect today, and are reported too.
 
 import { prefixRange } from '../../../connection/key-range.js'
 import type { Source } from '../../../data/keyspace/source.js'
 import type { CommandContext } from '../../framework/command.js'
+import { displayText } from '../../output/display-text.js'
 import { type FileFinding, okFileFinding } from './finding.js'
 
 /**
@@ -86,13 +88,45 @@ export async function checkStoredTypes(
 ): Promise<FileFinding[]> {
   const { kubernetesTypeOf } = await import('../../output/decode.js')
   const counts = new Map<string, number>()
+  const malformed = { count: 0, firstKeys: [] as string[] }
   for await (const kvs of source.keyValues(prefixRange(registryPrefix), { detail: 'values' })) {
     ctx.signal.throwIfAborted()
-    for (const { value } of kvs) {
-      const type = kubernetesTypeOf(value)
-      if (type !== undefined) counts.set(type, (counts.get(type) ?? 0) + 1)
+    for (const { key, value } of kvs) {
+      try {
+        const type = kubernetesTypeOf(value)
+        if (type !== undefined) counts.set(type, (counts.get(type) ?? 0) + 1)
+      } catch (error) {
+        if (!(error instanceof RangeError)) throw error
+        if (++malformed.count <= namedKeysMax) malformed.firstKeys.push(displayText(key))
+      }
     }
   }
+  return [...(malformed.count > 0 ? [malformedFinding(malformed)] : []), ...assessTypes(counts)]
+}
+
+/** More keys would make the finding unreadable, and usually have the same cause. */
+const namedKeysMax = 10
+
+function malformedFinding({
+  count,
+  firstKeys,
+}: {
+  count: number
+  firstKeys: string[]
+}): FileFinding {
+  const more = count > firstKeys.length ? ` and ${count - firstKeys.length} more` : ''
+  return {
+    step: 'kubernetes',
+    result: 'failure',
+    problem: 'malformedObject',
+    seen: `malformed, so Kubernetes cannot list their kind: ${firstKeys.join(', ')}${more}`,
+    remedy:
+      'in the cluster, restore an earlier value of each key with `rollback`, or delete the key',
+  }
+}
+
+/** `counts` has the number of objects of each type. */
+function assessTypes(counts: Map<string, number>): FileFinding[] {
   if (counts.size === 0) return []
   const encryptedCount = counts.get('encrypted') ?? 0
   counts.delete('encrypted')
@@ -103,7 +137,15 @@ export async function checkStoredTypes(
   const encryptedFindings =
     encryptedCount === 0
       ? []
-      : [okFileFinding('kubernetes', `${encryptedCount} encrypted, so their types are unknown`)]
+      : [
+          {
+            ...okFileFinding(
+              'kubernetes',
+              `${encryptedCount} encrypted, so their types are unknown`,
+            ),
+            isIncomplete: true,
+          },
+        ]
   if (outdatedTypes.length === 0) {
     return [
       okFileFinding('kubernetes', `${counts.size} types, none of them removed`),

@@ -64,8 +64,9 @@ $ tsctl top --from /backup/prod --since 02:00 --until 03:00
 Diagnoses connection and cluster problems. It checks each step of a request: name, address, TCP,
 TLS, HTTP/2, version, login, permissions, quorum, leader, a read, a write, quota, fragmentation,
 alarms, clock, history, and the backup that the context names. For a problem, it prints the command
-or flag that fixes it. On a terminal, it leaves out the checks that passed and ends with a verdict.
-All endpoints are checked in parallel.
+or flag that fixes it. On a terminal, it leaves out the checks that passed and ends with a verdict,
+which says what was examined and what could not be measured. All endpoints are checked in parallel.
+If the database is full or nearly full, it reads the keys for up to 20 seconds to find the cause.
 
 From the members' metrics, it finds slow disks, slow peers, frequent elections and slow watchers. If
 a disk looks slow, it repeats its test write for 1.5 seconds to be sure. These four checks are
@@ -78,7 +79,8 @@ even if the database is full.
 With --from, it examines a snapshot or the data directory of a stopped member, without a server. It
 reports whether the files are intact, which etcd versions can open them, and known upgrade problems:
 members that reappear or lose their vote in etcd 3.6, log entries that etcd 3.7.0 to 3.7.3 cannot
-read, and Kubernetes objects stored in an API version that a later Kubernetes has removed.
+read, and Kubernetes objects that are malformed or stored in an API version that a later Kubernetes
+has removed.
 - diagnose the cluster
 $ tsctl doctor
 ! prints times and sizes that vary
@@ -94,7 +96,7 @@ $ tsctl doctor -w jsonl | jq -r 'select(.problem) | .problem'
 * The exit code is 1 if a check fails or, with --strict, if there is a warning.
 * A failing endpoint is only a warning if another endpoint works.
 * A member that takes longer than a second to respond counts as down. On a slow link, raise
---timeout.
+--timeout. A login may take up to 15 seconds, and is a failure if it exceeds --dial-timeout.
 
 # completion
 Prints a shell script that completes commands, flags and flag values.

@@ -61,6 +61,30 @@ test('doctor checks the endpoints that --discovery-srv resolves to', async () =>
   expect(new Set(endpoints.filter((one) => one !== undefined))).toEqual(new Set([server.endpoint]))
 })
 
+test('a check that fails is named, and the others still run', async () => {
+  await using server = await startServer()
+  server.faults.fail('Maintenance/Alarm', { code: 'Internal', message: 'made up' })
+  const args = ['doctor', '-w', 'json', '--timeout=30s', `--endpoints=${server.endpoint}`]
+  const { code, stdout } = await run(args, { connection: 'real' })
+  const rows = parseRows(stdout)
+  expect(rows.filter(({ result }) => result === 'failure')).toMatchObject([
+    { step: 'alarms', problem: 'checkFailed', seen: expect.stringContaining('made up') },
+  ])
+  const steps = rows.map(({ step }) => step)
+  expect(steps).toEqual(expect.arrayContaining(['login', 'read', 'write', 'quota', 'history']))
+  expect(code).toBe(1)
+})
+
+test('the verdict says what was examined, and what could not be measured', async () => {
+  await using server = await startServer()
+  const flags = [`--endpoints=${server.endpoint}`, '--metrics-endpoints=127.0.0.1:1']
+  const options = { connection: 'real', terminal: { columns: 200 } } as const
+  const { stdout } = await run(['doctor', '--timeout=30s', '--color=never', ...flags], options)
+  expect(`${stdout}`).toMatch(/^unknown +disk +.*no metrics/m)
+  expect(`${stdout}`).toMatch(/^Examined: name, .* write, quota, .*history$/m)
+  expect(`${stdout}`).toMatch(/^Not measured: disk, peers, elections, watchers/m)
+})
+
 test('--strict fails on a warning', async () => {
   await using server = await startServer()
   const flags = [`--endpoints=${server.endpoint}`, '--user=a:b', '--strict']

@@ -89,6 +89,25 @@ describe('the data directory of a healthy member', () => {
   })
 })
 
+test('a malformed Kubernetes object is named, and the other checks are reported', async () => {
+  await using server = await startEmbedded()
+  await using client = await connected(server.endpoint)
+  const old = 'k8s\0\x0a\x25\x0a\x0epolicy/v1beta1\x12\x13PodDisruptionBudget'
+  for (const [name, text] of Object.entries({ a: `${old}\n`, b: old })) {
+    await client.kv.put({
+      key: Buffer.from(`/registry/x/${name}`),
+      value: Buffer.from(text, 'latin1'),
+    })
+  }
+  await server.stop()
+  const { code, rows } = await runDoctor(server.dataDir)
+  expect([code, problems(rows)]).toEqual([1, ['malformedObject', 'oldStoredVersion']])
+  expect([rows[0]?.step, rows.at(-2)?.seen]).toEqual([
+    'database',
+    expect.stringMatching(/: .registry.x.a$/),
+  ])
+})
+
 describe('damage', () => {
   const copyFixture = async (name: string): Promise<string> => {
     const dir = path.join(parent, name)

@@ -1,0 +1,121 @@
+// This module prints the findings of `doctor` and its verdict, and decides the exit code.
+
+import { type CommandContext, CommandError } from '../../framework/command.js'
+import { formatSuggestedCommand } from '../../framework/suggested-command.js'
+import type { Column } from '../../output/column.js'
+import type { Finding } from './finding.js'
+import { metricSteps } from './metrics.js'
+
+/** The fields that `Finding` and `FileFinding` have in common, as they are printed. */
+export type FindingRow = Pick<Finding, 'result' | 'seen' | 'isIncomplete'> & {
+  readonly step: string
+  readonly endpoint?: string
+  readonly problem?: string
+  readonly remedy?: string
+}
+
+interface ReportOptions {
+  readonly strict: boolean
+  readonly printsAll: boolean
+  /** False for the checks of --from. */
+  readonly isOfCluster: boolean
+  /** Whether --for is given. */
+  readonly isMeasured: boolean
+  readonly hasMetricsEndpoints: boolean
+}
+
+/** @throws CommandError if a check has failed */
+export async function reportFindings(
+  ctx: CommandContext,
+  findings: readonly FindingRow[],
+  { strict, printsAll, isOfCluster, isMeasured, hasMetricsEndpoints }: ReportOptions,
+): Promise<void> {
+  const isForReader = ctx.terminalWidth !== undefined && ctx.globals.writeOut === 'simple'
+  // The checks of files describe them, so they are of interest even if they pass.
+  const isBrief = isForReader && !printsAll && isOfCluster
+  // Scripts from before the metrics were read get no new rows and no new exit code from a cluster
+  // that works, unless they ask for them.
+  const isRequested = (row: FindingRow): boolean => isMeasured || !isFromMetrics(row)
+  const rows = findings.filter((row) => {
+    if (row.result !== 'ok' || row.step === 'backup' || printsAll) return true
+    if (row.isIncomplete && (isForReader || hasMetricsEndpoints)) return true
+    return !isBrief && isRequested(row)
+  })
+  await printRows(ctx, rows, { isForReader })
+  const unmeasured = findings.filter(({ isIncomplete }) => isIncomplete)
+  const unlisted = unmeasured.filter((row) => !rows.includes(row))
+  if (unlisted.length > 0) ctx.warn(`not measured: ${listSteps(unlisted)}; ${unlisted[0]?.seen}\n`)
+
+  const failures = findings.filter(({ result }) => result === 'failure')
+  const warnings = findings.filter(({ result }) => result === 'warning')
+  if (failures.length > 0 || (strict && warnings.some(isRequested))) {
+    const parts = [formatCount(failures.length, 'failure'), formatCount(warnings.length, 'warning')]
+    throw new CommandError(parts.filter((part) => part !== '').join(', '), { exitCode: 1 })
+  }
+  if (strict && isMeasured && unmeasured.some(({ step }) => step === 'disk')) {
+    const remedy = 'give the URLs that serve them with --metrics-endpoints'
+    const message = `a disk was not measured, because its member's metrics are missing`
+    throw new CommandError(`${message}; ${remedy}`, { exitCode: 1 })
+  }
+  if (isForReader) await printVerdict(ctx, findings, { isBrief, isOfCluster })
+}
+
+const isFromMetrics = ({ step }: FindingRow): boolean => metricSteps.some((it) => it === step)
+
+const resultStyles = { ok: 'good', warning: 'changed', failure: 'bad', unknown: 'past' } as const
+const resultLabels = { ok: 'ok', warning: 'warning', failure: 'FAILURE', unknown: 'unknown' }
+
+async function printRows(
+  ctx: CommandContext,
+  rows: readonly FindingRow[],
+  { isForReader }: { isForReader: boolean },
+): Promise<void> {
+  const paint = await ctx.loadPaint()
+  await ctx.printRows(columns, [rows], (out, row) => {
+    const { step, endpoint = '', seen, remedy } = row
+    // Scripts depend on the labels in a pipe.
+    const result = isForReader && row.isIncomplete ? 'unknown' : row.result
+    const mentionsEndpoint = seen.includes(endpoint.replace(/^https?:\/\//, ''))
+    const endpointPrefix = mentionsEndpoint ? '' : `${endpoint}: `
+    const label = paint(resultStyles[result], resultLabels[result].padEnd(8))
+    out.styled(label).text(` ${step.padEnd(14)} ${endpointPrefix}${seen}\n`)
+    if (remedy !== undefined) out.text(`${' '.repeat(24)}${remedy}\n`)
+  })
+}
+
+/** Prints the verdict of a run without failures, with what it covers and what it does not. */
+async function printVerdict(
+  ctx: CommandContext,
+  findings: readonly FindingRow[],
+  { isBrief, isOfCluster }: { isBrief: boolean; isOfCluster: boolean },
+): Promise<void> {
+  const paint = await ctx.loadPaint()
+  const unmeasured = findings.filter(({ isIncomplete }) => isIncomplete)
+  const examined = findings.filter(({ isIncomplete }) => !isIncomplete)
+  const warningCount = examined.filter(({ result }) => result === 'warning').length
+  const verdict = warningCount === 0 ? 'No problems' : formatCount(warningCount, 'warning')
+  const passed = `${formatCount(examined.length - warningCount, 'check') || 'no check'} passed`
+  const summary = `${verdict}; ${passed}${isBrief ? ' (--all lists them)' : ''}`
+  const lines = [
+    isBrief && `Examined: ${listSteps(examined)}`,
+    unmeasured.length > 0 && `Not measured: ${listSteps(unmeasured)}`,
+    isOfCluster && `Not examined: the load of clients; see ${formatSuggestedCommand(['top'], ctx)}`,
+    paint(warningCount === 0 ? 'good' : 'changed', summary),
+  ]
+  await ctx.write(`${lines.filter((line) => line !== false).join('\n')}\n`)
+}
+
+const listSteps = (rows: readonly FindingRow[]): string =>
+  [...new Set(rows.map(({ step }) => step))].join(', ')
+
+const formatCount = (count: number, noun: string): string =>
+  count === 0 ? '' : `${count} ${noun}${count === 1 ? '' : 's'}`
+
+const columns: readonly Column<FindingRow>[] = [
+  { name: 'step', isLeftAligned: true, value: ({ step }) => step },
+  { name: 'endpoint', isLeftAligned: true, value: ({ endpoint }) => endpoint || undefined },
+  { name: 'result', isLeftAligned: true, value: ({ result }) => result },
+  { name: 'problem', isLeftAligned: true, isOptional: true, value: ({ problem }) => problem },
+  { name: 'seen', isLeftAligned: true, value: ({ seen }) => seen },
+  { name: 'remedy', isLeftAligned: true, isOptional: true, value: ({ remedy }) => remedy },
+]

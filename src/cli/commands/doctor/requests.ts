@@ -1,0 +1,205 @@
+// This module has the `doctor` checks that send requests of their own: login, permissions, read and
+// write latency, alarms and history. A check throws if its request fails unexpectedly.
+
+import { isAuthEnabled } from '../../../connection/auth-status.js'
+import type { Connection } from '../../../connection/connect.js'
+import type { Observation } from '../../../connection/diagnosis/diagnosis.js'
+import { serverMessageOf } from '../../../connection/errors.js'
+import { GuardError } from '../../../connection/guard.js'
+import type { StatusResponse } from '../../../protocol/etcd/gen/rpc.js'
+import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
+import type { CommandContext } from '../../framework/command.js'
+import { type Finding, okFinding, problemFinding, runCheck, unmeasuredFinding } from './finding.js'
+
+export interface ClusterCheckDeps {
+  readonly ctx: CommandContext
+  readonly connection: Connection
+  readonly facts: Observation['facts']
+}
+
+/**
+ * Returns whether `error` means that the server does not implement the request. Kine, which
+ * emulates etcd for Kubernetes, returns such errors for requests that Kubernetes does not use.
+ */
+const isUnsupported = (error: unknown): boolean =>
+  /not supported|unsupported|not implemented/.test(serverMessageOf(error) ?? '')
+
+const isDenied = (error: unknown): boolean =>
+  error instanceof EtcdError && error.code === 'permissionDenied'
+
+/** A password check takes about a tenth of this at etcd's default --bcrypt-cost. */
+const slowLoginMs = 1000
+
+/** `loginMs` is the time that the login of `doctor` took. */
+export async function checkLogin(deps: ClusterCheckDeps, loginMs: number): Promise<Finding[]> {
+  const { connection, facts } = deps
+  const { user: name = '' } = facts
+  const isEnabled = await isAuthEnabled(connection.auth, { deadlineMs: requestTimeoutMs })
+  const slowness = assessLoginTime(deps, loginMs)
+  if (isEnabled === undefined) {
+    return [slowness ?? unmeasuredFinding('login', 'this version does not say')]
+  }
+  if (!isEnabled) {
+    return name === ''
+      ? [okFinding('login', 'not needed')]
+      : [problemFinding({ symptom: 'authOff', facts })]
+  }
+  if (name === '') return [okFinding('login', 'accepted')]
+  const permissions = await runCheck('permissions', facts, () => checkPermissions(deps, name))
+  return [slowness ?? okFinding('login', `accepted as ${name}`), ...permissions]
+}
+
+/** A login that takes longer than --dial-timeout makes every other command fail. */
+function assessLoginTime({ ctx, facts }: ClusterCheckDeps, loginMs: number): Finding | undefined {
+  const { dialTimeoutMs } = ctx.globals
+  if (dialTimeoutMs > 0 && loginMs > dialTimeoutMs) {
+    const finding = problemFinding({ symptom: 'loginTimeout', facts })
+    const times = `it takes ${Math.round(loginMs)} ms, and --dial-timeout is ${dialTimeoutMs} ms`
+    return { ...finding, seen: `${finding.seen}: ${times}` }
+  }
+  if (loginMs <= slowLoginMs) return undefined
+  return problemFinding({ symptom: 'slowLogin', facts: { ...facts, ms: loginMs.toFixed(0) } })
+}
+
+async function checkPermissions({ connection: { auth }, facts }: ClusterCheckDeps, name: string) {
+  const callOptions = { deadlineMs: requestTimeoutMs }
+  const { roles } = await auth.userGet({ name }, callOptions)
+  if (roles.includes('root')) return [okFinding('permissions', 'all, by the role root')]
+  const responses = await Promise.all(roles.map((role) => auth.roleGet({ role }, callOptions)))
+  const count = responses.reduce((sum, { perm }) => sum + perm.length, 0)
+  if (count === 0) return [problemFinding({ symptom: 'permissionDenied', facts })]
+  return [okFinding('permissions', `${count}, by the roles ${roles.join(', ')}`)]
+}
+
+/** A key that is not expected to exist. No check writes it. */
+const probeKey = Buffer.from('\0tsctl doctor')
+
+/** etcd itself logs a request as slow above this duration. */
+const slowMs = 100
+
+/**
+ * The requests whose latency is measured. The write is a transaction whose condition is always
+ * false (a version below zero). It contains a delete rather than a put, so it passes the quota
+ * check and raises no alarm even if the database is full. Because it could write, it goes through
+ * the Raft log.
+ */
+const probeRequests = {
+  read: ({ kv }: Connection, callOptions: { deadlineMs: number }) =>
+    kv.range({ key: probeKey }, callOptions),
+  write: ({ kv }: Connection, callOptions: { deadlineMs: number }) =>
+    kv.txn(
+      {
+        compare: [{ key: probeKey, target: compareVersion, result: compareLess, version: '0' }],
+        success: [{ request_delete_range: { key: probeKey } }],
+      },
+      callOptions,
+    ),
+}
+
+/** The value of Compare.CompareTarget.VERSION in etcd's protobuf API. */
+const compareVersion = 0
+/** The value of Compare.CompareResult.LESS in etcd's protobuf API. */
+const compareLess = 2
+
+/**
+ * The timeout of the requests in this module. Waiting longer would only confirm that the
+ * cluster is slow.
+ */
+const requestTimeoutMs = 5000
+
+export const sendTestWrite = (connection: Connection): Promise<unknown> =>
+  probeRequests.write(connection, { deadlineMs: requestTimeoutMs })
+
+export async function checkLatency(
+  { ctx, connection, facts }: ClusterCheckDeps,
+  operation: 'read' | 'write',
+) {
+  const startMs = ctx.clock.now()
+  try {
+    await probeRequests[operation](connection, { deadlineMs: requestTimeoutMs })
+  } catch (error) {
+    if (error instanceof GuardError)
+      return [unmeasuredFinding(operation, 'not tried: the context forbids it')]
+    // An unsupported request is not a problem. A request that fails with "permission denied" is
+    // timed like a successful one, because it went through consensus before it was rejected.
+    if (isUnsupported(error))
+      return [
+        unmeasuredFinding(operation, `this server does not take it: ${serverMessageOf(error)}`),
+      ]
+    if (!isDenied(error)) throw error
+  }
+  const ms = (ctx.clock.now() - startMs).toFixed(1)
+  if (Number(ms) <= slowMs) return [okFinding(operation, `${ms} ms`)]
+  const latencySymptom = operation === 'read' ? 'slowRead' : 'slowWrite'
+  return [problemFinding({ symptom: latencySymptom, facts: { ...facts, ms } })]
+}
+
+/**
+ * Reports the active alarms. In etcd's protobuf enums, alarm action 0 is GET, alarm type 1 is
+ * NOSPACE, and alarm type 2 is CORRUPT. `explainNoSpace` finds out why the former is raised.
+ */
+export async function checkAlarms(
+  { connection, facts }: ClusterCheckDeps,
+  explainNoSpace: () => Promise<Observation>,
+): Promise<Finding[]> {
+  const callOptions = { deadlineMs: requestTimeoutMs }
+  const response = await connection.maintenance.alarm({ action: 0 }, callOptions).catch((error) => {
+    if (!isUnsupported(error)) throw error
+    return undefined
+  })
+  if (response === undefined) return [okFinding('alarms', 'this server has none')]
+  const alarmTypes = new Set(response.alarms.map(({ alarm }) => alarm))
+  const findings: Finding[] = []
+  if (alarmTypes.has(1)) findings.push(problemFinding(await explainNoSpace()))
+  if (alarmTypes.has(2)) findings.push(problemFinding({ symptom: 'corrupt', facts }))
+  return findings.length > 0 ? findings : [okFinding('alarms', 'none')]
+}
+
+/**
+ * The distances back from the current revision at which `checkHistory` tries a read, to estimate
+ * how much history is retained.
+ */
+const historyDepths = [10_000, 100_000, 1_000_000, 10_000_000]
+
+/**
+ * The number of retained revisions that causes a warning. Kubernetes writes this many in a day or
+ * two, and normally compacts every five minutes.
+ */
+const longHistoryRevisions = 1_000_000
+
+export async function checkHistory(
+  { kv }: Connection,
+  status: StatusResponse | undefined,
+): Promise<Finding[]> {
+  const currentRevision = Number(status?.header?.revision ?? 0)
+  const isRetained = async (count: number): Promise<boolean | undefined> => {
+    if (count >= currentRevision) return false
+    const request = {
+      key: Buffer.from('\0'),
+      revision: String(currentRevision - count),
+      serializable: true,
+    }
+    try {
+      await kv.range(request, { deadlineMs: requestTimeoutMs })
+      return true
+    } catch (error) {
+      if (error instanceof EtcdError && error.code === 'compacted') return false
+      if (isDenied(error) || isUnsupported(error)) return undefined
+      throw error
+    }
+  }
+  const responses = await Promise.all(historyDepths.map(isRetained))
+  if (responses.includes(undefined))
+    return [unmeasuredFinding('history', 'this user may not see it')]
+  const deepestRetained = historyDepths.findLast((_, index) => responses[index]) ?? 0
+  if (deepestRetained >= longHistoryRevisions) {
+    return [
+      problemFinding({
+        symptom: 'longHistory',
+        facts: { count: deepestRetained.toLocaleString('en') },
+      }),
+    ]
+  }
+  const upperBound = historyDepths.find((count) => count > deepestRetained) ?? deepestRetained
+  return [okFinding('history', `fewer than ${upperBound.toLocaleString('en')} old revisions`)]
+}

@@ -1,0 +1,149 @@
+// This module fits the remedies for the database to the cluster, so that they work when they are
+// pasted. It finds out what fills the database, who may repair it, and how its members are reached.
+
+import type { Connection } from '../../connection/connection.js'
+import { hasNoId, type MemberView } from '../../connection/diagnosis/cluster-view.js'
+import {
+  type DatabaseSpace,
+  estimateRecord,
+  findSpaceCause,
+  type KeySpace,
+} from '../../connection/diagnosis/database-space.js'
+import type { Observation } from '../../connection/diagnosis/diagnosis.js'
+import { createClusterSource } from '../../data/keyspace/cluster-source.js'
+import { measureDirectory } from '../../data/keyspace/directory-usage.js'
+import type { Source } from '../../data/keyspace/source.js'
+import { displayText } from '../output/display-text.js'
+import { humanSize } from '../output/numbers.js'
+import type { CommandContext } from './command.js'
+import { formatSuggestedCommand, settingsAsUser } from './suggested-command.js'
+
+export interface RemedyDeps {
+  readonly ctx: CommandContext
+  readonly connection: Connection
+  readonly members: readonly MemberView[]
+  /** The time limit of each request, and for reading the keys as a whole. */
+  readonly timeoutMs: number
+}
+
+/** Refines the remedies of one cluster. It sends each of its queries at most once. */
+export class DatabaseRemedies {
+  readonly #deps: RemedyDeps
+  #currentKeys: Promise<CurrentKeys | undefined> | undefined
+  #commandFacts: Promise<Observation['facts']> | undefined
+
+  constructor(deps: RemedyDeps) {
+    this.#deps = deps
+  }
+
+  /**
+   * Replaces `noSpace` or `quotaNearlyFull` with the variant that names what fills the database.
+   * If that cannot be determined, the observation stays, and its remedy covers every case.
+   */
+  async withCause(
+    observation: Observation,
+    space: DatabaseSpace | undefined,
+  ): Promise<Observation> {
+    if (space?.quotaBytes === undefined) return observation
+    const variants = observation.symptom === 'noSpace' ? fullVariants : nearlyFullVariants
+    const evidentCause = findSpaceCause(space)
+    if (evidentCause !== undefined) return { ...observation, symptom: variants[evidentCause] }
+    // The user may lack the permission to read all keys.
+    this.#currentKeys ??= measureCurrentKeys(this.#deps).catch(() => undefined)
+    const keys = await this.#currentKeys
+    const cause = findSpaceCause(space, keys)
+    if (keys === undefined || cause === undefined) return observation
+    const facts = { ...observation.facts, usage: describeUsage(keys, space.quotaBytes) }
+    return { ...observation, symptom: variants[cause], facts }
+  }
+
+  /** Adds the facts {tsctl} and {defrag} for a user who may maintain the database. */
+  async withCommands(observation: Observation): Promise<Observation> {
+    this.#commandFacts ??= maintenanceCommands(this.#deps)
+    return { ...observation, facts: { ...observation.facts, ...(await this.#commandFacts) } }
+  }
+}
+
+const fullVariants = {
+  freePages: 'fullOfFreePages',
+  history: 'fullOfHistory',
+  keys: 'fullOfKeys',
+} as const
+
+const nearlyFullVariants = {
+  freePages: 'nearlyFullOfFreePages',
+  history: 'nearlyFullOfHistory',
+  keys: 'nearlyFullOfKeys',
+} as const
+
+interface CurrentKeys extends KeySpace {
+  /** The longest path that has more than half of the bytes, if there is one. */
+  readonly mainPath: Buffer | undefined
+}
+
+/** Four segments reach a namespace of Kubernetes, as in `/registry/events/shop/`. */
+const pathDepthMax = 4
+
+async function measureCurrentKeys(deps: RemedyDeps): Promise<CurrentKeys> {
+  const { ctx, connection, timeoutMs } = deps
+  const { clock } = ctx
+  const sourceDeps = { connection, clock, call: { deadlineMs: timeoutMs } }
+  const source = createClusterSource(sourceDeps, { name: 'the cluster' })
+  const endMs = clock.now() + timeoutMs
+  const space = { recordBytes: 0, pageBytes: 0, isComplete: false }
+  const limitedSource: Pick<Source, 'usage'> = {
+    async *usage(range) {
+      for await (const keys of source.usage(range)) {
+        for (const { sizeBytes } of keys) {
+          const { recordBytes, pageBytes } = estimateRecord(sizeBytes)
+          space.recordBytes += recordBytes
+          space.pageBytes += pageBytes
+        }
+        yield keys
+        if (clock.now() > endMs) return
+      }
+      space.isComplete = true
+    },
+  }
+  const root = { prefix: Buffer.alloc(0), separator: Buffer.from('/') }
+  const limits = { depthMax: pathDepthMax, entriesMax: 100 }
+  const { entries, total } = await measureDirectory(limitedSource, root, limits)
+  const [main] = entries
+    .filter(({ bytes, path }) => 2 * bytes > total.bytes && !path.equals(root.separator))
+    .sort((a, b) => b.path.length - a.path.length)
+  return { ...space, mainPath: main?.path }
+}
+
+function describeUsage({ recordBytes, isComplete, mainPath }: CurrentKeys, quotaBytes: number) {
+  const sizes = `${humanSize(recordBytes)} of ${humanSize(quotaBytes)}`
+  if (!isComplete) return `at least ${sizes}`
+  return mainPath === undefined ? sizes : `${sizes}, mostly ${displayText(mainPath)}`
+}
+
+async function maintenanceCommands(deps: RemedyDeps): Promise<Observation['facts']> {
+  const { ctx, members } = deps
+  const admin = (await lacksRootRole(deps)) ? settingsAsUser('root', ctx) : ctx
+  const tsctl = formatSuggestedCommand([], admin)
+  // `defrag --cluster` fails unless every member responds at the URL that it advertises, which a
+  // member does not if it is down, or behind a tunnel or a container's port mapping.
+  const isAdvertised = ({ member, result }: MemberView): boolean =>
+    hasNoId(member) ||
+    (result !== undefined && member.clientURLs.some((url) => url.endsWith(result.endpoint)))
+  if (members.every(isAdvertised)) return { tsctl }
+  const endpoints = members.flatMap(({ result }) => result?.endpoint ?? [])
+  const given = await ctx.endpoints()
+  if (given.length === endpoints.length && given.every((it) => endpoints.includes(it))) {
+    return { tsctl, defrag: `${tsctl} defrag` }
+  }
+  // With --endpoints, a command would lose the credentials and the guards of its context.
+  if (ctx.settings.context !== undefined) return { tsctl }
+  return { tsctl, defrag: formatSuggestedCommand(['defrag'], admin, { endpoints }) }
+}
+
+/** etcd lets every user read their own roles. */
+async function lacksRootRole({ connection, timeoutMs }: RemedyDeps): Promise<boolean> {
+  const { userName: name } = connection
+  if (!name) return false
+  const user = await connection.auth.userGet({ name }, { deadlineMs: timeoutMs }).catch(() => {})
+  return user !== undefined && !user.roles.includes('root')
+}
