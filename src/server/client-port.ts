@@ -38,7 +38,7 @@ export interface EmbedOptions {
   wrap?(path: string, handler: Handler): Handler
   /** The clock for connections and deadlines, if it differs from the member's clock. */
   networkClock?: Clock
-  /** How long in-flight calls may take to finish when the server stops. */
+  /** How long open calls, other than writes, may take to finish when the server stops. */
   stopGraceMs?: number
   /** TLS material to use instead of the files that the configuration names. */
   tls?: ServerTls
@@ -49,6 +49,8 @@ export interface EmbedOptions {
 }
 
 const stopGraceMsDefault = 500
+/** The longest time that a stopping server waits for writes: etcd's default request timeout. */
+const stopWaitMsMax = 7_000
 
 /** The last error that etcd's gateway sends to a streaming client when its server has stopped. */
 const serverStoppedError = new RpcError(Status.unavailable, 'error reading from server: EOF')
@@ -186,10 +188,26 @@ export class ClientPort {
     for (const listener of this.#httpListeners) listener.destroyConnections()
   }
 
+  /**
+   * Stops accepting calls, and closes the connections after the grace period. Streams such as
+   * watches never end by themselves, so that period is short. It is repeated while a write waits
+   * for its outcome and there is a leader that can commit it.
+   */
   async close(): Promise<void> {
     this.#stopping.abort(serverStoppedError)
-    const closing = this.#httpListeners.map((listener) => listener.close(this.#stopGraceMs))
-    await Promise.all([this.#grpc.close(this.#stopGraceMs), ...closing])
+    const graceMs = this.#stopGraceMs
+    const listeners = [this.#grpc, ...this.#httpListeners]
+    if (graceMs === 0) {
+      await Promise.all(listeners.map((listener) => listener.close(0)))
+      return
+    }
+    const { proposer, node } = this.#service
+    const timer = this.#http.clock.every(graceMs, () => {
+      if (proposer.pendingCount === 0 || node.leader === 0n) this.dropConnections()
+    })
+    const limitMs = Math.max(graceMs, stopWaitMsMax)
+    await Promise.all(listeners.map((listener) => listener.close(limitMs)))
+    timer.cancel()
   }
 
   #recordAddress({ at, isTls, isPlain }: AddressGroup, port: number, traffic: string): void {

@@ -5,6 +5,7 @@
 
 import type { Clock } from '../platform/clock.js'
 import type { Log } from '../platform/log.js'
+import { formatMilliseconds } from '../protocol/etcd/duration.js'
 import { EtcdError } from '../protocol/etcd/rpc-errors.js'
 import { RpcError, Status } from '../protocol/grpc/status.js'
 import { formatMemberHex } from '../storage/schema.js'
@@ -34,6 +35,8 @@ export class Leadership {
   readonly #deps: LeadershipDeps
   #leader = 0n
   #electedAtMs = Number.NEGATIVE_INFINITY
+  /** The functions that wake the transfers that wait for the next leader. */
+  readonly #leaderWaiters = new Set<() => void>()
 
   constructor(deps: LeadershipDeps) {
     this.#deps = deps
@@ -44,6 +47,7 @@ export class Leadership {
     const previousLeader = this.#leader
     this.#leader = leader
     if (leader !== 0n) this.#electedAtMs = this.#deps.clock.now()
+    for (const wake of this.#leaderWaiters) wake()
     const [localId, from, to] = [this.#deps.memberId, previousLeader, leader].map(formatMemberHex)
     if (leader === 0n) return `raft.node: ${localId} lost leader ${from} at term ${term}`
     if (previousLeader === 0n) return `raft.node: ${localId} elected leader ${to} at term ${term}`
@@ -75,7 +79,7 @@ export class Leadership {
     if (!node.isLeader) throw new EtcdError('notLeader')
     const target = membership.list().find(({ id }) => id === memberId)
     if (target?.isLearner !== false) throw new EtcdError('badLeaderTransferee')
-    await this.#transfer(memberId)
+    await this.#transfer(memberId, () => node.leader === memberId)
   }
 
   /**
@@ -83,15 +87,26 @@ export class Leadership {
    * stops if there is no successor or the transfer fails.
    */
   async transferBeforeStop(): Promise<void> {
-    const { node, log } = this.#deps
+    const { node, log, clock, memberId, heartbeatIntervalMs } = this.#deps
     if (!node.isLeader || node.hasFailed) return
     const target = chooseSuccessor(this.#deps, node.status().progress)
     if (target === undefined) return
+    const fields = { 'local-member-id': formatMemberHex(memberId) }
+    const startedMs = clock.now()
     try {
-      await this.#transfer(target)
+      await this.#transfer(target, () => node.leader !== 0n && node.leader !== memberId)
     } catch (error) {
-      log.warn('leadership was not taken over', { error: String(error) })
+      log.warn('leadership transfer failed', { ...fields, error: String(error) })
+      return
     }
+    log.info('leadership transfer finished', {
+      ...fields,
+      'new-leader-member-id': formatMemberHex(node.leader),
+      took: formatMilliseconds(clock.now() - startedMs),
+    })
+    // Followers forward proposals to this member until they learn of the election. etcd members do
+    // not repeat them, so this member keeps running to pass them on to the new leader.
+    await new Promise<void>((resolve) => clock.after(heartbeatIntervalMs, resolve))
   }
 
   #isConnectedSince(id: bigint, sinceMs: number): boolean {
@@ -107,22 +122,34 @@ export class Leadership {
     return connectedCount >= Math.floor(members.length / 2) + 1
   }
 
-  /** Starts the transfer in Raft, and polls for its completion at every heartbeat interval. */
-  async #transfer(to: bigint): Promise<void> {
-    const { node, clock, heartbeatIntervalMs, requestTimeoutMs } = this.#deps
+  /** Starts the transfer in Raft, and waits until `isDone` returns true. */
+  async #transfer(to: bigint, isDone: () => boolean): Promise<void> {
+    const { node, clock, requestTimeoutMs } = this.#deps
     node.transferLeader(to)
     const deadlineMs = clock.now() + requestTimeoutMs
-    while (node.leader !== to) {
+    while (!isDone()) {
       // Raft aborts a transfer after an election timeout, so waiting any longer is pointless.
       const isAborted = node.isLeader && node.status().leadTransferee === 0n
       if (isAborted || clock.now() >= deadlineMs) {
         const problem = 'etcdserver: request timed out, leader transfer took too long'
         throw new RpcError(Status.unknown, problem)
       }
-      await new Promise<void>((resolve) => {
-        clock.after(heartbeatIntervalMs, resolve)
-      })
+      await this.#nextLeaderOrHeartbeat()
     }
+  }
+
+  /** Resolves when the leader changes, and at the latest after a heartbeat interval. */
+  #nextLeaderOrHeartbeat(): Promise<void> {
+    const { clock, heartbeatIntervalMs } = this.#deps
+    return new Promise((resolve) => {
+      const wake = () => {
+        timer.cancel()
+        this.#leaderWaiters.delete(wake)
+        resolve()
+      }
+      const timer = clock.after(heartbeatIntervalMs, wake)
+      this.#leaderWaiters.add(wake)
+    })
   }
 }
 

@@ -59,6 +59,7 @@ export class Member {
   readonly #stats: MemberStats
   readonly #slowRequests: SlowRequests
   readonly #wait = new RequestWait<Outcome>()
+  readonly #ids: RequestIds
   readonly #appliedWait = new IndexWait()
   readonly #leaderless = new NoLeaderMonitor()
   readonly #raft: RawNode
@@ -103,6 +104,7 @@ export class Member {
       this.#fail = resolve
     })
     recovered.state.auth.expireLoginsUpTo(recovered.log.lastIndex())
+    this.#ids = new RequestIds(recovered.memberId, clock.wall())
     this.#raft = createRaft(config, recovered, platform)
     this.#compactionRemover = new CompactionRemover(recovered.state.store, platform, this.#stats)
     this.#applier = this.#createApplier()
@@ -219,6 +221,7 @@ export class Member {
 
   #onApplied(): void {
     this.#appliedWait.onApplied(this.#node.appliedIndex)
+    this.service.proposer.onApplied(this.#applier.position.term)
     this.#campaignIfAlone()
     this.#firstStartCheck?.attempt()
     this.#startServingIfCaughtUp()
@@ -296,6 +299,7 @@ export class Member {
 
   /** Called after a snapshot from the leader has replaced the state and the database. */
   #onSnapshotInstalled(position: LogPosition): void {
+    this.service.proposer.onSnapshotInstalled()
     this.#applier.jumpTo(position)
     this.#checkpointer?.jumpTo(position.index)
     this.#resumeCompaction()
@@ -344,6 +348,7 @@ export class Member {
       wal,
       clock,
       logger,
+      nextRequestId: () => this.#ids.next(),
       apply: (entries) => {
         // Trim the in-memory log only up to the entry before this batch, because Raft may read the
         // entries of the batch until they are applied. The applier's position cannot serve as the
@@ -386,7 +391,7 @@ export class Member {
     const config = this.#config
     const sharedDeps = this.#sharedDeps()
     const { node, clock, membership } = sharedDeps
-    const ids = new RequestIds(memberId, clock.wall())
+    const ids = this.#ids
     const proposer = new Proposer(
       { node, wait: this.#wait, ids, clock },
       { requestBytesMax: config.maxRequestBytes, timeoutMs: sharedDeps.requestTimeoutMs },

@@ -30,9 +30,9 @@ import {
   type Snapshot,
 } from '../protocol/etcd/gen/raft.js'
 import { EtcdError } from '../protocol/etcd/rpc-errors.js'
-import { type Caller, isAborted } from '../protocol/grpc/server/server.js'
 import type { Wal } from '../storage/wal/open.js'
 import { LogThrottle } from './log-throttle.js'
+import { type ProposalConditions, ProposalQueue } from './proposal-queue.js'
 import type { RaftStatus, RawNode, Ready, SoftState } from './raft/raw-node.js'
 import type { MemoryStorage } from './raft/storage.js'
 import { ReadRounds } from './read-rounds.js'
@@ -44,6 +44,8 @@ export interface NodeDeps {
   wal: Pick<Wal, 'save'>
   clock: Clock
   logger: Log
+  /** Returns a request ID, which is unique across members and restarts. */
+  nextRequestId(): bigint
   /** Applies committed entries, synchronously and in order. */
   apply(entries: readonly Entry[]): void
   /** Sends messages to peers. It returns immediately, and messages may be lost. */
@@ -82,30 +84,22 @@ interface NodeOptions {
 /** The delay before a save is retried when the disk is full. */
 const fullDiskRetryMs = 500
 
-/** The conditions under which a proposal may wait for a leader. */
-export interface ProposalConditions {
-  deadlineMs: number
-  /** The caller that waits for the outcome. */
-  caller?: Caller | undefined
-  /**
-   * If true, the proposal is valid only while this member is the leader. It neither waits for a
-   * leader nor is forwarded to one.
-   */
-  asLeader?: boolean | undefined
-}
+/**
+ * How long a proposal of another member waits for a leader. A leadership transfer normally takes
+ * milliseconds. The limit is well below the request timeout, so that the proposal is not appended
+ * after its caller has received an error.
+ */
+const forwardedProposalWaitMs = 3_000
 
 export class Node {
   readonly #deps: NodeDeps
   readonly #options: NodeOptions
   #ticker: Timer | undefined
   #appliedIndex: number
+  #appliedTerm = 0
   /** A lower bound of the commit index that is stored on disk. */
   #durableCommitIndex: number
-  /**
-   * The proposals that no leader has accepted yet. Each belongs to a pending request, so the limit
-   * on those also bounds this list.
-   */
-  #queuedProposals: (ProposalConditions & { tryPropose(): boolean })[] = []
+  readonly #queuedProposals = new ProposalQueue()
   #isDiskFull = false
   readonly #fullDiskLogThrottle: LogThrottle
   /**
@@ -140,7 +134,10 @@ export class Node {
       }
       this.#wake()
     }
-    this.#reads = new ReadRounds({ clock, log: logger, ...options, sendReadIndex }, appliedIndex)
+    this.#reads = new ReadRounds(
+      { clock, log: logger, ...options, sendReadIndex, nextContext: deps.nextRequestId },
+      appliedIndex,
+    )
   }
 
   /** The index of the last entry that was passed to `apply`. */
@@ -215,7 +212,13 @@ export class Node {
    * propose as the leader
    */
   propose(data: Buffer, conditions: ProposalConditions): void {
-    this.#submit(() => this.#deps.raft.propose(data), conditions)
+    const { raft } = this.#deps
+    const tryPropose = () => {
+      const isAccepted = raft.propose(data)
+      if (isAccepted) conditions.onAccepted?.(raft.term)
+      return isAccepted
+    }
+    this.#submit(tryPropose, conditions)
   }
 
   /** Proposes a membership change. It waits and throws as `propose` does. */
@@ -237,7 +240,7 @@ export class Node {
     // save succeeds. Raft tolerates lost messages, and the leader sends them again.
     if (this.#isStopping || this.#isDiskFull || this.#isIsolated) return
     try {
-      this.#deps.raft.step(message)
+      if (!this.#deps.raft.step(message)) this.#queueForwarded(message)
       if (this.#isOnlySavePending) this.#applyDuringSave()
       this.#deliverReadsDuringSave()
     } catch (error) {
@@ -333,21 +336,23 @@ export class Node {
     // loop may also be held up by a save that waits for disk space.
     const isAccepted = isLeader && tryPropose()
     if (!isAccepted && conditions.asLeader === true) throw new EtcdError('notLeader')
-    if (!isAccepted) this.#queuedProposals.push({ ...conditions, tryPropose })
+    if (!isAccepted) this.#queuedProposals.add({ ...conditions, tryPropose })
     this.#wake()
   }
 
   /**
-   * Drops the queued proposals that have expired or were cancelled, and passes the others to the
-   * leader if there is one.
+   * Keeps a proposal of another member that Raft did not accept. Raft appends it if the leadership
+   * transfer is aborted, and otherwise passes it on to the next leader.
    */
+  #queueForwarded(message: Message): void {
+    const { raft, clock } = this.#deps
+    const deadlineMs = clock.now() + forwardedProposalWaitMs
+    this.#queuedProposals.addForwarded({ deadlineMs, tryPropose: () => raft.step(message) })
+  }
+
   #proposeQueued(): void {
-    if (this.#queuedProposals.length === 0) return
-    const now = this.#deps.clock.now()
-    this.#queuedProposals = this.#queuedProposals.filter(({ tryPropose, deadlineMs, caller }) => {
-      if (deadlineMs <= now || (caller !== undefined && isAborted(caller))) return false
-      return this.#leader === 0n || !tryPropose()
-    })
+    if (this.#queuedProposals.isEmpty) return
+    this.#queuedProposals.flush({ nowMs: this.#deps.clock.now(), hasLeader: this.#leader !== 0n })
   }
 
   async #handleReady(ready: Ready): Promise<void> {
@@ -476,6 +481,10 @@ export class Node {
     this.#appliedIndex = last.Index
     this.#deps.onApplied(last.Index)
     this.#reads.onApplied(this.#appliedIndex)
+    if (last.Term === this.#appliedTerm) return
+    this.#appliedTerm = last.Term
+    // An etcd 3.4 leader drops ReadIndex requests until it has committed an entry of its term.
+    this.#reads.resend()
   }
 
   #onSoftState({ leader, role }: SoftState): void {

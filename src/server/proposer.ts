@@ -1,5 +1,10 @@
 // `Proposer` appends a request to the Raft log and waits for the outcome of applying it. This
 // module also generates request IDs and encodes log entries.
+//
+// A request that is lost in a leader change is proposed again, and is still applied at most once.
+// A proposal can enter the log only in the term in which Raft accepted it (`RawNode.propose`), and
+// the terms in a log never decrease. If this member applies an entry of a later term while the
+// request still waits, the proposal is not in the log before that entry and cannot follow it.
 
 import type { Clock } from '../platform/clock.js'
 import { bytesFieldSize, writeBytesField } from '../protocol/etcd/field-writer.js'
@@ -7,11 +12,13 @@ import type { ConfChange } from '../protocol/etcd/gen/raft.js'
 import { type InternalRaftRequest, RequestHeader } from '../protocol/etcd/gen/raft_internal.js'
 import { EtcdError } from '../protocol/etcd/rpc-errors.js'
 import { writeVarint, writeVarint64 } from '../protocol/etcd/varint.js'
+import { isAborted } from '../protocol/grpc/server/server.js'
 import type { Identity } from '../storage/auth/token.js'
 import { encodeV2Request } from '../storage/v2-request.js'
 import type { Outcome } from './apply.js'
-import type { Node, ProposalConditions } from './node.js'
-import type { RequestWait } from './wait.js'
+import type { Node } from './node.js'
+import type { ProposalConditions } from './proposal-queue.js'
+import type { PendingProposal, RequestWait } from './wait.js'
 
 /** The field numbers of the protobuf message `InternalRaftRequest`. */
 export const requestField = {
@@ -73,6 +80,7 @@ export class Proposer {
   readonly #deps: ProposerDeps
   readonly #requestBytesMax: number
   readonly #timeoutMs: number
+  #appliedTerm = 0
 
   constructor(deps: ProposerDeps, limits: { requestBytesMax: number; timeoutMs: number }) {
     this.#deps = deps
@@ -118,26 +126,63 @@ export class Proposer {
     return this.#deps.wait.timedOutCount
   }
 
+  /** Proposes the lost requests again. `term` is that of the last entry that was applied. */
+  onApplied(term: number): void {
+    if (term === this.#appliedTerm) return
+    this.#appliedTerm = term
+    const { wait, clock } = this.#deps
+    for (const { id, deadlineMs, proposal } of wait.pending()) {
+      if (proposal?.term === undefined || proposal.term >= term) continue
+      proposal.term = undefined
+      const isCanceled = proposal.caller !== undefined && isAborted(proposal.caller)
+      if (!isCanceled && deadlineMs > clock.now()) this.#submit(id, proposal, { deadlineMs })
+    }
+  }
+
+  /**
+   * Rules out a repetition of the proposals that Raft has accepted so far, because a snapshot does
+   * not show which requests it contains. If it contains one, that request times out.
+   */
+  onSnapshotInstalled(): void {
+    for (const { proposal } of this.#deps.wait.pending()) {
+      if (proposal !== undefined) proposal.term = undefined
+    }
+  }
+
   #proposeData(
     id: bigint,
     data: Buffer,
     { caller, asLeader, identity, request }: ProposeOptions = {},
   ): Promise<Outcome> {
-    const { node, wait } = this.#deps
+    const { wait } = this.#deps
     if (data.length > this.#requestBytesMax) throw new EtcdError('requestTooLarge')
     if (wait.size >= pendingProposalsMax) throw new EtcdError('tooManyRequests')
     const deadlineMs = this.#deadline()
     // The identity is stored only in the encoded entry, so an entry that has one must be decoded
     // again.
-    const canReuseRequest = request !== undefined && identity === undefined
-    const proposal = canReuseRequest ? { data, request: request as InternalRaftRequest } : undefined
+    const decoded = identity === undefined ? (request as InternalRaftRequest) : undefined
+    const proposal: PendingProposal = { data, request: decoded, caller, term: undefined }
     const outcome = wait.register(id, deadlineMs, proposal)
+    this.#submit(id, proposal, { deadlineMs, asLeader })
+    return outcome
+  }
+
+  #submit(
+    id: bigint,
+    proposal: PendingProposal,
+    { deadlineMs, asLeader }: Pick<ProposalConditions, 'deadlineMs' | 'asLeader'>,
+  ): void {
+    const { node, wait } = this.#deps
+    const { data, caller } = proposal
+    // What a leader has decided, such as the expiry of a lease, is not valid in a later term.
+    const onAccepted = (term: number) => {
+      if (asLeader !== true) proposal.term = term
+    }
     try {
-      node.propose(data, { deadlineMs, caller, asLeader })
+      node.propose(data, { deadlineMs, caller, asLeader, onAccepted })
     } catch (error) {
       wait.reject(id, error as Error)
     }
-    return outcome
   }
 
   /**
@@ -170,8 +215,8 @@ const low40Mask = 0xff_ffff_ffffn
 const positiveInt64Mask = 0x7fff_ffff_ffff_ffffn
 
 /**
- * Generates IDs for proposals and for leases whose ID the server chooses. As in etcd, they are
- * unique across members and restarts without coordination:
+ * Generates IDs for proposals, ReadIndex requests and leases whose ID the server chooses. As in
+ * etcd, they are unique across members and restarts without coordination:
  *
  *     | low 16 bits of the member ID | 40 bits of start time in ms | 8-bit counter |
  *

@@ -9,6 +9,11 @@
 // A batch is rejected once it is older than the request timeout. If the leader changes, the request
 // is resent to the new leader. That is safe, because any index that comes back was determined after
 // the reads began.
+//
+// Every request has a context that no member has used before, also when it is resent. A leader that
+// runs etcd 3.6 or older identifies a request by its context alone. It drops a request whose
+// context is pending, and it counts a late heartbeat response for an earlier request with the same
+// context as a confirmation, which can make a read stale.
 
 import type { Clock } from '../platform/clock.js'
 import type { Log } from '../platform/log.js'
@@ -23,6 +28,8 @@ interface ReadRoundsDeps {
   log: Log
   /** How long a read may wait. */
   requestTimeoutMs: number
+  /** Returns a context that is unique across members and restarts. */
+  nextContext(): bigint
   /** Passes a ReadIndex request to Raft. The response carries the same `context`. */
   sendReadIndex(context: Buffer): void
 }
@@ -35,13 +42,23 @@ interface Batch {
   reject(error: Error): void
 }
 
+/** The batch whose read index has been requested. */
+interface Round {
+  readonly batch: Batch
+  /** The contexts of all requests for this batch. The response to any of them completes it. */
+  readonly contexts: bigint[]
+  sentAtMs: number
+  hasWarned: boolean
+}
+
+const contextBytes = 8
+
 export class ReadRounds {
   readonly #deps: ReadRoundsDeps
   #nextBatch: Batch | undefined
-  #inFlight: { batch: Batch; context: bigint; sentAtMs: number; hasWarned: boolean } | undefined
+  #inFlight: Round | undefined
   #awaitingApply: { index: number; batch: Batch }[] = []
   #appliedIndex: number
-  #lastContext = 0n
   #slowCount = 0
   #failedCount = 0
 
@@ -76,7 +93,7 @@ export class ReadRounds {
     if (this.#inFlight !== undefined || this.#nextBatch === undefined) return
     const batch = this.#nextBatch
     this.#nextBatch = undefined
-    this.#inFlight = { batch, context: ++this.#lastContext, sentAtMs: 0, hasWarned: false }
+    this.#inFlight = { batch, contexts: [], sentAtMs: 0, hasWarned: false }
     this.resend()
   }
 
@@ -84,8 +101,10 @@ export class ReadRounds {
   resend(): void {
     if (this.#inFlight === undefined) return
     this.#inFlight.sentAtMs = this.#deps.clock.now()
-    const context = Buffer.allocUnsafe(8)
-    context.writeBigUInt64BE(this.#inFlight.context)
+    const id = this.#deps.nextContext()
+    this.#inFlight.contexts.push(id)
+    const context = Buffer.allocUnsafe(contextBytes)
+    context.writeBigUInt64BE(id)
     this.#deps.sendReadIndex(context)
   }
 
@@ -95,7 +114,8 @@ export class ReadRounds {
    */
   onReadIndex(index: number, context: Buffer): void {
     const inFlight = this.#inFlight
-    if (inFlight === undefined || context.readBigUInt64BE() !== inFlight.context) return
+    if (inFlight === undefined || context.length !== contextBytes) return
+    if (!inFlight.contexts.includes(context.readBigUInt64BE())) return
     this.#inFlight = undefined
     this.#awaitingApply.push({ index, batch: inFlight.batch })
     this.onApplied(this.#appliedIndex)
@@ -140,7 +160,7 @@ export class ReadRounds {
     } else if (now - inFlight.sentAtMs >= retryIntervalMs) {
       if (!inFlight.hasWarned) {
         this.#deps.log.warn('waiting for ReadIndex response took too long, retrying', {
-          'sent-request-id': inFlight.context,
+          'sent-request-id': inFlight.contexts.at(-1),
           'retry-timeout': formatMilliseconds(retryIntervalMs),
         })
       }
@@ -165,9 +185,11 @@ export class ReadRounds {
 }
 
 function createBatch(startedMs: number): Batch {
-  let [resolve, reject]: [() => void, (error: Error) => void] = [() => {}, () => {}]
-  const promise = new Promise<void>((...callbacks) => {
-    ;[resolve, reject] = callbacks
+  let resolve: Batch['resolve'] = () => {}
+  let reject: Batch['reject'] = () => {}
+  const promise = new Promise<void>((onResolve, onReject) => {
+    resolve = onResolve
+    reject = onReject
   })
   return { startedMs, promise, resolve, reject }
 }

@@ -5,19 +5,23 @@ import { EtcdError } from '../protocol/etcd/rpc-errors.js'
 import { type Caller, isAborted } from '../protocol/grpc/server/server.js'
 import { SortedIdMap } from '../protocol/grpc/sorted-id-map.js'
 
-/**
- * The encoded entry that was proposed, together with the request that the proposer has already
- * decoded.
- */
-export interface DecodedProposal {
+/** The log entry of a request that waits for its outcome. */
+export interface PendingProposal {
   readonly data: Buffer
-  readonly request: InternalRaftRequest
+  /** The decoded form of `data`, if the proposer has it. */
+  readonly request: InternalRaftRequest | undefined
+  readonly caller?: Caller | undefined
+  /**
+   * The only term in which the entry can enter the log. It is undefined before Raft has accepted
+   * the proposal, and if the proposal must not be repeated.
+   */
+  term?: number | undefined
 }
 
 interface Waiter<T> {
   readonly id: bigint
   readonly deadlineMs: number
-  readonly proposal: DecodedProposal | undefined
+  readonly proposal: PendingProposal | undefined
   resolve(outcome: T): void
   reject(error: Error): void
 }
@@ -49,7 +53,7 @@ export class RequestWait<T> {
    * Registers a request and returns the promise of its outcome. `id` must be the most recent ID
    * from `RequestIds`.
    */
-  register(id: bigint, deadlineMs: number, proposal?: DecodedProposal): Promise<T> {
+  register(id: bigint, deadlineMs: number, proposal?: PendingProposal): Promise<T> {
     return new Promise((resolve, reject) =>
       this.#waiters.add(counterOf(id), { id, deadlineMs, proposal, resolve, reject }),
     )
@@ -63,6 +67,11 @@ export class RequestWait<T> {
   decodedRequest(data: Buffer, id: bigint): InternalRaftRequest | undefined {
     const proposal = this.#waiters.get(counterOf(id))?.proposal
     return proposal?.data === data ? proposal.request : undefined
+  }
+
+  /** Returns the requests that have no outcome yet, in the order of their IDs. */
+  pending(): readonly Pick<Waiter<T>, 'id' | 'deadlineMs' | 'proposal'>[] {
+    return this.#waiters.values()
   }
 
   resolve(id: bigint, outcome: T): void {

@@ -14,6 +14,7 @@ import {
 } from '../../src/protocol/etcd/gen/raft.js'
 import type { EtcdError } from '../../src/protocol/etcd/rpc-errors.js'
 import { Node } from '../../src/server/node.js'
+import { RequestIds } from '../../src/server/proposer.js'
 import { RawNode } from '../../src/server/raft/raw-node.js'
 import { MemoryStorage } from '../../src/server/raft/storage.js'
 import { NoSpaceError } from '../../src/storage/errors.js'
@@ -78,6 +79,7 @@ class NodeHarness implements AsyncDisposable {
       preVote: true,
       random: () => 0,
     })
+    const ids = new RequestIds(self, 0)
     const deps = {
       raft: this.#raft,
       log,
@@ -88,6 +90,7 @@ class NodeHarness implements AsyncDisposable {
         (line) => this.logMessages.push(JSON.parse(line).msg),
         this.clock.wall,
       ),
+      nextRequestId: () => ids.next(),
       apply: (entries: readonly Entry[]) => {
         const { durableCommit } = this.disk
         this.applied.push(...entries.map(({ Index }) => ({ index: Index, durableCommit })))
@@ -191,6 +194,54 @@ describe('without a leader, a proposal', () => {
     harness.receive(MessageType.MsgHeartbeat)
     expect(await harness.forwarded()).toEqual(['here'])
   })
+})
+
+describe('a proposal that arrives during a leadership transfer', () => {
+  async function startTransfer(term: number): Promise<NodeHarness> {
+    const harness = new NodeHarness()
+    await harness.becomeLeader()
+    harness.node.transferLeader(other)
+    const entries = [{ Type: EntryType.EntryNormal, Term: 0, Index: 0, Data: Buffer.from('a') }]
+    harness.receive(MessageType.MsgProp, { from: third, term, entries })
+    await settled()
+    return harness
+  }
+  const savedData = ({ disk }: NodeHarness) =>
+    disk.saved.flatMap(({ Data }) => Data?.toString() ?? [])
+
+  test('is passed on to the new leader if it has no term, as from etcd', async () => {
+    await using harness = await startTransfer(0)
+    harness.receive(MessageType.MsgHeartbeat, { term: 3 })
+    expect(await harness.forwarded()).toEqual(['a'])
+    expect(savedData(harness)).toEqual([])
+  })
+
+  test('is not passed on if it is tied to the old term, because its origin repeats it', async () => {
+    await using harness = await startTransfer(2)
+    harness.receive(MessageType.MsgHeartbeat, { term: 3 })
+    expect(await harness.forwarded()).toEqual([])
+  })
+
+  test('is appended once if the transfer is aborted', async () => {
+    await using harness = await startTransfer(2)
+    for (let tick = 0; tick <= electionTicks; tick++) {
+      harness.receive(MessageType.MsgHeartbeatResp, { from: third })
+      harness.clock.advance(heartbeatMs)
+      await settled()
+    }
+    expect(savedData(harness)).toEqual(['a'])
+  })
+})
+
+test('a read is resent when the leader has committed an entry of its term, for etcd 3.4', async () => {
+  await using harness = new NodeHarness()
+  const entries = [{ Type: EntryType.EntryNormal, Term: 2, Index: 2, Data: undefined }]
+  harness.receive(MessageType.MsgApp, { index: 1, logTerm: 1, entries })
+  await settled()
+  harness.node.linearizable().catch(() => {})
+  expect(await harness.readIndexRequests(other)).toHaveLength(1)
+  harness.receive(MessageType.MsgHeartbeat, { commit: 2 })
+  expect(await harness.readIndexRequests(other)).toHaveLength(2)
 })
 
 test('a follower forwards only the proposals of a batch that have not been canceled', async () => {

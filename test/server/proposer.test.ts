@@ -1,11 +1,18 @@
 // Tests how a request is encoded as a log entry: the client's own bytes, plus a header with the
-// request ID and the user.
+// request ID and the user. Also tests which requests are proposed again after a leader change.
 import fc from 'fast-check'
-import { expect, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { InternalRaftRequest } from '../../src/protocol/etcd/gen/raft_internal.js'
 import { PutRequest } from '../../src/protocol/etcd/gen/rpc.js'
 import { type Outcome, parseIdHeader } from '../../src/server/apply.js'
-import { encodeLogEntry, Proposer, RequestIds, requestField } from '../../src/server/proposer.js'
+import type { ProposalConditions } from '../../src/server/proposal-queue.js'
+import {
+  encodeLogEntry,
+  type ProposeOptions,
+  Proposer,
+  RequestIds,
+  requestField,
+} from '../../src/server/proposer.js'
 import { RequestWait } from '../../src/server/wait.js'
 import type { Identity } from '../../src/storage/auth/token.js'
 import { createManualClock } from '../support/manual-clock.js'
@@ -93,4 +100,54 @@ test('the request ID is read directly only if the header has no other field', ()
   for (const data of [...entries, Buffer.from(old), truncated, Buffer.of(0x22), Buffer.alloc(0)]) {
     expect(parseIdHeader(data)).toBeUndefined()
   }
+})
+
+describe('a request that Raft accepted in term 2', () => {
+  function propose(options: ProposeOptions = {}) {
+    const raft = { term: 2, entries: [] as Buffer[] }
+    const node = {
+      propose(data: Buffer, { onAccepted }: ProposalConditions) {
+        raft.entries.push(data)
+        onAccepted?.(raft.term)
+      },
+      proposeConfChange: () => {},
+    }
+    const clock = createManualClock()
+    const wait = new RequestWait<Outcome>()
+    const deps = { node, wait, ids: new RequestIds(7n, 0), clock }
+    const proposer = new Proposer(deps, { requestBytesMax: 1000, timeoutMs: 1000 })
+    void proposer.propose(requestField.put, message, options)
+    const applyTerm = (term: number) => {
+      raft.term = term
+      proposer.onApplied(term)
+    }
+    return { entries: raft.entries, proposer, wait, clock, applyTerm }
+  }
+
+  test('is proposed again, unchanged, once for each later term that is applied', () => {
+    const { entries, applyTerm } = propose()
+    applyTerm(2)
+    expect(entries).toHaveLength(1)
+    applyTerm(3)
+    applyTerm(3)
+    expect(entries).toEqual([entries[0], entries[0]])
+    applyTerm(4)
+    expect(entries).toHaveLength(3)
+  })
+
+  type Proposed = ReturnType<typeof propose>
+  const outcome: Outcome = { kind: 'done', revision: 1 }
+  const reasons: Record<string, { options?: ProposeOptions; act?(proposed: Proposed): void }> = {
+    'it was applied': { act: ({ wait }) => wait.resolve(wait.pending()[0]?.id ?? 0n, outcome) },
+    'a snapshot may contain it': { act: ({ proposer }) => proposer.onSnapshotInstalled() },
+    'its deadline has passed': { act: ({ clock }) => clock.advance(1000) },
+    'its caller has canceled': { options: { caller: { signal: AbortSignal.abort() } } },
+    'it is valid only for that leader': { options: { asLeader: true } },
+  }
+  test.each(Object.entries(reasons))('is not proposed again if %s', (_, { options, act }) => {
+    const proposed = propose(options)
+    act?.(proposed)
+    proposed.applyTerm(3)
+    expect(proposed.entries).toHaveLength(1)
+  })
 })

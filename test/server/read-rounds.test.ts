@@ -3,6 +3,7 @@
 import { expect, test } from 'vitest'
 import { createLineLog } from '../../src/platform/log.js'
 import { EtcdError } from '../../src/protocol/etcd/rpc-errors.js'
+import { RequestIds } from '../../src/server/proposer.js'
 import { ReadRounds } from '../../src/server/read-rounds.js'
 import { createManualClock } from '../support/manual-clock.js'
 
@@ -13,8 +14,10 @@ function createRounds(applied = 10) {
   const requests: Buffer[] = []
   const lines: string[] = []
   const log = createLineLog('warn', (line) => lines.push(JSON.parse(line).msg), clock.wall)
-  const ask = (context: Buffer) => void requests.push(Buffer.from(context))
-  const rounds = new ReadRounds({ clock, log, requestTimeoutMs, sendReadIndex: ask }, applied)
+  const sendReadIndex = (context: Buffer) => void requests.push(Buffer.from(context))
+  const ids = new RequestIds(1n, 0)
+  const deps = { clock, log, requestTimeoutMs, sendReadIndex, nextContext: () => ids.next() }
+  const rounds = new ReadRounds(deps, applied)
   const outcomes: string[] = []
   const join = (name: string) => {
     rounds.join().then(
@@ -48,7 +51,7 @@ test('reads that arrive while a ReadIndex request is in flight share the next on
   expect(await settled()).toEqual(['b', 'c'])
 })
 
-test('a ReadIndex request is retried with the same context and finally times out', async () => {
+test('a ReadIndex request is retried with a new context each time and finally times out', async () => {
   const { rounds, clock, requests, lines, join, settled } = createRounds()
   join('a')
   for (let ms = 0; ms < requestTimeoutMs - 100; ms += 100) {
@@ -56,7 +59,7 @@ test('a ReadIndex request is retried with the same context and finally times out
     rounds.tick()
   }
   expect(requests.length).toBeGreaterThan(5)
-  expect(new Set(requests.map((context) => context.toString('hex'))).size).toBe(1)
+  expect(new Set(requests.map((context) => context.toString('hex'))).size).toBe(requests.length)
   join('b')
   clock.advance(100)
   rounds.tick()
@@ -68,6 +71,16 @@ test('a ReadIndex request is retried with the same context and finally times out
   expect(rounds.stats).toEqual({ slow: 1, failed: 0 })
   rounds.onReadIndex(10, requests.at(-1) as Buffer)
   expect(await settled()).toEqual(['b'])
+})
+
+test('the response to the first request completes a read that was retried', async () => {
+  const { rounds, requests, join, settled } = createRounds()
+  join('a')
+  rounds.resend()
+  rounds.onReadIndex(10, Buffer.from('short'))
+  expect(await settled()).toEqual([])
+  rounds.onReadIndex(10, requests[0] as Buffer)
+  expect(await settled()).toEqual(['a'])
 })
 
 test('a read times out if its index is not applied in time', async () => {

@@ -7,10 +7,11 @@
 //     leader completeness    a newly observed leader has all applied entries committed in earlier
 //                            terms (§5.4); a partitioned leader that is observed late may lack
 //                            those committed after its election
+//     at most once           #requests maps a request, which contains its ID, to its index
 //     log matching           logs with the same term at an index are equal up to it (§5.3)
 //     equal states           #hashes maps an index to the hash of the whole state at that index
 import assert from 'node:assert/strict'
-import { type Message, MessageType } from '../../src/protocol/etcd/gen/raft.js'
+import { EntryType, type Message, MessageType } from '../../src/protocol/etcd/gen/raft.js'
 import type { MemoryStorage } from '../../src/server/raft/storage.js'
 import type { ServiceDeps } from '../../src/server/rpc/service-deps.js'
 import { crc32c } from '../../src/storage/crc32c.js'
@@ -34,6 +35,7 @@ export class InvariantChecker {
   readonly #applied: string[] = ['']
   /** An upper bound on the term in which the entry at each index was committed. */
   readonly #committedBy: number[] = [0]
+  readonly #requests = new Map<string, number>()
   readonly #hashes = new Map<number, string>()
   /** The index up to which each run of a member has been checked. */
   readonly #checkedIndex = new WeakMap<RunningMember, number>()
@@ -86,6 +88,7 @@ export class InvariantChecker {
         known === undefined || known === actual,
         `${id} applies ${actual} at ${Index}, not ${known}`,
       )
+      if (known === undefined && Type === EntryType.EntryNormal) this.#checkOnce(Data, Index)
       this.#applied[Index] = actual
       this.#committedBy[Index] ??= service.node.status().term
     }
@@ -93,6 +96,14 @@ export class InvariantChecker {
     if (appliedIndex % hashedEvery === 0 && isExact) {
       this.#checkHash(service, { applied: appliedIndex, id })
     }
+  }
+
+  #checkOnce(data: Buffer | undefined, index: number): void {
+    if (data === undefined || data.length === 0) return
+    const request = data.toString('latin1')
+    const earlier = this.#requests.get(request)
+    assert(earlier === undefined, `the request at ${earlier} is applied again at ${index}`)
+    this.#requests.set(request, index)
   }
 
   #checkHash(service: ServiceDeps, { applied, id }: { applied: number; id: bigint }): void {

@@ -9,6 +9,7 @@ import {
 } from '../../src/protocol/etcd/gen/raft.js'
 import { Applier } from '../../src/server/apply.js'
 import { Node } from '../../src/server/node.js'
+import { Proposer } from '../../src/server/proposer.js'
 import { Log } from '../../src/server/raft/log.js'
 import { RawNode } from '../../src/server/raft/raw-node.js'
 import { ProgressTracker } from '../../src/server/raft/tracker.js'
@@ -69,9 +70,25 @@ export const mutations: readonly Mutation[] = [
       patchMethod(RawNode.prototype, 'step', (original) => {
         return function (this: RawNode, message) {
           const isNewer = this.status().role === 'leader' && message.term > this.term
-          original.call(this, isNewer ? { ...message, term: this.term } : message)
+          return original.call(this, isNewer ? { ...message, term: this.term } : message)
         }
       }),
+  },
+  {
+    name: 'a forwarded proposal is accepted in a later term',
+    isRare: true,
+    install: () =>
+      patchMethod(RawNode.prototype, 'step', (original) => {
+        return function (this: RawNode, message) {
+          const isProposal = message.type === MessageType.MsgProp
+          return original.call(this, isProposal ? { ...message, term: 0 } : message)
+        }
+      }),
+  },
+  {
+    name: 'a proposal is repeated although a snapshot contains it',
+    isRare: true,
+    install: () => patchMethod(Proposer.prototype, 'onSnapshotInstalled', () => () => {}),
   },
   {
     name: 'an entry is committed when one member has it',
@@ -193,7 +210,7 @@ function countStaleResponses(type: MessageType): () => void {
   return patchMethod(RawNode.prototype, 'step', (original) => {
     return function (this: RawNode, message) {
       const isOld = message.type === type && !message.reject && message.term < this.term
-      original.call(this, isOld ? { ...message, term: this.term } : message)
+      return original.call(this, isOld ? { ...message, term: this.term } : message)
     }
   })
 }

@@ -29,6 +29,12 @@ export interface PeerRequestOptions {
 /** The same as etcd's request timeout with the default election timeout. */
 const defaultTimeoutMs = 7_000
 
+/**
+ * The remaining TTL that an etcd member reports for every lease while it does not track their
+ * expiry, which it does only as the leader. It is Go's longest duration, in seconds.
+ */
+const untrackedLeaseTtl = '9223372036'
+
 interface PeerRequest {
   method: 'GET' | 'POST'
   path: string
@@ -115,6 +121,7 @@ export async function renewLease(
 
 /**
  * Fetches a lease's TTL from the leader at `url`. Returns undefined if the lease does not exist.
+ * @throws EtcdError notLeader
  */
 export async function fetchLeaseTimeToLive(
   url: string,
@@ -127,7 +134,8 @@ export async function fetchLeaseTimeToLive(
   const response = await postLeaseRequest(url, '/leases/internal', body, options)
   if (response === undefined) return undefined
   const { LeaseTimeToLiveResponse: lease } = LeaseInternalResponse.decode(response.body)
-  if (lease === undefined) throw new Error('the answer describes no lease')
+  if (lease === undefined) throw new Error('the response describes no lease')
+  if (lease.TTL === untrackedLeaseTtl) throw new EtcdError('notLeader')
   return {
     ttlSeconds: Number(lease.grantedTTL),
     remainingSeconds: Number(lease.TTL),

@@ -193,13 +193,14 @@ export class Raft {
   }
 
   /**
-   * Forwards a request to the leader. Proposals and reads carry term 0 because they are not tied to
-   * a term.
+   * Forwards a request to the leader. Proposals and reads keep their term, which is 0 if they are
+   * not tied to one. A proposal is sent in this member's name, because its origin may have become
+   * the leader, and a member ignores messages from itself.
    */
   forward(message: Message): void {
-    const from = message.from === noMember ? this.id : message.from
-    const term = message.type === MessageType.MsgTransferLeader ? this.#term : 0
-    this.send({ ...message, from, term, to: this.leader })
+    const isOwn = message.from === noMember || message.type === MessageType.MsgProp
+    const term = message.type === MessageType.MsgTransferLeader ? this.#term : message.term
+    this.send({ ...message, from: isOwn ? this.id : message.from, term, to: this.leader })
   }
 
   becomeFollower(term: number, leader: bigint): void {

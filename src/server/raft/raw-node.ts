@@ -172,18 +172,22 @@ export class RawNode {
   /**
    * Proposes an entry. Returns false if it was dropped because there is no leader, a leadership
    * transfer is in progress, or too much data is uncommitted.
+   *
+   * The entry can enter the log only in the current term. A follower sends it with that term, and
+   * every Raft member, including etcd, ignores a message of an earlier term. If an entry of a later
+   * term is applied first, the proposal is therefore lost for good, and may be repeated.
    */
   propose(data: Buffer): boolean {
-    return this.#propose({ Type: EntryType.EntryNormal, Data: data })
+    return this.#propose({ Type: EntryType.EntryNormal, Data: data }, this.#raft.term)
   }
 
   /**
    * Like `propose`, for a configuration change. While another change is pending, this one becomes
-   * an empty entry.
+   * an empty entry. It is not tied to a term, so a former leader passes it on to the next.
    */
   proposeConfChange(change: ConfChange): boolean {
     const data = Buffer.from(ConfChange.encode(change).finish())
-    return this.#propose({ Type: EntryType.EntryConfChange, Data: data })
+    return this.#propose({ Type: EntryType.EntryConfChange, Data: data }, 0)
   }
 
   /**
@@ -199,14 +203,15 @@ export class RawNode {
 
   /**
    * Handles a message from the network. Message types that are internal to a member are ignored.
+   * Returns false for a proposal that cannot be accepted now, for the same reasons as in `propose`.
    */
-  step(message: Message): void {
+  step(message: Message): boolean {
     const { type, term, from } = message
-    if (!networkTypes.has(type) || from === noMember || from === this.#raft.id) return
-    const isTermless = type === MessageType.MsgProp || type === MessageType.MsgReadIndex
-    if (term === 0 && !isTermless) return
-    if (responseTypes.has(type) && !this.#raft.tracker.progress.has(from)) return
-    step(this.#raft, message)
+    if (!networkTypes.has(type) || from === noMember || from === this.#raft.id) return true
+    const mayLackTerm = type === MessageType.MsgProp || type === MessageType.MsgReadIndex
+    if (term === 0 && !mayLackTerm) return true
+    if (responseTypes.has(type) && !this.#raft.tracker.progress.has(from)) return true
+    return step(this.#raft, message) || type !== MessageType.MsgProp
   }
 
   /**
@@ -343,11 +348,11 @@ export class RawNode {
     return { id, term, vote, role, leader, commit, applied, leadTransferee, progress }
   }
 
-  #propose(proposal: Proposal): boolean {
+  #propose(proposal: Proposal, term: number): boolean {
     const raft = this.#raft
     if (raft.role === 'leader') return propose(raft, [proposal])
     const entry = { ...proposal, Term: 0, Index: 0 }
-    return step(raft, localMessage(MessageType.MsgProp, raft.id, [entry]))
+    return step(raft, { ...localMessage(MessageType.MsgProp, raft.id, [entry]), term })
   }
 
   #markSaved({ entries, snapshot, committedEntries }: Ready): void {

@@ -24,7 +24,7 @@ export function tick(raft: Raft): void {
 
 /** Handles one message. Returns false if the message was a proposal and was dropped. */
 export function step(raft: Raft, message: Message): boolean {
-  // Proposals and read requests have term 0 and pass both term checks.
+  // A request with term 0 is not tied to a term, and passes both term checks.
   if (message.term > raft.term && !handleHigherTerm(raft, message)) return true
   if (message.term > 0 && message.term < raft.term) {
     handleLowerTerm(raft, message)

@@ -118,6 +118,14 @@ describe('a lease', () => {
     expect(await fetchLeaseTimeToLive(peer.url, 1n, true)).toBeUndefined()
   })
 
+  test('does not take the TTL that an etcd member reports after it has lost the leadership', async () => {
+    const lease = { ttlSeconds: 60, remainingSeconds: 9_223_372_036, keys: [], revision: 9 }
+    await using peer = await startWithHandlers({ leaseTimeToLive: async () => lease })
+    await expect(fetchLeaseTimeToLive(peer.url, id, false)).rejects.toMatchObject({
+      code: 'notLeader',
+    })
+  })
+
   test.each(['notLeader', 'timeoutWaitAppliedIndex'] as const)(
     'request fails with %s if the member cannot serve as leader',
     async (code) => {

@@ -318,9 +318,9 @@ test('a proposal is dropped without a leader and forwarded with one', () => {
   expect(node.propose(Buffer.from('a'))).toBe(true)
   node.readIndex(Buffer.from('r'))
   const { messages } = drive(node, storage)
-  // Neither message has a term, so the leader of any term may accept it.
+  // The leader of any term may serve the read, but only this term's may append the proposal.
   expect(messages.slice(1)).toMatchObject([
-    { type: MessageType.MsgProp, from: 1n, to: 2n, term: 0, entries: [{ Data: Buffer.from('a') }] },
+    { type: MessageType.MsgProp, from: 1n, to: 2n, term: 4, entries: [{ Data: Buffer.from('a') }] },
     {
       type: MessageType.MsgReadIndex,
       from: 1n,
