@@ -31,6 +31,9 @@ export const headerName = {
 /** etcd's error text for a request or response from another cluster. */
 export const clusterIdMismatch = 'cluster ID mismatch'
 
+/** etcd's error text for a Raft message from a member that was removed. */
+export const removedSenderText = 'cannot process message from removed member'
+
 export function buildIdentityHeaders(identity: PeerIdentity): Record<string, string> {
   return {
     [headerName.from]: formatMemberHex(identity.localId),

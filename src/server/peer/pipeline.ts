@@ -5,7 +5,7 @@
 import type { Clock } from '../../platform/clock.js'
 import type { Log } from '../../platform/log.js'
 import type { Message } from '../../protocol/etcd/gen/raft.js'
-import { buildIdentityHeaders, type PeerIdentity } from './identity.js'
+import { buildIdentityHeaders, type PeerIdentity, removedSenderText } from './identity.js'
 import { encodeMessage } from './message-stream.js'
 import type { PeerTlsSource, UrlPicker } from './peer-url.js'
 import { createAgents, destroyAgents, type PeerAgents, sendRequest } from './request.js'
@@ -101,12 +101,13 @@ export class Pipeline {
       const body = encodeMessage(message)
       const target = { url, path: '/raft', method: 'POST', tls, agents } as const
       const limits = { clock, idleMs: postTimeoutMs, signal }
-      const { status } = await sendRequest({ ...target, ...limits, headers, body })
-      if (status === 204) {
+      const response = await sendRequest({ ...target, ...limits, headers, body })
+      if (response.status === 204) {
         metrics.sentBytes += body.length
         return
       }
-      if (status === 403) onRemoved()
+      // etcd also responds with 403 to a message for a member that was replaced at the same URL.
+      if (response.status === 403 && response.body.includes(removedSenderText)) onRemoved()
     } catch {
       // A failed request is handled like an error status below, and Raft retries.
     }

@@ -21,6 +21,7 @@ import {
   type PeerIdentity,
   parseId,
   parseSender,
+  removedSenderText,
 } from './identity.js'
 import { ByteFeed, decodeMessage, itemBytesMax, readLengthPrefixed } from './message-stream.js'
 import type { Peer } from './peer.js'
@@ -179,7 +180,7 @@ function acceptPost(deps: RaftRouteDeps, request: IncomingMessage, response: Ser
  */
 function acceptMessage(deps: RaftRouteDeps, message: Message, response: ServerResponse): boolean {
   if (deps.handlers.isRemoved(message.from)) {
-    sendJsonError(response, 403, 'cannot process message from removed member')
+    sendJsonError(response, 403, removedSenderText)
   } else if (message.to !== deps.identity().localId) {
     // Do not use 403, which the sender would take to mean that it was removed.
     closeAfterResponse(response)

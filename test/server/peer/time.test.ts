@@ -421,3 +421,17 @@ async function advanceUntilDialed(
     await new Promise((resolve) => setImmediate(resolve))
   }
 }
+
+test.each([
+  ['cannot process message from removed member', 1],
+  ['cannot process message to mismatch member', 0],
+])('a posted message that etcd rejects with "%s" reports %i removals', async (text, count) => {
+  const peer = await startPeer((_, response) => {
+    response.writeHead(403).end(JSON.stringify({ message: text }))
+  })
+  await using member = await startTestMember({ id: a, clock: createManualClock() })
+  member.transport.addRemote(b, [peer.url])
+  member.transport.send([message(1)])
+  await until(() => member.unreachable.length > 0)
+  expect(member.removedCount).toBe(count)
+})
