@@ -19,7 +19,7 @@ export interface StatusQueryDeps {
   readonly clock: Clock
   /** The timeout of each request and of the login. */
   readonly timeoutMs: number
-  /** The timeout of a second attempt to log in, if the first timed out although there is a leader. */
+  /** The timeout of a second login, if the first timed out although there is a leader. */
   readonly slowLoginTimeoutMs?: number
 }
 
@@ -100,8 +100,8 @@ export async function queryEndpoint(
 const anonymous = { user: undefined, token: undefined }
 
 /**
- * Returns false if the member says that it has no leader. It rejects a call that requires one before
- * it checks the user, so this needs no login.
+ * Returns false if the member says that it has no leader. It rejects a call that requires one
+ * before it checks the user, so this needs no login.
  */
 async function reportsLeader(endpoint: string, { open, timeoutMs }: StatusQueryDeps) {
   const connection = await open({ endpoints: [endpoint], ...anonymous })

@@ -32,8 +32,8 @@ export async function checkFiles(ctx: CommandContext, path: string): Promise<Fil
   findings.push(...checkVersions(database))
   if (wal === undefined) findings.push(...checkSnapshotMembers(database))
   else if (!('problem' in wal)) findings.push(...checkUpgradeProblems(database, wal))
-  if (findings.some(({ problem }) => problem === 'damagedDatabase')) {
-    ctx.warn('Kubernetes objects were not examined, because the database is damaged\n')
+  if (findings.some(({ problem }) => problem === 'damagedDatabase' || problem === 'damagedLog')) {
+    ctx.warn('Kubernetes objects were not examined, because the files are damaged\n')
     return findings
   }
   const objectFindings = await runFileCheck('kubernetes', () =>

@@ -59,7 +59,7 @@ test('diagnoses connection failures with the same messages as other commands', a
     '',
     `127.0.0.1:${closedPort} is not alive: nothing listens at 127.0.0.1:${closedPort}`,
     'Error: unhealthy member',
-    `https://${httpEndpoint} is not alive: ${httpEndpoint} speaks HTTP/1.1: it is not etcd`,
+    `https://${httpEndpoint} is not alive: ${httpEndpoint} does not use TLS`,
   ])
 })
 
