@@ -205,7 +205,7 @@ export const clusterDiagnoses = {
     fullOfHistory: variant(
       'noSpace',
       permanent(
-        'the database is full of old revisions and their free pages, and the cluster refuses writes',
+        'the database is full of old revisions and free pages, and the cluster refuses writes',
         `make room, which removes all history: ${compactAll} && ${defragAndDisarm}`,
       ),
     ),
