@@ -23,6 +23,7 @@ const sections: Readonly<Record<string, readonly DiagnosisStep[]>> = {
   'Users and permissions': ['login', 'permissions'],
   'The cluster is unavailable': ['quorum', 'leader', 'read', 'write'],
   'The cluster is slow': ['disk', 'peers', 'elections', 'watchers'],
+  'Clients overload the cluster': ['load'],
   'The database and the clock': ['quota', 'fragmentation', 'alarms', 'clock', 'history'],
   'The backup': ['backup'],
 }
@@ -35,6 +36,7 @@ const fixedPlaceholders: Readonly<Record<string, string>> = {
   defrag: 'tsctl defrag --cluster',
   root: 'tsctl --user root',
   anyone: 'tsctl',
+  atLeader: 'tsctl --endpoints LEADER',
   what: 'read or write KEY',
   whom: 'to all users with the role ROLE',
   grant: 'tsctl --user root role grant-permission ROLE readwrite KEY',

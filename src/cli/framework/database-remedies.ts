@@ -120,7 +120,8 @@ function describeUsage({ recordBytes, isComplete, mainPath }: CurrentKeys, quota
   return mainPath === undefined ? sizes : `${sizes}, mostly ${displayText(mainPath)}`
 }
 
-async function maintenanceCommands(deps: RemedyDeps): Promise<Observation['facts']> {
+/** Returns the facts {tsctl} and {defrag} for a user who may maintain the database. */
+export async function maintenanceCommands(deps: RemedyDeps): Promise<Observation['facts']> {
   const { ctx, members } = deps
   const admin = (await lacksRootRole(deps)) ? settingsAsUser('root', ctx) : ctx
   const tsctl = formatSuggestedCommand([], admin)
@@ -141,7 +142,10 @@ async function maintenanceCommands(deps: RemedyDeps): Promise<Observation['facts
 }
 
 /** etcd lets every user read their own roles. */
-async function lacksRootRole({ connection, timeoutMs }: RemedyDeps): Promise<boolean> {
+export async function lacksRootRole({
+  connection,
+  timeoutMs,
+}: Pick<RemedyDeps, 'connection' | 'timeoutMs'>): Promise<boolean> {
   const { userName: name } = connection
   if (!name) return false
   const user = await connection.auth.userGet({ name }, { deadlineMs: timeoutMs }).catch(() => {})

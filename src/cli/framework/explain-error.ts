@@ -24,7 +24,13 @@ import { diagnoseError, refineObservation } from '../../connection/diagnosis/dia
 import { formatExplanation, type Observation } from '../../connection/diagnosis/diagnosis.js'
 import type { CommandContext } from './command.js'
 import { tlsSettingsFromFlags } from './connect-options.js'
-import { formatSuggestedCommand, quoteForLocalShell, settingsAsUser } from './suggested-command.js'
+import {
+  type ClusterSettings,
+  formatCommandAtEndpoint,
+  formatSuggestedCommand,
+  quoteForLocalShell,
+  settingsAsUser,
+} from './suggested-command.js'
 
 /**
  * The timeout of each probe. It is short because the user has already waited for the command to
@@ -211,15 +217,18 @@ const endpointSymptoms = (
 
 /**
  * Adds the facts that stand for the start of a tsctl command line for this cluster: {tsctl} runs as
- * the current user, {root} as root, and {anyone} without a user. All placeholders are then replaced
- * in one pass, so a key or name that contains `{root}` stays as it is.
+ * the current user, {root} as root, {anyone} without a user, and {atLeader} on the endpoint in the
+ * fact `leaderUrl`. All placeholders are then replaced in one pass, so a key or name that contains
+ * `{root}` stays as it is.
  */
-export function withCommandFacts(observation: Observation, ctx: CommandContext): Observation {
+export function withCommandFacts(observation: Observation, ctx: ClusterSettings): Observation {
   const root = rootCommand(ctx)
+  const { leaderUrl } = observation.facts
   const tsctl = observation.facts.tsctl ?? formatSuggestedCommand([], ctx)
   const facts = {
     tsctl,
     defrag: `${tsctl} defrag --cluster`,
+    ...(leaderUrl !== undefined && { atLeader: formatCommandAtEndpoint(leaderUrl, ctx) }),
     root,
     anyone: formatSuggestedCommand([], settingsAsUser('', ctx)),
     grant: `${root} role grant-permission ROLE readwrite KEY`,
@@ -228,7 +237,7 @@ export function withCommandFacts(observation: Observation, ctx: CommandContext):
   return { ...observation, facts }
 }
 
-const rootCommand = (ctx: CommandContext): string =>
+const rootCommand = (ctx: ClusterSettings): string =>
   formatSuggestedCommand([], settingsAsUser('root', ctx))
 
 /** Adds the command that grants the missing permission to a "permission denied" symptom. */

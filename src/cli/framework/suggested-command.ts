@@ -14,6 +14,9 @@ import type { GlobalFlag, GlobalFlagKey } from './global-flags.js'
 import { parseEnvVariable } from './settings.js'
 import { type Shell, shellQuote } from './shell-quote.js'
 
+/** The part of a command's context that a suggested command repeats. */
+export type ClusterSettings = Pick<CommandContext, 'settings' | 'env'>
+
 /**
  * Formats a tsctl command line for the cluster of `ctx`, or for `otherCluster` if it is given. Omit
  * `ctx` for commands that need no cluster. With empty `args`, the result is only the start, such as
@@ -21,7 +24,7 @@ import { type Shell, shellQuote } from './shell-quote.js'
  */
 export function formatSuggestedCommand(
   args: readonly string[],
-  ctx?: Pick<CommandContext, 'settings' | 'env'>,
+  ctx?: ClusterSettings,
   otherCluster?: OtherCluster,
 ): string {
   const cluster = ctx === undefined ? [] : clusterArgs(ctx, otherCluster)
@@ -30,14 +33,21 @@ export function formatSuggestedCommand(
 }
 
 /** Returns the settings of the same cluster with a different user. */
-export function settingsAsUser(
-  user: string,
-  { settings, env }: CommandContext,
-): Pick<CommandContext, 'settings' | 'env'> {
+export function settingsAsUser(user: string, { settings, env }: ClusterSettings): ClusterSettings {
   const all = settings.all.map((setting) =>
     setting.flag.key === 'user' ? { ...setting, value: user, origin: 'flag' as const } : setting,
   )
   return { settings: { ...settings, all }, env }
+}
+
+/** Formats the start of a command line for one member of the cluster of `ctx`. */
+export function formatCommandAtEndpoint(
+  endpoint: string,
+  { settings, env }: ClusterSettings,
+): string {
+  const options = { ...settings.options, endpoints: [endpoint], discoverySrv: '' }
+  const args = settings.context === undefined ? [] : ['--endpoints', endpoint]
+  return formatSuggestedCommand(args, { settings: { ...settings, options }, env })
 }
 
 const fileKeys: readonly GlobalFlagKey[] = ['cacert', 'cert', 'key']
@@ -52,7 +62,7 @@ const discoveryKeys: readonly GlobalFlagKey[] = [
 ]
 
 function clusterArgs(
-  { settings, env }: Pick<CommandContext, 'settings' | 'env'>,
+  { settings, env }: ClusterSettings,
   otherCluster: OtherCluster | undefined,
 ): readonly string[] {
   // If the other cluster is named by a context, that context supplies all connection settings, so

@@ -141,6 +141,16 @@ export const clusterDiagnoses = {
     ),
   }),
   ...atStep('elections', {
+    lateHeartbeats: warning(
+      'the leader {member} stalls: its heartbeats were late {count} times in {duration}',
+      'give it more processor time, for example by raising its CPU limit, and check its disk; ' +
+        'until then, transfer the leadership: {atLeader} move-leader {id}',
+    ),
+    leaderStalls: warning(
+      'the leader {member} stalls: its heartbeats were late {count} times in {duration}, and no ' +
+        'successor could be examined',
+      'give it more processor time, for example by raising its CPU limit, and check its disk',
+    ),
     frequentElections: warning(
       'member {member} has seen {count} leader changes in {duration} (limit: {limit} an hour)',
       'unless members were restarted, look for a slow disk, a slow network or a lack of ' +

@@ -1,7 +1,7 @@
 // This module interprets the status responses of a cluster's members: which members are healthy,
 // which alarms are raised, whether there is a quorum, and how many more failures the cluster
 // tolerates. It does no I/O.
-import type { Member } from '../../protocol/etcd/gen/rpc.js'
+import type { Member, StatusResponse } from '../../protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { type EndpointView, hasNoId, type MemberView } from './cluster-view.js'
 import type { Observation } from './diagnosis.js'
@@ -53,6 +53,13 @@ export function alarmsOf({ ID }: Member, views: readonly MemberView[]): readonly
   })
   return [...new Set(alarms)].sort()
 }
+
+/** Returns the cluster's alarms in a status, and `diskFull` or `memoryFull` for its member. */
+export const writeBlockersOf = ({ errors }: StatusResponse): string[] =>
+  errors.flatMap((error) => {
+    if (error === diskFull) return 'diskFull'
+    return error === memoryFull ? 'memoryFull' : (alarmPattern.exec(error)?.[2] ?? [])
+  })
 
 export interface HealthSummary {
   /** A summary such as `3 of 3 members healthy, tolerates 1 failure`. */

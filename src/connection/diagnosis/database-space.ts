@@ -39,7 +39,7 @@ export function spacesOf(views: readonly MemberView[], quotas: MemberQuotas): Da
 const requestBytesMax = 1.5 * 1024 * 1024
 
 /** Returns whether writes would succeed for a while if the alarm were disarmed. */
-function hasFreeSpace({ sizeBytes, quotaBytes = 0 }: DatabaseSpace): boolean {
+export function hasFreeSpace({ sizeBytes, quotaBytes = 0 }: DatabaseSpace): boolean {
   return (
     sizeBytes < Math.min(0.95 * quotaBytes, Math.max(quotaBytes - requestBytesMax, quotaBytes / 2))
   )

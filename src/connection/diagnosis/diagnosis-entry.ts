@@ -22,6 +22,7 @@ export const diagnosisSteps = [
   'peers',
   'elections',
   'watchers',
+  'load',
   'quota',
   'fragmentation',
   'alarms',

@@ -12,10 +12,11 @@ import type { DialError } from '../../protocol/grpc/client/channel.js'
 import { clusterDiagnoses } from './cluster-diagnoses.js'
 import type { DiagnosisEntry } from './diagnosis-entry.js'
 import { endpointDiagnoses } from './endpoint-diagnoses.js'
+import { loadDiagnoses } from './load-diagnoses.js'
 
 export { type DiagnosisStep, diagnosisSteps } from './diagnosis-entry.js'
 
-const entries = { ...endpointDiagnoses, ...clusterDiagnoses }
+const entries = { ...endpointDiagnoses, ...clusterDiagnoses, ...loadDiagnoses }
 
 /** The key of an entry in the diagnosis table. */
 export type Symptom = keyof typeof entries

@@ -4,6 +4,7 @@
 // commit of the database. The limits here are bucket bounds well above that, so that a finding is
 // certain and a busy but healthy cluster has none.
 import type { Observation } from '../diagnosis/diagnosis.js'
+import { assessLoad } from './assess-load.js'
 import { type Histogram, observationCount, observationsAbove, quantileBounds } from './histogram.js'
 import type { MemberPeriod } from './member-period.js'
 import type { MetricsSample } from './metrics-reader.js'
@@ -39,8 +40,11 @@ const hourMs = 3_600_000
 export const assessMetrics = (periods: readonly MemberPeriod[], now: number): Observation[] => [
   ...periods.flatMap(assessDisk),
   ...periods.flatMap((period) => assessPeers(period, periods)),
+  ...periods.flatMap((period) => assessHeartbeats(period, periods)),
   ...assessElections(periods, now),
   ...periods.flatMap(assessWatchers),
+  ...assessLoad(periods),
+  ...periods.flatMap((period) => assessSlowRequests(period, periods)),
 ]
 
 interface Excess {
@@ -102,6 +106,50 @@ function assessPeers(
   })
   return observations.sort((a, b) => Number(b.facts.ms) - Number(a.facts.ms)).slice(0, 1)
 }
+
+/** A healthy leader is late now and then, for example while it saves a snapshot. */
+const lateHeartbeatLimit = { countMin: 3, intervalMs: 10_000 }
+
+/** Returns how often a member's heartbeats were late, or 0 if that was rare enough to be chance. */
+export function countLateHeartbeats(
+  { counts, measuredMs }: MemberPeriod,
+  members: readonly MemberPeriod[],
+): number {
+  const count = Math.round((counts?.lateHeartbeats ?? 0) / Math.max(1, members.length - 1))
+  const { countMin, intervalMs } = lateHeartbeatLimit
+  return count >= Math.max(countMin, measuredMs / intervalMs) ? count : 0
+}
+
+/** Reports a leader that stalls, and proposes the most advanced follower as its successor. */
+function assessHeartbeats(leader: MemberPeriod, members: readonly MemberPeriod[]): Observation[] {
+  const count = countLateHeartbeats(leader, members)
+  if (count === 0 || leader.sample?.metrics.isLeader !== true) return []
+  const facts = {
+    member: leader.name,
+    count: String(count),
+    duration: formatRoughDuration(leader.measuredMs),
+  }
+  const [successor] = members
+    .filter(({ id, sample, isLearner }) => id !== leader.id && sample && !isLearner)
+    .sort((a, b) => (b.sample?.metrics.revision ?? 0) - (a.sample?.metrics.revision ?? 0))
+  const leaderUrl = leader.clientUrl
+  if (successor === undefined || leaderUrl === undefined)
+    return [{ symptom: 'leaderStalls', facts }]
+  return [{ symptom: 'lateHeartbeats', facts: { ...facts, leaderUrl, id: successor.id } }]
+}
+
+/** A slow disk or a stalling process makes every request slow, and is reported itself. */
+function assessSlowRequests(period: MemberPeriod, members: readonly MemberPeriod[]): Observation[] {
+  const { name: member, counts, measuredMs } = period
+  const count = counts?.slowRequests ?? 0
+  if (count < Math.max(slowCountMin, measuredMs / slowRequestIntervalMs)) return []
+  if (assessDisk(period).length > 0 || countLateHeartbeats(period, members) > 0) return []
+  const facts = { member, count: String(count), duration: formatRoughDuration(measuredMs) }
+  return [{ symptom: 'slowRequests', facts }]
+}
+
+/** Slow requests that are further apart on average hold up few others. */
+const slowRequestIntervalMs = 2000
 
 /** The start time is by the member's clock, so the local time `now` is only a substitute. */
 export function uptimeMs({ metrics, memberTime }: MetricsSample, now: number): number {

@@ -1,5 +1,6 @@
 // This module reads the figures that `top` and `doctor` need from a member's /metrics, and computes
 // what the member did between two such samples. It does no I/O.
+import { type CallCounts, combineCalls, toCallCounts } from './call-counts.js'
 import {
   addHistograms,
   type Histogram,
@@ -11,16 +12,31 @@ import { parseMetrics } from './text-format.js'
 
 /** Totals since the member's start, or their increase in a period. */
 export interface MemberCounts {
-  readonly reads: number | undefined
+  readonly calls: CallCounts | undefined
+  /** The bytes of the responses to clients, including watch events. */
+  readonly sentBytes: number | undefined
+  /** The bytes of the requests of clients. */
+  readonly receivedBytes: number | undefined
+  /** An event counts once for each watcher that it is sent to. */
+  readonly watchEvents: number | undefined
+  readonly snapshotChunks: number | undefined
+  readonly revisions: number | undefined
   /** Puts and deletions. */
   readonly writes: number | undefined
   readonly leaderChanges: number | undefined
   readonly failedProposals: number | undefined
+  /** A late heartbeat counts once for each follower. */
+  readonly lateHeartbeats: number | undefined
+  /** The requests that took longer than --warning-apply-duration to execute. */
+  readonly slowRequests: number | undefined
   readonly fsync: Histogram
   readonly commit: Histogram
 }
 
-/** One sample of a member's metrics. A figure is undefined if the member does not report it. */
+/**
+ * One sample of a member's metrics. A figure is undefined if the member does not report it, or
+ * reports an impossible value.
+ */
 export interface MemberMetrics {
   /** The member's ID in hexadecimal. */
   readonly id: string
@@ -36,6 +52,8 @@ export interface MemberMetrics {
   readonly sizeBytes: number | undefined
   readonly inUseBytes: number | undefined
   readonly quotaBytes: number | undefined
+  /** The names of the gauges that were ignored because their values are impossible. */
+  readonly impossibleGauges: readonly string[]
   readonly counts: MemberCounts
   /** The round trips to each peer since the member's start, by the peer's ID in hexadecimal. */
   readonly roundTrips: ReadonlyMap<string, Histogram>
@@ -53,7 +71,14 @@ const metricNames = {
   sizeBytes: 'etcd_mvcc_db_total_size_in_bytes',
   inUseBytes: 'etcd_mvcc_db_total_size_in_use_in_bytes',
   quotaBytes: 'etcd_server_quota_backend_bytes',
-  reads: 'etcd_mvcc_range_total',
+  startedCalls: 'grpc_server_started_total',
+  receivedMessages: 'grpc_server_msg_received_total',
+  sentMessages: 'grpc_server_msg_sent_total',
+  sentBytes: 'etcd_network_client_grpc_sent_bytes_total',
+  receivedBytes: 'etcd_network_client_grpc_received_bytes_total',
+  watchEvents: 'etcd_debugging_mvcc_events_total',
+  lateHeartbeats: 'etcd_server_heartbeat_send_failures_total',
+  slowRequests: 'etcd_server_slow_apply_total',
   puts: 'etcd_mvcc_put_total',
   deletions: 'etcd_mvcc_delete_total',
   leaderChanges: 'etcd_server_leader_changes_seen_total',
@@ -76,21 +101,44 @@ export function parseMemberMetrics(text: string): MemberMetrics | undefined {
     toHistogram(samples('roundTrips').filter(({ labels }) => labels.get('To') === peer))
   const peers = new Set(samples('roundTrips').flatMap(({ labels }) => labels.get('To') ?? []))
   const [startSeconds, quotaBytes] = [value('startSeconds'), value('quotaBytes')]
+  const impossibleGauges: string[] = []
+  // etcd keeps some gauges by adding and subtracting, and some versions subtract twice.
+  const gauge = (name: keyof typeof metricNames, max = Number.MAX_SAFE_INTEGER) => {
+    const reported = value(name)
+    if (reported === undefined || (reported >= 0 && reported <= max)) return reported
+    impossibleGauges.push(metricNames[name])
+    return undefined
+  }
+  const watchers = gauge('watchers')
+  const revision = gauge('revision')
   return {
     id,
     isEtcd: value('goroutines') !== undefined,
     isLeader: value('isLeader') === 1,
     startTime: startSeconds === undefined ? undefined : startSeconds * 1000,
-    revision: value('revision'),
+    revision,
     compactRevision: value('compactRevision'),
-    watchers: value('watchers'),
-    slowWatchers: value('slowWatchers'),
-    sizeBytes: value('sizeBytes'),
-    inUseBytes: value('inUseBytes'),
+    watchers,
+    slowWatchers: gauge('slowWatchers', watchers),
+    sizeBytes: gauge('sizeBytes'),
+    inUseBytes: gauge('inUseBytes'),
     // A negative quota means that there is none.
     quotaBytes: quotaBytes !== undefined && quotaBytes > 0 ? quotaBytes : undefined,
+    impossibleGauges,
     counts: {
-      reads: value('reads'),
+      calls: toCallCounts({
+        started: samples('startedCalls'),
+        received: samples('receivedMessages'),
+      }),
+      sentBytes: value('sentBytes'),
+      receivedBytes: value('receivedBytes'),
+      watchEvents: value('watchEvents'),
+      snapshotChunks:
+        samples('sentMessages').find(({ labels }) => labels.get('grpc_method') === 'Snapshot')
+          ?.value ?? 0,
+      revisions: revision,
+      lateHeartbeats: value('lateHeartbeats'),
+      slowRequests: value('slowRequests'),
       writes: add(value('puts'), value('deletions')),
       leaderChanges: value('leaderChanges'),
       failedProposals: value('failedProposals'),
@@ -116,8 +164,13 @@ export function countsBetween(
     return undefined
   }
   const counts = combineCounts(later.counts, earlier.counts, subtract, subtractHistogram)
-  const { fsync, commit, ...counters } = counts
-  const increases = [...Object.values(counters), observationCount(fsync), observationCount(commit)]
+  const { fsync, commit, calls, ...counters } = counts
+  const increases = [
+    ...Object.values(counters),
+    ...(calls?.values() ?? []),
+    observationCount(fsync),
+    observationCount(commit),
+  ]
   return increases.some((increase) => increase !== undefined && increase < 0) ? undefined : counts
 }
 
@@ -135,7 +188,14 @@ const combineCounts = (
   combine: Operation,
   combineHistograms: (a: Histogram, b: Histogram) => Histogram,
 ): MemberCounts => ({
-  reads: combine(a.reads, b.reads),
+  calls: combineCalls(a.calls, b.calls, combine),
+  sentBytes: combine(a.sentBytes, b.sentBytes),
+  receivedBytes: combine(a.receivedBytes, b.receivedBytes),
+  watchEvents: combine(a.watchEvents, b.watchEvents),
+  snapshotChunks: combine(a.snapshotChunks, b.snapshotChunks),
+  revisions: combine(a.revisions, b.revisions),
+  lateHeartbeats: combine(a.lateHeartbeats, b.lateHeartbeats),
+  slowRequests: combine(a.slowRequests, b.slowRequests),
   writes: combine(a.writes, b.writes),
   leaderChanges: combine(a.leaderChanges, b.leaderChanges),
   failedProposals: combine(a.failedProposals, b.failedProposals),

@@ -54,7 +54,10 @@ export class PeriodTracker {
       ...unmeasured,
       counts,
       measuredMs: reading.sample.atMs - previous.sample.atMs,
-      growthBytes: (later.inUseBytes ?? 0) - (earlier.inUseBytes ?? 0),
+      growthBytes:
+        later.inUseBytes === undefined || earlier.inUseBytes === undefined
+          ? 0
+          : later.inUseBytes - earlier.inUseBytes,
       hasCompacted: later.compactRevision !== earlier.compactRevision,
       hasGap: false,
       slowWatchersMin: Math.min(earlier.slowWatchers ?? 0, later.slowWatchers ?? 0),

@@ -38,6 +38,9 @@ export interface MemberReading {
   readonly name: string
   readonly sample: MetricsSample | undefined
   readonly problem: string | undefined
+  /** Where the member serves clients. It is not known behind a proxy. */
+  readonly clientUrl?: string | undefined
+  readonly isLearner?: boolean
 }
 
 type Scrape = MetricsSample | { readonly problem: string }
@@ -71,8 +74,18 @@ export class MetricsReader {
     }
     const readings = await (members.every(hasNoId)
       ? this.#readUnlisted(scrapeOnce)
-      : Promise.all(members.map((member) => this.#readMember(member, scrapeOnce))))
+      : Promise.all(
+          members.map(async (member) =>
+            this.#withRole(await this.#readMember(member, scrapeOnce), member),
+          ),
+        ))
     return readings.sort((a, b) => (a.name < b.name ? -1 : 1))
+  }
+
+  #withRole(reading: MemberReading, { clientURLs, isLearner }: Member): MemberReading {
+    const urls = [...this.#options.endpoints, ...clientURLs]
+    const clientUrl = urls.find((url) => url === reading.sample?.endpoint) ?? clientURLs[0]
+    return { ...reading, clientUrl, isLearner }
   }
 
   async #readMember(

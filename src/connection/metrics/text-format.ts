@@ -13,8 +13,8 @@ export interface MetricSample {
 export type MetricSamples = ReadonlyMap<string, readonly MetricSample[]>
 
 /**
- * Returns the samples with one of `names`. Most of a member's 2,000 lines are about gRPC methods,
- * and are skipped without being parsed. Malformed lines and NaN values are left out.
+ * Returns the samples with one of `names`. Most of a member's 2,000 lines are not wanted, and
+ * are skipped without being parsed. Malformed lines and NaN values are left out.
  */
 export function parseMetrics(text: string, names: ReadonlySet<string>): MetricSamples {
   const samples = new Map<string, MetricSample[]>()

@@ -5,7 +5,7 @@ import { assessMetrics } from '../../../src/connection/metrics/assess-metrics.js
 import { formatLatencyBounds, quantileBounds } from '../../../src/connection/metrics/histogram.js'
 import { parseMemberMetrics } from '../../../src/connection/metrics/member-metrics.js'
 import { parseMetrics } from '../../../src/connection/metrics/text-format.js'
-import { histogramText, periodsOf } from './sample-metrics.js'
+import { callsText, histogramText, periodsOf } from './sample-metrics.js'
 
 describe('the text format', () => {
   test.each([
@@ -41,7 +41,7 @@ describe('a period', () => {
   })
 
   const reads = (count: number, start = 100): string =>
-    `etcd_mvcc_range_total ${count}\nprocess_start_time_seconds ${start}`
+    `${callsText('Range', count)}\nprocess_start_time_seconds ${start}`
 
   test.each([
     ['a counter that falls', [reads(50), reads(60), reads(5), reads(15)], true],
@@ -49,7 +49,7 @@ describe('a period', () => {
     ['a missing sample', [reads(50), reads(60), undefined, reads(500), reads(510)], false],
   ])('leaves out the time around %s', (_, texts, hasRestarted) => {
     expect(periodsOf(texts)).toMatchObject([
-      { counts: { reads: 20 }, measuredMs: 2000, hasRestarted, hasGap: true },
+      { counts: { calls: new Map([['Range', 20]]) }, measuredMs: 2000, hasRestarted, hasGap: true },
     ])
   })
 })
@@ -98,6 +98,47 @@ describe('the thresholds', () => {
   ])('for %i elections in %f hours', (count, hours, findingCount) => {
     const text = `etcd_server_leader_changes_seen_total ${count}\nprocess_start_time_seconds 0`
     expect(causes([text, text], hours * hourMs)).toHaveLength(findingCount)
+  })
+
+  test.each([
+    ['negative', 'etcd_debugging_mvcc_slow_watcher_total -3'],
+    ['infinite', 'etcd_debugging_mvcc_slow_watcher_total +Inf'],
+    [
+      'above that of all watchers',
+      'etcd_debugging_mvcc_slow_watcher_total 9\netcd_debugging_mvcc_watcher_total 2',
+    ],
+  ])('ignore a number of slow watchers that is %s', (_, text) => {
+    expect(causes([text, text])).toEqual([])
+    expect(periodsOf([text, text])[0]?.sample?.metrics.impossibleGauges).toEqual([
+      'etcd_debugging_mvcc_slow_watcher_total',
+    ])
+  })
+
+  describe('for late heartbeats', () => {
+    const late = (count: number): string =>
+      `etcd_server_is_leader 1\netcd_server_heartbeat_send_failures_total ${count}`
+    const observe = (count: number, isLearner = false) => {
+      const leader = periodsOf([late(100), late(100 + count)]).map((period) => ({
+        ...period,
+        clientUrl: 'a:2379',
+      }))
+      const followers = ['b2', 'c3'].flatMap((id, index) => {
+        const text = `etcd_debugging_mvcc_current_revision ${index}`
+        return periodsOf([text, text]).map((period) => ({ ...period, id, isLearner }))
+      })
+      return assessMetrics([...leader, ...followers], 0)
+    }
+
+    test('count a stall once, however many followers there are', () => {
+      expect(observe(4)).toEqual([])
+    })
+
+    test('propose the most advanced voter as the next leader', () => {
+      expect([...observe(6), ...observe(6, true)]).toMatchObject([
+        { symptom: 'lateHeartbeats', facts: { count: '3', id: 'c3', leaderUrl: 'a:2379' } },
+        { symptom: 'leaderStalls' },
+      ])
+    })
   })
 
   test('ignore a watcher that catches up', () => {

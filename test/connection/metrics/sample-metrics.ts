@@ -20,6 +20,10 @@ export function histogramText(
   return [...lines, `${name}_bucket{${labels}le="+Inf"} ${total}`].join('\n')
 }
 
+/** Returns the line that counts the calls of a unary method. */
+export const callsText = (method: string, count: number): string =>
+  `grpc_server_started_total{grpc_method="${method}",grpc_type="unary"} ${count}`
+
 /** Returns the period of samples that are a second apart. Undefined stands for no response. */
 export function periodsOf(texts: readonly (string | undefined)[]): MemberPeriod[] {
   const tracker = new PeriodTracker()

@@ -2,5 +2,11 @@
 import { doctorDatabaseSituations } from './doctor-database-situations.js'
 import { doctorSituations } from './doctor-situations.js'
 import type { Situation } from './situation.js'
+import { sharedDoctorSituations, topSituations } from './top-situations.js'
 
-export const situations: readonly Situation[] = [...doctorSituations, ...doctorDatabaseSituations]
+export const situations: readonly Situation[] = [
+  ...doctorSituations,
+  ...doctorDatabaseSituations,
+  ...sharedDoctorSituations,
+  ...topSituations,
+]

@@ -20,7 +20,7 @@ export interface CheckOptions {
 /** The problems that a healthy cluster really has while its machine is overloaded. */
 const timingProblems = [
   ...['slowRead', 'slowWrite', 'slowDisk', 'slowCommit', 'slowPeer'],
-  ...['leaderChanged', 'frequentElections', 'behind'],
+  ...['leaderChanged', 'frequentElections', 'behind', 'lateHeartbeats', 'slowRequests'],
 ]
 
 /** Returns the expected finding as it was reported. Rejects if the situation fails its check. */

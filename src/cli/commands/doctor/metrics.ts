@@ -1,5 +1,5 @@
-// This module has the `doctor` checks that read the members' metrics: disks, peers, elections and
-// watchers.
+// This module has the `doctor` checks that read the members' metrics: disks, peers, elections,
+// watchers and load.
 //
 // Totals since a member's start would hide a disk that became slow today, and keep reporting one
 // that has recovered. So the metrics are read before and after the test write, which makes every
@@ -7,8 +7,10 @@
 
 import type { Connection } from '../../../connection/connect.js'
 import type { MemberQuotas } from '../../../connection/diagnosis/database-space.js'
+import { callRates, loadPeriodMsMin, looksLoaded } from '../../../connection/metrics/assess-load.js'
 import {
   assessMetrics,
+  countLateHeartbeats,
   formatRoughDuration,
   looksSlow,
   uptimeMs,
@@ -46,7 +48,7 @@ export interface MetricsCheck {
 }
 
 /** The steps whose findings come from metrics. */
-export const metricSteps = ['disk', 'peers', 'elections', 'watchers'] as const
+export const metricSteps = ['disk', 'peers', 'elections', 'watchers', 'load'] as const
 
 /** How long `doctor` keeps measuring if the first sample looks slow. */
 const confirmationMs = 1500
@@ -86,6 +88,7 @@ export async function startMetricsCheck(
       periods = joinPeriods(periods, await sample())
     }
     if (durationMs !== undefined) await measure(durationMs)
+    else if (needsRates(periods, clock.wall())) await measure(2 * confirmationMs)
     else if (isSuspicious(periods)) await measure(confirmationMs)
     if (isAnyStillSyncing(periods)) await measure(2 * confirmationMs)
     const others = silent.filter(({ id }) => !periods.some((period) => period.id === id))
@@ -108,6 +111,17 @@ function isAnyStillSyncing(periods: readonly MemberPeriod[]): boolean {
 const isSuspicious = (periods: readonly MemberPeriod[]): boolean =>
   isAnyStillSyncing(periods) ||
   periods.some((period) => period.slowWatchersMin > 0 || looksSlow(period))
+
+/** Calls and late heartbeats are assessed by their rates, which take longer to measure. */
+const needsRates = (periods: readonly MemberPeriod[], now: number): boolean =>
+  periods.some((period) => {
+    if (period.sample === undefined) return false
+    const { isLeader, counts } = period.sample.metrics
+    const measuredMs = uptimeMs(period.sample, now)
+    const wasOftenLate = countLateHeartbeats({ ...period, counts, measuredMs }, periods) > 0
+    const isLate = (period.counts?.lateHeartbeats ?? 0) > 0
+    return (isLeader && (isLate || wasOftenLate)) || looksLoaded(period, measuredMs)
+  })
 
 function summarize(periods: readonly MemberPeriod[], now: number): Finding[] {
   const problems = assessMetrics(periods, now).map((observation) => problemFinding(observation))
@@ -134,11 +148,13 @@ function describeStep(
     const bounds = quantileBounds(histogram, 0.99)
     return bounds === undefined ? 'none yet' : `p99 ${formatLatencyBounds(bounds)}`
   }
-  const descriptions = periods.map(({ name, sample, problem }) => {
+  const descriptions = periods.map((period) => {
+    const { name, sample, problem, measuredMs } = period
     if (sample === undefined) return `${name}: no metrics${step === 'disk' ? ` (${problem})` : ''}`
     const { counts, roundTrips, watchers = 'an unknown number', slowWatchers } = sample.metrics
     const roundTripsToAll = [...roundTrips.values()].reduce(addHistograms, [])
     const uptime = formatRoughDuration(uptimeMs(sample, now))
+    const callRate = callRates([period]).reduce((sum, { perSecond }) => sum + perSecond, 0)
     const figures = {
       disk: `syncs since its start ${p99(counts.fsync)}`,
       peers: periods.length === 1 ? 'no peers' : `round trips ${p99(roundTripsToAll)}`,
@@ -147,6 +163,10 @@ function describeStep(
         slowWatchers === undefined
           ? 'no plausible count of slow watchers'
           : `${watchers}, none stays behind`,
+      load:
+        measuredMs < loadPeriodMsMin
+          ? 'rates are measured with --for'
+          : `${Math.round(callRate)} calls a second`,
     }
     return `${name}: ${figures[step]}`
   })

@@ -8,8 +8,8 @@ import {
 import type { Column } from '../../output/column.js'
 import { humanSize } from '../../output/numbers.js'
 import { formatKeyCount, formatNumber, formatRate } from '../../ui/model/format.js'
-import type { TopFinding } from './findings.js'
-import type { MemberRow, PrefixRow } from './report.js'
+import type { TopFinding } from './findings/finding.js'
+import type { CallRow, KeyRow, MemberRow, PrefixRow } from './report.js'
 
 const rateColumn = <Name extends string>(
   name: Name,
@@ -21,6 +21,22 @@ const rateColumn = <Name extends string>(
   cell(row) {
     const rate = row[name]
     return rate === undefined ? undefined : formatRate(rate)
+  },
+})
+
+export function formatByteRate(rate: number): string {
+  if (rate < 0) return `-${formatByteRate(-rate)}`
+  return rate < 1 ? `${formatRate(rate)} B` : humanSize(Math.round(rate))
+}
+
+const byteRateColumn = <Name extends string>(
+  name: Name,
+  title: string,
+): Column<Readonly<Record<Name, number | undefined>>> => ({
+  ...rateColumn(name, title),
+  cell(row) {
+    const rate = row[name]
+    return rate === undefined ? undefined : formatByteRate(rate)
   },
 })
 
@@ -70,6 +86,7 @@ export const memberColumns: readonly Column<MemberRow>[] = [
     cell: ({ watchers }) => (watchers === undefined ? undefined : formatNumber(watchers)),
   },
   { name: 'dbSize', title: 'DATABASE', value: ({ sizeBytes }) => sizeBytes, cell: formatUsage },
+  byteRateColumn('sentBytesPerSecond', 'SENT/S'),
 ]
 
 export const memberDataColumns: readonly Column<MemberRow>[] = [
@@ -87,13 +104,7 @@ export const prefixColumns: readonly Column<PrefixRow>[] = [
     cell: ({ prefix }) => prefix ?? '(others)',
   },
   rateColumn('writesPerSecond', 'WRITES/S'),
-  {
-    name: 'bytesPerSecond',
-    title: 'BYTES/S',
-    value: ({ bytesPerSecond }) => bytesPerSecond,
-    cell: ({ bytesPerSecond: rate }) =>
-      rate < 1 ? `${formatRate(rate)} B` : humanSize(Math.round(rate)),
-  },
+  byteRateColumn('bytesPerSecond', 'BYTES/S'),
   {
     name: 'keys',
     value: ({ keys }) => keys,
@@ -105,12 +116,41 @@ export const prefixColumns: readonly Column<PrefixRow>[] = [
     value: ({ unchangedPercent }) => unchangedPercent,
     cell: ({ unchangedPercent: percent }) => (percent === undefined ? undefined : `${percent}%`),
   },
+  byteRateColumn('growthBytesPerSecond', 'GROWTH/S'),
 ]
 
 export const prefixDataColumns: readonly Column<PrefixRow>[] = [
   ...prefixColumns,
   { name: 'writes', value: ({ writes }) => writes },
   { name: 'deletions', value: ({ deletions }) => deletions },
+]
+
+export const callColumns: readonly Column<CallRow>[] = [
+  { name: 'call', isLeftAligned: true, value: ({ call }) => call },
+  rateColumn('callsPerSecond', 'CALLS/S'),
+  {
+    name: 'busiestMember',
+    title: 'MOST AT',
+    value: ({ busiestMember }) => busiestMember,
+    cell: ({ busiestMember, busiestPercent }) => `${busiestMember} ${busiestPercent}%`,
+  },
+]
+
+export const callDataColumns: readonly Column<CallRow>[] = [
+  ...callColumns,
+  { name: 'busiestPercent', value: ({ busiestPercent }) => busiestPercent },
+]
+
+export const keyColumns: readonly Column<KeyRow>[] = [
+  { name: 'key', title: 'DOMINANT KEY', isLeftAligned: true, value: ({ key }) => key },
+  rateColumn('writesPerSecond', 'WRITES/S'),
+  byteRateColumn('bytesPerSecond', 'BYTES/S'),
+  { name: 'manager', title: 'FIELD MANAGER', value: ({ manager }) => manager },
+]
+
+export const keyDataColumns: readonly Column<KeyRow>[] = [
+  ...keyColumns,
+  { name: 'object', isLeftAligned: true, value: ({ object }) => object },
 ]
 
 export const findingColumns: readonly Column<TopFinding>[] = [

@@ -2,6 +2,8 @@
 // metrics and the writes below a prefix. Whatever it cannot get is part of its result.
 
 import type { Connection } from '../../../connection/connect.js'
+import { queryEndpoints, queryKnownMembers } from '../../../connection/diagnosis/cluster-view.js'
+import type { Observation } from '../../../connection/diagnosis/diagnosis.js'
 import type { KeyRange } from '../../../connection/key-range.js'
 import {
   joinPeriods,
@@ -21,6 +23,9 @@ import {
 import type { Member } from '../../../protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import type { CommandContext } from '../../framework/command.js'
+import { lacksRootRole, maintenanceCommands } from '../../framework/database-remedies.js'
+import { type Alarms, readAlarms } from './alarms.js'
+import { assessSpace } from './findings/space.js'
 import { findReadableRanges } from './readable-ranges.js'
 
 export interface MonitorOptions {
@@ -31,11 +36,18 @@ export interface MonitorOptions {
 /** What happened in a period. */
 export interface Activity {
   readonly members: readonly MemberPeriod[]
+  /** The alarms at the end of the period, or undefined if they could not be read. */
+  readonly alarms: Alarms | undefined
+  readonly grouping: WriteGrouping
   readonly writes: WritePeriod
   /** The ranges that were watched, if the user may not read all requested keys. */
   readonly readableRanges: readonly KeyRange[] | undefined
   /** Whether the connection of the watch was open at the end of the period, but did not respond. */
   readonly isWatchStalled?: boolean
+  /** Whether the user lacks the role root, which most remedies need. */
+  readonly lacksRoot?: boolean
+  /** The commands that maintain the database, while it is full or nearly full. */
+  readonly maintenanceFacts?: Observation['facts'] | undefined
 }
 
 export const sampleIntervalMs = 1000
@@ -58,9 +70,18 @@ export class ClusterMonitor {
   readonly #signal: AbortSignal
   #members: readonly Member[]
   #sampleCount = 0
+  #lacksRoot = false
+  #maintenanceFacts: Activity['maintenanceFacts']
   /** The connection for the watch, and the follower that it prefers. */
   #follower: { id: string; connection: Connection } | undefined
-  #keys: { watch: WriteWatch; probeKey: Buffer; readable: Activity['readableRanges'] } | undefined
+  #keys:
+    | {
+        watch: WriteWatch
+        grouping: WriteGrouping
+        probeKey: Buffer
+        readable: Activity['readableRanges']
+      }
+    | undefined
 
   private constructor(
     ctx: CommandContext,
@@ -88,6 +109,7 @@ export class ClusterMonitor {
       timeoutMs,
     })
     const monitor = new ClusterMonitor(ctx, { connection, reader, members })
+    monitor.#lacksRoot = await lacksRootRole({ connection, timeoutMs })
     await monitor.#chooseFollower(await reader.read(members, ctx.signal))
     await monitor.observe(options.grouping)
     // Events queue up while the watch is set up, and would raise the first rates. They arrive
@@ -111,13 +133,13 @@ export class ClusterMonitor {
   /** Ends the current period and starts the next. It must not be called concurrently. */
   async sample(): Promise<Activity> {
     if (this.#keys === undefined) throw new Error('the monitor has not been started')
-    const { watch, readable, probeKey } = this.#keys
+    const { watch, grouping, readable, probeKey } = this.#keys
     const writes = watch.take()
     if (++this.#sampleCount % samplesPerMemberList === 0) void this.#refreshMembers()
     const signal = this.#signal
-    const [readings, isWatchStalled] = await Promise.all([
+    const [readings, probe] = await Promise.all([
       this.#reader.read(this.#members, signal),
-      this.#isWatchStalled(writes),
+      this.#probe(),
     ])
     const revisions = readings.flatMap(({ sample }) => sample?.metrics.revision ?? [])
     if (revisions.length > 0) watch.recordRevision(Math.max(...revisions))
@@ -128,7 +150,24 @@ export class ClusterMonitor {
       void watch.watchOn(this.#follower?.connection ?? this.#connection)
     }
     const members = this.#tracker.advance(readings)
-    return { members, writes, readableRanges: readable, isWatchStalled }
+    // A watch without events looks the same whether nothing is written or its connection stalls.
+    const isSilent = writes.tally.isEmpty && !writes.isInterrupted && writes.error === undefined
+    const isWatchStalled = isSilent && probe === undefined && !signal.aborted
+    const alarms = probe?.alarms
+    this.#maintenanceFacts =
+      assessSpace(alarms ?? [], members).length === 0
+        ? undefined
+        : (this.#maintenanceFacts ?? (await this.#findMaintenanceCommands()))
+    return {
+      members,
+      alarms,
+      grouping,
+      writes,
+      readableRanges: readable,
+      isWatchStalled,
+      lacksRoot: this.#lacksRoot,
+      maintenanceFacts: this.#maintenanceFacts,
+    }
   }
 
   async close(): Promise<void> {
@@ -137,21 +176,23 @@ export class ClusterMonitor {
     await this.#follower?.connection.close()
   }
 
-  /**
-   * A watch without events looks the same whether nothing is written or its connection has stalled.
-   * A request on that connection, which the member serves from memory, tells the two apart.
-   */
-  async #isWatchStalled({ tally, isInterrupted, error }: WritePeriod): Promise<boolean> {
-    if (!tally.isEmpty || isInterrupted || error !== undefined) return false
-    const { cluster } = this.#follower?.connection ?? this.#connection
-    const hasEnded = cluster
-      .memberList({ linearizable: false }, { deadlineMs: 2 * timeoutMs })
-      .then(
-        () => true,
-        () => true,
-      )
+  /** The command for a defragmentation depends on where each member can be reached. */
+  async #findMaintenanceCommands(): Promise<Observation['facts']> {
+    const ctx = this.#ctx
+    const deps = { open: ctx.connect, clock: ctx.clock, timeoutMs }
+    const members = await queryKnownMembers(queryEndpoints(await ctx.endpoints(), deps), deps)
+    return maintenanceCommands({ ctx, connection: this.#connection, members, timeoutMs })
+  }
+
+  /** Reads the alarms on the connection of the watch. Returns undefined if it does not respond. */
+  #probe(): Promise<{ alarms: Alarms | undefined } | undefined> {
+    const connection = this.#follower?.connection ?? this.#connection
+    const pending = readAlarms(connection, { deadlineMs: 2 * timeoutMs })
     const limit = { clock: this.#ctx.clock, ms: timeoutMs, signal: this.#signal }
-    return (await waitAtMost(hasEnded, limit).catch(() => true)) === undefined
+    return waitAtMost(
+      pending.then((alarms) => ({ alarms })),
+      limit,
+    ).catch(() => undefined)
   }
 
   /** Returns the error if the server rejects the watch. */
@@ -162,7 +203,12 @@ export class ClusterMonitor {
     const { clock } = this.#ctx
     this.#keys?.watch.close()
     const watch = new WriteWatch(grouping, ranges, clock)
-    this.#keys = { watch, readable, probeKey: ranges[0]?.key ?? grouping.directory.prefix }
+    this.#keys = {
+      watch,
+      grouping,
+      readable,
+      probeKey: ranges[0]?.key ?? grouping.directory.prefix,
+    }
     if (this.#closing.signal.aborted) return undefined
     // Without a leader no watch is created, but the members' metrics are still of use.
     const created = watch.watchOn(this.#follower?.connection ?? this.#connection)

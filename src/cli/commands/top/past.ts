@@ -8,8 +8,10 @@ import { parseS3Location } from '../../../data/s3/location.js'
 import { type CommandContext, UsageError } from '../../framework/command.js'
 import { contextBackupSpec } from '../../framework/context-backup.js'
 import { resolveStoredSpec } from '../../framework/sources.js'
-import { missingFinding, tallyFindings } from './findings.js'
-import { buildPrefixRows, type Ranking, type Report } from './report.js'
+import { describeWrites } from './coverage.js'
+import { missingFinding } from './findings/finding.js'
+import { tallyFindings } from './findings/writes.js'
+import { buildKeyRows, buildPrefixRows, type Ranking, type Report } from './report.js'
 
 interface PastOptions extends Pick<PastWritesQuery, 'since' | 'until'> {
   /** The default is the backup of the current context. */
@@ -40,6 +42,10 @@ export async function reportOnBackup(ctx: CommandContext, options: PastOptions):
     endTime: toTime,
     durationMs,
     members: [],
+    calls: [],
+    dominantKeys: buildKeyRows({ tally, durationMs }, ranking),
+    examined: [describeWrites({ grouping, readableRanges: undefined })],
+    notMeasured: ['members, calls and alarms (not in a backup)'],
     prefixes: buildPrefixRows({ tally, durationMs }, ranking),
     findings: [
       ...tallyFindings({ tally, durationMs }),

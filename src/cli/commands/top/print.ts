@@ -1,7 +1,7 @@
 // This module prints a report of `top` in the --write-out format:
 //
-//     simple, table, markdown    a table of members, a table of prefixes, and the findings
-//     json, yaml                 one object with a list for each of the three
+//     simple, table, markdown    tables of members, calls, prefixes and keys, and the findings
+//     json, yaml                 one object with a list for each of these
 //     jsonl, csv, --columns      one list of rows, whose column `kind` says which they are
 
 import { formatLocalTime } from '../../../data/keyspace/time-spec.js'
@@ -13,13 +13,17 @@ import { hasColumns, UnsupportedFormatError } from '../../output/result.js'
 import { formatJson, type Value } from '../../output/value.js'
 import { formatYaml } from '../../output/yaml.js'
 import {
+  callColumns,
+  callDataColumns,
   findingColumns,
+  keyColumns,
+  keyDataColumns,
   memberColumns,
   memberDataColumns,
   prefixColumns,
   prefixDataColumns,
 } from './columns.js'
-import { capitalize, type TopFinding, toSentence } from './findings.js'
+import { capitalize, describeCoverage, type TopFinding, toSentence } from './findings/finding.js'
 import type { Report } from './report.js'
 
 /** Throws for a format or a column that a report does not have, before any time is spent. */
@@ -41,19 +45,26 @@ export async function printReport(ctx: CommandContext, report: Report): Promise<
   }
   if (writeOut === 'json') return ctx.write(`${formatJson(toDocument(report))}\n`)
   if (writeOut === 'yaml') return ctx.write(formatYaml(toDocument(report)))
-  const { members, prefixes, findings } = report
+  const { members, calls, prefixes, dominantKeys, findings } = report
   await ctx.write(`${describePeriod(report)}\n\n`)
   if (members.length > 0) await printTable(ctx, memberColumns, members)
+  if (calls.length > 0) await printTable(ctx, callColumns, calls)
   if (prefixes.length > 0) await printTable(ctx, prefixColumns, prefixes)
   else if (
     !findings.some(({ problem }) => problem === 'noWatch' || problem === 'watchInterrupted')
   ) {
     await ctx.write('No writes were seen.\n\n')
   }
-  if (findings.length === 0) return ctx.write('No findings.\n')
+  if (dominantKeys.length > 0) {
+    const hasManagers = dominantKeys.some(({ manager }) => manager !== undefined)
+    const shown = keyColumns.filter(({ name }) => hasManagers || name !== 'manager')
+    await printTable(ctx, shown, dominantKeys)
+  }
+  if (findings.length === 0) await ctx.write('No findings.\n')
   // A finding may contain a key, which only the table's cells keep from being read as Markdown.
-  if (writeOut === 'markdown') return ctx.printRows(findingColumns, [findings], noSimpleFormat)
-  await printFindings(ctx, findings)
+  else if (writeOut === 'markdown') await ctx.printRows(findingColumns, [findings], noSimpleFormat)
+  else await printFindings(ctx, findings)
+  await ctx.write(`\n${describeCoverage(report).map(escapeControlCharacters).join('\n')}\n`)
 }
 
 const noSimpleFormat = (): void => undefined
@@ -90,30 +101,38 @@ const toRecord = <Row>(columns: readonly Column<Row>[], row: Row): Record<string
   Object.fromEntries(columns.map(({ name, value }) => [name, value(row)]))
 
 /** Public format: the report in json and yaml. */
-const toDocument = ({ endTime, durationMs, members, prefixes, findings }: Report): Value => ({
-  from: new Date(endTime - durationMs).toISOString(),
-  to: new Date(endTime).toISOString(),
-  seconds: Math.round(durationMs) / 1000,
-  members: members.map((row) => toRecord(memberDataColumns, row)),
-  prefixes: prefixes.map((row) => toRecord(prefixDataColumns, row)),
-  findings: findings.map((row) => ({ kind: row.kind, ...toRecord(findingColumns, row) })),
+const toDocument = (report: Report): Value => ({
+  from: new Date(report.endTime - report.durationMs).toISOString(),
+  to: new Date(report.endTime).toISOString(),
+  seconds: Math.round(report.durationMs) / 1000,
+  members: report.members.map((row) => toRecord(memberDataColumns, row)),
+  calls: report.calls.map((row) => toRecord(callDataColumns, row)),
+  prefixes: report.prefixes.map((row) => toRecord(prefixDataColumns, row)),
+  dominantKeys: report.dominantKeys.map((row) => toRecord(keyDataColumns, row)),
+  findings: report.findings.map((row) => ({ kind: row.kind, ...toRecord(findingColumns, row) })),
+  examined: report.examined,
+  notMeasured: report.notMeasured,
 })
 
 type FlatRow = Readonly<Record<string, Value>>
 
-const toFlatRows = ({ members, prefixes, findings }: Report): FlatRow[] => [
-  ...members.map((row) => ({ kind: 'member', ...toRecord(memberDataColumns, row) })),
-  ...prefixes.map((row) => ({
+const toFlatRows = (report: Report): FlatRow[] => [
+  ...report.members.map((row) => ({ kind: 'member', ...toRecord(memberDataColumns, row) })),
+  ...report.prefixes.map((row) => ({
     kind: row.prefix === undefined ? 'others' : 'prefix',
     ...toRecord(prefixDataColumns, row),
   })),
-  ...findings.map((row) => ({ kind: row.kind, ...toRecord(findingColumns, row) })),
+  ...report.dominantKeys.map((row) => ({ kind: 'key', ...toRecord(keyDataColumns, row) })),
+  ...report.calls.map((row) => ({ kind: 'call', ...toRecord(callDataColumns, row) })),
+  ...report.findings.map((row) => ({ kind: row.kind, ...toRecord(findingColumns, row) })),
+  { kind: 'coverage', message: describeCoverage(report).join(' ') },
 ]
 
+/** Public format: scripts may read csv by position, so a new column goes at the end. */
 const flatColumns: readonly Column<FlatRow>[] = [
-  ...new Set(
-    [[{ name: 'kind' }], memberDataColumns, prefixDataColumns, findingColumns]
-      .flat()
-      .map(({ name }) => name),
-  ),
+  ...['kind', 'member', 'readsPerSecond', 'writesPerSecond', 'fsyncP99Ms', 'commitP99Ms'],
+  ...['watchers', 'dbSize', 'quota', 'id', 'isLeader', 'prefix', 'bytesPerSecond', 'keys'],
+  ...['unchangedPercent', 'writes', 'deletions', 'problem', 'message', 'remedy'],
+  ...['sentBytesPerSecond', 'growthBytesPerSecond', 'key', 'object', 'manager'],
+  ...['call', 'callsPerSecond', 'busiestMember', 'busiestPercent'],
 ].map((name) => ({ name, isLeftAligned: true, value: (row) => row[name] }))

@@ -1,11 +1,17 @@
 // This module turns the activity of a period into the rows and findings that `top` shows. It does
 // no I/O.
 
+import { callRates } from '../../../connection/metrics/assess-load.js'
+import { countCalls, readMethods } from '../../../connection/metrics/call-counts.js'
 import { type LatencyBounds, quantileBounds } from '../../../connection/metrics/histogram.js'
 import type { MemberPeriod } from '../../../connection/metrics/member-period.js'
 import type { WriteCounts, WriteOrder } from '../../../data/keyspace/writes/write-tally.js'
+import type { TimedTally } from '../../../data/keyspace/writes/write-watch.js'
 import type { CommandContext } from '../../framework/command.js'
-import { activityFindings, type TimedTally, type TopFinding } from './findings.js'
+import { activityCoverage, type Coverage } from './coverage.js'
+import { findDominantKey } from './dominant-key.js'
+import type { TopFinding } from './findings/finding.js'
+import { activityFindings } from './findings.js'
 import type { Activity } from './monitor.js'
 
 export interface Ranking {
@@ -14,12 +20,14 @@ export interface Ranking {
   readonly limit: number
 }
 
-export interface Report {
+export interface Report extends Coverage {
   /** The end of the period, in milliseconds since the Unix epoch. */
   readonly endTime: number
   readonly durationMs: number
   readonly members: readonly MemberRow[]
+  readonly calls: readonly CallRow[]
   readonly prefixes: readonly PrefixRow[]
+  readonly dominantKeys: readonly KeyRow[]
   readonly findings: readonly TopFinding[]
 }
 
@@ -35,6 +43,24 @@ export interface MemberRow {
   readonly watchers: number | undefined
   readonly sizeBytes: number | undefined
   readonly quotaBytes: number | undefined
+  readonly sentBytesPerSecond: number | undefined
+}
+
+export interface CallRow {
+  readonly call: string
+  readonly callsPerSecond: number
+  /** The member that serves the most of these calls, and its share. */
+  readonly busiestMember: string
+  readonly busiestPercent: number
+}
+
+/** A key that has more than half of the bytes or of the writes of its prefix. */
+export interface KeyRow {
+  readonly key: Buffer
+  readonly writesPerSecond: number
+  readonly bytesPerSecond: number
+  readonly object: string | undefined
+  readonly manager: string | undefined
 }
 
 export interface PrefixRow {
@@ -49,15 +75,48 @@ export interface PrefixRow {
   readonly isKeyCountExact: boolean
   /** It is undefined if the previous value is known for no write. */
   readonly unchangedPercent: number | undefined
+  /** The change of the size of the current keys and values. */
+  readonly growthBytesPerSecond: number
 }
 
 export const buildReport = (ctx: CommandContext, activity: Activity, ranking: Ranking): Report => ({
   endTime: ctx.clock.wall(),
   durationMs: activity.writes.durationMs,
   members: activity.members.map(buildMemberRow),
+  calls: buildCallRows(activity.members),
   prefixes: buildPrefixRows(activity.writes, ranking),
+  dominantKeys: buildKeyRows(activity.writes, ranking),
   findings: activityFindings(ctx, activity),
+  ...activityCoverage(activity),
 })
+
+const buildCallRows = (members: readonly MemberPeriod[]): CallRow[] =>
+  callRates(members).map(({ method, perSecond: rate, busiest }) => ({
+    call: method,
+    callsPerSecond: perSecond(rate, 1000),
+    busiestMember: busiest.name,
+    busiestPercent: rate === 0 ? 0 : Math.round((100 * busiest.perSecond) / rate),
+  }))
+
+/** Only the first rows are searched for a dominant key, which keeps that table short. */
+const searchedRowCount = 5
+
+export const buildKeyRows = (
+  { tally, durationMs }: TimedTally,
+  { order, limit }: Ranking,
+): KeyRow[] =>
+  tally.heaviest(order, Math.min(limit, searchedRowCount)).prefixes.flatMap(([prefix, counts]) => {
+    const dominant = findDominantKey(counts)
+    // A row that is itself a key needs no second one, unless that names its object.
+    if (dominant === undefined || (dominant.key === prefix && !dominant.object)) return []
+    return {
+      key: Buffer.from(dominant.key, 'latin1'),
+      writesPerSecond: perSecond(dominant.writes, durationMs),
+      bytesPerSecond: perSecond(dominant.bytes, durationMs),
+      object: dominant.object,
+      manager: dominant.manager,
+    }
+  })
 
 export function buildMemberRow(period: MemberPeriod): MemberRow {
   const { id, name, sample, counts, measuredMs } = period
@@ -67,13 +126,14 @@ export function buildMemberRow(period: MemberPeriod): MemberRow {
     id,
     name,
     isLeader: sample?.metrics.isLeader,
-    readsPerSecond: rate(counts?.reads),
+    readsPerSecond: rate(counts?.calls && countCalls(counts.calls, readMethods)),
     writesPerSecond: rate(counts?.writes),
     fsyncP99: quantileBounds(counts?.fsync ?? [], 0.99),
     commitP99: quantileBounds(counts?.commit ?? [], 0.99),
     watchers: sample?.metrics.watchers,
     sizeBytes: sample?.metrics.sizeBytes,
     quotaBytes: sample?.metrics.quotaBytes,
+    sentBytesPerSecond: rate(counts?.sentBytes),
   }
 }
 
@@ -91,6 +151,7 @@ export function buildPrefixRows(
     isKeyCountExact: counts.keys.isExact,
     unchangedPercent:
       counts.compared === 0 ? undefined : Math.floor((100 * counts.unchanged) / counts.compared),
+    growthBytesPerSecond: Math.round(perSecond(counts.growthBytes, durationMs)) || 0,
   })
   const { prefixes, others } = tally.heaviest(order, limit)
   const rows = prefixes.map(([prefix, counts]) => toRow(Buffer.from(prefix, 'latin1'), counts))

@@ -6,6 +6,7 @@ import type { Column } from '../../output/column.js'
 import { displayText } from '../../output/display-text.js'
 import { humanSize } from '../../output/numbers.js'
 import { textWidth, wrapText } from '../../output/text-width.js'
+import { formatRate } from '../../ui/model/format.js'
 import {
   alignLeftAndRight,
   escapeToOneLine,
@@ -14,8 +15,8 @@ import {
 } from '../../ui/terminal/spans.js'
 import type { TerminalSize } from '../../ui/terminal/state.js'
 import type { Frame } from '../../ui/terminal/view.js'
-import { memberColumns, prefixColumns } from './columns.js'
-import { capitalize, type TopFinding, toSentence } from './findings.js'
+import { formatByteRate, memberColumns, prefixColumns } from './columns.js'
+import { capitalize, describeCoverage, toSentence } from './findings/finding.js'
 import { type Activity, liveSampleCount } from './monitor.js'
 import { buildMemberRow, type MemberRow, type PrefixRow, type Report } from './report.js'
 import { layOutTable } from './text-table.js'
@@ -68,12 +69,12 @@ function renderFooter({ order, showsFindings }: ScreenState): StyledLine {
 function renderBody(state: ScreenState, height: number): StyledLine[] {
   const { report, size } = state
   if (report === undefined) return [[], ['Measuring…']]
-  const findings = renderFindings(report.findings, {
+  const findings = renderFindings(report, {
     width: size.columns,
     withRemedies: state.showsFindings,
   })
   if (state.showsFindings) return [[], ...findings]
-  const members = renderMembers(state, report.members)
+  const members = [...renderMembers(state, report.members), ...renderCalls(report)]
   // The findings get half of the remaining lines, and those that the prefixes do not need.
   const freeHeight = height - members.length - 3
   const unusedHeight = freeHeight - report.prefixes.length - 1
@@ -90,6 +91,10 @@ function renderBody(state: ScreenState, height: number): StyledLine[] {
 
 /** The width that a table leaves for the sparklines, with the gap before them. */
 const sparklineWidthMin = 7
+
+/** On a narrower screen, the growth would leave too little space for the prefixes. */
+const wideColumnsMin = 100
+const narrowPrefixColumns = prefixColumns.filter(({ name }) => name !== 'growthBytesPerSecond')
 
 /** Shorter titles and cells leave space for a sparkline in 80 columns. */
 const shortMemberColumns = memberColumns.map((column): Column<MemberRow> => {
@@ -118,6 +123,20 @@ function renderMembers(state: ScreenState, rows: readonly MemberRow[]): StyledLi
   ]
 }
 
+/** Returns one line with the bytes that all members send, and their calls, the most first. */
+function renderCalls({ members, calls }: Report): StyledLine[] {
+  if (calls.length === 0) return []
+  const sent = members.reduce((sum, { sentBytesPerSecond = 0 }) => sum + sentBytesPerSecond, 0)
+  const rates = calls.map(({ call, callsPerSecond }) => `${call} ${formatRate(callsPerSecond)}`)
+  const line: StyledLine = [
+    ['heading', 'SENT/S'],
+    ` ${formatByteRate(sent)}  `,
+    ['heading', 'CALLS/S'],
+    ` ${escapeToOneLine(rates.join(', '))}`,
+  ]
+  return [line]
+}
+
 function renderPrefixes(
   state: ScreenState,
   rows: readonly PrefixRow[],
@@ -129,7 +148,8 @@ function renderPrefixes(
   const first = Math.max(0, cursor - (height - 2))
   const shown = rows.slice(first, first + Math.max(1, height - 1))
   const options = { width: state.size.columns - liveSampleCount - 4, hex: state.hex }
-  const [header = '', ...lines] = layOutTable(prefixColumns, shown, options)
+  const columns = state.size.columns < wideColumnsMin ? narrowPrefixColumns : prefixColumns
+  const [header = '', ...lines] = layOutTable(columns, shown, options)
   const rates = (prefix: Buffer | undefined): (number | undefined)[] =>
     activities.map(({ writes: { tally, durationMs } }) =>
       prefix === undefined || durationMs === 0
@@ -165,11 +185,14 @@ function withSparkline(
 }
 
 function renderFindings(
-  findings: readonly TopFinding[],
+  report: Report,
   { width, withRemedies }: { width: number; withRemedies: boolean },
 ): StyledLine[] {
-  if (findings.length === 0) return [[['good', 'No findings.']]]
-  return findings.flatMap((finding) => {
+  const coverage = describeCoverage(report)
+    .flatMap((sentence) => wrapWords(sentence, width))
+    .map((line): StyledLine => [['faint', line]])
+  if (report.findings.length === 0) return [[['good', 'No findings.']], ...coverage]
+  const lines = report.findings.flatMap((finding) => {
     const style = finding.kind === 'warning' ? 'bad' : 'past'
     const remedy = withRemedies ? capitalize(finding.remedy ?? '') : ''
     return [
@@ -177,6 +200,7 @@ function renderFindings(
       ...wrapWords(remedy, width - 2).map((line): StyledLine => [`  ${line}`]),
     ]
   })
+  return withRemedies ? [...lines, [], ...coverage] : lines
 }
 
 /** Wraps text between words, and inside a word only if it is wider than a line. */

@@ -199,8 +199,9 @@ class TopScreen {
 }
 
 /** Returns the period as if no keys had been watched in it. */
-const withoutWrites = ({ members }: Activity): Activity => ({
-  members,
+const withoutWrites = (activity: Activity): Activity => ({
+  ...activity,
+  isWatchStalled: false,
   readableRanges: undefined,
   writes: {
     tally: new WriteTally(),

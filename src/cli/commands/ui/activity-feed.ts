@@ -2,11 +2,12 @@
 // cluster only while a browser asks for them, because that costs the members processor time.
 
 import { diagnosisTable } from '../../../connection/diagnosis/diagnosis.js'
+import { loadDiagnoses } from '../../../connection/diagnosis/load-diagnoses.js'
 import { finiteBoundMs } from '../../../connection/metrics/histogram.js'
 import { pause } from '../../../connection/retry.js'
 import { bytesToArg, type CommandContext } from '../../framework/command.js'
 import type { ActivitySample, ClusterActivity } from '../../ui/model/protocol.js'
-import { toSentence } from '../top/findings.js'
+import { toSentence } from '../top/findings/finding.js'
 import {
   type Activity,
   ClusterMonitor,
@@ -55,9 +56,10 @@ export class ActivityFeed {
         prefix: prefix && bytesToArg(prefix),
         recentBytesPerSecond: prefix === undefined ? [] : this.#recentRates(prefix),
       })),
-      // The view already shows the findings that `top` shares with `doctor`.
+      // The view already shows the findings that `top` shares with `doctor`, but only as they were
+      // when it was opened. Load comes and goes, so it is shown here too.
       findings: findings
-        .filter(({ problem }) => !(problem in diagnosisTable))
+        .filter(({ problem }) => problem in loadDiagnoses || !(problem in diagnosisTable))
         .map((finding) => ({ ...finding, message: toSentence(finding) })),
     }
   }

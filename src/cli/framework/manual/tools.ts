@@ -37,17 +37,18 @@ $ tsctl check datascale --load s
 ! takes a minute
 
 # top
-Shows what is written so much, and why the cluster is slow. For each member, it shows reads and
-writes per second, disk latency, watchers and the size of the database. For each prefix, it shows
-writes and bytes per second, the number of keys written, and the share of writes that left the value
-as it was. Findings follow in sentences, and so does whatever could not be measured.
+Shows what is written so much, and why the cluster is slow. For each member, it shows reads, writes
+and sent bytes per second, disk latency, watchers and the size of the database, and for each kind of
+call its rate. For each prefix, it shows writes and bytes per second, the number of keys written,
+the share of writes that left the value as it was, the growth of its current keys, and a key that
+dominates it. Findings follow in sentences, and then what was examined and what was not.
 
 On a terminal, it shows the last 10 seconds and redraws every second. With --for, with another
 format or in a pipe, it measures once (10 seconds by default) and prints a report. With --from or
 --since, it reports on the prefixes in a past period of a continuous backup.
 
-It only reads: the members' /metrics, and a watch of the prefix. etcd's API shows neither which keys
-are read nor which client writes.
+It only reads: the members' /metrics, the alarms, and a watch of the prefix. etcd's API shows
+neither which keys are read nor which client writes.
 - watch the cluster live
 $ tsctl top
 ! runs until you press q
@@ -68,9 +69,10 @@ or flag that fixes it. On a terminal, it leaves out the checks that passed and e
 which says what was examined and what could not be measured. All endpoints are checked in parallel.
 If the database is full or nearly full, it reads the keys for up to 20 seconds to find the cause.
 
-From the members' metrics, it finds slow disks, slow peers, frequent elections and slow watchers. If
-a disk looks slow, it repeats its test write for 1.5 seconds to be sure. These four checks are
-listed only with --all or --for if they pass, and --strict counts them only with --for.
+From the members' metrics, it finds slow disks, slow peers, a stalling leader, frequent elections,
+slow watchers, and load such as too many logins. If something looks slow, it repeats its test write
+for up to 3 seconds to be sure. These checks are listed only with --all or --for if they pass, and
+--strict counts them only with --for.
 
 It changes nothing. The test write is a transaction whose condition is always false. It is committed
 to the log of a majority of the members, but uses no quota, creates no key or revision, and works

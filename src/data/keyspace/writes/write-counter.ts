@@ -1,4 +1,5 @@
-// `WriteCounter` assigns each change to a prefix, and finds out whether it changed the value.
+// `WriteCounter` assigns each change to a prefix, and finds out whether it changed the value
+// and its size.
 //
 // A key counts for the directory that is up to `depth` levels below the observed one. A key that
 // lies directly in the observed directory counts for itself:
@@ -9,25 +10,29 @@
 //     /jobs/     /jobs/17               /jobs/17
 //
 // Asking the server for previous values would double the traffic and cost it a read for each event.
-// Instead, a table of fixed size holds a hash of each key's last value. Keys that share a slot
-// replace each other, so with millions of keys only a sample of the writes is compared.
-import type { Change } from '../../../protocol/etcd/key-value-view.js'
+// Instead, a table of fixed size holds the hash and size of each key's last value. Keys that share
+// a slot replace each other, so with millions of keys only a sample of the writes is compared.
+import type { Change, KeyValueView } from '../../../protocol/etcd/key-value-view.js'
+import { belongsToKubernetes } from '../../kubernetes/recognize.js'
 import { KeyHash } from '../../snapshot/key-table.js'
 import { childPrefix, type KeyDirectory, segmentEnd } from '../key-directory.js'
-import { WriteTally } from './write-tally.js'
+import { largeValueBytes, type WriteCounts, WriteTally } from './write-tally.js'
 
 export interface WriteGrouping {
   readonly directory: KeyDirectory
   readonly depth: number
 }
 
-/** The table takes 12 MiB when all slots are used. */
+/** The table takes 16 MiB when all slots are used. */
 const slotCount = 2 ** 20
-/** A slot has the key's hash, the value's hash and the key's version. */
-const slotLength = 3
+/** A slot has the key's hash, the value's hash, the key's version and the size of both. */
+const slotLength = 4
 
 /** Longer prefixes are cut, which bounds the memory of a tally. */
 const prefixBytesMax = 512
+
+/** The limit for the values that one tally keeps. */
+const sampleBytesMax = 8_000_000
 
 export class WriteCounter {
   readonly #grouping: WriteGrouping
@@ -35,6 +40,7 @@ export class WriteCounter {
   readonly #slots = new Uint32Array(slotCount * slotLength)
   readonly #hash = new KeyHash()
   #tally = new WriteTally()
+  #sampleBytes = 0
 
   constructor(grouping: WriteGrouping) {
     this.#grouping = grouping
@@ -49,14 +55,28 @@ export class WriteCounter {
     counts.writes++
     counts.bytes += pair.sizeBytes
     counts.keys.add(keyHash)
+    this.#countKey(counts, pair)
+    const previousBytes = slots[slot] === keyHash ? slots[slot + 3] : undefined
     if (isDeletion) {
       counts.deletions++
       counts.compared++
-      if (slots[slot] === keyHash) slots.fill(0, slot, slot + slotLength)
+      if (previousBytes === undefined) counts.unsizedDeletions++
+      else {
+        counts.resizedBytes -= previousBytes
+        slots.fill(0, slot, slot + slotLength)
+      }
       return
     }
     hash.compute(pair.bytes, pair.valueFrom, pair.valueTo)
-    const { version } = pair
+    const { version, sizeBytes } = pair
+    if (version === 1) {
+      counts.createdKeys++
+      counts.createdBytes += sizeBytes
+    } else counts.resizedBytes += sizeBytes - (previousBytes ?? sizeBytes)
+    if (sizeBytes >= largeValueBytes) {
+      counts.largePuts++
+      counts.largeBytes += sizeBytes
+    }
     // The version shows that the slot has the value just before this one, even if events were lost.
     const hasPrevious = slots[slot] === keyHash && slots[slot + 2] === (version - 1) >>> 0
     if (hasPrevious || version === 1) counts.compared++
@@ -64,13 +84,28 @@ export class WriteCounter {
     slots[slot] = keyHash
     slots[slot + 1] = hash.high
     slots[slot + 2] = version
+    slots[slot + 3] = sizeBytes
   }
 
   /** Returns the writes since the last call. */
   take(): WriteTally {
     const tally = this.#tally
     this.#tally = new WriteTally()
+    this.#sampleBytes = 0
     return tally
+  }
+
+  #countKey(counts: WriteCounts, pair: KeyValueView): void {
+    if (pair.keyTo - pair.keyFrom > this.#directoryLength + prefixBytesMax) return
+    const key = pair.bytes.toString('latin1', pair.keyFrom, pair.keyTo)
+    const write = { key, writes: 1, bytes: pair.sizeBytes }
+    counts.heavyKeys.bytes.add(write)
+    counts.heavyKeys.writes.add(write)
+    if (counts.leadingKey?.key !== key || pair.valueSize === 0) return
+    const sampleBytes = this.#sampleBytes - (counts.sample?.value.length ?? 0) + pair.valueSize
+    if (sampleBytes > sampleBytesMax || !belongsToKubernetes(pair.key, pair.value)) return
+    counts.sample = { key, value: Buffer.from(pair.value) }
+    this.#sampleBytes = sampleBytes
   }
 
   #prefixOf(key: Buffer): string {

@@ -1,9 +1,13 @@
 // `WriteTally` holds the writes of a period by prefix. Its memory is bounded: when it has too many
 // prefixes, it keeps the heaviest and adds the others to one remainder, so the totals stay exact.
 import { DistinctCount } from './distinct-count.js'
+import { HeavyKeys, type KeyWrites } from './heavy-keys.js'
 
 export const writeOrders = ['bytes', 'writes'] as const
 export type WriteOrder = (typeof writeOrders)[number]
+
+/** A put of at least this size counts as large. */
+export const largeValueBytes = 100_000
 
 export class WriteCounts {
   /** Puts and deletions. */
@@ -14,7 +18,39 @@ export class WriteCounts {
   /** The writes of which it is known whether they changed the value. */
   compared = 0
   unchanged = 0
+  largePuts = 0
+  largeBytes = 0
+  createdKeys = 0
+  createdBytes = 0
+  /** The change of size by the updates and deletions of keys whose previous size is known. */
+  resizedBytes = 0
+  /** The deletions of keys whose size is not known. */
+  unsizedDeletions = 0
   readonly keys = new DistinctCount()
+  readonly heavyKeys = { bytes: new HeavyKeys('bytes'), writes: new HeavyKeys('writes') }
+  /** The last value of a leading key, if it may be a Kubernetes object. */
+  sample: { readonly key: string; readonly value: Buffer } | undefined
+
+  /** The key with more than half of the bytes, or else with more than half of the writes. */
+  get leadingKey(): KeyWrites | undefined {
+    const { bytes, writes } = this.heavyKeys
+    return bytes.majorityOf(this.bytes) ?? writes.majorityOf(this.writes)
+  }
+
+  /** The leading key, unless it was written only once. */
+  get dominantKey(): KeyWrites | undefined {
+    const { leadingKey } = this
+    return leadingKey !== undefined && leadingKey.writes > 1 ? leadingKey : undefined
+  }
+
+  /**
+   * The change of the size of the current keys and values, which no compaction frees. A deleted
+   * key of unknown size is assumed to be as large as the average new one.
+   */
+  get growthBytes(): number {
+    const averageBytes = this.createdKeys === 0 ? 0 : this.createdBytes / this.createdKeys
+    return this.createdBytes + this.resizedBytes - this.unsizedDeletions * averageBytes
+  }
 
   addAll(other: WriteCounts): void {
     this.writes += other.writes
@@ -22,7 +58,17 @@ export class WriteCounts {
     this.bytes += other.bytes
     this.compared += other.compared
     this.unchanged += other.unchanged
+    this.largePuts += other.largePuts
+    this.largeBytes += other.largeBytes
+    this.createdKeys += other.createdKeys
+    this.createdBytes += other.createdBytes
+    this.resizedBytes += other.resizedBytes
+    this.unsizedDeletions += other.unsizedDeletions
     this.keys.addAll(other.keys)
+    for (const order of writeOrders) this.heavyKeys[order].addAll(other.heavyKeys[order])
+    if (other.sample !== undefined && other.sample.key === this.leadingKey?.key) {
+      this.sample = other.sample
+    }
   }
 }
 

@@ -24,6 +24,8 @@ export interface WritePeriod {
   readonly error: Error | undefined
 }
 
+export type TimedTally = Pick<WritePeriod, 'tally' | 'durationMs'>
+
 /**
  * A watch that is further behind starts again at the present, because the server reads the events
  * of a slow watcher from its database, which would burden a cluster that is already busy.

@@ -2,13 +2,9 @@
 // time with separate processes.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { parse as parseYaml } from 'yaml'
-import { activityFindings } from '../../../../src/cli/commands/top/findings.js'
-import type { CommandContext } from '../../../../src/cli/framework/command.js'
-import { WriteTally } from '../../../../src/data/keyspace/writes/write-tally.js'
-import { type Clock, systemClock } from '../../../../src/platform/clock.js'
+import type { Clock } from '../../../../src/platform/clock.js'
 import { startCluster } from '../../../../src/sdk/test-server/cluster.js'
 import { startServer } from '../../../../src/sdk/test-server/library.js'
-import { periodsOf } from '../../../connection/metrics/sample-metrics.js'
 import { eventually, withMember } from '../../../support/cluster.js'
 import { startCuttingProxy } from '../../../support/cutting-proxy.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
@@ -65,10 +61,38 @@ test('a known load on the bundled server', async () => {
 })
 
 describeWithEtcd('etcd', () => {
-  test('a known load', async () => {
+  test('a known load, and calls without the comparisons of transactions as reads', async () => {
     await using etcd = await startRealEtcd()
     await expectKnownLoad(etcd)
+    await expectCalls(etcd)
   })
+})
+
+async function expectCalls(server: Server): Promise<void> {
+  const key = Buffer.from('k')
+  const calls = () =>
+    withMember(server, async ({ kv, lease }) => {
+      await kv.put({ key, value: Buffer.alloc(50_000) })
+      await kv.txn({ compare: [{ key, version: '0' }] })
+      await Promise.all([kv.range({ key }), kv.range({ key }), lease.leaseGrant({ TTL: '60' })])
+    })
+  const report = await topJson(['/other', endpointFlag(server)], [calls])
+  expect(report.members[0].readsPerSecond).toBe(2)
+  expect(Math.floor(report.members[0].sentBytesPerSecond / 50_000)).toBe(2)
+  const rates = report.calls.map((row: Record<string, unknown>) => [row.call, row.callsPerSecond])
+  expect(Object.fromEntries(rates)).toMatchObject({ Range: 2, Put: 1, Txn: 1, LeaseGrant: 1 })
+}
+
+test('the calls of the bundled server are counted by kind', async () => {
+  await using server = await startEmbedded({ storage: 'memory' })
+  await expectCalls(server)
+})
+
+test('a report without findings says what it covers', async () => {
+  await using server = await startEmbedded({ storage: 'memory' })
+  const text = await runSteppedTop(['/app', endpointFlag(server)], [idle])
+  expect(text).toMatch(/^No findings\.\n\nExamined: writes to \/app, alarms, calls, .*quota\.\n/m)
+  expect(text).toMatch(/^Not measured: disk latency \(nothing was synced\), growth \(needs 5 s/m)
 })
 
 test('a slow disk is named', async () => {
@@ -94,7 +118,7 @@ describe('the formats', () => {
     runSteppedTop([endpointFlag(server), ...flags], [writeSecond(server, [hostile, other]), idle])
 
   test.each([
-    [['--limit=1'], /^"=a\|<b>\\x1b\/" +15 +150 B +1 +96%\n\(others\) +0\.5 +2 B +1 /m],
+    [['--limit=1'], /^"=a\|<b>\\x1b\/" +15 +150 B +1 +96% +\d+ B\n\(others\) +0\.5 +2 B +1 /m],
     [['-w', 'table'], /^\| default leader \| +0 \| +16 \|/m],
     [['-w', 'markdown'], /^\| unchangedWrites \| `"=a\\\|<b>\\x1b\/" is rewritten .*` \|/m],
     [['-w', 'jsonl'], /^\{"kind":"prefix","writesPerSecond":0.5,"prefix":"\/b\/",/m],
@@ -236,52 +260,5 @@ test('the metrics are read with the TLS settings of the connection', async () =>
   expect(await topJson([endpointFlag(server), ...flags], [idle])).toMatchObject({
     members: [{ writesPerSecond: 0 }],
     findings: [],
-  })
-})
-
-describe('the findings', () => {
-  const writes = {
-    tally: new WriteTally(),
-    durationMs: 5000,
-    delayMs: 0,
-    hasSkipped: false,
-    isInterrupted: false,
-    error: undefined,
-  }
-  // These findings suggest no command, so they need only the clock.
-  const ctx = { clock: systemClock } as CommandContext
-  const messages = (activity: Partial<Parameters<typeof activityFindings>[1]>): string[] =>
-    activityFindings(ctx, { members: [], writes, readableRanges: undefined, ...activity }).map(
-      ({ message }) => message,
-    )
-
-  test.each([
-    [{ delayMs: 2500 }, 'top is at least 2.5 s behind the writes'],
-    [{ hasSkipped: true }, 'top fell behind and skipped writes'],
-    [{ isInterrupted: true }, 'no member with a leader serves the watch'],
-  ])('say that the counts are incomplete: %j', (fields, start) => {
-    expect(messages({ writes: { ...writes, ...fields } })).toEqual([
-      `${start}, so the rates of the prefixes are too low`,
-    ])
-  })
-
-  test.each([
-    ['never', 0, ['without a compaction, the quota is reached in about 33 minutes']],
-    ['three hours ago', 1, ['without a compaction, the quota is reached in about 33 minutes']],
-    ['five minutes ago', 1_000_000 - 30_000, []],
-  ])('forecast the quota of a database that was compacted %s', (_, compactRevision, expected) => {
-    const texts = [0, 1, 2, 3, 4, 5].map((second) =>
-      Object.entries({
-        etcd_server_quota_backend_bytes: 2e9,
-        etcd_mvcc_db_total_size_in_use_in_bytes: second * 1e6,
-        etcd_mvcc_put_total: second * 100,
-        etcd_mvcc_delete_total: 0,
-        etcd_debugging_mvcc_current_revision: 1_000_000 + second * 100,
-        etcd_debugging_mvcc_compact_revision: compactRevision,
-      })
-        .map((entry) => entry.join(' '))
-        .join('\n'),
-    )
-    expect(messages({ members: periodsOf(texts) })).toEqual(expected)
   })
 })

@@ -4,24 +4,10 @@ import { describe, expect, test } from 'vitest'
 import { prefixRange } from '../../../../src/connection/key-range.js'
 import { WriteCounter } from '../../../../src/data/keyspace/writes/write-counter.js'
 import { delayMsMax, WriteWatch } from '../../../../src/data/keyspace/writes/write-watch.js'
-import { KeyValue } from '../../../../src/protocol/etcd/gen/kv.js'
-import { type Change, KeyValueView } from '../../../../src/protocol/etcd/key-value-view.js'
 import { eventually, withMember } from '../../../support/cluster.js'
 import { startEmbedded } from '../../../support/embedded.js'
 import { createManualClock } from '../../../support/manual-clock.js'
-
-const grouping = (prefix = '', depth = 2) => ({
-  directory: { prefix: Buffer.from(prefix), separator: Buffer.from('/') },
-  depth,
-})
-
-/** A change without a value is a deletion. */
-function change(key: string, value?: string, version = 1): Change {
-  const fields = { key: Buffer.from(key), value: Buffer.from(value ?? ''), version: `${version}` }
-  const bytes = Buffer.from(KeyValue.encode(KeyValue.fromPartial(fields)).finish())
-  const pair = new KeyValueView(bytes, 0, bytes.length)
-  return { revision: 1, isDeletion: value === undefined, pair }
-}
+import { change, grouping } from './sample-changes.js'
 
 describe('the counter', () => {
   test.each([
@@ -46,6 +32,33 @@ describe('the counter', () => {
     const counter = new WriteCounter(grouping())
     for (const each of changes) counter.add(each)
     expect(counter.take().get('k')).toMatchObject({ compared, unchanged })
+  })
+
+  test.each([
+    ['new keys', [change('/a/1', 'xx'), change('/a/2', 'xx')], 12],
+    ['rewrites', [change('/a/1', 'xx', 7), change('/a/1', 'yy', 8)], 0],
+    ['a value that grows', [change('/a/1', 'x', 7), change('/a/1', 'xxxx', 8)], 3],
+    ['a key that is deleted again', [change('/a/1', 'xx'), change('/a/1')], 0],
+    ['a queue whose older keys are deleted', [change('/a/9', 'xx'), change('/a/1')], 0],
+  ])('measures the growth of current keys: %s', (_, changes, growthBytes) => {
+    const counter = new WriteCounter(grouping())
+    for (const each of changes) counter.add(each)
+    expect(counter.take().get('/a/')?.growthBytes).toBe(growthBytes)
+  })
+
+  test.each([
+    ['most bytes', 'v'.repeat(5000), 100, '/a/one'],
+    ['most writes', '', 0.75, '/a/one'],
+    ['neither', '', 2, undefined],
+  ])('finds a key with %s among many, across periods', (_, value, othersPerWrite, expected) => {
+    const counter = new WriteCounter(grouping())
+    const total = counter.take()
+    for (let write = 0, other = 0; write < 40; write++) {
+      for (; other < write * othersPerWrite; other++) counter.add(change(`/a/${other}`, 'value'))
+      counter.add(change('/a/one', value))
+      if (write % 7 === 4) total.addAll(counter.take())
+    }
+    expect(total.get('/a/')?.dominantKey?.key).toBe(expected)
   })
 
   test('keeps the heaviest of many prefixes, and exact totals', () => {

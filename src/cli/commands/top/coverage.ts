@@ -1,0 +1,86 @@
+// This module says what a report of `top` has examined and what it could not measure, so that
+// "No findings" claims no more than is known.
+
+import { loadPeriodMsMin } from '../../../connection/metrics/assess-load.js'
+import { observationCount } from '../../../connection/metrics/histogram.js'
+import type { MemberPeriod } from '../../../connection/metrics/member-period.js'
+import { displayText } from '../../output/display-text.js'
+import { measurableSpace } from './findings/growth.js'
+import type { Activity } from './monitor.js'
+
+export interface Coverage {
+  readonly examined: readonly string[]
+  /** Each entry is a subject with the reason in parentheses. */
+  readonly notMeasured: readonly string[]
+}
+
+/** Each function returns why its subject could not be measured on a member, if that is so. */
+const memberSubjects: Readonly<Record<string, (member: MemberPeriod) => string | undefined>> = {
+  calls: ({ counts, measuredMs }) =>
+    unreported(counts?.calls) ?? (measuredMs < loadPeriodMsMin ? 'needs 1 s' : undefined),
+  'sent bytes': ({ counts }) => unreported(counts?.sentBytes),
+  'disk latency': ({ counts }) =>
+    observationCount(counts?.fsync ?? []) === 0 ? 'nothing was synced' : undefined,
+  elections: ({ counts }) => unreported(counts?.leaderChanges),
+  watchers: (member) => unusable(member, member.sample?.metrics.slowWatchers),
+  quota: (member) =>
+    member.sample?.metrics.quotaBytes === undefined
+      ? 'there is none'
+      : unusable(member, member.sample.metrics.sizeBytes),
+}
+
+/** These subjects do not exist in a cluster of one member. */
+const peerSubjects: typeof memberSubjects = {
+  heartbeats: ({ counts }) => unreported(counts?.lateHeartbeats),
+  'peer latency': ({ sample }) =>
+    [...(sample?.metrics.roundTrips.values() ?? [])].some((it) => observationCount(it) > 0)
+      ? undefined
+      : 'no probe yet',
+}
+
+const unreported = (figure: unknown): string | undefined =>
+  figure === undefined ? 'not in the metrics' : undefined
+
+function unusable({ sample }: MemberPeriod, figure: number | undefined): string | undefined {
+  const names = sample?.metrics.impossibleGauges ?? []
+  if (figure !== undefined || names.length === 0) return unreported(figure)
+  return `impossible value of ${names.join(' and ')}`
+}
+
+export function activityCoverage(activity: Activity): Coverage {
+  const { members, alarms } = activity
+  const examined: string[] = []
+  const notMeasured: string[] = []
+  const add = (subject: string, reason: string | undefined): void => {
+    if (reason === undefined) examined.push(subject)
+    else notMeasured.push(`${subject} (${reason})`)
+  }
+  add(describeWrites(activity), activity.writes.error && 'no watch')
+  add('alarms', alarms === undefined ? 'the request failed' : undefined)
+  const measured = members.filter(({ counts }) => counts !== undefined)
+  for (const { name } of members.filter((member) => !measured.includes(member))) {
+    add(`member ${name}`, 'no metrics')
+  }
+  if (measured.length === 0) return { examined, notMeasured }
+  const subjects = { ...memberSubjects, ...(members.length > 1 && peerSubjects) }
+  for (const [subject, reasonOf] of Object.entries(subjects)) {
+    const lacking = measured.filter((member) => reasonOf(member) !== undefined)
+    const reason = lacking[0] && reasonOf(lacking[0])
+    if (lacking.length === 0 || lacking.length === measured.length) add(subject, reason)
+    else {
+      add(subject, undefined)
+      add(`${subject} of ${lacking.map(({ name }) => name).join(' and ')}`, reason)
+    }
+  }
+  add('growth', measurableSpace(members).length > 0 ? undefined : 'needs 5 s and a quota')
+  return { examined, notMeasured }
+}
+
+export function describeWrites({
+  grouping,
+  readableRanges,
+}: Pick<Activity, 'grouping' | 'readableRanges'>): string {
+  const { prefix } = grouping.directory
+  if (readableRanges !== undefined) return 'writes to the readable keys'
+  return `writes to ${prefix.length === 0 ? 'all keys' : displayText(prefix)}`
+}

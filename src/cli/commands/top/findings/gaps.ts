@@ -1,0 +1,69 @@
+// This module has the findings that say what is missing from a report of `top`.
+
+import { type KeyRange, prefixEnd } from '../../../../connection/key-range.js'
+import type { MemberPeriod } from '../../../../connection/metrics/member-period.js'
+import { EtcdError } from '../../../../protocol/etcd/rpc-errors.js'
+import { displayText } from '../../../output/display-text.js'
+import type { Activity } from '../monitor.js'
+import { missingFinding, type TopFinding } from './finding.js'
+
+export const gapFindings = (activity: Activity): TopFinding[] => [
+  ...watchFindings(activity),
+  ...activity.members.flatMap((member) => memberFindings(member, activity.members)),
+]
+
+/** A shorter delay changes the rates of a 10-second report by less than 5%. */
+const delayMsMin = 500
+
+function watchFindings({ writes, readableRanges, isWatchStalled }: Activity): TopFinding[] {
+  if (writes.error !== undefined) {
+    const isDenied = writes.error instanceof EtcdError && writes.error.code === 'permissionDenied'
+    const cause = isDenied ? 'this user may not read these keys' : writes.error.message
+    const remedy = isDenied ? 'name a prefix that this user may read' : undefined
+    return [missingFinding('noWatch', `the writes by prefix are missing: ${cause}`, remedy)]
+  }
+  const findings: TopFinding[] = []
+  if (readableRanges !== undefined) {
+    const ranges = readableRanges.map(describeRange).join(', ')
+    const message = `only the keys that this user may read are counted by prefix: ${ranges}`
+    findings.push(missingFinding('partlyReadable', message))
+  }
+  const consequence = 'so the rates of the prefixes are too low'
+  const remedy = 'name a longer prefix, or run top closer to the cluster'
+  if (writes.isInterrupted) {
+    const message = `no member with a leader serves the watch, ${consequence}`
+    findings.push(missingFinding('watchInterrupted', message))
+  } else if (isWatchStalled) {
+    const message = `the connection of the watch does not respond, ${consequence}`
+    findings.push(missingFinding('watchInterrupted', message))
+  } else if (writes.hasSkipped) {
+    const message = `top fell behind and skipped writes, ${consequence}`
+    findings.push(missingFinding('behind', message, remedy))
+  } else if (writes.delayMs >= delayMsMin) {
+    const seconds = (writes.delayMs / 1000).toFixed(1)
+    const message = `top is at least ${seconds} s behind the writes, ${consequence}`
+    findings.push(missingFinding('behind', message, remedy))
+  }
+  return findings
+}
+
+function describeRange({ key, range_end: end }: KeyRange): string {
+  const isSingleKey = end.equals(Buffer.concat([key, Buffer.of(0)]))
+  if (isSingleKey || end.equals(prefixEnd(key))) return displayText(key)
+  return `${displayText(key)} to ${end.equals(Buffer.of(0)) ? 'the end' : displayText(end)}`
+}
+
+function memberFindings(member: MemberPeriod, members: readonly MemberPeriod[]): TopFinding[] {
+  const { name, problem, hasRestarted, hasGap, measuredMs } = member
+  const coverage =
+    measuredMs === 0 ? '' : `; its rates cover ${Math.max(1, Math.round(measuredMs / 1000))} s`
+  if (problem !== undefined) {
+    const hasNone = members.every(({ sample, counts }) => !sample && !counts)
+    const remedy = hasNone ? 'give the URLs that serve them with --metrics-endpoints' : undefined
+    const message = `the metrics of member ${name} are missing: ${problem}${coverage}`
+    return [missingFinding('noMetrics', message, remedy)]
+  }
+  if (hasRestarted) return [missingFinding('restarted', `member ${name} was restarted${coverage}`)]
+  const message = `member ${name} did not respond all the time${coverage}`
+  return hasGap ? [missingFinding('metricsInterrupted', message)] : []
+}

@@ -1,0 +1,194 @@
+// This module has the findings of `top` about the quota: when it will be reached, and by what.
+//
+// A database grows by current keys, which stay until they are deleted, and by history, which the
+// next compaction frees. The metrics show only the sum. The watch tells the two apart.
+
+import { formatRoughDuration } from '../../../../connection/metrics/assess-metrics.js'
+import type { MemberPeriod } from '../../../../connection/metrics/member-period.js'
+import { segmentEnd } from '../../../../data/keyspace/key-directory.js'
+import type { WriteCounts } from '../../../../data/keyspace/writes/write-tally.js'
+import { bytesToArg } from '../../../framework/command.js'
+import {
+  type ClusterSettings,
+  formatSuggestedCommand,
+} from '../../../framework/suggested-command.js'
+import { displayText } from '../../../output/display-text.js'
+import { humanSize } from '../../../output/numbers.js'
+import type { Activity } from '../monitor.js'
+import { missingFinding, type TopFinding, warning } from './finding.js'
+
+/** The database grows in steps, so a shorter period gives no usable rate. */
+export const growthPeriodMsMin = 4500
+const forecastMsMax = 3_600_000
+
+/** Kubernetes compacts at this interval, and few clusters are compacted more often. */
+const compactionIntervalMsMin = 300_000
+
+/** The revisions and the page entry of a record take about this much beside its key and value. */
+const recordOverheadBytes = 50
+
+/** A suggested compaction keeps up to this many revisions, so that watchers can catch up. */
+const keptRevisionsMax = 1000
+
+interface Space {
+  readonly member: MemberPeriod
+  readonly freeBytes: number
+}
+
+/** Returns the free space of the members whose growth could be measured, the least first. */
+export const measurableSpace = (members: readonly MemberPeriod[]): Space[] =>
+  members
+    .flatMap((member) => {
+      const { quotaBytes, inUseBytes } = member.sample?.metrics ?? {}
+      if (quotaBytes === undefined || inUseBytes === undefined) return []
+      const freeBytes = Math.max(0, quotaBytes - inUseBytes)
+      return member.measuredMs < growthPeriodMsMin ? [] : [{ member, freeBytes }]
+    })
+    .sort((a, b) => a.freeBytes - b.freeBytes)
+
+/** Returns the forecasts for the member that has the least free space. */
+export function growthFindings(ctx: ClusterSettings, activity: Activity): TopFinding[] {
+  const [space] = measurableSpace(activity.members)
+  if (space === undefined) return []
+  const { member, freeBytes } = space
+  const { current, history, unwatched } = splitGrowth(activity, member)
+  const totalMs = freeBytes / (current + history + unwatched)
+  const isCompactedInTime = expectsCompaction(member, totalMs)
+  const findings: TopFinding[] = []
+  const currentMs = freeBytes / current
+  const isDue = totalMs <= forecastMsMax
+  if (
+    currentMs <= forecastMsMax ||
+    (isDue && !isCompactedInTime && current > history + unwatched)
+  ) {
+    const remainingMs = isCompactedInTime ? currentMs : totalMs
+    findings.push(currentKeysForecast(ctx, activity, { remainingMs, bytesPerMs: current }))
+  }
+  if (isDue && unwatched > current + history) {
+    const time = formatRoughDuration(totalMs)
+    const message =
+      'the database grows by keys that are not watched; unless a compaction frees that space, ' +
+      `the quota is reached in about ${time}`
+    findings.push(
+      isCompactedInTime
+        ? missingFinding('growthNotWatched', message, unwatchedRemedy(ctx))
+        : warning('quotaForecast', message, unwatchedRemedy(ctx)),
+    )
+  } else if (isDue && !isCompactedInTime && history >= current) {
+    findings.push(historyForecast(ctx, activity, { member, remainingMs: totalMs }))
+  }
+  return findings
+}
+
+const unwatchedRemedy = (ctx: ClusterSettings): string =>
+  'find out whether current keys or history grow, as a user who may read all keys: ' +
+  formatSuggestedCommand(['top'], ctx)
+
+/** Returns the growth of a member's database by its cause, in bytes per millisecond. */
+function splitGrowth(
+  { writes: { tally, durationMs }, grouping, readableRanges }: Activity,
+  { growthBytes, measuredMs, hasCompacted, counts }: MemberPeriod,
+): { current: number; history: number; unwatched: number } {
+  const { prefixes, others } = tally.heaviest('bytes', Number.POSITIVE_INFINITY)
+  const rows = [...prefixes.map(([, row]) => row), others]
+  const rateOf = (amountOf: (row: WriteCounts) => number): number =>
+    durationMs === 0 ? 0 : rows.reduce((sum, row) => sum + amountOf(row), 0) / durationMs
+  const written = rateOf((row) => row.bytes + recordOverheadBytes * row.writes)
+  const current = Math.max(
+    0,
+    rateOf((row) => row.growthBytes + recordOverheadBytes * (row.createdKeys - row.deletions)),
+  )
+  // A compaction frees space meanwhile, so the metrics then show less than what was added.
+  const measured = Math.max(0, growthBytes / measuredMs)
+  const total = hasCompacted ? Math.max(measured, written) : measured
+  const watchedWrites = rateOf((row) => row.writes)
+  const coversAllKeys = grouping.directory.prefix.length === 0 && readableRanges === undefined
+  // The periods of the watch and of the metrics differ slightly, and so do their counts.
+  const hasUnwatchedWrites =
+    !coversAllKeys || 2 * watchedWrites < (counts?.writes ?? 0) / measuredMs
+  // Pages are not full, so the database grows by up to twice what is written.
+  const watched = hasUnwatchedWrites ? Math.min(total, 2 * written) : total
+  const share = written === 0 ? 0 : Math.min(1, current / written)
+  return {
+    current: Math.max(current, share * watched),
+    history: (1 - share) * watched,
+    unwatched: total - watched,
+  }
+}
+
+/**
+ * With regular compactions the size is a sawtooth. The age of the retained history shows how often
+ * they happen, and whether the next one comes in time.
+ */
+function expectsCompaction(member: MemberPeriod, remainingMs: number): boolean {
+  const { sample, counts, measuredMs, hasCompacted } = member
+  if (hasCompacted) return true
+  const { revision = 0, compactRevision = 0 } = sample?.metrics ?? {}
+  const historyMs = ((revision - compactRevision) / (counts?.revisions ?? 0)) * measuredMs
+  return compactRevision > 0 && Math.max(historyMs, compactionIntervalMsMin) < remainingMs
+}
+
+function currentKeysForecast(
+  ctx: ClusterSettings,
+  activity: Activity,
+  { remainingMs, bytesPerMs }: { remainingMs: number; bytesPerMs: number },
+): TopFinding {
+  const prefix = findMainPrefix(activity, (row) => row.growthBytes)
+  const message =
+    `current keys${describePrefix(prefix)} grow by ${humanSize(Math.round(1000 * bytesPerMs))} ` +
+    `a second, and the quota is reached in about ${formatRoughDuration(remainingMs)}`
+  const { separator } = activity.grouping.directory
+  const flags = separator.toString() === '/' ? [] : [`--separator=${bytesToArg(separator)}`]
+  const args = prefix === undefined ? [] : [bytesToArg(prefix)]
+  const terminator = args[0]?.startsWith('-') ? ['--'] : []
+  const remedy =
+    'stop the client that writes them, or let it delete old keys or give them leases, because no ' +
+    'compaction frees current keys; this shows what is stored: ' +
+    formatSuggestedCommand(['du', ...flags, ...terminator, ...args], ctx)
+  return warning('quotaForecast', message, remedy)
+}
+
+function historyForecast(
+  ctx: ClusterSettings,
+  activity: Activity,
+  { member, remainingMs }: { member: MemberPeriod; remainingMs: number },
+): TopFinding {
+  const prefix = findMainPrefix(activity, (row) => row.bytes - row.growthBytes)
+  const message =
+    `the history of the keys${describePrefix(prefix)} grows; without a compaction, the quota is ` +
+    `reached in about ${formatRoughDuration(remainingMs)}`
+  // With large values, even 1,000 revisions can be all of the history, so a second's are kept.
+  const revisionsPerSecond = (1000 * (member.counts?.revisions ?? 0)) / member.measuredMs
+  const keep = String(Math.min(keptRevisionsMax, Math.ceil(revisionsPerSecond)))
+  const remedy =
+    'write less, or start the members with a shorter --auto-compaction-retention; to gain time, ' +
+    `remove all but the newest ${keep} revisions: ` +
+    formatSuggestedCommand(['compaction', '--keep', keep], ctx)
+  return warning('quotaForecast', message, remedy)
+}
+
+const describePrefix = (prefix: Buffer | undefined): string =>
+  prefix === undefined ? '' : ` in ${displayText(prefix)}`
+
+/** Returns the longest row, or directory above rows, that has more than half of all weight. */
+function findMainPrefix(
+  { writes: { tally }, grouping }: Activity,
+  weightOf: (row: WriteCounts) => number,
+): Buffer | undefined {
+  const weights = new Map<string, number>()
+  let total = 0
+  for (const [prefix, row] of tally.heaviest('bytes', Number.POSITIVE_INFINITY).prefixes) {
+    const weight = Math.max(0, weightOf(row))
+    total += weight
+    const bytes = Buffer.from(prefix, 'latin1')
+    for (let end = 0; end < bytes.length; ) {
+      end = segmentEnd(bytes, end, grouping.directory.separator) ?? bytes.length
+      const ancestor = prefix.slice(0, end)
+      weights.set(ancestor, (weights.get(ancestor) ?? 0) + weight)
+    }
+  }
+  const [longest] = [...weights]
+    .filter(([, weight]) => 2 * weight > total)
+    .sort(([a], [b]) => b.length - a.length)
+  return longest && Buffer.from(longest[0], 'latin1')
+}

@@ -1,0 +1,57 @@
+// This table lists the kinds of load that slow a cluster down without changing keys. `assessLoad`
+// finds them in the members' metrics, which do not say who the clients are.
+import { atStep, warning } from './diagnosis-entry.js'
+
+const figures = '(limit: {limit}; most at member {member})'
+
+export const loadDiagnoses = atStep('load', {
+  manyLogins: warning(
+    `clients log in {rate} times a second ${figures}`,
+    'let them keep their connection and token, or use client certificates; every login computes ' +
+      'a slow password hash',
+  ),
+  manyLeaseGrants: warning(
+    `clients are granted {rate} leases a second ${figures}`,
+    'let each client keep one lease alive, or share a lease among keys that expire together; ' +
+      'every grant and every expiry is written to disk',
+  ),
+  manyKeepAlives: warning(
+    `clients renew leases {rate} times a second ${figures}`,
+    'let them use fewer leases or longer TTLs, and renew after a third of the TTL',
+  ),
+  manyWatchRequests: warning(
+    `clients create or cancel {rate} watches a second ${figures}`,
+    'let them keep their watches open, and wait before they retry one that failed',
+  ),
+  manyReads: warning(
+    `clients make {rate} {method} calls a second ${figures}`,
+    'let clients that poll read once and then watch',
+  ),
+  manyMaintenanceCalls: warning(
+    `clients start the maintenance call {method} {rate} times a second ${figures}`,
+    'run the job that makes these calls less often; each one processes the whole database',
+  ),
+  manyCalls: warning(
+    `clients call {method} {rate} times a second ${figures}`,
+    'find the client that makes this call in a loop, and let it wait or keep the result',
+  ),
+  ineffectiveWrites: warning(
+    '{rate} transactions, puts and deletions a second change no key (limit: {limit})',
+    'let clients that poll or retry a failed comparison watch the key instead',
+  ),
+  largeReads: warning(
+    'member {member} sends about {mb} MB a second for large reads ({rate} a second, {kb} kB on ' +
+      'average)',
+    'let clients read a prefix once and then watch it, or read fewer keys; the log of the member ' +
+      'names the keys of slow reads, and this shows the large prefixes: {tsctl} du --depth 2',
+  ),
+  watchFanOut: warning(
+    'member {member} sends about {mb} MB a second to watchers, {count} events for each write',
+    'let clients watch only the keys that they need, or write these keys less often',
+  ),
+  slowRequests: warning(
+    'member {member} was slow to execute {count} requests in {duration}',
+    'find their keys in its log, in the lines with "took too long"; a read of a prefix visits ' +
+      'all of its keys, even with a limit',
+  ),
+})
