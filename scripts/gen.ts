@@ -44,13 +44,16 @@ const rpcParts = [...readProto('rpc').matchAll(/import public "(\w+)/g)].map(
   ([, name = '']) => name,
 )
 
-/** The names of the message fields in each `oneof`. */
-const oneofFields = [
-  ...rpcParts
-    .map(readProto)
-    .join('')
-    .matchAll(/oneof \w+ \{([^}]*)\}/g),
-].map(([, fields = '']) => [...fields.matchAll(/[A-Z]\w+ (\w+) = /g)].map(([, name]) => name))
+/** The names of the fields in each `oneof`, by the name of its message. */
+const oneofFields = new Map(
+  rpcParts
+    .flatMap((name) => readProto(name).split(/^message /m))
+    .flatMap((message) => {
+      const [, name = '', fields] = /^(\w+) \{[\s\S]*?oneof \w+ \{([^}]*)\}/.exec(message) ?? []
+      if (fields === undefined) return []
+      return [[name, [...fields.matchAll(/(\w+) = \d+/g)].map(([, field]) => field)] as const]
+    }),
+)
 
 rmSync(outDir, { recursive: true, force: true })
 mkdirSync(outDir, { recursive: true })
@@ -85,6 +88,16 @@ writeFileSync(
 )
 await import('./gen-schema.js')
 
+/** Makes the decoder of a message clear the other fields of a `oneof` before it sets one. */
+function clearSiblings(decoder: string, messageName: string): string {
+  const fields = oneofFields.get(messageName) ?? []
+  return decoder.replace(/ {10}message\.(\w+) = .*\n/g, (line, field: string) => {
+    if (!fields.includes(field)) return line
+    const siblings = fields.filter((name) => name !== field)
+    return `          ${siblings.map((name) => `message.${name} = `).join('')}undefined;\n${line}`
+  })
+}
+
 /**
  * Makes six changes to the output of ts-proto:
  *
@@ -106,14 +119,10 @@ function patchGeneratedCode(source: string, isInternal: boolean): string {
         'import { BinaryReader } from "../binary-reader.js";',
     )
     .replace(depthCheckPattern, (_, body: string) => body.replace(/^ {2}/gm, ''))
-    .replace(/ {10}message\.(\w+) = \w+\.decode\(reader, .*\n/g, (line, field: string) => {
-      const siblingFields = oneofFields
-        .find((names) => names.includes(field))
-        ?.filter((name) => name !== field)
-      if (siblingFields === undefined) return line
-      const assignments = siblingFields.map((name) => `message.${name} = `).join('')
-      return `          ${assignments}undefined;\n${line}`
-    })
+    .replace(
+      /const message = createBase(\w+)\(\);\n {4}while[\s\S]*?return message;/g,
+      clearSiblings,
+    )
     .replace(/longToNumber\(reader\.u?int64\(\)\)/g, 'reader.safeInteger()')
     .replace(/function longToNumber[\s\S]*?\n}\n\n/, '')
     .replace(/reader\.(u?int64)\(\)\.toString\(\)/g, 'reader.$1Text()')

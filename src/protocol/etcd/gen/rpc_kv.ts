@@ -1010,6 +1010,7 @@ export const Compare: MessageFns<Compare> = {
             break;
           }
 
+          message.create_revision = message.mod_revision = message.value = message.lease = undefined;
           message.version = reader.int64Text();
           continue;
         }
@@ -1018,6 +1019,7 @@ export const Compare: MessageFns<Compare> = {
             break;
           }
 
+          message.version = message.mod_revision = message.value = message.lease = undefined;
           message.create_revision = reader.int64Text();
           continue;
         }
@@ -1026,6 +1028,7 @@ export const Compare: MessageFns<Compare> = {
             break;
           }
 
+          message.version = message.create_revision = message.value = message.lease = undefined;
           message.mod_revision = reader.int64Text();
           continue;
         }
@@ -1034,6 +1037,7 @@ export const Compare: MessageFns<Compare> = {
             break;
           }
 
+          message.version = message.create_revision = message.mod_revision = message.lease = undefined;
           message.value = reader.bytes();
           continue;
         }
@@ -1042,6 +1046,7 @@ export const Compare: MessageFns<Compare> = {
             break;
           }
 
+          message.version = message.create_revision = message.mod_revision = message.value = undefined;
           message.lease = reader.int64Text();
           continue;
         }
