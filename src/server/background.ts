@@ -6,6 +6,7 @@ import type { Clock, Timer } from '../platform/clock.js'
 import type { Log } from '../platform/log.js'
 import { LeaseCheckpointRequest } from '../protocol/etcd/gen/raft_internal.js'
 import * as rpc from '../protocol/etcd/gen/rpc.js'
+import { revokerIdentity } from '../storage/apply/permission.js'
 import type { LeaseCheckpoint, Lessor } from '../storage/lease/lessor.js'
 import type { WatchHub } from '../storage/mvcc/watch-hub.js'
 import type { Outcome } from './apply.js'
@@ -168,7 +169,7 @@ function startLeaseExpiry(deps: ServiceDeps): Timer {
       // `asLeader` keeps a former leader from forwarding this proposal. A new leader extends all
       // leases when it is elected, so the lease no longer counts as expired.
       await proposer.propose(requestField.leaseRevoke, revocation.finish(), {
-        identity: auth.rootIdentity,
+        identity: revokerIdentity(auth, auth.rootIdentity),
         asLeader: true,
       })
       stats.leasesExpired.add()

@@ -15,7 +15,7 @@ import { Leadership } from './leadership.js'
 import type { VersionMonitor } from './membership/cluster-version.js'
 import { FirstStartCheck, hasNeverRun } from './membership/first-start.js'
 import { confChangeLogLine } from './membership/membership.js'
-import { createVersionMonitor, fetchPeerVersions, Publication } from './membership/publication.js'
+import { createOldestMember, createVersionMonitor, Publication } from './membership/publication.js'
 import { Reconfigurer } from './membership/reconfigure.js'
 import { MemberStats } from './metrics/member-stats.js'
 import type { Network } from './network.js'
@@ -124,12 +124,6 @@ export class Member {
       name: config.name,
       proposer: this.service.proposer,
       retryMs: config.heartbeatIntervalMs,
-      fetchVersions: async () => [
-        ...(await fetchPeerVersions(this.#sharedDeps())),
-        // Count `--max-cluster-version` as a member's version, because members of that version may
-        // join later.
-        config.maxClusterVersion,
-      ],
     })
     this.ready = this.#publication.ready
     if (isFirstStart) this.#firstStartCheck = this.#createFirstStart(network)
@@ -398,12 +392,15 @@ export class Member {
     )
     const size = new DatabaseSize(() => state.store.sizeBytes)
     const memory = new MemoryBudget(() => state.store.memory)
+    const oldestMember = createOldestMember({ ...sharedDeps, maxVersion: config.maxClusterVersion })
     return {
       ...sharedDeps,
       config,
+      oldestMember,
       access: new Access({
         ...state,
         applied: this.#appliedWait,
+        node,
         isCertificateChecked: config.clientCertAuth,
       }),
       proposer,
@@ -411,6 +408,7 @@ export class Member {
         tokens: state.auth.tokens,
         ...sharedDeps,
         proposer,
+        oldestMember,
         isStrict: config.strictReconfigCheck,
       }),
       ids,

@@ -129,6 +129,10 @@ export class IndexWait {
       if (targetIndex <= index) this.#release(resolve)
   }
 
+  isApplied(index: number): boolean {
+    return index <= this.#appliedIndex
+  }
+
   /** Resolves when `index` is applied or the caller has canceled. */
   wait(index: number, caller: Caller): Promise<void> {
     if (index <= this.#appliedIndex || isAborted(caller)) return Promise.resolve()

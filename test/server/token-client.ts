@@ -33,6 +33,7 @@ const methods = {
   Hash: ['Maintenance/Hash', rpc.HashRequest, rpc.HashResponse],
   HashKV: ['Maintenance/HashKV', rpc.HashKVRequest, rpc.HashKVResponse],
   MoveLeader: ['Maintenance/MoveLeader', rpc.MoveLeaderRequest, rpc.MoveLeaderResponse],
+  Downgrade: ['Maintenance/Downgrade', rpc.DowngradeRequest, rpc.DowngradeResponse],
   AuthEnable: ['Auth/AuthEnable', rpc.AuthEnableRequest, rpc.AuthEnableResponse],
   AuthDisable: ['Auth/AuthDisable', rpc.AuthDisableRequest, rpc.AuthDisableResponse],
   AuthStatus: ['Auth/AuthStatus', rpc.AuthStatusRequest, rpc.AuthStatusResponse],

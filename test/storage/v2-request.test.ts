@@ -4,7 +4,11 @@ import { describe, expect, test } from 'vitest'
 import { InternalRaftRequest } from '../../src/protocol/etcd/gen/raft_internal.js'
 import { applyV2Request } from '../../src/server/membership/member-attributes.js'
 import { Membership } from '../../src/server/membership/membership.js'
-import { decodeV2Request } from '../../src/storage/v2-request.js'
+import {
+  decodeEmbeddedV2Request,
+  decodeV2Request,
+  encodeV2Request,
+} from '../../src/storage/v2-request.js'
 
 /** Encodes a v2 `Request` as etcd does: every scalar field is written, even if it is zero. */
 function request(method: string, path: string, value: string): Buffer {
@@ -62,4 +66,23 @@ describe('a v2 request in the log', () => {
     const data = Buffer.from(InternalRaftRequest.encode(request).finish())
     expect(decodeV2Request(data)).toBeUndefined()
   })
+})
+
+test.each([
+  ['/0/version', '3.0.0', { cluster_version_set: { ver: '3.0.0' } }],
+  [
+    '/0/members/ff/attributes',
+    '{"name":"m1","clientURLs":["http://b:2"]}',
+    {
+      cluster_member_attr_set: {
+        member_ID: '255',
+        member_attributes: { name: 'm1', client_urls: ['http://b:2'] },
+      },
+    },
+  ],
+])('the entry for %s has both a v2 and a v3 form', (path, value, v3Fields) => {
+  const data = encodeV2Request(7n, path, value)
+  expect(decodeV2Request(data)).toBeUndefined()
+  expect(decodeEmbeddedV2Request(data)).toMatchObject({ ID: '7', Path: path, Val: value })
+  expect(InternalRaftRequest.decode(data)).toMatchObject({ header: { ID: '7' }, ...v3Fields })
 })

@@ -20,6 +20,15 @@ const checkIntervalMs = 4_000
  */
 export const undecidedVersion = '3.0.0'
 
+/**
+ * The first version from which a cluster can be downgraded. etcd 3.4 crashes on the log entry that
+ * enables a downgrade, and etcd 3.5 refuses to run once it is enabled.
+ */
+export const firstVersionWithDowngrade = '3.6.0'
+
+export const isDecided = (agreedVersion: string): boolean =>
+  compareVersions(agreedVersion, undecidedVersion) > 0
+
 interface VersionMonitorDeps {
   clock: Clock
   log: Log
@@ -123,6 +132,8 @@ export function nextClusterVersion({
   // are exactly one minor version above the target. Once the cluster version equals the target,
   // this no longer holds, so the version does not change again.
   const { targetVersion: target } = downgrade
+  // An etcd 3.5 member can enable a downgrade, but it exits if the version then changes.
+  if (compareVersions(agreedVersion, firstVersionWithDowngrade) < 0) return undefined
   return target === previousMinorVersion(agreedVersion) &&
     target === previousMinorVersion(lowestMemberVersion)
     ? target

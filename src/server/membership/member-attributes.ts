@@ -4,8 +4,12 @@ import { parseJson } from '../../protocol/etcd/exact-json.js'
 import { type Entry, EntryType } from '../../protocol/etcd/gen/raft.js'
 import { InternalRaftRequest } from '../../protocol/etcd/gen/raft_internal.js'
 import type { Request } from '../../protocol/etcd/gen/v2.js'
-import { type MemberRecord, parseMemberHex } from '../../storage/schema.js'
-import { clusterVersionPath, decodeV2Request } from '../../storage/v2-request.js'
+import type { MemberRecord } from '../../storage/schema.js'
+import {
+  clusterVersionPath,
+  decodeV2Request,
+  parseAttributesPath,
+} from '../../storage/v2-request.js'
 import { Membership } from './membership.js'
 
 /** Records the attributes of a member if `request` publishes them, and otherwise does nothing. */
@@ -47,8 +51,7 @@ export function membersWithUnappliedAttributes(
 export function applyV2Request({ Method, Path, Val }: Request, membership: Membership): void {
   if (Method !== 'PUT') return
   if (Path === clusterVersionPath) membership.agreedVersion = Val
-  const [, hex] = /^\/0\/members\/([0-9a-f]+)\/attributes$/.exec(Path) ?? []
-  const id = hex === undefined ? undefined : parseMemberHex(hex)
+  const id = parseAttributesPath(Path)
   const attributes = parseJson(Val)
   if (id === undefined || !(attributes instanceof Map)) return
   const name = attributes.get('name')

@@ -21,16 +21,15 @@ import { clusterVersionPath } from '../../storage/v2-request.js'
 import type { Node } from '../node.js'
 import { getFirstVersion, type PeerRequestOptions } from '../peer/client.js'
 import { type Proposer, requestField } from '../proposer.js'
-import { compareVersions, undecidedVersion, VersionMonitor } from './cluster-version.js'
+import { compareVersions, VersionMonitor } from './cluster-version.js'
 import type { Membership } from './membership.js'
+import { OldestMember } from './oldest-member.js'
 
 interface PublicationDeps {
   memberId: bigint
   name: string
   membership: Membership
   proposer: Pick<Proposer, 'propose' | 'proposeV2'>
-  /** Fetches the versions of the peers. An element is undefined if that peer does not respond. */
-  fetchVersions(): Promise<readonly (string | undefined)[]>
   clock: Pick<Clock, 'after'>
   log: Log
   retryMs: number
@@ -91,11 +90,9 @@ export class Publication {
   }
 
   async #publish(clientUrls: readonly string[], agreedVersion: string): Promise<void> {
-    const { memberId: id, name, proposer, clock, log, retryMs, fetchVersions } = this.#deps
+    const { memberId: id, name, proposer, clock, log, retryMs } = this.#deps
     try {
-      const isAgreed = isDecided(agreedVersion)
-      const version = isAgreed ? agreedVersion : oldestVersion(await fetchVersions())
-      await publishAttributes(proposer, { id, name, clientUrls }, version)
+      await publishAttributes(proposer, { id, name, clientUrls }, agreedVersion)
       this.#onPublished(clientUrls)
     } catch (error) {
       if (error instanceof EtcdError && error.code === 'stopped') return
@@ -115,10 +112,8 @@ export class Publication {
 //     up to 3.5   a request of the v2 API: PUT /0/members/ID/attributes, PUT /0/version
 //     from 3.6    fields 1301 (attributes) and 1300 (version) of InternalRaftRequest
 //
-// An etcd leader initially writes version 3.0, until every member has responded. That value does
-// not reflect the members' versions, and members from 3.7 on crash when they read the old format.
-// While the cluster version is 3.0, the format is therefore chosen from the versions that the
-// members report directly.
+// A leader initially writes version 3.0, until every member has responded, so the members may then
+// have any version. For that reason `encodeV2Request` adds the newer format to the same entry.
 
 /**
  * The first version that uses the dedicated fields of InternalRaftRequest. Version 3.7 accepts
@@ -153,15 +148,6 @@ async function publishVersion(proposer: Pick<Proposer, 'propose' | 'proposeV2'>,
   await proposer.proposeV2(clusterVersionPath, version)
 }
 
-const isDecided = (agreedVersion: string): boolean =>
-  compareVersions(agreedVersion, undecidedVersion) > 0
-
-/** Returns the lowest known version, whose format all members that responded can read. */
-function oldestVersion(versions: readonly (string | undefined)[]): string {
-  const knownVersions = versions.filter((version) => version !== undefined)
-  return knownVersions.sort(compareVersions)[0] ?? undecidedVersion
-}
-
 const usesV3Fields = (version: string): boolean =>
   compareVersions(version, firstVersionWithV3Fields) >= 0
 
@@ -179,24 +165,19 @@ interface VersionDeps {
   maxVersion: string
 }
 
-/** How long peers may take to report their versions while this member waits to start serving. */
+/** How long a peer may take to report its version while a client's request waits for it. */
 const peerVersionTimeoutMs = 2_000
 
-/**
- * Fetches the server version of each peer. An element is undefined if that peer does not respond.
- */
-export function fetchPeerVersions({
-  memberId,
-  membership,
-  peerRequestOptions,
-}: Pick<VersionDeps, 'memberId' | 'membership' | 'peerRequestOptions'>): Promise<
-  (string | undefined)[]
-> {
-  const peers = membership.list().filter(({ id }) => id !== memberId)
-  const requests = peers.map(({ peerUrls }) =>
-    getFirstVersion(peerUrls, peerVersionTimeoutMs, peerRequestOptions),
-  )
-  return Promise.all(requests.map(async (request) => (await request)?.etcdserver))
+/** Creates the `OldestMember` of a member, which queries the peers over HTTP. */
+export function createOldestMember(
+  deps: Pick<
+    VersionDeps,
+    'memberId' | 'membership' | 'peerRequestOptions' | 'clock' | 'maxVersion'
+  >,
+): OldestMember {
+  const fetchVersion = async ({ peerUrls }: MemberRecord) =>
+    (await getFirstVersion(peerUrls, peerVersionTimeoutMs, deps.peerRequestOptions))?.etcdserver
+  return new OldestMember({ ...deps, fetchVersion })
 }
 
 /**

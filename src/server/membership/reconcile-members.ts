@@ -10,7 +10,11 @@ import { ConfChange, type Entry, EntryType } from '../../protocol/etcd/gen/raft.
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import type { MemberRecord } from '../../storage/schema.js'
 import type { SnapFile, SnapMember } from '../../storage/snap-file.js'
-import { clusterVersionPath, decodeV2Request } from '../../storage/v2-request.js'
+import {
+  clusterVersionPath,
+  decodeEmbeddedV2Request,
+  decodeV2Request,
+} from '../../storage/v2-request.js'
 import { Membership } from './membership.js'
 
 const emptyBuffer = Buffer.alloc(0)
@@ -56,12 +60,15 @@ function findClusterVersion(
   snap: SnapFile | undefined,
   applied: readonly Entry[],
 ): string | undefined {
-  const versionEntry = applied.findLast(({ Type, Data }) => {
-    return (
-      Type === EntryType.EntryNormal && Data && decodeV2Request(Data)?.Path === clusterVersionPath
-    )
-  })
-  return versionEntry?.Data ? decodeV2Request(versionEntry.Data)?.Val : snap?.tree.version
+  const versions = applied.map(clusterVersionIn)
+  return versions.findLast((version) => version !== undefined) ?? snap?.tree.version
+}
+
+/** Returns the cluster version that an entry sets, in either format. */
+function clusterVersionIn({ Type, Data }: Entry): string | undefined {
+  if (Type !== EntryType.EntryNormal || Data === undefined) return undefined
+  const request = decodeV2Request(Data) ?? decodeEmbeddedV2Request(Data)
+  return request?.Path === clusterVersionPath ? request.Val : undefined
 }
 
 /**

@@ -8,6 +8,7 @@ import type { Clock } from '../../platform/clock.js'
 import { ConfChangeType } from '../../protocol/etcd/gen/raft.js'
 import { MemberUrlError, parseMemberUrl } from '../../protocol/etcd/member-url.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
+import { RpcError, Status } from '../../protocol/grpc/status.js'
 import type { TokenProvider } from '../../storage/auth/token.js'
 import { memberId as newMemberId, parsePeerUrls } from '../../storage/initial-cluster.js'
 import { encodeMember, type MemberRecord } from '../../storage/schema.js'
@@ -16,16 +17,21 @@ import { type PeerRequestOptions, promoteMember } from '../peer/client.js'
 import type { PeerTransport } from '../peer/transport.js'
 import type { ProposalConditions } from '../proposal-queue.js'
 import type { Proposer } from '../proposer.js'
+import { compareVersions } from './cluster-version.js'
 import type { Membership } from './membership.js'
+import type { OldestMember } from './oldest-member.js'
 
 /** How long a peer must have been connected to count as healthy, as in etcd. */
 const healthIntervalMs = 5_000
 /** The fraction of the leader's log that a learner must have before it can be promoted. */
 const promotionMatchRatio = 0.9
+/** The first version with `--max-learners`. Older members reject a second learner. */
+const firstVersionWithSeveralLearners = '3.6.0'
 
 interface ReconfigurerDeps {
   memberId: bigint
   membership: Membership
+  oldestMember: Pick<OldestMember, 'find'>
   node: Node
   proposer: Proposer
   /** Undefined for a member without a peer network. */
@@ -69,6 +75,7 @@ export class Reconfigurer {
     const change = { type, node_id: id, context: Buffer.from(encodeMember(member)) }
     membership.check({ ...change, id: 0n })
     if (transport === undefined) throw new EtcdError('unhealthy')
+    if (isLearner && membership.learnerCount > 0) await this.#checkSeveralLearnersSupported()
     if (isStrict) {
       if (!isLearner) this.#checkStartedQuorumForAdd()
       this.#checkConnectedQuorumForAdd()
@@ -95,7 +102,9 @@ export class Reconfigurer {
   async update(id: bigint, urls: readonly string[], caller?: Caller): Promise<MemberRecord[]> {
     const { membership } = this.#deps
     const peerUrls = normalizePeerUrls(urls)
-    const partialMember: MemberRecord = { id, peerUrls, isLearner: false, name: '', clientUrls: [] }
+    // etcd members replace `isLearner` together with the URLs.
+    const isLearner = membership.member(id)?.isLearner ?? false
+    const partialMember: MemberRecord = { id, peerUrls, isLearner, name: '', clientUrls: [] }
     const type = ConfChangeType.ConfChangeUpdateNode
     const change = { type, node_id: id, context: Buffer.from(encodeMember(partialMember)) }
     membership.check({ ...change, id: 0n })
@@ -159,6 +168,16 @@ export class Reconfigurer {
     if (outcome.kind !== 'members')
       throw new Error(`${outcome.kind} is not the outcome of a membership change`)
     return outcome.members
+  }
+
+  async #checkSeveralLearnersSupported(): Promise<void> {
+    const { version } = await this.#deps.oldestMember.find()
+    if (compareVersions(version, firstVersionWithSeveralLearners) >= 0) return
+    throw new RpcError(
+      Status.failedPrecondition,
+      'cannot add a second learner while the cluster version is below 3.6, because older members ' +
+        'would reject it; promote or remove the first learner',
+    )
   }
 
   #checkInSync(id: bigint): void {

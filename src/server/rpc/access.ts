@@ -5,6 +5,7 @@ import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import type { ServerCall } from '../../protocol/grpc/server/server.js'
 import type { AuthStore } from '../../storage/auth/store.js'
 import type { Identity } from '../../storage/auth/token.js'
+import type { Node } from '../node.js'
 import type { IndexWait } from '../wait.js'
 
 /** What a method requires of its caller while authentication is enabled. */
@@ -41,6 +42,7 @@ export const tokenOf = ({ metadata }: Pick<ServerCall, 'metadata'>): string | un
 interface AccessDeps {
   auth: AuthStore
   applied: IndexWait
+  node: Pick<Node, 'linearizable'>
   /**
    * True if client certificates are required and verified, so that their common name identifies a
    * user.
@@ -101,9 +103,16 @@ export class Access {
    * login that created the token.
    */
   async #identifyToken(token: string, call: Credentials): Promise<Identity> {
-    const { auth, applied } = this.#deps
-    await applied.wait(auth.tokens.requiredIndex(token), call)
-    const identity = auth.tokens.identify(token, auth.revision)
+    const { auth, applied, node } = this.#deps
+    const index = auth.tokens.requiredIndex(token)
+    await applied.wait(index, call)
+    let identity = auth.tokens.identify(token, auth.revision)
+    // The login may be the next entry. Waiting for that entry could take forever if the token is
+    // invalid, so wait only for what is already committed.
+    if (identity === undefined && applied.isApplied(index) && !applied.isApplied(index + 1)) {
+      await node.linearizable()
+      identity = auth.tokens.identify(token, auth.revision)
+    }
     if (identity === undefined) throw new EtcdError('invalidAuthToken')
     return identity
   }

@@ -1,16 +1,23 @@
 // This module implements the Auth service. Every request except AuthStatus goes through the Raft
-// log, including reads. Passwords never enter the log: the member that receives a request verifies
-// the password itself, or proposes only its hash.
-import { InternalAuthenticateRequest } from '../../protocol/etcd/gen/raft_internal.js'
+// log, including reads. The member that receives a login verifies the password itself, so that
+// password never enters the log. `password-entry.ts` describes the entries that set a password.
+
+import { encodeBytesField } from '../../protocol/etcd/field-writer.js'
+import {
+  InternalAuthenticateRequest,
+  InternalRaftRequest,
+} from '../../protocol/etcd/gen/raft_internal.js'
 import * as rpc from '../../protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import type { Handler, ServerCall } from '../../protocol/grpc/server/server.js'
 import { RpcError, Status } from '../../protocol/grpc/status.js'
-import { PasswordError } from '../../storage/auth/password.js'
-import { TokenError } from '../../storage/auth/token.js'
+import { TokenError, type TokenIndex } from '../../storage/auth/token.js'
 import type { Outcome } from '../apply.js'
+import { compareVersions } from '../membership/cluster-version.js'
 import { type RequestField, requestField } from '../proposer.js'
 import { expectOutcome, type MethodTable, type OutcomeOf, service, unary } from './handlers.js'
+import { encodePasswordChange, encodeUserAdd } from './password-entry.js'
+import { precheck } from './precheck.js'
 import type { ServiceDeps } from './service-deps.js'
 
 export function authService(deps: ServiceDeps): MethodTable {
@@ -24,7 +31,7 @@ export function authService(deps: ServiceDeps): MethodTable {
       authenticate(deps, rpc.AuthenticateRequest.decode(data), call),
     ),
     UserAdd: done(fields.authUserAdd, rpc.AuthUserAddResponse, (data) =>
-      hashUserAddRequest(deps, data),
+      encodeUserAdd(deps, rpc.AuthUserAddRequest.decode(data)),
     ),
     UserGet: names(fields.authUserGet, (header, roles) =>
       rpc.AuthUserGetResponse.encode({ header, roles }).finish(),
@@ -36,7 +43,7 @@ export function authService(deps: ServiceDeps): MethodTable {
     UserChangePassword: done(
       fields.authUserChangePassword,
       rpc.AuthUserChangePasswordResponse,
-      (data) => hashChangePasswordRequest(deps, data),
+      (data) => encodePasswordChange(deps, rpc.AuthUserChangePasswordRequest.decode(data)),
     ),
     UserGrantRole: done(fields.authUserGrantRole, rpc.AuthUserGrantRoleResponse),
     UserRevokeRole: done(fields.authUserRevokeRole, rpc.AuthUserRevokeRoleResponse),
@@ -80,24 +87,22 @@ interface HeaderResponseCodec {
   encode(message: { header: rpc.ResponseHeader }): { finish(): Uint8Array }
 }
 
+/** Converts the client's message into the one that is proposed. */
+type Prepare = (message: Buffer) => Promise<Uint8Array>
+
 type EncodeNames = (header: rpc.ResponseHeader, names: string[]) => Uint8Array
 
 /**
  * Returns a handler factory for each kind of outcome: `done` (only a header), `names` (a list of
- * users or roles) and `permissions`. `prepare` converts the client's message into the one that is
- * proposed.
+ * users or roles) and `permissions`.
  */
 function handlerFactories(deps: ServiceDeps) {
   const { headers } = deps
   return {
-    done(
-      field: RequestField,
-      response: HeaderResponseCodec,
-      prepare: (data: Buffer) => Uint8Array | Promise<Uint8Array> = (data) => data,
-    ): Handler {
-      return unary(async (data, call) => {
-        const message = await prepare(data)
-        const { revision } = await proposeAuthRequest(deps, { field, message, call, kind: 'done' })
+    done(field: RequestField, response: HeaderResponseCodec, prepare?: Prepare): Handler {
+      return unary(async (message, call) => {
+        const proposal = { field, message, prepare, call, kind: 'done' } as const
+        const { revision } = await proposeAuthRequest(deps, proposal)
         return response.encode({ header: headers.message(revision) }).finish()
       })
     },
@@ -121,17 +126,22 @@ function handlerFactories(deps: ServiceDeps) {
 
 interface AuthProposal<K extends Outcome['kind']> {
   field: RequestField
-  message: Uint8Array
+  message: Buffer
+  prepare?: Prepare | undefined
   call: ServerCall
   kind: K
 }
 
 async function proposeAuthRequest<K extends Outcome['kind']>(
-  { access, proposer }: ServiceDeps,
-  { field, message, call, kind }: AuthProposal<K>,
+  deps: ServiceDeps,
+  { field, message, prepare, call, kind }: AuthProposal<K>,
 ): Promise<OutcomeOf<K>> {
-  const identity = await access.identify(call)
-  return expectOutcome(await proposer.propose(field, message, { identity, caller: call }), kind)
+  const request = InternalRaftRequest.decode(encodeBytesField(field, message))
+  // Preparing is expensive and may reveal the members, so only a permitted caller gets that far.
+  if (prepare !== undefined) await precheck(deps, request, call)
+  const entry = prepare === undefined ? message : await prepare(message)
+  const identity = await precheck(deps, request, call)
+  return expectOutcome(await deps.proposer.propose(field, entry, { identity, caller: call }), kind)
 }
 
 /**
@@ -170,10 +180,18 @@ async function authenticate(
     const outcome = await proposer.propose(requestField.authenticate, message, { caller })
     const { login, revision } = expectOutcome(outcome, 'login')
     if (login.revision !== checkedRevision) continue
-    const token = mapTokenError(() => auth.tokens.issue(login))
+    const tokenIndex = tokenIndexOf(await deps.oldestMember.estimate())
+    const token = mapTokenError(() => auth.tokens.issue(login, tokenIndex))
     return rpc.AuthenticateResponse.encode({ header: headers.message(revision), token }).finish()
   }
 }
+
+/**
+ * Returns the form of simple token that members of a version accept. It changed in 3.5.3, but a
+ * cluster version has no patch number.
+ */
+const tokenIndexOf = (version: string): TokenIndex =>
+  compareVersions(version, '3.5.0') < 0 ? 'login' : 'beforeLogin'
 
 /** Verifies a password, and returns the auth revision at which it was valid. */
 async function checkPassword({ auth, log }: ServiceDeps, name: string, password: string) {
@@ -189,37 +207,6 @@ async function checkPassword({ auth, log }: ServiceDeps, name: string, password:
   }
   log.warn('invalid authentication was requested', { user: name })
   throw new EtcdError('authFailed')
-}
-
-async function hashUserAddRequest({ auth }: ServiceDeps, data: Buffer): Promise<Uint8Array> {
-  const request = rpc.AuthUserAddRequest.decode(data)
-  if (request.options?.no_password) return data
-  const hashedPassword = await hashPassword(auth, request.password)
-  return rpc.AuthUserAddRequest.encode({ ...request, password: '', hashedPassword }).finish()
-}
-
-/**
- * Replaces the new password with its hash. An empty password is left as it is: no hash matches it,
- * so it cannot be used to log in.
- */
-async function hashChangePasswordRequest({ auth }: ServiceDeps, data: Buffer): Promise<Uint8Array> {
-  const request = rpc.AuthUserChangePasswordRequest.decode(data)
-  if (request.password === '') return data
-  const hashedPassword = await hashPassword(auth, request.password)
-  return rpc.AuthUserChangePasswordRequest.encode({
-    ...request,
-    password: '',
-    hashedPassword,
-  }).finish()
-}
-
-async function hashPassword({ passwords }: ServiceDeps['auth'], password: string): Promise<string> {
-  try {
-    return Buffer.from(await passwords.hash(password)).toString('base64')
-  } catch (error) {
-    if (!(error instanceof PasswordError)) throw error
-    throw new RpcError(Status.unknown, error.message)
-  }
 }
 
 /**

@@ -2,6 +2,7 @@
 // local store. Unless a read is serializable, it first waits until the store is known to be up to
 // date.
 import { encodeBytesField } from '../../protocol/etcd/field-writer.js'
+import type { InternalRaftRequest } from '../../protocol/etcd/gen/raft_internal.js'
 import {
   CompactionRequest,
   CompactionResponse,
@@ -24,7 +25,7 @@ import {
 } from '../../storage/apply/txn.js'
 import type { Identity } from '../../storage/auth/token.js'
 import type { Outcome } from '../apply.js'
-import { type ProposeOptions, type RequestField, requestField } from '../proposer.js'
+import { type RequestField, requestField } from '../proposer.js'
 import { putCost, txnCost } from '../request-cost.js'
 import { type MethodTable, service, streaming, unary } from './handlers.js'
 import {
@@ -34,8 +35,10 @@ import {
   estimateRangeBytes,
   estimateTxnBytes,
 } from './kv-responses.js'
+import { precheck } from './precheck.js'
 import { rangeChunks } from './range-stream.js'
 import type { ServiceDeps } from './service-deps.js'
+import { toTxnEntry, unwrapTxnResult } from './txn-entry.js'
 
 /** The dependencies of the KV service. */
 type KvDeps = Pick<
@@ -44,6 +47,7 @@ type KvDeps = Pick<
   | 'store'
   | 'lessor'
   | 'auth'
+  | 'alarms'
   | 'access'
   | 'node'
   | 'proposer'
@@ -131,16 +135,17 @@ function deleteRange(deps: KvDeps, data: Buffer, call: ServerCall): Promise<Outc
 }
 
 /**
- * Identifies the caller and proposes the request. It avoids `await`, which has a cost, because most
+ * Checks the request and proposes it. It avoids `await`, which has a cost, because most
  * calls have nothing to wait for before the proposal.
  */
 function propose(
-  { access, proposer }: KvDeps,
+  deps: KvDeps,
   field: RequestField,
-  data: Buffer,
-  { caller, request }: { caller: ServerCall; request: ProposeOptions['request'] },
+  data: Uint8Array,
+  { caller, request }: { caller: ServerCall; request: Partial<InternalRaftRequest> },
 ): Promise<Outcome> {
-  const identity = access.identify(caller)
+  const { proposer } = deps
+  const identity = precheck(deps, request, caller)
   if (!(identity instanceof Promise))
     return proposer.propose(field, data, { identity, caller, request })
   return identity.then((resolvedIdentity) =>
@@ -159,14 +164,16 @@ async function txn(deps: KvDeps, data: Buffer, call: ServerCall): Promise<Buffer
   if (quotaRejection !== undefined) await quotaRejection
   checkTxnRequest(request, deps.config.maxTxnOps)
   if (isReadOnly(request)) return readOnlyTxn(deps, request, call)
-  const outcome = await propose(deps, requestField.txn, data, {
+  const entry = toTxnEntry(request, data)
+  const outcome = await propose(deps, requestField.txn, entry.data, {
     caller: call,
-    request: { txn: request },
+    request: { txn: entry.request },
   })
   if (outcome.kind !== 'txn') throw new Error(`${outcome.kind} is not the outcome of a txn`)
-  const capacityWait = call.reserveResponse?.(estimateTxnBytes(outcome.result))
+  const result = entry.isWrapped ? unwrapTxnResult(outcome.result) : outcome.result
+  const capacityWait = call.reserveResponse?.(estimateTxnBytes(result))
   if (capacityWait !== undefined) await capacityWait
-  return encodeTxnResult(deps.headers.encoded(outcome.revision), outcome.result)
+  return encodeTxnResult(deps.headers.encoded(outcome.revision), result)
 }
 
 async function readOnlyTxn(deps: KvDeps, request: TxnRequest, call: ServerCall): Promise<Buffer> {
@@ -183,14 +190,11 @@ async function readOnlyTxn(deps: KvDeps, request: TxnRequest, call: ServerCall):
 }
 
 async function compact(deps: KvDeps, data: Buffer, call: ServerCall): Promise<Uint8Array> {
-  const { physical } = CompactionRequest.decode(data)
-  const identity = await deps.access.identify(call)
-  const outcome = await deps.proposer.propose(requestField.compaction, data, {
-    identity,
-    caller: call,
-  })
+  const compaction = CompactionRequest.decode(data)
+  const options = { caller: call, request: { compaction } }
+  const outcome = await propose(deps, requestField.compaction, data, options)
   if (outcome.kind !== 'compaction') throw new EtcdError('compacted')
-  if (physical) await outcome.removed
+  if (compaction.physical) await outcome.removed
   return CompactionResponse.encode({ header: deps.headers.message(outcome.revision) }).finish()
 }
 

@@ -10,10 +10,11 @@ import * as rpc from '../../protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { varintBytesMax } from '../../protocol/etcd/varint.js'
 import type { ServerCall, ServerStream } from '../../protocol/grpc/server/server.js'
-import { checkLease } from '../../storage/apply/permission.js'
+import { checkLease, revokerIdentity } from '../../storage/apply/permission.js'
 import { requestField } from '../proposer.js'
 import { leaseGrantCost } from '../request-cost.js'
 import { expectOutcome, type MethodTable, service, streaming, unary } from './handlers.js'
+import { precheck } from './precheck.js'
 import type { ServiceDeps } from './service-deps.js'
 
 /** The dependencies of the Lease service. */
@@ -22,6 +23,7 @@ type LeaseDeps = Pick<
   | 'store'
   | 'lessor'
   | 'auth'
+  | 'alarms'
   | 'access'
   | 'node'
   | 'proposer'
@@ -42,13 +44,13 @@ export function leaseService(deps: LeaseDeps): MethodTable {
 }
 
 async function grant(deps: LeaseDeps, data: Buffer, call: ServerCall): Promise<Uint8Array> {
-  const { ids, lessor, proposer, headers, access } = deps
+  const { ids, lessor, proposer, headers } = deps
   const request = rpc.LeaseGrantRequest.decode(data)
   lessor.checkTtl(Number(request.TTL))
   await deps.quotaCheck(leaseGrantCost(request))
   const id = request.ID === '0' ? ids.nextLeaseId().toString() : request.ID
   const message = rpc.LeaseGrantRequest.encode({ ...request, ID: id }).finish()
-  const identity = await access.identify(call)
+  const identity = await precheck(deps, { lease_grant: request }, call)
   const grantOutcome = await proposer.propose(requestField.leaseGrant, message, {
     identity,
     caller: call,
@@ -62,8 +64,10 @@ async function grant(deps: LeaseDeps, data: Buffer, call: ServerCall): Promise<U
   }).finish()
 }
 
-async function revoke({ proposer, headers, access }: LeaseDeps, data: Buffer, call: ServerCall) {
-  const identity = await access.identify(call)
+async function revoke(deps: LeaseDeps, data: Buffer, call: ServerCall) {
+  const { auth, proposer, headers } = deps
+  const request = { lease_revoke: rpc.LeaseRevokeRequest.decode(data) }
+  const identity = revokerIdentity(auth, await precheck(deps, request, call))
   const outcome = await proposer.propose(requestField.leaseRevoke, data, { identity, caller: call })
   const { revision } = expectOutcome(outcome, 'done')
   return rpc.LeaseRevokeResponse.encode({ header: headers.message(revision) }).finish()

@@ -10,7 +10,11 @@ import { crc32c } from '../../storage/crc32c.js'
 import { metaKey } from '../../storage/schema.js'
 import { defaultQuotaBytes } from '../config.js'
 import { hashStore } from '../corruption.js'
-import { compareVersions, previousMinorVersion } from '../membership/cluster-version.js'
+import {
+  compareVersions,
+  firstVersionWithDowngrade,
+  previousMinorVersion,
+} from '../membership/cluster-version.js'
 import { requestField } from '../proposer.js'
 import { isMemoryFull } from '../quota.js'
 import { expectOutcome, type MethodTable, service, streaming, unary } from './handlers.js'
@@ -64,8 +68,13 @@ function status(deps: ServiceDeps): Uint8Array {
  */
 async function alarm(deps: ServiceDeps, data: Buffer, call: ServerCall): Promise<Uint8Array> {
   const { proposer, headers, access } = deps
-  const { action } = rpc.AlarmRequest.decode(data)
+  const { action, alarm: alarmType } = rpc.AlarmRequest.decode(data)
   if (action !== rpc.AlarmRequest_AlarmAction.GET) await access.require('root', call)
+  // etcd 3.4 would store an alarm of the type NONE, which later versions ignore.
+  if (action === rpc.AlarmRequest_AlarmAction.ACTIVATE && alarmType === rpc.AlarmType.NONE) {
+    const header = headers.message(deps.store.revision)
+    return rpc.AlarmResponse.encode({ header, alarms: [] }).finish()
+  }
   const identity = await access.identify(call)
   const outcome = await proposer.propose(requestField.alarm, data, { identity, caller: call })
   const { revision, alarms } = expectOutcome(outcome, 'alarm')
@@ -199,16 +208,10 @@ async function checkDowngradeTarget(deps: ServiceDeps, target: string): Promise<
   if (isDowngradeEnabled(deps)) throw new EtcdError('downgradeInProcess')
 }
 
-/**
- * The first version that understands the log entry that enables a downgrade. Older members would
- * crash on it.
- */
-const firstVersionWithDowngrade = '3.5.0'
-
 function checkDowngradeSupported(deps: ServiceDeps): void {
   if (compareVersions(currentClusterVersion(deps), firstVersionWithDowngrade) >= 0) return
   const problem =
-    'a cluster with members before 3.5 cannot be downgraded: ' +
+    'a cluster with members before 3.6 cannot be downgraded: ' +
     'those versions do not support downgrades'
   throw new RpcError(Status.unimplemented, problem)
 }

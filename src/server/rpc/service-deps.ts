@@ -11,6 +11,7 @@ import type { WatchHub } from '../../storage/mvcc/watch-hub.js'
 import type { ServerConfig } from '../config.js'
 import type { LeaderLeases } from '../leader-leases.js'
 import type { Membership } from '../membership/membership.js'
+import type { OldestMember } from '../membership/oldest-member.js'
 import type { Reconfigurer } from '../membership/reconfigure.js'
 import type { MemberStats } from '../metrics/member-stats.js'
 import type { Node } from '../node.js'
@@ -33,6 +34,7 @@ export interface ServiceDeps {
   access: Access
   alarms: Alarms
   membership: Membership
+  oldestMember: OldestMember
   node: Node
   proposer: Proposer
   reconfigurer: Reconfigurer

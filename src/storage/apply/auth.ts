@@ -3,7 +3,9 @@
 // through the log so that every member can validate the token.
 import type { Permission } from '../../protocol/etcd/gen/auth.js'
 import type { InternalRaftRequest } from '../../protocol/etcd/gen/raft_internal.js'
-import type { AuthStore } from '../auth/store.js'
+import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
+import { decodePasswordHash } from '../auth/password.js'
+import { type AuthStore, checkGrantable } from '../auth/store.js'
 import type { Identity, Login } from '../auth/token.js'
 
 export type AuthResult =
@@ -38,7 +40,24 @@ const adminRequests = [
 const doneResult = { kind: 'done' } as const
 
 /**
- * Applies an auth request. Returns undefined if `request` is of another kind.
+ * Checks that `identity` may make an administrative request, and that a permission to grant is
+ * valid. Other requests pass.
+ * @throws EtcdError if the request is rejected.
+ */
+export function checkAuthRequest(
+  auth: AuthStore,
+  request: Partial<InternalRaftRequest>,
+  identity: Identity | undefined,
+): void {
+  if (auth.isEnabled && adminRequests.some((name) => request[name] !== undefined)) {
+    auth.checkRoot(identity)
+  }
+  if (request.auth_role_grant_permission) checkGrantable(request.auth_role_grant_permission.perm)
+}
+
+/**
+ * Applies an auth request that has passed `checkAuthRequest`.
+ * Returns undefined if `request` is of another kind.
  * @throws EtcdError if the request is rejected, in which case nothing has changed.
  */
 export function applyAuth(
@@ -46,7 +65,6 @@ export function applyAuth(
   request: InternalRaftRequest,
   { identity, index }: ApplyContext,
 ): AuthResult | undefined {
-  if (adminRequests.some((name) => request[name] !== undefined)) auth.checkRoot(identity)
   if (request.authenticate) {
     const { name: user, simple_token: tokenPrefix } = request.authenticate
     return { kind: 'login', login: auth.logIn({ user, tokenPrefix, index }) }
@@ -102,7 +120,11 @@ function userMutation(auth: AuthStore, request: InternalRaftRequest): AuthMutati
     return () => auth.addUser({ name: add.name, password, noPassword })
   }
   if (auth_user_delete) return () => auth.deleteUser(auth_user_delete.name)
-  if (change) return () => auth.changePassword(change.name, passwordHashToStore(auth, change))
+  if (change) {
+    const noPassword = auth.requireUser(change.name).options?.no_password ?? false
+    const password = noPassword ? Buffer.alloc(0) : passwordHashToStore(auth, change)
+    return () => auth.changePassword(change.name, password)
+  }
   if (grant) return () => auth.grantRole(grant.user, grant.role)
   if (revoke) return () => auth.revokeRole(revoke.name, revoke.role)
   return undefined
@@ -132,11 +154,14 @@ function copyPermission({ permType, key, range_end }: Permission): Permission {
 /**
  * Returns the password hash to store. The log entry normally contains the hash, in base64. etcd
  * before 3.5 logs the plaintext password instead, which each member then has to hash itself.
+ * @throws EtcdError authFailed if the hash is not valid base64, because etcd rejects such an entry
  */
 function passwordHashToStore(
   { passwords }: AuthStore,
   { password, hashedPassword }: { password: string; hashedPassword: string },
 ): Buffer {
   if (password !== '' && hashedPassword === '') return Buffer.from(passwords.hashSync(password))
-  return Buffer.from(hashedPassword, 'base64')
+  const hash = decodePasswordHash(hashedPassword)
+  if (hash === undefined) throw new EtcdError('authFailed')
+  return hash
 }

@@ -35,7 +35,7 @@ const singleKeyEnd = Buffer.alloc(0)
  */
 export function checkRequestPermissions(
   deps: PermissionDeps,
-  request: InternalRaftRequest,
+  request: Partial<InternalRaftRequest>,
   identity: Identity | undefined,
 ): void {
   if (!deps.auth.isEnabled) return
@@ -86,6 +86,20 @@ export function checkLease(
   for (const key of lessor.timeToLive(id)?.keys ?? []) {
     auth.checkAccess(identity, access, { key, end: singleKeyEnd })
   }
+}
+
+/**
+ * Returns the identity to write into the log entry that revokes a lease. Root may revoke a lease at
+ * any auth revision, but etcd before 3.4.27 and 3.5.10 rejects an outdated one and keeps the lease.
+ * Root's entry therefore has a revision that never becomes outdated. Every member still checks the
+ * roles that the user has when the entry is applied.
+ */
+export function revokerIdentity(
+  auth: AuthStore,
+  identity: Identity | undefined,
+): Identity | undefined {
+  if (identity === undefined || !auth.isRoot(identity)) return identity
+  return { user: identity.user, revision: Number.MAX_SAFE_INTEGER }
 }
 
 function checkOperation(deps: PermissionDeps, op: RequestOp, identity: Identity | undefined): void {

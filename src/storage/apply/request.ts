@@ -1,7 +1,6 @@
 // This module applies a committed request to the keys, leases, users and alarms. It is
 // deterministic: the same requests produce the same state on every member, regardless of its clock,
-// and in tools that replay the log of a stopped member. A rejected request changes nothing, except
-// in `applyLeaseCheckpoints`.
+// and in tools that replay the log of a stopped member. A rejected request changes nothing.
 import type {
   InternalRaftRequest,
   LeaseCheckpointRequest,
@@ -12,7 +11,7 @@ import type { Identity } from '../auth/token.js'
 import type { WriteTxn } from '../mvcc/store.js'
 import type { AlarmRecord } from '../schema.js'
 import type { Alarms } from './alarm.js'
-import { type AuthResult, applyAuth } from './auth.js'
+import { type AuthResult, applyAuth, checkAuthRequest } from './auth.js'
 import { checkRequestPermissions } from './permission.js'
 import type { AppliedState } from './state.js'
 import {
@@ -47,8 +46,7 @@ export function applyRequest(
   index: number,
 ): ApplyResult | undefined {
   const identity = proposerIdentity(request)
-  checkAlarms(state.alarms, request)
-  checkRequestPermissions(state, request, identity)
+  checkRequest(state, request, identity)
   const { put, delete_range, txn, compaction } = request
   if (put) return applyPut(state, put)
   if (delete_range) return applyWrite(state, (writeTxn) => executeDeleteOp(writeTxn, delete_range))
@@ -68,6 +66,20 @@ export function applyRequest(
   if (request.lease_checkpoint) return applyLeaseCheckpoints(state, request.lease_checkpoint)
   const authResult = applyAuth(state.auth, request, { identity, index })
   return authResult && { ...authResult, revision: state.store.revision }
+}
+
+/**
+ * Checks the alarms and the permissions for a request, without changing the state.
+ * @throws EtcdError if the request is rejected.
+ */
+export function checkRequest(
+  state: Omit<AppliedState, 'store'>,
+  request: Partial<InternalRaftRequest>,
+  identity: Identity | undefined,
+): void {
+  checkAlarms(state.alarms, request)
+  checkRequestPermissions(state, request, identity)
+  checkAuthRequest(state.auth, request, identity)
 }
 
 const doneResult = ({ store }: AppliedState): ApplyResult => ({
@@ -116,32 +128,39 @@ function applyLeaseGrant(
   return { kind: 'leaseGrant', revision: store.revision, id, ttlSeconds }
 }
 
-/**
- * Applies lease checkpoints in order. As in etcd, a missing lease fails the request, but the
- * checkpoints before it remain applied.
- */
+/** Applies lease checkpoints. As in etcd, it skips a lease that was revoked in the meantime. */
 function applyLeaseCheckpoints(
   state: AppliedState,
   { checkpoints }: LeaseCheckpointRequest,
 ): ApplyResult {
   for (const { ID, remaining_TTL } of checkpoints) {
-    state.lessor.checkpoint({ id: BigInt(ID), remainingTtlSeconds: Number(remaining_TTL) })
+    const id = BigInt(ID)
+    if (!state.lessor.has(id)) continue
+    state.lessor.checkpoint({ id, remainingTtlSeconds: Number(remaining_TTL) })
   }
   return doneResult(state)
 }
 
 function applyAlarm({ alarms, store }: AppliedState, request: rpc.AlarmRequest): ApplyResult {
-  const alarm = { memberId: BigInt(request.memberID), alarm: request.alarm }
-  const resultAlarms =
-    request.action === rpc.AlarmRequest_AlarmAction.GET
-      ? alarms.list(request.alarm)
-      : request.action === rpc.AlarmRequest_AlarmAction.ACTIVATE
-        ? alarms.activate(alarm)
-        : alarms.deactivate(alarm)
-  return { kind: 'alarm', revision: store.revision, alarms: resultAlarms }
+  return { kind: 'alarm', revision: store.revision, alarms: executeAlarmAction(alarms, request) }
 }
 
-function checkAlarms(alarms: Alarms, request: InternalRaftRequest): void {
+/** As in etcd, an unknown action changes nothing. */
+function executeAlarmAction(alarms: Alarms, request: rpc.AlarmRequest): AlarmRecord[] {
+  const alarm = { memberId: BigInt(request.memberID), alarm: request.alarm }
+  switch (request.action) {
+    case rpc.AlarmRequest_AlarmAction.GET:
+      return alarms.list(request.alarm)
+    case rpc.AlarmRequest_AlarmAction.ACTIVATE:
+      return alarms.activate(alarm)
+    case rpc.AlarmRequest_AlarmAction.DEACTIVATE:
+      return alarms.deactivate(alarm)
+    default:
+      return []
+  }
+}
+
+function checkAlarms(alarms: Alarms, request: Partial<InternalRaftRequest>): void {
   const { put, delete_range, txn, compaction, lease_grant, lease_revoke } = request
   if (alarms.isActive(rpc.AlarmType.CORRUPT)) {
     if (put || delete_range || txn || compaction || lease_grant || lease_revoke) {

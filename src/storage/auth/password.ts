@@ -35,6 +35,16 @@ export class PasswordError extends Error {
   }
 }
 
+/**
+ * Decodes the field `hashedPassword` as strictly as Go does: padding is required, and only line
+ * breaks are ignored. Returns undefined if the text is not valid base64.
+ */
+export function decodePasswordHash(base64: string): Buffer | undefined {
+  const text = base64.replace(/[\r\n]/g, '')
+  const isValid = text.length % 4 === 0 && /^[A-Za-z0-9+/]*={0,2}$/.test(text)
+  return isValid ? Buffer.from(text, 'base64') : undefined
+}
+
 export class PasswordHasher {
   readonly #cost: number
   readonly #random: Random
@@ -83,6 +93,11 @@ export class PasswordHasher {
       const step = steps.next()
       if (step.done) return formatHash({ ...params, digest: step.value })
     }
+  }
+
+  /** Generates a password of 256 random bits, which is short enough for bcrypt to hash in full. */
+  generate(): string {
+    return this.#random.bytes(32).toString('base64url')
   }
 
   #createHashParams(): Omit<BcryptHash, 'digest'> {

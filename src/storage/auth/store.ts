@@ -229,9 +229,8 @@ export class AuthStore {
 
   /** Adds a permission, or changes the type of an existing permission for the same range. */
   grantPermission(name: string, permission: Permission | undefined): void {
-    if (permission === undefined) throw new EtcdError('permissionNotGiven')
+    checkGrantable(permission)
     const { key, range_end } = permission
-    if (!isGrantable(key, range_end)) throw new EtcdError('invalidAuthMgmt')
     const role = this.#requireRole(name)
     // As in etcd, only the first permission that starts at this key is considered for replacement,
     // even if a later one has the same range.
@@ -331,6 +330,14 @@ export class AuthStore {
     this.#revision++
     this.#permissionCache.clear()
   }
+}
+
+/** @throws EtcdError permissionNotGiven, invalidAuthMgmt */
+export function checkGrantable(
+  permission: Permission | undefined,
+): asserts permission is Permission {
+  if (permission === undefined) throw new EtcdError('permissionNotGiven')
+  if (!isGrantable(permission.key, permission.range_end)) throw new EtcdError('invalidAuthMgmt')
 }
 
 const compareBytes = (a: string, b: string): number =>

@@ -2,12 +2,15 @@
 // password, and implements simple tokens. --auth-token selects one of two kinds:
 //
 //     kind     example                    contents
-//     simple   gteFjsFZBjklslUe.42        a prefix of 16 letters and the log index of the login
+//     simple   gteFjsFZBjklslUe.42        a prefix of 16 letters and a log index
 //     jwt      eyJhbGciOi...              signed and bound to the auth revision (JwtTokens)
 //
 // Every member can validate a simple token, because the login's log entry contains the prefix.
 // Simple tokens are kept only in memory, expire some time after their last use, and do not survive
 // a restart.
+//
+// Up to etcd 3.5.2, a simple token ends with the index of the login. Since 3.5.3, it ends with the
+// index before that. Each etcd accepts only its own form. This server accepts both.
 import type { Clock } from '../../platform/clock.js'
 import type { Random } from '../../platform/random.js'
 
@@ -31,6 +34,9 @@ export interface Login {
   readonly revision: number
 }
 
+/** The log index that a simple token ends with. */
+export type TokenIndex = 'login' | 'beforeLogin'
+
 export interface TokenProvider {
   /**
    * Generates the token prefix for a login's log entry. Returns an empty string if this kind of
@@ -43,8 +49,11 @@ export interface TokenProvider {
    * Returns the token to send to the client that logged in.
    * @throws TokenError if the token cannot be created.
    */
-  issue(login: Login): string
-  /** Returns the log index that this member must have applied before it can validate the token. */
+  issue(login: Login, tokenIndex?: TokenIndex): string
+  /**
+   * Returns the log index that this member must have applied before it can validate the token, or 0
+   * if there is none. The login may also be the entry after that index.
+   */
   requiredIndex(token: string): number
   /**
    * Returns the token's identity, or undefined if the token is unknown or has expired. `revision`
@@ -94,8 +103,8 @@ export class SimpleTokens implements TokenProvider {
     this.#touch(this.issue(login), login.user)
   }
 
-  issue({ tokenPrefix, index }: Login): string {
-    return `${tokenPrefix}.${index}`
+  issue({ tokenPrefix, index }: Login, tokenIndex: TokenIndex = 'login'): string {
+    return `${tokenPrefix}.${tokenIndex === 'login' ? index : index - 1}`
   }
 
   requiredIndex(token: string): number {
@@ -124,10 +133,7 @@ export class SimpleTokens implements TokenProvider {
     this.#entriesByToken.clear()
   }
 
-  /**
-   * A token ends with the index of its login, here and in etcd 3.4. etcd 3.7 uses the index before
-   * that, so a mixed cluster has two forms of each token.
-   */
+  /** Converts either form of a token to the one that ends with the index of the login. */
   #storedForm(token: string): string {
     return this.#entriesByToken.has(token) ? token : shiftTokenIndex(token, 1)
   }

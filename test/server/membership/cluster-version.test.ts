@@ -26,6 +26,7 @@ test.each([
   ['3.6.0', '3.6.0', downgradeTo('3.6.0'), undefined],
   ['3.7.0', undefined, downgradeTo('3.6.0'), undefined],
   ['3.7.0', '3.7.0', downgradeTo('3.5.0'), undefined],
+  ['3.5.0', '3.5.0', downgradeTo('3.4.0'), undefined],
   ['3.7.0', '3.6.0', downgradeTo('3.6.0'), undefined],
   // After the downgrade is canceled, the version rises again.
   ['3.6.0', '3.7.0', canceled, '3.7.0'],

@@ -43,9 +43,9 @@ test("a promotion needs root's token, which a follower forwards", async () => {
   await expect(promoteMember(peerUrl, 7n, { token })).rejects.toEqual(
     new EtcdError('permissionDenied'),
   )
-  // etcd 3.7 forwards the same token with the index before that of the login.
-  const etcdToken = token.replace(/\d+$/, (index) => String(Number(index) - 1))
-  expect(leader.service.auth.tokens.equivalents(token)).toEqual([token, etcdToken])
+  // etcd 3.4 knows the same token by the index of the login, which is one higher.
+  const etcdToken = token.replace(/\d+$/, (index) => String(Number(index) + 1))
+  expect(leader.service.auth.tokens.equivalents(token)).toEqual([etcdToken, token])
   await expect(promoteMember(peerUrl, 7n, { token: etcdToken })).rejects.toEqual(
     new EtcdError('permissionDenied'),
   )

@@ -21,7 +21,7 @@ interface PendingProposal {
  * Sets up one member of a cluster of size `members`. Its proposals stay pending until the test
  * resolves or rejects them.
  */
-function setUpPublication(members: number, versions: readonly (string | undefined)[] = []) {
+function setUpPublication(members: number) {
   const membership = new Membership(1n)
   membership.restore(
     Array.from({ length: members }, (_, at) => member(at + 1)),
@@ -44,7 +44,6 @@ function setUpPublication(members: number, versions: readonly (string | undefine
     log: silentLog,
     retryMs,
     requestTimeoutMs: 7_000,
-    fetchVersions: async () => versions,
   })
   return { membership, clock, proposals, publication }
 }
@@ -60,22 +59,15 @@ async function failLast(proposals: PendingProposal[], code: EtcdErrorCode): Prom
 }
 
 test.each([
-  ['3.7.0', ['3.4.23'], 'propose'],
-  ['3.5.0', ['3.7.1'], 'proposeV2'],
-  // An etcd 3.7 leader has not yet received every member's version; the old format would crash it.
-  ['3.0.0', ['3.7.1', undefined], 'propose'],
-  ['3.0.0', ['3.7.1', '3.4.23'], 'proposeV2'],
-  ['3.0.0', [undefined], 'proposeV2'],
-])(
-  'with cluster version %s and members at %j, publishes through %s',
-  async (agreed, versions, way) => {
-    const { membership, proposals, publication } = setUpPublication(3, versions)
-    membership.agreedVersion = agreed
-    publication.attempt(urls)
-    await new Promise(setImmediate)
-    expect(proposals.map((each) => each.way)).toEqual([way])
-  },
-)
+  ['3.7.0', 'propose'],
+  ['3.5.0', 'proposeV2'],
+  ['3.0.0', 'proposeV2'],
+])('with cluster version %s, publishes through %s', (agreed, way) => {
+  const { membership, proposals, publication } = setUpPublication(3)
+  membership.agreedVersion = agreed
+  publication.attempt(urls)
+  expect(proposals.map((each) => each.way)).toEqual([way])
+})
 
 test('a lost publication is retried on a timer', async () => {
   const { proposals, clock, publication } = setUpPublication(3)

@@ -9,7 +9,7 @@ import { AuthStore } from '../../../src/storage/auth/store.js'
 import { SimpleTokens } from '../../../src/storage/auth/token.js'
 import { createManualClock } from '../../support/manual-clock.js'
 
-function setUpAccess({ isCertificateChecked = true } = {}) {
+function setUpAccess({ isCertificateChecked = true, linearizable = async () => {} } = {}) {
   const tokens = new SimpleTokens({ clock: createManualClock(), random: systemRandom }, 300)
   const auth = new AuthStore({ tokens, passwords: new PasswordHasher(4, systemRandom) })
   auth.addUser({ name: 'root', password: Buffer.alloc(0), noPassword: true })
@@ -17,7 +17,8 @@ function setUpAccess({ isCertificateChecked = true } = {}) {
   auth.enable()
   const applied = new IndexWait()
   applied.onApplied(10)
-  return { auth, applied, access: new Access({ auth, applied, isCertificateChecked }) }
+  const access = new Access({ auth, applied, node: { linearizable }, isCertificateChecked })
+  return { auth, applied, access }
 }
 
 interface CallOptions {
@@ -93,4 +94,16 @@ test('a call that is canceled while its token waits is rejected', async () => {
   const waiting = access.identify(call({ metadata: { token: 'letters.999999' }, signal }))
   controller.abort()
   await expect(waiting).rejects.toMatchObject({ code: 'invalidAuthToken' })
+})
+
+test('a token that ends with the index before its login waits for a committed login', async () => {
+  const login = { user: 'root', tokenPrefix: 'abc', index: 11 }
+  const { access, auth, applied } = setUpAccess({
+    linearizable: async () => {
+      auth.tokens.register({ ...login, revision: auth.revision })
+      applied.onApplied(11)
+    },
+  })
+  const identity = await access.identify(call({ metadata: { token: 'abc.10' } }))
+  expect(identity?.user).toBe('root')
 })

@@ -154,7 +154,7 @@ describe('a downgrade of a cluster', () => {
     expect(await downgradeEnabledOn(cluster.members)).toEqual(['false', 'false', 'false'])
   })
 
-  test('with members older than 3.5 is rejected, because the entry would crash them', async () => {
+  test('with members older than 3.6 is rejected, because the entry would crash them', async () => {
     await using cluster = await startCluster({ config: { maxClusterVersion: '3.4.0' } })
     const [{ endpoint = '' } = {}] = cluster.members
     await waitForClusterVersion(endpoint, '3.4.0')

@@ -81,3 +81,34 @@ test.each(rejectedCases)(
     expect(captureState()).toEqual(stateBefore)
   },
 )
+
+test('a checkpoint of a revoked lease does not affect the checkpoints after it', () => {
+  const checkpoints = ['8', '7'].map((ID) => ({ ID, remaining_TTL: '40' }))
+  const { captureState } = stateAfter([...setupRequests, { lease_checkpoint: { checkpoints } }])
+  expect(captureState().leases).toMatchObject([{ id: 7n, remainingTtlSeconds: 40 }])
+})
+
+test.each([
+  ['only a hash, as earlier releases wrote', { hashedPassword: 'aGFzaA==' }, 'hash'],
+  ['a hash and a password', { password: 'other', hashedPassword: 'aGFzaA==' }, 'hash'],
+  ['an empty hash and a password', { password: 'other', hashedPassword: '\n' }, ''],
+  ['neither', {}, ''],
+])('a password entry with %s stores the hash', (_what, fields, hash) => {
+  const { captureState } = stateAfter([
+    { auth_user_add: { name: 'added', ...fields } },
+    { auth_user_add: { name: 'changed', hashedPassword: 'b2xk' } },
+    { auth_user_change_password: { name: 'changed', ...fields } },
+  ])
+  expect(captureState().auth.users.map(({ password }) => String(password))).toEqual([hash, hash])
+})
+
+test.each(['$2a$04$raw', 'aGFzaA', 'aGFz aA==', 'a==='])(
+  'a password change with the invalid base64 %j changes nothing, as in etcd',
+  (hashedPassword) => {
+    const { apply, captureState } = stateAfter([{ auth_user_add: { name: 'ann' } }])
+    const before = captureState()
+    const change = { auth_user_change_password: { name: 'ann', hashedPassword } }
+    expect(thrownErrorCode(() => apply(change))).toBe('authFailed')
+    expect(captureState()).toEqual(before)
+  },
+)
