@@ -624,10 +624,9 @@ describe('a dedicated server', () => {
     await to.call('UserAdd', { name: 'u', password: 'old' }, token)
     // The new password is hashed first, so the old one is verified just before the change is
     // applied.
-    const [changed, old] = await Promise.all([
-      to.outcome('UserChangePassword', { name: 'u', password: 'new' }, token),
-      outcomeOf(to.logIn('u', 'old')),
-    ])
+    const change = to.outcome('UserChangePassword', { name: 'u', password: 'new' }, token)
+    await to.call('AuthStatus', {}, token)
+    const [changed, old] = await Promise.all([change, outcomeOf(to.logIn('u', 'old'))])
     expect(changed).toBe('ok')
     expect(old).toMatch(/authentication failed/)
     expect(await outcomeOf(to.logIn('u', 'new'))).toBe('ok')

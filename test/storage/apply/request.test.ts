@@ -4,6 +4,7 @@ import { expect, test } from 'vitest'
 import { systemRandom as random } from '../../../src/platform/random.js'
 import { InternalRaftRequest } from '../../../src/protocol/etcd/gen/raft_internal.js'
 import { AlarmType, type DeepPartial } from '../../../src/protocol/etcd/gen/rpc.js'
+import { revokerIdentity } from '../../../src/storage/apply/permission.js'
 import { applyRequest } from '../../../src/storage/apply/request.js'
 import { createAppliedState } from '../../../src/storage/apply/state.js'
 import { PasswordHasher } from '../../../src/storage/auth/password.js'
@@ -33,7 +34,7 @@ function stateAfter(requests: readonly Request[]) {
     alarms: state.alarms.list(),
     auth: state.auth.records(),
   })
-  return { apply, captureState }
+  return { apply, captureState, auth: state.auth }
 }
 
 const setupRequests: Request[] = [
@@ -112,3 +113,22 @@ test.each(['$2a$04$raw', 'aGFzaA', 'aGFz aA==', 'a==='])(
     expect(captureState()).toEqual(before)
   },
 )
+
+test("root's revocation of a lease never becomes outdated, but needs the root role", () => {
+  const { apply, auth } = stateAfter([
+    ...setupRequests,
+    ...['root', 'ann'].flatMap((name) => [
+      { auth_user_add: { name } },
+      { auth_user_grant_role: { user: name, role: 'root' } },
+    ]),
+    { auth_enable: {} },
+  ])
+  const identity = { user: 'ann', revision: auth.revision }
+  const { revision = 0 } = revokerIdentity(auth, identity) ?? {}
+  auth.revokeRole('ann', 'root')
+  expect(revision).toBeGreaterThanOrEqual(auth.revision)
+  expect(revokerIdentity(auth, identity)).toBe(identity)
+  const header = { username: 'ann', auth_revision: String(revision) }
+  const revoke = () => apply({ header, lease_revoke: { ID: '7' } })
+  expect(thrownErrorCode(revoke)).toBe('permissionDenied')
+})

@@ -25,7 +25,7 @@ async function writeAsSeveralUsers(endpoint: string): Promise<void> {
   await runAs('ann', 'put /a/x 1')
   await runAs('root', 'put /a/y 1')
   await runAs('root', 'put /other 1')
-  await runAs('eve', 'put /a/y 2', 1) // This request is denied, but it is still in the WAL.
+  await runAs('eve', 'put /a/y 2', 1) // This request is denied, but etcd still logs it.
   await runAs('ann', 'put /a/y 2')
   await runAs('root', 'del /a/x')
 }
@@ -66,13 +66,6 @@ test('names the user of each change on a tsctl member', async () => {
   expect(await readAuthors(server.dataDir)).toEqual(expected)
   const { stdout } = await run(['history', '/a/x', '--who', '--from', server.dataDir])
   expect(`${stdout}`).toMatch(/PUT +1 B {2}1 {2}by ann\n.*DELETE.* by root\n$/)
-  // Once ann's role is revoked, the current permissions no longer show whether her request or eve's
-  // succeeded.
-  await server.restart()
-  const env = { ETCDCTL_ENDPOINTS: server.endpoint, ETCDCTL_USER: 'root:pw' }
-  await run(['user', 'revoke-role', 'ann', 'app'], { env, connection: 'real' })
-  await server.stop()
-  expect(await readAuthors(server.dataDir)).toEqual(expected.with(3, ['PUT', '/a/y', 'eve or ann']))
 })
 
 describeWithEtcd('users of a member of etcd', () => {
@@ -85,6 +78,15 @@ describeWithEtcd('users of a member of etcd', () => {
       expect(await readAuthors(`${etcd.dir}/data`)).toEqual(expected)
     },
   )
+
+  test('are ambiguous once the permissions no longer show whose request succeeded', async () => {
+    await using etcd = await startRealEtcd()
+    await writeAsSeveralUsers(etcd.endpoint)
+    await etcd.etcdctl(['--user=root:pw', 'user', 'revoke-role', 'ann', 'app'])
+    await etcd.stop()
+    const authors = await readAuthors(`${etcd.dir}/data`)
+    expect(authors).toEqual(expected.with(3, ['PUT', '/a/y', 'eve or ann']))
+  })
 
   test('are the names of client certificates if authentication was never enabled', async () => {
     const file = (name: string) => path.join(import.meta.dirname, '../../../../fixtures/tls', name)
