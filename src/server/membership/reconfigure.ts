@@ -146,14 +146,18 @@ export class Reconfigurer {
   async #forwardPromotion(id: bigint, token: string | undefined): Promise<MemberRecord[]> {
     const { membership, node, tokens, peerRequestOptions } = this.#deps
     const tokenForms = token === undefined ? [undefined] : tokens.equivalents(token)
-    let failure: unknown = new EtcdError('noLeader')
+    let failure: Error = new EtcdError('noLeader')
     for (const url of membership.member(node.leader)?.peerUrls ?? []) {
       for (const tokenForm of tokenForms) {
         try {
           return await promoteMember(url, id, { ...peerRequestOptions, token: tokenForm })
         } catch (error) {
           if (error instanceof EtcdError) throw error
-          failure = error
+          failure = new RpcError(
+            Status.unknown,
+            `cannot forward the promotion to the leader at ${url}: ${(error as Error).message}; ` +
+              'send the request directly to the leader',
+          )
         }
       }
     }

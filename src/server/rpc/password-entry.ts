@@ -88,20 +88,23 @@ async function fieldsForHash(deps: PasswordDeps, hashedPassword: string): Promis
   )
 }
 
-/** @throws RpcError if the result depends on a member whose version is not known */
-async function doAllMembersReadHashes({ oldestMember }: PasswordDeps): Promise<boolean> {
+/**
+ * A member that has never responded is assumed to read hashes, so that a new cluster can be set up
+ * before its last member starts. If it runs etcd 3.4, it accepts no password for that user.
+ */
+async function doAllMembersReadHashes({ oldestMember, log }: PasswordDeps): Promise<boolean> {
   const { version, unknownMembers } = await oldestMember.find()
   if (compareVersions(version, firstVersionWithHashes) < 0) return false
-  if (unknownMembers.length === 0) return true
-  throw new RpcError(
-    Status.failedPrecondition,
-    'cannot set a password before the version of every member is known, because etcd 3.4 needs ' +
-      `another kind of log entry; start or remove ${unknownMembers.map(describeMember).join(', ')}`,
-  )
+  if (unknownMembers.length > 0) {
+    log.warn('set this password again if a member that has not responded yet runs etcd 3.4', {
+      members: unknownMembers.map(describeMember),
+    })
+  }
+  return true
 }
 
 const describeMember = ({ id, peerUrls }: MemberRecord): string =>
-  `member ${formatMemberHex(id)} (${peerUrls.join(' ')})`
+  `${formatMemberHex(id)} (${peerUrls.join(' ')})`
 
 async function hashPassword({ auth }: PasswordDeps, password: string): Promise<string> {
   try {

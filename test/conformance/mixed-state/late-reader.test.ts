@@ -4,7 +4,7 @@ import { open, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { expect, test } from 'vitest'
 import { TokenClient } from '../../server/token-client.js'
 import { bytes } from '../../support/bytes.js'
-import { createProcessCluster } from '../../support/cluster.js'
+import { createProcessCluster, eventually } from '../../support/cluster.js'
 import { copyLiveDataDir, startEmbedded } from '../../support/embedded.js'
 import { describeWithEtcd, startRealEtcd } from '../../support/real-etcd.js'
 import { allowSlowTests } from '../../support/timeouts.js'
@@ -65,7 +65,7 @@ describeWithEtcd('etcd', () => {
     },
   )
 
-  test('can start after the others, which set no password until then', async () => {
+  test('accepts no wrong password if it starts after the others have set one', async () => {
     const flags = ['--heartbeat-interval=50', '--election-timeout=1000']
     await using cluster = await createProcessCluster({
       programs: ['tsctl', 'tsctl', 'etcd'],
@@ -76,14 +76,15 @@ describeWithEtcd('etcd', () => {
     const initialCluster = [`--initial-cluster=${cluster.initialCluster()}`]
     await Promise.all([first.start(initialCluster), second.start(initialCluster)])
     await using clients = new MemberClients(cluster.members)
-    const refusal = await clients.of(first).outcome('UserAdd', rootLogin)
-    expect(refusal).toMatch(/^FailedPrecondition: .* start or remove member/)
-    expect(refusal).toContain(etcd.peerUrl)
+    await clients.of(first).call('UserAdd', { name: 'early', password: 'first' })
+    await eventually('a warning that names the member', async () =>
+      first.log.find((line) => line.includes('password again') && line.includes(etcd.peerUrl)),
+    )
 
     await etcd.start(initialCluster)
     await enableAuth(clients.of(first))
     const token = await clients.logIn(first, rootLogin)
-    const logins = [rootLogin, { name: 'root', password: '' }]
+    const logins = [rootLogin, ...['root', 'early'].map((name) => ({ name, password: '' }))]
     const { accepted, members } = await clients.expectSameState(token, logins)
     expect(accepted).toEqual(['root:secret'])
     expect(members.map(({ name }) => name).sort()).toEqual(['m1', 'm2', 'm3'])
