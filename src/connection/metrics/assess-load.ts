@@ -174,9 +174,9 @@ function assessSentBytes(period: MemberPeriod, periods: readonly MemberPeriod[])
 /** The header of a watch response and the revisions of an event take about this much. */
 const eventOverheadBytes = 50
 
-/** Returns how many of a member's transactions certainly wrote nothing. */
+/** Returns how many of a member's transactions were certainly reads, which bypass the log. */
 const readTransactions = ({ counts }: MemberPeriod): number =>
-  Math.max(0, countCalls(counts?.calls, ['Txn']) - (counts?.revisions ?? 0))
+  Math.max(0, countCalls(counts?.calls, ['Txn']) - (counts?.entries ?? 0))
 
 const rateOf = (count: number, { measuredMs }: MemberPeriod): number =>
   measuredMs > 0 ? (1000 * count) / measuredMs : 0

@@ -21,6 +21,8 @@ export interface MemberCounts {
   readonly watchEvents: number | undefined
   readonly snapshotChunks: number | undefined
   readonly revisions: number | undefined
+  /** The entries of the Raft log that were applied. */
+  readonly entries: number | undefined
   /** Puts and deletions. */
   readonly writes: number | undefined
   readonly leaderChanges: number | undefined
@@ -76,6 +78,7 @@ const metricNames = {
   sentMessages: 'grpc_server_msg_sent_total',
   sentBytes: 'etcd_network_client_grpc_sent_bytes_total',
   receivedBytes: 'etcd_network_client_grpc_received_bytes_total',
+  appliedIndex: 'etcd_server_proposals_applied_total',
   watchEvents: 'etcd_debugging_mvcc_events_total',
   lateHeartbeats: 'etcd_server_heartbeat_send_failures_total',
   slowRequests: 'etcd_server_slow_apply_total',
@@ -137,6 +140,7 @@ export function parseMemberMetrics(text: string): MemberMetrics | undefined {
         samples('sentMessages').find(({ labels }) => labels.get('grpc_method') === 'Snapshot')
           ?.value ?? 0,
       revisions: revision,
+      entries: value('appliedIndex'),
       lateHeartbeats: value('lateHeartbeats'),
       slowRequests: value('slowRequests'),
       writes: add(value('puts'), value('deletions')),
@@ -193,6 +197,7 @@ const combineCounts = (
   receivedBytes: combine(a.receivedBytes, b.receivedBytes),
   watchEvents: combine(a.watchEvents, b.watchEvents),
   snapshotChunks: combine(a.snapshotChunks, b.snapshotChunks),
+  entries: combine(a.entries, b.entries),
   revisions: combine(a.revisions, b.revisions),
   lateHeartbeats: combine(a.lateHeartbeats, b.lateHeartbeats),
   slowRequests: combine(a.slowRequests, b.slowRequests),

@@ -9,6 +9,7 @@ interface Second {
   readonly sentMb?: number
   readonly receivedMb?: number
   readonly writes?: number
+  readonly entries?: number
   readonly events?: number
   readonly snapshotChunks?: number
 }
@@ -24,6 +25,7 @@ const metricsText = ({ calls = {}, writes = 0, ...second }: Second): string =>
     `etcd_network_client_grpc_received_bytes_total ${(second.receivedMb ?? 0) * 1e6}`,
     `etcd_debugging_mvcc_events_total ${second.events ?? 0}`,
     `etcd_debugging_mvcc_current_revision ${writes}`,
+    `etcd_server_proposals_applied_total ${second.entries ?? writes}`,
     `etcd_mvcc_put_total ${writes}`,
     'etcd_mvcc_delete_total 0',
   ].join('\n')
@@ -42,6 +44,7 @@ test.each<[Second, string[]]>([
   [{ calls: { Txn: 3000 }, writes: 100 }, ['ineffectiveWrites']],
   [{ calls: { Range: 4 }, sentMb: 4 }, ['largeReads']],
   [{ calls: { Txn: 4 }, sentMb: 4 }, ['largeReads']],
+  [{ calls: { Range: 4, Txn: 20 }, entries: 20, sentMb: 4 }, ['largeReads']],
   [{ calls: { Range: 900 }, sentMb: 4 }, []],
   [{ calls: { Range: 900 }, sentMb: 40 }, ['largeReads']],
   [{ calls: { Range: 4 }, sentMb: 40, snapshotChunks: 1200 }, []],
