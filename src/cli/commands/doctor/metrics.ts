@@ -123,12 +123,17 @@ const needsRates = (periods: readonly MemberPeriod[], now: number): boolean =>
     return (isLeader && (isLate || wasOftenLate)) || looksLoaded(period, measuredMs)
   })
 
+const metricsRemedy =
+  "give the members' --listen-metrics-urls to --metrics-endpoints (k3s and RKE2: 127.0.0.1:2381)"
+
 function summarize(periods: readonly MemberPeriod[], now: number): Finding[] {
   const problems = assessMetrics(periods, now).map((observation) => problemFinding(observation))
+  const hasNoMetrics = periods.every(({ sample }) => sample === undefined)
   const passed = metricSteps
     .filter((step) => !problems.some((finding) => finding.step === step))
     .map((step) => ({
       ...okFinding(step, describeStep(step, periods, now)),
+      ...(step === 'disk' && hasNoMetrics && { remedy: metricsRemedy }),
       isIncomplete: periods.some(
         ({ sample }) =>
           sample === undefined ||

@@ -99,7 +99,8 @@ async function printVerdict(
   const lines = [
     isBrief && `Examined: ${listSteps(examined)}`,
     unmeasured.length > 0 && `Not measured: ${listSteps(unmeasured)}`,
-    isOfCluster && `Not examined: the load of clients; see ${formatSuggestedCommand(['top'], ctx)}`,
+    isOfCluster &&
+      `Not examined: which keys are written; see ${formatSuggestedCommand(['top'], ctx)}`,
     paint(warningCount === 0 ? 'good' : 'changed', summary),
   ]
   await ctx.write(`${lines.filter((line) => line !== false).join('\n')}\n`)

@@ -97,6 +97,19 @@ test('elections, peers and watchers are warnings, which --strict counts with --f
   expect([unmeasured.code, unmeasured.step('peers')?.problem]).toEqual([0, 'slowPeer'])
 })
 
+test.each([-3, 1.8e19])('a count of %d slow watchers is no finding', async (count) => {
+  await using resources = new ScenarioResources()
+  const endpoint = await resources.startHealthyServer()
+  const response = await fetch(`${endpoint}/metrics`, { headers: { connection: 'close' } })
+  const text = (await response.text()).replace(/^(\w+slow_watcher_total) 0/m, `$1 ${count}`)
+  const metrics = await resources.listening(http.createServer((_, reply) => reply.end(text)))
+  const { step } = await doctor([`--endpoints=${endpoint}`, `--metrics-endpoints=${metrics}`])
+  expect(step('watchers')).toMatchObject({
+    result: 'ok',
+    seen: expect.stringMatching(/no plausible/),
+  })
+})
+
 describeWithEtcd('etcd', () => {
   test('has its quota checked, although its status may not report one', async () => {
     await using etcd = await startRealEtcd({ flags: ['--quota-backend-bytes=50000000'] })
