@@ -113,17 +113,16 @@ export const doctorSituations: readonly Situation[] = [
   },
   {
     name: 'a login that takes longer than --dial-timeout',
-    // With the default --timeout, the first attempt of `doctor` to log in times out too.
-    args: ['doctor'],
+    args,
     finding: { problem: 'loginTimeout' },
     alsoAllowed: ['slowLogin'],
     async create(resources) {
-      const { endpoints } = await resources.startCluster(1, { flags: ['--bcrypt-cost=15'] })
+      const { endpoints } = await resources.startCluster(1, { flags: ['--bcrypt-cost=13'] })
       const password = await enableAuth(await resources.connect(endpoints))
       const user = `--user=root:${password}`
       return {
         endpoints,
-        flags: [user, '--dial-timeout=500ms'],
+        flags: [user, '--dial-timeout=150ms'],
         followAdvice: async ({ remedy }) => [user, ...(remedy?.match(/--dial-timeout=\w+/) ?? [])],
       }
     },
