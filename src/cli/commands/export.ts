@@ -14,7 +14,7 @@ import { coveredDirectory, directoryRanges } from '../../data/keyspace/key-direc
 import { fetchTtls, type LeaseTtls } from '../../data/keyspace/lease-ttls.js'
 import type { Source } from '../../data/keyspace/source.js'
 import { argToBytes, defineCommand, UsageError } from '../framework/command.js'
-import { checkDeletedFlags, sinceFlag } from '../framework/deleted-flags.js'
+import { checkDeletedFlags, type Since, sinceFlag } from '../framework/deleted-flags.js'
 import { parseLocalPath, ValueError } from '../framework/flag-values.js'
 import { fromFlagHelp, parseSeparator, parseSourceFlag, withSource } from '../framework/sources.js'
 import { displayText, escapeForTerminal } from '../output/display-text.js'
@@ -32,16 +32,30 @@ export const exportCommand = defineCommand({
       )
       .option('--nested', 'write nested YAML for editing and `import --to-prefix`', false)
       .option('--to-dir <dir>', 'write one file per key to this directory', parseLocalPath)
-      .option('--manifest', 'write Kubernetes objects for `kubectl apply --server-side`', false)
+      .option(
+        '--manifest',
+        'write Kubernetes objects for `kubectl apply` or `kubectl replace`',
+        false,
+      )
       .option(
         '--namespace <name>',
         'with --manifest: export this namespace and its objects (or -n)',
       )
       // The short form is declared apart, because the declaration of a released flag is frozen.
       .addOption<{ n?: string }>(command.createOption('-n <name>', '').hideHelp())
+      .option(
+        '--crd <name>',
+        'with --manifest: export this definition, its objects and what they own',
+      )
       .option('--deleted', 'with --manifest: export the last state before a deletion', false)
       .option(...sinceFlag)
       .option('--all', 'with --manifest: also export generated objects and finished Jobs', false)
+      .option('--list-left-out', 'with --manifest: only list the objects that are left out', false)
+      .option(
+        '--field-managers',
+        'with --manifest: only print the commands that restore the field managers',
+        false,
+      )
       .option(
         '--encryption-provider-config <file>',
         "with --manifest: the API server's encryption configuration file",
@@ -58,14 +72,11 @@ export const exportCommand = defineCommand({
     if (flags.nested) checkNestedFlags({ prefix, format, folder, isManifest })
     if (isManifest) {
       if (format !== undefined) throw new UsageError('--manifest always writes YAML')
-      const deleted = flags.deleted ? { since: flags.since } : undefined
-      if (deleted !== undefined && namespace === undefined && prefix === '') {
-        throw new UsageError('--deleted needs --namespace, a key or a prefix')
+      const manifest = {
+        ...parseManifestFlags({ ...flags, namespace }, prefix),
+        encryptionConfig,
+        folder,
       }
-      if (deleted?.since !== undefined && namespace !== undefined) {
-        throw new UsageError('--since cannot be used with --namespace, whose last deletion is used')
-      }
-      const manifest = { namespace, deleted, keepsAll: flags.all, encryptionConfig, folder }
       return { directory, from, to: { manifest } }
     }
     const manifestFlag = [
@@ -73,6 +84,9 @@ export const exportCommand = defineCommand({
       encryptionConfig !== undefined && '--encryption-provider-config',
       flags.deleted && '--deleted',
       flags.all && '--all',
+      flags.crd !== undefined && '--crd',
+      flags.listLeftOut && '--list-left-out',
+      flags.fieldManagers && '--field-managers',
     ].find(Boolean)
     if (manifestFlag) throw new UsageError(`${manifestFlag} needs --manifest`)
     if (flags.nested) return { directory, from, to: { nested: true } }
@@ -92,7 +106,7 @@ export const exportCommand = defineCommand({
       const directory = coveredDirectory(source, options.directory)
       if ('manifest' in to) {
         const { exportManifests } = await import('./export/manifest.js')
-        return exportManifests(ctx, source, { ...to.manifest, directory })
+        return exportManifests(ctx, source, { ...to.manifest, directory, from })
       }
       if ('nested' in to) {
         const { exportNested } = await import('./export/nested.js')
@@ -154,6 +168,42 @@ function parseExportFormat(text: string): ExportFormat {
   const format = formats.find((candidate) => candidate === text)
   if (format !== undefined) return format
   throw new ValueError(`must be one of ${formats.join(', ')}`)
+}
+
+interface ManifestFlags {
+  readonly namespace: string | undefined
+  readonly crd?: string | undefined
+  readonly deleted: boolean
+  readonly since?: Since | undefined
+  readonly all: boolean
+  readonly listLeftOut: boolean
+  readonly fieldManagers: boolean
+  readonly toDir?: string | undefined
+}
+
+function parseManifestFlags(flags: ManifestFlags, prefix: string) {
+  const { namespace, crd: definition, since, listLeftOut, fieldManagers } = flags
+  const [container, otherContainer] = [
+    namespace !== undefined && '--namespace',
+    definition !== undefined && '--crd',
+  ].filter(Boolean)
+  if (otherContainer) throw new UsageError('--crd cannot be used with --namespace')
+  if (flags.deleted && !container && prefix === '') {
+    throw new UsageError('--deleted needs --namespace, a key or a prefix, or --crd')
+  }
+  if (since !== undefined && container) {
+    throw new UsageError(`--since cannot be used with ${container}, whose last deletion is used`)
+  }
+  const outputFlags = [
+    listLeftOut && '--list-left-out',
+    fieldManagers && '--field-managers',
+    flags.toDir !== undefined && '--to-dir',
+  ].filter(Boolean)
+  if (outputFlags.length > 1)
+    throw new UsageError(outputFlags.slice(0, 2).join(' cannot be used with '))
+  const output = listLeftOut ? 'left-out' : fieldManagers ? 'field-managers' : 'manifests'
+  const deleted = flags.deleted ? { since } : undefined
+  return { namespace, definition, deleted, keepsAll: flags.all, output } as const
 }
 
 function checkNestedFlags(flags: {

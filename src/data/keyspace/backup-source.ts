@@ -80,6 +80,11 @@ class BackupSource extends RecordsSource {
     this.#clock = clock
   }
 
+  get earlierHistory(): number | undefined {
+    const { chain, history } = this.#backup
+    return history === chain.histories.at(-1) ? undefined : history.number
+  }
+
   override get timeline(): string {
     return `history ${this.#backup.history.id}`
   }

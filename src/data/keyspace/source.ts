@@ -85,6 +85,8 @@ export interface Source {
   readonly directory?: KeyDirectory
   /** False for any other input of `import`, which also has a `directory`. */
   readonly isExport?: boolean
+  /** Only for a backup that is not read in its newest history: the number of the history. */
+  readonly earlierHistory?: number | undefined
   /** Sentences that tell the user which state was opened, where the argument leaves that open. */
   readonly notices?: readonly string[]
   /** Returns the revision at which everything is read, or 0 if the source has no revisions. */

@@ -54,3 +54,35 @@ export function objectsAt(object: Json | undefined, ...path: string[]): JsonObje
   const value = valueAt(object, path)
   return Array.isArray(value) ? value.filter(isJsonObject) : []
 }
+
+export const omit = (object: JsonObject, names: readonly string[]): JsonObject =>
+  Object.fromEntries(Object.entries(object).filter(([name]) => !names.includes(name)))
+
+/**
+ * Returns a copy with `update` applied to the object at `path`, or `object` itself if there is
+ * none.
+ */
+export function updateAt(
+  object: JsonObject,
+  path: readonly string[],
+  update: (target: JsonObject) => JsonObject,
+): JsonObject {
+  const [name, ...rest] = path
+  if (name === undefined) return update(object)
+  const child = object[name]
+  return isJsonObject(child) ? { ...object, [name]: updateAt(child, rest, update) } : object
+}
+
+/** Like `updateAt`, for each object in the list at `path`. */
+export function updateItemsAt(
+  object: JsonObject,
+  path: readonly string[],
+  update: (item: JsonObject) => JsonObject,
+): JsonObject {
+  const name = path.at(-1) ?? ''
+  return updateAt(object, path.slice(0, -1), (parent) =>
+    Array.isArray(parent[name])
+      ? { ...parent, [name]: objectsAt(parent, name).map(update) }
+      : parent,
+  )
+}

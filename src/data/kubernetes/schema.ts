@@ -42,6 +42,13 @@ export function findMessageNumber(apiVersion: string, kind: string): string | un
     ?.slice(kind.length + 1)
 }
 
+/** Returns every kind of the table in each of its API versions. */
+export const listKinds = (): { apiVersion: string; kind: string }[] =>
+  kinds.split('\n').flatMap((line) => {
+    const [apiVersion = '', ...entries] = line.split(' ')
+    return entries.map((entry) => ({ apiVersion, kind: entry.replace(/=.*/, '') }))
+  })
+
 let lines: readonly string[] | undefined
 const fieldCache = new Map<string, readonly Field[]>()
 

@@ -5,7 +5,7 @@ import path from 'node:path'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { isJsonObject, parseExactJson } from '../../../src/data/kubernetes/json.js'
-import { toManifest } from '../../../src/data/kubernetes/manifest.js'
+import { toManifest } from '../../../src/data/kubernetes/manifest/manifest.js'
 import { decodeKubernetesObject, isKubernetesObject } from '../../../src/data/kubernetes/object.js'
 
 interface Recorded {
@@ -51,7 +51,8 @@ test('a manifest omits only the fields that the API server writes', () => {
     .concat('generation', 'managedFields', 'ownerReferences', 'resourceVersion', 'selfLink', 'uid')
     .map((name) => `.metadata.${name}`)
   const claim = ['.spec.claimRef.resourceVersion', '.spec.claimRef.uid']
-  expect([...new Set(omitted)].toSorted()).toEqual([...metadata, ...claim, '.status'])
+  const pod = ['.spec.preemptionPolicy', '.spec.priority']
+  expect([...new Set(omitted)].toSorted()).toEqual([...metadata, ...claim, ...pod, '.status'])
 })
 
 /** Encodes a protobuf message whose fields are strings or nested messages. */

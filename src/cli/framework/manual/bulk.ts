@@ -14,12 +14,14 @@ written and the key is named.
 With --to-dir, it writes one file per key, for up to 100,000 keys, into a directory that \`import\`
 can read. docs/reference/file-formats.md describes the file names.
 
-With --manifest, it writes Kubernetes objects for \`kubectl apply --server-side\`: a single object,
-all objects of a kind, or a namespace. It leaves out finished Jobs and what Kubernetes creates
+With --manifest, it writes Kubernetes objects for kubectl, in a version that the cluster serves: a
+single object, all objects of a kind, a namespace, or with --crd a CustomResourceDefinition with its
+objects and what they own. It leaves out finished Jobs and what Kubernetes or an operator creates
 again, but keeps Secrets, ConfigMaps and claims. Standard error lists what is left out, and the
-commands that free the claims' volumes. Objects that cannot be read are listed, and the exit code is
-then 1. With --deleted, it exports the last state before the deletion began, and writes nothing
-unless every object can be read.
+commands to run: \`kubectl apply --server-side\` for missing objects, and \`kubectl replace\` for
+those that exist. Objects that cannot be read or converted are listed, and the exit code is then 1.
+With --deleted, it exports the last state before the deletion began, and writes nothing unless every
+object can be read. docs/guides/kubernetes.md has the procedures.
 
 With --format env, keys become environment variables, named as for \`env\`.
 - export everything under app
@@ -37,6 +39,9 @@ $ tsctl import conf
 $ tsctl export app --format env
 - restore a deleted Kubernetes namespace
 $ tsctl export --manifest -n shop --deleted | kubectl apply --server-side -f -
+! needs another cluster
+- undo a change to a Deployment
+$ tsctl export --manifest /registry/deployments/shop/web --from 20m | kubectl replace -f -
 ! needs another cluster
 - restore a Kubernetes namespace from a snapshot
 $ tsctl export --manifest -n shop --from backup.db | kubectl apply --server-side -f -

@@ -32,7 +32,9 @@ afterAll(async () => {
 const metadata = (name: string, uid: string, more = {}) => ({
   metadata: { name, uid, namespace: 'shop', resourceVersion: '7', ...more },
 })
-const ownedBy = (uid: string) => ({ ownerReferences: [{ uid, controller: true }] })
+const ownedBy = (uid: string, kind: string) => ({
+  ownerReferences: [{ apiVersion: 'apps/v1', kind, uid, controller: true }],
+})
 
 /**
  * Objects stored as JSON, as custom resources and old clusters are. They are listed in key order.
@@ -57,11 +59,15 @@ const shopObjects = [
     type: 'v1 Pod',
     rest: { metadata: { name: 'shop', namespace: 'other' } },
   },
-  { key: 'pods/shop/web-1', type: 'v1 Pod', rest: metadata('web-1', '6', ownedBy('7')) },
+  {
+    key: 'pods/shop/web-1',
+    type: 'v1 Pod',
+    rest: metadata('web-1', '6', ownedBy('7', 'ReplicaSet')),
+  },
   {
     key: 'replicasets/shop/web',
     type: 'apps/v1 ReplicaSet',
-    rest: metadata('web', '7', ownedBy('4')),
+    rest: metadata('web', '7', ownedBy('4', 'Deployment')),
   },
 ]
 
@@ -90,7 +96,8 @@ test('exports a namespace in apply order, without the objects that controllers c
   expect([code, stderr]).toEqual([
     0,
     'left out, because Kubernetes creates them as needed (--all keeps them):\n' +
-      '  Event: e\n  Pod: web-1\n  ReplicaSet.apps: web\n',
+      '  Event: e\n  Pod: web-1 (owned by ReplicaSet.apps)\n' +
+      '  ReplicaSet.apps: web (owned by Deployment.apps)\n',
   ])
   expect(documents.map(({ kind, metadata: { name } }) => `${kind} ${name}`)).toEqual([
     ...['Namespace shop', 'ConfigMap c', 'Deployment web', 'Gizmo one', 'Gizmo one'],

@@ -4,59 +4,19 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { parseAllDocuments } from 'yaml'
-import { Etcd } from '../../../../src/sdk/client/client.js'
-import {
-  encodeDataObject,
-  jsonObject,
-  type ObjectFields,
-  protobufField,
-} from '../../../data/kubernetes/objects.js'
-import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
+import { encodeDataObject, protobufField } from '../../../data/kubernetes/objects.js'
 import { startSyntheticBackup } from '../../../support/synthetic-backup.js'
 import { run } from '../../framework/run.js'
+import { ownedBy, terminating, useKubernetesStore } from './kubernetes-store.js'
 
+const { tsctl, exportManifest, currentRevision, put, putValue, remove, endpoint } =
+  useKubernetesStore()
 let dir = ''
-let server: EmbeddedServer
-let etcd: Etcd
 beforeAll(async () => {
   dir = await mkdtemp(path.join(tmpdir(), 'namespace-'))
-  server = await startEmbedded({ storage: 'memory' })
-  etcd = new Etcd(server.endpoint)
 })
-afterAll(async () => {
-  await etcd.close()
-  await server[Symbol.asyncDispose]()
-  await rm(dir, { recursive: true, force: true })
-})
+afterAll(() => rm(dir, { recursive: true, force: true }))
 
-const tsctl = (...args: string[]) =>
-  run(args, { connection: 'real', env: { ETCDCTL_ENDPOINTS: server.endpoint } })
-
-async function exportManifest(...args: string[]) {
-  const { code, stdout, stderr } = await tsctl('export', '--manifest', ...args)
-  const documents = [parseAllDocuments(`${stdout}`)].flat().map((document) => document.toJS())
-  const names = documents.map(({ kind, metadata }) => `${kind} ${metadata.name}`)
-  return { code, stderr, documents, names }
-}
-
-const currentRevision = async (): Promise<number> =>
-  JSON.parse(`${(await tsctl('get', 'x', '-w', 'json')).stdout}`).header.revision
-
-/** Stores an object under `RESOURCE/NAMESPACE/NAME` or `RESOURCE/NAME`. */
-async function put(location: string, type: string, fields: ObjectFields = {}): Promise<void> {
-  const [name = '', namespace] = location.split('/').slice(1).reverse()
-  const metadata = { namespace, ...fields.metadata }
-  await etcd.put(`/registry/${location}`, jsonObject(type, name, { ...fields, metadata }))
-}
-
-const remove = (...locations: string[]) =>
-  Promise.all(locations.map((location) => tsctl('del', `/registry/${location}`)))
-
-const ownedBy = (name: string, type = {}) => ({
-  metadata: { ownerReferences: [{ ...type, uid: `uid-${name}`, controller: true }] },
-})
-const terminating = { metadata: { deletionTimestamp: '2026-12-23T14:05:00Z' } }
 const condition = (type: string, status = 'True') => ({
   status: { conditions: [{ type, status }] },
 })
@@ -68,8 +28,11 @@ describe('the selection', () => {
     await put('configmaps/a/tuning', 'v1 ConfigMap', ownedBy('db'))
     await put('persistentvolumeclaims/a/data', 'v1 PersistentVolumeClaim', ownedBy('db'))
     await put('pods/a/db-0', 'v1 Pod', ownedBy('db'))
-    const pod = { apiVersion: 'v1', kind: 'Pod' }
-    await put('persistentvolumeclaims/a/db-0-tmp', 'v1 PersistentVolumeClaim', ownedBy('db-0', pod))
+    await put(
+      'persistentvolumeclaims/a/db-0-tmp',
+      'v1 PersistentVolumeClaim',
+      ownedBy('db-0', 'v1 Pod'),
+    )
     await put('jobs/a/done', 'batch/v1 Job', condition('Complete'))
     await put('jobs/a/failed', 'batch/v1 Job', condition('Failed'))
     await put('jobs/a/running', 'batch/v1 Job', condition('Complete', 'False'))
@@ -92,9 +55,10 @@ describe('the selection', () => {
         'Job cook',
       ],
     ])
-    expect(stderr).toContain(
-      '(--all keeps them):\n  PersistentVolumeClaim: db-0-tmp\n  Pod: db-0\n',
+    expect(stderr).toMatch(
+      /Kubernetes creates.*\n {2}PersistentVolumeClaim: db-0-tmp \(owned by Pod/,
     )
+    expect(stderr).toMatch(/an operator.*\n {2}Pod: db-0 \(owned by Database.example.com db\)\n/)
     expect(stderr).toContain(
       'run again (--all keeps them):\n  Job.batch: done, failed\n  Pod: once\n',
     )
@@ -117,16 +81,21 @@ describe('a namespace in use', () => {
     await put('resourcequotas/u/quota', 'v1 ResourceQuota')
     const status = { replicas: 2, updatedReplicas: 1 }
     await put('deployments/u/paused', 'apps/v1 Deployment', { spec: { paused: true }, status })
-    await put('replicasets/u/paused-1', 'apps/v1 ReplicaSet', ownedBy('paused'))
-    await put('pods/u/paused-1-a', 'v1 Pod', ownedBy('paused-1'))
+    await put(
+      'replicasets/u/paused-1',
+      'apps/v1 ReplicaSet',
+      ownedBy('paused', 'apps/v1 Deployment'),
+    )
+    await put('pods/u/paused-1-a', 'v1 Pod', ownedBy('paused-1', 'apps/v1 ReplicaSet'))
     await put('statefulsets/u/canary', 'apps/v1 StatefulSet', { status })
     await put('statefulsets/u/steady', 'apps/v1 StatefulSet', {
       status: { ...status, replicas: 1 },
     })
-    await put('pods/u/debugged', 'v1 Pod', { spec: { ephemeralContainers: [{ name: 'sh' }] } })
+    await put('pods/u/debugged', 'v1 Pod', {
+      spec: { ephemeralContainers: [{ name: 'sh' }], priority: 0 },
+    })
     await put('cronjobs/u/cron', 'batch/v1 CronJob')
-    const cronJob = { apiVersion: 'batch/v1', kind: 'CronJob' }
-    await put('jobs/u/cron-1', 'batch/v1 Job', ownedBy('cron', cronJob))
+    await put('jobs/u/cron-1', 'batch/v1 Job', ownedBy('cron', 'batch/v1 CronJob'))
     await put('secrets/u/token', 'v1 Secret', { type: 'kubernetes.io/service-account-token' })
     const finalizers = ['example.com/hold', 'orphan']
     await put('configmaps/u/held', 'v1 ConfigMap', {
@@ -156,14 +125,14 @@ describe('a namespace in use', () => {
     expect(manifestOf('observed')).not.toHaveProperty('status')
   })
 
-  test('loses what kubectl debug and kubectl delete have added', () => {
+  test('loses what kubectl debug, kubectl delete and admission have added', () => {
     expect(manifestOf('debugged').spec).toEqual({})
     expect(manifestOf('held').metadata.finalizers).toEqual(['example.com/hold'])
   })
 
   test.each([
-    /an operator manages them.*\n {2}Note.example.com: child\n/,
-    /left out unfinished.*\n {2}Job.batch: cron-1\n/,
+    /an operator manages them.*\n {2}Note.example.com: child \(/,
+    /left out unfinished.*\n {2}Job.batch: cron-1 \(/,
     /during a rollout.*\n {2}StatefulSet.apps: canary\n\S/,
     /own deletion had begun.*\n {2}ConfigMap: held\n/,
     /without their token.*\n {2}Secret: token\n/,
@@ -175,7 +144,7 @@ describe('a namespace in use', () => {
 test('changes no contents, and removes only the fields that the schema lacks', async () => {
   const data = { bom: '\ufefffirst\nsecond\n', unknownFields: 'keep' }
   const extra = [protobufField(99, 'new')]
-  await etcd.put(
+  await putValue(
     '/registry/configmaps/shop/c',
     encodeDataObject('ConfigMap', { name: 'c', data, extra }),
   )
@@ -192,7 +161,7 @@ test('names the objects that server-side apply rejects or changes', async () => 
   }
   const { stderr } = await exportManifest('-n', 'text')
   expect(stderr).toMatch(
-    /^.*kubectl create.*\n {2}ConfigMap: del\n.*kubectl replace.*\n {2}ConfigMap: nel\n$/,
+    /^.*rejects ConfigMap text\/del.*\n.*text\/del .*kubectl create.*\n.*changes.*\n.*nel .*replace.*\n$/,
   )
 })
 
@@ -257,7 +226,7 @@ describe('--deleted', () => {
   /** The last revision before the deletion of the namespace `d`. */
   let complete = 0
   beforeAll(async () => {
-    const backup = await startSyntheticBackup(dir, server.endpoint)
+    const backup = await startSyntheticBackup(dir, endpoint())
     await put('namespaces/d', 'v1 Namespace')
     await put('configmaps/d/obsolete', 'v1 ConfigMap')
     await remove('configmaps/d/obsolete')
@@ -279,8 +248,8 @@ describe('--deleted', () => {
   test('chooses the last moment before the deletion began, and says which', async () => {
     const { code, names, documents, stderr } = await exportManifest('-n', 'd', '--deleted')
     expect([code, names, documents[1].data]).toEqual([0, wholeNamespace, { a: 'bmV3' }])
-    expect(stderr).toBe(
-      `the deletion of the namespace d began at revision ${complete + 1}; exporting revision ${complete}\n`,
+    expect(stderr.split('\n')[0]).toBe(
+      `the deletion of the namespace d began at revision ${complete + 1}; exporting revision ${complete}`,
     )
   })
 
@@ -333,7 +302,7 @@ describe('--deleted', () => {
 
   test('writes nothing if an object cannot be read', async () => {
     await put('namespaces/e', 'v1 Namespace')
-    await etcd.put('/registry/secrets/e/s', 'k8s:enc:aescbc:v1:key1:x')
+    await putValue('/registry/secrets/e/s', 'k8s:enc:aescbc:v1:key1:x')
     await put('namespaces/e', 'v1 Namespace', terminating)
     const { code, names, stderr } = await exportManifest('-n', 'e', '--deleted')
     expect([code, names, stderr]).toEqual([
@@ -341,6 +310,27 @@ describe('--deleted', () => {
       [],
       expect.stringContaining('/secrets/e/s: it is encrypted'),
     ])
+  })
+
+  test('needs no key for an older version, or for a Secret with the name of the namespace', async () => {
+    const encrypted = 'k8s:enc:aescbc:v1:retired:x'
+    await putValue('/registry/namespaces/old', encrypted)
+    await putValue('/registry/secrets/other/old', encrypted)
+    await put('namespaces/old', 'v1 Namespace')
+    await put('namespaces/old', 'v1 Namespace', terminating)
+    await remove('namespaces/old')
+    const { code, names } = await exportManifest('-n', 'old', '--deleted')
+    expect([code, names]).toEqual([0, ['Namespace old']])
+  })
+
+  test('refuses a moment that an unreadable version of the namespace may follow', async () => {
+    await put('namespaces/dark', 'v1 Namespace')
+    await putValue('/registry/namespaces/dark', 'k8s:enc:aescbc:v1:retired:x')
+    for (const step of [async () => {}, () => remove('namespaces/dark')]) {
+      await step()
+      const { code, stderr } = await exportManifest('-n', 'dark', '--deleted')
+      expect([code, stderr]).toEqual([1, expect.stringMatching(/dark cannot be read.*retired/)])
+    }
   })
 
   test('refuses a namespace that exists again', async () => {
@@ -362,7 +352,7 @@ describe('--deleted', () => {
     await remove('namespaces/twice')
     const { stderr } = await exportManifest('-n', 'twice', '--deleted')
     expect(stderr).toMatch(
-      new RegExp(`exporting revision ${first + 2}\nit was also deleted .* revision ${first}\n$`),
+      new RegExp(`exporting revision ${first + 2}\nit was also deleted .* revision ${first}\n`),
     )
   })
 
@@ -388,6 +378,9 @@ describe('--deleted', () => {
   test.each([
     [['--deleted'], '--deleted needs --manifest'],
     [['--all'], '--all needs --manifest'],
+    [['--crd', 'a.b'], '--crd needs --manifest'],
+    [['--manifest', '--crd', 'a.b', '-n', 'd'], '--crd cannot be used with --namespace'],
+    [['--manifest', '--field-managers', '--to-dir', 'd'], 'cannot be used with --to-dir'],
     [['--manifest', '--deleted'], 'needs --namespace, a key or a prefix'],
     [['--manifest', '--deleted', '-n', 'd', '--since', '5'], '--since cannot be used'],
   ])('rejects %j', async (args, message) => {

@@ -1,9 +1,10 @@
 // This module turns a stored Kubernetes object into a manifest for `kubectl apply`. It removes the
 // fields that the API server and the controllers write, which would be rejected or would tie the
 // new object to objects that no longer exist.
-import { ownValue } from '../../platform/own-value.js'
-import { isJsonObject, type Json, type JsonObject, objectAt, objectsAt } from './json.js'
-import { groupKindOf, isThirdPartyKind } from './kinds.js'
+import { ownValue } from '../../../platform/own-value.js'
+import { type JsonObject, objectAt, objectsAt, omit, updateAt } from '../json.js'
+import { groupKindOf } from '../kinds.js'
+import { isCustomKind } from './built-in-kinds.js'
 
 /**
  * The metadata fields that are removed because the API server or a controller sets them. In
@@ -54,7 +55,7 @@ export function toManifest(object: JsonObject): JsonObject {
  * be the only record of something. The field managers show how it was written.
  */
 function isStatusContent(object: JsonObject): boolean {
-  if (!isThirdPartyKind(groupKindOf(object))) return false
+  if (!isCustomKind(groupKindOf(object))) return false
   const entries = objectsAt(object, 'metadata', 'managedFields')
   return (
     entries.some((entry) => objectAt(entry, 'fieldsV1', 'f:status') !== undefined) &&
@@ -62,16 +63,30 @@ function isStatusContent(object: JsonObject): boolean {
   )
 }
 
-/** `kubectl delete --cascade` adds these finalizers. They would decide how the next one works. */
+/** A deletion adds these finalizers. They would decide how the next one works. */
+const deletionFinalizers = [
+  'orphan',
+  'foregroundDeletion',
+  'customresourcecleanup.apiextensions.k8s.io',
+]
+
 function withoutDeletionFinalizers(metadata: JsonObject): JsonObject {
   const { deletionTimestamp, finalizers } = metadata
   if (deletionTimestamp === undefined || !Array.isArray(finalizers)) return metadata
-  const kept = finalizers.filter((name) => name !== 'orphan' && name !== 'foregroundDeletion')
+  const kept = finalizers.filter((name) => !deletionFinalizers.includes(name))
   return kept.length === 0 ? omit(metadata, ['finalizers']) : { ...metadata, finalizers: kept }
 }
 
+const withoutAnnotations = (object: JsonObject, names: readonly string[]): JsonObject =>
+  updateAt(object, ['metadata', 'annotations'], (fields) => omit(fields, names))
+
 /** The additional cleanup that some kinds of object need, by `groupKindOf`. */
 const cleanersByKind: Readonly<Record<string, (object: JsonObject) => JsonObject>> = {
+  // Remove the counters of rollouts, which continue when an earlier version is restored.
+  'Deployment.apps': (deployment) =>
+    withoutAnnotations(deployment, ['deployment.kubernetes.io/revision']),
+  'DaemonSet.apps': (daemonSet) =>
+    withoutAnnotations(daemonSet, ['deprecated.daemonset.template.generation']),
   // Remove the generated selector and labels, because they refer to the uid of the old Job.
   'Job.batch': (job) => {
     const selector = objectAt(job, 'spec', 'selector', 'matchLabels')
@@ -87,52 +102,19 @@ const cleanersByKind: Readonly<Record<string, (object: JsonObject) => JsonObject
   // Remove the old claim's uid, so that a new claim with the same name can bind the volume.
   PersistentVolume: (volume) =>
     updateAt(volume, ['spec', 'claimRef'], (claim) => omit(claim, ['uid', 'resourceVersion'])),
-  PersistentVolumeClaim: (claim) =>
-    updateAt(claim, ['metadata', 'annotations'], (fields) => omit(fields, bindingAnnotations)),
-  // Remove the containers of `kubectl debug`, because a new Pod must not have any.
-  Pod: (pod) => updateAt(pod, ['spec'], (spec) => omit(spec, ['ephemeralContainers'])),
+  PersistentVolumeClaim: (claim) => withoutAnnotations(claim, bindingAnnotations),
+  // Remove the containers of `kubectl debug`, because a new Pod must not have any. Admission fills
+  // in the priority, and rejects a Pod that has another one than its class or the default has now.
+  Pod: (pod) =>
+    updateAt(pod, ['spec'], (spec) =>
+      omit(spec, ['ephemeralContainers', 'priority', 'preemptionPolicy']),
+    ),
   // Remove a service account's token, because the account will have a new uid. The controller then
   // issues a new token.
   Secret: (secret) => {
     if (!isAccountToken(secret)) return secret
     const uid = 'kubernetes.io/service-account.uid'
     const { data: _, ...rest } = secret
-    return updateAt(rest, ['metadata', 'annotations'], (fields) => omit(fields, [uid]))
+    return withoutAnnotations(rest, [uid])
   },
-}
-
-/**
- * Returns what server-side apply does to a manifest that it cannot store faithfully. kubectl sends
- * some control characters unescaped, however the manifest spells them, and the API server parses
- * the request as YAML. YAML forbids most of them, and turns U+0085 into a space.
- */
-export function findApplyDefect(manifest: JsonObject): 'rejected' | 'changed' | undefined {
-  if (containsText(manifest, /[\x7f-\x84\x86-\x9f\ufffe\uffff]/)) return 'rejected'
-  return containsText(manifest, /\x85/) ? 'changed' : undefined
-}
-
-function containsText(value: Json, pattern: RegExp): boolean {
-  if (typeof value === 'string') return pattern.test(value)
-  if (typeof value !== 'object' || value === null) return false
-  return Object.entries(value).some(
-    ([name, child]) => pattern.test(name) || containsText(child, pattern),
-  )
-}
-
-const omit = (object: JsonObject, names: readonly string[]): JsonObject =>
-  Object.fromEntries(Object.entries(object).filter(([name]) => !names.includes(name)))
-
-/**
- * Returns a copy with `update` applied to the object at `path`, or `object` itself if there is
- * none.
- */
-function updateAt(
-  object: JsonObject,
-  path: string[],
-  update: (target: JsonObject) => JsonObject,
-): JsonObject {
-  const [name, ...rest] = path
-  if (name === undefined) return update(object)
-  const child = object[name]
-  return isJsonObject(child) ? { ...object, [name]: updateAt(child, rest, update) } : object
 }

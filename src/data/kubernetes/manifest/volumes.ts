@@ -2,7 +2,7 @@
 // claim is deleted, its volume's reclaim policy applies. Retain leaves the volume Released, with
 // the old claim's uid in `spec.claimRef`, and no new claim can bind it until that uid is removed.
 // Delete and Recycle destroy the data.
-import { type JsonObject, objectAt, stringAt } from './json.js'
+import { type JsonObject, objectAt, stringAt } from '../json.js'
 
 export interface BoundClaim {
   readonly name: string

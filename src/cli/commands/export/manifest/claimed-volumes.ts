@@ -1,14 +1,14 @@
 // This module reads the PersistentVolumes of the claims in an export. They belong to no namespace,
 // so they are not part of the export and have usually outlived their claims.
-import { findDeletedKeys } from '../../../data/keyspace/deleted/deleted-keys.js'
-import type { Source } from '../../../data/keyspace/source.js'
-import type { ObjectSummary } from '../../../data/kubernetes/selection.js'
-import { tryParseObject } from '../../../data/kubernetes/stored-object.js'
-import { assessVolume } from '../../../data/kubernetes/volumes.js'
-import type { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
-import type { CommandContext } from '../../framework/command.js'
-import type { ClaimedVolume } from './manifest-notes.js'
-import { type ExportScope, getIfPermitted } from './namespace-deletion.js'
+import { findDeletedKeys } from '../../../../data/keyspace/deleted/deleted-keys.js'
+import type { Source } from '../../../../data/keyspace/source.js'
+import type { ObjectSummary } from '../../../../data/kubernetes/manifest/selection.js'
+import { assessVolume } from '../../../../data/kubernetes/manifest/volumes.js'
+import { tryParseObject } from '../../../../data/kubernetes/stored-object.js'
+import type { KeyValueView } from '../../../../protocol/etcd/key-value-view.js'
+import type { CommandContext } from '../../../framework/command.js'
+import type { ClaimedVolume } from './notes.js'
+import { type ExportScope, getIfPermitted } from './scope.js'
 
 /** Returns earlier states of volumes, in any order. It leaves out those that it does not know. */
 export type VolumeLookup = (
@@ -17,7 +17,7 @@ export type VolumeLookup = (
 
 /** Returns the state of the volume of each bound claim among `objects`. */
 export async function inspectVolumes(
-  { source, keys, earlierVolumes }: ExportScope & { earlierVolumes: VolumeLookup },
+  { source, keys, earlierVolumes }: ExportScope & { earlierVolumes: VolumeLookup | undefined },
   objects: readonly (ObjectSummary & { key: Buffer })[],
 ): Promise<ClaimedVolume[]> {
   const claims = objects.flatMap(({ key, boundClaim: claim }) => {
@@ -31,7 +31,7 @@ export async function inspectVolumes(
   const byKey = (kvs: readonly (KeyValueView | undefined)[]) =>
     new Map(kvs.map((kv) => [kv?.key.toString(), tryParseObject(kv, keys)]))
   const latest = byKey(await getIfPermitted(source, volumeKeys))
-  const earlier = byKey(await earlierVolumes(volumeKeys))
+  const earlier = byKey((await earlierVolumes?.(volumeKeys)) ?? [])
   return claims.map(({ claim, volumeKey }) => ({
     claim,
     state: assessVolume(claim, { earlier: earlier.get(volumeKey), latest: latest.get(volumeKey) }),

@@ -1,9 +1,19 @@
 // This module decides which objects an export for `kubectl apply` leaves out. An object is left out
-// only if Kubernetes creates it again with the same effect, or if applying it would repeat work.
-import { type JsonObject, objectAt, objectsAt, stringAt } from './json.js'
-import { groupKindOf } from './kinds.js'
-import { findApplyDefect, isAccountToken, toManifest } from './manifest.js'
+// only if Kubernetes or an operator creates it again, or if applying it would repeat work.
+import { ownValue } from '../../../platform/own-value.js'
+import { type JsonObject, objectAt, objectsAt, stringAt } from '../json.js'
+import { groupKindOf } from '../kinds.js'
+import { isCustomKind } from './built-in-kinds.js'
+import { findAppliers } from './field-ownership.js'
+import { isAccountToken } from './manifest.js'
+import { restrictsPods } from './pod-security.js'
 import { type BoundClaim, toBoundClaim } from './volumes.js'
+
+export interface Controller {
+  readonly groupKind: string
+  readonly name: string
+  readonly uid: string
+}
 
 /** What an export keeps of each object between reading and writing it. */
 export interface ObjectSummary {
@@ -13,10 +23,10 @@ export interface ObjectSummary {
   /** The namespace, or an empty string for a cluster-scoped object. */
   readonly namespace: string
   readonly uid: string
-  /** The uid of the object that controls this one, if any. */
-  readonly controllerUid: string | undefined
-  /** The kind and group of that controller, as `groupKindOf` returns them. */
-  readonly controllerKind: string | undefined
+  /** The object that controls this one, if any. */
+  readonly controller: Controller | undefined
+  /** Who creates the object again when its controller has returned, if anything does. */
+  readonly creator: 'kubernetes' | 'operator' | undefined
   /** Whether the object has contents that its controller could not create again. */
   readonly holdsData: boolean
   /** Whether Kubernetes creates the object by itself, without an owner. */
@@ -30,28 +40,33 @@ export interface ObjectSummary {
   /** Whether its deletion has begun, and waits for a finalizer or a grace period. */
   readonly isTerminating: boolean
   readonly isAccountToken: boolean
-  readonly applyDefect: ReturnType<typeof findApplyDefect>
+  /** Whether it is a Namespace with a Pod Security level. */
+  readonly restrictsPods: boolean
+  /** The managers that have written it with server-side apply. */
+  readonly appliers: readonly string[]
   readonly boundClaim: BoundClaim | undefined
 }
 
 export function summarizeObject(object: JsonObject): ObjectSummary {
   const groupKind = groupKindOf(object)
-  const controller = objectsAt(object, 'metadata', 'ownerReferences').find(
-    (reference) => reference.controller === true,
+  const reference = objectsAt(object, 'metadata', 'ownerReferences').find(
+    ({ controller }) => controller === true,
   )
+  const controller = reference && {
+    groupKind: groupKindOf(reference),
+    name: stringAt(reference, 'name') ?? '',
+    uid: stringAt(reference, 'uid') ?? '',
+  }
   // The claim of an ephemeral volume ends with its Pod. A new Pod rejects one that it does not own.
-  const isEphemeral =
-    groupKind === 'PersistentVolumeClaim' &&
-    controller !== undefined &&
-    groupKindOf(controller) === 'Pod'
+  const isEphemeral = groupKind === 'PersistentVolumeClaim' && controller?.groupKind === 'Pod'
   return {
     kind: String(object.kind),
     groupKind,
     name: stringAt(object, 'metadata', 'name') ?? '',
     namespace: stringAt(object, 'metadata', 'namespace') ?? '',
     uid: stringAt(object, 'metadata', 'uid') ?? '',
-    controllerUid: stringAt(controller, 'uid'),
-    controllerKind: controller && groupKindOf(controller),
+    controller,
+    creator: controller && findCreator(object, controller),
     holdsData: dataKinds.includes(groupKind) && !isEphemeral,
     isGenerated: isGenerated(object, groupKind),
     isFinished: isFinished(object, groupKind),
@@ -59,12 +74,46 @@ export function summarizeObject(object: JsonObject): ObjectSummary {
     hasOutdatedPods: hasOutdatedPods(object, groupKind),
     isTerminating: stringAt(object, 'metadata', 'deletionTimestamp') !== undefined,
     isAccountToken: isAccountToken(object),
-    applyDefect: findApplyDefect(toManifest(object)),
+    restrictsPods: groupKind === 'Namespace' && restrictsPods(object),
+    appliers: findAppliers(object),
     boundClaim: groupKind === 'PersistentVolumeClaim' ? toBoundClaim(object) : undefined,
   }
 }
 
 const dataKinds = ['Secret', 'ConfigMap', 'PersistentVolumeClaim', 'PersistentVolume']
+
+/** The kinds that the controllers of Kubernetes create, by the kind of their owner. */
+const createdKindsByOwner: Readonly<Record<string, readonly string[]>> = {
+  'Deployment.apps': ['ReplicaSet.apps'],
+  'ReplicaSet.apps': ['Pod'],
+  ReplicationController: ['Pod'],
+  'StatefulSet.apps': ['Pod', 'ControllerRevision.apps'],
+  'DaemonSet.apps': ['Pod', 'ControllerRevision.apps'],
+  'CronJob.batch': ['Job.batch'],
+  'Job.batch': ['Pod'],
+  Pod: ['PersistentVolumeClaim', 'ResourceClaim.resource.k8s.io'],
+}
+
+const sliceControllers = [
+  'endpointslice-controller.k8s.io',
+  'endpointslicemirroring-controller.k8s.io',
+]
+
+/** Drivers publish these kinds, and make a Node or a workload their owner. */
+const driverKinds = ['ResourceSlice.resource.k8s.io', 'CSIStorageCapacity.storage.k8s.io']
+
+function findCreator(object: JsonObject, owner: Controller): ObjectSummary['creator'] {
+  const groupKind = groupKindOf(object)
+  if (isCustomKind(groupKind) || isCustomKind(owner.groupKind) || driverKinds.includes(groupKind)) {
+    return 'operator'
+  }
+  const manager = stringAt(object, 'metadata', 'labels', 'endpointslice.kubernetes.io/managed-by')
+  const isCreated =
+    groupKind === 'EndpointSlice.discovery.k8s.io'
+      ? sliceControllers.includes(manager ?? '')
+      : ownValue(createdKindsByOwner, owner.groupKind)?.includes(groupKind)
+  return isCreated ? 'kubernetes' : undefined
+}
 
 function isGenerated(object: JsonObject, groupKind: string): boolean {
   const { name, labels } = objectAt(object, 'metadata') ?? {}
@@ -126,29 +175,40 @@ export interface Selection<Summary> {
   readonly exported: readonly Summary[]
   /** Objects that Kubernetes creates again, by itself or from their exported owners. */
   readonly recreated: readonly Summary[]
+  /** Objects that an operator is expected to create again from their exported owners. */
+  readonly operated: readonly Summary[]
   /** Finished Jobs and Pods. */
   readonly finished: readonly Summary[]
 }
 
-/** Divides `candidates` into exported objects and those that are left out, keeping their order. */
+/**
+ * Divides `candidates` into exported objects and those that are left out, keeping their order.
+ * Objects for which `isRequested` returns true are always exported.
+ */
 export function selectObjects<Summary extends ObjectSummary>(
   candidates: readonly Summary[],
+  isRequested: (candidate: Summary) => boolean,
 ): Selection<Summary> {
   const activeOwners = new Set(candidates.filter(({ isPaused }) => !isPaused).map(({ uid }) => uid))
+  const groupOf = (candidate: Summary): keyof Selection<Summary> => {
+    if (isRequested(candidate)) return 'exported'
+    const { controller, holdsData, isGenerated, isFinished } = candidate
+    const hasOwner = controller !== undefined && activeOwners.has(controller.uid)
+    // If the prefix selects a single object, the user wants it even if Kubernetes recreates it.
+    const generator = isGenerated && candidates.length > 1 ? 'kubernetes' : undefined
+    const creator = generator ?? (hasOwner && !holdsData ? candidate.creator : undefined)
+    // A finished Pod of a workload counts as recreated, so that it is not listed by name.
+    if (isFinished && !(creator === 'kubernetes' && candidate.groupKind === 'Pod'))
+      return 'finished'
+    if (creator === undefined) return 'exported'
+    return creator === 'kubernetes' ? 'recreated' : 'operated'
+  }
   const selection: Record<keyof Selection<Summary>, Summary[]> = {
     exported: [],
     recreated: [],
+    operated: [],
     finished: [],
   }
-  for (const candidate of candidates) {
-    const { controllerUid, holdsData, isGenerated, isFinished } = candidate
-    const hasOwner = controllerUid !== undefined && activeOwners.has(controllerUid)
-    // If the prefix selects a single object, the user wants it even if Kubernetes recreates it.
-    const isRecreated = candidates.length > 1 && (isGenerated || (hasOwner && !holdsData))
-    // A finished Pod that has a controller counts as recreated, so that it is not listed by name.
-    const isListedAsFinished = isFinished && !(isRecreated && candidate.groupKind === 'Pod')
-    const group = isListedAsFinished ? 'finished' : isRecreated ? 'recreated' : 'exported'
-    selection[group].push(candidate)
-  }
+  for (const candidate of candidates) selection[groupOf(candidate)].push(candidate)
   return selection
 }

@@ -1,74 +1,124 @@
 // This module formats what an operator must know before applying an export of Kubernetes objects:
 // what is left out, what will run again, and what each claim needs to get its volume back.
-import { isThirdPartyKind } from '../../../data/kubernetes/kinds.js'
-import type { ObjectSummary, Selection } from '../../../data/kubernetes/selection.js'
+import { isCustomKind } from '../../../../data/kubernetes/manifest/built-in-kinds.js'
+import { isPrerelease } from '../../../../data/kubernetes/manifest/conversions.js'
+import type { Selection } from '../../../../data/kubernetes/manifest/selection.js'
 import {
   type BoundClaim,
   freeVolumeArgs,
   retainVolumeArgs,
   type VolumeState,
-} from '../../../data/kubernetes/volumes.js'
-import { quoteForLocalShell } from '../../framework/suggested-command.js'
+} from '../../../../data/kubernetes/manifest/volumes.js'
+import { quoteForLocalShell } from '../../../framework/suggested-command.js'
+import type { Candidate } from './candidates.js'
 
 /** The number of names that are listed for a kind whose objects Kubernetes creates again. */
 const listedNamesMax = 5
 
-/**
- * Returns the lines that describe a selection. `areLastStates` is true if each object is the last
- * state of a deleted key, which is usually marked for deletion.
- */
-export function describeSelection(
-  { exported, recreated, finished }: Selection<ObjectSummary>,
-  { areLastStates }: { areLastStates: boolean },
-): string[] {
-  const all = [...exported, ...recreated, ...finished]
+export const formatObjectName = ({ namespace, name }: Candidate): string =>
+  namespace === '' ? name : `${namespace}/${name}`
+
+interface SectionOptions {
+  /** The number of names on a line. By default, all are listed. */
+  readonly namesMax?: number
+  /** Returns a remark about an object. Objects of one kind with the same remark share a line. */
+  remarkOf?(object: Candidate): string | undefined
+}
+
+/** Returns a function that lists some of `all` by kind, below a title. */
+export function createSectionFormatter(all: readonly Candidate[]) {
   const hasOneNamespace = new Set(all.map(({ namespace }) => namespace).filter(Boolean)).size <= 1
-  const section = (
-    title: string,
-    objects: readonly ObjectSummary[],
-    namesMax = objects.length,
-  ): string[] => {
-    const namesByKind = new Map<string, string[]>()
-    for (const { groupKind, namespace, name } of objects) {
-      const names = namesByKind.get(groupKind) ?? []
-      names.push(hasOneNamespace || namespace === '' ? name : `${namespace}/${name}`)
-      namesByKind.set(groupKind, names)
+  return (title: string, objects: readonly Candidate[], options: SectionOptions = {}): string[] => {
+    const { namesMax = objects.length, remarkOf } = options
+    const groups = new Map<string, { kind: string; remark: string | undefined; names: string[] }>()
+    for (const object of objects) {
+      const remark = remarkOf?.(object)
+      const id = `${object.groupKind} ${remark}`
+      const group = groups.get(id) ?? { kind: object.groupKind, remark, names: [] }
+      group.names.push(hasOneNamespace ? object.name : formatObjectName(object))
+      groups.set(id, group)
     }
-    const lines = [...namesByKind].map(([kind, names]) => {
+    const lines = [...groups.values()].map(({ kind, remark, names }) => {
       const more = names.length > namesMax ? ` and ${names.length - namesMax} more` : ''
-      return `  ${kind}: ${names.slice(0, namesMax).join(', ')}${more}`
+      const listed = `${names.slice(0, namesMax).join(', ')}${more}`
+      return `  ${kind}: ${listed}${remark ? ` (${remark})` : ''}`
     })
     return lines.length === 0 ? [] : [`${title}:`, ...lines]
   }
-  const owned = exported.filter(({ controllerUid }) => controllerUid !== undefined)
+}
+
+const ownerKindOf = ({ controller }: Candidate) => controller && `owned by ${controller.groupKind}`
+
+const ownerOf = ({ controller }: Candidate) =>
+  controller && `owned by ${controller.groupKind} ${controller.name}`
+
+interface SelectionDetails {
+  /** Whether each object is the last state of a deleted key, usually marked for deletion. */
+  readonly areLastStates: boolean
+  /** The Namespaces that get their Pod Security level after their Pods. */
+  readonly restricted: readonly Candidate[]
+  /** The command that lists everything that is left out. */
+  readonly listCommand: string
+}
+
+/** Returns the lines that describe a selection. */
+export function describeSelection(
+  { exported, recreated, operated, finished }: Selection<Candidate>,
+  { areLastStates, restricted, listCommand }: SelectionDetails,
+): string[] {
+  const section = createSectionFormatter([...exported, ...recreated, ...operated, ...finished])
+  const owned = exported.filter(({ controller }) => controller !== undefined)
   const running = exported.filter(
     ({ groupKind, isFinished }) => isFinished || groupKind === 'Job.batch',
   )
-  const isCustom = ({ groupKind }: ObjectSummary): boolean => isThirdPartyKind(groupKind)
-  const isCronRun = ({ controllerKind }: ObjectSummary): boolean =>
-    controllerKind === 'CronJob.batch'
+  const isCronRun = ({ controller }: Candidate): boolean =>
+    controller?.groupKind === 'CronJob.batch'
+  const generated = recreated.filter((object) => !isCronRun(object))
+  const hasPrereleaseVersion = ({ apiVersion, groupKind, problem }: Candidate): boolean =>
+    isPrerelease(apiVersion) && !isCustomKind(groupKind) && problem === undefined
   return [
     ...section(
       'left out, because Kubernetes creates them as needed (--all keeps them)',
-      recreated.filter((object) => !isCustom(object) && !isCronRun(object)),
-      listedNamesMax,
+      generated,
+      {
+        namesMax: listedNamesMax,
+        remarkOf: ownerKindOf,
+      },
     ),
     ...section(
       'left out, because an operator manages them; check that they return (--all keeps them)',
-      recreated.filter(isCustom),
+      operated,
+      { remarkOf: ownerOf },
     ),
     ...section(
       'left out unfinished; their CronJob runs again only at its next time (--all keeps them)',
       recreated.filter(isCronRun),
+      { remarkOf: ownerOf },
     ),
     ...section(
       'left out, because they have finished and would run again (--all keeps them)',
       finished,
     ),
+    ...(generated.length > listedNamesMax
+      ? ['to list every object that is left out, with its owner:', `  ${listCommand}`]
+      : []),
+    ...section('exported without their owner, whose controller may adopt or replace them', owned, {
+      namesMax: listedNamesMax,
+      remarkOf: ownerKindOf,
+    }),
     ...section(
-      'exported without their owner, whose controller may adopt or replace them',
-      owned,
-      listedNamesMax,
+      'converted from the version in which they are stored',
+      exported.filter(({ apiVersion, storedVersion }) => apiVersion !== storedVersion),
+      { namesMax: listedNamesMax, remarkOf: (one) => `${one.storedVersion} to ${one.apiVersion}` },
+    ),
+    ...section(
+      'exported in an alpha or beta version, which another cluster may not serve',
+      exported.filter(hasPrereleaseVersion),
+      { namesMax: listedNamesMax, remarkOf: ({ apiVersion }) => apiVersion },
+    ),
+    ...section(
+      'exported twice: with the Pod Security level privileged, and after the Pods with their own',
+      restricted,
     ),
     ...section('exported, and will run from the beginning when applied', running),
     ...section(
@@ -82,14 +132,6 @@ export function describeSelection(
     ...section(
       'exported without their token; give the new one to the clients that have a copy',
       exported.filter(({ isAccountToken }) => isAccountToken),
-    ),
-    ...section(
-      'server-side apply rejects control characters in these; use `kubectl create` for them',
-      exported.filter(({ applyDefect }) => applyDefect === 'rejected'),
-    ),
-    ...section(
-      'server-side apply turns U+0085 into a space in these; correct them with `kubectl replace`',
-      exported.filter(({ applyDefect }) => applyDefect === 'changed'),
     ),
   ]
 }
@@ -161,5 +203,5 @@ function describeVolumeProblem(
   }
 }
 
-const formatKubectl = (args: readonly string[]): string =>
+export const formatKubectl = (args: readonly string[]): string =>
   ['kubectl', ...args].map(quoteForLocalShell).join(' ')

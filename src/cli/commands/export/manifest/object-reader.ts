@@ -1,12 +1,12 @@
 // An `ObjectReader` supplies the stored values for `export --manifest`, either from one moment or
 // from the last states of deleted keys. The export reads them twice, so that it never has to hold
 // all values in memory.
-import type { DeletedKeys } from '../../../data/keyspace/deleted/deleted-keys.js'
-import { directoryRanges, type KeyDirectory } from '../../../data/keyspace/key-directory.js'
-import type { PastState } from '../../../data/keyspace/source.js'
-import type { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
-import { CommandError } from '../../framework/command.js'
-import { displayText } from '../../output/display-text.js'
+import type { DeletedKeys } from '../../../../data/keyspace/deleted/deleted-keys.js'
+import { directoryRanges, type KeyDirectory } from '../../../../data/keyspace/key-directory.js'
+import type { PastState } from '../../../../data/keyspace/source.js'
+import type { KeyValueView } from '../../../../protocol/etcd/key-value-view.js'
+import { displayText } from '../../../output/display-text.js'
+import { exportError } from './scope.js'
 
 export interface ObjectReader {
   /** Yields every key-value that may belong to the export, in key order. */
@@ -16,28 +16,34 @@ export interface ObjectReader {
 }
 
 /** The number of values that are read at a time. */
-const batchSize = 64
+export const valuesPerRead = 64
 
-/** With a namespace, `scan` reads only the values of keys that have it as a path segment. */
-export function createStateReader(
-  state: PastState,
-  { directory, namespace }: { directory: KeyDirectory; namespace: string | undefined },
-): ObjectReader {
+/** Returns a reader of `allKeys`, which exist in `state` and are in key order. */
+export function createKeyListReader(state: PastState, allKeys: readonly Buffer[]): ObjectReader {
   async function* read(keys: readonly Buffer[]): AsyncGenerator<KeyValueView> {
-    for (let offset = 0; offset < keys.length; offset += batchSize) {
-      const batch = keys.slice(offset, offset + batchSize)
+    for (let offset = 0; offset < keys.length; offset += valuesPerRead) {
+      const batch = keys.slice(offset, offset + valuesPerRead)
       const kvs = await state.get(batch)
       for (const [index, key] of batch.entries()) {
         const kv = kvs[index]
-        if (kv === undefined) throw new CommandError(`${displayText(key)} is gone`, { exitCode: 1 })
+        if (kv === undefined) throw exportError(`${displayText(key)} is gone`)
         yield kv
       }
     }
   }
-  const middleSegment = Buffer.from(`/${namespace}/`)
-  const lastSegment = Buffer.from(`/${namespace}`)
-  const isWanted = ({ key }: { key: Buffer }): boolean =>
-    key.includes(middleSegment) || key.subarray(-lastSegment.length).equals(lastSegment)
+  return { scan: () => read(allKeys), read }
+}
+
+/** With a namespace, `scan` reads only the values of keys that have it at its position. */
+export function createStateReader(
+  state: PastState,
+  { directory, namespace }: { directory: KeyDirectory; namespace: string | undefined },
+): ObjectReader {
+  const { read } = createKeyListReader(state, [])
+  const isWanted = ({ key }: { key: Buffer }): boolean => {
+    const [parent, name] = key.toString().split('/').slice(-2)
+    return parent === namespace || (parent === 'namespaces' && name === namespace)
+  }
   async function* scan(): AsyncGenerator<KeyValueView> {
     for (const range of directoryRanges(directory)) {
       if (namespace === undefined) {

@@ -1,0 +1,54 @@
+// This module explains why an export of Kubernetes objects is empty.
+import { type Deletion, findDeletedKeys } from '../../../../data/keyspace/deleted/deleted-keys.js'
+import { groupByDeletion } from '../../../../data/keyspace/deleted/plan-undelete.js'
+import { formatChangeTime } from '../../../../data/keyspace/time-spec.js'
+import type { CommandContext } from '../../../framework/command.js'
+import { printNotices } from '../../../framework/sources.js'
+import { displayText } from '../../../output/display-text.js'
+import { formatDeletionStart, tryFindDeletionStart } from './deletion-start.js'
+import { namespaceContainer } from './namespace.js'
+import type { ExportScope, ManifestExportOptions } from './scope.js'
+
+/** Returns the error message for an export without objects, with their deletion if it is known. */
+export async function explainAbsence(
+  ctx: CommandContext,
+  scope: ExportScope,
+  { directory, namespace, deleted }: ManifestExportOptions,
+): Promise<string> {
+  const { source } = scope
+  const place = directory.prefix.length === 0 ? '' : ` at or below ${displayText(directory.prefix)}`
+  const objects = `${deleted ? 'deleted ' : ''}Kubernetes objects`
+  const noObjects = `there are no ${objects}${place} in ${source.name}`
+  if (deleted !== undefined || source.recordedHistory === undefined) return noObjects
+  if (namespace !== undefined) {
+    const { lastComplete, warnings } = await tryFindDeletionStart(
+      scope,
+      namespaceContainer(directory, namespace),
+    )
+    printNotices(ctx, warnings)
+    if (lastComplete === undefined) return noObjects
+    const deletion = `the namespace ${namespace} was deleted ${formatDeletionStart(lastComplete)}`
+    return `${deletion}; --deleted exports its last complete state`
+  }
+  if (directory.prefix.length === 0) return noObjects
+  const deletedKeys = await findDeletedKeys(source, {
+    directory,
+    now: ctx.clock.wall(),
+    withValues: false,
+  })
+  const { groups, keyCount } = await groupByDeletion(deletedKeys, { leases: 'skip' })
+  const [newest] = groups
+  if (newest === undefined) return noObjects
+  const when = formatDeletion(newest.deletion)
+  if (keyCount === 1) {
+    const key = newest.firstKeys.map(displayText).join()
+    return `${key} was deleted ${when}; --deleted exports its last state`
+  }
+  const subject = `${keyCount} objects below ${displayText(directory.prefix)} were deleted`
+  return `${subject}, the last one ${when}; --deleted exports their last states`
+}
+
+export function formatDeletion({ revision, revisionBefore, time }: Deletion): string {
+  if (revision === undefined) return `after revision ${revisionBefore}`
+  return `at revision ${revision}${time === undefined ? '' : ` (${formatChangeTime(time)})`}`
+}

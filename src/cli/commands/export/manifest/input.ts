@@ -1,0 +1,81 @@
+// This module chooses the moment and the keys that `export --manifest` reads.
+import { groupByDeletion } from '../../../../data/keyspace/deleted/plan-undelete.js'
+import type { PastState } from '../../../../data/keyspace/source.js'
+import type { CommandContext } from '../../../framework/command.js'
+import { openDeletedKeys } from '../../../framework/deleted-flags.js'
+import { formatDeletion } from './absence.js'
+import { deletedVolumeLookup, type VolumeLookup } from './claimed-volumes.js'
+import { definitionContainer, findDefinitionKeys } from './definition.js'
+import { type Container, chooseLastCompleteMoment } from './deletion-start.js'
+import { namespaceContainer } from './namespace.js'
+import {
+  createDeletedReader,
+  createKeyListReader,
+  createStateReader,
+  type ObjectReader,
+} from './object-reader.js'
+import { type ExportScope, getIfPermitted, type ManifestExportOptions } from './scope.js'
+
+export interface ExportInput {
+  readonly reader: ObjectReader
+  /** The moment before the deletion of a namespace or a definition, if that is exported. */
+  readonly earlier?: { readonly state: PastState; readonly revision: number }
+  /** Whether each object is the last state of a deleted key, from a moment of its own. */
+  readonly areLastStates?: boolean
+  /** With --since: the first revision whose deletions are exported. */
+  readonly sinceRevision?: number | undefined
+  readonly earlierVolumes?: VolumeLookup
+  /** Returns whether the user has asked for the object of a key, so that it is never left out. */
+  isRequested?(key: Buffer): boolean
+}
+
+/** Calls `action` with the input that `options` select, and closes it. */
+export async function withInput(
+  ctx: CommandContext,
+  { scope, options }: { scope: ExportScope; options: ManifestExportOptions },
+  action: (input: ExportInput) => Promise<void>,
+): Promise<void> {
+  const { source, directory } = scope
+  const { definition, deleted } = options
+  async function readState(state: PastState): Promise<ExportInput> {
+    if (definition === undefined) return { reader: createStateReader(state, options) }
+    const { keys, isRequested } = await findDefinitionKeys(ctx, scope, { state, name: definition })
+    return { reader: createKeyListReader(state, keys), isRequested }
+  }
+  if (deleted === undefined) return action(await readState(source))
+  const container = findContainer(options)
+  if (container === undefined) {
+    const query = { directory, since: deleted.since, withValues: true }
+    const deletedKeys = await openDeletedKeys(ctx, source, query)
+    const { groups } = await groupByDeletion(deletedKeys, { leases: 'skip' })
+    const [newest] = groups
+    if (newest !== undefined) {
+      const when = formatDeletion(newest.deletion)
+      ctx.warn(
+        groups.length === 1
+          ? `exporting the last state before the deletion ${when}\n`
+          : `exporting several deletions, the last one ${when}; --since limits them\n`,
+      )
+    }
+    return action({
+      reader: createDeletedReader(deletedKeys),
+      areLastStates: true,
+      sinceRevision: deleted.since && deletedKeys.afterRevision + 1,
+      earlierVolumes: deletedVolumeLookup(ctx, source),
+    })
+  }
+  const { revision, open } = await chooseLastCompleteMoment(ctx, scope, container)
+  const state = await open()
+  try {
+    const earlierVolumes: VolumeLookup = (volumeKeys) => getIfPermitted(state, volumeKeys)
+    await action({ ...(await readState(state)), earlier: { state, revision }, earlierVolumes })
+  } finally {
+    await state.close()
+  }
+}
+
+function findContainer(options: ManifestExportOptions): Container | undefined {
+  const { directory, namespace, definition } = options
+  if (namespace !== undefined) return namespaceContainer(directory, namespace)
+  return definition === undefined ? undefined : definitionContainer(directory, definition)
+}

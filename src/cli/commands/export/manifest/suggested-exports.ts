@@ -1,0 +1,82 @@
+// This module formats the exports that the notes suggest. Each names the revision that was read,
+// so that it selects the same objects after the restore has begun, and after time has passed.
+import path from 'node:path'
+import type { Source } from '../../../../data/keyspace/source.js'
+import { formatMoment, type SourceSpec } from '../../../../data/keyspace/source-spec.js'
+import { parseS3Location } from '../../../../data/s3/location.js'
+import { bytesToArg } from '../../../framework/argument.js'
+import type { CommandContext } from '../../../framework/command.js'
+import { formatSuggestedCommand } from '../../../framework/suggested-command.js'
+import type { ExportInput } from './input.js'
+import type { ManifestExportOptions } from './scope.js'
+
+export interface SuggestedExports {
+  /** Returns this export again, with further flags. */
+  whole(...flags: string[]): string
+  /** Returns the export of the same state of one object. */
+  single(key: Buffer): string
+  /** Returns the export of a deleted definition with its objects. */
+  deletedDefinition(name: string, key: Buffer): string
+}
+
+export async function suggestExports(
+  ctx: CommandContext,
+  { source, input }: { source: Source; input: ExportInput },
+  options: ManifestExportOptions,
+): Promise<SuggestedExports> {
+  const { directory, from, namespace, definition, deleted, keepsAll, encryptionConfig } = options
+  const sourceRevision = await source.revision()
+  const flag = (name: string, value: string | undefined) => (value ? [name, value] : [])
+  const isLocal = from?.kind === 'path' && parseS3Location(from.path) === undefined
+  function format(args: readonly string[], revision = sourceRevision): string {
+    const isWholeFile = from?.kind === 'path' && !source.hasChangeTimes && !formatMoment(from)
+    const moment = isWholeFile && revision === sourceRevision ? undefined : revision
+    return formatSuggestedCommand(
+      [
+        ...['export', '--manifest', ...args, '--from', formatSource(source, from, moment)],
+        ...flag('--encryption-provider-config', encryptionConfig && path.resolve(encryptionConfig)),
+      ],
+      isLocal ? undefined : ctx,
+    )
+  }
+  const separator = bytesToArg(directory.separator)
+  const selection = [
+    ...(directory.prefix.length === 0 ? [] : [bytesToArg(directory.prefix)]),
+    ...flag('--separator', separator === '/' ? undefined : separator),
+    ...flag('-n', namespace),
+    ...flag('--crd', definition),
+    ...(deleted === undefined ? [] : ['--deleted']),
+    ...flag('--since', input.sinceRevision?.toString()),
+    ...(keepsAll ? ['--all'] : []),
+  ]
+  return {
+    whole: (...flags) => format([...selection, ...flags]),
+    single: (key) =>
+      format(
+        [bytesToArg(key), ...(input.areLastStates ? ['--deleted'] : [])],
+        input.earlier?.revision,
+      ),
+    deletedDefinition(name, key) {
+      const root = bytesToArg(key).replace(/\/apiextensions\.k8s\.io\/.*/, '')
+      return format([...(root === '/registry' ? [] : [root]), '--crd', name, '--deleted'])
+    },
+  }
+}
+
+/** Formats the argument of --from for a revision of `source`, or for all of a file. */
+function formatSource(source: Source, spec: SourceSpec | undefined, revision?: number): string {
+  const history = spec?.history ?? source.earlierHistory
+  const hasRevisions = source.recordedHistory !== undefined
+  const moment = formatMoment({
+    ...(history && { history }),
+    ...(hasRevisions && revision && { revision }),
+  })
+  const location =
+    spec?.kind !== 'path'
+      ? (spec?.context ?? spec?.endpoints?.join(',') ?? '')
+      : parseS3Location(source.name) === undefined
+        ? path.resolve(source.name)
+        : source.name
+  if (moment === undefined) return location
+  return location === '' && history === undefined ? moment : `${location}@${moment}`
+}

@@ -1,0 +1,108 @@
+// Tests `export --manifest --crd`, which restores a deleted CustomResourceDefinition with its
+// objects and what they owned.
+import { beforeAll, expect, test } from 'vitest'
+import { jsonObject } from '../../../data/kubernetes/objects.js'
+import { ownedBy, terminating, useKubernetesStore } from './kubernetes-store.js'
+
+const { exportManifest, currentRevision, put, putValue, remove } = useKubernetesStore()
+
+const name = 'databases.example.com'
+const definition = `apiextensions.k8s.io/customresourcedefinitions/${name}`
+const encrypted = 'k8s:enc:aescbc:v1:retired:x'
+
+function putDefinition(metadata = {}) {
+  const validation = { openAPIV3Schema: { type: 'object' } }
+  const spec = { validation, versions: [{ name: 'v1', served: true, storage: true }] }
+  const type = 'apiextensions.k8s.io/v1beta1 CustomResourceDefinition'
+  return putValue(`/registry/${definition}`, jsonObject(type, name, { spec, metadata }))
+}
+
+let complete = 0
+beforeAll(async () => {
+  const owners = (...names: string[]) => ({
+    metadata: { ownerReferences: names.map((owner) => ({ uid: `uid-${owner}` })) },
+  })
+  const deleted = [
+    ['example.com/databases/a/orders', 'example.com/v1 Database', {}],
+    ['example.com/databases/b/replica', 'example.com/v1alpha1 Database', ownedBy('orders')],
+    ['secrets/a/password', 'v1 Secret', owners('orders')],
+    ['statefulsets/a/db', 'apps/v1 StatefulSet', ownedBy('orders')],
+    [
+      'persistentvolumeclaims/a/data',
+      'v1 PersistentVolumeClaim',
+      ownedBy('db', 'apps/v1 StatefulSet'),
+    ],
+    ['secrets/a/unrelated', 'v1 Secret', {}],
+  ] as const
+  await putDefinition()
+  for (const [location, type, fields] of deleted) await put(location, type, fields)
+  await put('configmaps/a/shared', 'v1 ConfigMap', owners('orders', 'elsewhere'))
+  await put('configmaps/b/not-yet-collected', 'v1 ConfigMap', owners('replica'))
+  await putValue('/registry/secrets/a/survivor', encrypted)
+  await putValue('/registry/secrets/c/other-namespace', encrypted)
+  complete = await currentRevision()
+  const finalizers = ['customresourcecleanup.apiextensions.k8s.io']
+  await putDefinition({ ...terminating.metadata, finalizers })
+  await remove(definition, 'secrets/c/other-namespace', ...deleted.map(([location]) => location))
+})
+
+test('the deleted definition alone is a v1 manifest, and points to its objects', async () => {
+  const { code, documents, stderr } = await exportManifest(`/registry/${definition}`, '--deleted')
+  expect([code, documents[0].apiVersion, documents[0].metadata]).toEqual([
+    0,
+    'apiextensions.k8s.io/v1',
+    { name },
+  ])
+  expect(stderr).toMatch(/kubectl wait crd\/databases.*\n.* --crd databases.example.com --deleted/)
+})
+
+test('the deleted objects alone come with a warning about what they owned', async () => {
+  const { stderr } = await exportManifest('/registry/example.com/databases', '--deleted')
+  expect(stderr).toMatch(/garbage collector.*--crd/)
+})
+
+test('exports the objects of all namespaces, after the data that they owned', async () => {
+  const { code, names, documents, stderr } = await exportManifest('--crd', name, '--deleted')
+  expect([code, names]).toEqual([
+    0,
+    [
+      `CustomResourceDefinition ${name}`,
+      'Secret password',
+      'PersistentVolumeClaim data',
+      'Database orders',
+      'Database replica',
+    ],
+  ])
+  expect(documents.at(-1).apiVersion).toBe('example.com/v1')
+  expect(stderr).toContain(`exporting revision ${complete}\n`)
+  expect(stderr).toContain('StatefulSet.apps: a/db (owned by Database.example.com orders)')
+  expect(stderr).toContain(`not-yet-collected --from ${complete} | kubectl replace -f -`)
+  expect(stderr).toContain('not checked for an owner: 1\n')
+})
+
+test('leaves out what has been created again, and offers to replace what differs', async () => {
+  await putDefinition({ uid: 'new' })
+  await put('secrets/a/password', 'v1 Secret', { data: { password: 'bmV3' } })
+  const { code, names, stderr } = await exportManifest('--crd', name, '--deleted')
+  expect([code, names]).toEqual([
+    0,
+    ['PersistentVolumeClaim data', 'Database orders', 'Database replica'],
+  ])
+  expect(stderr).toContain(`/registry/secrets/a/password --from ${complete} | kubectl replace`)
+})
+
+test('writes nothing if a Secret that may have had an owner is gone and unreadable', async () => {
+  const from = ['--from', String(await currentRevision())]
+  await remove('secrets/a/survivor')
+  const { code, names, stderr } = await exportManifest('--crd', name, '--deleted', ...from)
+  expect([code, names, stderr]).toEqual([
+    1,
+    [],
+    expect.stringContaining('survivor: it is encrypted'),
+  ])
+})
+
+test('names a definition that does not exist', async () => {
+  const { code, stderr } = await exportManifest('--crd', 'database')
+  expect([code, stderr]).toEqual([1, expect.stringContaining('PLURAL.GROUP')])
+})

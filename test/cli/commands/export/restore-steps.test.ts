@@ -1,0 +1,167 @@
+// Tests what `export --manifest` gives an operator besides the objects: the command for each one,
+// the list of what is left out, the field managers, and an order that admission rules accept.
+import { mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { startSyntheticBackup } from '../../../support/synthetic-backup.js'
+import { run } from '../../framework/run.js'
+import { ownedBy, terminating, useKubernetesStore } from './kubernetes-store.js'
+
+const { tsctl, exportManifest, currentRevision, put, remove, endpoint } = useKubernetesStore()
+let dir = ''
+beforeAll(async () => {
+  dir = await mkdtemp(path.join(tmpdir(), 'restore-steps-'))
+})
+afterAll(() => rm(dir, { recursive: true, force: true }))
+
+const commandsOf = (stderr: string): string[] =>
+  [...stderr.matchAll(/^ {2}tsctl .*export --manifest (.*)/gm)].map(([, rest = '']) => rest)
+
+describe('an earlier moment', () => {
+  let revision = 0
+  let backupDir = ''
+  beforeAll(async () => {
+    backupDir = await mkdtemp(path.join(dir, 'backup-'))
+    const backup = await startSyntheticBackup(backupDir, endpoint())
+    const counter = (n: string) => ({ annotations: { 'deployment.kubernetes.io/revision': n } })
+    await put('deployments/a/same', 'apps/v1 Deployment', { metadata: counter('1') })
+    await put('deployments/a/web', 'apps/v1 Deployment', { spec: { replicas: 1 } })
+    await put('jobs/a/job', 'batch/v1 Job')
+    for (const name of ['gone', 'held']) await put(`configmaps/a/${name}`, 'v1 ConfigMap')
+    revision = await currentRevision()
+    await put('deployments/a/same', 'apps/v1 Deployment', { metadata: counter('3'), status: {} })
+    await put('deployments/a/web', 'apps/v1 Deployment', { spec: { replicas: 2 } })
+    await put('jobs/a/job', 'batch/v1 Job', { spec: { suspend: true } })
+    await put('configmaps/a/held', 'v1 ConfigMap', terminating)
+    await remove('configmaps/a/gone')
+    await backup.follow((at) => new Date(2026, 0, 2, 14, 5, 10 * (at - revision)).getTime())
+  })
+
+  test('of a cluster gets the command that is right for each object', async () => {
+    const { code, stderr } = await exportManifest('-n', 'a', '--from', `${revision}`)
+    expect([code, commandsOf(stderr)]).toEqual([
+      0,
+      [
+        `/registry/deployments/a/web --from ${revision} | kubectl replace -f -`,
+        `/registry/jobs/a/job --from ${revision} | kubectl replace --force -f -`,
+        `-n a --from ${revision} | kubectl apply --server-side -f -`,
+      ],
+    ])
+    expect(stderr).toContain(`  tsctl --endpoints ${endpoint()} export`)
+    expect(stderr).toContain('1 object is unchanged')
+    expect(stderr).toMatch(/still being deleted.*\n {2}ConfigMap: held\n/)
+  })
+
+  test('of a file gets both commands, with a revision for the time and no cluster', async () => {
+    // `run` fails the test if the command connects.
+    const from = `${backupDir}@2026-01-02 14:05:05`
+    const { code, stderr } = await run(['export', '--manifest', '-n', 'a', '--from', from])
+    const command = `-n a --from ${backupDir}@${revision}`
+    expect([code, commandsOf(stderr)]).toEqual([
+      0,
+      [`${command} | kubectl apply --server-side -f -`, `${command} | kubectl replace -f -`],
+    ])
+  })
+
+  test('of an export has no revision, and --to-dir names the folder', async () => {
+    const file = path.join(dir, 'keys.jsonl')
+    await writeFile(file, (await tsctl('export', '/registry')).stdout)
+    const args = ['export', '--manifest', '-n', 'a', '--from', file]
+    expect((await run(args)).stderr).toContain(`--from ${file} | kubectl replace -f -\n`)
+    const folder = path.join(dir, 'a')
+    const { stderr } = await run([...args, '--to-dir', folder])
+    expect(stderr).toContain(`  kubectl replace -f ${folder}\n`)
+  })
+})
+
+test('names the earlier appliers, and --field-managers returns their fields', async () => {
+  const helm = { manager: 'helm', operation: 'Apply', fieldsV1: { 'f:spec': {} } }
+  const scaler = { manager: 'scaler', operation: 'Update' }
+  const observer = { manager: 'observer', operation: 'Apply', subresource: 'status' }
+  const managed = (...managedFields: object[]) => ({ metadata: { managedFields } })
+  await put('deployments/m/web', 'apps/v1 Deployment', managed(helm, scaler, observer))
+  await put('deployments/m/plain', 'apps/v1 Deployment', managed(scaler))
+  await remove('deployments/m/web', 'deployments/m/plain')
+  const revision = await currentRevision()
+  const { stderr, documents } = await exportManifest('/registry/deployments/m', '--deleted')
+  expect(JSON.stringify(documents)).not.toContain('managedFields')
+  expect(stderr).toContain('apply by helm can fail with a conflict')
+  const args = `/registry/deployments/m --deleted --field-managers --from ${revision}`
+  expect(commandsOf(stderr).at(-1)).toBe(`${args} | sh`)
+  await put('deployments/m/web', 'apps/v1 Deployment')
+  const patch = JSON.stringify(managed(helm, scaler))
+  expect(`${(await tsctl('export', '--manifest', ...args.split(' '))).stdout}`).toBe(
+    `kubectl patch Deployment.apps/web -n m --type merge -p '${patch}'\n`,
+  )
+})
+
+test('leaves out only what something creates again, and lists all of it', async () => {
+  await put('gateways/o/edge', 'gateway.networking.k8s.io/v1 Gateway')
+  await put(
+    'services/o/edge-1',
+    'v1 Service',
+    ownedBy('edge', 'gateway.networking.k8s.io/v1 Gateway'),
+  )
+  await put('services/o/outside', 'v1 Service')
+  for (const name of ['staff', ...'123456']) {
+    const manager = name === 'staff' ? name : 'endpointslice-controller.k8s.io'
+    const labels = { 'endpointslice.kubernetes.io/managed-by': manager }
+    const metadata = { ...ownedBy('outside', 'v1 Service').metadata, labels }
+    await put(`endpointslices/o/${name}`, 'discovery.k8s.io/v1 EndpointSlice', { metadata })
+  }
+  const { names, stderr } = await exportManifest('-n', 'o')
+  expect(names).toEqual(['Service outside', 'EndpointSlice staff', 'Gateway edge'])
+  expect(stderr).toMatch(/an operator.*\n {2}Service: edge-1 \(owned by Gateway\S+ edge\)/)
+  expect(stderr).toContain('1, 2, 3, 4, 5 and 1 more (owned by Service)')
+  const [listArgs = ''] = commandsOf(stderr)
+  const { stdout } = await tsctl('export', '--manifest', ...listArgs.split(' '))
+  expect(`${stdout}`.split('\n').slice(5)).toEqual([
+    'EndpointSlice.discovery.k8s.io\to/6\tkubernetes\tService/outside',
+    'Service\to/edge-1\toperator\tGateway.gateway.networking.k8s.io/edge',
+    '',
+  ])
+})
+
+test('writes each admission rule after the objects that it could reject', async () => {
+  const label = 'pod-security.kubernetes.io/enforce'
+  await put('namespaces/r', 'v1 Namespace', { metadata: { labels: { [label]: 'restricted' } } })
+  const types = [
+    'v1 PersistentVolumeClaim',
+    'v1 Pod',
+    'v1 LimitRange',
+    'apps/v1 Deployment',
+    'example.com/v1 Database',
+    'kyverno.io/v1 Policy',
+    'admissionregistration.k8s.io/v1 ValidatingAdmissionPolicy',
+    'admissionregistration.k8s.io/v1 ValidatingAdmissionPolicyBinding',
+  ]
+  for (const [index, type] of types.entries()) await put(`kind${9 - index}/r/x`, type)
+  const { documents, stderr } = await exportManifest('-n', 'r')
+  const kinds = types.map((type) => type.split(' ')[1])
+  expect(documents.map(({ kind, metadata }) => metadata.labels?.[label] ?? kind)).toEqual([
+    ...['privileged', ...kinds.slice(0, 3), 'restricted', ...kinds.slice(3)],
+  ])
+  expect(stderr).toMatch(/exported twice.*\n {2}Namespace: r\n/)
+})
+
+test('converts a beta version only if the APIServices show that it is not served', async () => {
+  const key = 'volumeattributesclasses/fast'
+  await put(key, 'storage.k8s.io/v1beta1 VolumeAttributesClass')
+  await put('podsecuritypolicy/old', 'policy/v1beta1 PodSecurityPolicy')
+  const services = 'apiregistration.k8s.io/apiservices'
+  for (const name of ['v1.', 'v1.storage.k8s.io', 'v1beta1.storage.k8s.io']) {
+    await put(`${services}/${name}`, 'apiregistration.k8s.io/v1 APIService')
+  }
+  const served = await exportManifest(`/registry/${key}`)
+  expect(served.stderr).toMatch(/alpha or beta version.*\n.*fast \(storage.k8s.io\/v1beta1\)/)
+  await remove(`${services}/v1beta1.storage.k8s.io`)
+  const converted = await exportManifest(`/registry/${key}`)
+  expect(converted.documents[0].apiVersion).toBe('storage.k8s.io/v1')
+  expect(converted.stderr).toContain('fast (storage.k8s.io/v1beta1 to storage.k8s.io/v1)')
+  const { code, stderr } = await exportManifest('/registry/podsecuritypolicy')
+  expect([code, stderr]).toEqual([
+    1,
+    expect.stringContaining('old: it is stored as policy/v1beta1'),
+  ])
+})
