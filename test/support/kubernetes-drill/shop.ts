@@ -2,34 +2,25 @@
 // lose. No node exists, so Pods stay Pending, and the drill itself ends the Job's Pod.
 import { randomBytes } from 'node:crypto'
 import { eventually } from '../cluster.js'
+import { waitForCompaction } from './backup.js'
 import type { ControlPlane } from './control-plane.js'
+import { listObjects, object, send } from './objects.js'
 
-export interface KubernetesObject {
-  readonly kind: string
-  readonly metadata: { readonly name: string; readonly uid: string }
-  readonly spec?: Readonly<Record<string, unknown>>
-  readonly status?: Readonly<Record<string, unknown>>
-  readonly [field: string]: unknown
-}
-
-/** Lists the objects of `kinds`, separated by commas, that are in `shop` or in no namespace. */
-export async function listObjects(node: ControlPlane, kinds: string): Promise<KubernetesObject[]> {
-  return JSON.parse((await node.shell(`kubectl get ${kinds} -n shop -o json`)).stdout).items
-}
-
-function object(type: string, name: string, fields: object = {}, metadata: object = {}): object {
-  const [apiVersion, kind] = type.split(' ')
-  return { apiVersion, kind, metadata: { name, ...metadata }, ...fields }
-}
-
-function customResourceDefinition(kind: string): object {
-  const plural = `${kind.toLowerCase()}s`
-  const schema = {
-    openAPIV3Schema: { type: 'object', 'x-kubernetes-preserve-unknown-fields': true },
+/** The versions differ in their columns, and share the fields that are stored above them. */
+function databaseDefinition(): object {
+  const shared = {
+    served: true,
+    schema: { openAPIV3Schema: { type: 'object', 'x-kubernetes-preserve-unknown-fields': true } },
+    subresources: { status: {} },
   }
-  const versions = [{ name: 'v1', served: true, storage: true, schema }]
-  return object('apiextensions.k8s.io/v1 CustomResourceDefinition', `${plural}.example.com`, {
-    spec: { group: 'example.com', scope: 'Namespaced', names: { kind, plural }, versions },
+  const additionalPrinterColumns = [{ name: 'Size', type: 'integer', jsonPath: '.spec.size' }]
+  const versions = [
+    { name: 'v1', storage: true, ...shared, additionalPrinterColumns },
+    { name: 'v1beta1', storage: false, ...shared, deprecated: true },
+  ]
+  const names = { kind: 'Database', plural: 'databases' }
+  return object('apiextensions.k8s.io/v1 CustomResourceDefinition', 'databases.example.com', {
+    spec: { group: 'example.com', scope: 'Namespaced', names, versions },
   })
 }
 
@@ -89,6 +80,33 @@ const workloads = (): object[] => [
       volumeClaimTemplates: [{ metadata: { name: 'data' }, spec: claimSpec }],
     },
   }),
+  // Server-side apply rejects both duplicates.
+  object('apps/v1 Deployment', 'gateway', {
+    spec: {
+      replicas: 0,
+      selector: { matchLabels: { app: 'gateway' } },
+      template: {
+        metadata: { labels: { app: 'gateway' } },
+        spec: {
+          containers: containers.map((container) => ({
+            ...container,
+            env: ['info', 'debug'].map((value) => ({ name: 'LEVEL', value })),
+            ports: ['http', 'metrics'].map((name) => ({ name, containerPort: 8080 })),
+          })),
+        },
+      },
+    },
+  }),
+  // This Pod satisfies neither of the rules that `createShop` adds later.
+  object('v1 Pod', 'tool', {
+    spec: {
+      hostPID: true,
+      containers: containers.map((one) => ({ ...one, resources: { limits: { memory: '2Gi' } } })),
+    },
+  }),
+  object('resource.k8s.io/v1 ResourceClaimTemplate', 'gpu', {
+    spec: { spec: { devices: { requests: [{ name: 'a', exactly: { deviceClassName: 'gpu' } }] } } },
+  }),
   object('batch/v1 Job', 'migrate', {
     spec: { template: { spec: { containers, restartPolicy: 'Never' } } },
   }),
@@ -98,14 +116,10 @@ const workloads = (): object[] => [
 ]
 
 export async function createShop(node: ControlPlane): Promise<void> {
-  const create = (items: object[]) =>
-    node.shell(
-      'kubectl create -n shop -f -',
-      JSON.stringify({ apiVersion: 'v1', kind: 'List', items }),
-    )
+  const create = (items: object[]) => send(node, 'create -n shop', items)
   await create([
     object('v1 Namespace', 'shop'),
-    customResourceDefinition('Database'),
+    databaseDefinition(),
     ...['pv-a', 'pv-b', 'pv-c'].map(volume),
   ])
   await eventually('the controllers', () =>
@@ -132,4 +146,14 @@ export async function createShop(node: ControlPlane): Promise<void> {
   await node.shell(`kubectl wait -n shop job/migrate --for=condition=Complete --timeout=1m
     kubectl wait pv --all --for=jsonpath='{.status.phase}'=Bound --timeout=1m
     kubectl wait pvc --all -n shop --for=jsonpath='{.status.phase}'=Bound --timeout=1m`)
+  const limits = [{ type: 'Container', max: { memory: '1Gi' } }]
+  await create([object('v1 LimitRange', 'limits', { spec: { limits } })])
+  await node.shell('kubectl label namespace shop pod-security.kubernetes.io/enforce=baseline')
+}
+
+/** Deletes the namespace, and waits until the API server has compacted the deletion. */
+export async function deleteShop(node: ControlPlane): Promise<void> {
+  await node.shell('kubectl delete namespace shop --timeout=3m')
+  await node.shell("kubectl wait pv --all --for=jsonpath='{.status.phase}'=Released --timeout=1m")
+  await waitForCompaction(node)
 }

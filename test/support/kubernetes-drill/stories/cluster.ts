@@ -1,0 +1,37 @@
+// This story returns the whole cluster to the moment before a namespace was deleted.
+import assert from 'node:assert/strict'
+import { currentRevision, markMoment, waitForBackup } from '../backup.js'
+import type { ControlPlane } from '../control-plane.js'
+import { codeBlocks, follow } from '../manual.js'
+import { byName, listObjects, readState } from '../objects.js'
+import { deleteShop } from '../shop.js'
+
+export async function drillCluster(node: ControlPlane): Promise<void> {
+  const allKinds =
+    'namespaces,secrets,configmaps,pvc,pv,statefulsets,controllerrevisions,pods,services,databases'
+  const readUids = async () =>
+    byName(await listObjects(node, allKinds), ({ metadata }) => metadata.uid)
+  const before = { state: await readState(node), uids: await readUids() }
+  const moment = await markMoment()
+  await deleteShop(node)
+  const [variables = '', ...steps] = codeBlocks('Restore the whole cluster', 'sh')
+  const ownValues = {
+    MOMENT: moment,
+    NAME: 'node-1',
+    PEER_URL: node.peerUrl,
+    CLUSTER: `node-1=${node.peerUrl}`,
+  }
+  assert.deepEqual(variables.match(/^\w+(?==)/gm), Object.keys(ownValues))
+  Object.assign(node.env, ownValues)
+  for (const step of steps) await follow(node, step)
+  assert((await currentRevision(node)) > 1_000_000_000, 'etcd does not serve the restored data')
+  // A namespace is deleted only when the controllers are at work, so they have had their chance to
+  // remove restored objects by then.
+  await node.shell('kubectl create namespace probe && kubectl delete namespace probe --timeout=3m')
+  assert.deepEqual({ state: await readState(node), uids: await readUids() }, before)
+  await waitForBackup(node)
+  console.log(
+    `ok: all ${Object.keys(before.uids).length} objects are back with their uids, ` +
+      'and the backup continues',
+  )
+}
