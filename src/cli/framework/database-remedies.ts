@@ -1,8 +1,6 @@
 // This module fits the remedies for the database to the cluster, so that they work when they are
 // pasted. It finds out what fills the database, who may repair it, and how its members are reached.
 
-import type { Connection } from '../../connection/connection.js'
-import { hasNoId, type MemberView } from '../../connection/diagnosis/cluster-view.js'
 import {
   type DatabaseSpace,
   estimateRecord,
@@ -15,16 +13,7 @@ import { measureDirectory } from '../../data/keyspace/directory-usage.js'
 import type { Source } from '../../data/keyspace/source.js'
 import { displayText } from '../output/display-text.js'
 import { humanSize } from '../output/numbers.js'
-import type { CommandContext } from './command.js'
-import { formatSuggestedCommand, settingsAsUser } from './suggested-command.js'
-
-export interface RemedyDeps {
-  readonly ctx: CommandContext
-  readonly connection: Connection
-  readonly members: readonly MemberView[]
-  /** The time limit of each request, and for reading the keys as a whole. */
-  readonly timeoutMs: number
-}
+import { maintenanceCommands, type RemedyDeps } from './maintenance-commands.js'
 
 /** Refines the remedies of one cluster. It sends each of its queries at most once. */
 export class DatabaseRemedies {
@@ -118,36 +107,4 @@ function describeUsage({ recordBytes, isComplete, mainPath }: CurrentKeys, quota
   const sizes = `${humanSize(recordBytes)} of ${humanSize(quotaBytes)}`
   if (!isComplete) return `at least ${sizes}`
   return mainPath === undefined ? sizes : `${sizes}, mostly ${displayText(mainPath)}`
-}
-
-/** Returns the facts {tsctl} and {defrag} for a user who may maintain the database. */
-export async function maintenanceCommands(deps: RemedyDeps): Promise<Observation['facts']> {
-  const { ctx, members } = deps
-  const admin = (await lacksRootRole(deps)) ? settingsAsUser('root', ctx) : ctx
-  const tsctl = formatSuggestedCommand([], admin)
-  // `defrag --cluster` fails unless every member responds at the URL that it advertises, which a
-  // member does not if it is down, or behind a tunnel or a container's port mapping.
-  const isAdvertised = ({ member, result }: MemberView): boolean =>
-    hasNoId(member) ||
-    (result !== undefined && member.clientURLs.some((url) => url.endsWith(result.endpoint)))
-  if (members.every(isAdvertised)) return { tsctl }
-  const endpoints = members.flatMap(({ result }) => result?.endpoint ?? [])
-  const given = await ctx.endpoints()
-  if (given.length === endpoints.length && given.every((it) => endpoints.includes(it))) {
-    return { tsctl, defrag: `${tsctl} defrag` }
-  }
-  // With --endpoints, a command would lose the credentials and the guards of its context.
-  if (ctx.settings.context !== undefined) return { tsctl }
-  return { tsctl, defrag: formatSuggestedCommand(['defrag'], admin, { endpoints }) }
-}
-
-/** etcd lets every user read their own roles. */
-export async function lacksRootRole({
-  connection,
-  timeoutMs,
-}: Pick<RemedyDeps, 'connection' | 'timeoutMs'>): Promise<boolean> {
-  const { userName: name } = connection
-  if (!name) return false
-  const user = await connection.auth.userGet({ name }, { deadlineMs: timeoutMs }).catch(() => {})
-  return user !== undefined && !user.roles.includes('root')
 }
