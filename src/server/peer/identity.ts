@@ -52,7 +52,7 @@ export function incompatibilityReason(
   headers: IncomingHttpHeaders,
   { version, clusterId }: PeerIdentity,
 ): string | undefined {
-  const peerVersion = firstHeaderValue(headers['x-server-version']) ?? defaultPeerVersion
+  const peerVersion = senderVersion(headers)
   const peerMinVersion = firstHeaderValue(headers['x-min-cluster-version']) ?? defaultPeerVersion
   const areVersionsValid = isVersion(peerVersion) && isVersion(peerMinVersion)
   if (
@@ -74,6 +74,9 @@ export function isFromOtherCluster(clusterId: bigint, headers: IncomingHttpHeade
   const peerClusterId = firstHeaderValue(headers['x-etcd-cluster-id'])
   return peerClusterId !== undefined && peerClusterId !== formatMemberHex(clusterId)
 }
+
+export const senderVersion = (headers: IncomingHttpHeaders): string =>
+  firstHeaderValue(headers['x-server-version']) ?? defaultPeerVersion
 
 /** Returns the sender's ID and peer URLs, or undefined if the headers contain no valid ID. */
 export function parseSender(

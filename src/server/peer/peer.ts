@@ -15,6 +15,7 @@ import {
   parseAppends,
   parseMessages,
 } from './message-stream.js'
+import { isOutdatedRelease, outdatedReleaseWarning } from './outdated-release.js'
 import { UrlPicker } from './peer-url.js'
 import { type PeerContext, Pipeline } from './pipeline.js'
 import { Prober } from './prober.js'
@@ -62,6 +63,7 @@ export class Peer {
   readonly #readers: readonly StreamReader[]
   readonly #writers = new Map<StreamKind, StreamWriter>()
   #isReading = false
+  #version: string | undefined
   #activeSinceMs: number | undefined
 
   constructor(id: bigint, pipeline: Pipeline, deps: PeerDeps) {
@@ -86,6 +88,17 @@ export class Peer {
 
   updateUrls(urls: readonly string[]): void {
     this.#pipeline.context.urls.update(urls)
+  }
+
+  /** Records the version that the peer has reported, and warns once if it is outdated. */
+  recordVersion(version: string): void {
+    if (version === this.#version) return
+    this.#version = version
+    if (!isOutdatedRelease(version)) return
+    this.#deps.log.warn(outdatedReleaseWarning, {
+      'remote-peer-id': formatMemberHex(this.#id),
+      'remote-peer-version': version,
+    })
   }
 
   /** Queues a message. Returns false if it was dropped because the queue is full. */

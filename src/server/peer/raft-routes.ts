@@ -22,6 +22,7 @@ import {
   parseId,
   parseSender,
   removedSenderText,
+  senderVersion,
 } from './identity.js'
 import { ByteFeed, decodeMessage, itemBytesMax, readLengthPrefixed } from './message-stream.js'
 import type { Peer } from './peer.js'
@@ -70,6 +71,7 @@ export const serveStream: RouteHandler = (deps, request, response) => {
     response.removeHeader('Connection')
     response.writeHead(200)
     response.flushHeaders()
+    stream.peer.recordVersion(senderVersion(request.headers))
     stream.peer.attach(stream.kind, response)
   }
 }
