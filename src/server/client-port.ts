@@ -165,6 +165,20 @@ export class ClientPort {
     return endpoints
   }
 
+  /**
+   * Delays gRPC connections until `ready` resolves, as etcd does, so that clients use the other
+   * members while this one catches up. They are accepted earlier if no leader appears, because the
+   * status and the member list then help to find the cause.
+   */
+  holdConnectionsUntil(ready: Promise<void>): void {
+    const release = this.#grpc.holdConnections()
+    const { lost, unsubscribe } = this.#service.leaderless.watch()
+    void Promise.race([ready, lost.catch(() => {})]).then(() => {
+      unsubscribe()
+      release()
+    })
+  }
+
   /** The counts of what clients currently have open on the gRPC listeners. */
   get open(): OpenCounts {
     return this.#grpc.openCounts

@@ -96,6 +96,7 @@ export async function startServer(
     const member = track(new Member(config, recovered, platform, network))
     await listenForPeers(config, member.transport, peerPortTls)
     const port = track(new ClientPort(member.service, metrics, options))
+    port.holdConnectionsUntil(member.ready)
     const endpoints = await port.listen(options.tls ?? (await loadClientTls(config, platform)))
     if (config.initialCorruptCheck)
       await runInitialCorruptionCheck(createCorruptionCheckDeps(member.service))

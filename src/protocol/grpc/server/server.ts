@@ -63,6 +63,11 @@ export interface GrpcServer {
    * socket.
    */
   listen(address: ListenTarget): Promise<{ port: number }>
+  /**
+   * Delays the HTTP/2 handshake of new connections until the returned function is called. A client
+   * with several addresses sends no calls on a connection whose handshake is incomplete.
+   */
+  holdConnections(): () => void
   /** The numbers of connections and calls that are currently open. */
   readonly openCounts: OpenCounts
   /** Stops the ports and their connections from keeping the process alive. */
@@ -87,6 +92,8 @@ class Server implements GrpcServer {
   #http1: Http1Server | undefined
   readonly #listeners = new Set<Listener>()
   readonly #sessions = new Set<ServerSession>()
+  /** The HTTP/2 connections whose handshake is delayed. Undefined if handshakes proceed. */
+  #heldSockets: Set<Socket> | undefined
 
   constructor(options: GrpcServerOptions) {
     this.#options = options
@@ -104,6 +111,16 @@ class Server implements GrpcServer {
     const port = await listener.open(address)
     this.#listeners.add(listener)
     return { port }
+  }
+
+  holdConnections(): () => void {
+    const sockets = new Set<Socket>()
+    this.#heldSockets = sockets
+    return () => {
+      this.#heldSockets = undefined
+      for (const socket of sockets) if (!socket.destroyed) this.#onHttp2(socket)
+      sockets.clear()
+    }
   }
 
   get openCounts(): OpenCounts {
@@ -126,6 +143,7 @@ class Server implements GrpcServer {
   async close(graceMs: number): Promise<void> {
     const listeners = [...this.#listeners]
     for (const listener of listeners) listener.stop()
+    for (const socket of this.#heldSockets ?? []) socket.destroy()
     this.#http1?.drain()
     for (const session of this.#sessions) session.drain()
     const destroyAll = () => {
@@ -151,6 +169,12 @@ class Server implements GrpcServer {
   }
 
   #onHttp2(socket: Socket): void {
+    const heldSockets = this.#heldSockets
+    if (heldSockets !== undefined) {
+      heldSockets.add(socket)
+      socket.once('close', () => heldSockets.delete(socket))
+      return
+    }
     const session = new ServerSession(socket, this.#options, {
       onStream: (stream, session) => this.#onStream(stream, session),
       onClose: (session) => this.#sessions.delete(session),
