@@ -48,6 +48,11 @@ export class FieldManagerTracker {
     return writer && manager && `${manager} ${timeOf(writer)}`.trimEnd()
   }
 
+  /** Returns whether the next version of `key` can be compared with a previous one. */
+  hasVersionOf(key: Uint8Array): boolean {
+    return this.#fieldCounts.has(Buffer.from(key).toString('latin1'))
+  }
+
   #remember(name: string, object: Json | undefined): void {
     const entries = entriesOf(object)
     this.#fieldCounts.delete(name)

@@ -36,10 +36,16 @@ export async function loadAuthorLookup(
   const userOf = await loadUserLookup(ctx, options.from)
   const decoder = await loadValueDecoder(ctx, { ...options, shouldDecode: true })
   const managers = new FieldManagerTracker()
+  let hasWarned = false
   const authorOf = ({ kv }: EventRow): string | undefined => {
     if (kv === undefined) return undefined
     const user = userOf?.(Number(kv.modRevision))
+    const lacksPrevious = Number(kv.version) > 1 && !managers.hasVersionOf(kv.key)
     const manager = managers.attribute(kv.key, decoder?.decode(kv.value, kv.key))
+    if (manager !== undefined && lacksPrevious && !hasWarned) {
+      hasWarned = true
+      ctx.warn(unconfirmedManagerWarning(String(kv.modRevision)))
+    }
     if (user === undefined || manager === undefined) return user ?? manager
     return `${user}, ${manager}`
   }
@@ -48,13 +54,18 @@ export async function loadAuthorLookup(
   }
 }
 
+const unconfirmedManagerWarning = (revision: string): string =>
+  `the oldest change of an object, such as revision ${revision}, has no earlier version to ` +
+  'compare with; it shows the last recorded field manager, which may have made an earlier change\n'
+
 async function loadUserLookup(
   ctx: CommandContext,
   from: SourceSpec | undefined,
 ): Promise<((revision: number) => string | undefined) | undefined> {
   const path = from?.kind === 'path' ? from.path : undefined
   const { files } = ctx
-  if (path === undefined || (await files.stat(`${path}/member`))?.isDirectory !== true) {
+  const isDirectory = async (name: string) => (await files.stat(name))?.isDirectory === true
+  if (path === undefined || !(await isDirectory(path)) || !(await isDirectory(`${path}/member`))) {
     ctx.warn('users are recorded only in the log of a stopped member: use --from DIR\n')
     return undefined
   }

@@ -119,3 +119,34 @@ test('reports that no user is recorded if authentication was off', async () => {
   expect(`${stdout}`).not.toContain(' by ')
   expect(stderr).toContain('records no users: authentication was disabled')
 })
+
+test('warns if the field manager of the oldest change cannot be confirmed', async () => {
+  await using server = await startEmbedded({ storage: 'memory' })
+  const env = { ETCDCTL_ENDPOINTS: `127.0.0.1:${server.port}` }
+  const tsctl = (...args: string[]) => run(args, { env, connection: 'real' })
+  const key = '/registry/example.com/gizmos/g'
+  const managedFields = [{ manager: 'alice', fieldsV1: { 'f:spec': {} } }]
+  const object = {
+    apiVersion: 'example.com/v1',
+    kind: 'Gizmo',
+    metadata: { name: 'g', managedFields },
+  }
+  for (const spec of [{ size: 1 }, {}]) await tsctl('put', key, JSON.stringify({ ...object, spec }))
+  const warning = 'such as revision 3, has no earlier version'
+  expect((await tsctl('history', key, '--who')).stderr).not.toContain(warning)
+  await tsctl('compaction', '3')
+  expect((await tsctl('history', key, '--who')).stderr).toContain(warning)
+})
+
+test('does not look for a log below a source that is a file', async () => {
+  await using server = await startEmbedded({ storage: 'disk' })
+  const env = { ETCDCTL_ENDPOINTS: `127.0.0.1:${server.port}` }
+  const file = path.join(server.dataDir, 'saved.db')
+  for (const args of [
+    ['put', 'a', '1'],
+    ['snapshot', 'save', file],
+  ])
+    await run(args, { env, connection: 'real' })
+  const { code, stderr } = await run(['history', 'a', '--who', '--from', file])
+  expect([code, stderr]).toEqual([0, expect.stringContaining('use --from DIR')])
+})
