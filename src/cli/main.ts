@@ -161,7 +161,7 @@ async function runCommandLine(
     context: ctx,
     finish,
     close,
-  } = createCommandRun(parsed, io, { output, getCurrentContext })
+  } = createCommandRun(parsed, io, { output, getCurrentContext, isTsctlOnly: resolved.isTsctlOnly })
   const stopKeepingAlive = io.stayAwake()
   try {
     await run(ctx)

@@ -30,6 +30,7 @@ import type { GlobalOptions } from './global-flags.js'
 import type { OutputWriter } from './output-writer.js'
 import type { ParsedArgs } from './parse.js'
 import type { ProgramName } from './program.js'
+import type { ResolvedCommand } from './resolve-command.js'
 import { formatDebugSettings, resolveSettings } from './settings.js'
 
 /** The parts of the process that a command may use. Tests supply in-memory streams. */
@@ -95,6 +96,11 @@ export interface CommandRun {
   close(): Promise<void>
 }
 
+interface CommandRunOptions extends Pick<ResolvedCommand, 'isTsctlOnly'> {
+  output: OutputState
+  getCurrentContext: ContextGetter
+}
+
 /**
  * Creates the context in which one command runs. Nothing is opened or resolved until the command
  * uses it.
@@ -102,7 +108,7 @@ export interface CommandRun {
 export function createCommandRun(
   parsed: ParsedArgs,
   io: Io,
-  { output, getCurrentContext }: { output: OutputState; getCurrentContext: ContextGetter },
+  { output, getCurrentContext, isTsctlOnly }: CommandRunOptions,
 ): CommandRun {
   const { env, clock, random, lookup, onInterrupt } = io
   const { writer, warn } = output
@@ -150,9 +156,9 @@ export function createCommandRun(
   const writeToStderr = async (text: string): Promise<void> => warn(text)
   const promptPassword = async (prompt?: string): Promise<string> => {
     const { promptPassword: readPassword } = await import('./prompt.js')
-    // With a pager, prompt on standard error. A prompt on standard output would go through the
-    // pager, which would show the prompt too late and consume the password that the user types.
-    const write = output.isPaged ? writeToStderr : writer.write
+    // Only etcdctl's commands prompt on standard output, where the prompt mixes with the data. A
+    // pager would show it too late, and consume the password that the user types.
+    const write = isTsctlOnly || output.isPaged ? writeToStderr : writer.write
     const runPrompt = (): Promise<string> =>
       readPassword(prompt, { stdin: stdin(), write, onInterrupt })
     return context.withTerminalReleased === undefined

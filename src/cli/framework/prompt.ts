@@ -1,8 +1,7 @@
 // This module prompts for a password or a confirmation and reads one line from standard input. The
-// caller's `write` decides where the prompt goes; for a password that is normally standard output,
-// as in etcdctl. A terminal does not echo the password. SIGINT, SIGTERM and Ctrl-C restore the
-// terminal and end the command, with exit code 255 at a password prompt (as in etcdctl) and 5 at a
-// confirmation.
+// caller's `write` decides where the prompt goes. A terminal does not echo the password. SIGINT,
+// SIGTERM and Ctrl-C restore the terminal and end the command, with exit code 255 at a password
+// prompt (as in etcdctl) and 5 at a confirmation.
 import { bytesToArg } from './argument.js'
 import { CommandError } from './command.js'
 

@@ -17,6 +17,8 @@ export interface ResolvedCommand {
    */
   readonly path: readonly string[]
   readonly summary: string
+  /** Whether only tsctl has this command, so that its output need not match etcdctl's. */
+  readonly isTsctlOnly?: boolean | undefined
   /** The command or group, or undefined for the root command. */
   readonly node: CommandNode | undefined
   /** The group that contains the command, if any. */
@@ -102,6 +104,7 @@ export async function resolveCommand(
     program,
     path: [entry.name],
     summary: entry.summary,
+    isTsctlOnly: entry.isTsctlOnly,
     node,
     group: undefined,
     declaredFlags: [...programFlags, ...ownFlags],
@@ -130,6 +133,7 @@ function resolveSubcommand(resolvedGroup: ResolvedCommand, node: DefinedGroup): 
     program: resolvedGroup.program,
     path: [...resolvedGroup.path, entry.name],
     summary: entry.summary,
+    isTsctlOnly: resolvedGroup.isTsctlOnly || entry.isTsctlOnly,
     node: command,
     group: node,
     declaredFlags: [...collectFlags(node.declareArgs), ...ownFlags],
