@@ -37,6 +37,7 @@ const fixedPlaceholders: Readonly<Record<string, string>> = {
   root: 'tsctl --user root',
   anyone: 'tsctl',
   atLeader: 'tsctl --endpoints LEADER',
+  keysHint: '`du` shows their size',
   what: 'read or write KEY',
   whom: 'to all users with the role ROLE',
   grant: 'tsctl --user root role grant-permission ROLE readwrite KEY',
@@ -44,7 +45,8 @@ const fixedPlaceholders: Readonly<Record<string, string>> = {
 
 /** Replaces each fact in a message with a placeholder such as HOST or PORT. */
 const placeholders = new Proxy(fixedPlaceholders, {
-  get: (_, name: string) => fixedPlaceholders[name] ?? name.toUpperCase(),
+  get: (_, name: string) =>
+    name === 'precondition' ? undefined : (fixedPlaceholders[name] ?? name.toUpperCase()),
 })
 
 function tableOf(steps: readonly DiagnosisStep[]): string {

@@ -20,12 +20,16 @@ export const defragCommand = defineCommand({
           '--rolling',
           'with --cluster: wait for each member to recover, and process the leader last',
           false,
-        ),
+        )
+        .option('--skip-unreachable', 'with --cluster: skip members that do not respond', false),
     ),
   options(options) {
-    const { rolling, cluster, dataDir } = options
+    const { rolling, skipUnreachable, cluster, dataDir } = options
     if (rolling && (!cluster || dataDir !== '')) {
       throw new UsageError('--rolling needs --cluster')
+    }
+    if (skipUnreachable && (!cluster || rolling || dataDir !== '')) {
+      throw new UsageError('--skip-unreachable needs --cluster, and cannot be used with --rolling')
     }
     return options
   },
@@ -33,7 +37,10 @@ export const defragCommand = defineCommand({
     if (options.dataDir !== '') return runOfflineDefrag(ctx, options)
     if (options.rolling) return (await import('./defrag/rolling.js')).runRollingDefrag(ctx)
     let failureCount = 0
-    for (const endpoint of await listEndpoints(ctx, options)) {
+    const endpoints = options.skipUnreachable
+      ? await (await import('./defrag/reachable.js')).listReachableEndpoints(ctx)
+      : await listEndpoints(ctx, options)
+    for (const endpoint of endpoints) {
       const startMs = ctx.clock.now()
       const failure = await withEndpoint(ctx, endpoint, ({ maintenance }) =>
         maintenance.defragment(ctx.startCommandTimeout()()),

@@ -11,6 +11,7 @@ import type { Observation } from '../../connection/diagnosis/diagnosis.js'
 import { createClusterSource } from '../../data/keyspace/cluster-source.js'
 import { measureDirectory } from '../../data/keyspace/directory-usage.js'
 import type { Source } from '../../data/keyspace/source.js'
+import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { displayText } from '../output/display-text.js'
 import { humanSize } from '../output/numbers.js'
 import { maintenanceCommands, type RemedyDeps } from './maintenance-commands.js'
@@ -18,7 +19,7 @@ import { maintenanceCommands, type RemedyDeps } from './maintenance-commands.js'
 /** Refines the remedies of one cluster. It sends each of its queries at most once. */
 export class DatabaseRemedies {
   readonly #deps: RemedyDeps
-  #currentKeys: Promise<CurrentKeys | undefined> | undefined
+  #currentKeys: Promise<CurrentKeys | 'denied' | undefined> | undefined
   #commandFacts: Promise<Observation['facts']> | undefined
 
   constructor(deps: RemedyDeps) {
@@ -37,9 +38,14 @@ export class DatabaseRemedies {
     const variants = observation.symptom === 'noSpace' ? fullVariants : nearlyFullVariants
     const evidentCause = findSpaceCause(space)
     if (evidentCause !== undefined) return { ...observation, symptom: variants[evidentCause] }
-    // The user may lack the permission to read all keys.
-    this.#currentKeys ??= measureCurrentKeys(this.#deps).catch(() => undefined)
+    this.#currentKeys ??= measureCurrentKeys(this.#deps).catch((error) =>
+      error instanceof EtcdError && error.code === 'permissionDenied' ? 'denied' : undefined,
+    )
     const keys = await this.#currentKeys
+    if (keys === 'denied') {
+      const keysHint = 'this user may not read all keys, but `doctor` finds that out as root'
+      return { ...observation, facts: { ...observation.facts, keysHint } }
+    }
     const cause = findSpaceCause(space, keys)
     if (keys === undefined || cause === undefined) return observation
     const facts = { ...observation.facts, usage: describeUsage(keys, space.quotaBytes) }

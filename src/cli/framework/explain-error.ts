@@ -24,6 +24,7 @@ import { diagnoseError, refineObservation } from '../../connection/diagnosis/dia
 import { formatExplanation, type Observation } from '../../connection/diagnosis/diagnosis.js'
 import type { CommandContext } from './command.js'
 import { tlsSettingsFromFlags } from './connect-options.js'
+import { readOnlyPrecondition } from './maintenance-commands.js'
 import {
   type ClusterSettings,
   formatCommandAtEndpoint,
@@ -224,11 +225,13 @@ const endpointSymptoms = (
 export function withCommandFacts(observation: Observation, ctx: ClusterSettings): Observation {
   const root = rootCommand(ctx)
   const { leaderUrl } = observation.facts
+  const precondition = leaderUrl && readOnlyPrecondition(ctx)
   const tsctl = observation.facts.tsctl ?? formatSuggestedCommand([], ctx)
   const facts = {
     tsctl,
     defrag: `${tsctl} defrag --cluster`,
     ...(leaderUrl !== undefined && { atLeader: formatCommandAtEndpoint(leaderUrl, ctx) }),
+    ...(precondition && { precondition }),
     root,
     anyone: formatSuggestedCommand([], settingsAsUser('', ctx)),
     grant: `${root} role grant-permission ROLE readwrite KEY`,

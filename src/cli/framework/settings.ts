@@ -60,9 +60,20 @@ export function resolveSettings(
   { parsed, env }: SettingsInput,
   context?: ClusterContext,
 ): Settings {
+  const isEnvForOtherCluster = context?.isExplicit && envSelectsCluster(env)
   const flags: SettingsLayer = {
     origin: 'flag',
-    value: ({ name, key }) => (parsed.explicitFlags.has(name) ? parsed.values[key] : undefined),
+    value({ name, key }) {
+      if (!parsed.explicitFlags.has(name)) return undefined
+      const value = parsed.values[key]
+      // A suggested command has `--user NAME`, which must keep the password of `NAME:PASSWORD`.
+      const isUserOfEnv =
+        key === 'user' &&
+        !isEnvForOtherCluster &&
+        !(parsed.values.password || env.ETCDCTL_PASSWORD) &&
+        /^([^:]+):/.exec(env.ETCDCTL_USER ?? '')?.[1] === value
+      return isUserOfEnv ? env.ETCDCTL_USER : value
+    },
   }
   const variables: SettingsLayer = {
     origin: 'variable',
@@ -72,7 +83,7 @@ export function resolveSettings(
   const contextValues = contextLayer(context)
   if (!context.isExplicit) return mergeWithContext([flags, variables, contextValues], context)
   return mergeWithContext(
-    [flags, contextValues, envSelectsCluster(env) ? withoutClusterKeys(variables) : variables],
+    [flags, contextValues, isEnvForOtherCluster ? withoutClusterKeys(variables) : variables],
     context,
   )
 }

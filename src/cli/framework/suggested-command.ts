@@ -10,7 +10,7 @@
 import path from 'node:path'
 import type { OtherCluster } from '../../data/keyspace/source-spec.js'
 import type { CommandContext } from './command.js'
-import type { GlobalFlag, GlobalFlagKey } from './global-flags.js'
+import type { GlobalFlag, GlobalFlagKey, Setting } from './global-flags.js'
 import { parseEnvVariable } from './settings.js'
 import { type Shell, shellQuote } from './shell-quote.js'
 
@@ -32,24 +32,40 @@ export function formatSuggestedCommand(
   return ['tsctl', ...cluster, ...bucket, ...args].map(quoteForLocalShell).join(' ')
 }
 
-/** Returns the settings of the same cluster with a different user. */
+/**
+ * Returns the settings of the same cluster with a different user. The password and the token in the
+ * environment belong to the current user, so they are overridden with empty values.
+ */
 export function settingsAsUser(user: string, { settings, env }: ClusterSettings): ClusterSettings {
-  const all = settings.all.map((setting) =>
-    setting.flag.key === 'user' ? { ...setting, value: user, origin: 'flag' as const } : setting,
-  )
+  const currentUser = settings.all.find(({ flag }) => flag.key === 'user')?.value
+  const isOtherUser = user !== '' && user !== String(currentUser).replace(/:.*/s, '')
+  const all = settings.all.map((setting): Setting => {
+    const { flag } = setting
+    if (flag.key === 'user') return { flag, value: user, origin: 'flag' }
+    const isForeign = isOtherUser && secretKeys.includes(flag.key) && parseEnvVariable(flag, env)
+    return isForeign ? { flag, value: '', origin: 'flag' } : setting
+  })
   return { settings: { ...settings, all }, env }
 }
 
-/** Formats the start of a command line for one member of the cluster of `ctx`. */
-export function formatCommandAtEndpoint(
-  endpoint: string,
-  { settings, env }: ClusterSettings,
-): string {
+/**
+ * Formats the start of a command line for one member of the cluster of `ctx`. With --endpoints, a
+ * context is ignored, so its user and TLS settings become flags unless it has that endpoint itself.
+ */
+export function formatCommandAtEndpoint(endpoint: string, ctx: ClusterSettings): string {
+  const { settings, env } = ctx
+  if (settings.context !== undefined && settings.options.endpoints.includes(endpoint)) {
+    return formatSuggestedCommand([], ctx)
+  }
   const options = { ...settings.options, endpoints: [endpoint], discoverySrv: '' }
-  const args = settings.context === undefined ? [] : ['--endpoints', endpoint]
-  return formatSuggestedCommand(args, { settings: { ...settings, options }, env })
+  const all = settings.all.map(
+    (setting): Setting => (setting.origin === 'context' ? { ...setting, origin: 'flag' } : setting),
+  )
+  const withoutContext = { ...settings, all, options, context: undefined }
+  return formatSuggestedCommand([], { settings: withoutContext, env })
 }
 
+const secretKeys: readonly GlobalFlagKey[] = ['password', 'authJwtToken']
 const fileKeys: readonly GlobalFlagKey[] = ['cacert', 'cert', 'key']
 const identityKeys: readonly GlobalFlagKey[] = [
   ...(['insecureTransport', 'insecureSkipTlsVerify', 'user'] as const),
@@ -73,6 +89,8 @@ function clusterArgs(
   const usesDiscovery = otherCluster === undefined && options.discoverySrv !== ''
   const keys = usesDiscovery ? [...discoveryKeys, ...identityKeys] : identityKeys
   const connectionArgs = all.flatMap(({ flag, value, origin }) => {
+    const isClearedSecret = secretKeys.includes(flag.key) && origin === 'flag' && value === ''
+    if (isClearedSecret) return [`--${flag.name}=`]
     if (!keys.includes(flag.key)) return []
     const isExplicit = origin === 'flag' || origin === 'variable'
     const effectiveValue = isExplicit ? value : otherCluster && parseEnvVariable(flag, env)

@@ -11,7 +11,7 @@ const longTimeout = '--command-timeout 10m'
 const compactAll = `{tsctl} compaction --keep 0 --physical ${longTimeout}`
 const defragAndDisarm = `{defrag} ${longTimeout} && {tsctl} alarm disarm`
 const rollingDefrag = '{tsctl} defrag --cluster --rolling'
-const checkKeys = 'if current keys fill it (`du` shows their size), delete some'
+const checkKeys = 'if current keys fill it ({keysHint}), delete some'
 const reduceKeys =
   'a compaction alone frees too little, so delete keys (`du` lists the largest) or restart the ' +
   'members with a larger --quota-backend-bytes'

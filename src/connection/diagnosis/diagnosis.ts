@@ -42,6 +42,7 @@ const placeholderDefaults: Readonly<Record<string, string>> = {
   voter: 'HOST:PORT',
   peers: 'see member list',
   member: 'a member',
+  keysHint: '`du` shows their size',
   what: 'do this',
   whom: 'to a role of that user',
   grant: '{root} role grant-permission ROLE readwrite KEY',
@@ -52,7 +53,7 @@ const argumentFacts: ReadonlySet<string> = new Set(['file', 'path', 'user'])
 
 /**
  * Returns the table entry for an observation with its placeholders filled in. `quote` escapes facts
- * that appear in commands.
+ * that appear in commands. The fact `precondition` precedes a remedy that has commands.
  */
 export function diagnose(
   { symptom, facts }: Observation,
@@ -67,8 +68,17 @@ export function diagnose(
       ? quote(facts[name])
       : fact(placeholder, name),
   )
-  return { ...entry, symptom, cause, remedy }
+  const { precondition } = facts
+  const hasPrecondition = precondition !== undefined && commandPattern.test(entry.remedy)
+  return {
+    ...entry,
+    symptom,
+    cause,
+    remedy: hasPrecondition ? `${precondition}; ${remedy}` : remedy,
+  }
 }
+
+const commandPattern = /\{(tsctl|defrag|atLeader)\}/
 
 const identity = (text: string): string => text
 

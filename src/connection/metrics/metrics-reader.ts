@@ -6,6 +6,7 @@ import type { Member } from '../../protocol/etcd/gen/rpc.js'
 import type { TlsSettings } from '../connection.js'
 import { hasNoId } from '../diagnosis/cluster-view.js'
 import { HttpGetError, httpGet } from '../diagnosis/http-get.js'
+import { parseEndpoints } from '../endpoints.js'
 import { waitAtMost } from '../retry.js'
 import type { Environment } from '../system-authorities.js'
 import { type MemberMetrics, parseMemberMetrics } from './member-metrics.js'
@@ -43,7 +44,9 @@ export interface MemberReading {
   readonly isLearner?: boolean
 }
 
-type Scrape = MetricsSample | { readonly problem: string }
+type Scrape =
+  | MetricsSample
+  | { readonly problem: string; readonly neededScheme?: string | undefined }
 
 /** A member with --metrics=extensive sends about 1 MB. */
 const responseBytesMax = 16_000_000
@@ -136,6 +139,16 @@ export class MetricsReader {
   }
 
   async #scrape(endpoint: string, signal: AbortSignal | undefined): Promise<Scrape> {
+    if (!this.#allowsEitherScheme(endpoint)) return this.#request(endpoint, signal)
+    const assumed = parseEndpoints([endpoint], this.#options.tls).secure ? 'https' : 'http'
+    const first = await this.#request(endpoint, signal)
+    const needed = 'problem' in first ? first.neededScheme : undefined
+    const result = needed ? await this.#request(`${needed}://${endpoint}`, signal) : first
+    if (!('problem' in result)) return result
+    return { problem: `${result.problem} (tried ${needed ?? assumed}://${endpoint})` }
+  }
+
+  async #request(endpoint: string, signal: AbortSignal | undefined): Promise<Scrape> {
     const { env, clock, timeoutMs } = this.#options
     const url = endpoint.replace(/\/(metrics\/?)?$/, '')
     const controller = new AbortController()
@@ -162,10 +175,10 @@ export class MetricsReader {
       return { metrics, atMs, memberTime: Date.parse(response.date ?? '') || undefined, endpoint }
     } catch (error) {
       const scheme = error instanceof HttpGetError ? schemesBySymptom[error.symptom] : undefined
-      if (scheme !== undefined && this.#allowsEitherScheme(endpoint)) {
-        return await this.#scrape(`${scheme}://${endpoint}`, signal)
+      return {
+        problem: error instanceof Error ? error.message : String(error),
+        neededScheme: scheme,
       }
-      return { problem: error instanceof Error ? error.message : String(error) }
     } finally {
       controller.abort()
     }

@@ -11,8 +11,10 @@ import { parseCommandLine } from '../../../src/cli/framework/parse.js'
 import { resolveCommand } from '../../../src/cli/framework/resolve-command.js'
 import { resolveSettings } from '../../../src/cli/framework/settings.js'
 import {
+  formatCommandAtEndpoint,
   formatSuggestedCommand,
   quoteForLocalShell,
+  settingsAsUser,
 } from '../../../src/cli/framework/suggested-command.js'
 import type { ConnectOptions } from '../../../src/connection/connect.js'
 import type { OtherCluster } from '../../../src/data/keyspace/source-spec.js'
@@ -26,21 +28,19 @@ contexts:
 `)
 afterAll(() => contexts[Symbol.dispose]())
 
-async function printedCommandFor(
-  args: string[],
-  variables: Record<string, string>,
-  otherCluster?: OtherCluster,
-) {
+async function settingsFor(args: string[], variables: Record<string, string>) {
   const env = { ...contexts.env, ...variables }
   const { remainingArgs, flags } = await resolveCommand(['get', 'k', ...args], table)
   const parsed = parseCommandLine(remainingArgs, flags)
   const context = (await loadCurrentContext({ parsed, env, program: 'tsctl' }))()
-  return formatSuggestedCommand(
-    ['get', 'k'],
-    { settings: resolveSettings({ parsed, env }, context), env },
-    otherCluster,
-  )
+  return { settings: resolveSettings({ parsed, env }, context), env }
 }
+
+const printedCommandFor = async (
+  args: string[],
+  variables: Record<string, string>,
+  otherCluster?: OtherCluster,
+) => formatSuggestedCommand(['get', 'k'], await settingsFor(args, variables), otherCluster)
 
 /** Splits `line` into the arguments that a shell would pass to tsctl. */
 const splitWithShell = (line: string): string[] =>
@@ -89,6 +89,28 @@ test.each(cases)('%j with %j prints %s', async (args, env, cluster) => {
   // The printed command has absolute paths in place of the relative ones.
   const hasRelativePaths = args.includes('--cert=c.pem')
   expect(got).toEqual(hasRelativePaths ? { ...expected, tls: got.tls } : expected)
+})
+
+test.each([
+  [{ ETCDCTL_USER: 'root:of-env' }, 'of-env'],
+  [{ ETCDCTL_USER: 'root', ETCDCTL_PASSWORD: 'of-env' }, 'of-env'],
+  [{ ETCDCTL_USER: 'bob:of-env' }, 'typed'],
+  [{ ETCDCTL_USER: 'bob', ETCDCTL_PASSWORD: 'of-env' }, 'typed'],
+  [{ ETCDCTL_AUTH_JWT_TOKEN: 'of-env' }, 'typed'],
+])('a command for root that is pasted with %j uses the password %s', async (env, password) => {
+  const asRoot = settingsAsUser('root', await settingsFor(['--endpoints=x:1'], env))
+  const args = splitWithShell(formatSuggestedCommand(['get', 'k'], asRoot))
+  const connection = () => ({ rangeRaw: async () => Buffer.of() })
+  const { dialled } = await contexts.run(args, { env, connection, stdin: 'typed\n' })
+  expect(dialled[0]).toMatchObject({ user: { name: 'root', password }, token: undefined })
+})
+
+test("a command for one member has the context's user and TLS settings", async () => {
+  const settings = await settingsFor([], {})
+  expect(['dev:1', 'b:2'].map((endpoint) => formatCommandAtEndpoint(endpoint, settings))).toEqual([
+    'tsctl --context dev',
+    'tsctl --endpoints b:2 --cacert /dev.crt --user ann',
+  ])
 })
 
 test('a command for a second cluster has the connection flags of that cluster', async () => {

@@ -130,8 +130,8 @@ async function checkDoctorFinding(scenario: Scenario, setup: ScenarioSetup): Pro
     remedy: expect.stringMatching(/./),
   })
   expect(`${finding?.seen} ${finding?.remedy}`).not.toMatch(unfilledPlaceholder)
-  // A fake member has no metrics.
-  const stderr = result.stderr.replace(/^not measured: .*\n/, '')
+  // A fake member has no metrics, and a member that is down has no status.
+  const stderr = result.stderr.replace(/^not measured: .*\n/gm, '')
   expect({ code: result.code, stderr }, `${result.stdout}`).toEqual({
     code: isWarning ? 0 : 1,
     stderr: isWarning ? '' : expect.stringMatching(/^Error: \d+ failures?(, \d+ warnings?)?\n$/),

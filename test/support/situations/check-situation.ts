@@ -64,7 +64,7 @@ async function executeRemedy(
 ): Promise<CreatedSituation> {
   const flags = await created.followAdvice?.(finding)
   for (const line of commandLinesOf(finding.remedy ?? '')) {
-    const { code, stdout, stderr } = await runner(line, created.env ?? {})
+    const { code, stdout, stderr } = await runner(line, created.env ?? {}, created.input)
     assert(code === 0, `the remedy exits with ${code}: ${line}\n${stdout}${stderr}`)
   }
   return flags === undefined ? created : { ...created, flags }
@@ -80,10 +80,11 @@ interface JsonFinding {
 
 async function readFindings(
   args: readonly string[],
-  { endpoints, flags = [], env = {} }: CreatedSituation,
+  { endpoints, context, flags = [], env = {} }: CreatedSituation,
   runner: CommandRunner,
 ): Promise<ReportedFinding[]> {
-  const argv = ['tsctl', ...args, `--endpoints=${endpoints.join()}`, ...flags, '--write-out=json']
+  const cluster = context === undefined ? `--endpoints=${endpoints.join()}` : `--context=${context}`
+  const argv = ['tsctl', ...args, cluster, ...flags, '--write-out=json']
   const { stdout, stderr } = await runner(formatCommandLine(argv), env)
   assert(stdout !== '', `${args.join(' ')} printed no report: ${stderr}`)
   const output: JsonFinding[] | { findings: JsonFinding[] } = JSON.parse(stdout)

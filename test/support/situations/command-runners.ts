@@ -10,27 +10,30 @@ import type { ProcessResult } from '../server-process.js'
 export type CommandRunner = (
   line: string,
   env: Readonly<Record<string, string>>,
+  /** What is typed at the prompt of each command. */
+  input?: string,
 ) => Promise<ProcessResult>
 
 export const formatCommandLine = (args: readonly string[]): string =>
   args.map((arg) => shellQuote(arg, 'posix')).join(' ')
 
-export const runInShell: CommandRunner = (line, env) =>
+export const runInShell: CommandRunner = (line, env, input = '') =>
   new Promise((resolve) => {
-    const script = `tsctl() { ${formatCommandLine(programArgv())} "$@"; }\n${line}`
+    const typing = formatCommandLine(['printf', '%s', input])
+    const script = `tsctl() { ${typing} | ${formatCommandLine(programArgv())} "$@"; }\n${line}`
     const child = execFile('/bin/sh', ['-c', script], { env }, (error, stdout, stderr) =>
       resolve({ code: error === null ? 0 : Number(error.code ?? 1), stdout, stderr }),
     )
     child.stdin?.end()
   })
 
-export const runInProcess: CommandRunner = async (line, env) => {
+export const runInProcess: CommandRunner = async (line, env, stdin = '') => {
   const total = { code: 0, stdout: '', stderr: '' }
   for (const command of line.split(' && ')) {
     const [, ...args] = (command.match(/(?:'[^']*'|\\.|[^\s'\\])+/g) ?? []).map((token) =>
       token.replace(/'([^']*)'|\\(.)/g, '$1$2'),
     )
-    const { code, stdout, stderr } = await run(args, { connection: 'real', env })
+    const { code, stdout, stderr } = await run(args, { connection: 'real', env, stdin })
     total.stdout += stdout
     total.stderr += stderr
     if (code !== 0) return { ...total, code }

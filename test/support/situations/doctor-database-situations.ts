@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import type { Connection } from '../../../src/connection/connection.js'
 import { prefixRange } from '../../../src/connection/key-range.js'
 import { EtcdError } from '../../../src/protocol/etcd/rpc-errors.js'
+import { withContexts } from '../../cli/framework/contexts/with-contexts.js'
 import { eventually, waitForLeader, withMember } from '../cluster.js'
 import { doctorArgs as args, enableAuth } from './doctor-situations.js'
 import type { Situation, SituationResources } from './situation.js'
@@ -117,8 +118,10 @@ export const doctorDatabaseSituations: readonly Situation[] = [
         const { kv } = await resources.connect(endpoints, { user: { name: 'app', password } })
         await kv.put({ key: Buffer.from('/app/next'), value })
       }
+      const root = await resources.connect(endpoints, { user: { name: 'root', password } })
+      await root.auth.userChangePassword({ name: 'root', password: 'of-root' })
       const env = { ETCDCTL_PASSWORD: password }
-      return { endpoints, flags: ['--user=app'], env, verifyRecovery }
+      return { endpoints, flags: ['--user=app'], env, input: 'of-root\n', verifyRecovery }
     },
   },
   {
@@ -131,6 +134,37 @@ export const doctorDatabaseSituations: readonly Situation[] = [
       await members[2]?.stop()
       await waitForLeader(members)
       await fill(sameKey)
+      return { ...situation, endpoints: situation.endpoints.slice(0, 1) }
+    },
+  },
+  {
+    args,
+    name: 'a full cluster with a stopped member, seen through a read-only context',
+    finding: { problem: 'noSpace' },
+    alsoAllowed: ['quotaNearlyFull', 'memberDown'],
+    async create(resources) {
+      const { members, situation, fill } = await startSmallDatabase(resources, 3)
+      await members[2]?.stop()
+      await waitForLeader(members)
+      await fill(sameKey)
+      const contexts = await withContexts(
+        `contexts: { ro: { endpoints: ['${situation.endpoints[0]}'], readOnly: true } }`,
+      )
+      resources.own({ [Symbol.asyncDispose]: async () => contexts[Symbol.dispose]() })
+      return { ...situation, context: 'ro', env: contexts.env }
+    },
+  },
+  {
+    args,
+    name: 'a nearly full member that is not among the endpoints',
+    finding: { problem: 'quotaNearlyFull', message: /free pages/ },
+    async create(resources) {
+      const { situation, connection, fillNearly } = await startSmallDatabase(resources, 3)
+      await fillNearly(sameKey)
+      await compactAll(connection)
+      await connection.maintenance.defragment()
+      // etcd counts pages as free only after further commits.
+      for (let count = 0; count < 5; count++) await connection.kv.put({ key: Buffer.from('k') })
       return { ...situation, endpoints: situation.endpoints.slice(0, 1) }
     },
   },

@@ -45,6 +45,10 @@ export interface CreatedSituation {
   readonly flags?: readonly string[]
   /** The environment of the command and of its remedy, for ETCDCTL_PASSWORD. */
   readonly env?: Readonly<Record<string, string>>
+  /** What is typed when a command of the remedy prompts for a password. */
+  readonly input?: string
+  /** A context that is used instead of the endpoints. */
+  readonly context?: string
   /**
    * Does what the remedy describes in words, such as stopping a client. It runs before the
    * remedy's commands, and returns the flags to use from then on if the remedy changes them.

@@ -6,8 +6,8 @@ import { parseAccessFile } from '../../../data/access/access-file.js'
 import { type AccessChange, planAccess } from '../../../data/access/access-plan.js'
 import { applyAccessChange, readClusterAccess } from '../../../data/access/cluster-access.js'
 import { readPasswords, usersNeedingPasswords } from '../../../data/access/passwords.js'
+import { findCaller, readCertificateUser } from '../../framework/caller.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
-import { userNameOf } from '../../framework/connect-options.js'
 import { confirmAction } from '../../framework/execute-plan.js'
 import { requireSingleCluster } from '../../framework/single-cluster.js'
 import { printNotices } from '../../framework/sources.js'
@@ -44,6 +44,7 @@ export async function importAccess(ctx: CommandContext, options: AuthImportOptio
   const passwordResets = new Set(
     current.isEnabled ? await findRejectedPasswords(ctx, resetPasswords) : resetPasswords.keys(),
   )
+  // An unknown caller is safe: the plan then protects every user who has the role root.
   const certificateUser = await readCertificateUser(ctx)
   const { changes, notices } = planAccess(current, file, {
     prune: options.prune,
@@ -77,32 +78,6 @@ export async function importAccess(ctx: CommandContext, options: AuthImportOptio
       ctx,
       [...resetPasswords].filter(([user]) => passwordResets.has(user)),
     )
-}
-
-/** Returns the name of the user who runs the command, if the global flags show it. */
-function findCaller(
-  { globals }: CommandContext,
-  certificateUser: string | undefined,
-): string | undefined {
-  if (globals.authJwtToken !== '') return undefined
-  return globals.user === '' ? certificateUser : userNameOf(globals)
-}
-
-/** Returns the common name in the client certificate, which etcd takes as the user's name. */
-async function readCertificateUser({
-  globals,
-  files,
-}: CommandContext): Promise<string | undefined> {
-  const { cert } = globals
-  if (!cert) return undefined
-  const { X509Certificate } = await import('node:crypto')
-  try {
-    const { CN } = new X509Certificate(await files.readFile(cert)).toLegacyObject().subject
-    return typeof CN === 'string' ? CN : undefined
-  } catch {
-    // An unknown caller is safe: the plan then protects every user who has the role root.
-    return undefined
-  }
 }
 
 /** Returns the users who cannot log in with their passwords. */

@@ -22,7 +22,7 @@ import type { CommandContext } from '../../framework/command.js'
 import { DatabaseRemedies } from '../../framework/database-remedies.js'
 import type { EndpointReport } from './endpoint.js'
 import { type Finding, okFinding, problemFinding, runCheck, unmeasuredFinding } from './finding.js'
-import { checkMember } from './member.js'
+import { checkMember, checkOtherMembers, type MemberCheckDeps } from './member.js'
 import { type MetricsOptions, startMetricsCheck } from './metrics.js'
 import {
   type ClusterCheckDeps,
@@ -45,8 +45,8 @@ export async function checkCluster(
   options: ClusterCheckOptions,
 ): Promise<readonly Finding[]> {
   const { probeDeps } = options
-  const checkMembersAlone = async (): Promise<Finding[]> =>
-    (await Promise.all(reports.map((report) => checkMember(report, { quotas: new Map() })))).flat()
+  const checkMembersAlone = (): Promise<Finding[]> =>
+    checkGivenMembers(reports, { quotas: new Map() })
   const [rejection] = reports.flatMap(({ rejections }) => rejections)
   if (rejection !== undefined) return [problemFinding(rejection), ...(await checkMembersAlone())]
   const views = reports.map(({ view }) => view)
@@ -88,6 +88,9 @@ export async function checkCluster(
   return recheckAfterTimeout(all, reports, probeDeps)
 }
 
+const checkGivenMembers = async (reports: readonly EndpointReport[], deps: MemberCheckDeps) =>
+  (await Promise.all(reports.map(({ view, port }) => checkMember(view.result, port, deps)))).flat()
+
 interface ReachedCluster {
   readonly reports: readonly EndpointReport[]
   readonly members: readonly MemberView[]
@@ -103,7 +106,7 @@ const maintenanceSteps: readonly DiagnosisStep[] = ['quota', 'fragmentation', 'a
 async function checkWithRequests(
   deps: ClusterCheckDeps,
   { reports, members, loginMs }: ReachedCluster,
-  { metrics }: ClusterCheckOptions,
+  { metrics, probeDeps }: ClusterCheckOptions,
 ): Promise<readonly Finding[]> {
   const { ctx, connection, facts } = deps
   const metricsDeps = {
@@ -129,15 +132,26 @@ async function checkWithRequests(
     await runCheck('alarms', facts, () =>
       checkAlarms(deps, () => explainNoSpace(members, quotas, remedies)),
     ),
-    await Promise.all(reports.map((report) => checkMember(report, { quotas, remedies }))),
+    await checkGivenMembers(reports, { quotas, remedies }),
+    await checkOtherMembers(ctx, { reports, members }, { quotas, remedies, probeDeps }),
   ].flat(2)
   return Promise.all(
-    findings.map(async (finding) =>
+    withOneRemedyForSpace(findings).map(async (finding) =>
       finding.observation !== undefined && maintenanceSteps.includes(finding.step)
         ? { ...finding, observation: await remedies.withCommands(finding.observation) }
         : finding,
     ),
   )
+}
+
+/** The remedy for a full database also ends these problems, whose own would leave the alarm on. */
+function withOneRemedyForSpace(findings: readonly Finding[]): readonly Finding[] {
+  if (!findings.some(({ problem }) => problem === 'noSpace')) return findings
+  return findings.map((finding) => {
+    const { observation: _, ...withoutRemedy } = finding
+    const isCovered = finding.problem === 'quotaNearlyFull' || finding.problem === 'fragmented'
+    return isCovered ? withoutRemedy : finding
+  })
 }
 
 async function explainNoSpace(

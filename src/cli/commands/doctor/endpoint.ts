@@ -6,6 +6,7 @@ import {
   type EndpointView,
   queryEndpoint,
   type StatusQueryDeps,
+  type StatusResult,
 } from '../../../connection/diagnosis/cluster-view.js'
 import { diagnoseError, refineObservation } from '../../../connection/diagnosis/diagnose-failure.js'
 import {
@@ -77,6 +78,20 @@ export async function checkEndpoint(
     )
   }
   return { endpoint, view, port: portProbe?.portInfo, findings, isReached, rejections }
+}
+
+/**
+ * Checks the certificate and the version of a member that has responded at its advertised URL. The
+ * earlier steps have evidently succeeded.
+ */
+export async function checkAdvertisedEndpoint(
+  ctx: CommandContext,
+  { endpoint, status }: StatusResult,
+  probeDeps: StatusQueryDeps,
+): Promise<Pick<EndpointReport, 'port' | 'findings'>> {
+  const port = (await probeEndpointPort(ctx, endpoint, probeDeps))?.portInfo
+  const expiry = port === undefined ? [] : checkCertificateExpiry(endpoint, port, ctx.clock.wall())
+  return { port, findings: [...expiry, checkVersion(endpoint, status.version)] }
 }
 
 /**

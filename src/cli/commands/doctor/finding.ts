@@ -31,6 +31,10 @@ export interface Finding {
   readonly remedy?: string
   /** Whether the check has passed only because something could not be examined. */
   readonly isIncomplete?: boolean
+  /** Whether the check is incomplete because a member's metrics could not be read. */
+  readonly lacksMetrics?: boolean
+  /** The name of the member, if no given endpoint has returned its status. */
+  readonly otherMember?: string
   /** The problem, from which `withRemedy` derives the remedy. */
   readonly observation?: Observation
 }

@@ -1,5 +1,12 @@
-// This module has the `doctor` checks for one member's quota, fragmentation, clock and upgrade
+// This module has the `doctor` checks for each member's quota, fragmentation, clock and upgrade
 // path.
+import { memberLabel } from '../../../connection/diagnosis/cluster-health.js'
+import {
+  hasNoId,
+  type MemberView,
+  type StatusQueryDeps,
+  type StatusResult,
+} from '../../../connection/diagnosis/cluster-view.js'
 import {
   type DatabaseSpace,
   type MemberQuotas,
@@ -7,9 +14,10 @@ import {
 } from '../../../connection/diagnosis/database-space.js'
 import type { Observation } from '../../../connection/diagnosis/diagnosis.js'
 import { quotaWarningPercent } from '../../../connection/metrics/assess-metrics.js'
+import type { CommandContext } from '../../framework/command.js'
 import type { DatabaseRemedies } from '../../framework/database-remedies.js'
 import { humanSize } from '../../output/numbers.js'
-import type { EndpointReport } from './endpoint.js'
+import { checkAdvertisedEndpoint, type EndpointReport } from './endpoint.js'
 import { type Finding, okFinding, problemFinding, unmeasuredFinding } from './finding.js'
 
 /** Fragmentation is not reported for databases smaller than this. */
@@ -24,19 +32,57 @@ const fragmentedPercent = 50
  */
 const clockSkewMsMax = 5000
 
-/** `remedies` is absent if the cluster serves no requests. */
+export interface MemberCheckDeps {
+  readonly quotas: MemberQuotas
+  /** It is absent if the cluster serves no requests. */
+  readonly remedies?: DatabaseRemedies
+}
+
 export async function checkMember(
-  { endpoint, view, port }: EndpointReport,
-  { quotas, remedies }: { quotas: MemberQuotas; remedies?: DatabaseRemedies },
+  result: StatusResult | undefined,
+  port: EndpointReport['port'],
+  { quotas, remedies }: MemberCheckDeps,
 ): Promise<readonly Finding[]> {
-  if (view.result === undefined) return []
-  const space = spaceOf(view.result.status, quotas)
+  if (result === undefined) return []
+  const { endpoint, status } = result
+  const space = spaceOf(status, quotas)
   return [
     await checkQuota(endpoint, space, remedies),
     checkFragmentation(endpoint, space),
     checkClock(endpoint, port?.clock),
   ]
 }
+
+/** Checks the members whose status none of the given endpoints has returned. */
+export async function checkOtherMembers(
+  ctx: CommandContext,
+  { reports, members }: { reports: readonly EndpointReport[]; members: readonly MemberView[] },
+  deps: MemberCheckDeps & { probeDeps: StatusQueryDeps },
+): Promise<readonly Finding[]> {
+  const statuses = reports.flatMap(({ view }) => view.result?.status ?? [])
+  const check = async ({ result, problem }: MemberView, name: string): Promise<Finding[]> => {
+    if (result === undefined) {
+      const reason = `member ${name} returned no status: ${problem}`
+      return memberSteps.map((step) => unmeasuredFinding(step, reason))
+    }
+    const { port, findings } = await checkAdvertisedEndpoint(ctx, result, deps.probeDeps)
+    const isVersionReported = statuses.some(({ version }) => version === result.status.version)
+    return [
+      ...findings.filter(({ step }) => step !== 'version' || !isVersionReported),
+      ...(await checkMember(result, port, deps)),
+    ]
+  }
+  const findings = members
+    .filter(({ member }) => !hasNoId(member))
+    .filter(({ member }) => !statuses.some(({ header }) => header?.member_id === member.ID))
+    .map(async (view) => {
+      const otherMember = memberLabel(view)
+      return (await check(view, otherMember)).map((finding) => ({ ...finding, otherMember }))
+    })
+  return (await Promise.all(findings)).flat()
+}
+
+const memberSteps = ['quota', 'fragmentation', 'clock'] as const
 
 async function checkQuota(
   endpoint: string,

@@ -70,6 +70,7 @@ export async function startMetricsCheck(
   const { env, clock } = ctx
   const endpoints = await ctx.endpoints()
   const reader = new MetricsReader({ ...options, endpoints, tls: connection.tls, env, clock })
+  const isReadOnly = connection.guard?.refusal() !== undefined
   const tracker = new PeriodTracker()
   const first = tracker.advance(await reader.read(members))
   // A member that did not respond is not queried again, so that only one request times out.
@@ -77,7 +78,7 @@ export async function startMetricsCheck(
   const responding = members.filter(({ ID }) => !silent.some(({ id }) => id === hexId(ID)))
   const sample = async (): Promise<MemberPeriod[]> => tracker.advance(await reader.read(responding))
   const finish = async (): Promise<readonly Finding[]> => {
-    if (silent.length === first.length) return summarize(first, clock.wall())
+    if (silent.length === first.length) return summarize(first, { now: clock.wall(), isReadOnly })
     let periods = await sample()
     const measure = async (ms: number): Promise<void> => {
       for (const deadline = clock.now() + ms; clock.now() < deadline; ) {
@@ -92,7 +93,7 @@ export async function startMetricsCheck(
     else if (isSuspicious(periods)) await measure(confirmationMs)
     if (isAnyStillSyncing(periods)) await measure(2 * confirmationMs)
     const others = silent.filter(({ id }) => !periods.some((period) => period.id === id))
-    return summarize([...periods, ...others], clock.wall())
+    return summarize([...periods, ...others], { now: clock.wall(), isReadOnly })
   }
   const quotas = new Map(first.map(({ id, sample }) => [id, sample?.metrics.quotaBytes]))
   return { quotas, finish }
@@ -126,19 +127,39 @@ const needsRates = (periods: readonly MemberPeriod[], now: number): boolean =>
 const metricsRemedy =
   "give the members' --listen-metrics-urls to --metrics-endpoints (k3s and RKE2: 127.0.0.1:2381)"
 
-function summarize(periods: readonly MemberPeriod[], now: number): Finding[] {
+interface SummaryOptions {
+  readonly now: number
+  /** Whether the context forbids the test write. */
+  readonly isReadOnly: boolean
+}
+
+/** A disk is reported only after this many slow syncs, and only the test write can cause more. */
+const syncCountMin = 5
+
+/** Returns why the syncs in a period say nothing about the member's disk, if that is so. */
+function explainUnmeasuredDisk({ counts }: MemberPeriod, { isReadOnly }: SummaryOptions) {
+  const count = observationCount(counts?.fsync ?? [])
+  if (count >= (isReadOnly ? syncCountMin : 1)) return undefined
+  const reason = count === 0 ? 'nothing was synced' : 'too little was synced'
+  return isReadOnly ? `${reason}, and the context forbids the test write` : reason
+}
+
+function summarize(periods: readonly MemberPeriod[], options: SummaryOptions): Finding[] {
+  const { now } = options
   const problems = assessMetrics(periods, now).map((observation) => problemFinding(observation))
   const hasNoMetrics = periods.every(({ sample }) => sample === undefined)
   const passed = metricSteps
     .filter((step) => !problems.some((finding) => finding.step === step))
     .map((step) => ({
-      ...okFinding(step, describeStep(step, periods, now)),
+      ...okFinding(step, describeStep(step, periods, options)),
       ...(step === 'disk' && hasNoMetrics && { remedy: metricsRemedy }),
       isIncomplete: periods.some(
-        ({ sample }) =>
-          sample === undefined ||
-          (step === 'watchers' && sample.metrics.slowWatchers === undefined),
+        (period) =>
+          period.sample === undefined ||
+          (step === 'disk' && explainUnmeasuredDisk(period, options) !== undefined) ||
+          (step === 'watchers' && period.sample.metrics.slowWatchers === undefined),
       ),
+      lacksMetrics: periods.some(({ sample }) => sample === undefined),
     }))
   return [...problems, ...passed]
 }
@@ -147,7 +168,7 @@ function summarize(periods: readonly MemberPeriod[], now: number): Finding[] {
 function describeStep(
   step: (typeof metricSteps)[number],
   periods: readonly MemberPeriod[],
-  now: number,
+  options: SummaryOptions,
 ): string {
   const p99 = (histogram: Histogram): string => {
     const bounds = quantileBounds(histogram, 0.99)
@@ -158,10 +179,13 @@ function describeStep(
     if (sample === undefined) return `${name}: no metrics${step === 'disk' ? ` (${problem})` : ''}`
     const { counts, roundTrips, watchers = 'an unknown number', slowWatchers } = sample.metrics
     const roundTripsToAll = [...roundTrips.values()].reduce(addHistograms, [])
-    const uptime = formatRoughDuration(uptimeMs(sample, now))
+    const uptime = formatRoughDuration(uptimeMs(sample, options.now))
+    const diskReason = explainUnmeasuredDisk(period, options)
     const callRate = callRates([period]).reduce((sum, { perSecond }) => sum + perSecond, 0)
     const figures = {
-      disk: `syncs since its start ${p99(counts.fsync)}`,
+      disk: diskReason
+        ? `not measured (${diskReason})`
+        : `syncs ${p99(period.counts?.fsync ?? [])}`,
       peers: periods.length === 1 ? 'no peers' : `round trips ${p99(roundTripsToAll)}`,
       elections: `${counts.leaderChanges ?? 0} in ${uptime}`,
       watchers:

@@ -7,7 +7,10 @@ import type { Finding } from './finding.js'
 import { metricSteps } from './metrics.js'
 
 /** The fields that `Finding` and `FileFinding` have in common, as they are printed. */
-export type FindingRow = Pick<Finding, 'result' | 'seen' | 'isIncomplete'> & {
+export type FindingRow = Pick<
+  Finding,
+  'result' | 'seen' | 'isIncomplete' | 'lacksMetrics' | 'otherMember'
+> & {
   readonly step: string
   readonly endpoint?: string
   readonly problem?: string
@@ -33,9 +36,10 @@ export async function reportFindings(
   const isForReader = ctx.terminalWidth !== undefined && ctx.globals.writeOut === 'simple'
   // The checks of files describe them, so they are of interest even if they pass.
   const isBrief = isForReader && !printsAll && isOfCluster
-  // Scripts from before the metrics were read get no new rows and no new exit code from a cluster
-  // that works, unless they ask for them.
-  const isRequested = (row: FindingRow): boolean => isMeasured || !isFromMetrics(row)
+  // Scripts from before the metrics and the other members were checked get no new rows and no new
+  // exit code from a cluster that works, unless they ask for them.
+  const isRequested = (row: FindingRow): boolean =>
+    isMeasured || !(isFromMetrics(row) || row.otherMember !== undefined)
   const rows = findings.filter((row) => {
     if (row.result !== 'ok' || row.step === 'backup' || printsAll) return true
     if (row.isIncomplete && (isForReader || hasMetricsEndpoints)) return true
@@ -44,7 +48,10 @@ export async function reportFindings(
   await printRows(ctx, rows, { isForReader })
   const unmeasured = findings.filter(({ isIncomplete }) => isIncomplete)
   const unlisted = unmeasured.filter((row) => !rows.includes(row))
-  if (unlisted.length > 0) ctx.warn(`not measured: ${listSteps(unlisted)}; ${unlisted[0]?.seen}\n`)
+  for (const member of new Set(unlisted.map(({ otherMember }) => otherMember))) {
+    const group = unlisted.filter(({ otherMember }) => otherMember === member)
+    ctx.warn(`not measured: ${listUnmeasured(group)}; ${group[0]?.seen}\n`)
+  }
 
   const failures = findings.filter(({ result }) => result === 'failure')
   const warnings = findings.filter(({ result }) => result === 'warning')
@@ -52,7 +59,11 @@ export async function reportFindings(
     const parts = [formatCount(failures.length, 'failure'), formatCount(warnings.length, 'warning')]
     throw new CommandError(parts.filter((part) => part !== '').join(', '), { exitCode: 1 })
   }
-  if (strict && isMeasured && unmeasured.some(({ step }) => step === 'disk')) {
+  if (
+    strict &&
+    isMeasured &&
+    unmeasured.some(({ step, lacksMetrics }) => step === 'disk' && lacksMetrics)
+  ) {
     const remedy = 'give the URLs that serve them with --metrics-endpoints'
     const message = `a disk was not measured, because its member's metrics are missing`
     throw new CommandError(`${message}; ${remedy}`, { exitCode: 1 })
@@ -79,7 +90,9 @@ async function printRows(
     const endpointPrefix = mentionsEndpoint ? '' : `${endpoint}: `
     const label = paint(resultStyles[result], resultLabels[result].padEnd(8))
     out.styled(label).text(` ${step.padEnd(14)} ${endpointPrefix}${seen}\n`)
-    if (remedy !== undefined) out.text(`${' '.repeat(24)}${remedy}\n`)
+    // Several members often have the same problem, whose remedy then follows the last of them.
+    const isRepeated = isForReader && rows[rows.indexOf(row) + 1]?.remedy === remedy
+    if (remedy !== undefined && !isRepeated) out.text(`${' '.repeat(24)}${remedy}\n`)
   })
 }
 
@@ -98,13 +111,21 @@ async function printVerdict(
   const summary = `${verdict}; ${passed}${isBrief ? ' (--all lists them)' : ''}`
   const lines = [
     isBrief && `Examined: ${listSteps(examined)}`,
-    unmeasured.length > 0 && `Not measured: ${listSteps(unmeasured)}`,
-    isOfCluster &&
-      `Not examined: which keys are written; see ${formatSuggestedCommand(['top'], ctx)}`,
+    unmeasured.length > 0 && `Not measured: ${listUnmeasured(unmeasured)}`,
+    isOfCluster && `Not examined: ${topSubjects}; see ${formatSuggestedCommand(['top'], ctx)}`,
     paint(warningCount === 0 ? 'good' : 'changed', summary),
   ]
   await ctx.write(`${lines.filter((line) => line !== false).join('\n')}\n`)
 }
+
+const topSubjects = 'which keys are written, and how fast the database grows'
+
+const listUnmeasured = (rows: readonly FindingRow[]): string =>
+  listSteps(
+    rows.map((row) =>
+      row.otherMember === undefined ? row : { ...row, step: `${row.step} of ${row.otherMember}` },
+    ),
+  )
 
 const listSteps = (rows: readonly FindingRow[]): string =>
   [...new Set(rows.map(({ step }) => step))].join(', ')

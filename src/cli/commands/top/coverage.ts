@@ -55,7 +55,7 @@ export function activityCoverage(activity: Activity): Coverage {
     if (reason === undefined) examined.push(subject)
     else notMeasured.push(`${subject} (${reason})`)
   }
-  add(describeWrites(activity), activity.writes.error && 'no watch')
+  for (const [subject, reason] of writeSubjects(activity)) add(subject, reason)
   add('alarms', alarms === undefined ? 'the request failed' : undefined)
   const measured = members.filter(({ counts }) => counts !== undefined)
   for (const { name } of members.filter((member) => !measured.includes(member))) {
@@ -74,6 +74,21 @@ export function activityCoverage(activity: Activity): Coverage {
   }
   add('growth', measurableSpace(members).length > 0 ? undefined : 'needs 5 s and a quota')
   return { examined, notMeasured }
+}
+
+/** Returns the writes and their missed parts, each with the reason why it was not measured. */
+function writeSubjects(activity: Activity): [subject: string, reason: string | undefined][] {
+  const { writes, unwatchedMs = 0 } = activity
+  const subject = describeWrites(activity)
+  const reason = 'no member served the watch'
+  if (writes.error !== undefined) return [[subject, 'no watch']]
+  if (unwatchedMs > 0 && unwatchedMs >= writes.durationMs) return [[subject, reason]]
+  const subjects: ReturnType<typeof writeSubjects> = [[subject, undefined]]
+  if (unwatchedMs > 0) {
+    subjects.push([`writes of the last ${Math.max(1, Math.round(unwatchedMs / 1000))} s`, reason])
+  }
+  if (writes.hasSkipped) subjects.push(['some writes', 'top fell behind'])
+  return subjects
 }
 
 export function describeWrites({

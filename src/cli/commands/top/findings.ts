@@ -5,7 +5,11 @@ import { assessMetrics, countLateHeartbeats } from '../../../connection/metrics/
 import type { MemberPeriod } from '../../../connection/metrics/member-period.js'
 import type { CommandContext } from '../../framework/command.js'
 import { withCommandFacts } from '../../framework/explain-error.js'
-import { quoteForLocalShell, settingsAsUser } from '../../framework/suggested-command.js'
+import {
+  formatSuggestedCommand,
+  quoteForLocalShell,
+  settingsAsUser,
+} from '../../framework/suggested-command.js'
 import { type TopFinding, warning } from './findings/finding.js'
 import { gapFindings } from './findings/gaps.js'
 import { growthFindings } from './findings/growth.js'
@@ -18,10 +22,11 @@ export function activityFindings(ctx: CommandContext, activity: Activity): TopFi
   const { members, writes, alarms = [], lacksRoot, maintenanceFacts } = activity
   // The remedies maintain the cluster or read all keys.
   const admin = lacksRoot ? settingsAsUser('root', ctx) : ctx
+  const keysHint = `\`doctor\` finds that out${lacksRoot ? ' as root' : ''}`
   const observations = [
     ...assessSpace(alarms, members).map((it) => ({
       ...it,
-      facts: { ...it.facts, ...maintenanceFacts },
+      facts: { ...it.facts, ...maintenanceFacts, keysHint },
     })),
     ...assessMetrics(members, ctx.clock.wall()),
   ]
@@ -34,11 +39,23 @@ export function activityFindings(ctx: CommandContext, activity: Activity): TopFi
   })
   return [
     ...gapFindings(activity),
+    ...outageFindings(ctx, activity),
     ...diagnoses,
     ...leaderFindings(members),
     ...tallyFindings(writes),
     ...(alarms.includes('NOSPACE') ? [] : growthFindings(admin, activity)),
   ]
+}
+
+/** A stalled watch alone may be due to its own connection, if the metrics show a leader. */
+function outageFindings(ctx: CommandContext, activity: Activity): TopFinding[] {
+  const { writes, isWatchStalled, members } = activity
+  const hasLeader = members.some(({ sample }) => sample?.metrics.isLeader)
+  const isUnavailable = writes.isInterrupted || (isWatchStalled && !hasLeader)
+  if (!isUnavailable || writes.error !== undefined) return []
+  const message = 'the cluster does not serve top, and may have lost its quorum'
+  const remedy = `find the cause: ${formatSuggestedCommand(['doctor'], ctx)}`
+  return [warning('unavailable', message, remedy)]
 }
 
 function leaderFindings(members: readonly MemberPeriod[]): TopFinding[] {

@@ -44,6 +44,8 @@ export interface Activity {
   readonly readableRanges: readonly KeyRange[] | undefined
   /** Whether the connection of the watch was open at the end of the period, but did not respond. */
   readonly isWatchStalled?: boolean
+  /** The time at the end of the period in which the watch was interrupted or stalled. */
+  readonly unwatchedMs?: number
   /** Whether the user lacks the role root, which most remedies need. */
   readonly lacksRoot?: boolean
   /** The commands that maintain the database, while it is full or nearly full. */
@@ -109,7 +111,7 @@ export class ClusterMonitor {
       timeoutMs,
     })
     const monitor = new ClusterMonitor(ctx, { connection, reader, members })
-    monitor.#lacksRoot = await lacksRootRole({ connection, timeoutMs })
+    monitor.#lacksRoot = await lacksRootRole({ ctx, connection, timeoutMs })
     await monitor.#chooseFollower(await reader.read(members, ctx.signal))
     await monitor.observe(options.grouping)
     // Events queue up while the watch is set up, and would raise the first rates. They arrive
@@ -165,6 +167,7 @@ export class ClusterMonitor {
       writes,
       readableRanges: readable,
       isWatchStalled,
+      unwatchedMs: isWatchStalled || writes.isInterrupted ? writes.durationMs : 0,
       lacksRoot: this.#lacksRoot,
       maintenanceFacts: this.#maintenanceFacts,
     }
@@ -269,6 +272,8 @@ export const extendActivity = (total: Activity, later: Activity): Activity => ({
   ...later,
   members: joinPeriods(total.members, later.members),
   writes: extendWritePeriod(total.writes, later.writes),
+  // A watch that resumes receives the events that it has missed.
+  unwatchedMs: later.unwatchedMs ? (total.unwatchedMs ?? 0) + later.unwatchedMs : 0,
 })
 
 /** Returns the sum of consecutive periods without modifying them. */

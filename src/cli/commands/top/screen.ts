@@ -202,6 +202,7 @@ class TopScreen {
 const withoutWrites = (activity: Activity): Activity => ({
   ...activity,
   isWatchStalled: false,
+  unwatchedMs: 0,
   readableRanges: undefined,
   writes: {
     tally: new WriteTally(),

@@ -127,6 +127,8 @@ $ tsctl defrag --data-dir /var/lib/etcd
 ! needs a data directory
 * The exit code is 1 if any endpoint fails. The other endpoints are still defragmented.
 * --rolling stops at the first failure and lists the remaining members.
+* --cluster waits for a member that is down, and then fails. With --skip-unreachable, it names that
+  member on standard error and succeeds.
 
 # move-leader
 Transfers leadership to another member, for example before you stop the leader. --endpoints must

@@ -59,6 +59,10 @@ test('a metrics address without a scheme may be plaintext although gRPC uses TLS
   expect(await output(['top', '--for=1ms'], ports.plainMetrics)).not.toContain('are missing')
 })
 
+test('a failure names the scheme that was assumed', async () => {
+  expect(await output(doctor, ports.grpcOnly)).toContain(`(tried https://${ports.grpcOnly})`)
+})
+
 test('a scheme that is given is kept', async () => {
   const text = await output(doctor, `https://${ports.plainMetrics}`)
   expect(text).toContain(`no metrics (${ports.plainMetrics} does not use TLS`)

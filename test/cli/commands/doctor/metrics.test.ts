@@ -8,6 +8,7 @@ import { ScenarioResources } from '../../../connection/diagnosis/scenario.js'
 import { histogramText } from '../../../connection/metrics/sample-metrics.js'
 import { describeWithEtcd, startRealEtcd } from '../../../support/real-etcd.js'
 import { startServerWithDisk } from '../../../support/slow-disk.js'
+import { withContexts } from '../../framework/contexts/with-contexts.js'
 import { run } from '../../framework/run.js'
 
 interface Row {
@@ -39,6 +40,20 @@ test('a disk is named while it is slow, even if nothing else is written', async 
   })
   disk.syncMs = 0
   expect((await doctor([...flags, '--all'])).step('disk')).toMatchObject({ result: 'ok' })
+})
+
+test('a disk is not measured if the context forbids the test write', async () => {
+  await using server = await startServerWithDisk({ syncMs: 0 })
+  using contexts = await withContexts(
+    `contexts: { ro: { endpoints: ['${server.endpoint}'], readOnly: true } }`,
+  )
+  const args = ['doctor', '--context=ro', '--timeout=30s', '--for=1ms', '--strict']
+  const clock = { ...systemClock, now: () => systemClock.now() / 100 }
+  const options = { connection: 'real', clock, terminal: { columns: 200 } } as const
+  const { code, stdout } = await contexts.run([...args, '--color=never'], options)
+  expect(`${stdout}`).toMatch(/^unknown +disk +a: not measured .* forbids the test write/m)
+  expect(`${stdout}`).toMatch(/^Not measured: write, disk/m)
+  expect(code).toBe(0)
 })
 
 test('a pipe gets the checks that passed only on request', async () => {

@@ -2,9 +2,8 @@
 import { describe, expect, test } from 'vitest'
 import { activityCoverage } from '../../../../src/cli/commands/top/coverage.js'
 import { activityFindings } from '../../../../src/cli/commands/top/findings.js'
-import type { Activity } from '../../../../src/cli/commands/top/monitor.js'
+import { type Activity, sumActivities } from '../../../../src/cli/commands/top/monitor.js'
 import type { CommandContext } from '../../../../src/cli/framework/command.js'
-import { formatCommandAtEndpoint } from '../../../../src/cli/framework/suggested-command.js'
 import { WriteCounter } from '../../../../src/data/keyspace/writes/write-counter.js'
 import { WriteTally } from '../../../../src/data/keyspace/writes/write-tally.js'
 import { systemClock } from '../../../../src/platform/clock.js'
@@ -45,7 +44,6 @@ const tenOf = (changeAt: (index: number) => Change): Change[] =>
 test.each([
   [{ delayMs: 2500 }, 'top is at least 2.5 s behind the writes'],
   [{ hasSkipped: true }, 'top fell behind and skipped writes'],
-  [{ isInterrupted: true }, 'no member with a leader serves the watch'],
 ])('incomplete counts are reported: %j', (fields, start) => {
   expect(messagesOf({ writes: { ...idle.writes, ...fields } })).toEqual([
     `${start}, so the rates of the prefixes are too low`,
@@ -184,9 +182,24 @@ test('an impossible gauge and unreadable alarms are no findings, but are not exa
   })
 })
 
-test('a command for one member replaces the endpoints, and keeps the context', () => {
-  const inContext = { env: {}, settings: { ...settings, context: { name: 'prod' } } }
-  expect(
-    [ctx, inContext as unknown as CommandContext].map((it) => formatCommandAtEndpoint('b:2', it)),
-  ).toEqual(['tsctl --endpoints b:2', 'tsctl --context prod --endpoints b:2'])
+test('an interrupted watch is a warning, and the time that it missed is not examined', () => {
+  const interrupted = { ...idle, writes: { ...idle.writes, isInterrupted: true } }
+  expect(findingsOf(interrupted)).toMatchObject([
+    { kind: 'missing', problem: 'watchInterrupted', message: expect.stringMatching(/^no member/) },
+    { kind: 'warning', problem: 'unavailable', remedy: expect.stringMatching(/a:1 doctor$/) },
+  ])
+  const missed = { ...interrupted, unwatchedMs: 5000 }
+  const coverageOf = (...periods: Activity[]) => activityCoverage(sumActivities(periods) ?? idle)
+  expect(coverageOf(missed, missed)).toEqual({
+    examined: ['alarms'],
+    notMeasured: ['writes to all keys (no member served the watch)'],
+  })
+  expect(coverageOf(idle, missed, missed).notMeasured).toEqual([
+    'writes of the last 10 s (no member served the watch)',
+  ])
+  expect(coverageOf(missed, idle).notMeasured).toEqual([])
+})
+
+test('the general remedy for a full database points to doctor', () => {
+  expect(findingsOf({ alarms: ['NOSPACE'] })[0]?.remedy).toContain('`doctor` finds that out')
 })

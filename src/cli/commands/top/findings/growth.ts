@@ -8,6 +8,7 @@ import type { MemberPeriod } from '../../../../connection/metrics/member-period.
 import { segmentEnd } from '../../../../data/keyspace/key-directory.js'
 import type { WriteCounts } from '../../../../data/keyspace/writes/write-tally.js'
 import { bytesToArg } from '../../../framework/command.js'
+import { readOnlyPrecondition } from '../../../framework/maintenance-commands.js'
 import {
   type ClusterSettings,
   formatSuggestedCommand,
@@ -164,7 +165,8 @@ function historyForecast(
     'write less, or start the members with a shorter --auto-compaction-retention; to gain time, ' +
     `remove all but the newest ${keep} revisions: ` +
     formatSuggestedCommand(['compaction', '--keep', keep], ctx)
-  return warning('quotaForecast', message, remedy)
+  const precondition = readOnlyPrecondition(ctx)
+  return warning('quotaForecast', message, precondition ? `${precondition}; ${remedy}` : remedy)
 }
 
 const describePrefix = (prefix: Buffer | undefined): string =>

@@ -1,0 +1,93 @@
+// Tests that `doctor` examines the database of every member, and that its remedies fit the user.
+import { expect, test } from 'vitest'
+import { startCluster } from '../../../../src/sdk/test-server/cluster.js'
+import { startServer } from '../../../../src/sdk/test-server/library.js'
+import { connected } from '../../../connection/connecting.js'
+import { describeWithEtcd, startRealEtcd } from '../../../support/real-etcd.js'
+import { tlsFixture } from '../../../support/tls-fixture.js'
+import { withContexts } from '../../framework/contexts/with-contexts.js'
+import { run } from '../../framework/run.js'
+
+interface Row {
+  step: string
+  endpoint?: string
+  problem?: string
+  seen: string
+  remedy?: string
+}
+
+const doctor = ['doctor', '-w', 'json', '--timeout=30s']
+const real = { connection: 'real' } as const
+const parseRows = ({ stdout }: { stdout: Buffer }): Row[] => JSON.parse(`${stdout}`)
+
+test('every member is examined or named, and defrag can skip one that is down', async () => {
+  await using cluster = await startCluster()
+  const leader = await cluster.leader()
+  const [stopped, other] = cluster.members.filter(({ name }) => name !== leader.name)
+  await stopped?.stop()
+  const flag = `--endpoints=${leader.endpoint}`
+  const quotaRows = async (...flags: string[]) =>
+    parseRows(await run([...doctor, flag, ...flags], real)).filter(({ step }) => step === 'quota')
+  const all = await quotaRows('--all')
+  expect(all.map(({ endpoint, seen }) => endpoint ?? seen.replace(/:.*/, '')).sort()).toEqual(
+    [leader.endpoint, other?.endpoint, `member ${stopped?.name} returned no status`].sort(),
+  )
+  expect(await quotaRows()).toHaveLength(1)
+
+  const defrag = await run(
+    ['defrag', '--cluster', '--skip-unreachable', flag, '--dial-timeout=30s'],
+    real,
+  )
+  expect([defrag.code, `${defrag.stdout}`.match(/^Finished/gm)?.length]).toEqual([0, 2])
+  expect(defrag.stderr).toMatch(`member ${stopped?.name} is skipped: `)
+})
+
+test('a full database has one remedy, which says what the context and the user lack', async () => {
+  await using server = await startServer({
+    limits: { quotaBytes: 1_000_000 },
+    auth: { rootPassword: 'pw' },
+  })
+  await using root = await connected(server.endpoint, { user: { name: 'root', password: 'pw' } })
+  await root.auth.userAdd({ name: 'app', password: 'of-app' })
+  const put = () => root.kv.put({ key: Buffer.from('k'), value: Buffer.alloc(50_000) })
+  await expect(async () => {
+    for (;;) await put()
+  }).rejects.toMatchObject({ code: 'noSpace' })
+  const credentials = 'user: app, password: of-app'
+  using contexts = await withContexts(
+    `contexts: { ro: { endpoints: ['${server.endpoint}'], ${credentials}, readOnly: true } }`,
+  )
+  const rows = parseRows(await contexts.run([...doctor, '--context=ro'], real))
+  const remedyOf = (name: string) =>
+    rows.filter(({ problem }) => problem === name).map(({ remedy }) => remedy ?? '')
+  expect(remedyOf('quotaNearlyFull')).toEqual([''])
+  expect(remedyOf('noSpace')).toEqual([
+    expect.stringMatching(/^the context ro is read-only.* as root.* --user root alarm disarm$/),
+  ])
+})
+
+describeWithEtcd('etcd', () => {
+  test('a user with a certificate is told that the remedy needs root', async () => {
+    const files = (flags: Record<string, string>): string[] =>
+      Object.entries(flags).map(([flag, name]) => `--${flag}=${tlsFixture(name)}`)
+    const serverFiles = {
+      'cert-file': 'server.crt',
+      'key-file': 'server.key',
+      'trusted-ca-file': 'ca.crt',
+    }
+    const flags = [...files(serverFiles), '--client-cert-auth', '--quota-backend-bytes=1']
+    await using etcd = await startRealEtcd({ scheme: 'https', flags })
+    const runAs = (certificate: string, args: readonly string[]) => {
+      const tls = files({ cacert: 'ca.crt', cert: `${certificate}.crt`, key: `${certificate}.key` })
+      return run([...args, `--endpoints=https://${etcd.endpoint}`, ...tls], real)
+    }
+    // The common names of client.crt and server.crt are root and localhost.
+    const setup = ['user add root:pw', 'user add localhost:pw', 'auth enable', 'put k v']
+    for (const line of setup) await runAs('client', line.split(' '))
+    const remedyFor = async (certificate: string) =>
+      parseRows(await runAs(certificate, doctor)).find(({ problem }) => problem === 'noSpace')
+        ?.remedy
+    expect(await remedyFor('server')).toMatch(/need the role root.* --user root alarm disarm$/)
+    expect(await remedyFor('client')).not.toContain('--user')
+  })
+})
