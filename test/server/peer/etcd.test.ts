@@ -55,7 +55,8 @@ describeWithEtcd('with a real etcd leader', () => {
     const { clusterId, members } = await getMembers([realUrl], { timeoutMs })
     const ownId = members.find(({ isLearner }) => isLearner)?.id ?? 0n
     const leader = members.find(({ isLearner }) => !isLearner)?.id ?? 0n
-    expect(await getVersion(realUrl, { timeoutMs })).toMatchObject({ etcdcluster: '3.4.0' })
+    const { etcdserver, etcdcluster } = await getVersion(realUrl, { timeoutMs })
+    expect(etcdcluster).toBe(etcdserver.replace(/\d+$/, '0'))
 
     let database = Buffer.alloc(0)
     await using member = await startTestMember({
