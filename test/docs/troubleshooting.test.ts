@@ -29,6 +29,7 @@ const sections: Readonly<Record<string, readonly DiagnosisStep[]>> = {
 }
 
 const fixedPlaceholders: Readonly<Record<string, string>> = {
+  beforeDefrag: '',
   where: 'HOST:PORT',
   client: 'HOST:PORT',
   voter: 'HOST:PORT',

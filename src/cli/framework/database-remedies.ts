@@ -5,9 +5,12 @@ import {
   type DatabaseSpace,
   estimateRecord,
   findSpaceCause,
+  historyDepthMin,
   type KeySpace,
 } from '../../connection/diagnosis/database-space.js'
 import type { Observation } from '../../connection/diagnosis/diagnosis.js'
+import { defragPrecaution, holdsSnapshot } from '../../connection/metrics/assess-retention.js'
+import type { MemberReading } from '../../connection/metrics/metrics-reader.js'
 import { createClusterSource } from '../../data/keyspace/cluster-source.js'
 import { measureDirectory } from '../../data/keyspace/directory-usage.js'
 import type { Source } from '../../data/keyspace/source.js'
@@ -16,13 +19,16 @@ import { displayText } from '../output/display-text.js'
 import { humanSize } from '../output/numbers.js'
 import { maintenanceCommands, type RemedyDeps } from './maintenance-commands.js'
 
-/** Refines the remedies of one cluster. It sends each of its queries at most once. */
+/** Refines the remedies of one cluster. It reads the keys and the leases at most once. */
 export class DatabaseRemedies {
   readonly #deps: RemedyDeps
+  readonly #readings: readonly MemberReading[]
   #currentKeys: Promise<CurrentKeys | 'denied' | undefined> | undefined
+  #leaseCount: Promise<number | undefined> | undefined
   #commandFacts: Promise<Observation['facts']> | undefined
 
-  constructor(deps: RemedyDeps) {
+  constructor(deps: RemedyDeps, readings: readonly MemberReading[]) {
+    this.#readings = readings
     this.#deps = deps
   }
 
@@ -46,16 +52,27 @@ export class DatabaseRemedies {
       const keysHint = 'this user may not read all keys, but `doctor` finds that out as root'
       return { ...observation, facts: { ...observation.facts, keysHint } }
     }
-    const cause = findSpaceCause(space, keys)
-    if (keys === undefined || cause === undefined) return observation
-    const facts = { ...observation.facts, usage: describeUsage(keys, space.quotaBytes) }
+    this.#leaseCount ??= countLeases(this.#deps)
+    const leaseCount = await this.#leaseCount
+    const hasHistory = keys && (await retainsRevisions(this.#deps, historyDepthMin(space, keys)))
+    const hasOpenSnapshot = this.#readings.some(holdsSnapshot)
+    const cause = findSpaceCause(space, { keys, leaseCount, hasHistory, hasOpenSnapshot })
+    if (cause === undefined || (cause === 'unexplained' && leaseCount === undefined)) {
+      return observation
+    }
+    const facts = {
+      ...observation.facts,
+      ...(keys && { usage: describeUsage(keys, space.quotaBytes) }),
+      ...(leaseCount !== undefined && { leases: leaseCount.toLocaleString('en') }),
+    }
     return { ...observation, symptom: variants[cause], facts }
   }
 
   /** Adds the facts {tsctl} and {defrag} for a user who may maintain the database. */
   async withCommands(observation: Observation): Promise<Observation> {
     this.#commandFacts ??= maintenanceCommands(this.#deps)
-    return { ...observation, facts: { ...observation.facts, ...(await this.#commandFacts) } }
+    const facts = { ...(await this.#commandFacts), ...defragPrecaution(this.#readings) }
+    return { ...observation, facts: { ...observation.facts, ...facts } }
   }
 }
 
@@ -63,13 +80,41 @@ const fullVariants = {
   freePages: 'fullOfFreePages',
   history: 'fullOfHistory',
   keys: 'fullOfKeys',
+  leases: 'fullOfLeases',
+  snapshot: 'fullWithSnapshot',
+  unexplained: 'fullUnexplained',
 } as const
 
 const nearlyFullVariants = {
   freePages: 'nearlyFullOfFreePages',
   history: 'nearlyFullOfHistory',
   keys: 'nearlyFullOfKeys',
+  leases: 'nearlyFullOfLeases',
+  snapshot: 'nearlyFullWithSnapshot',
+  unexplained: 'nearlyFullUnexplained',
 } as const
+
+/** Returns undefined if the leases cannot be listed, for example for lack of permission. */
+const countLeases = ({ connection, timeoutMs }: RemedyDeps): Promise<number | undefined> =>
+  connection.lease.leaseLeases({ deadlineMs: timeoutMs }).then(
+    ({ leases }) => leases.length,
+    () => undefined,
+  )
+
+/** Returns whether `count` old revisions can be read, or undefined if the read fails otherwise. */
+async function retainsRevisions(
+  { connection, members, timeoutMs }: RemedyDeps,
+  count: number,
+): Promise<boolean | undefined> {
+  const revisions = members.map(({ result }) => Number(result?.status.header?.revision ?? 0))
+  const revision = Math.max(0, ...revisions) - count
+  if (revision < 1) return false
+  const request = { key: Buffer.of(0), revision: String(revision) }
+  return connection.kv.range(request, { deadlineMs: timeoutMs }).then(
+    () => true,
+    (error) => (error instanceof EtcdError && error.code === 'compacted' ? false : undefined),
+  )
+}
 
 interface CurrentKeys extends KeySpace {
   /** The longest path that has more than half of the bytes, if there is one. */

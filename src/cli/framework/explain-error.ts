@@ -15,11 +15,7 @@ import {
   queryEndpoints,
   queryKnownMembers,
 } from '../../connection/diagnosis/cluster-view.js'
-import {
-  diagnoseNoSpaceAlarm,
-  type MemberQuotas,
-  spacesOf,
-} from '../../connection/diagnosis/database-space.js'
+import { diagnoseNoSpaceAlarm, spacesOf } from '../../connection/diagnosis/database-space.js'
 import { diagnoseError, refineObservation } from '../../connection/diagnosis/diagnose-failure.js'
 import { formatExplanation, type Observation } from '../../connection/diagnosis/diagnosis.js'
 import type { CommandContext } from './command.js'
@@ -130,26 +126,28 @@ async function diagnoseFullDatabase(
     ctx.connect(),
     import('./database-remedies.js'),
   ])
-  const quotas = await readQuotas(ctx, { endpoints, members })
+  const readings = await readMetrics(ctx, { endpoints, members })
+  const quotas = new Map(readings.map(({ id, sample }) => [id, sample?.metrics.quotaBytes]))
   const alarm = diagnoseNoSpaceAlarm(members, quotas)
-  const remedies = new DatabaseRemedies({ ctx, connection, members, timeoutMs: keysTimeoutMs })
+  const remedies = new DatabaseRemedies(
+    { ctx, connection, members, timeoutMs: keysTimeoutMs },
+    readings,
+  )
   const [space] = spacesOf(members, quotas)
   const isFull = alarm.symptom === 'noSpace'
   return remedies.withCommands(isFull ? await remedies.withCause(alarm, space) : alarm)
 }
 
-/** Reads the quotas that the members' statuses lack from their metrics. */
-async function readQuotas(
+/** The metrics show open snapshots, and the quotas that older members' statuses lack. */
+async function readMetrics(
   { env, clock, globals }: CommandContext,
   { endpoints, members }: { endpoints: readonly string[]; members: readonly MemberView[] },
-): Promise<MemberQuotas> {
-  const older = members.filter(({ result }) => result?.status.dbSizeQuota === '0')
-  if (older.length === 0) return new Map()
+) {
+  const responding = members.filter(({ result }) => result !== undefined)
   const { MetricsReader } = await import('../../connection/metrics/metrics-reader.js')
   const options = { env, clock, tls: tlsSettingsFromFlags(globals), timeoutMs: keysTimeoutMs }
   const reader = new MetricsReader({ ...options, endpoints, metricsEndpoints: [] })
-  const readings = await reader.read(older.map(({ member }) => member))
-  return new Map(readings.map(({ id, sample }) => [id, sample?.metrics.quotaBytes]))
+  return reader.read(responding.map(({ member }) => member))
 }
 
 function probeMembers(endpoints: readonly string[], { connect: open, clock }: CommandContext) {

@@ -3,7 +3,8 @@
 // for them. Each entry has two texts, a cause and a remedy. `diagnose` fills in their `{name}`
 // placeholders, such as {where} for the endpoint. {tsctl}, {root} and {anyone} stand for a tsctl
 // command line for this cluster: as the current user, as root, and without a user.
-// {defrag} stands for the command that defragments every member.
+// {defrag} stands for the command that defragments every member, and {beforeDefrag} for a
+// precaution that is empty unless a member is sending a snapshot.
 import { atStep, permanent, transient, variant, warning } from './diagnosis-entry.js'
 
 /** On a large database, compacting and defragmenting take longer than the default 5 seconds. */
@@ -15,6 +16,11 @@ const checkKeys = 'if current keys fill it ({keysHint}), delete some'
 const reduceKeys =
   'a compaction alone frees too little, so delete keys (`du` lists the largest) or restart the ' +
   'members with a larger --quota-backend-bytes'
+const reduceLeases =
+  'stop the client that grants them, and revoke them (`lease list` has their IDs) or wait until ' +
+  'they expire'
+const unexplained = 'its current keys ({usage}), leases and old revisions do not explain its size'
+const tryAnyway = 'pages that are no longer needed may still count as used, so try to make room'
 
 export const clusterDiagnoses = {
   ...atStep('login', {
@@ -162,18 +168,28 @@ export const clusterDiagnoses = {
       'member {member} has watchers that stay behind the writes: {count} (limit: 0)',
       'find the clients that read their events too slowly, and let them watch fewer keys',
     ),
+    watcherLeak: warning(
+      'member {member} has {count} watchers, and their number keeps rising by {rate} a second',
+      'let clients cancel the watches that they no longer use; restarting such a client frees ' +
+        'its watchers',
+    ),
+    watchStreamLeak: warning(
+      'member {member} has {count} watch streams, and their number keeps rising by {rate} a second',
+      'let clients share one connection and close the streams that they no longer use; ' +
+        'restarting such a client frees its streams',
+    ),
   }),
   ...atStep('quota', {
     quotaNearlyFull: warning(
       'the database of {where} takes {percent}% of its quota',
-      `${checkKeys}; then make room, which removes all history: ` +
+      `{beforeDefrag}${checkKeys}; then make room, which removes all history: ` +
         `${compactAll} && ${rollingDefrag}`,
     ),
     nearlyFullOfKeys: variant(
       'quotaNearlyFull',
       warning(
         'the database of {where} takes {percent}% of its quota, mainly for current keys ({usage})',
-        `${reduceKeys}; then make room, which removes all history: ` +
+        `{beforeDefrag}${reduceKeys}; then make room, which removes all history: ` +
           `${compactAll} && ${rollingDefrag}`,
       ),
     ),
@@ -181,34 +197,60 @@ export const clusterDiagnoses = {
       'quotaNearlyFull',
       warning(
         'the database of {where} takes {percent}% of its quota, much of it for old revisions',
-        `make room, which removes all history: ${compactAll} && ${rollingDefrag}`,
+        `{beforeDefrag}make room, which removes all history: ${compactAll} && ${rollingDefrag}`,
+      ),
+    ),
+    nearlyFullOfLeases: variant(
+      'quotaNearlyFull',
+      warning(
+        'the database of {where} takes {percent}% of its quota, much of it for {leases} leases',
+        `{beforeDefrag}${reduceLeases}; then make room, which pauses one member at a time: ` +
+          rollingDefrag,
+      ),
+    ),
+    nearlyFullWithSnapshot: variant(
+      'quotaNearlyFull',
+      warning(
+        'the database of {where} takes {percent}% of its quota, much of it for pages that an ' +
+          'open snapshot holds or for old revisions',
+        `{beforeDefrag}after the snapshot, make room, which removes all history: ` +
+          `${compactAll} && ${rollingDefrag}`,
+      ),
+    ),
+    nearlyFullUnexplained: variant(
+      'quotaNearlyFull',
+      warning(
+        `the database of {where} takes {percent}% of its quota, and ${unexplained}`,
+        `{beforeDefrag}${tryAnyway}, which removes all history: ` +
+          `${compactAll} && ${rollingDefrag}`,
       ),
     ),
     nearlyFullOfFreePages: variant(
       'quotaNearlyFull',
       warning(
         'the database of {where} takes {percent}% of its quota, much of it for free pages',
-        `make room, which pauses one member at a time: ${rollingDefrag}`,
+        `{beforeDefrag}make room, which pauses one member at a time: ${rollingDefrag}`,
       ),
     ),
   }),
   ...atStep('fragmentation', {
     fragmented: warning(
       '{percent}% of the database file of {where} is free space',
-      `free it in a quiet hour, because members do not answer meanwhile: ${rollingDefrag}`,
+      `{beforeDefrag}free it in a quiet hour, because members do not answer meanwhile: ` +
+        rollingDefrag,
     ),
   }),
   ...atStep('alarms', {
     noSpace: permanent(
       'the database is full, and the cluster refuses writes',
-      `${checkKeys}; then make room, which removes all history: ` +
+      `{beforeDefrag}${checkKeys}; then make room, which removes all history: ` +
         `${compactAll} && ${defragAndDisarm}`,
     ),
     fullOfKeys: variant(
       'noSpace',
       permanent(
         'the database is full of current keys ({usage}), and the cluster refuses writes',
-        `${reduceKeys}; then make room, which removes all history: ` +
+        `{beforeDefrag}${reduceKeys}; then make room, which removes all history: ` +
           `${compactAll} && ${defragAndDisarm}`,
       ),
     ),
@@ -216,14 +258,39 @@ export const clusterDiagnoses = {
       'noSpace',
       permanent(
         'the database is full of old revisions and free pages, and the cluster refuses writes',
-        `make room, which removes all history: ${compactAll} && ${defragAndDisarm}`,
+        `{beforeDefrag}make room, which removes all history: ${compactAll} && ${defragAndDisarm}`,
+      ),
+    ),
+    fullOfLeases: variant(
+      'noSpace',
+      permanent(
+        'the database is full of {leases} leases, and the cluster refuses writes',
+        `{beforeDefrag}${reduceLeases}; then make room, ` +
+          `which removes no data: ${defragAndDisarm}`,
+      ),
+    ),
+    fullWithSnapshot: variant(
+      'noSpace',
+      permanent(
+        'the database is full of pages that an open snapshot holds or of old revisions, and the ' +
+          'cluster refuses writes',
+        `{beforeDefrag}after the snapshot, make room, which removes all history: ` +
+          `${compactAll} && ${defragAndDisarm}`,
+      ),
+    ),
+    fullUnexplained: variant(
+      'noSpace',
+      permanent(
+        `the database is full, and the cluster refuses writes, but ${unexplained}`,
+        `{beforeDefrag}${tryAnyway}, which removes all history: ` +
+          `${compactAll} && ${defragAndDisarm}`,
       ),
     ),
     fullOfFreePages: variant(
       'noSpace',
       permanent(
         'the database is full of free pages, and the cluster refuses writes',
-        `make room, which removes no data: ${defragAndDisarm}`,
+        `{beforeDefrag}make room, which removes no data: ${defragAndDisarm}`,
       ),
     ),
     alarmLeft: permanent(

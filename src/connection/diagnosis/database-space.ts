@@ -1,5 +1,5 @@
-// This module decides what fills a database that is full or nearly full, because current keys, old
-// revisions and free pages each need a different remedy. It does no I/O.
+// This module decides what fills a database that is full or nearly full, because current keys,
+// leases, old revisions and free pages each need a different remedy. It does no I/O.
 import type { StatusResponse } from '../../protocol/etcd/gen/rpc.js'
 import { memberLabel, reportedProblem } from './cluster-health.js'
 import type { MemberView } from './cluster-view.js'
@@ -88,22 +88,42 @@ export function estimateRecord(sizeBytes: number): Omit<KeySpace, 'isComplete'> 
   return { recordBytes, pageBytes: (pageCount * pageSizeBytes) / count }
 }
 
-export type SpaceCause = 'keys' | 'history' | 'freePages'
+/** A lease takes this much in a full page. Pages that fill up gradually are half empty. */
+export const leaseRecordBytes = 40
+
+/** What is known about the contents of a database. */
+export interface DatabaseContents {
+  readonly keys?: KeySpace | undefined
+  /** It may be a lower bound. */
+  readonly leaseCount?: number | undefined
+  /** Whether `historyDepthMin` revisions are retained. */
+  readonly hasHistory?: boolean | undefined
+  /** Whether a snapshot is being sent, which keeps freed pages in use. */
+  readonly hasOpenSnapshot?: boolean
+}
+
+/** Returns the number of revisions that can write half of what the current keys do not take. */
+export const historyDepthMin = ({ inUseBytes }: DatabaseSpace, { pageBytes }: KeySpace): number =>
+  Math.max(1, Math.ceil((inUseBytes - pageBytes) / 2 / requestBytesMax))
+
+export type SpaceCause = 'keys' | 'leases' | 'history' | 'snapshot' | 'freePages' | 'unexplained'
 
 /**
- * Returns what fills a database, or undefined if the figures do not show it. Reading the keys is
- * expensive, so a caller tries without `keys` first.
+ * Returns what fills a database, or undefined if too little is known. It is `unexplained` if the
+ * usual causes were ruled out. Reading the contents is expensive, so a caller tries without first.
  */
 export function findSpaceCause(
   { inUseBytes, quotaBytes }: DatabaseSpace,
-  keys?: KeySpace,
+  { keys, leaseCount = 0, hasHistory, hasOpenSnapshot }: DatabaseContents = {},
 ): SpaceCause | undefined {
   if (quotaBytes === undefined || inUseBytes <= 0) return undefined
   if (inUseBytes < fillingShare * quotaBytes) return 'freePages'
+  if (keys !== undefined && keys.recordBytes >= fillingShare * quotaBytes) return 'keys'
+  if (2 * leaseCount * leaseRecordBytes >= fillingShare * inUseBytes) return 'leases'
   if (keys === undefined) return undefined
-  if (keys.recordBytes >= fillingShare * quotaBytes) return 'keys'
   if (keys.isComplete && keys.pageBytes < repairedShare * Math.min(inUseBytes, quotaBytes)) {
-    return 'history'
+    if (hasOpenSnapshot) return 'snapshot'
+    if (hasHistory !== undefined) return hasHistory ? 'history' : 'unexplained'
   }
   return inUseBytes < repairedShare * quotaBytes ? 'freePages' : undefined
 }

@@ -38,6 +38,7 @@ export const diagnosisTable: Readonly<Record<Symptom, DiagnosisEntry>> = entries
  * placeholder without a fact is left as it is.
  */
 const placeholderDefaults: Readonly<Record<string, string>> = {
+  beforeDefrag: '',
   client: 'HOST:2379',
   voter: 'HOST:PORT',
   peers: 'see member list',

@@ -54,4 +54,36 @@ export const loadDiagnoses = atStep('load', {
     'find their keys in its log, in the lines with "took too long"; a read of a prefix visits ' +
       'all of its keys, even with a limit',
   ),
+  longApply: warning(
+    'member {member} took more than {ms} ms to apply one {method} request, and other requests ' +
+      'waited for it',
+    'find the request in its log, in the lines with "took too long"; put fewer keys on one ' +
+      'lease, and delete large ranges in parts',
+  ),
+  writeStalled: warning(
+    'one of {count} test writes took {ms} ms (limit: {limit} ms)',
+    'look for a request that holds up all others, such as the end of a lease with many keys, a ' +
+      'large deletion or a defragmentation: {tsctl} top',
+  ),
+  failedProposals: warning(
+    '{proposals} of member {member} failed or timed out',
+    'look for an election, a slow disk or a long request at that time; a write also counts if ' +
+      'its client stops waiting',
+  ),
+  leaseLeak: warning(
+    'there are at least {count} leases, and their number keeps rising by {rate} a second',
+    'let clients revoke the leases that they no longer use, or ask for shorter TTLs; every lease ' +
+      'takes memory and space in the database',
+  ),
+  stalledSnapshot: warning(
+    'a client has opened a snapshot of member {member} and read nothing for at least ' +
+      '{duration}, so compactions free no space there',
+    'end that client, such as a backup job that hangs, or restart the member; do not defragment ' +
+      'before, because that blocks all requests until the snapshot ends',
+  ),
+  growthNotFreed: warning(
+    'the database of member {member} grows by {kb} kB a second in spite of compactions, and ' +
+      'reaches its quota in about {duration}',
+    'end any snapshot that has stalled, or find out which keys grow: {tsctl} top',
+  ),
 })

@@ -50,7 +50,9 @@ export const loadPeriodMsMin = 900
 export function assessLoad(allPeriods: readonly MemberPeriod[]): Observation[] {
   const periods = allPeriods.filter(({ measuredMs }) => measuredMs >= loadPeriodMsMin)
   return [
-    ...callRates(periods).flatMap(assessCallRate),
+    ...callRates(periods)
+      .filter((rate) => !isAddingWatchers(rate, periods))
+      .flatMap(assessCallRate),
     ...assessIneffectiveWrites(periods),
     ...periods.flatMap((period) => assessSentBytes(period, periods)),
   ]
@@ -100,6 +102,10 @@ export function callRates(periods: readonly MemberPeriod[]): CallRate[] {
     (a, b) => b.perSecond - a.perSecond || (a.method < b.method ? -1 : 1),
   )
 }
+
+/** Watches that stay open are not churn. `assessLeaks` decides whether they are too many. */
+const isAddingWatchers = ({ method, count }: CallRate, periods: readonly MemberPeriod[]): boolean =>
+  method === 'Watch' && 2 * sum(periods.map(({ trends }) => trends.watchers.change)) >= count
 
 function assessCallRate({ method, count, perSecond, busiest }: CallRate): Observation[] {
   if (keyChangingMethods.includes(method)) return []
@@ -189,5 +195,5 @@ const ratesOf = (
 
 const sum = (values: readonly number[]): number => values.reduce((a, b) => a + b, 0)
 
-const formatFigure = (value: number): string =>
+export const formatFigure = (value: number): string =>
   value.toLocaleString('en', { maximumFractionDigits: value < 10 ? 1 : 0 })

@@ -4,10 +4,13 @@
 // commit of the database. The limits here are bucket bounds well above that, so that a finding is
 // certain and a busy but healthy cluster has none.
 import type { Observation } from '../diagnosis/diagnosis.js'
+import { assessLeaks } from './assess-leaks.js'
 import { assessLoad } from './assess-load.js'
+import { assessSnapshot } from './assess-retention.js'
 import { type Histogram, observationCount, observationsAbove, quantileBounds } from './histogram.js'
 import type { MemberPeriod } from './member-period.js'
 import type { MetricsSample } from './metrics-reader.js'
+import { formatRoughDuration, hourMs } from './rough-duration.js'
 
 interface LatencyLimits {
   readonly medianMs: number
@@ -34,8 +37,6 @@ const electionsPerHourMax = 4
 /** An operator has time to act before writes are rejected if the warning comes at this usage. */
 export const quotaWarningPercent = 80
 
-const hourMs = 3_600_000
-
 /** Returns the problems in a period. `now` is in milliseconds since the Unix epoch. */
 export const assessMetrics = (periods: readonly MemberPeriod[], now: number): Observation[] => [
   ...periods.flatMap(assessDisk),
@@ -43,7 +44,11 @@ export const assessMetrics = (periods: readonly MemberPeriod[], now: number): Ob
   ...periods.flatMap((period) => assessHeartbeats(period, periods)),
   ...assessElections(periods, now),
   ...periods.flatMap(assessWatchers),
+  ...assessLeaks(periods),
   ...assessLoad(periods),
+  ...periods.flatMap(assessSnapshot),
+  ...assessLongApplies(periods),
+  ...assessFailedProposals(periods),
   ...periods.flatMap((period) => assessSlowRequests(period, periods)),
 ]
 
@@ -151,6 +156,33 @@ function assessSlowRequests(period: MemberPeriod, members: readonly MemberPeriod
 /** Slow requests that are further apart on average hold up few others. */
 const slowRequestIntervalMs = 2000
 
+/** The bound of a bucket. A member applies one entry at a time, so one such entry is a stall. */
+const longApplyMs = 819.2
+
+/** All members apply the same entries, so only the longest one is reported. */
+function assessLongApplies(periods: readonly MemberPeriod[]): Observation[] {
+  const [longest] = periods
+    .flatMap(({ name, counts }) =>
+      [...(counts?.applies ?? [])].map(([method, histogram]) => ({
+        member: name,
+        method,
+        ms: quantileBounds(histogram, 1)?.aboveMs ?? 0,
+      })),
+    )
+    .sort((a, b) => b.ms - a.ms)
+  if (longest === undefined || longest.ms < longApplyMs) return []
+  return [{ symptom: 'longApply', facts: { ...longest, ms: String(Math.floor(longest.ms)) } }]
+}
+
+function assessFailedProposals(periods: readonly MemberPeriod[]): Observation[] {
+  const [worst] = periods
+    .map(({ name, counts }) => ({ member: name, count: counts?.failedProposals ?? 0 }))
+    .sort((a, b) => b.count - a.count)
+  if (worst === undefined || worst.count === 0) return []
+  const proposals = worst.count === 1 ? '1 proposal' : `${worst.count} proposals`
+  return [{ symptom: 'failedProposals', facts: { member: worst.member, proposals } }]
+}
+
 /** The start time is by the member's clock, so the local time `now` is only a substitute. */
 export function uptimeMs({ metrics, memberTime }: MetricsSample, now: number): number {
   return metrics.startTime === undefined ? 0 : (memberTime ?? now) - metrics.startTime
@@ -182,15 +214,3 @@ const assessWatchers = ({ name: member, slowWatchersMin }: MemberPeriod): Observ
   slowWatchersMin === 0
     ? []
     : [{ symptom: 'slowWatchers', facts: { member, count: String(slowWatchersMin) } }]
-
-/** Formats a duration in its largest unit that gives at least 2, such as `40 minutes`. */
-export function formatRoughDuration(ms: number): string {
-  const units = [
-    ['days', 24 * hourMs],
-    ['hours', hourMs],
-    ['minutes', 60_000],
-  ] as const
-  const [unit, unitMs] = units.find(([, size]) => ms >= 2 * size) ?? ['seconds', 1000]
-  const count = Math.max(1, Math.round(ms / unitMs))
-  return count === 1 ? '1 second' : `${count} ${unit}`
-}

@@ -28,6 +28,22 @@ export const toHistogram = (samples: readonly MetricSample[]): Histogram =>
     .filter(({ boundMs }) => !Number.isNaN(boundMs))
     .sort((a, b) => a.boundMs - b.boundMs)
 
+/** Builds a histogram for each value of `label`. Series that differ in other labels are added. */
+export function toHistogramsBy(
+  label: string,
+  samples: readonly MetricSample[],
+): Map<string, Histogram> {
+  const groups = new Map<string, Map<string | undefined, MetricSample>>()
+  for (const { labels, value } of samples) {
+    const [name, bound] = [labels.get(label), labels.get('le')]
+    if (name === undefined) continue
+    const buckets = groups.get(name) ?? new Map<string | undefined, MetricSample>()
+    buckets.set(bound, { labels, value: value + (buckets.get(bound)?.value ?? 0) })
+    groups.set(name, buckets)
+  }
+  return new Map([...groups].map(([name, buckets]) => [name, toHistogram([...buckets.values()])]))
+}
+
 export const observationCount = (histogram: Histogram): number => histogram.at(-1)?.count ?? 0
 
 /** Returns the observations that were made between two samples of one process. */

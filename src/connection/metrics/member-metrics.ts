@@ -7,6 +7,7 @@ import {
   observationCount,
   subtractHistogram,
   toHistogram,
+  toHistogramsBy,
 } from './histogram.js'
 import { parseMetrics } from './text-format.js'
 
@@ -31,6 +32,10 @@ export interface MemberCounts {
   readonly lateHeartbeats: number | undefined
   /** The requests that took longer than --warning-apply-duration to execute. */
   readonly slowRequests: number | undefined
+  /** The leases that were revoked or have expired. */
+  readonly endedLeases: number | undefined
+  /** The time to apply an entry of the log, by its operation. etcd reports it from 3.5 on. */
+  readonly applies: ReadonlyMap<string, Histogram>
   readonly fsync: Histogram
   readonly commit: Histogram
 }
@@ -51,6 +56,14 @@ export interface MemberMetrics {
   readonly compactRevision: number | undefined
   readonly watchers: number | undefined
   readonly slowWatchers: number | undefined
+  readonly watchStreams: number | undefined
+  /**
+   * The leases that were granted since the member's start, less those that have ended. It is a
+   * lower bound of their number, and negative if older leases have ended.
+   */
+  readonly leases: number | undefined
+  /** The snapshots that the member is sending to clients. */
+  readonly openSnapshots: number
   readonly sizeBytes: number | undefined
   readonly inUseBytes: number | undefined
   readonly quotaBytes: number | undefined
@@ -70,10 +83,14 @@ const metricNames = {
   compactRevision: 'etcd_debugging_mvcc_compact_revision',
   watchers: 'etcd_debugging_mvcc_watcher_total',
   slowWatchers: 'etcd_debugging_mvcc_slow_watcher_total',
+  watchStreams: 'etcd_debugging_mvcc_watch_stream_total',
+  grantedLeases: 'etcd_debugging_lease_granted_total',
+  endedLeases: 'etcd_debugging_lease_revoked_total',
   sizeBytes: 'etcd_mvcc_db_total_size_in_bytes',
   inUseBytes: 'etcd_mvcc_db_total_size_in_use_in_bytes',
   quotaBytes: 'etcd_server_quota_backend_bytes',
   startedCalls: 'grpc_server_started_total',
+  handledCalls: 'grpc_server_handled_total',
   receivedMessages: 'grpc_server_msg_received_total',
   sentMessages: 'grpc_server_msg_sent_total',
   sentBytes: 'etcd_network_client_grpc_sent_bytes_total',
@@ -86,6 +103,7 @@ const metricNames = {
   deletions: 'etcd_mvcc_delete_total',
   leaderChanges: 'etcd_server_leader_changes_seen_total',
   failedProposals: 'etcd_server_proposals_failed_total',
+  applies: 'etcd_server_apply_duration_seconds_bucket',
   fsync: 'etcd_disk_wal_fsync_duration_seconds_bucket',
   commit: 'etcd_disk_backend_commit_duration_seconds_bucket',
   roundTrips: 'etcd_network_peer_round_trip_time_seconds_bucket',
@@ -100,9 +118,6 @@ export function parseMemberMetrics(text: string): MemberMetrics | undefined {
   const value = (name: keyof typeof metricNames): number | undefined => samples(name)[0]?.value
   const id = samples('id')[0]?.labels.get('server_id')
   if (id === undefined) return undefined
-  const roundTrips = (peer: string): Histogram =>
-    toHistogram(samples('roundTrips').filter(({ labels }) => labels.get('To') === peer))
-  const peers = new Set(samples('roundTrips').flatMap(({ labels }) => labels.get('To') ?? []))
   const [startSeconds, quotaBytes] = [value('startSeconds'), value('quotaBytes')]
   const impossibleGauges: string[] = []
   // etcd keeps some gauges by adding and subtracting, and some versions subtract twice.
@@ -112,6 +127,10 @@ export function parseMemberMetrics(text: string): MemberMetrics | undefined {
     impossibleGauges.push(metricNames[name])
     return undefined
   }
+  const countSnapshots = (name: keyof typeof metricNames): number =>
+    samples(name)
+      .filter(({ labels }) => labels.get('grpc_method') === 'Snapshot')
+      .reduce((sum, sample) => sum + sample.value, 0)
   const watchers = gauge('watchers')
   const revision = gauge('revision')
   return {
@@ -123,6 +142,9 @@ export function parseMemberMetrics(text: string): MemberMetrics | undefined {
     compactRevision: value('compactRevision'),
     watchers,
     slowWatchers: gauge('slowWatchers', watchers),
+    watchStreams: gauge('watchStreams'),
+    leases: subtract(value('grantedLeases'), value('endedLeases')),
+    openSnapshots: Math.max(0, countSnapshots('startedCalls') - countSnapshots('handledCalls')),
     sizeBytes: gauge('sizeBytes'),
     inUseBytes: gauge('inUseBytes'),
     // A negative quota means that there is none.
@@ -136,9 +158,7 @@ export function parseMemberMetrics(text: string): MemberMetrics | undefined {
       sentBytes: value('sentBytes'),
       receivedBytes: value('receivedBytes'),
       watchEvents: value('watchEvents'),
-      snapshotChunks:
-        samples('sentMessages').find(({ labels }) => labels.get('grpc_method') === 'Snapshot')
-          ?.value ?? 0,
+      snapshotChunks: countSnapshots('sentMessages'),
       revisions: revision,
       entries: value('appliedIndex'),
       lateHeartbeats: value('lateHeartbeats'),
@@ -146,10 +166,12 @@ export function parseMemberMetrics(text: string): MemberMetrics | undefined {
       writes: add(value('puts'), value('deletions')),
       leaderChanges: value('leaderChanges'),
       failedProposals: value('failedProposals'),
+      endedLeases: value('endedLeases'),
+      applies: toHistogramsBy('op', samples('applies')),
       fsync: toHistogram(samples('fsync')),
       commit: toHistogram(samples('commit')),
     },
-    roundTrips: new Map([...peers].map((peer) => [peer, roundTrips(peer)])),
+    roundTrips: toHistogramsBy('To', samples('roundTrips')),
   }
 }
 
@@ -168,7 +190,7 @@ export function countsBetween(
     return undefined
   }
   const counts = combineCounts(later.counts, earlier.counts, subtract, subtractHistogram)
-  const { fsync, commit, calls, ...counters } = counts
+  const { fsync, commit, applies, calls, ...counters } = counts
   const increases = [
     ...Object.values(counters),
     ...(calls?.values() ?? []),
@@ -204,6 +226,13 @@ const combineCounts = (
   writes: combine(a.writes, b.writes),
   leaderChanges: combine(a.leaderChanges, b.leaderChanges),
   failedProposals: combine(a.failedProposals, b.failedProposals),
+  endedLeases: combine(a.endedLeases, b.endedLeases),
+  applies: new Map(
+    [...new Set([...a.applies.keys(), ...b.applies.keys()])].map((operation) => [
+      operation,
+      combineHistograms(a.applies.get(operation) ?? [], b.applies.get(operation) ?? []),
+    ]),
+  ),
   fsync: combineHistograms(a.fsync, b.fsync),
   commit: combineHistograms(a.commit, b.commit),
 })

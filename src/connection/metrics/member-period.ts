@@ -2,6 +2,11 @@
 // The time in which a member did not respond or was restarting counts for no rate.
 import { addCounts, countsBetween, type MemberCounts } from './member-metrics.js'
 import type { MemberReading, MetricsSample } from './metrics-reader.js'
+import { flatTrend, joinTrends, type Trend, trendBetween } from './trend.js'
+
+/** What clients create on a member, and must end again. */
+export const resources = ['watchers', 'watchStreams', 'leases'] as const
+export type Resource = (typeof resources)[number]
 
 export interface MemberPeriod extends MemberReading {
   /** It is undefined if there are no two consecutive samples of the same process. */
@@ -10,7 +15,11 @@ export interface MemberPeriod extends MemberReading {
   readonly measuredMs: number
   /** The change of the database's size in use. */
   readonly growthBytes: number
-  readonly hasCompacted: boolean
+  /** The number of intervals between two samples in which the member was compacted. */
+  readonly compactionCount: number
+  readonly trends: Readonly<Record<Resource, Trend>>
+  /** The time at the end of the period in which a snapshot was open, but none of it was sent. */
+  readonly snapshotStallMs: number
   readonly hasRestarted: boolean
   /** Whether the metrics were missing at some time. `problem` is only about the period's end. */
   readonly hasGap: boolean
@@ -39,7 +48,9 @@ export class PeriodTracker {
       counts: undefined,
       measuredMs: 0,
       growthBytes: 0,
-      hasCompacted: false,
+      compactionCount: 0,
+      trends: mapResources(() => flatTrend),
+      snapshotStallMs: 0,
       hasRestarted: false,
       hasGap: true,
       slowWatchersMin: 0,
@@ -50,20 +61,31 @@ export class PeriodTracker {
     const counts = countsBetween(earlier, later)
     if (counts === undefined) return { ...unmeasured, hasRestarted: true }
     if (!previous.isCurrent) return unmeasured
+    const measuredMs = reading.sample.atMs - previous.sample.atMs
+    const isSnapshotStalled =
+      earlier.openSnapshots > 0 && later.openSnapshots > 0 && counts.snapshotChunks === 0
     return {
       ...unmeasured,
       counts,
-      measuredMs: reading.sample.atMs - previous.sample.atMs,
+      measuredMs,
       growthBytes:
         later.inUseBytes === undefined || earlier.inUseBytes === undefined
           ? 0
           : later.inUseBytes - earlier.inUseBytes,
-      hasCompacted: later.compactRevision !== earlier.compactRevision,
+      compactionCount: Number(later.compactRevision !== earlier.compactRevision),
+      trends: mapResources((name) => trendBetween(earlier[name], later[name], measuredMs)),
+      snapshotStallMs: isSnapshotStalled ? measuredMs : 0,
       hasGap: false,
       slowWatchersMin: Math.min(earlier.slowWatchers ?? 0, later.slowWatchers ?? 0),
     }
   }
 }
+
+const mapResources = (trendOf: (name: Resource) => Trend): MemberPeriod['trends'] => ({
+  watchers: trendOf('watchers'),
+  watchStreams: trendOf('watchStreams'),
+  leases: trendOf('leases'),
+})
 
 /** Joins two consecutive periods of all members. The result has the members of the later one. */
 export const joinPeriods = (
@@ -74,12 +96,15 @@ export const joinPeriods = (
     const earlier = earlierPeriods.find(({ id }) => id === later.id)
     if (earlier === undefined) return later
     const [a, b] = [earlier.counts, later.counts]
+    const isStalledThroughout = !later.hasGap && later.snapshotStallMs === later.measuredMs
     return {
       ...later,
       counts: a && b ? addCounts(a, b) : (a ?? b),
       measuredMs: earlier.measuredMs + later.measuredMs,
       growthBytes: earlier.growthBytes + later.growthBytes,
-      hasCompacted: earlier.hasCompacted || later.hasCompacted,
+      compactionCount: earlier.compactionCount + later.compactionCount,
+      trends: mapResources((name) => joinTrends(earlier.trends[name], later.trends[name])),
+      snapshotStallMs: later.snapshotStallMs + (isStalledThroughout ? earlier.snapshotStallMs : 0),
       hasRestarted: earlier.hasRestarted || later.hasRestarted,
       hasGap: earlier.hasGap || later.hasGap,
       slowWatchersMin: Math.min(earlier.slowWatchersMin, later.slowWatchersMin),

@@ -19,7 +19,19 @@ test.each([
   ['the keys are all that is in use, and leave space', 62, keys(57, 60), 'freePages'],
   ['the server does not report what is in use', 0, keys(10), undefined],
 ] as const)('with a quota of 100 bytes, if %s', (_, inUseBytes, keySpace, cause) => {
-  expect(findSpaceCause({ sizeBytes: 100, inUseBytes, quotaBytes: 100 }, keySpace)).toBe(cause)
+  const space = { sizeBytes: 100, inUseBytes, quotaBytes: 100 }
+  expect(findSpaceCause(space, { keys: keySpace, hasHistory: true })).toBe(cause)
+})
+
+test.each([
+  [{ leaseCount: 12_000, hasHistory: true }, 'leases'],
+  [{ leaseCount: 100, hasHistory: true }, 'history'],
+  [{ leaseCount: 100, hasHistory: false }, 'unexplained'],
+  [{ hasHistory: true, hasOpenSnapshot: true }, 'snapshot'],
+  [{}, undefined],
+])('a full database without keys and with %j', (contents, cause) => {
+  const space = { sizeBytes: 1e6, inUseBytes: 1e6, quotaBytes: 1e6 }
+  expect(findSpaceCause(space, { keys: keys(0), ...contents })).toBe(cause)
 })
 
 test('a record takes its share of whole pages', () => {

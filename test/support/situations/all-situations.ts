@@ -1,6 +1,7 @@
 // This module lists the situations of `top` and `doctor`.
 import { doctorDatabaseSituations } from './doctor-database-situations.js'
 import { doctorSituations } from './doctor-situations.js'
+import { leakSituations } from './leak-situations.js'
 import type { Situation } from './situation.js'
 import { sharedDoctorSituations, topSituations } from './top-situations.js'
 
@@ -9,4 +10,5 @@ export const situations: readonly Situation[] = [
   ...doctorDatabaseSituations,
   ...sharedDoctorSituations,
   ...topSituations,
+  ...leakSituations,
 ]

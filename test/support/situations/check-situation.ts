@@ -21,6 +21,7 @@ export interface CheckOptions {
 const timingProblems = [
   ...['slowRead', 'slowWrite', 'slowDisk', 'slowCommit', 'slowPeer'],
   ...['leaderChanged', 'frequentElections', 'behind', 'lateHeartbeats', 'slowRequests'],
+  ...['longApply', 'writeStalled'],
 ]
 
 /** Returns the expected finding as it was reported. Rejects if the situation fails its check. */

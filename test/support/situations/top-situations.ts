@@ -7,6 +7,7 @@ import { systemClock as clock } from '../../../src/platform/clock.js'
 import { AlarmRequest_AlarmAction, AlarmType } from '../../../src/protocol/etcd/gen/rpc.js'
 import { waitForLeader } from '../cluster.js'
 import { knownWriters, startLoad } from '../known-load.js'
+import { repeat } from './repeat.js'
 import type { CreatedSituation, Situation, SituationResources } from './situation.js'
 
 const args = ['top', '--for=6s']
@@ -15,34 +16,6 @@ const args = ['top', '--for=6s']
 const briefArgs = ['top', '--for=50ms']
 
 type Client = (connection: Connection, index: number) => Promise<unknown>
-
-/** A server that cannot keep up gets no more than this many calls of a client at a time. */
-const pendingCountMax = 32
-
-/** Calls `call` at a steady pace until the result is disposed. Failures are ignored. */
-function repeat(perSecond: number, call: (index: number) => Promise<unknown>): AsyncDisposable {
-  let isRunning = true
-  const finished = (async () => {
-    const pending = new Set<Promise<unknown>>()
-    const startMs = clock.now()
-    for (let index = 0; isRunning; index++) {
-      const result: Promise<unknown> = call(index)
-        .catch(() => {})
-        .finally(() => pending.delete(result))
-      pending.add(result)
-      if (pending.size >= pendingCountMax) await Promise.race(pending)
-      const delayMs = startMs + (1000 * (index + 1)) / perSecond - clock.now()
-      if (delayMs > 0) await pause({ clock }, delayMs)
-    }
-    await Promise.all(pending)
-  })()
-  return {
-    async [Symbol.asyncDispose]() {
-      isRunning = false
-      await finished
-    },
-  }
-}
 
 interface Load {
   readonly quotaBytes?: number
@@ -327,7 +300,7 @@ const loadSituations: readonly Situation[] = [
     name: 'a leader that is short of processor time',
     args: ['top', '--for=8s'],
     finding: { problem: 'lateHeartbeats' },
-    alsoAllowed: ['slowDisk', 'slowCommit', 'slowPeer', 'slowRequests', 'behind'],
+    alsoAllowed: ['slowDisk', 'slowCommit', 'slowPeer', 'slowRequests', 'behind', 'writeStalled'],
     async create(resources) {
       const { members } = await resources.startCluster(3, { flags: ['--election-timeout=3000'] })
       const leader = await waitForLeader(members)

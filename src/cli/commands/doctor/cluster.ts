@@ -113,10 +113,13 @@ async function checkWithRequests(
     connection,
     // A member that is down is a finding already, and would only cost another timeout.
     members: members.filter(({ isResponding }) => isResponding).map(({ member }) => member),
-    sendTestWrite: () => sendTestWrite(connection),
+    sendTestWrite: () => runCheck('write', facts, () => sendTestWrite(connection)),
   }
-  const { quotas, finish } = await startMetricsCheck(ctx, metricsDeps, metrics)
-  const remedies = new DatabaseRemedies({ ctx, connection, members, timeoutMs: keysTimeoutMs })
+  const { quotas, readings, finish } = await startMetricsCheck(ctx, metricsDeps, metrics)
+  const remedies = new DatabaseRemedies(
+    { ctx, connection, members, timeoutMs: keysTimeoutMs },
+    readings,
+  )
   const status = reports.find(({ view }) => view.result)?.view.result?.status
   const findings = [
     await Promise.all([

@@ -7,14 +7,16 @@
 
 import type { Connection } from '../../../connection/connect.js'
 import type { MemberQuotas } from '../../../connection/diagnosis/database-space.js'
+import type { Observation } from '../../../connection/diagnosis/diagnosis.js'
+import { hasHighCount } from '../../../connection/metrics/assess-leaks.js'
 import { callRates, loadPeriodMsMin, looksLoaded } from '../../../connection/metrics/assess-load.js'
 import {
   assessMetrics,
   countLateHeartbeats,
-  formatRoughDuration,
   looksSlow,
   uptimeMs,
 } from '../../../connection/metrics/assess-metrics.js'
+import { assessUnfreedGrowth, holdsSnapshot } from '../../../connection/metrics/assess-retention.js'
 import {
   addHistograms,
   formatLatencyBounds,
@@ -27,12 +29,14 @@ import {
   type MemberPeriod,
   PeriodTracker,
 } from '../../../connection/metrics/member-period.js'
-import { MetricsReader } from '../../../connection/metrics/metrics-reader.js'
-import { pause } from '../../../connection/retry.js'
+import { type MemberReading, MetricsReader } from '../../../connection/metrics/metrics-reader.js'
+import { formatRoughDuration } from '../../../connection/metrics/rough-duration.js'
+import { waitAtMost } from '../../../connection/retry.js'
 import type { Member } from '../../../protocol/etcd/gen/rpc.js'
 import type { CommandContext } from '../../framework/command.js'
 import { hexId } from '../../output/numbers.js'
 import { type Finding, okFinding, problemFinding } from './finding.js'
+import { TestWrites } from './test-writes.js'
 
 export interface MetricsOptions {
   readonly timeoutMs: number
@@ -43,6 +47,8 @@ export interface MetricsOptions {
 
 export interface MetricsCheck {
   readonly quotas: MemberQuotas
+  /** The first sample of each member. */
+  readonly readings: readonly MemberReading[]
   /** Takes the further samples, and returns the findings. */
   finish(): Promise<readonly Finding[]>
 }
@@ -52,13 +58,15 @@ export const metricSteps = ['disk', 'peers', 'elections', 'watchers', 'load'] as
 
 /** How long `doctor` keeps measuring if the first sample looks slow. */
 const confirmationMs = 1500
-const testWriteIntervalMs = 50
+
+/** The samples during a measurement show whether a figure keeps rising. */
+const sampleIntervalMs = 900
 
 interface MetricsCheckDeps {
   readonly connection: Connection
   readonly members: readonly Member[]
-  /** Sends the write that changes nothing. */
-  sendTestWrite(): Promise<unknown>
+  /** Sends the write that changes nothing, and returns the findings of its failure. */
+  sendTestWrite(): Promise<readonly Finding[]>
 }
 
 /** Takes the first sample. It never rejects. */
@@ -78,13 +86,23 @@ export async function startMetricsCheck(
   const responding = members.filter(({ ID }) => !silent.some(({ id }) => id === hexId(ID)))
   const sample = async (): Promise<MemberPeriod[]> => tracker.advance(await reader.read(responding))
   const finish = async (): Promise<readonly Finding[]> => {
-    if (silent.length === first.length) return summarize(first, { now: clock.wall(), isReadOnly })
+    const testWrites = new TestWrites(ctx, sendTestWrite)
+    const report = (periods: readonly MemberPeriod[]): Finding[] => [
+      ...testWrites.failures,
+      ...summarize(periods, { now: clock.wall(), isReadOnly, stalls: testWrites.assessStalls() }),
+    ]
+    if (silent.length === first.length) {
+      await testWrites.repeat(durationMs ?? 0)
+      return report(first)
+    }
     let periods = await sample()
     const measure = async (ms: number): Promise<void> => {
-      for (const deadline = clock.now() + ms; clock.now() < deadline; ) {
-        // A failure of this write is already a finding of the step `write`.
-        await sendTestWrite().catch(() => {})
-        await pause(ctx, testWriteIntervalMs)
+      const writing = testWrites.repeat(ms).then(() => true)
+      while (!(await waitAtMost(writing, { clock, ms: sampleIntervalMs }))) {
+        const readings = await reader.read(responding)
+        // A member that stalls misses a sample. Skipping it keeps the counts of the stall.
+        if (readings.some((reading) => reading.sample === undefined)) continue
+        periods = joinPeriods(periods, tracker.advance(readings))
       }
       periods = joinPeriods(periods, await sample())
     }
@@ -93,10 +111,10 @@ export async function startMetricsCheck(
     else if (isSuspicious(periods)) await measure(confirmationMs)
     if (isAnyStillSyncing(periods)) await measure(2 * confirmationMs)
     const others = silent.filter(({ id }) => !periods.some((period) => period.id === id))
-    return summarize([...periods, ...others], { now: clock.wall(), isReadOnly })
+    return report([...periods, ...others])
   }
   const quotas = new Map(first.map(({ id, sample }) => [id, sample?.metrics.quotaBytes]))
-  return { quotas, finish }
+  return { quotas, readings: first, finish }
 }
 
 /** A write returns when a majority has synced it, so a slow member may still be busy with it. */
@@ -113,10 +131,11 @@ const isSuspicious = (periods: readonly MemberPeriod[]): boolean =>
   isAnyStillSyncing(periods) ||
   periods.some((period) => period.slowWatchersMin > 0 || looksSlow(period))
 
-/** Calls and late heartbeats are assessed by their rates, which take longer to measure. */
+/** Calls, late heartbeats, leaks and snapshots are assessed by rates, which take longer. */
 const needsRates = (periods: readonly MemberPeriod[], now: number): boolean =>
   periods.some((period) => {
     if (period.sample === undefined) return false
+    if (holdsSnapshot(period) || hasHighCount(period)) return true
     const { isLeader, counts } = period.sample.metrics
     const measuredMs = uptimeMs(period.sample, now)
     const wasOftenLate = countLateHeartbeats({ ...period, counts, measuredMs }, periods) > 0
@@ -131,6 +150,8 @@ interface SummaryOptions {
   readonly now: number
   /** Whether the context forbids the test write. */
   readonly isReadOnly: boolean
+  /** The test writes that took too long. */
+  readonly stalls: readonly Observation[]
 }
 
 /** A disk is reported only after this many slow syncs, and only the test write can cause more. */
@@ -145,8 +166,9 @@ function explainUnmeasuredDisk({ counts }: MemberPeriod, { isReadOnly }: Summary
 }
 
 function summarize(periods: readonly MemberPeriod[], options: SummaryOptions): Finding[] {
-  const { now } = options
-  const problems = assessMetrics(periods, now).map((observation) => problemFinding(observation))
+  const { now, stalls } = options
+  const observations = [...assessMetrics(periods, now), ...assessUnfreedGrowth(periods), ...stalls]
+  const problems = observations.map((observation) => problemFinding(observation))
   const hasNoMetrics = periods.every(({ sample }) => sample === undefined)
   const passed = metricSteps
     .filter((step) => !problems.some((finding) => finding.step === step))

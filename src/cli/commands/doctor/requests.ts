@@ -107,8 +107,13 @@ const compareLess = 2
  */
 const requestTimeoutMs = 5000
 
-export const sendTestWrite = (connection: Connection): Promise<unknown> =>
-  probeRequests.write(connection, { deadlineMs: requestTimeoutMs })
+/** Has no finding of its own, and throws if the write fails for a reason that is a problem. */
+export async function sendTestWrite(connection: Connection): Promise<Finding[]> {
+  await probeRequests.write(connection, { deadlineMs: requestTimeoutMs }).catch((error) => {
+    if (!(error instanceof GuardError || isUnsupported(error) || isDenied(error))) throw error
+  })
+  return []
+}
 
 export async function checkLatency(
   { ctx, connection, facts }: ClusterCheckDeps,

@@ -2,6 +2,7 @@
 
 import { diagnose } from '../../../connection/diagnosis/diagnosis.js'
 import { assessMetrics, countLateHeartbeats } from '../../../connection/metrics/assess-metrics.js'
+import { defragPrecaution } from '../../../connection/metrics/assess-retention.js'
 import type { MemberPeriod } from '../../../connection/metrics/member-period.js'
 import type { CommandContext } from '../../framework/command.js'
 import { withCommandFacts } from '../../framework/explain-error.js'
@@ -13,6 +14,7 @@ import {
 import { type TopFinding, warning } from './findings/finding.js'
 import { gapFindings } from './findings/gaps.js'
 import { growthFindings } from './findings/growth.js'
+import { massDeletionFindings } from './findings/mass-deletion.js'
 import { assessSpace } from './findings/space.js'
 import { tallyFindings } from './findings/writes.js'
 import type { Activity } from './monitor.js'
@@ -26,7 +28,7 @@ export function activityFindings(ctx: CommandContext, activity: Activity): TopFi
   const observations = [
     ...assessSpace(alarms, members).map((it) => ({
       ...it,
-      facts: { ...it.facts, ...maintenanceFacts, keysHint },
+      facts: { ...it.facts, ...maintenanceFacts, keysHint, ...defragPrecaution(members) },
     })),
     ...assessMetrics(members, ctx.clock.wall()),
   ]
@@ -42,6 +44,7 @@ export function activityFindings(ctx: CommandContext, activity: Activity): TopFi
     ...outageFindings(ctx, activity),
     ...diagnoses,
     ...leaderFindings(members),
+    ...massDeletionFindings(writes.tally, members),
     ...tallyFindings(writes),
     ...(alarms.includes('NOSPACE') ? [] : growthFindings(admin, activity)),
   ]
@@ -59,23 +62,14 @@ function outageFindings(ctx: CommandContext, activity: Activity): TopFinding[] {
 }
 
 function leaderFindings(members: readonly MemberPeriod[]): TopFinding[] {
-  const most = (name: 'leaderChanges' | 'failedProposals'): number =>
-    Math.max(0, ...members.map(({ counts }) => counts?.[name] ?? 0))
-  const [changes, failures] = [most('leaderChanges'), most('failedProposals')]
+  const changes = Math.max(0, ...members.map(({ counts }) => counts?.leaderChanges ?? 0))
+  if (changes === 0) return []
   const times = changes === 1 ? 'once' : `${changes} times`
-  const proposals = failures === 1 ? '1 proposal' : `${failures} proposals`
   const stalled = members.find(
     (member) => !member.sample?.metrics.isLeader && countLateHeartbeats(member, members) > 0,
   )
   const cause = stalled ? `, after member ${stalled.name} sent its heartbeats late` : ''
   const remedy = stalled && `give ${stalled.name} more processor time, and check its disk`
-  return [
-    changes > 0 &&
-      warning(
-        'leaderChanged',
-        `the leader changed ${times}${cause}; writes wait meanwhile`,
-        remedy,
-      ),
-    failures > 0 && warning('failedProposals', `${proposals} of a member failed or timed out`),
-  ].filter((finding) => finding !== false)
+  const message = `the leader changed ${times}${cause}; writes wait meanwhile`
+  return [warning('leaderChanged', message, remedy)]
 }

@@ -10,6 +10,7 @@ import { contextBackupSpec } from '../../framework/context-backup.js'
 import { resolveStoredSpec } from '../../framework/sources.js'
 import { describeWrites } from './coverage.js'
 import { missingFinding } from './findings/finding.js'
+import { massDeletionFindings } from './findings/mass-deletion.js'
 import { tallyFindings } from './findings/writes.js'
 import { buildKeyRows, buildPrefixRows, type Ranking, type Report } from './report.js'
 
@@ -48,6 +49,7 @@ export async function reportOnBackup(ctx: CommandContext, options: PastOptions):
     notMeasured: ['members, calls and alarms (not in a backup)'],
     prefixes: buildPrefixRows({ tally, durationMs }, ranking),
     findings: [
+      ...massDeletionFindings(tally, []),
       ...tallyFindings({ tally, durationMs }),
       ...notices.map((notice) => missingFinding('backupIncomplete', notice)),
     ],

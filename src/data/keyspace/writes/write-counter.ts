@@ -47,7 +47,7 @@ export class WriteCounter {
     this.#directoryLength = childPrefix(grouping.directory).length
   }
 
-  add({ pair, isDeletion }: Change): void {
+  add({ pair, isDeletion, revision }: Change): void {
     const counts = this.#tally.countsOf(this.#prefixOf(pair.key))
     const [hash, slots] = [this.#hash, this.#slots]
     hash.compute(pair.bytes, pair.keyFrom, pair.keyTo)
@@ -58,6 +58,8 @@ export class WriteCounter {
     this.#countKey(counts, pair)
     const previousBytes = slots[slot] === keyHash ? slots[slot + 3] : undefined
     if (isDeletion) {
+      const prefix = pair.key.toString('latin1', 0, prefixBytesMax)
+      this.#tally.addDeletions({ revision, count: 1, prefix })
       counts.deletions++
       counts.compared++
       if (previousBytes === undefined) counts.unsizedDeletions++

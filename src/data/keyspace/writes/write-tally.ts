@@ -1,5 +1,6 @@
 // `WriteTally` holds the writes of a period by prefix. Its memory is bounded: when it has too many
 // prefixes, it keeps the heaviest and adds the others to one remainder, so the totals stay exact.
+import { type DeletionRun, joinDeletions } from './deletion-run.js'
 import { DistinctCount } from './distinct-count.js'
 import { HeavyKeys, type KeyWrites } from './heavy-keys.js'
 
@@ -80,6 +81,13 @@ export class WriteTally {
   /** The prefixes are latin1 strings, with one character for each byte. */
   readonly #prefixes = new Map<string, WriteCounts>()
   readonly #remainder = new WriteCounts()
+  #lastDeletion: DeletionRun | undefined
+  #largestDeletion: DeletionRun | undefined
+
+  /** The deletions of the revision that has the most. */
+  get largestDeletion(): DeletionRun | undefined {
+    return this.#largestDeletion
+  }
 
   /** Whether prefixes were dropped. The counts of one that came back later are too low. */
   get hasDropped(): boolean {
@@ -104,7 +112,16 @@ export class WriteTally {
     return counts
   }
 
+  /** The deletions of one revision must be added consecutively. */
+  addDeletions(run: DeletionRun): void {
+    const last = this.#lastDeletion
+    const joined = last?.revision === run.revision ? joinDeletions(last, run) : run
+    this.#lastDeletion = joined
+    if (joined.count > (this.#largestDeletion?.count ?? 0)) this.#largestDeletion = joined
+  }
+
   addAll(other: WriteTally): void {
+    if (other.#largestDeletion !== undefined) this.addDeletions(other.#largestDeletion)
     for (const [prefix, counts] of other.#prefixes) this.countsOf(prefix).addAll(counts)
     this.#remainder.addAll(other.#remainder)
   }

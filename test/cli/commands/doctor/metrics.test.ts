@@ -68,7 +68,7 @@ test('a pipe gets the checks that passed only on request', async () => {
 test('--strict with --for fails if a disk could not be measured', async () => {
   await using server = await startServer()
   const flags = [`--endpoints=${server.endpoint}`, '--metrics-endpoints=127.0.0.1:1', '--strict']
-  const clock = { ...systemClock, now: () => 0 }
+  const clock = { ...systemClock, now: () => systemClock.now() / 200 }
   const codes = [await doctor(flags, clock), await doctor([...flags, '--for=1ms'], clock)]
   expect(codes.map(({ code }) => code)).toEqual([0, 1])
 })

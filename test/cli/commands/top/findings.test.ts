@@ -51,7 +51,11 @@ test.each([
 })
 
 describe('a database that grows by 100 kB a second', () => {
-  const membersOf = (compactRevisionAt: (second: number) => number, quotaBytes = 2e8) =>
+  const membersOf = (
+    compactRevisionAt: (second: number) => number,
+    quotaBytes = 2e8,
+    extraAt = (_second: number) => ({}),
+  ) =>
     periodsOf(
       [0, 1, 2, 3, 4, 5].map((second) =>
         Object.entries({
@@ -61,6 +65,7 @@ describe('a database that grows by 100 kB a second', () => {
           etcd_mvcc_delete_total: 0,
           etcd_debugging_mvcc_current_revision: 100_000 + second * 10,
           etcd_debugging_mvcc_compact_revision: compactRevisionAt(second),
+          ...extraAt(second),
         })
           .map((entry) => entry.join(' '))
           .join('\n'),
@@ -85,7 +90,7 @@ describe('a database that grows by 100 kB a second', () => {
     ['never', [history]],
     ['three hours ago', [history]],
     ['five minutes ago', []],
-    ['every second', []],
+    ['every second', [expect.stringMatching(/^compactions do not free the history of .* \/a\/ /)]],
   ] as const)('and was compacted %s', (when, expected) => {
     const members = membersOf(compactions[when])
     expect(messagesOf({ members, writes: rewrites })).toEqual(expected)
@@ -99,6 +104,25 @@ describe('a database that grows by 100 kB a second', () => {
         remedy: expect.stringMatching(/: tsctl --endpoints a:1 du \/jobs\/$/),
       },
     ])
+  })
+
+  test('is no finding if the compactions free its history', () => {
+    const members = membersOf(compactions['every second'], 2e8, (second) => ({
+      etcd_mvcc_db_total_size_in_use_in_bytes: (second % 2) * 1e5,
+    }))
+    expect(messagesOf({ members, writes: rewrites })).toEqual([])
+  })
+
+  test.each([
+    [1200, /^the database grows by 1,200 leases a second/],
+    [0, /^the database grows by 100 kB a second that no writes explain/],
+  ])('without writes, and with %i new leases a second', (rate, message) => {
+    const members = membersOf(compactions.never, 2e8, (second) => ({
+      etcd_mvcc_put_total: 0,
+      etcd_debugging_lease_granted_total: second * rate,
+      etcd_debugging_lease_revoked_total: 0,
+    }))
+    expect(messagesOf({ members })).toEqual([expect.stringMatching(message)])
   })
 
   test('is not expected to be compacted again within its last minute', () => {
@@ -160,6 +184,29 @@ test.each([
   const text = `etcd_server_quota_backend_bytes 100\netcd_mvcc_db_total_size_in_bytes ${percent}`
   const findings = findingsOf({ alarms, members: periodsOf([text, text]) })
   expect(findings.map(({ problem }) => problem)).toEqual(problems)
+})
+
+test('a mass deletion is named if it happens in one revision', () => {
+  const messagesFor = (revisionOf: (index: number) => number) => {
+    const deletions = Array.from({ length: 10_000 }, (_, index) => ({
+      ...change(`/events/${index % 7}/${index}`),
+      revision: revisionOf(index),
+    }))
+    return messagesOf({ writes: writesOf((second) => (second === 2 ? deletions : [])) })
+  }
+  expect(messagesFor(() => 7)).toEqual([
+    expect.stringContaining('removed 10,000 keys with the prefix /events/ in revision 7'),
+  ])
+  expect(messagesFor((index) => Math.floor(index / 1000))).toEqual([])
+})
+
+test('the remedy for a full database first ends an open snapshot', () => {
+  const text = 'go_goroutines 1\ngrpc_server_started_total{grpc_method="Snapshot"} 1'
+  expect(findingsOf({ alarms: ['NOSPACE'], members: periodsOf([text, text]) })).toMatchObject([
+    {
+      remedy: expect.stringMatching(/^first end the client .* from member a, .* defrag --cluster/),
+    },
+  ])
 })
 
 test('a remedy is for root if the user lacks that role', () => {

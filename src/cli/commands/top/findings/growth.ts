@@ -1,10 +1,18 @@
 // This module has the findings of `top` about the quota: when it will be reached, and by what.
 //
 // A database grows by current keys, which stay until they are deleted, and by history, which the
-// next compaction frees. The metrics show only the sum. The watch tells the two apart.
+// next compaction frees. The metrics show only the sum. The watch tells the two apart, and
+// shows when the writes do not explain the growth, as with leases.
 
-import { formatRoughDuration } from '../../../../connection/metrics/assess-metrics.js'
+import { leaseRecordBytes } from '../../../../connection/diagnosis/database-space.js'
+import {
+  forecastMsMax,
+  growthPeriodMsMin,
+  hasStalledSnapshot,
+  outgrowsCompactions,
+} from '../../../../connection/metrics/assess-retention.js'
 import type { MemberPeriod } from '../../../../connection/metrics/member-period.js'
+import { formatRoughDuration } from '../../../../connection/metrics/rough-duration.js'
 import { segmentEnd } from '../../../../data/keyspace/key-directory.js'
 import type { WriteCounts } from '../../../../data/keyspace/writes/write-tally.js'
 import { bytesToArg } from '../../../framework/command.js'
@@ -18,15 +26,14 @@ import { humanSize } from '../../../output/numbers.js'
 import type { Activity } from '../monitor.js'
 import { missingFinding, type TopFinding, warning } from './finding.js'
 
-/** The database grows in steps, so a shorter period gives no usable rate. */
-export const growthPeriodMsMin = 4500
-const forecastMsMax = 3_600_000
-
 /** Kubernetes compacts at this interval, and few clusters are compacted more often. */
 const compactionIntervalMsMin = 300_000
 
 /** The revisions and the page entry of a record take about this much beside its key and value. */
 const recordOverheadBytes = 50
+
+/** Growth that exceeds the written bytes by this factor is not due to them. */
+const unexplainedFactor = 5
 
 /** A suggested compaction keeps up to this many revisions, so that watchers can catch up. */
 const keptRevisionsMax = 1000
@@ -52,9 +59,12 @@ export function growthFindings(ctx: ClusterSettings, activity: Activity): TopFin
   const [space] = measurableSpace(activity.members)
   if (space === undefined) return []
   const { member, freeBytes } = space
-  const { current, history, unwatched } = splitGrowth(activity, member)
-  const totalMs = freeBytes / (current + history + unwatched)
-  const isCompactedInTime = expectsCompaction(member, totalMs)
+  const { current, history, unwatched, other } = splitGrowth(activity, member)
+  const total = current + history + unwatched + other
+  const totalMs = freeBytes / total
+  const isUnfreed =
+    hasStalledSnapshot(member) || outgrowsCompactions(member, (total + current) * member.measuredMs)
+  const isCompactedInTime = !isUnfreed && expectsCompaction(member, { total, totalMs })
   const findings: TopFinding[] = []
   const currentMs = freeBytes / current
   const isDue = totalMs <= forecastMsMax
@@ -65,7 +75,9 @@ export function growthFindings(ctx: ClusterSettings, activity: Activity): TopFin
     const remainingMs = isCompactedInTime ? currentMs : totalMs
     findings.push(currentKeysForecast(ctx, activity, { remainingMs, bytesPerMs: current }))
   }
-  if (isDue && unwatched > current + history) {
+  if (isDue && other > current + history) {
+    findings.push(otherForecast(member, { remainingMs: totalMs, bytesPerMs: other }))
+  } else if (isDue && unwatched > current + history) {
     const time = formatRoughDuration(totalMs)
     const message =
       'the database grows by keys that are not watched; unless a compaction frees that space, ' +
@@ -76,7 +88,10 @@ export function growthFindings(ctx: ClusterSettings, activity: Activity): TopFin
         : warning('quotaForecast', message, unwatchedRemedy(ctx)),
     )
   } else if (isDue && !isCompactedInTime && history >= current) {
-    findings.push(historyForecast(ctx, activity, { member, remainingMs: totalMs }))
+    const forecast = { member, remainingMs: totalMs }
+    findings.push(
+      isUnfreed ? unfreedForecast(activity, forecast) : historyForecast(ctx, activity, forecast),
+    )
   }
   return findings
 }
@@ -88,8 +103,8 @@ const unwatchedRemedy = (ctx: ClusterSettings): string =>
 /** Returns the growth of a member's database by its cause, in bytes per millisecond. */
 function splitGrowth(
   { writes: { tally, durationMs }, grouping, readableRanges }: Activity,
-  { growthBytes, measuredMs, hasCompacted, counts }: MemberPeriod,
-): { current: number; history: number; unwatched: number } {
+  { growthBytes, measuredMs, compactionCount, counts }: MemberPeriod,
+): { current: number; history: number; unwatched: number; other: number } {
   const { prefixes, others } = tally.heaviest('bytes', Number.POSITIVE_INFINITY)
   const rows = [...prefixes.map(([, row]) => row), others]
   const rateOf = (amountOf: (row: WriteCounts) => number): number =>
@@ -101,19 +116,22 @@ function splitGrowth(
   )
   // A compaction frees space meanwhile, so the metrics then show less than what was added.
   const measured = Math.max(0, growthBytes / measuredMs)
-  const total = hasCompacted ? Math.max(measured, written) : measured
+  const total = compactionCount > 0 ? Math.max(measured, written) : measured
   const watchedWrites = rateOf((row) => row.writes)
   const coversAllKeys = grouping.directory.prefix.length === 0 && readableRanges === undefined
   // The periods of the watch and of the metrics differ slightly, and so do their counts.
   const hasUnwatchedWrites =
     !coversAllKeys || 2 * watchedWrites < (counts?.writes ?? 0) / measuredMs
   // Pages are not full, so the database grows by up to twice what is written.
-  const watched = hasUnwatchedWrites ? Math.min(total, 2 * written) : total
+  const explained = Math.min(total, 2 * written)
+  // Large growth without matching writes has another cause. A smaller excess is imprecision.
+  const watched = hasUnwatchedWrites || total > unexplainedFactor * written ? explained : total
   const share = written === 0 ? 0 : Math.min(1, current / written)
   return {
     current: Math.max(current, share * watched),
     history: (1 - share) * watched,
-    unwatched: total - watched,
+    unwatched: hasUnwatchedWrites ? total - watched : 0,
+    other: hasUnwatchedWrites ? 0 : total - watched,
   }
 }
 
@@ -121,9 +139,14 @@ function splitGrowth(
  * With regular compactions the size is a sawtooth. The age of the retained history shows how often
  * they happen, and whether the next one comes in time.
  */
-function expectsCompaction(member: MemberPeriod, remainingMs: number): boolean {
-  const { sample, counts, measuredMs, hasCompacted } = member
-  if (hasCompacted) return true
+function expectsCompaction(
+  member: MemberPeriod,
+  { total, totalMs: remainingMs }: { total: number; totalMs: number },
+): boolean {
+  const { sample, counts, measuredMs, compactionCount, growthBytes } = member
+  // A single compaction that has freed little says nothing about the next one.
+  const hasFreedSpace = growthBytes < (total * measuredMs) / 2
+  if (compactionCount > 1 || (compactionCount === 1 && hasFreedSpace)) return true
   const { revision = 0, compactRevision = 0 } = sample?.metrics ?? {}
   const historyMs = ((revision - compactRevision) / (counts?.revisions ?? 0)) * measuredMs
   return compactRevision > 0 && Math.max(historyMs, compactionIntervalMsMin) < remainingMs
@@ -167,6 +190,40 @@ function historyForecast(
     formatSuggestedCommand(['compaction', '--keep', keep], ctx)
   const precondition = readOnlyPrecondition(ctx)
   return warning('quotaForecast', message, precondition ? `${precondition}; ${remedy}` : remedy)
+}
+
+function unfreedForecast(
+  activity: Activity,
+  { member, remainingMs }: { member: MemberPeriod; remainingMs: number },
+): TopFinding {
+  const prefix = findMainPrefix(activity, (row) => row.bytes - row.growthBytes)
+  const message =
+    `compactions do not free the history of the keys${describePrefix(prefix)} on member ` +
+    `${member.name}, and the quota is reached in about ${formatRoughDuration(remainingMs)}`
+  const remedy = hasStalledSnapshot(member)
+    ? 'end the client of the stalled snapshot, which keeps freed pages from being reused'
+    : 'write less, or let the compactions keep fewer revisions; a snapshot or a long read also ' +
+      'keeps freed pages from being reused until it ends'
+  return warning('quotaForecast', message, remedy)
+}
+
+/** Describes growth that is not due to keys. */
+function otherForecast(
+  { trends, measuredMs }: MemberPeriod,
+  { remainingMs, bytesPerMs }: { remainingMs: number; bytesPerMs: number },
+): TopFinding {
+  const leasesPerMs = trends.leases.change / measuredMs
+  const forecast = `the quota is reached in about ${formatRoughDuration(remainingMs)}`
+  if (unexplainedFactor * leasesPerMs * leaseRecordBytes >= bytesPerMs) {
+    const rate = Math.round(1000 * leasesPerMs).toLocaleString('en')
+    const message = `the database grows by ${rate} leases a second, and ${forecast}`
+    const remedy = 'let clients reuse or revoke their leases, because no compaction frees them'
+    return warning('quotaForecast', message, remedy)
+  }
+  const size = humanSize(Math.round(1000 * bytesPerMs))
+  const message = `the database grows by ${size} a second that no writes explain, and ${forecast}`
+  const remedy = 'look for a snapshot or a long read, which keeps freed pages from being reused'
+  return warning('quotaForecast', message, remedy)
 }
 
 const describePrefix = (prefix: Buffer | undefined): string =>

@@ -11,10 +11,16 @@ import { quotaWarningPercent } from '../../../../connection/metrics/assess-metri
 import type { MemberPeriod } from '../../../../connection/metrics/member-period.js'
 import type { Alarms } from '../alarms.js'
 
+interface MemberSpace extends DatabaseSpace {
+  readonly name: string
+  /** A lower bound of the number of leases. */
+  readonly leases: number
+}
+
 export function assessSpace(alarms: Alarms, members: readonly MemberPeriod[]): Observation[] {
   const spaces = members.flatMap(({ name, sample }) => {
-    const { sizeBytes, inUseBytes = 0, quotaBytes } = sample?.metrics ?? {}
-    return sizeBytes === undefined ? [] : [{ name, sizeBytes, inUseBytes, quotaBytes }]
+    const { sizeBytes, inUseBytes = 0, quotaBytes, leases = 0 } = sample?.metrics ?? {}
+    return sizeBytes === undefined ? [] : [{ name, sizeBytes, inUseBytes, quotaBytes, leases }]
   })
   const observations = (['CORRUPT', 'diskFull', 'memoryFull'] as const)
     .filter((alarm) => alarms.includes(alarm))
@@ -22,21 +28,30 @@ export function assessSpace(alarms: Alarms, members: readonly MemberPeriod[]): O
   // The remedy of a full database includes that of a nearly full one.
   if (!alarms.includes('NOSPACE')) return [...observations, ...spaces.flatMap(assessQuota)]
   if (alarms.includes('memoryFull')) return observations
-  return [...observations, { symptom: explainNoSpace(spaces), facts: {} }]
+  return [...observations, { symptom: explainNoSpace(spaces), facts: leaseFacts(spaces) }]
 }
 
-function explainNoSpace(spaces: readonly DatabaseSpace[]): Observation['symptom'] {
+function explainNoSpace(spaces: readonly MemberSpace[]): Observation['symptom'] {
   if (spaces.length === 0) return 'noSpace'
   if (spaces.every(hasFreeSpace)) return 'alarmLeft'
+  if (spaces.some(isMostlyLeases)) return 'fullOfLeases'
   return spaces.every(isMostlyFreePages) ? 'fullOfFreePages' : 'noSpace'
 }
 
-function assessQuota(space: DatabaseSpace & { name: string }): Observation[] {
+function assessQuota(space: MemberSpace): Observation[] {
   const { name, sizeBytes, quotaBytes = Number.POSITIVE_INFINITY } = space
   const percent = Math.round((100 * sizeBytes) / quotaBytes)
   if (percent < quotaWarningPercent) return []
   const symptom = isMostlyFreePages(space) ? 'nearlyFullOfFreePages' : 'quotaNearlyFull'
-  return [{ symptom, facts: { where: `member ${name}`, percent: String(percent) } }]
+  const facts = { where: `member ${name}`, percent: String(percent), ...leaseFacts([space]) }
+  return [{ symptom: isMostlyLeases(space) ? 'nearlyFullOfLeases' : symptom, facts }]
 }
+
+const leaseFacts = (spaces: readonly MemberSpace[]): Observation['facts'] => ({
+  leases: `at least ${Math.max(0, ...spaces.map(({ leases }) => leases)).toLocaleString('en')}`,
+})
+
+const isMostlyLeases = (space: MemberSpace): boolean =>
+  findSpaceCause(space, { leaseCount: space.leases }) === 'leases'
 
 const isMostlyFreePages = (space: DatabaseSpace): boolean => findSpaceCause(space) === 'freePages'

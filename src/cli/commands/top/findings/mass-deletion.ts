@@ -1,0 +1,51 @@
+// This module has the finding of `top` about a revision that deletes very many keys. A member
+// deletes them in one step, for which all other requests wait.
+
+import { countCalls } from '../../../../connection/metrics/call-counts.js'
+import type { MemberCounts } from '../../../../connection/metrics/member-metrics.js'
+import type { MemberPeriod } from '../../../../connection/metrics/member-period.js'
+import type { WriteTally } from '../../../../data/keyspace/writes/write-tally.js'
+import { displayText } from '../../../output/display-text.js'
+import { type TopFinding, warning } from './finding.js'
+
+/** etcd takes about 100 ms for this many deletions, which it logs as too long. */
+const deletionCountMin = 10_000
+
+const leaseRemedy = 'spread keys over several leases that end at different times'
+const rangeRemedy = 'delete large ranges in parts of about 1,000 keys'
+
+const causes = {
+  lease: { subject: 'the end of a lease', remedy: leaseRemedy },
+  range: { subject: 'a range deletion', remedy: rangeRemedy },
+  unknown: {
+    subject: 'the end of a lease or a range deletion',
+    remedy: `${leaseRemedy}, and ${rangeRemedy}`,
+  },
+} as const
+
+export function massDeletionFindings(
+  { largestDeletion }: WriteTally,
+  members: readonly MemberPeriod[],
+): TopFinding[] {
+  if (largestDeletion === undefined || largestDeletion.count < deletionCountMin) return []
+  const { count, prefix, revision } = largestDeletion
+  const { subject, remedy } = causes[findCause(count, members)]
+  const keys =
+    prefix === '' ? 'keys' : `keys with the prefix ${displayText(Buffer.from(prefix, 'latin1'))}`
+  const message =
+    `${subject} removed ${count.toLocaleString('en')} ${keys} in revision ${revision}; other ` +
+    'requests wait meanwhile'
+  return [warning('massDeletion', message, remedy)]
+}
+
+/** An event does not say why its key was deleted, but the metrics can rule out a cause. */
+function findCause(count: number, members: readonly MemberPeriod[]): keyof typeof causes {
+  const witnesses = members.flatMap(({ counts, hasGap }) =>
+    counts !== undefined && !hasGap && (counts.writes ?? 0) >= count ? [counts] : [],
+  )
+  if (witnesses.some(({ endedLeases }) => endedLeases === 0)) return 'range'
+  const deletesNoRange = ({ calls }: MemberCounts): boolean =>
+    calls !== undefined && countCalls(calls, ['DeleteRange', 'Txn']) === 0
+  const areAllSeen = witnesses.length > 0 && witnesses.length === members.length
+  return areAllSeen && witnesses.every(deletesNoRange) ? 'lease' : 'unknown'
+}
