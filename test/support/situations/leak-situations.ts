@@ -170,6 +170,7 @@ const leakingSituations: readonly Situation[] = [
     name: 'leases have filled a database',
     finding: { problem: 'noSpace', message: /full of (at least )?[\d,]+ leases/ },
     alsoAllowed: ['quotaNearlyFull'],
+    skipReasons: { tsctl: 'leases do not count towards its quota' },
     async create(resources) {
       const { connection, endpoints } = await startMember(resources, 1e6)
       await grantLeases(connection, 100_000)

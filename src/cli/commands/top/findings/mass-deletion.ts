@@ -29,7 +29,7 @@ export function massDeletionFindings(
 ): TopFinding[] {
   if (largestDeletion === undefined || largestDeletion.count < deletionCountMin) return []
   const { count, prefix, revision } = largestDeletion
-  const { subject, remedy } = causes[findCause(count, members)]
+  const { subject, remedy } = causes[findCause(revision, members)]
   const keys =
     prefix === '' ? 'keys' : `keys with the prefix ${displayText(Buffer.from(prefix, 'latin1'))}`
   const message =
@@ -39,10 +39,12 @@ export function massDeletionFindings(
 }
 
 /** An event does not say why its key was deleted, but the metrics can rule out a cause. */
-function findCause(count: number, members: readonly MemberPeriod[]): keyof typeof causes {
-  const witnesses = members.flatMap(({ counts, hasGap }) =>
-    counts !== undefined && !hasGap && (counts.writes ?? 0) >= count ? [counts] : [],
-  )
+function findCause(revision: number, members: readonly MemberPeriod[]): keyof typeof causes {
+  const witnesses = members.flatMap(({ counts, sample, hasGap }) => {
+    const last = sample?.metrics.revision ?? 0
+    const hasApplied = last >= revision && last - (counts?.revisions ?? 0) < revision
+    return counts !== undefined && hasApplied && !hasGap ? [counts] : []
+  })
   if (witnesses.some(({ endedLeases }) => endedLeases === 0)) return 'range'
   const deletesNoRange = ({ calls }: MemberCounts): boolean =>
     calls !== undefined && countCalls(calls, ['DeleteRange', 'Txn']) === 0
