@@ -233,7 +233,7 @@ const stallSituations: readonly Situation[] = [
     args: [...doctor, '--for=4s'],
     finding: { problem: 'writeStalled' },
     alsoAllowed: [...stallEffects, 'tooSlow'],
-    create: withMassDeletion('lease', 200_000),
+    create: withMassDeletion('lease', 100_000),
   },
 ]
 
