@@ -12,7 +12,7 @@ export function formatKubernetesWarning({ firstKey, count }: KubernetesKeys): st
   return (
     `${subject} to Kubernetes. Writing to etcd bypasses the API server's checks, so that two ` +
     'Services can get the same port, for example. To restore objects safely, pipe ' +
-    '`export --manifest` into `kubectl apply --server-side -f -`, or into `kubectl replace -f -` ' +
-    'if they still exist.\n'
+    '`export --manifest` into `kubectl apply --server-side --field-manager restore -f -`, or ' +
+    'into `kubectl replace -f -` if they still exist.\n'
   )
 }

@@ -33,7 +33,7 @@ export const isJsonObject = (value: Json | undefined): value is JsonObject =>
   typeof value === 'object' && value !== null && !Array.isArray(value)
 
 /** Returns the value at a path of field names, or undefined if there is none. */
-function valueAt(object: Json | undefined, path: readonly string[]): Json | undefined {
+export function valueAt(object: Json | undefined, path: readonly string[]): Json | undefined {
   let value = object
   for (const name of path) value = isJsonObject(value) ? value[name] : undefined
   return value

@@ -4,7 +4,12 @@ import type { ControlPlane } from './control-plane.js'
 
 export interface KubernetesObject {
   readonly kind: string
-  readonly metadata: { readonly name: string; readonly uid: string; readonly labels?: object }
+  readonly metadata: {
+    readonly name: string
+    readonly uid: string
+    readonly labels?: object
+    readonly ownerReferences?: readonly object[]
+  }
   readonly spec?: Readonly<Record<string, unknown>>
   readonly status?: Readonly<Record<string, unknown>>
   readonly [field: string]: unknown

@@ -18,7 +18,13 @@ import { printLeftOut, printManagerPatches } from './manifest/listings.js'
 import { warnIfTerminating } from './manifest/namespace.js'
 import { describeNextSteps } from './manifest/next-steps.js'
 import { describeSelection, describeVolumes } from './manifest/notes.js'
-import { compareWithPresent, openPresentState, type Presence } from './manifest/present-state.js'
+import { choosePermittedDirectory } from './manifest/permissions.js'
+import {
+  compareWithPresent,
+  findDifferences,
+  openPresentState,
+  type Presence,
+} from './manifest/present-state.js'
 import { type ExportScope, exportError, type ManifestExportOptions } from './manifest/scope.js'
 import { createManifestBuilder } from './manifest/served-versions.js'
 import { suggestExports } from './manifest/suggested-exports.js'
@@ -33,8 +39,13 @@ export async function exportManifests(
   source: Source,
   givenOptions: ManifestExportOptions,
 ): Promise<void> {
-  const options = { ...givenOptions, from: await resolveSourceSpec(ctx, givenOptions.from) }
-  const { directory, from, encryptionConfig } = options
+  const from = await resolveSourceSpec(ctx, givenOptions.from)
+  const directory =
+    from?.kind === 'path'
+      ? givenOptions.directory
+      : await choosePermittedDirectory(ctx, source, givenOptions.directory)
+  const options = { ...givenOptions, from, directory }
+  const { encryptionConfig } = options
   const keys =
     encryptionConfig === undefined ? [] : await readEncryptionKeys(ctx.files, encryptionConfig)
   const present = await openPresentState(ctx, { source, directory }, from)
@@ -110,12 +121,12 @@ async function writeSelection(
   const isPresentState = present === source && deleted === undefined
   // After the definition has returned, its operator may have created objects that are in use.
   const omitsExisting = definition !== undefined && deleted !== undefined
-  const presences =
-    present === undefined || isPresentState
-      ? undefined
-      : await compareWithPresent({ ...deps, present }, objects, { areOwnersDeleted: omitsExisting })
+  const presentDeps = present === undefined || isPresentState ? undefined : { ...deps, present }
+  const comparisons = presentDeps && (await compareWithPresent(presentDeps, objects))
+  const differences =
+    presentDeps && comparisons ? await findDifferences(presentDeps, comparisons) : new Map()
   const select = (...wanted: Presence[]): Candidate[] =>
-    objects.filter((object) => wanted.includes(presences?.get(object) ?? 'missing'))
+    objects.filter((object) => wanted.includes(comparisons?.get(object)?.presence ?? 'missing'))
   const exported = omitsExisting ? select('missing') : objects
   const toCreate = omitsExisting ? exported : select('missing', 'terminating')
   const volumes = await inspectVolumes({ ...deps, earlierVolumes: input.earlierVolumes }, toCreate)
@@ -128,10 +139,19 @@ async function writeSelection(
       {
         areLastStates: input.areLastStates ?? false,
         restricted,
+        comparisons,
         listCommand: exports.whole('--list-left-out'),
       },
     ),
-    ...describeNextSteps({ objects, presences, isPresentState, omitsExisting, exports, options }),
+    ...describeNextSteps({
+      objects,
+      comparisons,
+      differences,
+      isPresentState,
+      omitsExisting,
+      exports,
+      options,
+    }),
     ...describeVolumes(volumes, { areClaimsDeleted: deleted !== undefined }),
   ])
   await writeManifests(ctx, deps, { objects: exported, restricted, folder })

@@ -18,8 +18,9 @@ With --manifest, it writes Kubernetes objects for kubectl, in a version that the
 single object, all objects of a kind, a namespace, or with --crd a CustomResourceDefinition with its
 objects and what they own. It leaves out finished Jobs and what Kubernetes or an operator creates
 again, but keeps Secrets, ConfigMaps and claims. Standard error lists what is left out, and the
-commands to run: \`kubectl apply --server-side\` for missing objects, and \`kubectl replace\` for
-those that exist. Objects that cannot be read or converted are listed, and the exit code is then 1.
+commands to run, in order: \`kubectl apply --server-side --field-manager restore\` for missing
+objects, \`kubectl replace\` for those that exist, and the patches that return their owners and
+field managers. Objects that cannot be read or converted are listed, and the exit code is then 1.
 With --deleted, it exports the last state before the deletion began, and writes nothing unless every
 object can be read. docs/guides/kubernetes.md has the procedures.
 
@@ -38,13 +39,14 @@ $ tsctl import conf
 - export for a shell or a \`.env\` file
 $ tsctl export app --format env
 - restore a deleted Kubernetes namespace
-$ tsctl export --manifest -n shop --deleted | kubectl apply --server-side -f -
+$ tsctl export --manifest -n db --deleted | kubectl apply --server-side --field-manager restore -f -
 ! needs another cluster
 - undo a change to a Deployment
 $ tsctl export --manifest /registry/deployments/shop/web --from 20m | kubectl replace -f -
 ! needs another cluster
 - restore a Kubernetes namespace from a snapshot
-$ tsctl export --manifest -n shop --from backup.db | kubectl apply --server-side -f -
+$ tsctl export --manifest -n shop --from backup.db --to-dir shop
+$ kubectl apply --server-side --field-manager restore -f shop
 ! needs another cluster
 
 # env

@@ -50,6 +50,10 @@ export function toManifest(object: JsonObject): JsonObject {
   return (ownValue(cleanersByKind, groupKindOf(object)) ?? ((unchanged) => unchanged))(manifest)
 }
 
+/** Returns whether `object` is a custom resource with a status that its manifest does not have. */
+export const losesCustomStatus = (object: JsonObject): boolean =>
+  isCustomKind(groupKindOf(object)) && object.status !== undefined && !isStatusContent(object)
+
 /**
  * A custom resource without a status subresource stores `status` like any other field, and it may
  * be the only record of something. The field managers show how it was written.

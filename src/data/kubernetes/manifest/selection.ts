@@ -2,10 +2,11 @@
 // only if Kubernetes or an operator creates it again, or if applying it would repeat work.
 import { ownValue } from '../../../platform/own-value.js'
 import { type JsonObject, objectAt, objectsAt, stringAt } from '../json.js'
-import { groupKindOf } from '../kinds.js'
+import { definitionKind, groupKindOf } from '../kinds.js'
 import { isCustomKind } from './built-in-kinds.js'
-import { findAppliers } from './field-ownership.js'
-import { isAccountToken } from './manifest.js'
+import { findAppliers, lastAppliedOf } from './field-ownership.js'
+import { isAccountToken, losesCustomStatus } from './manifest.js'
+import { ownersOf } from './owners.js'
 import { restrictsPods } from './pod-security.js'
 import { type BoundClaim, toBoundClaim } from './volumes.js'
 
@@ -23,6 +24,8 @@ export interface ObjectSummary {
   /** The namespace, or an empty string for a cluster-scoped object. */
   readonly namespace: string
   readonly uid: string
+  /** Its `ownerReferences`. */
+  readonly owners: readonly JsonObject[]
   /** The object that controls this one, if any. */
   readonly controller: Controller | undefined
   /** Who creates the object again when its controller has returned, if anything does. */
@@ -44,14 +47,17 @@ export interface ObjectSummary {
   readonly restrictsPods: boolean
   /** The managers that have written it with server-side apply. */
   readonly appliers: readonly string[]
+  /** Whether it has the annotation of client-side apply. */
+  readonly hasLastApplied: boolean
+  /** Whether it is a custom resource with a status subresource, which is not exported. */
+  readonly losesStatus: boolean
   readonly boundClaim: BoundClaim | undefined
 }
 
 export function summarizeObject(object: JsonObject): ObjectSummary {
   const groupKind = groupKindOf(object)
-  const reference = objectsAt(object, 'metadata', 'ownerReferences').find(
-    ({ controller }) => controller === true,
-  )
+  const owners = ownersOf(object)
+  const reference = owners.find(({ controller }) => controller === true)
   const controller = reference && {
     groupKind: groupKindOf(reference),
     name: stringAt(reference, 'name') ?? '',
@@ -65,6 +71,7 @@ export function summarizeObject(object: JsonObject): ObjectSummary {
     name: stringAt(object, 'metadata', 'name') ?? '',
     namespace: stringAt(object, 'metadata', 'namespace') ?? '',
     uid: stringAt(object, 'metadata', 'uid') ?? '',
+    owners,
     controller,
     creator: controller && findCreator(object, controller),
     holdsData: dataKinds.includes(groupKind) && !isEphemeral,
@@ -76,11 +83,17 @@ export function summarizeObject(object: JsonObject): ObjectSummary {
     isAccountToken: isAccountToken(object),
     restrictsPods: groupKind === 'Namespace' && restrictsPods(object),
     appliers: findAppliers(object),
+    hasLastApplied: lastAppliedOf(object) !== undefined,
+    losesStatus: losesCustomStatus(object),
     boundClaim: groupKind === 'PersistentVolumeClaim' ? toBoundClaim(object) : undefined,
   }
 }
 
-const dataKinds = ['Secret', 'ConfigMap', 'PersistentVolumeClaim', 'PersistentVolume']
+const dataKinds = [
+  ...['Secret', 'ConfigMap', 'PersistentVolumeClaim', 'PersistentVolume'],
+  // Other objects cannot be applied before these exist.
+  ...['Namespace', definitionKind],
+]
 
 /** The kinds that the controllers of Kubernetes create, by the kind of their owner. */
 const createdKindsByOwner: Readonly<Record<string, readonly string[]>> = {

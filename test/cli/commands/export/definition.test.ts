@@ -4,7 +4,7 @@ import { beforeAll, expect, test } from 'vitest'
 import { jsonObject } from '../../../data/kubernetes/objects.js'
 import { ownedBy, terminating, useKubernetesStore } from './kubernetes-store.js'
 
-const { exportManifest, currentRevision, put, putValue, remove } = useKubernetesStore()
+const { tsctl, exportManifest, currentRevision, put, putValue, remove } = useKubernetesStore()
 
 const name = 'databases.example.com'
 const definition = `apiextensions.k8s.io/customresourcedefinitions/${name}`
@@ -54,6 +54,7 @@ test('the deleted definition alone is a v1 manifest, and points to its objects',
     { name },
   ])
   expect(stderr).toMatch(/kubectl wait crd\/databases.*\n.* --crd databases.example.com --deleted/)
+  expect(stderr).toContain('add --encryption-provider-config')
 })
 
 test('the deleted objects alone come with a warning about what they owned', async () => {
@@ -105,4 +106,51 @@ test('writes nothing if a Secret that may have had an owner is gone and unreadab
 test('names a definition that does not exist', async () => {
   const { code, stderr } = await exportManifest('--crd', 'database')
   expect([code, stderr]).toEqual([1, expect.stringContaining('PLURAL.GROUP')])
+})
+
+const putNamedDefinition = (plural: string, fields = {}) =>
+  put(
+    `${definition.replace(name, `${plural}.ex.com`)}`,
+    'apiextensions.k8s.io/v1 CustomResourceDefinition',
+    fields,
+  )
+
+test('exports the contents of a namespace and a definition that an object owned', async () => {
+  const owned = ownedBy('acme', 'ex.com/v1 Tenant')
+  await putNamedDefinition('tenants')
+  await putNamedDefinition('widgets', owned)
+  await put('ex.com/tenants/acme', 'ex.com/v1 Tenant')
+  await put('namespaces/team', 'v1 Namespace', owned)
+  await put('secrets/team/data', 'v1 Secret')
+  await put('clusterroles/team', 'rbac.authorization.k8s.io/v1 ClusterRole')
+  await put('ex.com/widgets/elsewhere/widget', 'ex.com/v1 Widget')
+  await put('configmaps/elsewhere/part', 'v1 ConfigMap', ownedBy('widget', 'ex.com/v1 Widget'))
+  expect((await exportManifest('--crd', 'tenants.ex.com')).names).toEqual([
+    'Namespace team',
+    ...['CustomResourceDefinition tenants.ex.com', 'CustomResourceDefinition widgets.ex.com'],
+    ...['Secret data', 'ConfigMap part', 'Tenant acme', 'Widget widget'],
+  ])
+})
+
+test('says that a definition is still Terminating', async () => {
+  await putNamedDefinition('stuck', terminating)
+  const key = `/registry/${definition.replace(name, 'stuck.ex.com')}`
+  expect((await exportManifest(key, '--deleted')).stderr).toContain(`${key} is still Terminating`)
+})
+
+// This test comes last, because it enables authentication.
+test('a user needs permission only for the root that the cluster uses', async () => {
+  await put('namespaces/gone', 'v1 Namespace')
+  await remove('namespaces/gone')
+  for (const command of [
+    ...['user add root:secret', 'user grant-role root root', 'role add reader'],
+    ...['role grant-permission reader read /registry/ --prefix', 'user add reader:secret'],
+    ...['user grant-role reader reader', 'auth enable'],
+  ]) {
+    await tsctl(...command.split(' '))
+  }
+  const asReader = (...args: string[]) => exportManifest('--user', 'reader:secret', ...args)
+  expect((await asReader('--crd', 'tenants.ex.com')).names).toContain('Tenant acme')
+  expect((await asReader('-n', 'gone', '--deleted')).names).toEqual(['Namespace gone'])
+  expect((await asReader('/other', '--crd', name)).stderr).toContain('no permission for /other/')
 })

@@ -15,6 +15,8 @@ beforeAll(async () => {
 })
 afterAll(() => rm(dir, { recursive: true, force: true }))
 
+const apply = 'kubectl apply --server-side --field-manager restore -f -'
+
 const commandsOf = (stderr: string): string[] =>
   [...stderr.matchAll(/^ {2}tsctl .*export --manifest (.*)/gm)].map(([, rest = '']) => rest)
 
@@ -27,12 +29,12 @@ describe('an earlier moment', () => {
     const counter = (n: string) => ({ annotations: { 'deployment.kubernetes.io/revision': n } })
     await put('deployments/a/same', 'apps/v1 Deployment', { metadata: counter('1') })
     await put('deployments/a/web', 'apps/v1 Deployment', { spec: { replicas: 1 } })
-    await put('jobs/a/job', 'batch/v1 Job')
+    await put('jobs/a/job', 'batch/v1 Job', { spec: { completions: 1 } })
     for (const name of ['gone', 'held']) await put(`configmaps/a/${name}`, 'v1 ConfigMap')
     revision = await currentRevision()
     await put('deployments/a/same', 'apps/v1 Deployment', { metadata: counter('3'), status: {} })
     await put('deployments/a/web', 'apps/v1 Deployment', { spec: { replicas: 2 } })
-    await put('jobs/a/job', 'batch/v1 Job', { spec: { suspend: true } })
+    await put('jobs/a/job', 'batch/v1 Job', { spec: { completions: 2 } })
     await put('configmaps/a/held', 'v1 ConfigMap', terminating)
     await remove('configmaps/a/gone')
     await backup.follow((at) => new Date(2026, 0, 2, 14, 5, 10 * (at - revision)).getTime())
@@ -45,7 +47,7 @@ describe('an earlier moment', () => {
       [
         `/registry/deployments/a/web --from ${revision} | kubectl replace -f -`,
         `/registry/jobs/a/job --from ${revision} | kubectl replace --force -f -`,
-        `-n a --from ${revision} | kubectl apply --server-side -f -`,
+        `/registry/configmaps/a/gone --from ${revision} | ${apply}`,
       ],
     ])
     expect(stderr).toContain(`  tsctl --endpoints ${endpoint()} export`)
@@ -60,7 +62,7 @@ describe('an earlier moment', () => {
     const command = `-n a --from ${backupDir}@${revision}`
     expect([code, commandsOf(stderr)]).toEqual([
       0,
-      [`${command} | kubectl apply --server-side -f -`, `${command} | kubectl replace -f -`],
+      [`${command} | ${apply}`, `${command} | kubectl replace -f -`],
     ])
   })
 
@@ -92,8 +94,64 @@ test('names the earlier appliers, and --field-managers returns their fields', as
   await put('deployments/m/web', 'apps/v1 Deployment')
   const patch = JSON.stringify(managed(helm, scaler))
   expect(`${(await tsctl('export', '--manifest', ...args.split(' '))).stdout}`).toBe(
-    `kubectl patch Deployment.apps/web -n m --type merge -p '${patch}'\n`,
+    `failed=0\nprintf %s '${patch}' | kubectl patch Deployment.apps/web -n m --type merge ` +
+      '--patch-file /dev/stdin || failed=1\n[ $failed = 0 ]\n',
   )
+})
+
+test('protects the annotation of client-side apply from apply and from replace', async () => {
+  const annotations = { 'kubectl.kubernetes.io/last-applied-configuration': '{}' }
+  await put('configmaps/l/app', 'v1 ConfigMap', { metadata: { annotations } })
+  const args = ['/registry/configmaps/l/app', '--from', `${await currentRevision()}`]
+  await remove('configmaps/l/app')
+  const { stderr } = await exportManifest(...args)
+  expect(stderr).toMatch(/1 object is managed with client-side apply.*--field-manager restore/)
+  expect(commandsOf(stderr)).toEqual([`${args.join(' ')} | ${apply}`])
+  await put('configmaps/l/app', 'v1 ConfigMap')
+  expect(commandsOf((await exportManifest(...args)).stderr).at(-1)).toMatch(/-managers .*\| sh$/)
+  const { stdout } = await tsctl('export', '--manifest', ...args, '--field-managers')
+  expect(`${stdout}`).toContain(JSON.stringify(annotations))
+})
+
+test('reports changed owners, and patches in those that still exist', async () => {
+  const owned = (...names: string[]) => ({
+    ownerReferences: names.map((name) => ({ kind: 'Database', name, uid: `uid-${name}` })),
+  })
+  const putMap = (name: string, metadata = {}) =>
+    put(`configmaps/w/${name}`, 'v1 ConfigMap', { metadata })
+  await put('example.com/databases/w/db', 'example.com/v1 Database')
+  await put('example.com/databases/w/old', 'example.com/v1 Database', { metadata: { uid: 'new' } })
+  await putMap('added')
+  await putMap('deleted', owned('old'))
+  await putMap('lost', owned('db'))
+  await putMap('same', owned('db'))
+  await putMap('adopted', owned('old'))
+  const from = `${await currentRevision()}`
+  await putMap('added', { ...owned('db'), finalizers: ['cleanup'] })
+  await putMap('lost')
+  await putMap('adopted', { ownerReferences: [{ kind: 'Database', name: 'old', uid: 'new' }] })
+  await remove('configmaps/w/deleted')
+  const { stderr, documents } = await exportManifest('/registry/configmaps/w', '--from', from)
+  expect(JSON.stringify(documents)).not.toContain('ownerReferences')
+  expect(stderr).toMatch(/without their owner.*\n {2}ConfigMap: deleted \(owned by Database\)\n2 /)
+  expect(stderr).toContain('2 objects are unchanged')
+  expect(stderr).toContain('ConfigMap: added (owner Database db, finalizer cleanup)')
+  const patch = JSON.stringify({ metadata: owned('db') })
+  expect(stderr.match(/kubectl patch .*/g)).toEqual([
+    `kubectl patch ConfigMap/lost -n w --type merge -p '${patch}'`,
+  ])
+})
+
+test('warns about a new token and a lost status only for objects that are created', async () => {
+  const token = { type: 'kubernetes.io/service-account-token' }
+  await put('secrets/t/token', 'v1 Secret', token)
+  await put('example.com/databases/t/db', 'example.com/v1 Database', { status: { id: 1 } })
+  const args = ['-n', 't', '--from', `${await currentRevision()}`]
+  await put('secrets/t/token', 'v1 Secret', { ...token, metadata: { labels: { a: 'b' } } })
+  await remove('example.com/databases/t/db')
+  const { stderr } = await exportManifest(...args)
+  expect(stderr).not.toContain('without their token')
+  expect(stderr).toMatch(/without their status.*\n {2}Database.example.com: db\n/)
 })
 
 test('leaves out only what something creates again, and lists all of it', async () => {

@@ -5,8 +5,9 @@ import { formatChangeTime } from '../../../../data/keyspace/time-spec.js'
 import type { CommandContext } from '../../../framework/command.js'
 import { printNotices } from '../../../framework/sources.js'
 import { displayText } from '../../../output/display-text.js'
-import { formatDeletionStart, tryFindDeletionStart } from './deletion-start.js'
+import { formatDeletionStart, isTerminating, tryFindDeletionStart } from './deletion-start.js'
 import { namespaceContainer } from './namespace.js'
+import { createStateReader } from './object-reader.js'
 import type { ExportScope, ManifestExportOptions } from './scope.js'
 
 /** Returns the error message for an export without objects, with their deletion if it is known. */
@@ -19,6 +20,15 @@ export async function explainAbsence(
   const place = directory.prefix.length === 0 ? '' : ` at or below ${displayText(directory.prefix)}`
   const objects = `${deleted ? 'deleted ' : ''}Kubernetes objects`
   const noObjects = `there are no ${objects}${place} in ${source.name}`
+  if (deleted !== undefined && namespace === undefined) {
+    for await (const kv of createStateReader(source, { directory, namespace }).scan()) {
+      if (!isTerminating(kv, scope.keys)) continue
+      return (
+        `${noObjects}; ${displayText(kv.key)} is still Terminating, and waits for a finalizer ` +
+        'or for the deletion of its objects; repeat the export after it has disappeared'
+      )
+    }
+  }
   if (deleted !== undefined || source.recordedHistory === undefined) return noObjects
   if (namespace !== undefined) {
     const { lastComplete, warnings } = await tryFindDeletionStart(

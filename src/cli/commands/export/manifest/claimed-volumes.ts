@@ -8,7 +8,8 @@ import { tryParseObject } from '../../../../data/kubernetes/stored-object.js'
 import type { KeyValueView } from '../../../../protocol/etcd/key-value-view.js'
 import type { CommandContext } from '../../../framework/command.js'
 import type { ClaimedVolume } from './notes.js'
-import { type ExportScope, getIfPermitted } from './scope.js'
+import { getIfPermitted } from './permissions.js'
+import type { ExportScope } from './scope.js'
 
 /** Returns earlier states of volumes, in any order. It leaves out those that it does not know. */
 export type VolumeLookup = (

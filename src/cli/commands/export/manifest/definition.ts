@@ -1,18 +1,21 @@
 // This module implements --crd. It selects a CustomResourceDefinition, its objects in all
-// namespaces, and everything that they own, which the garbage collector deletes with them.
+// namespaces, and everything that they own, which the garbage collector deletes with them. If
+// they own a namespace or another definition, its contents are deleted too.
 import { prefixRange } from '../../../../connection/key-range.js'
 import type { KeyDirectory, PastState } from '../../../../data/keyspace/source.js'
 import { isEncrypted } from '../../../../data/kubernetes/envelope.js'
-import { objectsAt, stringAt } from '../../../../data/kubernetes/json.js'
+import { type JsonObject, stringAt } from '../../../../data/kubernetes/json.js'
 import {
   collectDependents,
   type OwnedObject,
 } from '../../../../data/kubernetes/manifest/dependents.js'
+import { ownersOf } from '../../../../data/kubernetes/manifest/owners.js'
 import { tryParseObject } from '../../../../data/kubernetes/stored-object.js'
 import type { KeyValueView } from '../../../../protocol/etcd/key-value-view.js'
 import type { CommandContext } from '../../../framework/command.js'
 import { type Container, isTerminating } from './deletion-start.js'
-import { definitionKey, type ExportScope, exportError, getFirst, possibleRoots } from './scope.js'
+import { getFirst, requirePermittedKeys } from './permissions.js'
+import { definitionKey, type ExportScope, exportError, possibleRoots } from './scope.js'
 
 export const definitionContainer = ({ prefix }: KeyDirectory, name: string): Container => ({
   label: `the CustomResourceDefinition ${name}`,
@@ -31,6 +34,8 @@ export interface DefinitionKeys {
 interface StoredEntry extends OwnedObject {
   readonly key: Buffer
   readonly isReadable: boolean
+  /** Whether it is selected regardless of its owners. */
+  readonly isRoot: boolean
 }
 
 /** Selects the keys in `state`, which is the scope's source or an earlier state of it. */
@@ -41,7 +46,7 @@ export async function findDefinitionKeys(
 ): Promise<DefinitionKeys> {
   const { source, directory } = scope
   const container = definitionContainer(directory, name)
-  const definition = await getFirst(state, container.keys)
+  const definition = await getFirst(state, await requirePermittedKeys(state, container))
   if (definition === undefined) {
     throw exportError(
       `${container.label} is not in ${source.name}; ` +
@@ -54,14 +59,10 @@ export async function findDefinitionKeys(
   }
   const ownKey = Buffer.from(definition.key)
   const root = ownKey.subarray(0, -definitionKey('', name).length).toString()
-  const objectPrefix = `${root}/${name.replace(/^([^.]*)\.(.*)$/, '$2/$1')}/`
+  const objectPrefix = objectPrefixOf(root, name)
   const isRequested = (key: Buffer): boolean =>
     key.equals(ownKey) || key.toString().startsWith(objectPrefix)
-  const entries = await readEntries(scope, { state, root, isRequested })
-  const found = collectDependents(
-    entries,
-    entries.filter(({ key }) => isRequested(key)),
-  )
+  const { entries, found } = await collectEntries(scope, { state, root, isRequested })
   // The owner of an encrypted object is not known without its key. The object is selected, and so
   // reported as unreadable, unless its namespace or its survival shows that it is not needed.
   const namespaces = new Set(
@@ -70,8 +71,9 @@ export async function findDefinitionKeys(
       .map(({ key }) => key.toString().slice(objectPrefix.length).split('/').at(-2)),
   )
   const unknown = entries.filter(
-    ({ key, isReadable }) =>
+    ({ key, isReadable, isRoot }) =>
       !isReadable &&
+      !isRoot &&
       (namespaces.has(undefined) || namespaces.has(key.toString().split('/').at(-2))),
   )
   const survivors = unknown.filter(({ isDeleted }) => state !== source && !isDeleted)
@@ -84,12 +86,54 @@ export async function findDefinitionKeys(
   return { keys: entries.filter((entry) => found.has(entry)).map(({ key }) => key), isRequested }
 }
 
-/** Returns the objects below `root` that are requested, have an owner or cannot be decrypted. */
+const objectPrefixOf = (root: string, definition: string): string =>
+  `${root}/${definition.replace(/^([^.]*)\.(.*)$/, '$2/$1')}/`
+
+interface EntryQuery {
+  readonly state: PastState
+  readonly root: string
+  /** `object` is undefined if the value cannot be read. */
+  isRoot(key: Buffer, object: JsonObject | undefined): boolean
+}
+
+/**
+ * Finds the requested objects and all that is deleted with them. The objects are read again if a
+ * namespace or a definition is among them, because its contents have no reference to it.
+ */
+async function collectEntries(
+  scope: ExportScope,
+  { state, root, isRequested }: Omit<EntryQuery, 'isRoot'> & Pick<DefinitionKeys, 'isRequested'>,
+): Promise<{ entries: StoredEntry[]; found: Set<StoredEntry> }> {
+  const namespaces = new Set<string | undefined>()
+  const definitions = new Set<string>()
+  const isRoot: EntryQuery['isRoot'] = (key, object) => {
+    const text = key.toString()
+    const namespace = object ? stringAt(object, 'metadata', 'namespace') : text.split('/').at(-2)
+    const isDefined = [...definitions].some((name) => text.startsWith(objectPrefixOf(root, name)))
+    return isRequested(key) || namespaces.has(namespace) || isDefined
+  }
+  for (;;) {
+    const entries = await readEntries(scope, { state, root, isRoot })
+    const found = collectDependents(
+      entries,
+      entries.filter((entry) => entry.isRoot),
+    )
+    const knownCount = namespaces.size + definitions.size
+    for (const { key } of found) {
+      const name = key.toString().replace(/^.*\//, '')
+      if (key.toString() === `${root}/namespaces/${name}`) namespaces.add(name)
+      if (key.equals(definitionKey(root, name)) && !isRequested(key)) definitions.add(name)
+    }
+    if (namespaces.size + definitions.size === knownCount) return { entries, found }
+  }
+}
+
+/** Returns the objects below `root` that are roots, have an owner or cannot be decrypted. */
 async function readEntries(
   { source, present = source, keys }: ExportScope,
-  query: { state: PastState; root: string; isRequested(key: Buffer): boolean },
+  query: EntryQuery,
 ): Promise<StoredEntry[]> {
-  const { state, root, isRequested } = query
+  const { state, root } = query
   const entries: StoredEntry[] = []
   // Keys with a lease are Events and the like, which expire by design.
   const isWanted = ({ lease }: KeyValueView): boolean => lease === 0n
@@ -97,11 +141,13 @@ async function readEntries(
   for await (const kvs of state.keyValues(range, { detail: 'values', isWanted })) {
     const batch = kvs.flatMap((kv) => {
       const object = tryParseObject(kv, keys)
-      const ownerUids = objectsAt(object, 'metadata', 'ownerReferences').map(({ uid }) => `${uid}`)
+      const ownerUids = ownersOf(object).map(({ uid }) => `${uid}`)
       const isReadable = object !== undefined || !isEncrypted(kv.value)
-      if (isReadable && ownerUids.length === 0 && !isRequested(kv.key)) return []
+      const isRoot = query.isRoot(kv.key, object)
+      if (isReadable && ownerUids.length === 0 && !isRoot) return []
       const uid = stringAt(object, 'metadata', 'uid') ?? ''
-      return { key: Buffer.from(kv.key), uid, ownerUids, isReadable, created: kv.createRevision }
+      const key = Buffer.from(kv.key)
+      return { key, uid, ownerUids, isReadable, isRoot, created: kv.createRevision }
     })
     const latest = state === source ? undefined : await present.get(batch.map(({ key }) => key))
     for (const [index, { created, ...entry }] of batch.entries()) {

@@ -14,7 +14,8 @@ import { parseStoredObject, tryParseObject } from '../../../../data/kubernetes/s
 import type { KeyValueView } from '../../../../protocol/etcd/key-value-view.js'
 import { type CommandContext, CommandError } from '../../../framework/command.js'
 import { printNotices } from '../../../framework/sources.js'
-import { type ExportScope, exportError, getFirst } from './scope.js'
+import { getFirst, requirePermittedKeys } from './permissions.js'
+import { type ExportScope, exportError } from './scope.js'
 
 /** An object whose deletion also deletes others. */
 export interface Container {
@@ -44,7 +45,7 @@ export async function findDeletionStart(
   lastRevision = Number.POSITIVE_INFINITY,
 ): Promise<DeletionSearch> {
   const existing = await getFirst(source, container.keys)
-  const candidates = existing ? [existing.key] : container.keys
+  const candidates = existing ? [existing.key] : await requirePermittedKeys(source, container)
   const ranges = candidates.map((key) => ({ key, range_end: Buffer.alloc(0) }))
   const fullHistory = await source.recordedHistory?.(ranges)
   if (fullHistory === undefined)

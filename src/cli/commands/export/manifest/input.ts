@@ -14,7 +14,8 @@ import {
   createStateReader,
   type ObjectReader,
 } from './object-reader.js'
-import { type ExportScope, getIfPermitted, type ManifestExportOptions } from './scope.js'
+import { getIfPermitted } from './permissions.js'
+import type { ExportScope, ManifestExportOptions } from './scope.js'
 
 export interface ExportInput {
   readonly reader: ObjectReader

@@ -1,11 +1,13 @@
 // This module implements --list-left-out and --field-managers, which print something else about
 // the selected objects in place of their manifests.
-import { restoreManagersArgs } from '../../../../data/kubernetes/manifest/field-ownership.js'
-import type { Selection } from '../../../../data/kubernetes/manifest/selection.js'
+import { toManagersPatch } from '../../../../data/kubernetes/manifest/field-ownership.js'
+import { type Selection, summarizeObject } from '../../../../data/kubernetes/manifest/selection.js'
 import { parseStoredObject } from '../../../../data/kubernetes/stored-object.js'
 import type { CommandContext } from '../../../framework/command.js'
+import { localShell, quoteForLocalShell } from '../../../framework/suggested-command.js'
 import type { Candidate, ManifestDeps } from './candidates.js'
-import { formatKubectl, formatObjectName } from './notes.js'
+import { formatKubectl, patchArgs } from './kubectl-commands.js'
+import { formatObjectName } from './notes.js'
 
 /** Prints a line for each object, with tabs between its kind, name, reason and owner. */
 export async function printLeftOut(
@@ -24,15 +26,49 @@ export async function printLeftOut(
   await ctx.write(lines.join(''))
 }
 
-/** Prints a `kubectl patch` for each object that was written with server-side apply. */
+/** A script that runs all its patches, and fails at the end if one of them has failed. */
+interface PatchScript {
+  readonly start: string
+  formatPatch(args: readonly string[], patch: string): string
+  readonly end: string
+}
+
+const patchScripts: Readonly<Record<'posix' | 'windows', PatchScript>> = {
+  posix: {
+    start: 'failed=0',
+    // The patch may hold the data of a Secret, and be longer than an argument can be. printf is
+    // built into the shell, so the patch is in no list of processes and has no such limit.
+    formatPatch: (args, patch) =>
+      `printf %s ${quoteForLocalShell(patch)} | ` +
+      `${formatKubectl([...args, '--patch-file', '/dev/stdin'])} || failed=1`,
+    end: '[ $failed = 0 ]',
+  },
+  windows: {
+    start: '$failed = $false',
+    formatPatch: (args, patch) =>
+      `${formatKubectl([...args, '-p', patch])}; if ($LASTEXITCODE) { $failed = $true }`,
+    end: "if ($failed) { throw 'a patch has failed' }",
+  },
+}
+
+/** Prints a script with a `kubectl patch` for each object that was written with an apply. */
 export async function printManagerPatches(
   ctx: CommandContext,
   { reader, keys }: ManifestDeps,
   objects: readonly Candidate[],
 ): Promise<void> {
-  const applied = objects.filter(({ appliers }) => appliers.length > 0)
-  if (applied.length === 0) ctx.warn('no object was written with server-side apply\n')
-  for await (const kv of reader.read(applied.map(({ key }) => key))) {
-    await ctx.write(`${formatKubectl(restoreManagersArgs(parseStoredObject(kv, keys).object))}\n`)
+  const applied = objects.filter((one) => one.appliers.length > 0 || one.hasLastApplied)
+  if (applied.length === 0) {
+    ctx.warn('no object was written with server-side or client-side apply\n')
+    return
   }
+  const script = patchScripts[localShell() === 'windows' ? 'windows' : 'posix']
+  await ctx.write(`${script.start}\n`)
+  for await (const kv of reader.read(applied.map(({ key }) => key))) {
+    const { object } = parseStoredObject(kv, keys)
+    const { patch, flags } = toManagersPatch(object)
+    const args = [...patchArgs(summarizeObject(object)), ...flags]
+    await ctx.write(`${script.formatPatch(args, JSON.stringify(patch))}\n`)
+  }
+  await ctx.write(`${script.end}\n`)
 }

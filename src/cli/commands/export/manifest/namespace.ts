@@ -3,7 +3,8 @@
 import type { KeyDirectory } from '../../../../data/keyspace/source.js'
 import type { CommandContext } from '../../../framework/command.js'
 import { type Container, isTerminating, tryFindDeletionStart } from './deletion-start.js'
-import { type ExportScope, getIfPermitted, possibleRoots } from './scope.js'
+import { getIfPermitted } from './permissions.js'
+import { type ExportScope, possibleRoots } from './scope.js'
 
 export const namespaceContainer = ({ prefix }: KeyDirectory, name: string): Container => ({
   label: `the namespace ${name}`,

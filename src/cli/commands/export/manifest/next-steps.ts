@@ -1,20 +1,24 @@
-// This module formats the commands that restore the exported objects. Server-side apply is right
-// for an object that does not exist. For one that exists, it would keep every field that another
-// manager has added, so only `kubectl replace` gives the earlier version.
+// This module formats the commands that restore the exported objects, in the order in which they
+// are run. `undo-steps.ts` has those for the objects that exist.
 import { definitionKind } from '../../../../data/kubernetes/kinds.js'
+import { getApplyRank } from '../../../../data/kubernetes/manifest/apply-order.js'
 import { isCustomKind } from '../../../../data/kubernetes/manifest/built-in-kinds.js'
+import { applyArgs, restoreManager } from '../../../../data/kubernetes/manifest/field-ownership.js'
 import { localShell, quoteForLocalShell } from '../../../framework/suggested-command.js'
 import type { Candidate } from './candidates.js'
-import { createSectionFormatter, formatObjectName } from './notes.js'
-import type { Presence } from './present-state.js'
+import { patchLine, pipeLine } from './kubectl-commands.js'
+import { countObjects, createSectionFormatter, formatObjectName, titled } from './notes.js'
+import type { Comparisons, Difference, Presence } from './present-state.js'
 import type { ManifestExportOptions } from './scope.js'
 import type { SuggestedExports } from './suggested-exports.js'
+import { describeUndoSteps, replaceReason } from './undo-steps.js'
 
 export interface RestorePlan {
   /** The selected objects, including those that are not written because they exist. */
   readonly objects: readonly Candidate[]
   /** It is undefined if the present state of the cluster is not known, or is what is exported. */
-  readonly presences: ReadonlyMap<Candidate, Presence> | undefined
+  readonly comparisons: Comparisons | undefined
+  readonly differences: ReadonlyMap<Candidate, Difference>
   /** Whether the export is the present state of a cluster, which needs no restoring. */
   readonly isPresentState: boolean
   /** Whether the objects that exist are not written. */
@@ -28,59 +32,53 @@ export function describeNextSteps(plan: RestorePlan): string[] {
   return [
     ...(plan.isPresentState ? [] : describeCommands(plan)),
     ...describeApplyDefects(plan),
+    ...describeLastApplied(plan),
     ...describeCustomResources(plan),
+    ...describeOwners(plan),
     ...describeManagers(plan),
   ]
 }
 
-const applyArgs = 'apply --server-side'
+const withPresence = ({ objects, comparisons }: RestorePlan, presence: Presence): Candidate[] =>
+  objects.filter((object) => (comparisons?.get(object)?.presence ?? 'missing') === presence)
 
-const withPresence = ({ objects, presences }: RestorePlan, presence: Presence): Candidate[] =>
-  objects.filter((object) => (presences?.get(object) ?? 'missing') === presence)
-
-const pipeLine = (command: string, args: string): string => `  ${command} | kubectl ${args} -f -`
+/** The whole export is not applied if that would also change objects that exist. */
+const isAppliedWhole = ({ differences, omitsExisting }: RestorePlan): boolean =>
+  omitsExisting || differences.size === 0
 
 function describeCommands(plan: RestorePlan): string[] {
-  const { objects, presences, omitsExisting, exports, options } = plan
+  const { objects, comparisons, differences, omitsExisting, exports, options } = plan
   const sendAll = (args: string): string =>
     options.folder === undefined
       ? pipeLine(exports.whole(), args)
       : `  kubectl ${args} -f ${quoteForLocalShell(options.folder)}`
-  const reason = 'because apply keeps the fields that were added later'
-  if (presences === undefined) {
+  if (comparisons === undefined) {
     return [
       'the source does not show which objects exist now; if they do not exist, apply them:',
       sendAll(applyArgs),
-      `if they exist, replace them, ${reason}:`,
+      `if they exist, replace them, ${replaceReason}:`,
       sendAll('replace'),
     ]
   }
   const section = createSectionFormatter(objects)
-  // The manifest of a Job lacks its generated selector, which an update must not remove.
-  const isJob = ({ groupKind }: Candidate): boolean => groupKind === 'Job.batch'
-  const changed = withPresence(plan, 'changed').filter((object) => !isJob(object))
-  const changedJobs = withPresence(plan, 'changed').filter(isJob)
   const missing = withPresence(plan, 'missing').filter(
     ({ applyDefect }) => applyDefect?.effect !== 'rejected',
   )
+  const applyLines = isAppliedWhole(plan)
+    ? [sendAll(applyArgs)]
+    : missing
+        .toSorted((a, b) => getApplyRank(a.groupKind) - getApplyRank(b.groupKind))
+        .map(({ key }) => pipeLine(exports.single(key), applyArgs))
   const unchangedCount = withPresence(plan, 'unchanged').length
   const treatment = omitsExisting ? ' and left out' : ''
   return [
     ...(unchangedCount === 0
       ? []
       : [`${countObjects(unchangedCount)} unchanged in the cluster${treatment}`]),
-    ...titled(
-      `${countObjects(changed.length)} different in the cluster${treatment}; ` +
-        `use replace, ${reason}:`,
-      changed.map(({ key }) => pipeLine(exports.single(key), 'replace')),
-    ),
-    ...titled(
-      `these Jobs are different in the cluster${treatment}; to delete them and run them again:`,
-      changedJobs.map(({ key }) => pipeLine(exports.single(key), 'replace --force')),
-    ),
+    ...describeUndoSteps(differences, { exports, treatment }),
     ...titled(
       `${countObjects(missing.length)} not in the cluster; use apply:`,
-      missing.length === 0 ? [] : [sendAll(applyArgs)],
+      missing.length === 0 ? [] : applyLines,
     ),
     ...section(
       `still being deleted${treatment}; apply the export when they have disappeared`,
@@ -88,12 +86,6 @@ function describeCommands(plan: RestorePlan): string[] {
     ),
   ]
 }
-
-const countObjects = (count: number): string =>
-  count === 1 ? '1 object is' : `${count} objects are`
-
-const titled = (title: string, lines: readonly string[]): string[] =>
-  lines.length === 0 ? [] : [title, ...lines]
 
 function describeApplyDefects(plan: RestorePlan): string[] {
   const toCreate = [...withPresence(plan, 'missing'), ...withPresence(plan, 'terminating')]
@@ -109,6 +101,26 @@ function describeApplyDefects(plan: RestorePlan): string[] {
           pipeLine(command, 'replace'),
         ]
   })
+}
+
+/** Warns those who pipe the export into `kubectl apply --server-side` without a field manager. */
+function describeLastApplied(plan: RestorePlan): string[] {
+  const written = plan.omitsExisting ? withPresence(plan, 'missing') : plan.objects
+  const count = written.filter(({ hasLastApplied }) => hasLastApplied).length
+  if (count === 0) return []
+  return [
+    `${countObjects(count)} managed with client-side apply; \`kubectl apply --server-side\` ` +
+      `needs \`--field-manager ${restoreManager}\`, or it overwrites last-applied-configuration, ` +
+      'and the next `kubectl apply` removes the fields of other writers',
+  ]
+}
+
+function describeOwners({ comparisons, differences }: RestorePlan): string[] {
+  const patches = [...(comparisons ?? [])].flatMap(([object, { presence, owners }]) => {
+    const isWritten = presence !== 'unchanged' && differences.get(object)?.method.kind !== 'none'
+    return isWritten && owners.length > 0 ? [patchLine(object, { ownerReferences: owners })] : []
+  })
+  return titled('manifests have no owners, but these owners exist; set them afterwards:', patches)
 }
 
 function describeCustomResources(plan: RestorePlan): string[] {
@@ -134,8 +146,11 @@ function describeCustomResources(plan: RestorePlan): string[] {
         '--crd NAME --deleted exports everything that was deleted with a definition',
     ]
   }
+  const hint = options.encryptionConfig
+    ? ''
+    : ', and add --encryption-provider-config if the cluster encrypts objects'
   return titled(
-    'deleting a definition also deletes its objects and what they own; restore them afterwards:',
+    `deleting a definition also deletes its objects and what they own; restore them next${hint}:`,
     definitions.flatMap((object) => [
       waitLine(object),
       pipeLine(exports.deletedDefinition(object.name, object.key), applyArgs),
@@ -144,16 +159,29 @@ function describeCustomResources(plan: RestorePlan): string[] {
 }
 
 function describeManagers(plan: RestorePlan): string[] {
-  const { objects, presences, omitsExisting, exports } = plan
-  // Applying the whole export makes kubectl a manager of the unchanged objects too.
-  const isAllApplied = !omitsExisting && withPresence(plan, 'missing').length > 0
-  const restored = objects.filter((one) => isAllApplied || presences?.get(one) !== 'unchanged')
+  const { objects, comparisons, differences, isPresentState, omitsExisting, exports } = plan
+  // Applying the whole export adds a manager to the unchanged objects too.
+  const isAllApplied =
+    !omitsExisting && isAppliedWhole(plan) && withPresence(plan, 'missing').length > 0
+  const restored = objects.filter(
+    (object) => isAllApplied || comparisons?.get(object)?.presence !== 'unchanged',
+  )
   const managers = [...new Set(restored.flatMap(({ appliers }) => appliers))].sort()
-  if (managers.length === 0) return []
+  const isCreatedOrReplaced = (object: Candidate): boolean =>
+    (comparisons === undefined && !isPresentState) ||
+    object.applyDefect !== undefined ||
+    ['replace', 'recreate'].includes(differences.get(object)?.method.kind ?? '')
+  const risks = [
+    managers.length > 0 &&
+      `the next server-side apply by ${managers.join(', ')} can fail with a conflict`,
+    restored.some((object) => object.hasLastApplied && isCreatedOrReplaced(object)) &&
+      'kubectl replace and create overwrite last-applied-configuration, so the next ' +
+        '`kubectl apply` would remove the fields of other writers',
+  ].filter(Boolean)
+  if (risks.length === 0) return []
   const shell = localShell() === 'windows' ? 'Invoke-Expression' : 'sh'
   return [
-    `the next server-side apply by ${managers.join(', ')} can fail with a conflict; ` +
-      'after the restore, return the fields to their earlier managers:',
+    `${risks.join('; ')}; after the restore, return the fields to their earlier managers:`,
     `  ${exports.whole('--field-managers')} | ${shell}`,
   ]
 }

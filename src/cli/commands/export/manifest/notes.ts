@@ -1,7 +1,9 @@
 // This module formats what an operator must know before applying an export of Kubernetes objects:
 // what is left out, what will run again, and what each claim needs to get its volume back.
+import { groupKindOf } from '../../../../data/kubernetes/kinds.js'
 import { isCustomKind } from '../../../../data/kubernetes/manifest/built-in-kinds.js'
 import { isPrerelease } from '../../../../data/kubernetes/manifest/conversions.js'
+import { formatOwner } from '../../../../data/kubernetes/manifest/owners.js'
 import type { Selection } from '../../../../data/kubernetes/manifest/selection.js'
 import {
   type BoundClaim,
@@ -9,14 +11,21 @@ import {
   retainVolumeArgs,
   type VolumeState,
 } from '../../../../data/kubernetes/manifest/volumes.js'
-import { quoteForLocalShell } from '../../../framework/suggested-command.js'
 import type { Candidate } from './candidates.js'
+import { formatKubectl } from './kubectl-commands.js'
+import type { Comparisons } from './present-state.js'
 
 /** The number of names that are listed for a kind whose objects Kubernetes creates again. */
 const listedNamesMax = 5
 
 export const formatObjectName = ({ namespace, name }: Candidate): string =>
   namespace === '' ? name : `${namespace}/${name}`
+
+export const countObjects = (count: number): string =>
+  count === 1 ? '1 object is' : `${count} objects are`
+
+export const titled = (title: string, lines: readonly string[]): string[] =>
+  lines.length === 0 ? [] : [title, ...lines]
 
 interface SectionOptions {
   /** The number of names on a line. By default, all are listed. */
@@ -59,16 +68,25 @@ interface SelectionDetails {
   readonly restricted: readonly Candidate[]
   /** The command that lists everything that is left out. */
   readonly listCommand: string
+  readonly comparisons: Comparisons | undefined
 }
 
 /** Returns the lines that describe a selection. */
 export function describeSelection(
   { exported, recreated, operated, finished }: Selection<Candidate>,
-  { areLastStates, restricted, listCommand }: SelectionDetails,
+  { areLastStates, restricted, listCommand, comparisons }: SelectionDetails,
 ): string[] {
   const section = createSectionFormatter([...exported, ...recreated, ...operated, ...finished])
-  const owned = exported.filter(({ controller }) => controller !== undefined)
-  const running = exported.filter(
+  const hasPresence = (object: Candidate, ...presences: string[]): boolean =>
+    presences.includes(comparisons?.get(object)?.presence ?? 'missing')
+  const created = exported.filter((object) => hasPresence(object, 'missing', 'terminating'))
+  const lostOwnersOf = (object: Candidate): string => {
+    const valid = comparisons?.get(object)?.owners.map(formatOwner) ?? []
+    const lost = object.owners.filter((owner) => !valid.includes(formatOwner(owner)))
+    return lost.length === 0 ? '' : `owned by ${[...new Set(lost.map(groupKindOf))].join(', ')}`
+  }
+  const owned = exported.filter((one) => !hasPresence(one, 'unchanged') && lostOwnersOf(one))
+  const running = created.filter(
     ({ groupKind, isFinished }) => isFinished || groupKind === 'Job.batch',
   )
   const isCronRun = ({ controller }: Candidate): boolean =>
@@ -104,8 +122,13 @@ export function describeSelection(
       : []),
     ...section('exported without their owner, whose controller may adopt or replace them', owned, {
       namesMax: listedNamesMax,
-      remarkOf: ownerKindOf,
+      remarkOf: lostOwnersOf,
     }),
+    ...section(
+      'exported without their status subresource, which their operator has to write again',
+      created.filter(({ losesStatus }) => losesStatus),
+      { namesMax: listedNamesMax },
+    ),
     ...section(
       'converted from the version in which they are stored',
       exported.filter(({ apiVersion, storedVersion }) => apiVersion !== storedVersion),
@@ -131,7 +154,7 @@ export function describeSelection(
     ),
     ...section(
       'exported without their token; give the new one to the clients that have a copy',
-      exported.filter(({ isAccountToken }) => isAccountToken),
+      created.filter(({ isAccountToken }) => isAccountToken),
     ),
   ]
 }
@@ -202,6 +225,3 @@ function describeVolumeProblem(
     }
   }
 }
-
-export const formatKubectl = (args: readonly string[]): string =>
-  ['kubectl', ...args].map(quoteForLocalShell).join(' ')

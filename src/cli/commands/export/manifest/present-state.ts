@@ -8,14 +8,26 @@ import {
   otherClusterOf,
   type SourceSpec,
 } from '../../../../data/keyspace/source-spec.js'
-import { objectsAt, stringAt } from '../../../../data/kubernetes/json.js'
-import { tryParseObject } from '../../../../data/kubernetes/stored-object.js'
+import { type JsonObject, stringAt } from '../../../../data/kubernetes/json.js'
+import {
+  formatOwner,
+  ownersOf,
+  selectValidOwners,
+} from '../../../../data/kubernetes/manifest/owners.js'
+import {
+  chooseUndoMethod,
+  findAddedMetadata,
+  type UndoMethod,
+} from '../../../../data/kubernetes/manifest/undo.js'
+import { wellKnownRoots } from '../../../../data/kubernetes/recognize.js'
+import { parseStoredObject, tryParseObject } from '../../../../data/kubernetes/stored-object.js'
 import { EtcdError } from '../../../../protocol/etcd/rpc-errors.js'
 import type { CommandContext } from '../../../framework/command.js'
 import { openCommandSource } from '../../../framework/sources.js'
 import { type Candidate, digestManifest, type ManifestDeps } from './candidates.js'
+import { findExistingOwners } from './existing-owners.js'
 import { valuesPerRead } from './object-reader.js'
-import type { ExportScope, KeyLookup } from './scope.js'
+import type { ExportScope } from './scope.js'
 
 /**
  * Returns the present state of the cluster that `spec` names, or undefined if it names a file or
@@ -31,7 +43,8 @@ export async function openPresentState(
   try {
     const cluster = await openCommandSource(ctx, { kind: 'cluster', ...otherClusterOf(spec) })
     // The first read shows whether the cluster responds.
-    await cluster.get([Buffer.concat([directory.prefix, directory.separator])])
+    const prefix = directory.prefix.length > 0 ? directory.prefix : Buffer.from(wellKnownRoots[0])
+    await cluster.get([Buffer.concat([prefix, directory.separator])])
     return cluster
   } catch (error) {
     const classes = [ConnectionError, ContextError, EtcdError, SourceError]
@@ -43,34 +56,95 @@ export async function openPresentState(
 
 export type Presence = 'missing' | 'unchanged' | 'changed' | 'terminating'
 
+export interface Comparison {
+  readonly presence: Presence
+  /** The owner references that the object should have after the restore. */
+  readonly owners: readonly JsonObject[]
+}
+
+export type Comparisons = ReadonlyMap<Candidate, Comparison>
+
+type PresentDeps = ManifestDeps & { readonly present: Source }
+
 /**
- * With `areOwnersDeleted`, an object that has survived its owner counts as changed: the garbage
- * collector is about to delete it, unless it is replaced by its manifest, which has no owner.
+ * An object whose owners differ counts as changed. That includes one that has survived its owner:
+ * the garbage collector is about to delete it, unless it is replaced by its manifest.
  */
 export async function compareWithPresent(
-  { present, keys, buildManifest }: Omit<ManifestDeps, 'reader'> & { present: KeyLookup },
+  deps: PresentDeps,
   objects: readonly Candidate[],
-  { areOwnersDeleted }: { areOwnersDeleted: boolean },
-): Promise<Map<Candidate, Presence>> {
-  const presences = new Map<Candidate, Presence>()
+): Promise<Comparisons> {
+  const ownerExists = await findExistingOwners(deps, objects)
+  const comparisons = new Map<Candidate, Comparison>()
+  for await (const { candidate, exists, object } of readPresent(deps, objects)) {
+    const present = ownersOf(object)
+    const owners = selectValidOwners({ earlier: candidate.owners, present }, ownerExists)
+    let presence: Presence = exists ? 'changed' : 'missing'
+    if (stringAt(object, 'metadata', 'deletionTimestamp')) presence = 'terminating'
+    else if (object !== undefined && owners.length === present.length) {
+      const { manifest } = await deps.buildManifest(candidate.key, object)
+      const isSame = digestManifest(manifest) === candidate.digest
+      if (isSame && ownersNotIn(owners, present).length === 0) presence = 'unchanged'
+    }
+    comparisons.set(candidate, { presence, owners })
+  }
+  return comparisons
+}
+
+export interface Difference {
+  readonly method: UndoMethod
+  /** The metadata that only the present version has, in phrases such as `label tier`. */
+  readonly added: readonly string[]
+  /** The owners that still exist, but that the present version lacks. */
+  readonly lostOwners: readonly string[]
+}
+
+/** Reads both versions of each changed object. */
+export async function findDifferences(
+  deps: PresentDeps,
+  comparisons: Comparisons,
+): Promise<Map<Candidate, Difference>> {
+  const { reader, keys, buildManifest } = deps
+  const changed = [...comparisons.keys()].filter(
+    (object) => comparisons.get(object)?.presence === 'changed',
+  )
+  const earlierValues = reader.read(changed.map(({ key }) => key))[Symbol.asyncIterator]()
+  const differences = new Map<Candidate, Difference>()
+  for await (const { candidate, object } of readPresent(deps, changed)) {
+    const { object: earlierObject } = parseStoredObject((await earlierValues.next()).value, keys)
+    if (object === undefined) {
+      differences.set(candidate, { method: { kind: 'replace' }, added: [], lostOwners: [] })
+      continue
+    }
+    const manifests = {
+      earlier: (await buildManifest(candidate.key, earlierObject)).manifest,
+      present: (await buildManifest(candidate.key, object)).manifest,
+    }
+    const owners = comparisons.get(candidate)?.owners ?? []
+    differences.set(candidate, {
+      method: chooseUndoMethod(manifests, object),
+      added: [
+        ...ownersNotIn(ownersOf(object), owners).map((owner) => `owner ${owner}`),
+        ...findAddedMetadata(manifests),
+      ],
+      lostOwners: ownersNotIn(owners, ownersOf(object)),
+    })
+  }
+  await earlierValues.return?.()
+  return differences
+}
+
+const ownersNotIn = (owners: readonly JsonObject[], others: readonly JsonObject[]): string[] =>
+  owners.filter(({ uid }) => !others.some((other) => other.uid === uid)).map(formatOwner)
+
+/** Yields the present version of each object. `object` is undefined if it cannot be read. */
+async function* readPresent({ present, keys }: PresentDeps, objects: readonly Candidate[]) {
   for (let offset = 0; offset < objects.length; offset += valuesPerRead) {
     const batch = objects.slice(offset, offset + valuesPerRead)
     const kvs = await present.get(batch.map(({ key }) => key))
     for (const [index, candidate] of batch.entries()) {
-      const object = tryParseObject(kvs[index], keys)
-      if (object === undefined) presences.set(candidate, kvs[index] ? 'changed' : 'missing')
-      else if (stringAt(object, 'metadata', 'deletionTimestamp')) {
-        presences.set(candidate, 'terminating')
-      } else {
-        const { manifest } = await buildManifest(candidate.key, object)
-        const hasDeletedOwner =
-          areOwnersDeleted &&
-          stringAt(object, 'metadata', 'uid') === candidate.uid &&
-          objectsAt(object, 'metadata', 'ownerReferences').length > 0
-        const isSame = digestManifest(manifest) === candidate.digest && !hasDeletedOwner
-        presences.set(candidate, isSame ? 'unchanged' : 'changed')
-      }
+      const kv = kvs[index]
+      yield { candidate, exists: kv !== undefined, object: tryParseObject(kv, keys) }
     }
   }
-  return presences
 }

@@ -4,8 +4,6 @@ import type { KeyDirectory, Source } from '../../../../data/keyspace/source.js'
 import type { SourceSpec } from '../../../../data/keyspace/source-spec.js'
 import type { EncryptionKeys } from '../../../../data/kubernetes/encryption.js'
 import { wellKnownRoots } from '../../../../data/kubernetes/recognize.js'
-import type { KeyValueView } from '../../../../protocol/etcd/key-value-view.js'
-import { EtcdError } from '../../../../protocol/etcd/rpc-errors.js'
 import { CommandError } from '../../../framework/command.js'
 import type { Since } from '../../../framework/deleted-flags.js'
 
@@ -51,23 +49,6 @@ export function possibleRoots(prefix: Buffer): readonly string[] {
 
 export const definitionKey = (root: string, name: string): Buffer =>
   Buffer.from(`${root}/apiextensions.k8s.io/customresourcedefinitions/${name}`)
-
-/** Like `get`, for keys that the user did not ask for and may not be allowed to read. */
-export async function getIfPermitted(
-  state: KeyLookup,
-  keys: readonly Buffer[],
-): Promise<(KeyValueView | undefined)[]> {
-  try {
-    return await state.get(keys)
-  } catch (error) {
-    if (error instanceof EtcdError && error.code === 'permissionDenied') return []
-    throw error
-  }
-}
-
-/** Returns the first of `keys` that exists. */
-export const getFirst = async (state: KeyLookup, keys: readonly Buffer[]) =>
-  (await getIfPermitted(state, keys)).find((kv) => kv !== undefined)
 
 export const exportError = (message: string): CommandError =>
   new CommandError(message, { exitCode: 1 })

@@ -12,7 +12,8 @@ import {
   type VersionedManifest,
 } from '../../../../data/kubernetes/manifest/served-version.js'
 import { tryParseObject } from '../../../../data/kubernetes/stored-object.js'
-import { definitionKey, getFirst, getIfPermitted, type KeyLookup, possibleRoots } from './scope.js'
+import { getFirst, getIfPermitted } from './permissions.js'
+import { definitionKey, type KeyLookup, possibleRoots } from './scope.js'
 
 /** Returns the manifest of the object that is stored under `key`. */
 export type ManifestBuilder = (key: Buffer, object: JsonObject) => Promise<VersionedManifest>

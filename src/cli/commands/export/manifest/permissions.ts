@@ -1,0 +1,73 @@
+// This module lets `export --manifest` work for a user who may read only some keys. The export
+// tries several locations, because it does not know the API server's --etcd-prefix.
+import { directoryRanges } from '../../../../data/keyspace/key-directory.js'
+import type { KeyDirectory, Source } from '../../../../data/keyspace/source.js'
+import { wellKnownRoots } from '../../../../data/kubernetes/recognize.js'
+import type { KeyValueView } from '../../../../protocol/etcd/key-value-view.js'
+import { EtcdError } from '../../../../protocol/etcd/rpc-errors.js'
+import type { CommandContext } from '../../../framework/command.js'
+import { displayText } from '../../../output/display-text.js'
+import { exportError, type KeyLookup } from './scope.js'
+
+export const isPermissionDenied = (error: unknown): boolean =>
+  error instanceof EtcdError && error.code === 'permissionDenied'
+
+/** Returns the result of `read`, or undefined if the user lacks the permission for it. */
+async function ifPermitted<Result>(read: Promise<Result>): Promise<Result | undefined> {
+  try {
+    return await read
+  } catch (error) {
+    if (isPermissionDenied(error)) return undefined
+    throw error
+  }
+}
+
+/** Like `get`, for keys that the user did not ask for. One that is not permitted is absent. */
+export async function getIfPermitted(
+  state: KeyLookup,
+  keys: readonly Buffer[],
+): Promise<(KeyValueView | undefined)[]> {
+  const all = await ifPermitted(state.get(keys))
+  if (all !== undefined) return all
+  const kvs: (KeyValueView | undefined)[] = []
+  for (const key of keys) kvs.push((await ifPermitted(state.get([key])))?.[0])
+  return kvs
+}
+
+/** Returns the first of `keys` that exists. */
+export const getFirst = async (state: KeyLookup, keys: readonly Buffer[]) =>
+  (await getIfPermitted(state, keys)).find((kv) => kv !== undefined)
+
+/** Returns those of an object's possible keys that the user may read, and fails if none is. */
+export async function requirePermittedKeys(
+  state: KeyLookup,
+  { label, keys }: { label: string; keys: readonly Buffer[] },
+): Promise<Buffer[]> {
+  const permitted: Buffer[] = []
+  for (const key of keys) if (await ifPermitted(state.get([key]))) permitted.push(key)
+  if (permitted.length > 0) return permitted
+  const location = keys.map(displayText).join(' or ')
+  throw exportError(`${label} cannot be read: the user has no permission for ${location}`)
+}
+
+/** Without a prefix, a user who may not read all keys gets the well-known root that is readable. */
+export async function choosePermittedDirectory(
+  ctx: CommandContext,
+  source: Source,
+  directory: KeyDirectory,
+): Promise<KeyDirectory> {
+  const isPermitted = async (candidate: KeyDirectory): Promise<boolean> =>
+    (await ifPermitted(source.countKeys(directoryRanges(candidate)))) !== undefined
+  if (directory.prefix.length > 0 || (await isPermitted(directory))) return directory
+  const prefixes = wellKnownRoots.map((root) => `${root}/`)
+  for (const prefix of prefixes) {
+    const candidate = { prefix: Buffer.from(prefix), separator: Buffer.from('/') }
+    if (!(await isPermitted(candidate))) continue
+    ctx.warn(`reading only ${prefix}, because the user has no permission for all keys\n`)
+    return candidate
+  }
+  throw exportError(
+    `the user has no permission to read all keys below ${prefixes.join(' or ')}; ` +
+      "grant it, or give the API server's --etcd-prefix as the first argument",
+  )
+}

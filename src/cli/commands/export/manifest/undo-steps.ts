@@ -1,0 +1,60 @@
+// This module formats the commands for the exported objects that exist, but differ. Server-side
+// apply would keep every field that another manager has added, so they have to be replaced.
+import { recreateArgs } from '../../../../data/kubernetes/manifest/undo.js'
+import type { Candidate } from './candidates.js'
+import { patchLine, pipeLine } from './kubectl-commands.js'
+import { countObjects, createSectionFormatter, formatObjectName, titled } from './notes.js'
+import type { Difference } from './present-state.js'
+import type { SuggestedExports } from './suggested-exports.js'
+
+export const replaceReason = 'because apply keeps the fields that were added later'
+
+/** `treatment` continues the phrase `different in the cluster`. */
+export function describeUndoSteps(
+  differences: ReadonlyMap<Candidate, Difference>,
+  { exports, treatment }: { exports: SuggestedExports; treatment: string },
+): string[] {
+  const state = `different in the cluster${treatment}`
+  const replacements: string[] = []
+  const otherSteps: string[] = []
+  for (const [object, { method }] of differences) {
+    const subject = `${object.groupKind} ${formatObjectName(object)} is ${state}`
+    const send = (args: string): string => pipeLine(exports.single(object.key), args)
+    if (method.kind === 'replace') {
+      replacements.push(send('replace'))
+    } else if (method.kind === 'patch') {
+      otherSteps.push(
+        `${subject}; replace fails for it, but only its metadata differs:`,
+        patchLine(object, method.metadata),
+      )
+    } else {
+      const problem = `${subject}; replace fails because of ${method.fields.join(', ')}`
+      const rerun = object.groupKind === 'Job.batch' ? ', so that it runs again' : ''
+      otherSteps.push(
+        ...(method.kind === 'none'
+          ? [`${problem}, and deleting it would destroy data; use kubectl edit for other fields`]
+          : [
+              `${problem}; this command deletes the object and creates it again${rerun}:`,
+              send(recreateArgs(object.groupKind)),
+            ]),
+      )
+    }
+  }
+  const section = createSectionFormatter([...differences.keys()])
+  const listMetadata = (title: string, select: (difference: Difference) => readonly string[]) => {
+    const remarkOf = (object: Candidate): string => {
+      const difference = differences.get(object)
+      return difference && difference.method.kind !== 'none' ? select(difference).join(', ') : ''
+    }
+    return section(title, [...differences.keys()].filter(remarkOf), { remarkOf })
+  }
+  return [
+    ...titled(
+      `${countObjects(replacements.length)} ${state}; use replace, ${replaceReason}:`,
+      replacements,
+    ),
+    ...otherSteps,
+    ...listMetadata('these commands remove metadata from', ({ added }) => added),
+    ...listMetadata('these objects have lost an owner', ({ lostOwners }) => lostOwners),
+  ]
+}
