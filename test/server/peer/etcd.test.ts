@@ -2,7 +2,9 @@
 // the real leader has compacted its log.
 import { expect, test } from 'vitest'
 import { type Message, MessageType } from '../../../src/protocol/etcd/gen/raft.js'
+import { PutRequest } from '../../../src/protocol/etcd/gen/rpc.js'
 import { getMembers, getVersion } from '../../../src/server/peer/client.js'
+import { encodeLogEntry, requestField } from '../../../src/server/proposer.js'
 import { describeWithEtcd, freePorts, startRealEtcd } from '../../support/real-etcd.js'
 import {
   raftMessage,
@@ -93,9 +95,17 @@ describeWithEtcd('with a real etcd leader', () => {
     expect(append).toMatchObject({ type: MessageType.MsgApp, from: leader, to: ownId })
     await until(() => member.transport.activeSince(leader) !== undefined)
 
-    // The leader commits the learner's proposal, here a v2 API put, and replicates it back.
-    const entries = [{ Type: 0 as const, Term: 0, Index: 0, Data: v2Put('/1/from-learner', 'x') }]
-    const proposal = { type: MessageType.MsgProp, from: ownId, to: leader, entries }
+    // The leader commits a proposal that is tied to its term, and replicates it back.
+    const put = PutRequest.encode(PutRequest.fromPartial({ key: Buffer.from('from-learner') }))
+    const Data = encodeLogEntry({ id: 1n, identity: undefined }, requestField.put, put.finish())
+    const entries = [{ Type: 0 as const, Term: 0, Index: 0, Data }]
+    const proposal = {
+      type: MessageType.MsgProp,
+      from: ownId,
+      to: leader,
+      term: append.term,
+      entries,
+    }
     member.transport.send([raftMessage(proposal)])
     await member.message(
       ({ type, entries: appended }) =>
@@ -108,14 +118,3 @@ describeWithEtcd('with a real etcd leader', () => {
     await until(() => member.removedCount > 0)
   })
 })
-
-/** Encodes a v2 API PUT as it appears in a log entry. */
-function v2Put(path: string, value: string): Buffer {
-  const text = (field: number, of: string) => [field, of.length, ...Buffer.from(of)]
-  const zeros = [0x28, 0x32, 0x38, 0x48, 0x50, 0x58, 0x60, 0x68, 0x70, 0x78].flatMap((tag) => [
-    tag,
-    0,
-  ])
-  const head = [0x08, 0x7b, ...text(0x12, 'PUT'), ...text(0x1a, path), ...text(0x22, value)]
-  return Buffer.from([...head, ...zeros, 0x80, 0x01, 0x00])
-}
