@@ -36,7 +36,7 @@ describeWithBrowser('a cluster', () => {
     await page.getByText('checks are fine').waitFor()
     // On a busy machine, doctor correctly reports that the cluster is slow.
     const steps = await page.locator('.finding b').allTextContents()
-    const speedSteps = ['read', 'write', 'disk', 'peers', 'elections']
+    const speedSteps = ['read', 'write', 'disk', 'peers', 'elections', 'load']
     expect(steps.filter((step) => !speedSteps.includes(step))).toEqual([])
     expect(await page.getByText('Nothing to do').isVisible()).toBe(steps.length === 0)
     const etcd = await cluster.etcd()
