@@ -168,7 +168,7 @@ describe.each(setups)('a full disk, $what', ({ start, isPossible = canMount() })
       // Both the member's status and the rejected write report the full disk, and doctor must list
       // it once.
       const doctor = await run(['doctor', `--endpoints=${full.endpoint}`], { connection: 'real' })
-      expect(`${doctor.stdout}`.match(/.*disk of.*/g)).toEqual([
+      expect(`${doctor.stdout}`.match(/.*(disk of|FAILURE).*/g)).toEqual([
         'FAILURE  alarms         the disk of m1 is full, and it refuses writes',
       ])
       expect(await waitForLeader([second, third])).toBe(second)

@@ -21,7 +21,7 @@ const [diskFull, memoryFull] = (['diskFull', 'memoryFull'] as const).map(
 /** Returns the problem that a responding member reports about itself, if any. */
 export function reportedProblem({
   result,
-}: MemberView): 'diskFull' | 'memoryFull' | 'noLeader' | undefined {
+}: Pick<MemberView, 'result'>): 'diskFull' | 'memoryFull' | 'noLeader' | undefined {
   if (result === undefined) return undefined
   const { errors, leader, header } = result.status
   if (errors.includes(diskFull ?? '')) return 'diskFull'

@@ -4,6 +4,7 @@
 import {
   assessQuorum,
   diagnoseUnformedCluster,
+  reportedProblem,
 } from '../../../connection/diagnosis/cluster-health.js'
 import {
   indexEndpointViews,
@@ -71,6 +72,11 @@ export async function checkCluster(
   if (findings.some(({ result }) => result === 'failure')) {
     return [...findings, ...(await checkMembersAlone())]
   }
+  // A member whose disk is full is cut off from its peers, so requests to it would only time out.
+  const responding = views.filter(({ result }) => result !== undefined)
+  if (responding.length > 0 && responding.every((view) => reportedProblem(view) === 'diskFull')) {
+    return [...findings, ...(await checkMembersAlone())].map(withFullDiskAsFailure)
+  }
   let isConnected = false
   const requestFindings = await runCheck('login', facts, async () => {
     const startMs = ctx.clock.now()
@@ -115,17 +121,19 @@ async function checkWithRequests(
     members: members.filter(({ isResponding }) => isResponding).map(({ member }) => member),
     sendTestWrite: () => runCheck('write', facts, () => sendTestWrite(connection)),
   }
+  const status = reports.find(({ view }) => view.result)?.view.result?.status
+  // These precede the first sample of the metrics, in which a login would count as load.
+  const untimedFindings = await Promise.all([
+    runCheck('login', facts, () => checkLogin(deps, loginMs)),
+    runCheck('history', facts, () => checkHistory(connection, status)),
+  ])
   const { quotas, readings, finish } = await startMetricsCheck(ctx, metricsDeps, metrics)
   const remedies = new DatabaseRemedies(
     { ctx, connection, members, timeoutMs: keysTimeoutMs },
     readings,
   )
-  const status = reports.find(({ view }) => view.result)?.view.result?.status
   const findings = [
-    await Promise.all([
-      runCheck('login', facts, () => checkLogin(deps, loginMs)),
-      runCheck('history', facts, () => checkHistory(connection, status)),
-    ]),
+    untimedFindings,
     // The timed requests run alone and on the established connection, so that their latency is
     // accurate.
     await runCheck('read', facts, () => checkLatency(deps, 'read')),
@@ -167,22 +175,22 @@ async function explainNoSpace(
   return remedies.withCause(alarm, spacesOf(members, quotas)[0])
 }
 
+const isDiskFull = ({ problem }: Finding): boolean => problem === 'diskFull'
+
+const withFullDiskAsFailure = (finding: Finding): Finding =>
+  isDiskFull(finding) ? { ...finding, result: 'failure' } : finding
+
 /**
  * Keeps one finding of a problem that has made several checks fail. A member's own report of its
  * full disk names the member, so it replaces those of failed requests, and becomes a failure.
  */
 function mergeFindings(findings: readonly Finding[]): Finding[] {
-  const isDiskFull = ({ problem }: Finding): boolean => problem === 'diskFull'
   const isFailedRequest = (finding: Finding): boolean =>
     isDiskFull(finding) && finding.observation?.facts.member === undefined
   const isReported = findings.some((finding) => isDiskFull(finding) && !isFailedRequest(finding))
   const merged =
     isReported && findings.some(isFailedRequest)
-      ? findings
-          .filter((finding) => !isFailedRequest(finding))
-          .map((finding) =>
-            isDiskFull(finding) ? { ...finding, result: 'failure' as const } : finding,
-          )
+      ? findings.filter((finding) => !isFailedRequest(finding)).map(withFullDiskAsFailure)
       : findings
   const keyOf = ({ step, endpoint, seen }: Finding): string =>
     JSON.stringify([step, endpoint, seen])

@@ -37,7 +37,9 @@ export async function checkLogin(deps: ClusterCheckDeps, loginMs: number): Promi
   const isEnabled = await isAuthEnabled(connection.auth, { deadlineMs: requestTimeoutMs })
   const slowness = assessLoginTime(deps, loginMs)
   if (isEnabled === undefined) {
-    return [slowness ?? unmeasuredFinding('login', 'this version does not say')]
+    return [
+      slowness ?? unmeasuredFinding('login', 'the server does not report whether it is needed'),
+    ]
   }
   if (!isEnabled) {
     return name === ''
