@@ -148,6 +148,7 @@ function assessSlowRequests(period: MemberPeriod, members: readonly MemberPeriod
   const { name: member, counts, measuredMs } = period
   const count = counts?.slowRequests ?? 0
   if (count < Math.max(slowCountMin, measuredMs / slowRequestIntervalMs)) return []
+  if (period.slowIntervalCount < slowIntervalCountMin) return []
   if (assessDisk(period).length > 0 || countLateHeartbeats(period, members) > 0) return []
   const facts = { member, count: String(count), duration: formatRoughDuration(measuredMs) }
   return [{ symptom: 'slowRequests', facts }]
@@ -155,6 +156,9 @@ function assessSlowRequests(period: MemberPeriod, members: readonly MemberPeriod
 
 /** Slow requests that are further apart on average hold up few others. */
 const slowRequestIntervalMs = 2000
+
+/** One pause of a busy member delays many requests, which end in at most two intervals. */
+const slowIntervalCountMin = 3
 
 /** The bound of a bucket. A member applies one entry at a time, so one such entry is a stall. */
 const longApplyMs = 819.2

@@ -17,6 +17,8 @@ export interface MemberPeriod extends MemberReading {
   readonly growthBytes: number
   /** The number of intervals between two samples in which the member was compacted. */
   readonly compactionCount: number
+  /** The number of intervals between two samples in which a request was slow. */
+  readonly slowIntervalCount: number
   readonly trends: Readonly<Record<Resource, Trend>>
   /** The time at the end of the period in which a snapshot was open, but none of it was sent. */
   readonly snapshotStallMs: number
@@ -49,6 +51,7 @@ export class PeriodTracker {
       measuredMs: 0,
       growthBytes: 0,
       compactionCount: 0,
+      slowIntervalCount: 0,
       trends: mapResources(() => flatTrend),
       snapshotStallMs: 0,
       hasRestarted: false,
@@ -73,6 +76,7 @@ export class PeriodTracker {
           ? 0
           : later.inUseBytes - earlier.inUseBytes,
       compactionCount: Number(later.compactRevision !== earlier.compactRevision),
+      slowIntervalCount: Math.min(1, counts.slowRequests ?? 0),
       trends: mapResources((name) => trendBetween(earlier[name], later[name], measuredMs)),
       snapshotStallMs: isSnapshotStalled ? measuredMs : 0,
       hasGap: false,
@@ -103,6 +107,7 @@ export const joinPeriods = (
       measuredMs: earlier.measuredMs + later.measuredMs,
       growthBytes: earlier.growthBytes + later.growthBytes,
       compactionCount: earlier.compactionCount + later.compactionCount,
+      slowIntervalCount: earlier.slowIntervalCount + later.slowIntervalCount,
       trends: mapResources((name) => joinTrends(earlier.trends[name], later.trends[name])),
       snapshotStallMs: later.snapshotStallMs + (isStalledThroughout ? earlier.snapshotStallMs : 0),
       hasRestarted: earlier.hasRestarted || later.hasRestarted,

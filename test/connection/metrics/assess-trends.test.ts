@@ -31,6 +31,16 @@ test.each<[string, Series, Series, string[]]>([
   expect(symptomsOf(linesAt)).toEqual(symptoms)
 })
 
+test.each<[string, Series, string[]]>([
+  ['recur', (s) => 2 * s, ['slowRequests']],
+  ['come from one pause', (s) => (s < 3 ? 0 : 10 * Math.min(s, 4)), []],
+  ['are rare', (s) => Math.floor(s / 2), []],
+])('slow requests that %s', (_, countAt, symptoms) => {
+  expect(symptomsOf((second) => [`etcd_server_slow_apply_total ${countAt(second)}`])).toEqual(
+    symptoms,
+  )
+})
+
 test('leaked streams are reported instead of their watchers, and leases too', () => {
   const linesAt = (second: number) => [
     `etcd_debugging_mvcc_watcher_total ${20_000 + 20 * second}`,
