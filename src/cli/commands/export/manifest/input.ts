@@ -26,7 +26,7 @@ export interface ExportInput {
   /** With --since: the first revision whose deletions are exported. */
   readonly sinceRevision?: number | undefined
   readonly earlierVolumes?: VolumeLookup
-  /** Returns whether the user has asked for the object of a key, so that it is never left out. */
+  /** Returns whether the user has requested the object of a key, so that it is never left out. */
   isRequested?(key: Buffer): boolean
 }
 

@@ -1,5 +1,5 @@
-// This module defines what `export --manifest` was asked for and what it reads from, and looks up
-// the objects that it needs besides those that it exports.
+// This module defines the options and the sources of `export --manifest`, and the keys of the
+// objects that it needs besides those that it exports.
 import type { KeyDirectory, Source } from '../../../../data/keyspace/source.js'
 import type { SourceSpec } from '../../../../data/keyspace/source-spec.js'
 import type { EncryptionKeys } from '../../../../data/kubernetes/encryption.js'
