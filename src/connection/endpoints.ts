@@ -93,10 +93,10 @@ function parseHostPort(text: string, endpoint: string): Address | string {
   const match = /^(?:\[([^\]]*)\]|([^:]*)):([0-9]+)$/.exec(text)
   if (match === null) {
     const hasPort = /:[^:\]]+$/.test(text)
-    return `endpoint "${endpoint}" ${hasPort ? 'is no HOST:PORT' : 'has no port'}`
+    return `endpoint "${endpoint}" ${hasPort ? 'is not of the form HOST:PORT' : 'has no port'}`
   }
   const port = Number(match[3])
-  if (port > 65535) return `endpoint "${endpoint}" has the impossible port ${port}`
+  if (port > 65535) return `endpoint "${endpoint}" has the invalid port ${port}`
   // An empty host means the local machine, as in Go.
   return { host: (match[1] ?? match[2]) || 'localhost', port }
 }

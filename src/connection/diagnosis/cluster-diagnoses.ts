@@ -53,7 +53,7 @@ export const clusterDiagnoses = {
         'members with a lower --bcrypt-cost and set the passwords again',
     ),
     authOff: warning(
-      'authentication is off: everybody may do everything, and --user has no effect',
+      'authentication is off: all clients have full access, and --user has no effect',
       'leave out --user, or turn authentication on, which locks out every client without a ' +
         'user: {anyone} user add root && {anyone} auth enable',
     ),

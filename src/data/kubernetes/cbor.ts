@@ -16,7 +16,7 @@ const depthMax = 100
 export function decodeCbor(value: Uint8Array): Json {
   const reader = new CborReader(value)
   const decoded = reader.readItem(0)
-  if (reader.offset !== value.length) throw new RangeError('there are bytes behind the object')
+  if (reader.offset !== value.length) throw new RangeError('there are extra bytes after the object')
   return decoded
 }
 
@@ -64,7 +64,7 @@ class CborReader {
     if (majorType === 4) return Array.from({ length: count }, () => this.readItem(depth + 1))
     const entries = Array.from({ length: count }, () => {
       const name = this.readItem(depth + 1)
-      if (typeof name !== 'string') throw new RangeError('a name is no text')
+      if (typeof name !== 'string') throw new RangeError('a map key is not a string')
       return [name, this.readItem(depth + 1)] as const
     })
     return Object.fromEntries(entries.sort(([a], [b]) => (a < b ? -1 : 1)))

@@ -80,7 +80,7 @@ export function decryptValue(
   const { provider, version, keyName } = describeEncryptionHeader(value)
   if (provider === 'kms') {
     const service = `the key service ${keyName} (kms ${version})`
-    const advice = 'only the API server, which calls that service, can read it'
+    const advice = 'only the API server, which calls that service, can decrypt it'
     throw new RangeError(`it is encrypted by ${service}: ${advice}`)
   }
   const problem = `it is encrypted by ${provider} with the key ${keyName}`

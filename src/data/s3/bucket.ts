@@ -131,12 +131,12 @@ class S3Bucket implements Bucket {
     } catch (error) {
       if (hasStatus(error, 416)) return Buffer.alloc(0)
       if (hasStatus(error, 412)) {
-        const problem = `${this.name}/${name} was overwritten while it was read: try again`
+        const problem = `${this.name}/${name} was overwritten while it was being read; try again`
         throw new BucketError(problem, { code: 'ESTALE' })
       }
       const isMissing = isNotFound(error) || (isDenied(error) && (await this.#isUnlisted(name)))
       if (!isMissing) throw error
-      throw new BucketError(`${this.name}/${name} is not there`, { code: 'ENOENT' })
+      throw new BucketError(`${this.name}/${name} does not exist`, { code: 'ENOENT' })
     }
   }
 

@@ -63,7 +63,7 @@ export class BucketFiles implements Files {
     const { bucket, name } = await this.#resolve(file)
     const storedObject = await statObject(bucket, name)
     if (storedObject === undefined)
-      throw new BucketError(`${file} is not there`, { code: 'ENOENT' })
+      throw new BucketError(`${file} does not exist`, { code: 'ENOENT' })
     const { files, random } = this.#deps
     const cacheName = path.join(tmpdir(), `tsctl-object-${random.bytes(8).toString('hex')}`)
     const cache = await files.open(cacheName, 'create')

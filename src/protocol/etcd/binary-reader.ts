@@ -100,7 +100,7 @@ export class BinaryReader {
     else if (wireType === 2) this.skipDelimited()
     else if (wireType === 5) this.pos += 4
     else if (wireType === startGroupWireType) this.skipGroup()
-    else throw new Error(`cant skip wire type ${wireType}`)
+    else throw new Error(`cannot skip wire type ${wireType}`)
     this.assertBounds()
   }
 

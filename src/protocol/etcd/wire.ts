@@ -128,5 +128,5 @@ export function locateKeyValue(
 function requireVarintEnd(bytes: Uint8Array, offset: number, end: number): number {
   const next = localVarintEnd(bytes, offset, end)
   if (next > 0) return next
-  throw new RangeError(`message damaged at byte ${offset}: number without an end`)
+  throw new RangeError(`message damaged at byte ${offset}: unterminated varint`)
 }

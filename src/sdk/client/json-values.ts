@@ -61,7 +61,7 @@ export async function parseAndValidateJson<T>(
   try {
     json = JSON.parse(text)
   } catch (cause) {
-    throw new ValueError(key, ['it is no JSON'], { cause })
+    throw new ValueError(key, ['it is not valid JSON'], { cause })
   }
   const result = await schema['~standard'].validate(json)
   if (result.issues === undefined) return result.value

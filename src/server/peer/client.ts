@@ -56,13 +56,13 @@ export async function getMembers(
         await requestPeer(url, { method: 'GET', path: '/members' }, options),
       )
       const clusterId = parseId(String(headers['x-etcd-cluster-id']))
-      if (clusterId === undefined) throw new Error('the answer names no cluster')
+      if (clusterId === undefined) throw new Error('the response has no cluster ID')
       return { clusterId, members: parseMemberList(body) }
     } catch (error) {
       errors.push(`${url}: ${(error as Error).message}`)
     }
   }
-  throw new Error(`no member answered: ${errors.join('; ')}`)
+  throw new Error(`no member responded: ${errors.join('; ')}`)
 }
 
 export async function getVersion(url: string, options: PeerRequestOptions): Promise<VersionJson> {
@@ -75,7 +75,7 @@ export async function getVersion(url: string, options: PeerRequestOptions): Prom
   const etcdserver = stringField('etcdserver')
   const etcdcluster = stringField('etcdcluster')
   if (etcdserver === undefined || etcdcluster === undefined) {
-    throw new Error(`no version: ${body.toString()}`)
+    throw new Error(`the response contains no version: ${body.toString()}`)
   }
   // `storage` is optional, because etcd reports it only since 3.6.
   return { etcdserver, etcdcluster, storage: stringField('storage') ?? '' }
@@ -134,7 +134,7 @@ export async function fetchLeaseTimeToLive(
   const response = await postLeaseRequest(url, '/leases/internal', body, options)
   if (response === undefined) return undefined
   const { LeaseTimeToLiveResponse: lease } = LeaseInternalResponse.decode(response.body)
-  if (lease === undefined) throw new Error('the response describes no lease')
+  if (lease === undefined) throw new Error('the response contains no lease')
   if (lease.TTL === untrackedLeaseTtl) throw new EtcdError('notLeader')
   return {
     ttlSeconds: Number(lease.grantedTTL),
@@ -257,10 +257,11 @@ const bodyText = ({ body }: PeerResponse): string => body.toString().replace(/\n
 
 function parseMemberList(body: Buffer): MemberRecord[] {
   const list = parseJson(body.toString())
-  if (!Array.isArray(list)) throw new Error(`no list of members: ${body.toString()}`)
+  if (!Array.isArray(list)) throw new Error(`the response is not a member list: ${body.toString()}`)
   return list.map((fields) => {
     const member = memberFromJson(fields)
-    if (member === undefined) throw new Error(`no list of members: ${body.toString()}`)
+    if (member === undefined)
+      throw new Error(`the response is not a member list: ${body.toString()}`)
     const { promote: _, ...record } = member
     return record
   })
@@ -269,7 +270,7 @@ function parseMemberList(body: Buffer): MemberRecord[] {
 function parseObject(body: Buffer): Map<string, Json> {
   const value = parseJson(body.toString())
   if (value instanceof Map) return value
-  throw new Error(`no JSON object: ${body.toString()}`)
+  throw new Error(`the response is not a JSON object: ${body.toString()}`)
 }
 
 /** Reads an integer field. Go omits zero values from JSON, so a missing field is 0. */

@@ -168,7 +168,7 @@ function readResponse(request: http.ClientRequest, touch: () => void): Promise<P
       response.on('data', (chunk: Buffer) => {
         touch()
         bytes += chunk.length
-        if (bytes > responseBytesMax) request.destroy(new Error('the answer is too long'))
+        if (bytes > responseBytesMax) request.destroy(new Error('the response is too large'))
         else chunks.push(chunk)
       })
       response.on('error', reject)

@@ -246,7 +246,8 @@ export class Checkpointer {
   /** Yields to the event loop, and aborts the checkpoint if the shutdown deadline has passed. */
   async #pause(): Promise<void> {
     await setImmediate()
-    if (this.#deps.clock.now() > this.#deadlineMs) throw new TooLongError('no time is left')
+    if (this.#deps.clock.now() > this.#deadlineMs)
+      throw new TooLongError('the shutdown deadline has passed')
   }
 }
 

@@ -35,7 +35,8 @@ export function createDatabaseReceiver(snapDir: string, files: Files): ReceiveDa
   const filesInProgress = new Set<string>()
   return async ({ snapshot }, body) => {
     const file = `${snapDir}/${receivedDbName(snapshotIndexOf(snapshot))}`
-    if (filesInProgress.has(file)) throw new Error('this snapshot is being received already')
+    if (filesInProgress.has(file))
+      throw new Error('another copy of this snapshot is being received already')
     filesInProgress.add(file)
     try {
       await writeReceivedFile(file, body, files)
@@ -90,7 +91,8 @@ export async function installSnapshot(
   { snapDir, state, wal }: RecoveredMember,
   { files, log }: Platform,
 ): Promise<LogPosition> {
-  if (snapDir === undefined) throw new Error('a snapshot came to a member without a directory')
+  if (snapDir === undefined)
+    throw new Error('cannot install a snapshot on a member without a data directory')
   const index = snapshotIndexOf(snapshot)
   // Take the term from the snapshot rather than from the database, because etcd 3.4 does not store
   // the term in its database.

@@ -184,7 +184,7 @@ export class StateFiles {
     const { revision } = state.store
     const isAppend = this.#canAppend && !(mayRewrite && this.needsRewrite)
     if (!isAppend && !mayRewrite && !this.isSmall) {
-      throw new TooLongError('the database has to be written anew')
+      throw new TooLongError('the database needs a full rewrite')
     }
     const saved = isAppend ? this.#savedFile : undefined
     const removedUpTo = (saved ?? state.store).finishedCompactRevision

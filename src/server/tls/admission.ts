@@ -232,7 +232,7 @@ function parseDerValues(der: Buffer): DerValue[] {
     const start = offset + 2 + lengthBytes
     if (lengthBytes > 4 || start > der.length) throw new Error('not a certificate revocation list')
     const length = lengthBytes === 0 ? firstLengthByte : der.readUIntBE(offset + 2, lengthBytes)
-    if (start + length > der.length) throw new Error('the revocation list ends too early')
+    if (start + length > der.length) throw new Error('the certificate revocation list is truncated')
     elements.push({ tag, contents: der.subarray(start, start + length) })
     offset = start + length
   }

@@ -167,7 +167,10 @@ describeWithS3('a bucket', () => {
       [write(asUser('nobody', 'x')), /does not recognize access key nobody/],
       [write(asUser(writer, 'x')), /^the secret of the access key writer is wrong/],
       [write({ region: 'eu west' }), /^invalid S3 settings: .*eu west/],
-      [write({ endpoint: 'http://127.0.0.1:9' }), /^127.0.0.1:9 does not serve s3:\/\/objects: /],
+      [
+        write({ endpoint: 'http://127.0.0.1:9' }),
+        /^127.0.0.1:9 is unavailable for s3:\/\/objects: /,
+      ],
     ]
     await Promise.all(cases.map(([request, message]) => expect(request).rejects.toThrow(message)))
   })

@@ -70,7 +70,7 @@ onBothServers((on) => {
     }
     // Unread changes are merged into one, with the current value and the original value.
     expect(seen).toEqual([{ key: 'a', value: undefined, previous: 1 }])
-    expect(errors).toMatchObject([{ constructor: ValueError, problems: ['it is no JSON'] }])
+    expect(errors).toMatchObject([{ constructor: ValueError, problems: ['it is not valid JSON'] }])
   })
 
   test('reaches() covers registrations, locks and calls of services()', async () => {

@@ -274,11 +274,11 @@ export function decodeSegmentHeader(content: Buffer, file: string): SegmentHeade
   const parsed: unknown = JSON.parse(content.toString())
   const fields = isObject(parsed) ? parsed : {}
   if (typeof fields.format === 'number' && fields.format > format) {
-    const advice = 'it was written by a newer tsctl, which has to read it'
+    const advice = 'it was written by a newer tsctl; upgrade tsctl to read it'
     throw new NewerFormatError(`${file} has format ${fields.format}: ${advice}`)
   }
   if (fields.format === format && isStoredHeader(fields)) return fromStored(fields)
-  const expected = 'the beginning of a file of changes'
+  const expected = 'a segment header'
   throw new CorruptionError('backup', { file, offset: 0, expected, found: 'something else' })
 }
 

@@ -150,7 +150,7 @@ export class BucketStore implements Store {
   async #findFile(name: string): Promise<BucketFile> {
     const stored = (await this.#listFiles(name)).find((file) => file.name === name)
     if (stored !== undefined) return stored
-    throw new BucketError(`${this.name}/${name} is not there`, { code: 'ENOENT' })
+    throw new BucketError(`${this.name}/${name} does not exist`, { code: 'ENOENT' })
   }
 
   /**

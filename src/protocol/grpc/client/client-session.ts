@@ -228,7 +228,7 @@ export class ClientSession {
         onDraining: () => this.#onDraining(),
         onGoaway: (code, debugData) => {
           const debugText = debugData.length === 0 ? '' : `, ${debugData.toString('latin1')}`
-          this.#closeReason ??= new Error(`the server said GOAWAY with code ${code}${debugText}`)
+          this.#closeReason ??= new Error(`the server sent GOAWAY with code ${code}${debugText}`)
         },
         onConnectionError: (error) => {
           this.#closeReason ??= error
