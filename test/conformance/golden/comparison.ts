@@ -72,8 +72,8 @@ function significantErrorLines(
   const lines = stderr
     .replace(/^(panic: .*)$[\s\S]*/m, '$1')
     .replaceAll(/\btsctl\b/g, 'etcdctl')
-    .replaceAll(...deadlineRaceReplacement(name))
     .split('\n')
+    .flatMap((line) => (name.startsWith('cluster/no-quorum-') ? withoutDeadlineRace(line) : line))
     .filter((line) => !ignoredLinePatterns.some((form) => form.test(line)))
     .filter((line) => !isUsageOmitted || line.startsWith('Error: '))
   const text = withPrefix(volatile, 'stderr-re:').reduce(replaceGroups, lines.join('\n'))
@@ -84,10 +84,11 @@ function significantErrorLines(
 
 /**
  * Without a quorum, the client's deadline races with the server's response, as the recordings note.
- * Returns a replacement that makes both look the same.
+ * That decides the error's text. It also decides whether tsctl warns that a write may have been
+ * applied, which it must if the deadline passes before the last attempt is rejected.
  */
-function deadlineRaceReplacement(name: string): [from: string, to: string] {
-  const isRace = name.startsWith('cluster/no-quorum-')
-  const normalized = 'context deadline exceeded'
-  return [isRace ? `rpc error: code = Unknown desc = ${normalized}` : normalized, normalized]
+function withoutDeadlineRace(line: string): string[] {
+  if (line.startsWith('The request may have been applied.')) return []
+  const timeout = 'context deadline exceeded'
+  return [line.replaceAll(`rpc error: code = Unknown desc = ${timeout}`, timeout)]
 }
