@@ -10,24 +10,24 @@ import { type Selection, selectObjects } from '../../../data/kubernetes/manifest
 import type { CommandContext } from '../../framework/command.js'
 import { readEncryptionKeys } from '../../framework/encryption-config.js'
 import { printNotices, resolveSourceSpec } from '../../framework/sources.js'
-import { explainAbsence } from './manifest/absence.js'
-import { type Candidate, type ManifestDeps, readCandidates } from './manifest/candidates.js'
-import { inspectVolumes } from './manifest/claimed-volumes.js'
-import { type ExportInput, withInput } from './manifest/input.js'
+import { explainAbsence } from './manifest/advice/absence.js'
+import { describeNextSteps } from './manifest/advice/next-steps.js'
+import { describeSelection, describeVolumes } from './manifest/advice/notes.js'
+import { suggestExports } from './manifest/advice/suggested-exports.js'
 import { printLeftOut, printManagerPatches } from './manifest/listings.js'
-import { warnIfTerminating } from './manifest/namespace.js'
-import { describeNextSteps } from './manifest/next-steps.js'
-import { describeSelection, describeVolumes } from './manifest/notes.js'
-import { choosePermittedDirectory } from './manifest/permissions.js'
+import { type Candidate, type ManifestDeps, readCandidates } from './manifest/read/candidates.js'
+import { inspectVolumes } from './manifest/read/claimed-volumes.js'
+import { type ExportInput, withInput } from './manifest/read/input.js'
+import { warnIfTerminating } from './manifest/read/namespace.js'
+import { choosePermittedDirectory } from './manifest/read/permissions.js'
 import {
   compareWithPresent,
   findDifferences,
   openPresentState,
   type Presence,
-} from './manifest/present-state.js'
+} from './manifest/read/present-state.js'
+import { createManifestBuilder } from './manifest/read/served-versions.js'
 import { type ExportScope, exportError, type ManifestExportOptions } from './manifest/scope.js'
-import { createManifestBuilder } from './manifest/served-versions.js'
-import { suggestExports } from './manifest/suggested-exports.js'
 import { findRestrictedNamespaces, writeManifests } from './manifest/writer.js'
 
 interface ExportDeps extends ExportScope, ManifestDeps {

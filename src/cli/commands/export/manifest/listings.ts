@@ -5,9 +5,9 @@ import { type Selection, summarizeObject } from '../../../../data/kubernetes/man
 import { parseStoredObject } from '../../../../data/kubernetes/stored-object.js'
 import type { CommandContext } from '../../../framework/command.js'
 import { localShell, quoteForLocalShell } from '../../../framework/suggested-command.js'
-import type { Candidate, ManifestDeps } from './candidates.js'
-import { formatKubectl, patchArgs } from './kubectl-commands.js'
-import { formatObjectName } from './notes.js'
+import { formatKubectl, patchArgs } from './advice/kubectl-commands.js'
+import { formatObjectName } from './advice/notes.js'
+import type { Candidate, ManifestDeps } from './read/candidates.js'
 
 /** Prints a line for each object, with tabs between its kind, name, reason and owner. */
 export async function printLeftOut(

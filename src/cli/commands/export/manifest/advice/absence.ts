@@ -1,14 +1,17 @@
 // This module explains why an export of Kubernetes objects is empty.
-import { type Deletion, findDeletedKeys } from '../../../../data/keyspace/deleted/deleted-keys.js'
-import { groupByDeletion } from '../../../../data/keyspace/deleted/plan-undelete.js'
-import { formatChangeTime } from '../../../../data/keyspace/time-spec.js'
-import type { CommandContext } from '../../../framework/command.js'
-import { printNotices } from '../../../framework/sources.js'
-import { displayText } from '../../../output/display-text.js'
-import { formatDeletionStart, isTerminating, tryFindDeletionStart } from './deletion-start.js'
-import { namespaceContainer } from './namespace.js'
-import { createStateReader } from './object-reader.js'
-import type { ExportScope, ManifestExportOptions } from './scope.js'
+import {
+  type Deletion,
+  findDeletedKeys,
+} from '../../../../../data/keyspace/deleted/deleted-keys.js'
+import { groupByDeletion } from '../../../../../data/keyspace/deleted/plan-undelete.js'
+import { formatChangeTime } from '../../../../../data/keyspace/time-spec.js'
+import type { CommandContext } from '../../../../framework/command.js'
+import { printNotices } from '../../../../framework/sources.js'
+import { displayText } from '../../../../output/display-text.js'
+import { formatDeletionStart, isTerminating, tryFindDeletionStart } from '../read/deletion-start.js'
+import { namespaceContainer } from '../read/namespace.js'
+import { createStateReader } from '../read/object-reader.js'
+import type { ExportScope, ManifestExportOptions } from '../scope.js'
 
 /** Returns the error message for an export without objects, with their deletion if it is known. */
 export async function explainAbsence(

@@ -1,8 +1,8 @@
 // Tests `export --manifest --crd`, which restores a deleted CustomResourceDefinition with its
 // objects and what they owned.
 import { beforeAll, expect, test } from 'vitest'
-import { jsonObject } from '../../../data/kubernetes/objects.js'
-import { ownedBy, terminating, useKubernetesStore } from './kubernetes-store.js'
+import { jsonObject } from '../../../../../data/kubernetes/objects.js'
+import { ownedBy, terminating, useKubernetesStore } from '../kubernetes-store.js'
 
 const { tsctl, exportManifest, currentRevision, put, putValue, remove } = useKubernetesStore()
 

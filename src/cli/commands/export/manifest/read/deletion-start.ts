@@ -4,18 +4,18 @@
 import {
   findLastIntactState,
   type LastIntactState,
-} from '../../../../data/keyspace/deleted/last-intact.js'
-import { searchAroundDamage } from '../../../../data/keyspace/deleted/recorded-history.js'
-import { SourceError } from '../../../../data/keyspace/source.js'
-import { formatChangeTime } from '../../../../data/keyspace/time-spec.js'
-import type { EncryptionKeys } from '../../../../data/kubernetes/encryption.js'
-import { stringAt } from '../../../../data/kubernetes/json.js'
-import { parseStoredObject, tryParseObject } from '../../../../data/kubernetes/stored-object.js'
-import type { KeyValueView } from '../../../../protocol/etcd/key-value-view.js'
-import { type CommandContext, CommandError } from '../../../framework/command.js'
-import { printNotices } from '../../../framework/sources.js'
+} from '../../../../../data/keyspace/deleted/last-intact.js'
+import { searchAroundDamage } from '../../../../../data/keyspace/deleted/recorded-history.js'
+import { SourceError } from '../../../../../data/keyspace/source.js'
+import { formatChangeTime } from '../../../../../data/keyspace/time-spec.js'
+import type { EncryptionKeys } from '../../../../../data/kubernetes/encryption.js'
+import { stringAt } from '../../../../../data/kubernetes/json.js'
+import { parseStoredObject, tryParseObject } from '../../../../../data/kubernetes/stored-object.js'
+import type { KeyValueView } from '../../../../../protocol/etcd/key-value-view.js'
+import { type CommandContext, CommandError } from '../../../../framework/command.js'
+import { printNotices } from '../../../../framework/sources.js'
+import { type ExportScope, exportError } from '../scope.js'
 import { getFirst, requirePermittedKeys } from './permissions.js'
-import { type ExportScope, exportError } from './scope.js'
 
 /** An object whose deletion also deletes others. */
 export interface Container {

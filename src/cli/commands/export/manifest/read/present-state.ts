@@ -1,33 +1,33 @@
 // This module compares exported objects with the cluster as it is now, because an object that
 // exists needs another kubectl command than one that does not. A source that is a file names no
 // cluster, so none is contacted for it.
-import { ConnectionError, ContextError } from '../../../../connection/errors.js'
-import { type Source, SourceError } from '../../../../data/keyspace/source.js'
+import { ConnectionError, ContextError } from '../../../../../connection/errors.js'
+import { type Source, SourceError } from '../../../../../data/keyspace/source.js'
 import {
   formatMoment,
   otherClusterOf,
   type SourceSpec,
-} from '../../../../data/keyspace/source-spec.js'
-import { type JsonObject, stringAt } from '../../../../data/kubernetes/json.js'
+} from '../../../../../data/keyspace/source-spec.js'
+import { type JsonObject, stringAt } from '../../../../../data/kubernetes/json.js'
 import {
   formatOwner,
   ownersOf,
   selectValidOwners,
-} from '../../../../data/kubernetes/manifest/owners.js'
+} from '../../../../../data/kubernetes/manifest/owners.js'
 import {
   chooseUndoMethod,
   findAddedMetadata,
   type UndoMethod,
-} from '../../../../data/kubernetes/manifest/undo.js'
-import { wellKnownRoots } from '../../../../data/kubernetes/recognize.js'
-import { parseStoredObject, tryParseObject } from '../../../../data/kubernetes/stored-object.js'
-import { EtcdError } from '../../../../protocol/etcd/rpc-errors.js'
-import type { CommandContext } from '../../../framework/command.js'
-import { openCommandSource } from '../../../framework/sources.js'
+} from '../../../../../data/kubernetes/manifest/undo.js'
+import { wellKnownRoots } from '../../../../../data/kubernetes/recognize.js'
+import { parseStoredObject, tryParseObject } from '../../../../../data/kubernetes/stored-object.js'
+import { EtcdError } from '../../../../../protocol/etcd/rpc-errors.js'
+import type { CommandContext } from '../../../../framework/command.js'
+import { openCommandSource } from '../../../../framework/sources.js'
+import type { ExportScope } from '../scope.js'
 import { type Candidate, digestManifest, type ManifestDeps } from './candidates.js'
 import { findExistingOwners } from './existing-owners.js'
 import { valuesPerRead } from './object-reader.js'
-import type { ExportScope } from './scope.js'
 
 /**
  * Returns the present state of the cluster that `spec` names, or undefined if it names a file or

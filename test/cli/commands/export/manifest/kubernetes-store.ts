@@ -1,10 +1,10 @@
 // This test helper stores Kubernetes objects in an embedded server, and exports them.
 import { afterAll, beforeAll } from 'vitest'
 import { parseAllDocuments } from 'yaml'
-import { Etcd } from '../../../../src/sdk/client/client.js'
-import { jsonObject, type ObjectFields } from '../../../data/kubernetes/objects.js'
-import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
-import { run } from '../../framework/run.js'
+import { Etcd } from '../../../../../src/sdk/client/client.js'
+import { jsonObject, type ObjectFields } from '../../../../data/kubernetes/objects.js'
+import { type EmbeddedServer, startEmbedded } from '../../../../support/embedded.js'
+import { run } from '../../../framework/run.js'
 
 /** Starts a server for the tests of the calling file. */
 export function useKubernetesStore() {

@@ -1,19 +1,19 @@
 // This module makes the first pass of `export --manifest`: it reads every object once, and keeps
 // only what the selection and the notes need.
 import { createHash } from 'node:crypto'
-import type { EncryptionKeys } from '../../../../data/kubernetes/encryption.js'
-import type { JsonObject } from '../../../../data/kubernetes/json.js'
+import type { EncryptionKeys } from '../../../../../data/kubernetes/encryption.js'
+import type { JsonObject } from '../../../../../data/kubernetes/json.js'
 import {
   type ApplyDefect,
   findApplyDefect,
-} from '../../../../data/kubernetes/manifest/apply-defects.js'
+} from '../../../../../data/kubernetes/manifest/apply-defects.js'
 import {
   type ObjectSummary,
   summarizeObject,
-} from '../../../../data/kubernetes/manifest/selection.js'
-import { parseStoredObject } from '../../../../data/kubernetes/stored-object.js'
-import { displayText } from '../../../output/display-text.js'
-import { formatJson } from '../../../output/value.js'
+} from '../../../../../data/kubernetes/manifest/selection.js'
+import { parseStoredObject } from '../../../../../data/kubernetes/stored-object.js'
+import { displayText } from '../../../../output/display-text.js'
+import { formatJson } from '../../../../output/value.js'
 import type { ObjectReader } from './object-reader.js'
 import type { ManifestBuilder } from './served-versions.js'
 

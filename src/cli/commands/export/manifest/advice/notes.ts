@@ -1,19 +1,19 @@
 // This module formats what an operator must know before applying an export of Kubernetes objects:
 // what is left out, what will run again, and what each claim needs to get its volume back.
-import { groupKindOf } from '../../../../data/kubernetes/kinds.js'
-import { isCustomKind } from '../../../../data/kubernetes/manifest/built-in-kinds.js'
-import { isPrerelease } from '../../../../data/kubernetes/manifest/conversions.js'
-import { formatOwner } from '../../../../data/kubernetes/manifest/owners.js'
-import type { Selection } from '../../../../data/kubernetes/manifest/selection.js'
+import { groupKindOf } from '../../../../../data/kubernetes/kinds.js'
+import { isCustomKind } from '../../../../../data/kubernetes/manifest/built-in-kinds.js'
+import { isPrerelease } from '../../../../../data/kubernetes/manifest/conversions.js'
+import { formatOwner } from '../../../../../data/kubernetes/manifest/owners.js'
+import type { Selection } from '../../../../../data/kubernetes/manifest/selection.js'
 import {
   type BoundClaim,
   freeVolumeArgs,
   retainVolumeArgs,
   type VolumeState,
-} from '../../../../data/kubernetes/manifest/volumes.js'
-import type { Candidate } from './candidates.js'
+} from '../../../../../data/kubernetes/manifest/volumes.js'
+import type { Candidate } from '../read/candidates.js'
+import type { Comparisons } from '../read/present-state.js'
 import { formatKubectl } from './kubectl-commands.js'
-import type { Comparisons } from './present-state.js'
 
 /** The number of names that are listed for a kind whose objects Kubernetes creates again. */
 const listedNamesMax = 5

@@ -1,14 +1,14 @@
 // This module formats the exports that the notes suggest. Each names the revision that was read,
 // so that it selects the same objects after the restore has begun, and after time has passed.
 import path from 'node:path'
-import type { Source } from '../../../../data/keyspace/source.js'
-import { formatMoment, type SourceSpec } from '../../../../data/keyspace/source-spec.js'
-import { parseS3Location } from '../../../../data/s3/location.js'
-import { bytesToArg } from '../../../framework/argument.js'
-import type { CommandContext } from '../../../framework/command.js'
-import { formatSuggestedCommand } from '../../../framework/suggested-command.js'
-import type { ExportInput } from './input.js'
-import type { ManifestExportOptions } from './scope.js'
+import type { Source } from '../../../../../data/keyspace/source.js'
+import { formatMoment, type SourceSpec } from '../../../../../data/keyspace/source-spec.js'
+import { parseS3Location } from '../../../../../data/s3/location.js'
+import { bytesToArg } from '../../../../framework/argument.js'
+import type { CommandContext } from '../../../../framework/command.js'
+import { formatSuggestedCommand } from '../../../../framework/suggested-command.js'
+import type { ExportInput } from '../read/input.js'
+import type { ManifestExportOptions } from '../scope.js'
 
 export interface SuggestedExports {
   /** Returns this export again, with further flags. */

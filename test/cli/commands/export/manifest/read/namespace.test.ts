@@ -4,10 +4,10 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { encodeDataObject, protobufField } from '../../../data/kubernetes/objects.js'
-import { startSyntheticBackup } from '../../../support/synthetic-backup.js'
-import { run } from '../../framework/run.js'
-import { ownedBy, terminating, useKubernetesStore } from './kubernetes-store.js'
+import { encodeDataObject, protobufField } from '../../../../../data/kubernetes/objects.js'
+import { startSyntheticBackup } from '../../../../../support/synthetic-backup.js'
+import { run } from '../../../../framework/run.js'
+import { ownedBy, terminating, useKubernetesStore } from '../kubernetes-store.js'
 
 const { tsctl, exportManifest, currentRevision, put, putValue, remove, endpoint } =
   useKubernetesStore()

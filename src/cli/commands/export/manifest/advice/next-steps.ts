@@ -1,15 +1,18 @@
 // This module formats the commands that restore the exported objects, in the order in which they
 // are run. `undo-steps.ts` has those for the objects that exist.
-import { definitionKind } from '../../../../data/kubernetes/kinds.js'
-import { getApplyRank } from '../../../../data/kubernetes/manifest/apply-order.js'
-import { isCustomKind } from '../../../../data/kubernetes/manifest/built-in-kinds.js'
-import { applyArgs, restoreManager } from '../../../../data/kubernetes/manifest/field-ownership.js'
-import { localShell, quoteForLocalShell } from '../../../framework/suggested-command.js'
-import type { Candidate } from './candidates.js'
+import { definitionKind } from '../../../../../data/kubernetes/kinds.js'
+import { getApplyRank } from '../../../../../data/kubernetes/manifest/apply-order.js'
+import { isCustomKind } from '../../../../../data/kubernetes/manifest/built-in-kinds.js'
+import {
+  applyArgs,
+  restoreManager,
+} from '../../../../../data/kubernetes/manifest/field-ownership.js'
+import { localShell, quoteForLocalShell } from '../../../../framework/suggested-command.js'
+import type { Candidate } from '../read/candidates.js'
+import type { Comparisons, Difference, Presence } from '../read/present-state.js'
+import type { ManifestExportOptions } from '../scope.js'
 import { patchLine, pipeLine } from './kubectl-commands.js'
 import { countObjects, createSectionFormatter, formatObjectName, titled } from './notes.js'
-import type { Comparisons, Difference, Presence } from './present-state.js'
-import type { ManifestExportOptions } from './scope.js'
 import type { SuggestedExports } from './suggested-exports.js'
 import { describeUndoSteps, replaceReason } from './undo-steps.js'
 

@@ -1,12 +1,12 @@
 // An `ObjectReader` supplies the stored values for `export --manifest`, either from one moment or
 // from the last states of deleted keys. The export reads them twice, so that it never has to hold
 // all values in memory.
-import type { DeletedKeys } from '../../../../data/keyspace/deleted/deleted-keys.js'
-import { directoryRanges, type KeyDirectory } from '../../../../data/keyspace/key-directory.js'
-import type { PastState } from '../../../../data/keyspace/source.js'
-import type { KeyValueView } from '../../../../protocol/etcd/key-value-view.js'
-import { displayText } from '../../../output/display-text.js'
-import { exportError } from './scope.js'
+import type { DeletedKeys } from '../../../../../data/keyspace/deleted/deleted-keys.js'
+import { directoryRanges, type KeyDirectory } from '../../../../../data/keyspace/key-directory.js'
+import type { PastState } from '../../../../../data/keyspace/source.js'
+import type { KeyValueView } from '../../../../../protocol/etcd/key-value-view.js'
+import { displayText } from '../../../../output/display-text.js'
+import { exportError } from '../scope.js'
 
 export interface ObjectReader {
   /** Yields every key-value that may belong to the export, in key order. */

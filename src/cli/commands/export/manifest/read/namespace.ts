@@ -1,10 +1,10 @@
 // This module finds the Namespace objects of an export, and warns about those that are being
 // deleted at the exported moment.
-import type { KeyDirectory } from '../../../../data/keyspace/source.js'
-import type { CommandContext } from '../../../framework/command.js'
+import type { KeyDirectory } from '../../../../../data/keyspace/source.js'
+import type { CommandContext } from '../../../../framework/command.js'
+import { type ExportScope, possibleRoots } from '../scope.js'
 import { type Container, isTerminating, tryFindDeletionStart } from './deletion-start.js'
 import { getIfPermitted } from './permissions.js'
-import { type ExportScope, possibleRoots } from './scope.js'
 
 export const namespaceContainer = ({ prefix }: KeyDirectory, name: string): Container => ({
   label: `the namespace ${name}`,

@@ -1,9 +1,10 @@
 // This module chooses the moment and the keys that `export --manifest` reads.
-import { groupByDeletion } from '../../../../data/keyspace/deleted/plan-undelete.js'
-import type { PastState } from '../../../../data/keyspace/source.js'
-import type { CommandContext } from '../../../framework/command.js'
-import { openDeletedKeys } from '../../../framework/deleted-flags.js'
-import { formatDeletion } from './absence.js'
+import { groupByDeletion } from '../../../../../data/keyspace/deleted/plan-undelete.js'
+import type { PastState } from '../../../../../data/keyspace/source.js'
+import type { CommandContext } from '../../../../framework/command.js'
+import { openDeletedKeys } from '../../../../framework/deleted-flags.js'
+import { formatDeletion } from '../advice/absence.js'
+import type { ExportScope, ManifestExportOptions } from '../scope.js'
 import { deletedVolumeLookup, type VolumeLookup } from './claimed-volumes.js'
 import { definitionContainer, findDefinitionKeys } from './definition.js'
 import { type Container, chooseLastCompleteMoment } from './deletion-start.js'
@@ -15,7 +16,6 @@ import {
   type ObjectReader,
 } from './object-reader.js'
 import { getIfPermitted } from './permissions.js'
-import type { ExportScope, ManifestExportOptions } from './scope.js'
 
 export interface ExportInput {
   readonly reader: ObjectReader

@@ -1,21 +1,21 @@
 // This module implements --crd. It selects a CustomResourceDefinition, its objects in all
 // namespaces, and everything that they own, which the garbage collector deletes with them. If
 // they own a namespace or another definition, its contents are deleted too.
-import { prefixRange } from '../../../../connection/key-range.js'
-import type { KeyDirectory, PastState } from '../../../../data/keyspace/source.js'
-import { isEncrypted } from '../../../../data/kubernetes/envelope.js'
-import { type JsonObject, stringAt } from '../../../../data/kubernetes/json.js'
+import { prefixRange } from '../../../../../connection/key-range.js'
+import type { KeyDirectory, PastState } from '../../../../../data/keyspace/source.js'
+import { isEncrypted } from '../../../../../data/kubernetes/envelope.js'
+import { type JsonObject, stringAt } from '../../../../../data/kubernetes/json.js'
 import {
   collectDependents,
   type OwnedObject,
-} from '../../../../data/kubernetes/manifest/dependents.js'
-import { ownersOf } from '../../../../data/kubernetes/manifest/owners.js'
-import { tryParseObject } from '../../../../data/kubernetes/stored-object.js'
-import type { KeyValueView } from '../../../../protocol/etcd/key-value-view.js'
-import type { CommandContext } from '../../../framework/command.js'
+} from '../../../../../data/kubernetes/manifest/dependents.js'
+import { ownersOf } from '../../../../../data/kubernetes/manifest/owners.js'
+import { tryParseObject } from '../../../../../data/kubernetes/stored-object.js'
+import type { KeyValueView } from '../../../../../protocol/etcd/key-value-view.js'
+import type { CommandContext } from '../../../../framework/command.js'
+import { definitionKey, type ExportScope, exportError, possibleRoots } from '../scope.js'
 import { type Container, isTerminating } from './deletion-start.js'
 import { getFirst, requirePermittedKeys } from './permissions.js'
-import { definitionKey, type ExportScope, exportError, possibleRoots } from './scope.js'
 
 export const definitionContainer = ({ prefix }: KeyDirectory, name: string): Container => ({
   label: `the CustomResourceDefinition ${name}`,

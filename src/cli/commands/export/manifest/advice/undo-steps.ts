@@ -1,10 +1,10 @@
 // This module formats the commands for the exported objects that exist, but differ. Server-side
 // apply would keep every field that another manager has added, so they have to be replaced.
-import { recreateArgs } from '../../../../data/kubernetes/manifest/undo.js'
-import type { Candidate } from './candidates.js'
+import { recreateArgs } from '../../../../../data/kubernetes/manifest/undo.js'
+import type { Candidate } from '../read/candidates.js'
+import type { Difference } from '../read/present-state.js'
 import { patchLine, pipeLine } from './kubectl-commands.js'
 import { countObjects, createSectionFormatter, formatObjectName, titled } from './notes.js'
-import type { Difference } from './present-state.js'
 import type { SuggestedExports } from './suggested-exports.js'
 
 export const replaceReason = 'because apply keeps the fields that were added later'

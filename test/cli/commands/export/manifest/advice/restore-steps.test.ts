@@ -4,9 +4,9 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { startSyntheticBackup } from '../../../support/synthetic-backup.js'
-import { run } from '../../framework/run.js'
-import { ownedBy, terminating, useKubernetesStore } from './kubernetes-store.js'
+import { startSyntheticBackup } from '../../../../../support/synthetic-backup.js'
+import { run } from '../../../../framework/run.js'
+import { ownedBy, terminating, useKubernetesStore } from '../kubernetes-store.js'
 
 const { tsctl, exportManifest, currentRevision, put, remove, endpoint } = useKubernetesStore()
 let dir = ''
