@@ -11,7 +11,7 @@ import { readContextBackupHealth } from '../framework/context-backup.js'
 import { parseShortDurationMs } from '../framework/flag-values.js'
 import { surveyMembers } from '../framework/member-survey.js'
 import type { Paint } from '../output/colors.js'
-import { type Column, cellText, columnTitle } from '../output/column.js'
+import { type Column, cellText, columnTitle, hiddenColumnsNote } from '../output/column.js'
 import { createTableCellRenderer } from '../output/display-text.js'
 import { loadTerminal, type Terminal } from '../output/terminal.js'
 import { buildStatusRows, type StatusRow, statusColumns } from './status/rows.js'
@@ -89,8 +89,7 @@ async function printStatus(ctx: CommandContext, reports: readonly MemberView[]):
     const terminal = await loadTerminal(ctx.terminalWidth)
     const { text, omittedTitles } = renderStatusTable(rows, { terminal, paint })
     await ctx.write(text)
-    if (omittedTitles.length > 0)
-      ctx.warn(`columns hidden: ${omittedTitles.join(', ')}; use -w table\n`)
+    if (omittedTitles.length > 0) ctx.warn(hiddenColumnsNote(omittedTitles, 'table'))
   } else await ctx.printRows(statusColumns, [rows], () => undefined)
   if (!printsHealthSummary(ctx)) return
   // In Markdown, a line directly below a table would become a row of that table.
@@ -101,15 +100,7 @@ async function printStatus(ctx: CommandContext, reports: readonly MemberView[]):
 }
 
 /** The columns to drop when the terminal is too narrow, in the order in which they are dropped. */
-const droppableColumns = [
-  'roundTripMs',
-  'quota',
-  'dbSizeInUse',
-  'raftLag',
-  'version',
-  'dbSize',
-  'role',
-]
+const minorNames = ['roundTripMs', 'quota', 'dbSizeInUse', 'raftLag', 'version', 'dbSize', 'role']
 
 const textColumns = statusColumns.filter(({ name }) => name !== 'id')
 
@@ -129,7 +120,7 @@ interface RenderOptions {
 
 /**
  * Renders the status table to fit the terminal. Optional columns without any value are omitted. If
- * the table is still too wide, the problems move to lines below it, and then `droppableColumns` are
+ * the table is still too wide, the problems move to lines below it, and then `minorNames` are
  * dropped.
  */
 function renderStatusTable(
@@ -140,15 +131,19 @@ function renderStatusTable(
     ({ isOptional, value }) => !isOptional || rows.some((row) => value(row) !== undefined),
   )
   const allColumnsFit = fitsTerminal(padCells(visibleColumns, rows), terminal)
-  let columns = allColumnsFit
-    ? visibleColumns
-    : visibleColumns.filter(({ name }) => name !== 'problem')
-  const omittedTitles: string[] = []
-  for (const name of droppableColumns) {
-    if (fitsTerminal(padCells(columns, rows), terminal)) break
-    omittedTitles.push(...columns.filter((column) => column.name === name).map(columnTitle))
-    columns = columns.filter((column) => column.name !== name)
-  }
+  const candidates = visibleColumns.filter(({ name }) => allColumnsFit || name !== 'problem')
+  const [paddedTitles = []] = padCells(candidates, rows)
+  const demands = candidates.map((column, index) => {
+    return { column, name: column.name, width: paddedTitles[index]?.length ?? 0 }
+  })
+  const { shown, dropped } = terminal?.fitColumns(demands, {
+    width: terminal.width,
+    gap: 2,
+    minorNames,
+    keyName: 'name',
+  }) ?? { shown: demands, dropped: [] }
+  const columns = shown.map(({ column }) => column)
+  const omittedTitles = dropped.map(({ column }) => columnTitle(column))
   const lines = padCells(columns, rows).map((cells, position) => {
     const styledCells = cells.map((cell, index) =>
       position > 0 && columns[index]?.name === 'health' ? colorHealthCell(cell, paint) : cell,

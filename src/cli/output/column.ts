@@ -28,6 +28,10 @@ export interface Column<Row> {
 export const columnTitle = ({ name, title }: Pick<Column<never>, 'name' | 'title'>): string =>
   title ?? name.replace(/(?=[A-Z])/g, ' ').toUpperCase()
 
+/** Returns the note for standard error about the columns that do not fit the terminal. */
+export const hiddenColumnsNote = (titles: readonly string[], format: string): string =>
+  `columns hidden: ${titles.join(', ')}; use -w ${format}\n`
+
 /** The functions with which a format renders the bytes and strings in a cell. */
 export interface CellRenderer {
   /** Renders a key or value. */

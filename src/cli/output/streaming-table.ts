@@ -1,100 +1,111 @@
-// This module prints a table to which rows are appended for as long as a watch runs. Lines that
-// have been printed cannot change, so the column widths are fixed from the first rows and the
-// terminal's width. Long cells are truncated, and columns that do not fit are omitted.
+// This module prints a table of events to which rows are appended for as long as a watch runs.
+// Lines that have been printed cannot change, so the column widths are fixed from the first rows
+// and the terminal's width, by the rule in `fitting.ts`.
 
-import { type BoxDrawer, createBoxDrawer, type TableAppearance } from './box.js'
-import { type Column, cellText, columnTitle } from './column.js'
-import { createTableCellRenderer } from './display-text.js'
+import { createBoxDrawer, type TableAppearance } from './box.js'
+import { type Column, cellText, columnTitle, hiddenColumnsNote } from './column.js'
+import { createTableCellRenderer, truncateCell } from './display-text.js'
 import type { Terminal } from './terminal.js'
 
 export interface StreamingTable {
-  /** Returns the lines for these rows, preceded by the header on the first call. */
-  add(rows: readonly unknown[]): string
-  /** Whether any cell has been truncated or any column omitted. */
-  readonly isTruncated: boolean
+  /**
+   * Returns the lines for these rows, preceded by the header on the first call, and a note about
+   * whatever is left out for the first time.
+   */
+  add(rows: readonly unknown[]): { stdout: string; stderr: string }
 }
 
-/**
- * The initial minimum width of a text column, because later keys may be longer than the first. A
- * column becomes narrower only if the table does not fit the terminal.
- */
-const minTextWidth = 24
-const minNumberWidth = 8
-/** The widths of the columns whose cells have a known length. */
-const knownWidths: Readonly<Record<string, number>> = { event: 6, time: 8 }
-
-/**
- * `cellOverhead` is the width that padding and one border add to each cell. `endBorderWidth` is the
- * width of the border that ends the line.
- */
-const [cellOverhead, endBorderWidth] = [3, 1]
-
-interface FittedColumn {
-  readonly column: Column<unknown>
-  readonly title: string
-  width: number
+interface StreamingOptions {
+  readonly hex: boolean
+  /** Whether the user has selected the columns, so that none of them is minor. */
+  readonly isSelection: boolean
+  readonly appearance: TableAppearance
+  readonly terminal: Terminal
 }
+
+/** The width that a column reserves for later rows, whose cells may be longer than the first. */
+const reservedWidths: Readonly<Record<string, number>> = { event: 6, key: 24, lease: 16 }
+const reservedTextWidth = 14
+const reservedNumberWidth = 8
+const minTextWidth = 8
+
+const minorNames = ['createRevision', 'lease', 'version', 'modRevision']
+const textNames = ['key', 'value', 'previous']
+
+/** The widths of ` | ` between two cells, and of `| ` and ` |` around a row. */
+const gap = 3
+const bordersWidth = 4
+
+const truncationNote = 'long values are truncated to fit the terminal; use -w jsonl\n'
 
 export function createStreamingTable(
   columns: readonly Column<unknown>[],
-  { hex, appearance, terminal }: { hex: boolean; appearance: TableAppearance; terminal: Terminal },
+  { hex, isSelection, appearance, terminal }: StreamingOptions,
 ): StreamingTable {
-  const { width, textWidth, truncateText } = terminal
+  const { textWidth } = terminal
   const renderer = createTableCellRenderer({ hex })
   const singleLineCell = (column: Column<unknown>, row: unknown): string =>
-    cellText(column, row, renderer).replaceAll('\n', ' ').trim()
-  let layout: { fitted: readonly FittedColumn[]; drawer: BoxDrawer } | undefined
+    truncateCell(cellText(column, row, renderer))
+      .replaceAll('\n', ' ')
+      .trim()
+  let layout: ReturnType<typeof createLayout> | undefined
   let isTruncated = false
 
-  function fitColumns(rows: readonly unknown[]): FittedColumn[] {
-    const fitted = columns.map((column) => {
+  function createLayout(rows: readonly unknown[]) {
+    const demands = columns.map((column) => {
+      const { name } = column
       const title = columnTitle(column)
-      const widths = rows.map((row) => textWidth(singleLineCell(column, row)))
-      const minWidth =
-        knownWidths[column.name] ?? (column.isLeftAligned ? minTextWidth : minNumberWidth)
-      return { column, title, width: Math.max(title.length, minWidth, ...widths) }
+      const isText = textNames.includes(name)
+      const reserved = reservedWidths[name] ?? (isText ? reservedTextWidth : reservedNumberWidth)
+      const width = rows.reduce<number>(
+        (widest, row) => Math.max(widest, textWidth(singleLineCell(column, row))),
+        Math.max(title.length, reserved),
+      )
+      const minWidth = isText ? Math.max(title.length, minTextWidth) : undefined
+      return { column, name, title, width, minWidth }
     })
-    const totalWidth = (): number =>
-      fitted.reduce((sum, entry) => sum + entry.width + cellOverhead, endBorderWidth)
-    while (totalWidth() > width && fitted.length > 1) {
-      const widest = fitted.reduce((entry, other) => (other.width > entry.width ? other : entry))
-      if (widest.width > Math.max(widest.title.length, minNumberWidth)) widest.width--
-      else fitted.pop()
+    const width = terminal.width - bordersWidth
+    const space = { width, gap, minorNames: isSelection ? [] : minorNames, keyName: 'key' }
+    const { shown, dropped } = terminal.fitColumns(demands, space)
+    // Later keys and values may need the width that is left.
+    const freeWidth = shown.reduce((free, entry) => free - entry.width - gap, width + gap)
+    const texts = shown.filter(({ minWidth }) => minWidth !== undefined)
+    for (const entry of texts) entry.width += Math.max(0, Math.floor(freeWidth / texts.length))
+    const box = {
+      titles: shown.map((entry) => terminal.truncateText(entry.title, entry.width)),
+      widths: shown.map((entry) => entry.width),
+      isLeftAligned: shown.map(({ column }) => column.isLeftAligned ?? false),
+      // A character of two columns may be wider than a column in a very narrow terminal.
+      widthOf: (line: string) => Math.min(textWidth(line), Math.max(1, width)),
     }
-    isTruncated = fitted.length < columns.length
-    return fitted
+    const hiddenTitles = dropped.map(({ title }) => title)
+    return { shown, hiddenTitles, drawer: createBoxDrawer(box, appearance) }
   }
 
-  function createLayout(rows: readonly unknown[]) {
-    const fitted = fitColumns(rows)
-    const titles = fitted.map(({ title }) => title)
-    const widths = fitted.map((entry) => entry.width)
-    const isLeftAligned = fitted.map(({ column }) => column.isLeftAligned ?? false)
-    return {
-      fitted,
-      drawer: createBoxDrawer({ titles, widths, isLeftAligned, widthOf: textWidth }, appearance),
-    }
+  function fitCell(name: string, text: string, width: number): string {
+    if (name === 'key') return terminal.wrapKey(text, width).join('\n')
+    const cell = terminal.truncateText(text, width)
+    isTruncated ||= cell !== text
+    return cell
   }
 
   return {
-    get isTruncated() {
-      return isTruncated
-    },
     add(rows) {
       const isFirst = layout === undefined
+      const wasTruncated = isTruncated
       layout ??= createLayout(rows)
-      const { fitted, drawer } = layout
+      const { shown, hiddenTitles, drawer } = layout
       const lines = rows.map((row) =>
         drawer.drawRow(
-          fitted.map(({ column, width: columnWidth }) => {
-            const fullText = singleLineCell(column, row)
-            const cell = truncateText(fullText, columnWidth)
-            isTruncated ||= cell !== fullText
-            return cell
-          }),
+          shown.map(({ column, name, width }) => fitCell(name, singleLineCell(column, row), width)),
         ),
       )
-      return (isFirst ? drawer.header + drawer.separator : '') + lines.join('')
+      return {
+        stdout: (isFirst ? drawer.header + drawer.separator : '') + lines.join(''),
+        stderr:
+          (isFirst && hiddenTitles.length > 0 ? hiddenColumnsNote(hiddenTitles, 'jsonl') : '') +
+          (isTruncated && !wasTruncated ? truncationNote : ''),
+      }
     },
   }
 }

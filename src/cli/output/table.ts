@@ -44,14 +44,13 @@ export async function createTableFormat(settings: FormatSettings): Promise<Forma
       return { stdout: progressLine(result.response) }
     }
     if (result.kind === 'watch' && terminal !== undefined) {
-      const isFirst = watchTable === undefined
       watchTable ??= createStreamingTable(table.columns, {
         hex: settings.hex,
+        isSelection: Boolean(settings.columns?.length),
         appearance,
         terminal,
       })
-      const stdout = watchTable.add(table.rows)
-      return isFirst && watchTable.isTruncated ? { stdout, stderr: truncationHint } : { stdout }
+      return watchTable.add(table.rows)
     }
     const out = new OutputBuffer({ hex: false })
     const writer = createWriter(table.columns)
@@ -78,8 +77,6 @@ export async function createTableFormat(settings: FormatSettings): Promise<Forma
     },
   }
 }
-
-const truncationHint = 'output is truncated to fit the terminal; use -w jsonl to see all of it\n'
 
 /** The limit on the total size of a table, which is far more than a user can read. */
 const maxTableCharacters = 2 ** 27

@@ -1,9 +1,10 @@
 // This module loads the text measurement functions lazily, so that output to a pipe does not pay
 // for loading them.
+import type * as fitting from './fitting.js'
 import type * as measurement from './text-width.js'
 
 /** The width of a terminal in columns, and the functions that fit text to it. */
-export type Terminal = typeof measurement & { readonly width: number }
+export type Terminal = typeof measurement & typeof fitting & { readonly width: number }
 
 /**
  * Loads the functions that fit text to a terminal of `width` columns. Returns undefined, without
@@ -11,6 +12,5 @@ export type Terminal = typeof measurement & { readonly width: number }
  */
 export async function loadTerminal(width: number | undefined): Promise<Terminal | undefined> {
   if (width === undefined) return undefined
-  const { textWidth, wrapText, truncateText } = await import('./text-width.js')
-  return { width, textWidth, wrapText, truncateText }
+  return { width, ...(await import('./text-width.js')), ...(await import('./fitting.js')) }
 }

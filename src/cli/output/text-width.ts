@@ -17,7 +17,7 @@ const segmenter = new Intl.Segmenter()
 const chunkLength = 512
 
 /** Yields the grapheme clusters: an emoji sequence, or a letter with its accents, stays whole. */
-function* graphemes(text: string): Generator<string> {
+export function* graphemes(text: string): Generator<string> {
   if (/^[\x20-\x7e]*$/.test(text)) return yield* text
   for (let start = 0; start < text.length; ) {
     const chunk = text.slice(start, start + chunkLength)

@@ -2,7 +2,9 @@
 // when invoked as etcdctl, tables have their full width.
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { noPaint } from '../../../src/cli/output/colors.js'
+import { fitColumns, shortenKeys, wrapKey } from '../../../src/cli/output/fitting.js'
 import { createStreamingTable } from '../../../src/cli/output/streaming-table.js'
+import { loadTerminal } from '../../../src/cli/output/terminal.js'
 import { textWidth, truncateText, wrapText } from '../../../src/cli/output/text-width.js'
 import { type EmbeddedServer, startEmbedded } from '../../support/embedded.js'
 import { run } from '../framework/run.js'
@@ -76,26 +78,110 @@ test('status reports the columns that it omits on a narrow terminal', async () =
   const { stdout, stderr } = await tsctl(['status'], { terminal: { columns: 60 } })
   const lines = stripColors(`${stdout}`).split('\n')
   expect(lines.filter((line) => textWidth(line) > 60)).toEqual([])
-  expect(stderr).toMatch(/^columns hidden: ROUND TRIP.*; use -w table$/m)
+  expect(stderr).toMatch(/^columns hidden: .*ROUND TRIP; use -w table$/m)
 })
 
-test('a streaming table keeps its initial column widths', () => {
-  const columns = [
-    { name: 'key', isLeftAligned: true, value: ({ key }: { key: string }) => key },
-    { name: 'revision', value: ({ revision }: { revision: number }) => revision },
+test.each([
+  [80, 'key 30, value 30, size 6, lease 8'],
+  [79, 'key 30, value 30, size 6'],
+  [69, 'key 30, value 30'],
+  [42, 'key 20, value 20'],
+  [21, 'key 21'],
+  [4, 'key 4'],
+])('in %i columns, minor columns are dropped before text is narrowed', (width, expected) => {
+  const demands = [
+    { name: 'key', width: 30, minWidth: 10 },
+    { name: 'value', width: 30, minWidth: 10 },
+    { name: 'size', width: 6 },
+    { name: 'lease', width: 8 },
   ]
-  // The cast is safe because the rows below match these columns.
-  const table = createStreamingTable(columns as never, {
-    hex: false,
-    appearance: { tableStyle: 'ascii', paint: noPaint },
-    terminal: { width: 40, textWidth, wrapText, truncateText },
-  })
-  const first = table.add([{ key: 'a', revision: 1 }])
-  const later = table.add([{ key: 'b'.repeat(50), revision: 12 }])
-  expect(first.split('\n')).toHaveLength(5)
-  expect(later).toBe(`| ${'b'.repeat(23)}… |       12 |\n`)
-  expect(table.isTruncated).toBe(true)
+  const space = { width, gap: 2, minorNames: ['lease', 'size'], keyName: 'key' }
+  const { shown, dropped } = fitColumns(demands, space)
+  expect(shown.map((column) => `${column.name} ${column.width}`).join(', ')).toBe(expected)
+  expect(shown.length + dropped.length).toBe(demands.length)
 })
+
+test.each([
+  [
+    ['/app/checkout/db/host', '/app/checkout/db/port'],
+    ['…ckout/db/host', '…ckout/db/port'],
+  ],
+  [
+    ['/nodes/alpha/status/heartbeat', '/nodes/gamma/status/heartbeat'],
+    ['…/alpha/…tbeat', '…/gamma/…tbeat'],
+  ],
+  [
+    ['/設定/東京/データベース/ホスト', '/設定/大阪/データベース/ホスト'],
+    ['…/東京/…ホスト', '…/大阪/…ホスト'],
+  ],
+  [
+    ['/short', '/a/key/that/is/too/long'],
+    ['/short', '/a/…s/too/long'],
+  ],
+])('shortened keys keep what tells them apart: %j', (keys, expected) => {
+  expect(shortenKeys(keys, 14)).toEqual(expected)
+})
+
+test('keys that differ in several distant places stay distinct and never exceed the width', () => {
+  const filler = '/共通の部分/e\u0301-the-same-in-every-key/'
+  const keys = ['a', 'b'].flatMap((first) =>
+    ['1', '2'].flatMap((second) =>
+      ['x', '界'].map((third) => [first, second, third, ''].join(filler)),
+    ),
+  )
+  for (let width = 0; width <= 50; width++) {
+    const shortened = shortenKeys(keys, width)
+    expect(shortened.filter((key) => textWidth(key) > width)).toEqual([])
+    if (width >= 8) expect(new Set(shortened).size).toBe(keys.length)
+  }
+})
+
+test('a key is wrapped after a slash, and inside a segment only if that is too wide', () => {
+  expect(wrapKey('/app/checkout/db/host', 12)).toEqual(['/app/', 'checkout/db/', 'host'])
+  expect(wrapKey('/a/漢字漢字漢字', 8)).toEqual(['/a/漢字', '漢字漢字'])
+})
+
+test('a streaming table keeps its widths, wraps later keys and reports truncation once', async () => {
+  const columns = ['key', 'value'].map((name) => ({
+    name,
+    isLeftAligned: true,
+    value: (row: unknown) => (row as Record<string, string>)[name],
+  }))
+  const terminal = await loadTerminal(45)
+  if (terminal === undefined) throw new Error('a terminal has a width')
+  const appearance = { tableStyle: 'ascii', paint: noPaint } as const
+  const table = createStreamingTable(columns, {
+    hex: false,
+    isSelection: false,
+    appearance,
+    terminal,
+  })
+  expect(table.add([{ key: 'a', value: '1' }]).stderr).toBe('')
+  const row = { key: '/nodes/alpha/status/heartbeat', value: 'v'.repeat(20) }
+  expect(table.add([row])).toEqual({
+    stdout:
+      '| /nodes/alpha/status/     | vvvvvvvvvvvvv… |\n| heartbeat                |                |\n',
+    stderr: 'long values are truncated to fit the terminal; use -w jsonl\n',
+  })
+  expect(table.add([row]).stderr).toBe('')
+})
+
+test.each([
+  [80, [], 'TIME EVENT KEY VALUE MOD REVISION', 'CREATE REVISION, VERSION, LEASE'],
+  [60, ['--columns=key,lease,version'], 'KEY LEASE VERSION', undefined],
+  [30, ['--columns=version,lease,key'], 'VERSION KEY', 'LEASE'],
+])(
+  'watch in %i columns with %j names the columns that it hides',
+  async (columns, flags, titles, hidden) => {
+    const args = ['watch', '/app/port', '--rev=1', '--count=1', '--time', '-w', 'table', ...flags]
+    const { stdout, stderr } = await tsctl(args, { terminal: { columns } })
+    const lines = stripColors(`${stdout}`).split('\n')
+    expect(lines.filter((line) => textWidth(line) > columns)).toEqual([])
+    expect(lines[1]?.replace(/[| ]+/g, ' ').trim()).toBe(titles)
+    expect(lines[3]).toContain('/app/port')
+    expect(/^columns hidden: (.*); use -w jsonl$/m.exec(stderr)?.[1]).toBe(hidden)
+  },
+)
 
 test('wraps and truncates text by display width', () => {
   expect(textWidth('漢字e\u0301')).toBe(5)

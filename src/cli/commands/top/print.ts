@@ -6,7 +6,7 @@
 
 import { formatLocalTime } from '../../../data/keyspace/time-spec.js'
 import type { CommandContext } from '../../framework/command.js'
-import type { Column } from '../../output/column.js'
+import { type Column, hiddenColumnsNote } from '../../output/column.js'
 import { selectColumns } from '../../output/column-selection.js'
 import { escapeControlCharacters } from '../../output/display-text.js'
 import { hasColumns, UnsupportedFormatError } from '../../output/result.js'
@@ -81,8 +81,10 @@ async function printTable<Row>(
 ): Promise<void> {
   if (ctx.globals.writeOut === 'simple') {
     const { layOutTable } = await import('./text-table.js')
-    const lines = layOutTable(columns, rows, { width: ctx.terminalWidth, hex: ctx.globals.hex })
+    const options = { width: ctx.terminalWidth, hex: ctx.globals.hex }
+    const { lines, hiddenTitles } = layOutTable(columns, rows, options)
     await ctx.write(`${lines.join('\n')}\n`)
+    if (hiddenTitles.length > 0) ctx.warn(hiddenColumnsNote(hiddenTitles, 'table'))
   } else await ctx.printRows(columns, [rows], noSimpleFormat)
   await ctx.write('\n')
 }

@@ -4,14 +4,19 @@ import type { WriteOrder } from '../../../data/keyspace/writes/write-tally.js'
 import type { Paint } from '../../output/colors.js'
 import type { Column } from '../../output/column.js'
 import { displayText } from '../../output/display-text.js'
+import { shortenKey } from '../../output/fitting.js'
 import { humanSize } from '../../output/numbers.js'
-import { textWidth, wrapText } from '../../output/text-width.js'
+import { textWidth } from '../../output/text-width.js'
 import { formatRate } from '../../ui/model/format.js'
+import { formatHints, renderShortcuts, type Shortcut } from '../../ui/terminal/hints.js'
 import {
   alignLeftAndRight,
   escapeToOneLine,
+  lineWidth,
   renderLine,
   type StyledLine,
+  truncateToWidth,
+  wrapWords,
 } from '../../ui/terminal/spans.js'
 import type { TerminalSize } from '../../ui/terminal/state.js'
 import type { Frame } from '../../ui/terminal/view.js'
@@ -23,6 +28,8 @@ import { layOutTable } from './text-table.js'
 
 export interface ScreenState {
   readonly size: TerminalSize
+  /** The name of the context, or else the endpoints. */
+  readonly clusterName: string
   readonly prefix: Buffer
   readonly order: WriteOrder
   readonly hex: boolean
@@ -32,8 +39,12 @@ export interface ScreenState {
   readonly report: Report | undefined
   /** The index of the row in `report.prefixes` that Enter opens. */
   readonly cursor: number
-  /** Whether the findings and their remedies take the place of the tables. */
-  readonly showsFindings: boolean
+  /** The findings with their remedies, or the help, can take the place of the tables. */
+  readonly page: 'tables' | 'findings' | 'help'
+  /** The text that the listed prefixes contain. */
+  readonly filter: string
+  readonly isEditingFilter: boolean
+  readonly isPaused: boolean
 }
 
 export function renderScreen(state: ScreenState, paint: Paint): Frame {
@@ -44,36 +55,89 @@ export function renderScreen(state: ScreenState, paint: Paint): Frame {
   const lines = [renderHeader(state), ...body, ...padding, renderFooter(state)].slice(0, rows)
   return {
     lines: lines.map((line) => [{ column: 0, columns, text: renderLine(line, columns, paint) }]),
-    caret: undefined,
+    caret: state.isEditingFilter ? filterCaret(state) : undefined,
   }
 }
 
-function renderHeader({ prefix, report, order, size }: ScreenState): StyledLine {
-  const title: StyledLine = [
-    ['heading', 'tsctl top'],
-    `  ${prefix.length === 0 ? 'all keys' : displayText(prefix)}`,
+const title = 'tsctl top'
+
+/** The cluster and the prefix come first. The period follows in the longest form that fits. */
+function renderHeader(state: ScreenState): StyledLine {
+  const { clusterName, prefix, report, order, isPaused, size } = state
+  const status = isPaused ? '  PAUSED' : ''
+  const freeWidth = size.columns - title.length - status.length - 4
+  const name = truncateToWidth(escapeToOneLine(clusterName), Math.floor(freeWidth / 2))
+  const keys = prefix.length === 0 ? 'all keys' : displayText(prefix)
+  const left: StyledLine = [
+    ['heading', `${title}  ${name}`],
+    `  ${shortenKey(keys, freeWidth - textWidth(name))}`,
+    ['past', status],
   ]
   const seconds = Math.round((report?.durationMs ?? 0) / 1000)
-  const period = seconds === 0 ? '' : `last ${seconds} s, by ${order}; latencies are p99`
-  return alignLeftAndRight(title, [['faint', period]], size.columns)
+  const period = `last ${seconds} s`
+  const forms = [`${period}, by ${order}; latencies are p99`, `${period}, by ${order}`, period]
+  const form = forms.find(({ length }) => lineWidth(left) + 2 + length <= size.columns)
+  if (seconds === 0 || form === undefined) return left
+  return alignLeftAndRight(left, [['faint', form]], size.columns)
 }
 
-function renderFooter({ order, showsFindings }: ScreenState): StyledLine {
-  const otherOrder = order === 'bytes' ? 'writes' : 'bytes'
-  const keys = showsFindings
-    ? 'f tables  q quit'
-    : `↑↓ select  Enter open  ← back  s sort by ${otherOrder}  f findings  q quit`
-  return [['faint', keys]]
+const shortcuts: readonly Shortcut[] = [
+  ['j k ↓ ↑', 'move down, up'],
+  ['Enter →', 'open the selected prefix'],
+  ['← Esc', 'go back; Esc clears the filter first'],
+  ['/', 'list only the prefixes that contain a text'],
+  ['s', 'sort by bytes or by writes'],
+  ['f', 'show all findings with their remedies'],
+  ['p Space', 'pause or resume the display; measuring continues'],
+  ['Ctrl-Z', 'suspend'],
+  ['q', 'quit'],
+  ['', ''],
+  ['FSYNC', '99th percentile of the time to sync the write-ahead log'],
+  ['COMMIT', '99th percentile of the time to commit to the database'],
+  ['KEYS', 'number of different keys that were written'],
+  ['UNCHANGED', 'share of the writes that stored the same value again'],
+  ['GROWTH/S', 'change in the size of the current keys and values'],
+  ['▁▃▇', 'one bar for each second, the newest on the right'],
+  ['', 'Columns that do not fit the terminal are hidden.'],
+]
+
+const filterLabel = 'Filter: '
+
+/** Returns the end of the filter, so that what is being typed stays visible. */
+const visibleFilter = ({ filter, size }: ScreenState): string =>
+  shortenKey(escapeToOneLine(filter), Math.floor(size.columns / 2))
+
+const filterCaret = (state: ScreenState): Frame['caret'] => ({
+  column: Math.min(state.size.columns - 1, filterLabel.length + textWidth(visibleFilter(state))),
+  row: state.size.rows - 1,
+})
+
+function renderFooter(state: ScreenState): StyledLine {
+  const { page, filter, isEditingFilter, size } = state
+  if (isEditingFilter) return [filterLabel, visibleFilter(state)]
+  const isFiltered = page === 'tables' && filter !== ''
+  const start: StyledLine = isFiltered ? [['past', `${filterLabel}${visibleFilter(state)}  `]] : []
+  const hints = { minor: pageHints(state), essential: ['? help', 'q quit'] }
+  return [...start, ['faint', formatHints(hints, size.columns - lineWidth(start))]]
+}
+
+function pageHints({ page, filter, isPaused }: ScreenState): string[] {
+  const pause = isPaused ? 'p resume' : 'p pause'
+  if (page === 'help') return ['Esc back']
+  if (page === 'findings') return ['f tables', pause]
+  const filterHint = filter === '' ? '/ filter' : 'Esc clear'
+  return [filterHint, pause, 'f findings', 's sort', 'Enter open', '← back', '↑↓ select']
 }
 
 function renderBody(state: ScreenState, height: number): StyledLine[] {
   const { report, size } = state
+  if (state.page === 'help') return [[], ...renderShortcuts(shortcuts)]
   if (report === undefined) return [[], ['Measuring…']]
   const findings = renderFindings(report, {
     width: size.columns,
-    withRemedies: state.showsFindings,
+    withRemedies: state.page === 'findings',
   })
-  if (state.showsFindings) return [[], ...findings]
+  if (state.page === 'findings') return [[], ...findings]
   const members = [...renderMembers(state, report.members), ...renderCalls(report)]
   // The findings get half of the remaining lines, and those that the prefixes do not need.
   const freeHeight = height - members.length - 3
@@ -92,10 +156,6 @@ function renderBody(state: ScreenState, height: number): StyledLine[] {
 /** The width that a table leaves for the sparklines, with the gap before them. */
 const sparklineWidthMin = 7
 
-/** On a narrower screen, the growth would leave too little space for the prefixes. */
-const wideColumnsMin = 100
-const narrowPrefixColumns = prefixColumns.filter(({ name }) => name !== 'growthBytesPerSecond')
-
 /** Shorter titles and cells leave space for a sparkline in 80 columns. */
 const shortMemberColumns = memberColumns.map((column): Column<MemberRow> => {
   if (column.name !== 'dbSize') {
@@ -111,7 +171,7 @@ const shortMemberColumns = memberColumns.map((column): Column<MemberRow> => {
 
 function renderMembers(state: ScreenState, rows: readonly MemberRow[]): StyledLine[] {
   const options = { width: state.size.columns - sparklineWidthMin, hex: state.hex }
-  const [header = '', ...lines] = layOutTable(shortMemberColumns, rows, options)
+  const [header = '', ...lines] = layOutTable(shortMemberColumns, rows, options).lines
   const writeRates = (row: MemberRow | undefined): (number | undefined)[] =>
     state.activities.map(({ members }) => {
       const period = members.find(({ id }) => id === row?.id)
@@ -143,13 +203,15 @@ function renderPrefixes(
   height: number,
 ): StyledLine[] {
   if (state.report?.durationMs === 0) return [['Measuring…']]
-  if (rows.length === 0) return [[['faint', 'No writes were seen.']]]
+  if (rows.length === 0) {
+    const scope = state.filter === '' ? '' : ' to a prefix that matches the filter'
+    return [[['faint', `No writes${scope} were seen.`]]]
+  }
   const { cursor, order, activities } = state
   const first = Math.max(0, cursor - (height - 2))
   const shown = rows.slice(first, first + Math.max(1, height - 1))
   const options = { width: state.size.columns - liveSampleCount - 4, hex: state.hex }
-  const columns = state.size.columns < wideColumnsMin ? narrowPrefixColumns : prefixColumns
-  const [header = '', ...lines] = layOutTable(columns, shown, options)
+  const [header = '', ...lines] = layOutTable(prefixColumns, shown, options).lines
   const rates = (prefix: Buffer | undefined): (number | undefined)[] =>
     activities.map(({ writes: { tally, durationMs } }) =>
       prefix === undefined || durationMs === 0
@@ -201,15 +263,4 @@ function renderFindings(
     ]
   })
   return withRemedies ? [...lines, [], ...coverage] : lines
-}
-
-/** Wraps text between words, and inside a word only if it is wider than a line. */
-function wrapWords(text: string, width: number): string[] {
-  const lines: string[] = []
-  for (const word of text === '' ? [] : escapeToOneLine(text).split(' ')) {
-    const joined = `${lines.at(-1)} ${word}`
-    if (lines.length > 0 && textWidth(joined) <= width) lines[lines.length - 1] = joined
-    else lines.push(...wrapText(word, width))
-  }
-  return lines
 }

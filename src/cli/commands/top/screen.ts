@@ -5,7 +5,9 @@ import { pause } from '../../../connection/retry.js'
 import type { WriteOrder } from '../../../data/keyspace/writes/write-tally.js'
 import { WriteTally } from '../../../data/keyspace/writes/write-tally.js'
 import type { CommandContext } from '../../framework/command.js'
+import { displayText } from '../../output/display-text.js'
 import { createInputDecoder } from '../../ui/terminal/input-decoder.js'
+import { applyEditingKey, createPrompt } from '../../ui/terminal/prompt.js'
 import { type ScreenDeps, screenDeps } from '../../ui/terminal/screen-deps.js'
 import { Terminal } from '../../ui/terminal/terminal.js'
 import type { Event } from '../../ui/terminal/update.js'
@@ -18,7 +20,7 @@ import {
   sumActivities,
 } from './monitor.js'
 import { buildReport, type Ranking, type Report } from './report.js'
-import { renderScreen } from './screen-view.js'
+import { renderScreen, type ScreenState } from './screen-view.js'
 
 interface ScreenOptions extends MonitorOptions {
   readonly ranking: Ranking
@@ -32,16 +34,26 @@ export async function runTopScreen(ctx: CommandContext, options: ScreenOptions):
   const monitor = await ClusterMonitor.start(ctx, options)
   ctx.catchInterrupts()
   try {
-    await new TopScreen(ctx, { ...options, monitor, deps: await screenDeps(ctx) }).run()
+    const clusterName = await describeCluster(ctx)
+    await new TopScreen(ctx, {
+      ...options,
+      monitor,
+      clusterName,
+      deps: await screenDeps(ctx),
+    }).run()
   } finally {
     await monitor.close()
   }
 }
 
+const describeCluster = async (ctx: CommandContext): Promise<string> =>
+  ctx.settings.context?.name ?? (await ctx.endpoints()).join(',').replace(/https?:\/\//g, '')
+
 class TopScreen {
   readonly #ctx: CommandContext
   readonly #deps: ScreenDeps
   readonly #monitor: ClusterMonitor
+  readonly #clusterName: string
   readonly #grouping: ScreenOptions['grouping']
   readonly #terminal: Terminal
   readonly #stop = new AbortController()
@@ -49,19 +61,24 @@ class TopScreen {
   readonly #openedPrefixes: Buffer[] = []
   #order: WriteOrder
   #activities: Activity[] = []
+  /** The periods that stay on the screen while the display is paused. */
+  #pausedActivities: Activity[] | undefined
   #report: Report | undefined
   /** The cursor stays on this prefix when the rows change their order. */
   #selectedPrefix: Buffer | undefined
-  #showsFindings = false
+  #page: ScreenState['page'] = 'tables'
+  #filter = ''
+  #isEditingFilter = false
   #isSuspended = false
 
   constructor(
     ctx: CommandContext,
-    options: ScreenOptions & { monitor: ClusterMonitor; deps: ScreenDeps },
+    options: ScreenOptions & { monitor: ClusterMonitor; clusterName: string; deps: ScreenDeps },
   ) {
     this.#ctx = ctx
     this.#deps = options.deps
     this.#monitor = options.monitor
+    this.#clusterName = options.clusterName
     this.#grouping = options.grouping
     this.#order = options.ranking.order
     this.#terminal = new Terminal(options.deps.keyboard, options.deps.write)
@@ -111,7 +128,7 @@ class TopScreen {
       const isCurrent = observedPrefix === this.#prefix
       this.#activities.push(isCurrent ? activity : withoutWrites(activity))
       this.#activities = this.#activities.slice(-liveSampleCount)
-      this.#updateReport()
+      if (this.#pausedActivities === undefined) this.#updateReport()
       this.#draw()
       if (isCurrent) continue
       observedPrefix = this.#prefix
@@ -123,18 +140,56 @@ class TopScreen {
   async #handle(event: Event, quit: () => void): Promise<void> {
     if (event.what === 'wheel') this.#moveCursor(event.by)
     const key = event.what === 'key' ? event.key : ''
-    if (key === 'q' || key === 'ctrl-c') return quit()
+    if (key === 'ctrl-c' || (key === 'q' && !this.#isEditingFilter)) return quit()
+    if (key === 'ctrl-l') this.#redraw()
+    else if (key === 'ctrl-z') await this.#suspend()
+    else if (!this.#isEditingFilter) this.#handleShortcut(key)
+    else if (event.what === 'pasted') this.#setFilter(this.#filter + event.text.trim())
+    else this.#editFilter(key)
+    this.#draw()
+  }
+
+  #handleShortcut(key: string): void {
     if (key === 'down' || key === 'j') this.#moveCursor(1)
     else if (key === 'up' || key === 'k') this.#moveCursor(-1)
     else if (['enter', 'right', 'l'].includes(key)) this.#open()
+    else if (key === 'escape' && this.#page === 'tables' && this.#filter !== '') this.#setFilter('')
     else if (['left', 'h', 'backspace', 'escape'].includes(key)) this.#goBack()
-    else if (key === 'f') this.#showsFindings = !this.#showsFindings
-    else if (key === 's') {
+    else if (key === 'f') this.#togglePage('findings')
+    else if (key === '?') this.#togglePage('help')
+    else if (key === 'p' || key === ' ') this.#togglePause()
+    else if (key === '/') {
+      this.#page = 'tables'
+      this.#isEditingFilter = true
+    } else if (key === 's') {
       this.#order = this.#order === 'bytes' ? 'writes' : 'bytes'
       this.#updateReport()
-    } else if (key === 'ctrl-l') this.#redraw()
-    else if (key === 'ctrl-z') await this.#suspend()
-    this.#draw()
+    }
+  }
+
+  #togglePage(page: ScreenState['page']): void {
+    this.#page = this.#page === page ? 'tables' : page
+  }
+
+  #togglePause(): void {
+    this.#pausedActivities = this.#pausedActivities ? undefined : [...this.#activities]
+    this.#updateReport()
+  }
+
+  #editFilter(key: string): void {
+    if (key === 'enter' || key === 'escape') this.#isEditingFilter = false
+    if (key === 'escape') this.#setFilter('')
+    // The names of special keys are longer than one character.
+    else if ([...key].length === 1) this.#setFilter(this.#filter + key)
+    else {
+      const edited = applyEditingKey(createPrompt('find', this.#filter), key)
+      if (edited !== undefined) this.#setFilter(edited.text)
+    }
+  }
+
+  #setFilter(filter: string): void {
+    this.#filter = filter
+    this.#updateReport()
   }
 
   #moveCursor(distance: number): void {
@@ -144,29 +199,41 @@ class TopScreen {
 
   #open(): void {
     const prefix = this.#report?.prefixes[this.#cursor]?.prefix
-    if (this.#showsFindings || prefix === undefined || prefix.equals(this.#prefix)) return
+    if (this.#page !== 'tables' || prefix === undefined || prefix.equals(this.#prefix)) return
     this.#openedPrefixes.push(prefix)
     this.#discardWrites()
   }
 
   #goBack(): void {
-    if (this.#showsFindings) this.#showsFindings = false
+    if (this.#page !== 'tables') this.#page = 'tables'
     else if (this.#openedPrefixes.length > 0) {
       this.#selectedPrefix = this.#openedPrefixes.pop()
       this.#discardWrites()
     }
   }
 
-  /** The members' figures do not depend on the prefix, so they stay. */
+  /**
+   * Starts afresh for another prefix, without a filter or a pause. The members' figures do not
+   * depend on the prefix, so they stay.
+   */
   #discardWrites(): void {
+    this.#filter = ''
+    this.#pausedActivities = undefined
     this.#activities = this.#activities.map(withoutWrites)
     this.#updateReport()
   }
 
   #updateReport(): void {
-    const total = sumActivities(this.#activities)
-    const ranking = { order: this.#order, limit: prefixCountMax }
+    const total = sumActivities(this.#pausedActivities ?? this.#activities)
+    const text = this.#filter.toLowerCase()
+    // A filter also finds the prefixes that are written too little to be listed without it.
+    const ranking = { order: this.#order, limit: text === '' ? prefixCountMax : Infinity }
     this.#report = total && buildReport(this.#ctx, total, ranking)
+    if (this.#report === undefined || text === '') return
+    const matches = this.#report.prefixes.filter(
+      ({ prefix }) => prefix !== undefined && displayText(prefix).toLowerCase().includes(text),
+    )
+    this.#report = { ...this.#report, prefixes: matches }
   }
 
   async #suspend(): Promise<void> {
@@ -189,10 +256,14 @@ class TopScreen {
       prefix: this.#prefix,
       order: this.#order,
       hex: this.#ctx.globals.hex,
-      activities: this.#activities,
+      activities: this.#pausedActivities ?? this.#activities,
       report: this.#report,
       cursor: this.#cursor,
-      showsFindings: this.#showsFindings,
+      clusterName: this.#clusterName,
+      page: this.#page,
+      filter: this.#filter,
+      isEditingFilter: this.#isEditingFilter,
+      isPaused: this.#pausedActivities !== undefined,
     }
     this.#terminal.draw(renderScreen(state, this.#deps.paint))
   }

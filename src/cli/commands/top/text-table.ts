@@ -2,8 +2,9 @@
 
 import { type Column, cellText, columnTitle } from '../../output/column.js'
 import { createTableCellRenderer } from '../../output/display-text.js'
+import { fitColumns, shortenKeys } from '../../output/fitting.js'
 import { textWidth } from '../../output/text-width.js'
-import { fitToWidth } from '../../ui/terminal/spans.js'
+import { escapeToOneLine, fitToWidth } from '../../ui/terminal/spans.js'
 
 interface TableOptions {
   /** Without a width, nothing is cut. */
@@ -13,33 +14,52 @@ interface TableOptions {
 
 const gap = '  '
 
-/** The first column is cut to this width before other columns are dropped. */
+/** The first column, which names the row, is not narrowed below this width. */
 const nameWidthMin = 14
 
+/** The minor columns of all tables of `top`, in the order in which they are dropped. */
+const minorNames = [
+  'sentBytesPerSecond',
+  'growthBytesPerSecond',
+  'watchers',
+  'keys',
+  'unchangedPercent',
+]
+
 /**
- * Returns the header and one line for each row, all of the same width. If they are too wide, the
- * first column is cut, and then columns are dropped from the right.
+ * Returns the header and one line for each row, all of the same width, and the titles of the
+ * columns that do not fit.
  */
 export function layOutTable<Row>(
   columns: readonly Column<Row>[],
   rows: readonly Row[],
   { width = Number.POSITIVE_INFINITY, hex }: TableOptions,
-): string[] {
+): { lines: string[]; hiddenTitles: string[] } {
   const renderer = createTableCellRenderer({ hex })
-  const lines = [
-    columns.map(columnTitle),
-    ...rows.map((row) => columns.map((column) => cellText(column, row, renderer) || '-')),
-  ]
-  const [nameWidth = 0, ...widths] = columns.map((_, index) =>
-    lines.reduce((widest, cells) => Math.max(widest, textWidth(cells[index] ?? '')), 0),
-  )
-  const freeWidth = (): number => widths.reduce((free, used) => free - used - gap.length, width)
-  while (widths.length > 1 && freeWidth() < Math.min(nameWidth, nameWidthMin)) widths.pop()
-  const firstWidth = Math.max(1, Math.min(nameWidth, freeWidth()))
-  return lines.map(([name = '', ...cells]) =>
-    [
-      fitToWidth(name, firstWidth),
-      ...widths.map((cellWidth, index) => (cells[index] ?? '').padStart(cellWidth)),
-    ].join(gap),
-  )
+  const demands = columns.map((column, index) => {
+    const title = columnTitle(column)
+    const cells = rows.map((row) => cellText(column, row, renderer) || '-')
+    return {
+      name: column.name,
+      title,
+      cells,
+      width: cells.reduce((widest, cell) => Math.max(widest, textWidth(cell)), title.length),
+      minWidth: index === 0 ? nameWidthMin : undefined,
+    }
+  })
+  const space = { width, gap: gap.length, minorNames, keyName: columns[0]?.name }
+  const { shown, dropped } = fitColumns(demands, space)
+  const paddedColumns = shown.map(({ title, cells, width: columnWidth }, index) => {
+    if (index > 0) return [title, ...cells].map((cell) => cell.padStart(columnWidth))
+    const names = Number.isFinite(width)
+      ? shortenKeys(cells.map(escapeToOneLine), columnWidth)
+      : cells
+    return [title, ...names].map((name) => fitToWidth(name, columnWidth))
+  })
+  return {
+    lines: Array.from({ length: rows.length + 1 }, (_, line) =>
+      paddedColumns.map((cells) => cells[line]).join(gap),
+    ),
+    hiddenTitles: dropped.map(({ title }) => title),
+  }
 }

@@ -3,6 +3,7 @@
 
 import { parentDirectory, splitKey } from '../model/format.js'
 import type { ChangeIntent, Moment } from '../model/protocol.js'
+import type { Shortcut } from './hints.js'
 import { computeLayout } from './layout.js'
 import { applyEditingKey, createPrompt, insertText } from './prompt.js'
 import { selectedChange, selectedChangeIndex } from './queries.js'
@@ -56,22 +57,25 @@ export type MomentPrompt = 'moment' | 'compare'
 export type Transition = State | readonly [State, Effect]
 
 /** The shortcuts and their descriptions, for the help that `?` opens. */
-export const shortcutHelp: readonly (readonly [keys: string, what: string])[] = [
-  ['j k ↓ ↑', 'next, previous; Page and g G for more'],
-  ['Enter →', 'into a level, into a value'],
-  ['← Backspace', 'the level above'],
-  ['/', 'find in names and values, or go to a path'],
-  ['h', 'history: each change and what it did'],
-  ['x', 'deleted keys; Space selects'],
+export const shortcutHelp: readonly Shortcut[] = [
+  ['j k ↓ ↑', 'move down, up'],
+  ['PgDn PgUp g G', 'go to the next page, previous page, first row, last row'],
+  ['Enter →', 'open the prefix or the value'],
+  ['← Backspace', 'go to the parent prefix'],
+  ['/', 'search keys and values, or go to a path'],
+  ['h [ ]', 'show the history; select an earlier, a later change'],
+  ['x', 'list deleted keys; Space selects them'],
   ['b B', 'restore the selection, restore all listed keys'],
-  ['D', 'compare a key or a prefix with another moment'],
-  ['@', 'another moment'],
-  ['c', 'another cluster or backup'],
-  ['e n d u', 'edit, new, delete, undo'],
+  ['D', 'compare a key or a prefix with another revision or time'],
+  ['@', 'go to a revision or time'],
+  ['c', 'switch to another cluster or backup'],
+  ['e n d u', 'edit, create, delete, undo'],
   ['y Y', 'copy the value, copy the key'],
-  ['1 2 3 4', 'keys, space, cluster, access'],
-  ['Esc', 'back'],
-  ['Ctrl-Z  q', 'to the shell for a while, and for good'],
+  ['s', 'reveal a Kubernetes Secret'],
+  ['1 2 3 4', 'switch view: keys, space, cluster, access'],
+  ['Esc', 'go back'],
+  ['Ctrl-Z', 'suspend'],
+  ['q', 'quit'],
 ]
 
 export function handleKeyPress(state: State, keyName: string): Transition {
@@ -236,7 +240,7 @@ const actions: Readonly<Record<string, (state: State) => Transition>> = {
   '@': (state) => withPrompt(state, createPrompt('moment', state.at)),
   h: (state) =>
     selectedKey(state) === undefined
-      ? withMessage(state, 'A prefix has no history: choose a key')
+      ? withMessage(state, 'Select a key to see its history')
       : {
           ...state,
           focus: 'history',
@@ -282,7 +286,7 @@ const actions: Readonly<Record<string, (state: State) => Transition>> = {
   }),
   u: ifWritable((state) => {
     const [lastWrite] = state.writes
-    if (lastWrite === undefined) return withMessage(state, 'Nothing was changed here')
+    if (lastWrite === undefined) return withMessage(state, 'There is nothing to undo')
     return [state, { do: 'plan', intent: { what: 'undo', write: lastWrite.id } }]
   }, 'any'),
   b: ifWritable(restoreSelection),
@@ -388,27 +392,26 @@ function ifWritable(
     if (views === 'keys' && view !== 'keys') return state
     if (sessionInfo.refusal !== undefined) return withMessage(state, sessionInfo.refusal)
     if (sessionInfo.canWrite) return action(state)
-    const otherClusterMessage = 'You can only change the cluster that this screen was started for'
+    const otherClusterMessage = 'Only the cluster that browse was started with can be changed'
     return withMessage(
       state,
-      sessionInfo.kind === 'cluster' ? otherClusterMessage : 'Only a cluster can be changed',
+      sessionInfo.kind === 'cluster' ? otherClusterMessage : 'Backups and files are read-only',
     )
   }
 }
 
 const pastRevisionMessage =
-  'You are viewing a past revision: Esc returns to now, b restores what is shown'
+  'This is a past revision; press Esc to return to now, or b to restore it'
 
 function editSelection(state: State): Transition {
   if (state.at !== undefined) return withMessage(state, pastRevisionMessage)
   const { result } = selectedValue(state)
-  if (result === undefined) return withMessage(state, 'Choose a key to edit')
+  if (result === undefined) return withMessage(state, 'Select a key to edit')
   const { key, stored: value, revision, isText, isMasked, kubectlHint } = result
   if (kubectlHint !== undefined)
     return withMessage(state, `This is a Kubernetes object: ${kubectlHint}`)
-  if (isMasked) return withMessage(state, 'This is a secret: s shows it')
-  if (!isText)
-    return withMessage(state, 'An editor would change this value, because it is not text')
+  if (isMasked) return withMessage(state, 'This is a secret; press s to reveal it')
+  if (!isText) return withMessage(state, 'This value is not text, so it cannot be edited here')
   return [state, { do: 'edit', key, value, draft: state.drafts.get(key)?.value, revision }]
 }
 
@@ -430,7 +433,7 @@ function restoreSelection(state: State): Transition {
   if (entry === undefined || moment === undefined) {
     return withMessage(
       state,
-      'First choose what to restore: x for deleted keys, h for a change, @ for a moment',
+      'Select what to restore first: x deleted keys, h history, @ revision or time',
     )
   }
   const { path, isDirectory } = entry
@@ -474,11 +477,11 @@ function submitNewKey(
   state: State,
   { name, draftKey = '' }: { name: string; draftKey: string | undefined },
 ): State {
-  if (name === '') return withMessage(state, 'A key needs a name')
+  if (name === '') return withMessage(state, 'The key must not be empty')
   const drafts = new Map(state.drafts)
   const draft = drafts.get(draftKey)
   drafts.delete(draftKey)
-  if (drafts.has(name)) return withMessage(state, 'You have an unwritten edit of this key')
+  if (drafts.has(name)) return withMessage(state, 'You have an unsaved edit of this key')
   if (draft !== undefined) drafts.set(name, draft)
   return { ...state, drafts, input: createPrompt('newValue', draft?.value, name) }
 }

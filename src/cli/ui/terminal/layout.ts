@@ -1,7 +1,8 @@
 // This module divides a terminal of a given size into the areas of the terminal UI:
 //
 //     example                                                    area
-//     prod   3 of 3 members well   revision 1759                 header
+//     prod   3 of 3 members healthy  revision 1759               header
+//     ─ /app/ ───────────┬──────────────────────────             current prefix or view
 //     entries            │ the value under the cursor            panes (`height` lines)
 //     ───────────────────┴──────────────────────────
 //     tsctl get /app/mode                                        equivalent command
@@ -22,10 +23,12 @@ export interface Layout {
 /** The minimum terminal width for showing both panes. */
 const minSplitColumns = 80
 
-const headerAndFooterLines = 4
+/** The number of lines above the panes. */
+export const headerLines = 2
+const footerLines = 3
 
 export function computeLayout({ columns, rows }: TerminalSize): Layout {
-  const height = Math.max(1, rows - headerAndFooterLines)
+  const height = Math.max(1, rows - headerLines - footerLines)
   if (columns < minSplitColumns) {
     return {
       height,

@@ -1,10 +1,11 @@
 // This module renders the left pane of the terminal UI: the entries of a directory or the results
 // of a search. A subdirectory is shown with its key count, and a key with a preview of its value.
 
-import { formatCount, formatNumber } from '../model/format.js'
+import { fitColumns } from '../../output/fitting.js'
+import { formatCount } from '../model/format.js'
 import type { DirectoryEntry, Preview } from '../model/protocol.js'
 import { entryGroupAt } from './queries.js'
-import { escapeToOneLine, fitToWidth, type StyledLine, truncateToWidth } from './spans.js'
+import { fitKeys, fitToWidth, type StyledLine, truncateToWidth, widestText } from './spans.js'
 import { cachedResult, listedEntries, type State } from './state.js'
 
 interface PaneSize {
@@ -12,29 +13,43 @@ interface PaneSize {
   readonly height: number
 }
 
+/** The width of a summary that is worth showing, such as `120 keys`. */
+const summaryWidthMin = 8
+
 export function renderListPane(state: State, { columns, height }: PaneSize): StyledLine[] {
   const { search, cursor, list, prefix, focus } = state
   const entries = listedEntries(state).slice(cursor.top, cursor.top + height)
   if (entries.length === 0) return [[' ', ['faint', emptyMessage(state)]]]
   const nameOffset = search === undefined ? prefix.length : 0
-  const labels = entries.map(({ path }) => escapeToOneLine(path.slice(nameOffset)))
-  const widest = Math.max(...labels.map((name) => name.length))
-  const nameColumns = Math.min(widest, Math.max(12, Math.floor(columns * 0.6)))
+  const names = entries.map(({ path }) => path.slice(nameOffset))
+  const demands = [
+    { name: 'name', width: widestText(names), minWidth: 1 },
+    { name: 'summary', width: summaryWidthMin },
+  ]
+  // The cursor takes two columns, and one stays free before the divider.
+  const { shown } = fitColumns(demands, { width: columns - 3, gap: 2, minorNames: ['summary'] })
+  const nameColumns = shown[0]?.width ?? 0
+  const labels = fitKeys(names, nameColumns)
   const lines = entries.map((name, row): StyledLine => {
     const index = cursor.top + row
     const isSelected = index === cursor.index
-    const text = fitToWidth(labels[row] ?? '', nameColumns)
+    const text = labels[row] ?? ''
     const summaryColumns = columns - nameColumns - 5
-    const summary = truncateToWidth(entrySummary(state, name, index), summaryColumns)
+    const summary =
+      shown.length > 1 ? truncateToWidth(entrySummary(state, name, index), summaryColumns) : ''
     const cursorMark = isSelected ? '▸ ' : '  '
     if (isSelected && focus === 'list') {
-      return [['chosen', fitToWidth(`${cursorMark}${text}  ${summary}`, columns)]]
+      return [['chosen', fitToWidth(`${cursorMark}${text}  ${summary}`.trimEnd(), columns)]]
     }
-    return [cursorMark, name.isDirectory ? ['heading', text] : text, '  ', ['faint', summary]]
+    return [
+      cursorMark,
+      name.isDirectory ? ['heading', text] : text,
+      ['faint', summary && `  ${summary}`],
+    ]
   })
   const isAtEnd = cursor.top + entries.length >= list.names.length
   if (search === undefined && list.hasMore && isAtEnd && entries.length < height) {
-    lines.push([['faint', '  … more: / finds them']])
+    lines.push([['faint', '  … more keys; press / to search']])
   }
   return lines
 }
@@ -45,7 +60,7 @@ function emptyMessage({ search, list, sessionInfo, at, prefix }: State): string 
     const scopeText = prefix === '' ? '' : ` below ${prefix}`
     return isDone
       ? `Not found in ${formatCount(scannedCount, 'key')}${scopeText}`
-      : `Looked at ${formatNumber(scannedCount)}…`
+      : `Searched ${formatCount(scannedCount, 'key')}…`
   }
   if (list.problem !== undefined) return list.problem
   if (!list.isLoaded) return 'Reading…'

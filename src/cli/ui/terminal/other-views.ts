@@ -1,7 +1,8 @@
 // This module renders the views of the terminal UI other than the keys view: space usage, cluster
 // health, access control, and the list of sources.
 
-import { wrapText } from '../../output/text-width.js'
+import type { TextStyle } from '../../output/colors.js'
+import { fitColumns } from '../../output/fitting.js'
 import { formatCount, formatDuration, formatNumber, formatSize } from '../model/format.js'
 import type {
   AccessOverview,
@@ -10,7 +11,7 @@ import type {
   MemberHealth,
   SpaceUsage,
 } from '../model/protocol.js'
-import { escapeToOneLine, fitToWidth, type StyledLine } from './spans.js'
+import { fitKeys, fitToWidth, type StyledLine, widestText, wrapWords } from './spans.js'
 import { cachedResult, type State } from './state.js'
 
 export function renderOtherView(state: State): readonly StyledLine[] {
@@ -21,11 +22,15 @@ export function renderOtherView(state: State): readonly StyledLine[] {
         renderSpaceUsage(space, prefix, terminalSize.columns),
       )
     case 'cluster': {
-      const lines = renderResult(cachedResult(state, 'cluster', {}), renderClusterHealth)
+      const lines = renderResult(cachedResult(state, 'cluster', {}), (health) =>
+        renderClusterHealth(state, health),
+      )
       return [...lines, ...renderBackup(state), ...renderFindings(state)]
     }
     case 'access':
-      return renderResult(cachedResult(state, 'access', {}), renderAccessOverview)
+      return renderResult(cachedResult(state, 'access', {}), (access) =>
+        renderAccessOverview(state, access),
+      )
     default:
       return []
   }
@@ -40,9 +45,7 @@ export function renderSourceList(state: State, selectedIndex: number): readonly 
     cachedResult(state, 'sources', {}),
     ({ initialSource, clusters, backups, problem }) => {
       const names: (readonly [name: string, what: string])[] = [
-        ...(initialSource === undefined
-          ? []
-          : [[initialSource, 'where this screen began'] as const]),
+        ...(initialSource === undefined ? [] : [[initialSource, 'opened at startup'] as const]),
         ...clusters.map(({ name, endpoints, isReadOnly }) => {
           return [name, `${endpoints.join(', ')}${isReadOnly ? '  READ ONLY' : ''}`] as const
         }),
@@ -50,10 +53,11 @@ export function renderSourceList(state: State, selectedIndex: number): readonly 
           ({ folder, of: contextName }) => [folder, `the backup of ${contextName}`] as const,
         ),
       ]
-      const columns = Math.min(48, Math.max(...names.map(([name]) => name.length)))
-      const lines = names.map(([name, description], index): StyledLine => {
+      const labels = names.map(([name]) => name)
+      const fitted = fitKeys(labels, Math.min(48, widestText(labels)))
+      const lines = names.map(([, description], index): StyledLine => {
         const cursorMark = index === selectedIndex ? '▸' : ' '
-        const line = `${cursorMark} ${fitToWidth(name, columns)}  ${description}`
+        const line = `${cursorMark} ${fitted[index]}  ${description}`
         return [index === selectedIndex ? ['chosen', line] : line]
       })
       return problem === undefined ? lines : [...lines, [' ', ['bad', problem]]]
@@ -69,6 +73,10 @@ export function renderResult<Result>(
   return result === undefined ? [[' ', ['faint', 'Reading…']]] : render(result)
 }
 
+/** Renders a message on as many lines as it needs, because its end often names the remedy. */
+export const renderParagraph = (state: State, text: string, style: TextStyle): StyledLine[] =>
+  wrapWords(text, state.size.columns - 1).map((line) => [' ', [style, line]])
+
 const barColumns = 20
 
 function renderSpaceUsage(
@@ -77,28 +85,39 @@ function renderSpaceUsage(
   columns: number,
 ): StyledLine[] {
   const largest = Math.max(1, ...entries.map(({ bytes }) => bytes))
-  const width = Math.max(12, columns - barColumns - 32)
-  const lines = entries.map(({ name, keyCount, bytes }): StyledLine => {
-    const bar = '█'.repeat(Math.round((bytes / largest) * barColumns))
-    const size = formatSize(bytes).padStart(8)
-    const metrics = `${size} ${formatCount(keyCount, 'key').padStart(16)}  `
-    return [` ${fitToWidth(name.slice(prefix.length), width)}`, metrics, ['changed', bar]]
+  const names = entries.map(({ name }) => name.slice(prefix.length))
+  const demands = [
+    { name: 'name', width: Math.max(12, widestText(names)), minWidth: 12 },
+    { name: 'size', width: 8 },
+    { name: 'keys', width: 15 },
+    { name: 'bar', width: barColumns },
+  ]
+  const { shown } = fitColumns(demands, { width: columns - 1, gap: 2, minorNames: ['bar', 'keys'] })
+  const labels = fitKeys(names, shown[0]?.width ?? 0)
+  const lines = entries.map(({ keyCount, bytes }, row): StyledLine => {
+    const cells: StyledLine = [
+      ` ${labels[row]}`,
+      formatSize(bytes).padStart(10),
+      formatCount(keyCount, 'key').padStart(17),
+      ['changed', `  ${'█'.repeat(Math.round((bytes / largest) * barColumns))}`],
+    ]
+    return cells.slice(0, shown.length)
   })
   const rest =
-    remainingKeys === 0 ? [] : [[` and ${formatCount(remainingKeys, 'key')} in smaller names`]]
-  const totals = `${formatSize(total.bytes)}  ${formatCount(total.keyCount, 'key')}`
-  const heading = `${prefix || 'All keys'}  ${totals}`
+    remainingKeys === 0 ? [] : [[` and ${formatCount(remainingKeys, 'key')} in smaller entries`]]
+  const heading = `${formatSize(total.bytes)} in ${formatCount(total.keyCount, 'key')}`
   return [[' ', ['heading', heading]], [], ...lines, ...rest]
 }
 
-function renderClusterHealth({ verdict, state, members, samples }: ClusterHealth): StyledLine[] {
-  const style = ({ good: 'good', worse: 'changed', bad: 'bad' } as const)[state]
+function renderClusterHealth(state: State, health: ClusterHealth): StyledLine[] {
+  const { verdict, members, samples } = health
+  const style = ({ good: 'good', worse: 'changed', bad: 'bad' } as const)[health.state]
   return [
-    [' ', [style, verdict]],
+    ...renderParagraph(state, verdict, style),
     [],
-    ...members.map(renderMember),
+    ...renderMembers(state, members),
     [],
-    ...renderSparklines(samples),
+    ...renderSparklines(samples, state.size.columns),
     [],
   ]
 }
@@ -107,36 +126,60 @@ function renderBackup(state: State): StyledLine[] {
   const { result } = cachedResult(state, 'backup', {})
   if (result === undefined) return []
   const style = result.warning === undefined ? 'good' : 'bad'
-  const lines = wrapText(escapeToOneLine(result.summary), state.size.columns - 1)
-  return [
-    ...lines.map((line): StyledLine => [' ', [style, line]]),
-    ...renderBackupLosses(state),
-    [],
-  ]
+  return [...renderParagraph(state, result.summary, style), ...renderBackupLosses(state), []]
 }
 
 /** Lists the ranges of revisions that the backup cannot restore. */
 export const renderBackupLosses = (state: State): StyledLine[] =>
-  (cachedResult(state, 'timeline', {}).result?.backupLosses ?? []).map(({ description }) => [
-    ' ',
-    ['bad', description],
-  ])
+  (cachedResult(state, 'timeline', {}).result?.backupLosses ?? []).flatMap(({ description }) =>
+    renderParagraph(state, description, 'bad'),
+  )
 
-function renderMember(member: MemberHealth): StyledLine {
-  const { name, address, role = '', problem, warnings } = member
-  const identity = ` ${fitToWidth(name, 16)} ${fitToWidth(address, 22)} ${fitToWidth(role, 9)}`
-  if (problem !== undefined) return [identity, ['bad', problem]]
-  const { version = '', size: bytes = 0, raftLag = 0, roundTripMs } = member
-  const time = roundTripMs === undefined ? 'late' : `${roundTripMs.toFixed(1)} ms`
-  const metrics = `${version}  ${formatSize(bytes)}  ${time}  Raft lag ${formatNumber(raftLag)}`
-  return [identity, metrics, ['bad', warnings.map((warning) => `  ${warning}`).join('')]]
+const memberCells: Readonly<Record<string, (member: MemberHealth) => string | undefined>> = {
+  Member: ({ name }) => name,
+  Address: ({ address }) => address,
+  Role: ({ role }) => role,
+  Version: ({ version }) => version,
+  'DB size': ({ size }) => (size === undefined ? undefined : formatSize(size)),
+  'Round trip': ({ roundTripMs, problem }) =>
+    roundTripMs === undefined ? (problem ? undefined : 'slow') : `${roundTripMs.toFixed(1)} ms`,
+  'Raft lag': ({ raftLag }) => (raftLag === undefined ? undefined : formatNumber(raftLag)),
+}
+
+/** Renders a table of the members, and their problems below it. */
+function renderMembers(state: State, members: readonly MemberHealth[]): StyledLine[] {
+  const demands = Object.entries(memberCells).map(([name, cellOf], position) => {
+    const cells = members.map((member) => cellOf(member) || '-')
+    const minWidth = position === 0 ? 12 : undefined
+    return { name, cells, width: widestText([name, ...cells]), minWidth }
+  })
+  const minorNames = ['Version', 'Address', 'Round trip']
+  const { shown } = fitColumns(demands, { width: state.size.columns - 1, gap: 2, minorNames })
+  const fitted = shown.map(({ name, cells, width }) => [
+    fitToWidth(name, width),
+    ...fitKeys(cells, width),
+  ])
+  const format = (line: number): string => ` ${fitted.map((cells) => cells[line]).join('  ')}`
+  return [
+    [['faint', format(0)]],
+    ...members.map((_, row) => [format(row + 1)]),
+    ...members.flatMap(({ name, problem, warnings }) =>
+      (problem === undefined ? warnings : [problem]).flatMap((text) =>
+        renderParagraph(state, `${name}: ${text}`, 'bad'),
+      ),
+    ),
+  ]
 }
 
 const sparklineSamples = 60
 
+/** The width of the label before a sparkline and of the figures after it. */
+const sparklineTextWidth = 48
+
 /** Renders sparklines of the writes per second and of the slowest member's response time. */
-function renderSparklines(samples: readonly HealthSample[]): StyledLine[] {
-  const recentSamples = samples.slice(-sparklineSamples - 1)
+function renderSparklines(samples: readonly HealthSample[], columns: number): StyledLine[] {
+  const barCount = Math.max(1, Math.min(sparklineSamples, columns - sparklineTextWidth))
+  const recentSamples = samples.slice(-barCount - 1)
   const writes = recentSamples.slice(1).map(({ revision, time }, index) => {
     const before = recentSamples[index]
     if (revision === null || before?.revision === null || before === undefined) return undefined
@@ -150,7 +193,7 @@ function renderSparklines(samples: readonly HealthSample[]): StyledLine[] {
   })
   return [
     [
-      ` ${fitToWidth('Writes a second', 20)}`,
+      ` ${fitToWidth('Writes per second', 20)}`,
       ...renderSparkline(writes, (value) => formatNumber(Math.round(value))),
     ],
     [
@@ -167,18 +210,14 @@ function renderSparkline(
   format: (value: number) => string,
 ): StyledLine {
   const last = values.at(-1)
-  if (last === undefined) return [['faint', 'not known yet']]
+  if (last === undefined) return [['faint', 'not measured yet']]
   const largest = Math.max(...values.map((value) => value ?? 0))
   const bars = values.map((value) => {
     // A missing sample leaves a gap instead of being drawn as zero.
     if (value === undefined) return ' '
     return blocks[Math.round((value / Math.max(largest, 1e-9)) * (blocks.length - 1))]
   })
-  return [
-    ['changed', bars.join('')],
-    `  ${format(last)}`,
-    ['faint', `  at most ${format(largest)}`],
-  ]
+  return [['changed', bars.join('')], `  ${format(last)}`, ['faint', `  peak ${format(largest)}`]]
 }
 
 const findingSymbols = {
@@ -189,41 +228,63 @@ const findingSymbols = {
 
 function renderFindings(state: State): StyledLine[] {
   const { result: report } = cachedResult(state, 'findings', {})
-  return (report?.findings ?? []).flatMap(({ step, result, seen, remedy }): StyledLine[] => [
-    [' ', findingSymbols[result], ` ${step}: ${seen}`],
-    ...(remedy === undefined ? [] : [[`   ${remedy}`]]),
-  ])
+  const wrap = (text = ''): string[] => wrapWords(text, state.size.columns - 3)
+  return (report?.findings ?? []).flatMap(({ step, result, seen, remedy }) =>
+    [...wrap(`${step}: ${seen}`), ...wrap(remedy)].map(
+      (line, index): StyledLine => [' ', index === 0 ? findingSymbols[result] : ' ', ` ${line}`],
+    ),
+  )
 }
 
-function renderAccessOverview({
-  isEnabled,
-  problem,
-  users,
-  roles,
-  leases,
-}: AccessOverview): StyledLine[] {
-  const authStatus = isEnabled === undefined ? 'not known' : isEnabled ? 'on' : 'off'
+function renderAccessOverview(
+  state: State,
+  { isEnabled, problem, users, roles, leases }: AccessOverview,
+): StyledLine[] {
+  const authStatus = isEnabled === undefined ? 'unknown' : isEnabled ? 'on' : 'off'
   const grantText = (grant: AccessOverview['roles'][number]['grants'][number]): string => {
     const permission = grant.canRead ? (grant.canWrite ? 'read and write' : 'read') : 'write'
-    return `${permission} ${grant.range === '' ? 'everything' : grant.range}`
+    return `${permission} ${grant.range === '' ? 'all keys' : grant.range}`
   }
   return [
     [' ', ['heading', `Authentication is ${authStatus}`]],
-    ...(problem === undefined ? [] : [[' ', ['bad', problem]] as const]),
+    ...renderParagraph(state, problem ?? '', 'bad'),
     [],
     [' ', ['heading', formatCount(users.length, 'user')]],
-    ...users.map(({ name, roles: userRoles }) => [
-      ` ${fitToWidth(name, 24)} ${userRoles.join(', ')}`,
-    ]),
+    ...renderNamedLists(
+      state,
+      users.map(({ name, roles: held }) => [name, held.join(', ')]),
+    ),
     [],
     [' ', ['heading', formatCount(roles.length, 'role')]],
-    ...roles.map(({ name, grants }) => [
-      ` ${fitToWidth(name, 24)} ${grants.map(grantText).join('; ')}`,
-    ]),
+    ...renderNamedLists(
+      state,
+      roles.map(({ name, grants }) => [name, grants.map(grantText).join('; ')]),
+    ),
     [],
     [' ', ['heading', formatCount(leases.length, 'lease')]],
-    ...leases.map(({ id, secondsLeft, keys }) => [
-      ` ${fitToWidth(id, 24)} ${fitToWidth(formatDuration(secondsLeft), 12)} ${keys.join(', ')}`,
-    ]),
+    ...renderNamedLists(
+      state,
+      leases.map(({ id, secondsLeft, keys }) => [
+        id,
+        `${formatDuration(secondsLeft)}  ${keys.join(', ')}`,
+      ]),
+    ),
   ]
+}
+
+const nameColumns = 24
+
+/** Renders names beside lists, such as the permissions of each role. Long lists are wrapped. */
+function renderNamedLists(
+  { size }: State,
+  rows: readonly (readonly [name: string, list: string])[],
+): StyledLine[] {
+  const names = fitKeys(
+    rows.map(([name]) => name),
+    nameColumns,
+  )
+  return rows.flatMap(([, list], row) => {
+    const [first = '', ...rest] = wrapWords(list, Math.max(12, size.columns - nameColumns - 2))
+    return [[` ${names[row]} ${first}`], ...rest.map((line) => [' '.repeat(nameColumns + 2), line])]
+  })
 }

@@ -1,6 +1,6 @@
 // This module implements the two views of the terminal UI from which keys are restored: the deleted
 // keys of a directory, and the keys that differ between a past moment and now.
-import { textWidth } from '../../output/text-width.js'
+import { fitColumns, shortenKey } from '../../output/fitting.js'
 import {
   describeDeletedList,
   formatDeletionMoment,
@@ -12,8 +12,8 @@ import type { ChangeIntent, Preview } from '../model/protocol.js'
 import { formatMoment } from '../model/timeline-scale.js'
 import { computeLayout } from './layout.js'
 import { formatPreview } from './list-pane.js'
-import { renderBackupLosses, renderResult } from './other-views.js'
-import { escapeToOneLine, fitToWidth, type StyledLine } from './spans.js'
+import { renderBackupLosses, renderParagraph, renderResult } from './other-views.js'
+import { escapeToOneLine, fitKeys, fitToWidth, type StyledLine, widestText } from './spans.js'
 import { cachedResult, type State } from './state.js'
 
 export const changeSymbols = {
@@ -77,8 +77,8 @@ function renderDeletedKeys(state: State): StyledLine[] {
     const selected = new Set(selectedKeys(state))
     return renderTable(state, {
       heading: [
-        [' ', ['heading', `${state.prefix || 'All keys'}  ${summary}`]],
-        ...warnings.map((warning): StyledLine => [' ', ['changed', warning]]),
+        [' ', ['heading', summary ?? '']],
+        ...warnings.flatMap((warning) => renderParagraph(state, warning, 'changed')),
       ],
       titles: ['Deleted', 'Last value'],
       rows: list.rows.map((row) => ({
@@ -91,7 +91,7 @@ function renderDeletedKeys(state: State): StyledLine[] {
 }
 
 function renderChangedKeys(state: State): StyledLine[] {
-  const { prefix, at = '', now } = state
+  const { at = '', now } = state
   const { result: timeline = { observations: [] } } = cachedResult(state, 'timeline', {})
   const describe = (value: Preview | undefined, absence: string): string =>
     value === undefined ? absence : formatPreview(value)
@@ -99,15 +99,12 @@ function renderChangedKeys(state: State): StyledLine[] {
     const count = `${hasMore ? 'more than ' : ''}${formatCount(rows.length, 'key')}`
     const summary = `${count} changed since ${formatMoment(at, timeline, now)}`
     return renderTable(state, {
-      heading: [
-        [' ', ['heading', `${prefix || 'All keys'}  ${summary}`]],
-        ...renderBackupLosses(state),
-      ],
+      heading: [[' ', ['heading', summary]], ...renderBackupLosses(state)],
       titles: ['Then', 'Now'],
       rows: rows.map(({ key, mark = 'changed', oldValue, value }) => ({
         mark: ` ${changeSymbols[mark][1]} `,
         key,
-        cells: [describe(oldValue, '(not there yet)'), describe(value, '(deleted)')],
+        cells: [describe(oldValue, '(did not exist)'), describe(value, '(deleted)')],
       })),
     })
   })
@@ -128,21 +125,32 @@ function renderTable(state: State, { heading, titles, rows }: Table): StyledLine
   const index = cursorIndex(state)
   const top = index - (index % pageRows)
   const page = rows.slice(top, top + pageRows)
-  const nameOf = (key: string): string => key.slice(state.prefix.length)
-  const columnWidth = (texts: readonly string[], share: number): number =>
-    Math.min(
-      Math.floor(columns * share),
-      Math.max(...texts.map((text) => textWidth(escapeToOneLine(text)))),
-    )
-  const nameWidth = columnWidth(['Key', ...page.map(({ key }) => nameOf(key))], 0.4)
-  const cellWidth = columnWidth([titles[0], ...page.map(({ cells }) => cells[0])], 0.25)
-  const format = (name: string, [first, second]: Table['titles']): string =>
-    `${fitToWidth(name, nameWidth)}  ${fitToWidth(first, cellWidth)}  ${second}`
-  const lines = page.map(({ mark, key, cells }, offset): StyledLine => {
-    const text = `${mark} ${format(nameOf(key), cells)}`
+  const names = page.map(({ key }) => key.slice(state.prefix.length))
+  const texts = [
+    ['Key', ...names],
+    [titles[0], ...page.map(({ cells }) => cells[0])],
+    [titles[1], ...page.map(({ cells }) => cells[1])],
+  ]
+  const demands = texts.map((cells, position) => {
+    return { name: String(position), cells, width: widestText(cells), minWidth: 12 }
+  })
+  // The cursor and the mark take six columns.
+  const { shown } = fitColumns(demands, { width: columns - 6, gap: 2, minorNames: [] })
+  const fitted = shown.map(({ cells, width }, position) =>
+    position === 0
+      ? [fitToWidth('Key', width), ...fitKeys(names, width)]
+      : cells.map((cell) => fitToWidth(cell, width)),
+  )
+  const format = (line: number): string =>
+    fitted
+      .map((cells) => cells[line])
+      .join('  ')
+      .trimEnd()
+  const lines = page.map(({ mark }, offset): StyledLine => {
+    const text = `${mark} ${format(offset + 1)}`
     return [top + offset === index ? ['chosen', fitToWidth(`▸ ${text}`, columns)] : `  ${text}`]
   })
-  return [...heading, [['faint', `      ${format('Key', titles)}`]], ...lines]
+  return [...heading, [['faint', `      ${format(0)}`]], ...lines]
 }
 
 /** Returns a note about the keys that were recently deleted below the directory, if any were. */
@@ -151,6 +159,9 @@ export function recentDeletionsNote(state: State): string | undefined {
   const { result } = cachedResult(state, 'deleted', { prefix: state.prefix, isRecent: true })
   const newest = result?.rows[0]
   if (result === undefined || newest === undefined) return undefined
-  const last = `${newest.key} (${formatDeletionMoment(newest, state.now)})`
-  return `x shows ${formatCount(result.count, 'deleted key')}, last ${last}`
+  const start = `x shows ${formatCount(result.count, 'deleted key')}, last `
+  const moment = ` (${formatDeletionMoment(newest, state.now)})`
+  // The note stands in a horizontal line, which takes two columns at each end.
+  const keyWidth = state.size.columns - 4 - start.length - moment.length
+  return start + shortenKey(escapeToOneLine(newest.key), Math.max(12, keyWidth)) + moment
 }

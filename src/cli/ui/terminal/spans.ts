@@ -2,7 +2,8 @@
 // measures, truncates and renders such lines. Widths are in terminal columns, of which a character
 // can take zero, one or two.
 import type { Paint, TextStyle } from '../../output/colors.js'
-import { textWidth, truncateText } from '../../output/text-width.js'
+import { shortenKeys } from '../../output/fitting.js'
+import { textWidth, truncateText, wrapText } from '../../output/text-width.js'
 import { escapeInvisible } from '../model/format.js'
 
 export type Span = string | readonly [ink: TextStyle, text: string]
@@ -46,6 +47,25 @@ export function truncateToWidth(text: string, columns: number): string {
 export function fitToWidth(text: string, columns: number): string {
   const truncated = truncateToWidth(escapeToOneLine(text), columns)
   return truncated + ' '.repeat(Math.max(0, columns - textWidth(truncated)))
+}
+
+/** Escapes the keys of a list, and shortens or pads each to exactly `columns`. */
+export const fitKeys = (keys: readonly string[], columns: number): string[] =>
+  shortenKeys(keys.map(escapeToOneLine), columns).map((key) => fitToWidth(key, columns))
+
+/** Returns the width of the widest of `texts` once they are escaped. */
+export const widestText = (texts: readonly string[]): number =>
+  Math.max(0, ...texts.map((text) => lineWidth([text])))
+
+/** Wraps text between words, and inside a word only if it is wider than a line. */
+export function wrapWords(text: string, width: number): string[] {
+  const lines: string[] = []
+  for (const word of text === '' ? [] : escapeToOneLine(text).split(' ')) {
+    const joined = `${lines.at(-1)} ${word}`
+    if (lines.length > 0 && textWidth(joined) <= width) lines[lines.length - 1] = joined
+    else lines.push(...wrapText(word, width))
+  }
+  return lines
 }
 
 /**

@@ -217,7 +217,8 @@ const searchEntries = ({ rows }: Search): readonly DirectoryEntry[] => {
 }
 const entriesByRows = new WeakMap<readonly Row[], readonly DirectoryEntry[]>()
 
-export const resumeHint = ({ isNew }: Draft): string => `${isNew ? 'n' : 'e'} resumes your edit`
+export const resumeHint = ({ isNew }: Draft): string =>
+  `press ${isNew ? 'n' : 'e'} to resume your edit`
 
 export const draftOfPlan = ({ drafts }: State, planId: number): Draft | undefined =>
   [...drafts.values()].find((draft) => draft.planId === planId)

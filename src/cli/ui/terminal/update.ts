@@ -4,7 +4,7 @@
 import { formatCount } from '../model/format.js'
 import type { LiveUpdate, Plan, SearchBatch, SessionInfo, WriteResult } from '../model/protocol.js'
 import { applyRevision, handleKeyPress, type MomentPrompt, type Transition } from './actions.js'
-import { computeLayout } from './layout.js'
+import { computeLayout, headerLines } from './layout.js'
 import { insertText } from './prompt.js'
 import { isRestoreView, moveRowCursor } from './restore-views.js'
 import {
@@ -124,13 +124,15 @@ export function update(state: State, event: Event): Transition {
 function handleClick(state: State, { column, row }: { column: number; row: number }): Transition {
   const { isSplit, listWidth, height } = computeLayout(state.size)
   const isOnList =
-    row > 0 && row <= height && (isSplit ? column < listWidth : state.focus === 'list')
+    row >= headerLines &&
+    row < headerLines + height &&
+    (isSplit ? column < listWidth : state.focus === 'list')
   // Ignore clicks while something covers the list or a prompt is open.
   const { view, plan, input, isHelpOpen, sourceCursor } = state
   const isListActive =
     plan === undefined && input === undefined && !isHelpOpen && sourceCursor === undefined
   if (view !== 'keys' || !isListActive || !isOnList) return state
-  const index = state.cursor.top + row - 1
+  const index = state.cursor.top + row - headerLines
   // A click on the selected entry opens it.
   if (index === state.cursor.index) return handleKeyPress(state, 'enter')
   return withCursor({ ...state, focus: 'list' }, index)
@@ -165,7 +167,7 @@ function withEdit(state: State, event: Event & { what: 'edited' }): Transition {
   const draft = { value, isNew, planId: 'problem' in outcome ? undefined : outcome.id }
   const next = { ...state, drafts: new Map(state.drafts).set(key, draft) }
   if (!('problem' in outcome)) return update(next, { what: 'planned', plan: outcome })
-  return { ...next, message: `Not written, ${resumeHint(draft)}: ${outcome.problem}` }
+  return { ...next, message: `Not written (${resumeHint(draft)}): ${outcome.problem}` }
 }
 
 function withWriteResult(
@@ -176,11 +178,11 @@ function withWriteResult(
   const count = result.writtenCount + result.deletedCount
   const drafts = draftsWithout(state, planId)
   const draft = draftOfPlan(state, planId)
-  const draftNote = draft === undefined ? '' : `, ${resumeHint(draft)}`
+  const draftNote = draft === undefined ? '' : `; ${resumeHint(draft)}`
   const outcome =
     count === 0
       ? `Nothing was written${draftNote}`
-      : `${title}: done at revision ${revision}, u undoes it`
+      : `${title}: done at revision ${revision}; press u to undo`
   const skippedTexts = skippedKeys.map(({ key, reason }) => `${key} ${skipReasons[reason]}`)
   const othersText =
     skippedKeys.length > 1 ? ` and ${formatCount(skippedKeys.length - 1, 'other key')}` : ''

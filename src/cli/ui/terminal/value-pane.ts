@@ -1,5 +1,6 @@
 // This module renders the right pane of the terminal UI. For a key it shows the value, or a diff
 // between two revisions, above the history. For a directory it shows the entries.
+import { shortenKey } from '../../output/fitting.js'
 import { wrapText } from '../../output/text-width.js'
 import { formatCount, formatNumber, formatSize, formatTime } from '../model/format.js'
 import type {
@@ -11,7 +12,7 @@ import type {
 } from '../model/protocol.js'
 import { historyHeight } from './layout.js'
 import { selectedChangeBounds, selectedChangeIndex } from './queries.js'
-import { alignLeftAndRight, escapeToOneLine, type StyledLine } from './spans.js'
+import { alignLeftAndRight, escapeToOneLine, fitKeys, type StyledLine, wrapWords } from './spans.js'
 import { cachedResult, type State, selectedEntry } from './state.js'
 
 interface PaneSize {
@@ -30,14 +31,23 @@ export function renderValuePane(state: State, pane: PaneSize): StyledLine[] {
  * Wraps an error message instead of truncating it, because its end explains how to fix the problem.
  */
 const renderProblem = (problem: string, columns: number): StyledLine[] =>
-  wrapText(escapeToOneLine(problem), columns).map((line) => [['bad', line]])
+  wrapWords(problem, columns).map((line) => [['bad', line]])
 
-function renderDirectory(state: State, prefix: string, { columns }: PaneSize): StyledLine[] {
+function renderDirectory(
+  state: State,
+  prefix: string,
+  { columns, height }: PaneSize,
+): StyledLine[] {
   const params = { prefix, after: undefined, at: state.at }
   const { result, problem } = cachedResult(state, 'names', params)
   if (problem !== undefined) return renderProblem(problem, columns)
-  return (result?.names ?? []).map(({ path, isDirectory }) => {
-    const name = path.slice(prefix.length)
+  const entries = (result?.names ?? []).slice(0, height)
+  const names = fitKeys(
+    entries.map(({ path }) => path.slice(prefix.length)),
+    columns,
+  )
+  return entries.map(({ isDirectory }, row) => {
+    const name = names[row]?.trimEnd() ?? ''
     return [isDirectory ? ['heading', name] : name]
   })
 }
@@ -81,7 +91,8 @@ function renderKeyHeader(
       : [value.kind, formatSize(value.size), `revision ${value.revision}`]
           .concat(value.lease === undefined ? [] : [`lease ${value.lease.id}`])
           .join('  ')
-  return alignLeftAndRight([['heading', key]], [['faint', metadata]], columns)
+  const title = shortenKey(escapeToOneLine(key), columns)
+  return alignLeftAndRight([['heading', title]], [['faint', metadata]], columns)
 }
 
 /**
@@ -98,13 +109,15 @@ function renderValue(value: ValueDetails | undefined, columns: number): readonly
   const cached = wrappedLinesCache.get(value)
   if (cached?.columns === columns) return cached.lines
   const { decoded, stored, isTruncated, isMasked } = value
-  const text = isMasked ? 'This is a secret: s shows it' : (decoded ?? stored).replace(/\n$/, '')
+  const text = isMasked
+    ? 'This is a secret; press s to reveal it'
+    : (decoded ?? stored).replace(/\n$/, '')
   const lines: StyledLine[] = text
     .split('\n')
     .flatMap((line) => wrapText(escapeToOneLine(line), columns))
     .map((line) => [line])
   if (isTruncated && decoded === undefined)
-    lines.push([['faint', 'The rest is not shown: the command below prints it']])
+    lines.push([['faint', 'Truncated; the command below prints all of it']])
   wrappedLinesCache.set(value, { columns, lines })
   return lines
 }
@@ -121,9 +134,9 @@ function renderDiff(
 
 function formatDiffHeading({ from, to }: ValueComparison): string {
   if (from === to)
-    return from === 0 ? 'It did not exist at either moment' : `No change: revision ${from}`
+    return from === 0 ? 'The key did not exist at either revision' : `No change: revision ${from}`
   const [older, newer] = [from, to].map((revision) =>
-    revision === 0 ? 'not there' : `revision ${revision}`,
+    revision === 0 ? 'did not exist' : `revision ${revision}`,
   )
   return `${older} → ${newer}`
 }

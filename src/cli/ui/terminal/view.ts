@@ -1,14 +1,16 @@
 // This module renders the state of the terminal UI as a frame of lines. It is pure: the same state
 // always gives the same frame, and `Terminal` writes only the parts that have changed.
 import type { Paint } from '../../output/colors.js'
+import { shortenKey } from '../../output/fitting.js'
 import { textWidth } from '../../output/text-width.js'
 import { equivalentCommand } from '../model/equivalent-command.js'
 import { formatCount, formatNumber } from '../model/format.js'
 import type { Plan } from '../model/protocol.js'
 import { shortcutHelp } from './actions.js'
+import { formatHints, renderShortcuts } from './hints.js'
 import { computeLayout } from './layout.js'
 import { renderListPane } from './list-pane.js'
-import { renderOtherView, renderSourceList } from './other-views.js'
+import { renderOtherView, renderParagraph, renderSourceList } from './other-views.js'
 import { selectedChangeBounds } from './queries.js'
 import {
   changeSymbols,
@@ -19,10 +21,12 @@ import {
 import {
   alignLeftAndRight,
   escapeToOneLine,
-  fitToWidth,
+  fitKeys,
   lineWidth,
   renderLine,
   type StyledLine,
+  widestText,
+  wrapWords,
 } from './spans.js'
 import { cachedResult, type Prompt, type State, selectedKey } from './state.js'
 import { renderValuePane } from './value-pane.js'
@@ -52,6 +56,7 @@ export function renderFrame(state: State, paint: Paint): Frame {
   const footer = renderFooter(state)
   const lines = [
     fullWidth(renderHeader(state)),
+    fullWidth(renderLocation(state)),
     ...renderBody(state, paint),
     fullWidth(renderRule(state)),
     fullWidth([['faint', ` ${currentCommand(state)}`]]),
@@ -87,28 +92,30 @@ function renderBody(state: State, paint: Paint): LineSegment[][] {
  * the list of clusters and backups, or a view other than the keys view.
  */
 function renderOverlay(state: State): readonly StyledLine[] | undefined {
-  if (state.isHelpOpen)
-    return shortcutHelp.map(([keys, description]) => [` ${fitToWidth(keys, 13)} ${description}`])
-  if (state.plan !== undefined) return renderPlan(state.plan)
+  if (state.isHelpOpen) return renderShortcuts(shortcutHelp)
+  if (state.plan !== undefined) return renderPlan(state, state.plan)
   if (state.sourceCursor !== undefined) return renderSourceList(state, state.sourceCursor)
   if (isRestoreView(state)) return renderRestoreView(state)
   return state.view === 'keys' ? undefined : renderOtherView(state)
 }
 
-function renderPlan(plan: Plan): StyledLine[] {
+function renderPlan(state: State, plan: Plan): StyledLine[] {
   const { title, items, writtenCount, deletedCount, notes, refusal } = plan
   const omittedCount = writtenCount + deletedCount - items.length
+  const { columns } = state.size
+  const keys = items.map(({ key }) => key)
+  const labels = fitKeys(keys, Math.min(widestText(keys), columns - 3))
   return [
-    [' ', ['heading', title]],
+    ...renderParagraph(state, title, 'heading'),
     [],
-    ...items.map(({ key, mark, summary }): StyledLine => {
-      return [' ', changeSymbols[mark], ` ${key}  `, ['faint', summary]]
+    ...items.map(({ mark, summary }, row): StyledLine => {
+      return [' ', changeSymbols[mark], ` ${labels[row]?.trimEnd()}`, ['faint', `  ${summary}`]]
     }),
     ...(omittedCount > 0 ? [[`   and ${formatNumber(omittedCount)} more`]] : []),
     ...(items.length === 0 ? [[' Nothing would change.']] : []),
     [],
-    ...notes.map((note) => [` ${note}`]),
-    ...(refusal === undefined ? [] : [[' ', ['bad', `Refused: ${refusal}`]] as const]),
+    ...notes.flatMap((note) => wrapWords(note, columns - 1)).map((line) => [` ${line}`]),
+    ...(refusal === undefined ? [] : renderParagraph(state, `Refused: ${refusal}`, 'bad')),
   ]
 }
 
@@ -135,9 +142,36 @@ function renderHeader(state: State): StyledLine {
   return alignLeftAndRight(left, [`${guards.join('  ')} `], size.columns)
 }
 
+/** Renders the line above the panes, which names the view and the current prefix. */
+function renderLocation(state: State): StyledLine {
+  const [label, prefix] = describeLocation(state)
+  const path = shortenKey(escapeToOneLine(prefix), state.size.columns - label.length - 4)
+  const start: StyledLine = [
+    ['faint', '─'],
+    ['heading', ` ${label}${path} `],
+  ]
+  return [...start, ['faint', horizontalRule(state, '┬').slice(lineWidth(start))]]
+}
+
+function describeLocation(state: State): [label: string, prefix: string] {
+  const { view, prefix, search } = state
+  if (state.isHelpOpen) return ['Shortcuts', '']
+  if (state.plan !== undefined) return ['Preview', '']
+  if (state.sourceCursor !== undefined) return ['Clusters and backups', '']
+  if (view === 'cluster') return ['Cluster', '']
+  if (view === 'access') return ['Access', '']
+  const labels = {
+    keys: search?.text === undefined ? '' : 'Search results: ',
+    space: 'Space: ',
+    deleted: 'Deleted keys: ',
+    changes: 'Changed keys: ',
+  }
+  return [labels[view], prefix || (labels[view] === '' ? 'All keys' : 'all prefixes')]
+}
+
 /** Renders the line below the panes, which also mentions recently deleted keys. */
 function renderRule(state: State): StyledLine {
-  const rule = horizontalRule(state)
+  const rule = horizontalRule(state, '┴')
   const note = state.view === 'keys' && state.plan === undefined && recentDeletionsNote(state)
   if (!note) return [['faint', rule]]
   const start: StyledLine = [
@@ -147,13 +181,10 @@ function renderRule(state: State): StyledLine {
   return [...start, ['faint', rule.slice(lineWidth(start))]]
 }
 
-function horizontalRule({
-  size,
-  view: currentView,
-  plan,
-  isHelpOpen,
-  sourceCursor,
-}: State): string {
+function horizontalRule(
+  { size, view: currentView, plan, isHelpOpen, sourceCursor }: State,
+  junction: string,
+): string {
   const { isSplit, listWidth } = computeLayout(size)
   const rule = '─'.repeat(size.columns)
   if (
@@ -165,7 +196,7 @@ function horizontalRule({
   ) {
     return rule
   }
-  return `${rule.slice(0, listWidth)}┴${rule.slice(listWidth + 1)}`
+  return `${rule.slice(0, listWidth)}${junction}${rule.slice(listWidth + 1)}`
 }
 
 /** Returns the tsctl command that prints what the UI currently shows. */
@@ -193,19 +224,31 @@ export function currentCommand(state: State): string {
 }
 
 const promptLabels: Readonly<Record<Prompt['what'], string>> = {
-  find: 'Find, or /path:',
-  moment: 'Moment (a revision, 14:05, 20m; empty: now):',
-  compare: 'Compare with (a revision, 14:05, 20m):',
+  find: 'Search text or /path:',
+  moment: 'Go to revision or time (14:05, 20m; empty for now):',
+  compare: 'Compare with revision or time (14:05, 20m):',
   newKey: 'New key:',
   newValue: 'Value:',
 }
 
-const keysHints =
-  '? help  / find  x deleted  h history  e edit  n new  d delete  u undo  D diff  @ moment  q quit'
+/** The hints of each view, the most important first. */
+const viewHints: Readonly<Record<State['view'], readonly string[]>> = {
+  keys: [
+    ...['/ find', 'x deleted', 'h history', 'e edit', 'n new', 'd delete'],
+    ...['u undo', 'D diff', '@ revision'],
+  ],
+  deleted: ['Space select', 'b restore', 'B restore all', 'Esc back', 'Enter history', 'u undo'],
+  changes: ['b restore', 'B restore all', 'Esc back to now', 'Enter open', 'u undo'],
+  space: ['↑↓ scroll', 'Esc back', 'c switch cluster'],
+  cluster: ['↑↓ scroll', 'Esc back', 'c switch cluster'],
+  access: ['↑↓ scroll', 'Esc back', 'c switch cluster'],
+}
 
-const viewHints: Readonly<Partial<Record<State['view'], string>>> = {
-  deleted: 'Space select  b restore selected  B restore all  Enter history  u undo  Esc back',
-  changes: 'b restore key  B restore all  Enter open  1 all keys then  u undo  Esc back to now',
+function hintLine({ view, isHelpOpen, sourceCursor, size }: State): string {
+  if (isHelpOpen) return 'Press any key to close the help'
+  if (sourceCursor !== undefined) return '↑↓ select  Enter open  Esc back'
+  const hints = { minor: viewHints[view], essential: ['1-4 views', '? help', 'q quit'] }
+  return formatHints(hints, size.columns - 1)
 }
 
 function renderFooter(state: State): { line: StyledLine; caret?: number } {
@@ -213,15 +256,13 @@ function renderFooter(state: State): { line: StyledLine; caret?: number } {
   if (input !== undefined) return renderPrompt(input, state.size.columns)
   if (plan !== undefined) return { line: [' ', ['heading', confirmationPrompt(plan)]] }
   return {
-    line: [
-      message === undefined ? ['faint', ` ${viewHints[state.view] ?? keysHints}`] : ` ${message}`,
-    ],
+    line: [message === undefined ? ['faint', ` ${hintLine(state)}`] : ` ${message}`],
   }
 }
 
 function confirmationPrompt({ writtenCount, deletedCount, refusal }: Plan): string {
   const count = writtenCount + deletedCount
-  if (refusal !== undefined || count === 0) return 'Esc goes back'
+  if (refusal !== undefined || count === 0) return 'Press Esc to go back'
   return `${deletedCount === count ? 'Delete' : 'Write'} ${formatCount(count, 'key')}? [y/N]`
 }
 

@@ -66,7 +66,7 @@ test('finds a key by its value, restores an old value, and undoes the restore', 
   screen.type('b')
   await screen.waitForScreen(/~ \/app\/mode {2}broken → live[\s\S]*Write 1 key\? \[y\/N\]/)
   screen.type('y')
-  await screen.waitForScreen(/done at revision \d+, u undoes it/)
+  await screen.waitForScreen(/done at revision \d+; press u to undo/)
   expect(await run('get', '/app/mode', '--print-value-only')).toBe('live\n')
   screen.type('u')
   await screen.waitForScreen(/Undo: .*[\s\S]*live → broken/)
@@ -114,11 +114,11 @@ test('keeps an edit that conflicts with another client, and resumes it', async (
   await screen.waitForScreen(/base → mine[\s\S]*Write 1 key/)
   await run('put', 'k', 'theirs')
   screen.type('y')
-  await screen.waitForScreen(/text {2}6 B[\s\S]*Nothing was written, e resumes your edit/)
+  await screen.waitForScreen(/text {2}6 B[\s\S]*Nothing was written; press e to resume your edit/)
   screen.type('e')
   await screen.waitForScreen(/theirs → mine[\s\S]*Write 1 key/)
   screen.type('\r')
-  await screen.waitForScreen(/Nothing was changed; e resumes/)
+  await screen.waitForScreen(/Nothing was changed; press e to resume/)
   screen.type('q')
   await screen.ended
   const [, file = ''] = /it is kept in (\S+)/.exec(screen.normalScreenText()) ?? []
@@ -132,7 +132,7 @@ test('keeps the whole value of a new key whose name is taken, for another name',
   await screen.waitForScreen(/▸ k/)
   const value = 'mine'.repeat(2000)
   screen.type(`nk\r\x1b[200~${value}\x1b[201~\r`)
-  await screen.waitForScreen(/Not written, n resumes your edit: this key already exists/)
+  await screen.waitForScreen(/Not written \(press n to resume your edit\): this key already exists/)
   screen.type('n2\r\r')
   await screen.waitForScreen(/\+ k2 {2}mine[\s\S]*Write 1 key/)
   screen.type('y')
@@ -175,7 +175,7 @@ test('a click selects a row only while the list is visible', async () => {
   for (const name of ['a', 'b', 'c']) await run('put', name, `of ${name}`)
   const screen = startBrowse()
   await screen.waitForScreen(/▸ a +of a/)
-  const [onB, onC] = ['\x1b[<0;3;3M', '\x1b[<0;3;4M']
+  const [onB, onC] = ['\x1b[<0;3;4M', '\x1b[<0;3;5M']
   screen.type('?')
   await screen.waitForScreen(/another cluster or backup/)
   screen.paste(onC)
@@ -226,7 +226,7 @@ test('refuses to modify a snapshot file', async () => {
   const screen = startBrowse(['--from', file])
   await screen.waitForScreen(/READ ONLY[\s\S]*▸ k +v/)
   screen.type('d')
-  await screen.waitForScreen(/Only a cluster can be changed/)
+  await screen.waitForScreen(/Backups and files are read-only/)
 })
 
 test('the c key switches to another context and back', async () => {
@@ -237,15 +237,15 @@ test('the c key switches to another context and back', async () => {
   const screen = startBrowse([], defaultSize, home)
   await screen.waitForScreen(/▸ k +v/)
   screen.type('c')
-  await screen.waitForScreen(/where this screen began\n {2}prod .*READ ONLY/)
+  await screen.waitForScreen(/opened at startup\n {2}prod .*READ ONLY/)
   screen.type('j\r')
-  await screen.waitForScreen(/READ ONLY\n▸ k +v/)
+  await screen.waitForScreen(/READ ONLY\n.*\n▸ k +v/)
   screen.type('d')
   await screen.waitForScreen(/is read-only/)
   screen.type('c')
-  await screen.waitForScreen(/▸ .*where this screen began/)
+  await screen.waitForScreen(/▸ .*opened at startup/)
   screen.type('\r')
-  await screen.waitForScreen(/^(?!.*READ ONLY).*\n▸ k +v/)
+  await screen.waitForScreen(/^(?!.*READ ONLY).*\n.*\n▸ k +v/)
 })
 
 test('does not interpret the password for another cluster as key commands', async () => {

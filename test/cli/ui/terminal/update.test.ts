@@ -65,7 +65,7 @@ function pageEvent(afterKey: string | undefined, first: number, hasMore: boolean
 
 test('scrolls down and up with the keys of a pager', () => {
   const keys = ['ctrl-f', 'ctrl-d', 'ctrl-b'].map((key): Event => ({ what: 'key', key }))
-  expect(stateAfter([pageEvent(undefined, 1000, true), ...keys]).cursor.index).toBe(20)
+  expect(stateAfter([pageEvent(undefined, 1000, true), ...keys]).cursor.index).toBe(19)
 })
 
 test('jumps to the last or first key of a large directory with one request', () => {
