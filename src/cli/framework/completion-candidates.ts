@@ -177,7 +177,9 @@ function positionalCandidates(
   if (command === 'auth can-i') return toCandidates(['read', 'write'])
   if (/^context (set|use|show|remove)$/.test(command)) return 'contexts'
   if (/^(member (remove|replace|update|promote)|move-leader)$/.test(command)) return 'members'
-  return /^(du|edit|env|export|find|history|ls|put|rollback|wait|watch)$/.test(command)
+  return /^(browse|du|edit|env|export|find|history|ls|put|rollback|top|ui|wait|watch)$/.test(
+    command,
+  )
     ? 'keys'
     : []
 }

@@ -13,7 +13,7 @@ export const bash = (name: ProgramName): string =>
   `# bash completion for ${name}: source <(${name} completion bash)
 _${name}() {
   local word about before=("\${COMP_WORDS[@]:1:COMP_CWORD-1}")
-  if [[ \${COMP_WORDS[COMP_CWORD]} == [=:] ]]; then before+=("\${COMP_WORDS[COMP_CWORD]}"); fi
+  if [[ \${COMP_WORDS[COMP_CWORD]} =~ ^[=:]+$ ]]; then before+=("\${COMP_WORDS[COMP_CWORD]}"); fi
   COMPREPLY=()
   while IFS=$'\\t' read -r word about; do
     if [[ $word == '*' ]]; then COMPREPLY+=($(compgen -f -- "$2"))
@@ -72,6 +72,7 @@ complete -c ${name} -f -a '(__${name}_offers)'
 /**
  * Returns the PowerShell script. The script wraps the arguments in `@()`, because a single argument
  * would otherwise be a string instead of an array, and would be passed character by character.
+ * On Windows, the output of a program is not read as UTF-8 unless the script asks for that.
  */
 export const powershell = (name: ProgramName): string =>
   `# PowerShell completion for ${name}:
@@ -80,7 +81,12 @@ Register-ArgumentCompleter -Native -CommandName ${name} -ScriptBlock {
   param($typed, $line, $cursor)
   $before = @($line.CommandElements | Select-Object -Skip 1 |
     Where-Object { $_.Extent.EndOffset -lt $cursor } | ForEach-Object { "$_" })
-  ${name} completion offers '--' @before "$typed*" 2>$null | ForEach-Object {
+  $encoding = [Console]::OutputEncoding
+  try {
+    [Console]::OutputEncoding = [Text.UTF8Encoding]::new()
+    $offers = @(${name} completion offers '--' @before "$typed*" 2>$null)
+  } finally { [Console]::OutputEncoding = $encoding }
+  $offers | ForEach-Object {
     if ($_ -eq '*') {
       return [System.Management.Automation.CompletionCompleters]::CompleteFilename($typed)
     }

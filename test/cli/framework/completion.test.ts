@@ -69,7 +69,16 @@ symlinkSync(path.join(import.meta.dirname, '../../../bin/tsctl.js'), path.join(b
 beforeAll(async () => {
   server = await startEmbedded({ storage: 'memory' })
   const env = { ETCDCTL_ENDPOINTS: server.endpoint }
-  for (const key of ['/app/mode', '/app/more/a', '/app/more/b', '/app/$(x)', '/other']) {
+  const unusualKeys = [
+    '/svc/h:80',
+    '/svc/h:81',
+    '/svc/größe',
+    '/svc/名前',
+    '/svc/a’b',
+    '/svc/a\u00a0b',
+  ]
+  const keys = ['/app/mode', '/app/more/a', '/app/more/b', '/app/$(x)', '/other', ...unusualKeys]
+  for (const key of keys) {
     expect(await run(['put', key, '1'], { env, connection: 'real' })).toMatchObject({ code: 0 })
   }
   for (const name of ['prod', 'staging']) {
@@ -125,6 +134,12 @@ const completionCases: readonly (readonly [line: string, offered: readonly strin
   ['tsctl get /ap', ['/app/']],
   ['tsctl get --prefix /app/', ['/app/mode', '/app/more/']],
   ['tsctl copy /other /app/more/', ['/app/more/a', '/app/more/b']],
+  ['tsctl browse /ap', ['/app/']],
+  ['tsctl ui /ap', ['/app/']],
+  ['tsctl top /ap', ['/app/']],
+  ['tsctl get /svc/', ['/svc/h:80', '/svc/h:81', '/svc/größe', '/svc/名前']],
+  // bash splits an argument at a colon, and replaces only its last part.
+  ['tsctl get /svc/h : 8', ['80', '81']],
   ['tsctl member remove d', ['default']],
   ['tsctl ls --from st', ['staging']],
   ['tsctl make-mirror --prefix --ord', []],
@@ -151,6 +166,8 @@ const shellCases: typeof completionCases = [
   ['tsctl get --order=', ['--order=ASCEND', '--order=DESCEND']],
   ['tsctl get --prefix /app/', ['/app/mode', '/app/more/']],
   ['tsctl get "/app/m', ['/app/mode', '/app/more/']],
+  ['tsctl top /svc/grö', ['/svc/größe']],
+  ['tsctl get /svc/h:', ['/svc/h:80', '/svc/h:81']],
   ['tsctl ls --from ', ['prod', 'staging']],
   ['tsctl put mem', []],
 ]
@@ -169,7 +186,7 @@ async function runInShell(command: string, args: readonly string[]): Promise<str
     HOME: dir,
     ZDOTDIR: dir,
     TERM: 'xterm',
-    LC_ALL: 'C',
+    LC_ALL: 'C.UTF-8',
     ETCDCTL_ENDPOINTS: server.endpoint,
     TSCTL_COMPLETION: '60s',
     // Otherwise PowerShell would send telemetry and check for updates.
@@ -199,9 +216,9 @@ async function bashCandidates(): Promise<string[][]> {
   const calls = lines.map((line) => {
     const words = line.split(' ').flatMap((word) => word.split(/([=:])/))
     const whole = words.filter((word, at) => word !== '' || (at === words.length - 1 && at > 0))
-    // If nothing follows `=` yet, `=` itself is the word at the cursor.
-    const atCursor = line.endsWith('=') ? whole.slice(0, -1) : whole
-    const typed = line.endsWith('=') ? '' : (atCursor.at(-1) ?? '')
+    // If nothing follows `=` or `:` yet, that character itself is the word at the cursor.
+    const atCursor = /[=:]$/.test(line) ? whole.slice(0, -1) : whole
+    const typed = /[=:]$/.test(line) ? '' : (atCursor.at(-1) ?? '')
     return (
       `COMP_WORDS=(${atCursor.map(singleQuote).join(' ')}); COMP_CWORD=${atCursor.length - 1}\n` +
       `COMPREPLY=(); $function tsctl ${singleQuote(typed)}\n` +
@@ -274,9 +291,9 @@ for (const [shell, collectCandidates] of Object.entries(shells)) {
   describe(name, () => {
     test('for each command line', async () => {
       const got = (await collectCandidates()).map((words) => [...words].sort())
-      // bash completes only the part after `=`.
+      // bash completes only the part after `=` or `:`.
       const asDisplayed = (word: string): string =>
-        shell === 'bash' ? word.replace(/.*=/, '') : word
+        shell === 'bash' ? word.replace(/.*[=:]/, '') : word
       expect(lines.map((line, at) => [line, got[at]])).toEqual(
         shellCases.map(([line, words]) => [line, words.map(asDisplayed).sort()]),
       )

@@ -40,7 +40,7 @@ function lookupTimeoutMs({ TSCTL_COMPLETION: setting }: Environment): number {
  * Matches candidates that need no quoting. Others are omitted, because each shell quotes
  * differently.
  */
-const shellSafePattern = /^[\w./@%+,-]+$/
+const shellSafePattern = /^[\p{L}\p{M}\p{N}_./:@%+,-]+$/u
 
 /**
  * Prints the candidates for the last of `args`. The arguments still contain their shell quotes, and
@@ -52,7 +52,8 @@ export async function printCandidates(
   args: readonly string[],
 ): Promise<void> {
   try {
-    const line = rejoinArgs(args).map((arg) => arg.replace(/['"]/g, ''))
+    const joinedArgs = rejoinArgs(args)
+    const line = joinedArgs.map((arg) => arg.replace(/['"]/g, ''))
     line.push((line.pop() ?? '').replace(/\*$/, ''))
     const { flagPrefix, candidates, resolved } = await findCompletions(line, table, ctx.program)
     const partial = (line.at(-1) ?? '').slice(flagPrefix.length)
@@ -60,12 +61,15 @@ export async function printCandidates(
       typeof candidates === 'string'
         ? await lookUpCandidates(ctx, candidates, { partial, resolved })
         : candidates
+    // If bash has split the argument at a colon, it replaces only the part after that.
+    const isSplit = joinedArgs.at(-1) !== args.at(-1)
+    const keptLength = isSplit ? (line.at(-1) ?? '').lastIndexOf(':') + 1 : 0
     const lines = matches
       .filter(({ value }) => value.startsWith(partial) && shellSafePattern.test(value))
-      .map(
-        ({ value, description }) =>
-          `${flagPrefix}${value}${description === undefined ? '' : `\t${description}`}\n`,
-      )
+      .map(({ value, description }) => {
+        const replacement = (flagPrefix + value).slice(keptLength)
+        return `${replacement}${description === undefined ? '' : `\t${description}`}\n`
+      })
     await ctx.write(lines.join('') + (candidates === 'sources' ? '*\n' : ''))
   } catch {
     // Completion must never print errors.
@@ -76,7 +80,7 @@ export async function printCandidates(
 function rejoinArgs(args: readonly string[]): string[] {
   const joinedArgs: string[] = []
   for (const [index, arg] of args.entries()) {
-    const isContinuation = /^[=:]$/.test(arg) || /^[=:]$/.test(args[index - 1] ?? '')
+    const isContinuation = /^[=:]+$/.test(arg) || /^[=:]+$/.test(args[index - 1] ?? '')
     joinedArgs.push(isContinuation ? `${joinedArgs.pop() ?? ''}${arg}` : arg)
   }
   return joinedArgs

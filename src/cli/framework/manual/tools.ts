@@ -101,7 +101,7 @@ $ tsctl doctor -w jsonl | jq -r 'select(.problem) | .problem'
 --timeout. A login may take up to 15 seconds, and is a failure if it exceeds --dial-timeout.
 
 # completion
-Prints a shell script that completes commands, flags and flag values.
+Prints a shell script that completes commands, flags, flag values and keys.
 - enable completion in bash, now and for new shells
 $ source <(tsctl completion bash)
 $ echo "source <(tsctl completion bash)" >> ~/.bashrc
